@@ -18,6 +18,9 @@ const LOOK_MS = 10_000;
 
 /** Checks the size of the heap regularly until it is cancelled. V8 then keeps the last setting. */
 export function easeCollector(clock: Clock): Cancel {
+  // After one burst, V8 would create the objects of later messages directly in the old space, where they are far
+  // more expensive to collect.
+  setFlagsFromString('--no-allocation-site-pretenuring');
   let cancel: Cancel = () => undefined;
   const look = (): void => {
     const isSmall = getHeapStatistics().used_heap_size < SMALL_HEAP_BYTES;

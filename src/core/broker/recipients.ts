@@ -19,12 +19,14 @@ export type Recipient = Readonly<{
 /** The recipients of one message. */
 export type Recipients = Readonly<{ sessions: readonly Recipient[]; groups: readonly Group[] }>;
 
-/**
- * Limits for the number of addresses and for all their recipients together. With more of them, most are
- * rarely used again.
- */
-const ADDRESSES_MAX = 1024;
+/** Limits for the number of addresses and for all their recipients together. */
+const ADDRESSES_MAX = 4096;
 const RECIPIENTS_MAX = 16_384;
+/**
+ * When the limits are reached, the results stay until this many others were not kept. If many devices publish in
+ * turn, replacing results sooner would drop each before it is used again.
+ */
+const TURNED_AWAY_MAX = 16 * ADDRESSES_MAX;
 
 /** Results for longer addresses are not kept, because they could add up to much memory. */
 const ADDRESS_LENGTH_MAX = 256;
@@ -32,6 +34,7 @@ const ADDRESS_LENGTH_MAX = 256;
 export class KnownRecipients {
   #byAddress = new Map<string, Recipients>();
   #count = 0;
+  #turnedAway = 0;
 
   get(address: string): Recipients | undefined {
     return this.#byAddress.get(address);
@@ -40,7 +43,11 @@ export class KnownRecipients {
   keep(address: string, recipients: Recipients): void {
     const count = recipients.sessions.length + recipients.groups.length;
     if (count > RECIPIENTS_MAX || address.length > ADDRESS_LENGTH_MAX) return;
-    if (this.#byAddress.size === ADDRESSES_MAX || this.#count + count > RECIPIENTS_MAX) this.forget();
+    if (this.#byAddress.size === ADDRESSES_MAX || this.#count + count > RECIPIENTS_MAX) {
+      this.#turnedAway += 1;
+      if (this.#turnedAway < TURNED_AWAY_MAX) return;
+      this.forget();
+    }
     this.#byAddress.set(address, recipients);
     this.#count += count;
   }
@@ -50,5 +57,6 @@ export class KnownRecipients {
     if (this.#byAddress.size === 0) return;
     this.#byAddress = new Map();
     this.#count = 0;
+    this.#turnedAway = 0;
   }
 }

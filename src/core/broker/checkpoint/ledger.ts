@@ -120,10 +120,33 @@ export class Ledger {
   }
 
   /**
+   * Packs a page for the next checkpoint now, and counts the page instead of its messages. Does nothing if one of
+   * them has other holders, because only the checkpoint knows whether they still share it.
+   */
+  pack(page: Page): void {
+    const fresh = [...page.fresh()];
+    if (fresh.length === 0 || fresh.some(({ message }) => message.refs > 1 || message.mayBeShared)) return;
+    const before = this.#freshBytes;
+    for (const paged of fresh) this.gone(paged);
+    page.freshBytes += before - this.#freshBytes;
+    this.#freshBytes = before;
+    page.freshFrom = page.to;
+    page.isClosed = true;
+    page.pack();
+  }
+
+  /** Stops counting a page that was packed by `pack`. */
+  pageGone(page: Page): void {
+    this.#freshBytes -= page.freshBytes;
+    page.freshBytes = 0;
+  }
+
+  /**
    * The current checkpoint contains the page in its present form. The page may be dropped from memory once
    * the checkpoint is durable.
    */
   written(page: Page, owner: PageOwner): void {
+    this.pageGone(page);
     const bytes = page.memoryBytes;
     this.#written.push({ page, owner, bytes });
     this.#writtenBytes += bytes;

@@ -1,8 +1,8 @@
 /**
  * A piece of a queue: its messages numbered from `from` up to but not including `to`. The stored state has it
  * under one key. In memory it is a list of messages, the stored bytes, or both. After a checkpoint has taken
- * the page, the page is packed when its bytes are read or before it changes, whichever comes first. Source:
- * PROTOCOL.md §1 (state).
+ * the page, the page is packed when its bytes are read or before it changes, whichever comes first. In a long
+ * queue, it is packed as soon as it is full. Source: PROTOCOL.md §1 (state).
  *
  * The life of a page:
  *
@@ -34,8 +34,10 @@ export class Page {
   to: number;
   /** Number of messages left in the page. */
   live = 0;
-  /** A checkpoint has stored all lower numbers, or they were settled before it could. */
+  /** Lower numbers are stored by a checkpoint, were packed for the next one, or were settled before that. */
   freshFrom: number;
+  /** What the page counts for in `Ledger.freshBytes`, if it was packed before a checkpoint took it. */
+  freshBytes = 0;
   /** True if the stored state has a key for the page, or will have one after the checkpoint in progress. */
   isStored = false;
   /** The checkpoint that stores the latest change. */
@@ -72,6 +74,10 @@ export class Page {
     page.#unpack(first);
     page.freshFrom = page.to;
     return page;
+  }
+
+  get wasRead(): boolean {
+    return this.#wasRead;
   }
 
   /** Approximate memory used. */
@@ -135,12 +141,13 @@ export class Page {
   /** Returns the page in its present form, for a checkpoint. */
   store(key: Uint8Array): Change {
     this.#settlePending();
-    const pending = new LazyChange(key, () => this.#pack());
+    const pending = new LazyChange(key, () => this.pack());
     this.#pending = pending;
     return pending;
   }
 
-  #pack(): Buffer {
+  /** Replaces the messages by their stored bytes. They are unpacked again when they are needed. */
+  pack(): Buffer {
     this.#pending = null;
     if (this.#packed !== null) return this.#packed;
     const slots = present(this.#slots, 'the messages of a page that is not packed');

@@ -24,6 +24,12 @@ const END_MAX = 1000;
 /** A page stays open for more messages if a checkpoint finds it smaller than this part of the page size. */
 const SMALL_PART = 1 / 8;
 
+/**
+ * A queue is long if its messages would fill this many of the largest pages. A new message then waits so long that
+ * the garbage collector would have to copy it, which costs more than to pack and unpack it.
+ */
+const LONG_PAGES = 4;
+
 export class DurableQueue implements MessageQueue {
   readonly place: Place;
   readonly #ledger: Ledger;
@@ -213,6 +219,7 @@ export class DurableQueue implements MessageQueue {
       this.#next - last.from < pageMessages &&
       (last.bytes + bytes <= pageBytes || last.live === 0);
     if (takesIt) return last;
+    if (last?.wasRead === false && this.#length >= LONG_PAGES * pageMessages) this.#ledger.pack(last);
     const page = new Page(this.#next, this.#ledger.bodies);
     this.#pages.push(page);
     return page;
@@ -241,6 +248,7 @@ export class DurableQueue implements MessageQueue {
   /** Drops an empty page that nothing will read any more. */
   #letGo(page: Page): void {
     page.isGone = true;
+    this.#ledger.pageGone(page);
     this.#changed.delete(page);
     this.#ledger.cache.drop(page);
     if (this.#near === page) this.#near = null;
