@@ -6,11 +6,17 @@
 /** Up to this size, pieces are copied together. A longer piece is cheaper to pass on as it is. */
 const COPY_BYTES_MAX = 16 * 1024;
 
+/** Those that were written to in this turn. They share one callback, because a crowd would need thousands. */
+const due: Outgoing[] = [];
+
+function flushDue(): void {
+  for (const outgoing of due.splice(0)) outgoing.flush();
+}
+
 export class Outgoing {
   readonly #send: (pieces: readonly Uint8Array[]) => void;
-  #queued: Uint8Array[] = [];
+  #queued: Uint8Array[] | null = null;
   #bytes = 0;
-  #isFlushDue = false;
 
   /** `send` gets the pieces of one turn, in order. */
   constructor(send: (pieces: readonly Uint8Array[]) => void) {
@@ -23,17 +29,15 @@ export class Outgoing {
   }
 
   put(bytes: Uint8Array): void {
-    this.#queued.push(bytes);
     this.#bytes += bytes.length;
-    if (this.#isFlushDue) return;
-    this.#isFlushDue = true;
-    process.nextTick(() => this.flush());
+    if (this.#queued !== null) return void this.#queued.push(bytes);
+    this.#queued = [bytes];
+    if (due.push(this) === 1) process.nextTick(flushDue);
   }
 
   flush(): void {
-    this.#isFlushDue = false;
     const queued = this.#queued;
-    if (queued.length === 0) return;
+    if (queued === null) return;
     this.clear();
     if (queued.length === 1) return this.#send(queued);
     const pieces: Uint8Array[] = [];
@@ -56,7 +60,7 @@ export class Outgoing {
   }
 
   clear(): void {
-    this.#queued = [];
+    this.#queued = null;
     this.#bytes = 0;
   }
 }

@@ -57,7 +57,7 @@ export class Line<T> {
   }
 
   has(item: T): boolean {
-    return this.#lanes.usual.has(item) || this.#lanes.express.has(item);
+    return !this.isEmpty && (this.#lanes.usual.has(item) || this.#lanes.express.has(item));
   }
 
   /**

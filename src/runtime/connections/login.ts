@@ -43,7 +43,7 @@ export class Login {
   ask(said: Omit<Credentials, 'certificateName' | 'address'>, willTopic: string | null): void {
     const { entrance, certificateName, address, isWanted, judged } = this.#parts;
     this.#willTopic = willTopic;
-    const admission = entrance.access.authenticate({ ...said, certificateName, address }, isWanted);
+    const admission = entrance.access.authenticate({ certificateName, address, ...said }, isWanted);
     if (!(admission instanceof Promise)) {
       this.#admission = admission;
       return;

@@ -201,7 +201,7 @@ export class StreamConnection implements Connection {
 
   attach(session: Session, manner: Manner): void {
     this.#session = session;
-    this.#manner = { ...manner, since: this.#around.pairClock.now() };
+    this.#manner = { since: this.#around.pairClock.now(), ...manner };
     this.#around.attached(session, this);
   }
 

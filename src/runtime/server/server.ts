@@ -215,7 +215,7 @@ export class Server {
       {
         ...{ forwards, pair, forwarding, broker, notes, log },
         pairId: () => replication.replica.store.identity.pairId ?? '',
-        positionOf: ({ place }) => ({ epoch: epochOf(place.seq), ...place }),
+        positionOf: ({ place: { seq, index } }) => ({ epoch: epochOf(seq), seq, index }),
         epochs: () => {
           const { journal, identity } = replication.replica.store;
           return { present: journal.last.epoch, forced: identity.recordSeen?.forced.at(-1)?.epoch ?? 0 };

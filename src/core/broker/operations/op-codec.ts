@@ -327,7 +327,7 @@ function decodeOpen(reader: ByteReader): Op {
 }
 
 export function encodeWill(writer: ByteWriter, will: Will): void {
-  encodeContent(writer, { ...will, expiresAt: null });
+  encodeContent(writer, { expiresAt: null, ...will });
   writer.u32(will.delaySeconds).u32(will.patienceMs);
   encodeOptional(writer, will.expirySeconds);
 }
@@ -335,7 +335,7 @@ export function encodeWill(writer: ByteWriter, will: Will): void {
 export function decodeWill(reader: ByteReader): Will {
   const { expiresAt: _, ...content } = decodeContent(reader);
   const [delaySeconds, patienceMs] = [reader.u32(), reader.u32()];
-  return { ...content, delaySeconds, patienceMs, expirySeconds: decodeOptional(reader) };
+  return { delaySeconds, patienceMs, expirySeconds: decodeOptional(reader), ...content };
 }
 
 function encodeOptional(writer: ByteWriter, value: number | null): void {

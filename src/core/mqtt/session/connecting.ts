@@ -97,9 +97,9 @@ export function opening(
         will === null
           ? null
           : {
+              patienceMs,
               ...will,
               expirySeconds: cappedExpiry(will.expirySeconds, limits.messageExpirySecondsMax),
-              patienceMs,
             },
     },
   };

@@ -110,11 +110,11 @@ export class Incoming {
     const ask = { type: 'pubcomp', packetId } as const;
     if (this.#session.isDurable) {
       const { clientId } = this.#client.connect;
-      return { type: 'propose', op: { type: 'release', clientId, packetId }, ask: { ...ask, isKnown: true } };
+      return { type: 'propose', op: { type: 'release', clientId, packetId }, ask: { isKnown: true, ...ask } };
     }
     const isKnown = this.#received.delete(packetId);
     // Waits for the commit of the message, because some clients count only PUBCOMPs.
-    return { type: 'propose', op: { type: 'barrier' }, ask: { ...ask, isKnown } };
+    return { type: 'propose', op: { type: 'barrier' }, ask: { isKnown, ...ask } };
   }
 
   /** Returns the answer once the operation is committed. */

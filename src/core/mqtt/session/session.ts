@@ -96,8 +96,8 @@ export class MqttSession {
     const client = this.#known();
     const { limits } = this.#parts;
     const shared = {
-      ...this.#parts,
       permissions: () => present(this.#permissions, 'the permissions of the client'),
+      ...this.#parts,
     };
     this.#state = 'connected';
     this.#connected = {
@@ -203,7 +203,7 @@ export class MqttSession {
     const copies = topicPrefix === '' ? this.#parts.copies : null;
     const isNamedHere = packet.clientId === '';
     const connect = isNamedHere ? { ...packet, clientId: spareClientId } : packet;
-    this.#client = { connect, isNamedHere, writer: packetWriter({ ...connect, copies }), topicPrefix };
+    this.#client = { connect, isNamedHere, writer: packetWriter({ copies, ...connect }), topicPrefix };
     return this.#client;
   }
 

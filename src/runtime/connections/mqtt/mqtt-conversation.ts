@@ -282,7 +282,7 @@ export class MqttConversation implements Conversation {
     if (op.type !== 'publish' && op.type !== 'receive') return op;
     if (this.#hasComeBack(op)) return { type: 'barrier' };
     const isTimed = this.#around.broker.isCollected(op.address);
-    return isTimed ? { ...op, arrivedAt: this.#around.pairClock.now() } : op;
+    return isTimed ? { arrivedAt: this.#around.pairClock.now(), ...op } : op;
   }
 
   #hasComeBack({ properties }: Pick<Content, 'properties'>): boolean {
