@@ -8,8 +8,9 @@ export class AssertionFault extends Error {
   override name = 'AssertionFault';
 }
 
-export function assert(condition: boolean, message: string): asserts condition {
-  if (!condition) throw new AssertionFault(message);
+/** `value`: added to the message. A template would turn it into text on every call, which is slow. */
+export function assert(condition: boolean, message: string, value?: number): asserts condition {
+  if (!condition) throw new AssertionFault(value === undefined ? message : `${message}: ${value}`);
 }
 
 /** Ends a switch that names every case. A new case causes a compile error here. */

@@ -47,7 +47,7 @@ export class ByteWriter {
 
   /** Writes an integer up to 2^53 - 1 in eight bytes. */
   u64(value: number): this {
-    assert(Number.isSafeInteger(value) && value >= 0, `not a safe unsigned integer: ${value}`);
+    assert(Number.isSafeInteger(value) && value >= 0, 'not a safe unsigned integer', value);
     this.#room(8);
     this.#buffer.writeUInt32LE(value % 0x1_0000_0000, this.#end);
     this.#buffer.writeUInt32LE(Math.floor(value / 0x1_0000_0000), this.#end + 4);

@@ -40,7 +40,7 @@ export class NumberTable<Value> {
   }
 
   set(number: number, value: Value): void {
-    assert(Number.isSafeInteger(number) && number > FREE, `not a non-negative integer: ${number}`);
+    assert(Number.isSafeInteger(number) && number > FREE, 'not a non-negative integer', number);
     let place = this.#placeOf(number);
     if (this.#numbers[place] === FREE) {
       if (this.#numbers === NO_PLACES) this.#numbers = emptyPlaces(this.#bits);

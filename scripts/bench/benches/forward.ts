@@ -6,7 +6,7 @@ import type { ForwardSight } from '../../../src/runtime/forwards/index.ts';
 import { freePort } from '../../../test/ports.ts';
 import type { Bench } from '../bench.ts';
 import { startedPair } from '../brokers.ts';
-import { isSound, startLoad } from '../load.ts';
+import { isSound, startLoad, type LoadReport, type RunningLoad } from '../load.ts';
 import { publishAll } from '../mqtt-load.ts';
 import { memoryMiB } from '../processes.ts';
 import type { Sample } from '../report.ts';
@@ -14,15 +14,18 @@ import { after, type Point, type Session } from '../session.ts';
 
 const FILLERS = 4;
 const IN_FLIGHT = 1_000;
+const DAY_SECONDS = 86_400;
 /** Not measured, because the connections are still new. */
 const SETTLING_SECONDS = 3;
+/** Share of the clients that are measured. They connect for each run, while the others stay as in a plant. */
+const MEASURED_PART = 1 / 5;
 
 export const forward: Bench = {
   name: 'forward',
   question:
     'What do publishers notice while a forward sends a long backlog, and how much memory does that take?',
   setup:
-    'A pair forwards everything to a Mosquitto, with QoS 1 and 1,000 messages in flight. Each client publishes one message of 256 B per second. The clients are measured without a backlog first. Then the forward is paused and its queue is filled, and they are measured in turns while it is paused and while it sends, for 20 s each. At the end, it sends the rest without them. Memory is the anonymous memory of the active server.',
+    'A pair forwards everything to a Mosquitto, with QoS 1 and 1,000 messages in flight. Each client publishes one message of 256 B per second. A fifth of them connect for each run and are measured, and the others stay connected. They are measured without a backlog first. Then the forward is paused and its queue is filled, and they are measured in turns while it is paused and while it sends, for 20 s each. At the end, it sends the rest without them. Memory is the anonymous memory of the active server.',
   unit: 'ms, messages per second, MiB',
   columns: {
     'ack p50': 'ms',
@@ -34,6 +37,7 @@ export const forward: Bench = {
   needsBuild: true,
   takesOthers: false,
   runs: 5,
+  aims: [{ point: 'backlog, sending', figure: 'ack p99', max: 1.1, times: 'no backlog' }],
   options: {
     messages: { default: '10000000', text: 'number of messages in the backlog' },
     clients: { default: '2000', text: 'number of clients that publish' },
@@ -69,29 +73,51 @@ export const forward: Bench = {
       return { figures: { ...figures, forwarded, queued: last.waiting, memory } };
     };
     const clients = session.either(session.number('clients'), 100);
+    const measured = Math.ceil(clients * MEASURED_PART);
     let acknowledged = 0;
+    const publishing = (
+      count: number,
+      seconds: number,
+      more: readonly string[],
+      marked: () => void,
+    ): RunningLoad => {
+      const warmup = ['--open', '--warmup', session.either(SETTLING_SECONDS, 0)];
+      const traffic = { endpoints, publishers: count, subscribers: 0, rate: count, seconds };
+      return startLoad(session, { more: [...warmup, ...more], ...traffic }, marked);
+    };
+    const counted = (found: LoadReport): LoadReport => {
+      if (!isSound(found)) process.exitCode = 1;
+      acknowledged += found.acked;
+      return found;
+    };
+    const amongOthers = async (points: readonly Point[]): Promise<void> => {
+      const names = ['--id', 'other', '--prefix', 'other'];
+      const others = await new Promise<RunningLoad>((resolve, reject) => {
+        const load = publishing(clients - measured, DAY_SECONDS, names, () => resolve(load));
+        load.report.catch(reject);
+      });
+      await session.alternate(points);
+      counted(await others.finish());
+    };
     /** `orders`: for the start and the end of the measured time. The clients publish before and after it. */
     const point = (name: string, orders: readonly ('pause' | 'resume')[] = []): Point => ({
       name,
       measure: () =>
         watched(async (mark) => {
           const given: Promise<unknown>[] = [];
-          const more = ['--open', '--warmup', session.either(SETTLING_SECONDS, 0)];
-          const traffic = { endpoints, publishers: clients, subscribers: 0, rate: clients, more };
-          const found = await startLoad(session, { ...traffic, seconds: session.either(20, 1) }, () => {
+          const found = await publishing(measured, session.either(20, 1), [], () => {
             mark();
             const type = orders[given.length];
             if (type !== undefined) given.push(order(type));
           }).report;
           await Promise.all(given);
-          if (!isSound(found)) process.exitCode = 1;
-          acknowledged += found.acked;
-          return { 'ack p50': found.ackMs.p50, 'ack p99': found.ackMs.p99 };
+          const { p50, p99 } = counted(found).ackMs;
+          return { 'ack p50': p50, 'ack p99': p99 };
         }),
     });
 
     await pair.until('the forward', async () => ((await sight()).state === 'runs' ? true : null));
-    await session.alternate([point('no backlog')]);
+    await amongOthers([point('no backlog')]);
     await order('pause');
     const count = Math.ceil(session.either(session.number('messages'), 50_000) / FILLERS);
     const fill = { topic: 'night', size: 256, count, window: 500 };
@@ -99,7 +125,7 @@ export const forward: Bench = {
       publishAll(pair.ports[active].mqtt, fill, (more) => (acknowledged += more));
     session.tell('filling the queue');
     await Promise.all(Array.from({ length: FILLERS }, filled));
-    await session.alternate([point('backlog, paused'), point('backlog, sending', ['resume', 'pause'])]);
+    await amongOthers([point('backlog, paused'), point('backlog, sending', ['resume', 'pause'])]);
     await order('resume');
     const rest = await watched(async (mark) => {
       mark();

@@ -112,7 +112,7 @@ export class Broker {
    * come in order, each once. Payloads stay views into `body` until the next checkpoint.
    */
   apply(body: Uint8Array, at: number): readonly Outcome[] {
-    assert(at > this.#appliedSeq, `entry ${at} applied after ${this.#appliedSeq}`);
+    assert(at > this.#appliedSeq, 'an entry is applied again or too late', at);
     const outcomes: Outcome[] = [];
     let index = 0;
     for (const op of decodeOps(body)) {

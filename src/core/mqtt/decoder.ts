@@ -22,6 +22,8 @@ const SMALL_BYTES = 1024;
 /** First bytes of a TLS connection. No CONNECT starts with them. Source: RFC 8446 §5.1. */
 const [TLS_HANDSHAKE, TLS_VERSION] = [0x16, 0x03] as const;
 
+/** This many small chunks may wait as they are. A server that is behind has a few from each client. */
+const LOOSE_MAX = 4;
 /** Size of the buffers for small chunks. */
 const GATHERED_BYTES = 4096;
 
@@ -138,7 +140,7 @@ abstract class Splitter<P> {
   /** Returns true if `bytes` was added to a buffer for small chunks. */
   #gather(bytes: Buffer): boolean {
     if (bytes.length > this.#gathered.length - this.#gatheredBytes) {
-      if (bytes.length >= SMALL_BYTES) return false;
+      if (bytes.length >= SMALL_BYTES || this.#later.length < LOOSE_MAX) return false;
       this.#gathered = Buffer.allocUnsafeSlow(GATHERED_BYTES);
       this.#gatheredBytes = 0;
       this.#later.push(EMPTY);

@@ -61,7 +61,8 @@ export function parseServerPacket(head: number, reader: PacketReader): ServerPac
     case PACKET.pubrel:
     case PACKET.pubcomp: {
       const packetId = reader.packetId();
-      return { type: ACKS[type], packetId, ...parseReason(reader) };
+      const { reason, reasonString } = parseReason(reader);
+      return { type: ACKS[type], packetId, reason, reasonString };
     }
     case PACKET.suback: {
       const packetId = reader.packetId();

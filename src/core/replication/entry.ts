@@ -60,7 +60,7 @@ const EMPTY_HEAD = new Uint8Array(ENTRY_HEAD_BYTES);
 export function sealEntry(writer: ByteWriter, head: EntryHead): Entry {
   const bytes = writer.taken();
   const size = bytes.length - ENTRY_HEAD_BYTES;
-  assert(size >= 0 && size <= ENTRY_BODY_BYTES_MAX, `an entry's body of ${size} bytes`);
+  assert(size >= 0 && size <= ENTRY_BODY_BYTES_MAX, "an entry's body has too many bytes", size);
   bytes.writeUInt32LE(head.before, 4);
   bytes.writeUInt32LE(size, 8);
   bytes.writeUInt32LE(MAGIC + KINDS[head.kind], 12);

@@ -26,7 +26,8 @@ export class EntryCache {
     const newest = this.#entries.at(-1);
     assert(
       newest === undefined || entry.seq === (newest?.seq ?? 0) + 1,
-      `entry ${entry.seq} does not follow ${newest?.seq ?? 0}`,
+      'an entry does not follow the newest one',
+      entry.seq,
     );
     this.#entries.push(entry);
     this.#bytes += entry.bytes.length;

@@ -219,7 +219,7 @@ export class Replica {
    */
   commitThrough(to: Seq): void {
     if (to <= this.#committedSeq) return;
-    assert(to <= this.lastSeq, `commit index ${to} beyond the journal's end ${this.lastSeq}`);
+    assert(to <= this.lastSeq, "a commit index beyond the journal's end", to);
     this.#committedSeq = to;
     if (this.#applying === null) this.#applyFromMemory();
     if (this.#appliedSeq < this.#committedSeq) void this.applied();

@@ -168,5 +168,5 @@ test('an entry is applied once and in its order', () => {
   const committer = new Committer();
   committer.commit(open('a'));
   committer.seq = 0;
-  expect(() => committer.commit(open('b'))).toThrow(/applied after/);
+  expect(() => committer.commit(open('b'))).toThrow(/applied again/);
 });

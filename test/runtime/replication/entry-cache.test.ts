@@ -50,5 +50,5 @@ test('thousands come and go, each found until it is applied; after a cut others 
   expect(held(cache, entries)).toEqual([]);
   cache.push(entries[70] as Entry);
   expect(held(cache, entries)).toEqual([71]);
-  expect(() => cache.push(entries[72] as Entry)).toThrow('entry 73 does not follow 71');
+  expect(() => cache.push(entries[72] as Entry)).toThrow('does not follow the newest one: 73');
 });

@@ -41,7 +41,7 @@ export class Ledger {
   /** The last checkpoint whose changes the reader returns. */
   #durable = 0;
   /** Pages written by checkpoints that are not durable yet. */
-  #written: Readonly<{ page: Page; owner: PageOwner; bytes: number }>[] = [];
+  #written: Readonly<{ page: Page; owner: PageOwner; isFarBack: boolean }>[] = [];
   #writtenBytes = 0;
   #freshBytes = 0;
 
@@ -146,10 +146,9 @@ export class Ledger {
    * the checkpoint is durable.
    */
   written(page: Page, owner: PageOwner): void {
+    this.#written.push({ page, owner, isFarBack: page.freshBytes > 0 });
+    this.#writtenBytes += page.memoryBytes;
     this.pageGone(page);
-    const bytes = page.memoryBytes;
-    this.#written.push({ page, owner, bytes });
-    this.#writtenBytes += bytes;
   }
 
   /** Schedules the stored pages of an ended queue for deletion. */
@@ -176,9 +175,10 @@ export class Ledger {
   stored(): void {
     this.#durable = this.#checkpoint - 1;
     this.bodies.stored(this.#durable);
-    for (const { page, owner } of this.#written) {
+    for (const { page, owner, isFarBack } of this.#written) {
       if (page.isGone || page.changedIn > this.#durable) continue;
-      if (page.live === 0) owner.forget(page);
+      // The end of a long queue is not read soon, and would only push other pages out of the cache.
+      if (page.live === 0 || isFarBack) owner.forget(page);
       else this.cache.keep(page, owner);
     }
     this.#written = [];

@@ -2,7 +2,6 @@
  * The user properties of a message, in the form that `Content` keeps: encoded as in a PUBLISH. Source: MQTT 5.0
  * §2.2.2.2, §3.3.2.3.7.
  */
-import { putText, textSize } from '../../../base/index.ts';
 
 /** A user property has two texts, and a payload format is a single byte. All others have one text. */
 const [USER_PROPERTY, PAYLOAD_FORMAT] = [0x26, 0x01] as const;
@@ -26,7 +25,8 @@ export function withUserProperties(
   const kept = properties.length === 0 ? [] : [...each(properties)];
   const names = Object.keys(values);
   let size = properties.length;
-  for (const name of names) size += 5 + sizeOf(name) + sizeOf(values[name] ?? '');
+  // A character takes at most three bytes. To count them would take longer than to write them.
+  for (const name of names) size += 5 + 3 * (name.length + (values[name]?.length ?? 0));
   // One buffer for everything, because a forward does this for each message.
   const result = Buffer.allocUnsafe(size);
   let at = 0;
@@ -39,7 +39,7 @@ export function withUserProperties(
     const value = values[name];
     if (value === undefined) continue;
     result[at] = USER_PROPERTY;
-    at = writeText(result, value, writeText(result, name, at + 1));
+    at = writeCut(result, value, writeCut(result, name, at + 1));
   }
   return result.subarray(0, at);
 }
@@ -66,11 +66,11 @@ function* each(properties: Uint8Array): Iterable<{ pair: UserProperty | null; by
   }
 }
 
-const sizeOf = (text: string): number => Math.min(textSize(text), TEXT_MAX);
-
-/** Writes a text with its length before it, and returns its end. Source: MQTT 5.0 §1.5.4. */
-function writeText(bytes: Buffer, text: string, at: number): number {
-  const end = putText(bytes, text, sizeOf(text), at + 2);
-  bytes.writeUInt16BE(end - at - 2, at);
-  return end;
+/**
+ * Writes a text with its length before it, and returns its end. A text that is too long is cut between two characters.
+ * Source: MQTT 5.0 §1.5.4.
+ */
+function writeCut(bytes: Buffer, text: string, at: number): number {
+  const size = bytes.write(text, at + 2, Math.min(3 * text.length, TEXT_MAX));
+  return bytes.writeUInt16BE(size, at) + size;
 }
