@@ -95,6 +95,17 @@ export class Session {
       }
   }
 
+  /** Runs each point once without counting it, and then measures them in turn with the `cold` ones. */
+  async warmedUp(points: readonly Point[], cold: readonly Point[] = []): Promise<void> {
+    for (const { name, measure } of points) {
+      if (this.asked.isQuick || this.isClosing || !this.isWanted(name)) continue;
+      this.tell(`warming up ${name}`);
+      // A point that fails is noted when it is measured.
+      await measure().catch(() => undefined);
+    }
+    await this.alternate([...points, ...cold]);
+  }
+
   /** Shows the progress on standard error, because standard output is only for figures. */
   tell(text: string): void {
     console.error(`${new Date().toISOString().slice(11, 19)} ${text}`);

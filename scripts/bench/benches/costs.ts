@@ -25,6 +25,7 @@ const publishing =
 
 const SHAPES: Readonly<Record<string, Shape>> = {
   '2000 × 1/s': publishing({ publishers: 2_000, subscribers: 1, rate: 2_000 }),
+  '2000 × 5/s': publishing({ publishers: 2_000, subscribers: 1, rate: 10_000 }),
   '2000 × 10/s': publishing({ publishers: 2_000, subscribers: 1, rate: 20_000 }),
   'each to 1000': publishing({ publishers: 5, subscribers: 1_000, rate: 10 }),
   connections: async (session, endpoint, marked) => {

@@ -100,33 +100,14 @@ export const crowd: Bench = {
     for (const scenario of scenariosFor(publishers)) {
       const { name, traffic } = scenario;
       const acknowledgedAlone = name.endsWith('/s') ? [bare] : [];
-      await warmedUp(
-        session,
+      await session.warmedUp(
         [...found, ...acknowledgedAlone].map((subject) => point(session, subject, scenario)),
         traffic.rate === publishers ? [fresh(session, scenario)] : [],
       );
     }
-    await warmedUp(
-      session,
-      found.map((subject) => arriving(session, subject)),
-    );
+    await session.warmedUp(found.map((subject) => arriving(session, subject)));
   },
 };
-
-/** Runs each point once without counting it, and then measures them in turn with the `cold` ones. */
-async function warmedUp(
-  session: Session,
-  points: readonly Point[],
-  cold: readonly Point[] = [],
-): Promise<void> {
-  for (const { name, measure } of points) {
-    if (session.asked.isQuick || session.isClosing || !session.isWanted(name)) continue;
-    session.tell(`warming up ${name}`);
-    // A point that fails is noted when it is measured.
-    await measure().catch(() => undefined);
-  }
-  await session.alternate([...points, ...cold]);
-}
 
 const point = (session: Session, subject: Subject, { name, traffic, times = 1 }: Scenario): Point => ({
   name: `${subject.name}: ${name}`,

@@ -1,11 +1,12 @@
 /** Measures what publishers notice while a forward sends a long backlog. */
 import { spawn } from 'node:child_process';
 import { writeFile } from 'node:fs/promises';
+import { constants, setPriority } from 'node:os';
 import { join } from 'node:path';
 import type { ForwardSight } from '../../../src/runtime/forwards/index.ts';
 import { freePort } from '../../../test/ports.ts';
 import type { Bench } from '../bench.ts';
-import { startedPair } from '../brokers.ts';
+import { endpointsFrom, unstartedPair } from '../brokers.ts';
 import { isSound, startLoad, type LoadReport, type RunningLoad } from '../load.ts';
 import { publishAll } from '../mqtt-load.ts';
 import { memoryMiB } from '../processes.ts';
@@ -25,7 +26,7 @@ export const forward: Bench = {
   question:
     'What do publishers notice while a forward sends a long backlog, and how much memory does that take?',
   setup:
-    'A pair forwards everything to a Mosquitto, with QoS 1 and 1,000 messages in flight. Each client publishes one message of 256 B per second. A fifth of them connect for each run and are measured, and the others stay connected. They are measured without a backlog first. Then the forward is paused and its queue is filled, and they are measured in turns while it is paused and while it sends, for 20 s each. At the end, it sends the rest without them. Memory is the anonymous memory of the active server.',
+    'A pair forwards everything to a Mosquitto, with QoS 1 and 1,000 messages in flight. Each client publishes one message of 256 B per second. A fifth of them connect for each run and are measured, and the others stay connected. They are measured without a backlog first. Then the forward is paused and its queue is filled, and both servers are restarted. Then they are measured in turns while it is paused and while it sends, for 20 s each. At the end, it sends the rest without them. Mosquitto has the lowest priority, because it would run on another machine. Memory is the anonymous memory of the active server.',
   unit: 'ms, messages per second, MiB',
   columns: {
     'ack p50': 'ms',
@@ -44,14 +45,12 @@ export const forward: Bench = {
   },
   async run(session) {
     const office = { from: '#', to: `mqtt://127.0.0.1:${await mosquitto(session)}`, inFlightMax: IN_FLIGHT };
-    const { pair, active, endpoints } = await startedPair(session, [
-      `forwards=${JSON.stringify({ office })}`,
-    ]);
-    const admin = pair.client(active);
+    const { pair } = await unstartedPair(session, [`forwards=${JSON.stringify({ office })}`]);
+    let { active, passive } = await pair.startBoth();
     const order = (type: 'pause' | 'resume'): Promise<unknown> =>
-      admin.post('/forwards', { type, name: 'office', why: 'a benchmark' });
+      pair.client(active).post('/forwards', { type, name: 'office', why: 'a benchmark' });
     const sight = async (): Promise<ForwardSight> => {
-      const [found] = (await admin.status())?.forwards ?? [];
+      const [found] = (await pair.client(active).status())?.forwards ?? [];
       if (found === undefined || found.state === 'stands by')
         throw new Error(`a failover\n${pair.transcript()}`);
       return found;
@@ -82,7 +81,13 @@ export const forward: Bench = {
       marked: () => void,
     ): RunningLoad => {
       const warmup = ['--open', '--warmup', session.either(SETTLING_SECONDS, 0)];
-      const traffic = { endpoints, publishers: count, subscribers: 0, rate: count, seconds };
+      const traffic = {
+        endpoints: endpointsFrom(pair, active),
+        publishers: count,
+        subscribers: 0,
+        rate: count,
+        seconds,
+      };
       return startLoad(session, { more: [...warmup, ...more], ...traffic }, marked);
     };
     const counted = (found: LoadReport): LoadReport => {
@@ -96,7 +101,7 @@ export const forward: Bench = {
         const load = publishing(clients - measured, DAY_SECONDS, names, () => resolve(load));
         load.report.catch(reject);
       });
-      await session.alternate(points);
+      await session.warmedUp(points);
       counted(await others.finish());
     };
     /** `orders`: for the start and the end of the measured time. The clients publish before and after it. */
@@ -124,7 +129,21 @@ export const forward: Bench = {
     const filled = (): Promise<void> =>
       publishAll(pair.ports[active].mqtt, fill, (more) => (acknowledged += more));
     session.tell('filling the queue');
-    await Promise.all(Array.from({ length: FILLERS }, filled));
+    const filling = await watched(async (mark) => {
+      mark();
+      await Promise.all(Array.from({ length: FILLERS }, filled));
+      mark();
+      return {};
+    });
+    session.report.add('filling at full speed', filling);
+    const before = await sight();
+    // A real backlog grows for hours. The memory that this flood has needed must not count for it.
+    for (const server of [passive, active].map((name) => pair.server(name))) {
+      server.kill('SIGTERM');
+      await server.ended;
+    }
+    ({ active, passive } = await pair.startBoth());
+    await pair.until('the paused forward', () => sight().catch(() => null));
     await amongOthers([point('backlog, paused'), point('backlog, sending', ['resume', 'pause'])]);
     await order('resume');
     const rest = await watched(async (mark) => {
@@ -134,7 +153,8 @@ export const forward: Bench = {
       return {};
     });
     session.report.add('the rest, without clients', rest);
-    const { sent, dropped, aside } = await sight();
+    const { sent: since, dropped, aside } = await sight();
+    const sent = before.sent + since;
     session.tell(`${acknowledged} acknowledged, ${sent} confirmed by Mosquitto`);
     if (sent < acknowledged || dropped + aside > 0) process.exitCode = 1;
   },
@@ -149,5 +169,6 @@ async function mosquitto(session: Session): Promise<number> {
   );
   const child = spawn('mosquitto', ['-c', file], { stdio: 'ignore' });
   session.closeLater(() => void child.kill('SIGKILL'));
+  if (child.pid !== undefined) setPriority(child.pid, constants.priority.PRIORITY_LOW);
   return port;
 }

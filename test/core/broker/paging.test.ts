@@ -8,6 +8,7 @@ import {
   type PagingSizes,
   type Session,
 } from '../../../src/core/broker/index.ts';
+import { KINDS } from '../../../src/core/broker/checkpoint/keys.ts';
 import {
   Committer,
   MemoryStore,
@@ -266,13 +267,42 @@ test('messages stay in memory until the checkpoint that has them is durable, and
   }
 });
 
-test('what fits into the memory that there is for it is never read back', () => {
+test.each([
+  { count: 12, reads: 0 },
+  // Of twenty pages, the first three and the last stay.
+  { count: 60, reads: 16 },
+])('the cache keeps a short queue and the start of a long one: $count messages', ({ count, reads }) => {
   const { committer, store } = reader({ ...TINY_PAGES, memoryBytes: 1e6 });
+  committer.commit(...published(count));
+  store.checkpoint(committer.broker);
+  expect(numbersOf(committer, 'a')).toHaveLength(count);
+  committer.commit(settle('a', ...Array.from({ length: count }, (_, n) => n)));
+  expect(store.takeReads(PAGE)).toBe(reads);
+});
+
+test('packed pages of a long queue count as unsaved until they are settled, and are then never written', () => {
+  const { committer, store } = reader();
+  const { broker } = committer;
+  committer.commit(...published(10));
+  const each = broker.freshBytes / 10;
+  committer.commit(...published(50, 10));
+  // Fifty of the payloads have one more digit.
+  expect(broker.freshBytes).toBe(60 * each + 50);
+  committer.commit(settle('a', ...Array.from({ length: 30 }, (_, n) => n)));
+  expect(broker.freshBytes).toBe(30 * each + 30);
+  expect(numbersOf(committer, 'a')).toEqual(Array.from({ length: 30 }, (_, n) => `${30 + n}:m${30 + n}`));
+  committer.commit(settle('a', ...Array.from({ length: 30 }, (_, n) => 30 + n)));
+  expect(broker.freshBytes).toBe(0);
+  store.checkpoint(broker);
+  expect(store.entries().filter(({ key }) => key[0] === PAGE)).toEqual([]);
+});
+
+test('two long queues store the messages that they share once', () => {
+  const { committer, store } = reader();
+  committer.commit(open('b', { queue: roomFor(1e6) }), subscribe('b', '#', 2));
   committer.commit(...published(60));
   store.checkpoint(committer.broker);
-  expect(numbersOf(committer, 'a')).toHaveLength(60);
-  committer.commit(settle('a', ...Array.from({ length: 60 }, (_, n) => n)));
-  expect(store.takeReads(PAGE)).toBe(0);
+  expect(store.entries().filter(({ key }) => key[0] === KINDS.message)).toHaveLength(60);
 });
 
 test.each(['the server that delivers', 'the other one, which only hears what is settled'])(

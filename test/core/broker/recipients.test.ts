@@ -48,17 +48,27 @@ test('a message goes to those whose subscriptions match when it is applied, what
   }
 });
 
-test('what is kept is forgotten with a change, and is never more than so much', () => {
+test('a change clears the results, and none is kept for a long address', () => {
   const known = new KnownRecipients();
   const some = { sessions: [], groups: [] };
   known.keep('a', some);
   expect(known.get('a')).toBe(some);
   known.forget();
   expect(known.get('a')).toBeUndefined();
-  for (let n = 0; n < 1024; n += 1) known.keep(`${n}`, some);
-  expect(known.get('0')).toBe(some);
-  known.keep('one more', some);
-  expect([known.get('0'), known.get('one more')]).toEqual([undefined, some]);
   known.keep('x'.repeat(10_000), some);
   expect(known.get('x'.repeat(10_000))).toBeUndefined();
+});
+
+test('a crowd that publishes in turn finds results, and a later crowd replaces them', () => {
+  const known = new KnownRecipients();
+  const foundIn = (crowd: string): number => {
+    let found = 0;
+    for (let n = 0; n < 5_000; n += 1)
+      if (known.get(`${crowd}/${n}`) === undefined) known.keep(`${crowd}/${n}`, { sessions: [], groups: [] });
+      else found += 1;
+    return found;
+  };
+  expect([foundIn('first'), foundIn('first'), foundIn('first')]).toEqual([0, 4_096, 4_096]);
+  for (let round = 0; round < 20; round += 1) foundIn('later');
+  expect([foundIn('later'), foundIn('first')]).toEqual([4_096, 0]);
 });

@@ -86,7 +86,7 @@ test('a big packet in many chunks is kept until it is whole', () => {
   ]);
 });
 
-test('of a packet that comes in single bytes no chunk is kept: each would be a hundred times as big as what it holds', () => {
+test('only the first chunks of a packet that arrives in single bytes are kept, because each takes a hundred bytes', () => {
   const size = 10_000;
   const whole = generate({
     cmd: 'publish',
@@ -104,7 +104,7 @@ test('of a packet that comes in single bytes no chunk is kept: each would be a h
     const chunk = Buffer.from(whole.subarray(at, at + 1));
     decoder.push(chunk);
     expect(decoder.held).toBe(at + 1);
-    chunk.fill(0xff);
+    if (at >= 10) chunk.fill(0xff);
   }
   const packet = decoder.next();
   expect(packet?.type === 'publish' && packet.payload.equals(Buffer.alloc(size, 7))).toBe(true);

@@ -19,7 +19,7 @@
  *
  *     CHANGED   `DurableQueue` has it among its changed pages; `changedIn` is the next checkpoint
  *     TAKEN     `Ledger` waits for the checkpoint that `changedIn` names; `isStored`, and `isClosed` if it is not small
- *     CACHED    `PageCache` may drop it
+ *     CACHED    `PageCache` may drop it; a page that was packed at the end of a long queue skips this state
  */
 import { present } from '../../../base/index.ts';
 import type { Bodies } from './bodies.ts';
