@@ -66,6 +66,7 @@ abstract class Splitter<P> {
 
   /** Keeps a view or a copy of `bytes`. */
   push(bytes: Buffer): void {
+    if (bytes.length === 0) return;
     if (this.#at === this.#bytes.length && this.#later.length === 0) {
       this.#bytes = bytes;
       this.#at = 0;

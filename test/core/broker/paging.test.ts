@@ -53,7 +53,7 @@ function reader(sizes: PagingSizes = TINY_PAGES): Readonly<{ committer: Committe
 
 const sizes = fc.record({
   pageMessages: fc.integer({ min: 1, max: 5 }),
-  pageBytes: fc.constantFrom(1, 120, 400, 1e6),
+  pageBytes: fc.constantFrom(1, 120, 400, 600, 1e6),
   memoryBytes: fc.constantFrom(0, 700, 3000),
   tidyMax: fc.constantFrom(1, 20, 1000),
 });
@@ -64,6 +64,7 @@ const event = fc.constantFrom<Event>('begin', 'begin', 'evaluate', 'finish', 'fi
 /** Mostly few sessions that keep their messages, so that queues grow. */
 const busy: fc.Arbitrary<Op> = fc.oneof(
   { weight: 3, arbitrary: fc.constantFrom(publish('x', 'm'), publish('x/y', 'a longer one', { qos: 2 })) },
+  { weight: 1, arbitrary: fc.constant(publish('x/y', 'fills a page'.repeat(50))) },
   {
     weight: 1,
     arbitrary: fc.record({
@@ -295,6 +296,17 @@ test('packed pages of a long queue count as unsaved until they are settled, and 
   expect(broker.freshBytes).toBe(0);
   store.checkpoint(broker);
   expect(store.entries().filter(({ key }) => key[0] === PAGE)).toEqual([]);
+});
+
+test('a small page does not grow over a later one that has left memory', () => {
+  const { committer, store } = reader({ ...TINY_PAGES, pageMessages: 8, pageBytes: 800, memoryBytes: 1e6 });
+  const [small, large] = [publish('x', 's'), publish('x', 'l'.repeat(900))];
+  committer.commit(...Array.from({ length: 30 }, () => large), small, large, large);
+  committer.commit(settle('a', 32));
+  store.checkpoint(committer.broker);
+  committer.commit(small);
+  const { queue } = committer.broker.attach('a');
+  expect(Array.from(queue.since(30), ({ number }) => number)).toEqual([30, 31, 33]);
 });
 
 test('two long queues store the messages that they share once', () => {

@@ -103,6 +103,7 @@ test('only the first chunks of a packet that arrives in single bytes are kept, b
     expect(decoder.next()).toBe(null);
     const chunk = Buffer.from(whole.subarray(at, at + 1));
     decoder.push(chunk);
+    decoder.push(Buffer.alloc(0));
     expect(decoder.held).toBe(at + 1);
     if (at >= 10) chunk.fill(0xff);
   }

@@ -120,7 +120,7 @@ export class Ledger {
   }
 
   /**
-   * Packs a page for the next checkpoint now, and counts the page instead of its messages. Does nothing if one of
+   * Packs a closed page for the next checkpoint now, and counts the page instead of its messages. Does nothing if one of
    * them has other holders, because only the checkpoint knows whether they still share it.
    */
   pack(page: Page): void {
@@ -131,7 +131,6 @@ export class Ledger {
     page.freshBytes += before - this.#freshBytes;
     this.#freshBytes = before;
     page.freshFrom = page.to;
-    page.isClosed = true;
     page.pack();
   }
 

@@ -219,6 +219,8 @@ export class DurableQueue implements MessageQueue {
       this.#next - last.from < pageMessages &&
       (last.bytes + bytes <= pageBytes || last.live === 0);
     if (takesIt) return last;
+    // Later pages may leave memory before this one, which must not grow over them then.
+    if (last !== undefined) last.isClosed = true;
     if (last?.wasRead === false && this.#length >= LONG_PAGES * pageMessages) this.#ledger.pack(last);
     const page = new Page(this.#next, this.#ledger.bodies);
     this.#pages.push(page);
