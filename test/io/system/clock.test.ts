@@ -50,6 +50,8 @@ for (const [name, made] of CLOCKS) {
     });
     clock.soon(() => done.push(2));
     expect(done).toEqual([]);
+    // After a stall, the timer is due before the second turn.
+    await run(5);
     await run(5);
     expect(done).toEqual([1, 2, 3]);
   });
