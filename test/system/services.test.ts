@@ -148,27 +148,20 @@ test('a service begins again once when all new files of a repository are there: 
     await pair.client(active).post('/services', { type: 'move', name: 'scan', ...order });
     return (await seen()).includes(`scan ${passive} one one`) ? true : null;
   });
-  /** Resolves when both have been restarted for that generation and have read its files. */
-  const heeds = async (generation: number): Promise<void> => {
-    for (const [service, server] of [
-      ['report', active],
-      ['scan', passive],
-    ] as const) {
-      const { lines } = pair.server(server);
-      const told = await pair.server(server).line(new RegExp(`Service ${service} .*scripts ${generation}`));
-      await pair.server(server).line(new RegExp(`Service ${service} is starting here`), lines.indexOf(told));
-      const begins = lines.filter((line) => line.includes(`Service ${service} is starting here`)).length;
-      await pair.until('its first line', async () =>
-        (await seen()).filter((line) => line.startsWith(`${service} ${server}`)).length === begins
-          ? true
-          : null,
-      );
-    }
+  const read = async (text: string): Promise<void> => {
+    const lines = [`report ${active} ${text} ${text}`, `scan ${passive} ${text} ${text}`];
+    await pair.until(`both services with "${text}"`, async () => {
+      const found = await seen();
+      return lines.every((line) => found.includes(line)) ? true : null;
+    });
   };
+  // A service that has just started may get these files with a restart for the first generation.
   await save(active, 'two');
-  await heeds(2);
+  await read('two');
   await save(active, 'three');
-  await heeds(3);
+  await pair.server(active).line(/Service report .*scripts 3/);
+  await pair.server(passive).line(/Service scan .*scripts 3/);
+  await read('three');
   // Once, and never with half of the files.
   expect((await seen()).filter((line) => line.includes('three')).sort()).toEqual([
     `report ${active} three three`,
