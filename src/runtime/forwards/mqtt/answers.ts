@@ -38,7 +38,7 @@ const connectReason = (code: number): number =>
 export const refusesVersion = ({ code }: Connack): boolean =>
   connectReason(code) === REASON.unsupportedProtocolVersion;
 
-const TODO: Readonly<Record<number, string>> = {
+const ADVICE: Readonly<Record<number, string>> = {
   [REASON.badUserNameOrPassword]: 'Check user and passwordFile.',
   [REASON.notAuthorized]: 'Check user, passwordFile and the permissions at the other broker.',
   [REASON.clientIdentifierNotValid]: 'Set mqtt.clientId to a client ID that the other broker accepts.',
@@ -63,7 +63,7 @@ export function whyNotAccepted(
       why: `${where} refuses the connection (${said('connack', reason, reasonString)})`,
       todo: LATER.includes(reason)
         ? ''
-        : (TODO[reason] ?? 'Compare this forward with what the other broker allows.'),
+        : (ADVICE[reason] ?? 'Compare this forward with what the other broker allows.'),
     };
   if (qosMax >= Number(mqtt.qos)) return null;
   const todo =
