@@ -126,10 +126,10 @@ export class Ledger {
   pack(page: Page): void {
     const fresh = [...page.fresh()];
     if (fresh.length === 0 || fresh.some(({ message }) => message.refs > 1 || message.mayBeShared)) return;
-    const before = this.#freshBytes;
-    for (const paged of fresh) this.gone(paged);
-    page.freshBytes += before - this.#freshBytes;
-    this.#freshBytes = before;
+    for (const { message, bytes } of fresh) {
+      message.refs -= 1;
+      page.freshBytes += bytes + MESSAGE_MEMORY_BYTES;
+    }
     page.freshFrom = page.to;
     page.pack();
   }
