@@ -6,7 +6,7 @@
 /** Up to this size, pieces are copied together. A longer piece is cheaper to pass on as it is. */
 const COPY_BYTES_MAX = 16 * 1024;
 
-/** Those that were written to in this turn. They share one callback, because a crowd would need thousands. */
+/** The outputs that have bytes to send in this turn. One callback flushes them all. */
 const due: Outgoing[] = [];
 
 function flushDue(): void {
