@@ -25,6 +25,7 @@ import type {
   StoreView,
   TimeTold,
 } from '../../core/pair/index.ts';
+import { entryFrameBytes, entryFrameFrom } from './entry-frames.ts';
 import {
   is,
   isBytes,
@@ -44,13 +45,13 @@ const packr = new Packr({ useRecords: false });
 
 /** Encodes a frame. A body is only copied once. */
 export function frameBytes(frame: Frame): Buffer {
-  return packr.pack(frame);
+  return entryFrameBytes(frame) ?? packr.pack(frame);
 }
 
 /** Decodes a frame, whose body is a view of `bytes`. Null if they contain no frame. Never throws. */
 export function frameFrom(bytes: Buffer): Frame | null {
   try {
-    return readFrame(packr.unpack(bytes));
+    return entryFrameFrom(bytes) ?? readFrame(packr.unpack(bytes));
   } catch {
     return null;
   }

@@ -2,6 +2,8 @@
 import fc from 'fast-check';
 import { pack, Unpackr } from 'msgpackr';
 import { expect, test } from 'vitest';
+import { claimId, epoch, type Frame } from '../../../src/core/pair/index.ts';
+import { entryFrameFrom } from '../../../src/io/channel/entry-frames.ts';
 import { frameBytes, frameFrom, readFrame } from '../../../src/io/channel/frame-codec.ts';
 import { entriesFrame, sampleFrames } from './sample-frames.ts';
 
@@ -47,6 +49,53 @@ test('a body is not encoded: it lies in the bytes as it is, and comes out as a v
     expect(frame.body.buffer).toBe(bytes.buffer);
     expect(Buffer.compare(frame.body, body)).toBe(0);
   }
+});
+
+const whole = fc.oneof(fc.nat(), fc.maxSafeNat());
+const session = fc
+  .tuple(whole, fc.string({ unit: 'grapheme', maxLength: 40 }), fc.nat(2))
+  .map(([one, id, number]) => ({ epoch: epoch(one), claimId: claimId(id), number }));
+const frameOfEntry = fc
+  .tuple(session, whole, fc.option(fc.uint8Array({ maxLength: 300 })))
+  .map(([of, number, body]): Frame =>
+    body === null
+      ? { type: 'durable', session: of, seq: number }
+      : { type: 'entries', session: of, committed: number, body: Buffer.from(body) },
+  );
+
+/** Decodes as the earlier releases do. */
+function withoutShortcut(bytes: Buffer): Frame | null {
+  try {
+    return readFrame(new Unpackr({ useRecords: false }).unpack(bytes));
+  } catch {
+    return null;
+  }
+}
+
+test('the frames of an entry take the shortcut, and mean the same to every release', () => {
+  fc.assert(
+    fc.property(frameOfEntry, frameOfEntry, (frame, ofOtherSession) => {
+      const bytes = frameBytes(frame);
+      expect(entryFrameFrom(bytes)).toEqual(frame);
+      expect(withoutShortcut(bytes)).toEqual(frame);
+      expect(frameFrom(pack(frame))).toEqual(frame);
+      frameBytes(ofOtherSession);
+      expect(frameFrom(bytes)).toEqual(frame);
+    }),
+  );
+});
+
+test('the shortcut reads a damaged frame as msgpack does', () => {
+  fc.assert(
+    fc.property(frameOfEntry, fc.nat(), fc.nat(255), (frame, place, byte) => {
+      const bytes = frameBytes(frame);
+      const at = place % bytes.length;
+      const longer = Buffer.concat([bytes, Buffer.of(byte)]);
+      for (const damaged of [Buffer.from(bytes).fill(byte, at, at + 1), bytes.subarray(0, at), longer])
+        expect(frameFrom(damaged)).toEqual(withoutShortcut(damaged));
+    }),
+    { numRuns: 2_000 },
+  );
 });
 
 test('a frame with any field missing is refused', () => {
