@@ -3,9 +3,10 @@
  * operations gather for the next entry (group commit). An idle server writes immediately. Under load an entry waits up to a millisecond
  * for more operations, which then share its write, its sync and its frame. Source: PROTOCOL.md §2 Ack.
  */
-import { assert, ByteWriter, type Cancel, type Clock } from '../../base/index.ts';
+import { assert, ByteWriter, type Clock } from '../../base/index.ts';
 import { encodeOp, type Broker, type Op, type Outcome } from '../../core/broker/index.ts';
 import { openEntry, type Entry } from '../../core/replication/index.ts';
+import { Deadline } from './deadline.ts';
 
 /** A batch is closed at this size even while a write is in progress, so that no entry or frame grows without bound. */
 const BATCH_BYTES = 4 * 1024 * 1024;
@@ -65,7 +66,7 @@ export class Batches {
   /** A client is waiting for an operation in the open batch. */
   #isUrgent = false;
   /** The deadline for turning the open batch into an entry. */
-  #later: Readonly<{ at: number; cancel: Cancel }> | null = null;
+  readonly #later: Deadline;
   /** When the last entry was made. */
   #madeAt = -Infinity;
   /** Number of entries in a row that have followed each other closely. */
@@ -73,6 +74,7 @@ export class Batches {
 
   constructor(parts: BatchesParts) {
     this.#parts = parts;
+    this.#later = new Deadline(parts.clock, () => this.hurry());
   }
 
   /** Everything proposed was given to the journal. */
@@ -114,7 +116,7 @@ export class Batches {
   }
 
   hurry(): void {
-    this.#forgetLater();
+    this.#later.clear();
     if (this.#dones.length === 0) return;
     this.#isUrgent = true;
     this.#flushSoon();
@@ -141,19 +143,11 @@ export class Batches {
   /** The claim has ended: nothing more is written. */
   end(): void {
     this.#journal = 'over';
-    this.#forgetLater();
+    this.#later.stop();
   }
 
   #hurryAt(at: number): void {
-    if (this.#isUrgent || (this.#later !== null && this.#later.at <= at)) return;
-    const { clock } = this.#parts;
-    this.#forgetLater();
-    this.#later = { at, cancel: clock.after(Math.max(0, at - clock.now()), () => this.hurry()) };
-  }
-
-  #forgetLater(): void {
-    this.#later?.cancel();
-    this.#later = null;
+    if (!this.#isUrgent && at < this.#later.at) this.#later.set(at);
   }
 
   #add(op: Op, done: Done): void {
@@ -215,7 +209,7 @@ export class Batches {
     this.#dones = [];
     this.#steps = 0;
     this.#isUrgent = false;
-    this.#forgetLater();
+    this.#later.clear();
     const now = this.#parts.clock.now();
     this.#streak = now - this.#madeAt < STEADY_MS ? this.#streak + 1 : 0;
     this.#madeAt = now;

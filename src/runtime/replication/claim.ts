@@ -19,7 +19,7 @@ import {
 } from '../../core/pair/index.ts';
 import { epochAt, openEntry, sealEntry, type Entry } from '../../core/replication/index.ts';
 import { Batches, type Batch, type Company } from './batches.ts';
-import { unlessAnswered } from './patience.ts';
+import { Patience } from './patience.ts';
 import type { Replica } from './replica.ts';
 
 /** `inSync`: the stores that the record of the claim names. */
@@ -48,6 +48,7 @@ export class Claim {
   readonly #terms: ClaimTerms;
   readonly #own: StoreId;
   readonly batches: Batches;
+  readonly #patience: Patience;
   /** The last sealed entry, which the next one follows. */
   #newest: Readonly<{ seq: Seq; chain: number }>;
   #required: ReadonlySet<StoreId>;
@@ -70,7 +71,7 @@ export class Claim {
 
   /** The journal writer must be idle. */
   constructor(parts: ClaimParts, terms: ClaimTerms) {
-    const { replica, clock, company, mayPropose } = parts;
+    const { replica, clock, times, company, mayPropose, diskFailed } = parts;
     const { identity, journal } = replica.store;
     this.#parts = parts;
     this.#terms = terms;
@@ -78,6 +79,7 @@ export class Claim {
     this.#newest = { seq: journal.last.seq, chain: journal.lastChain };
     this.#firstSeq = seq(journal.last.seq + 1);
     this.#required = requiredSet(terms.inSync, []);
+    this.#patience = new Patience(clock, times.diskTimeoutMs, diskFailed);
     this.batches = new Batches({
       broker: replica.broker,
       clock,
@@ -115,6 +117,7 @@ export class Claim {
   end(): void {
     this.#isOver = true;
     this.#watch?.();
+    this.#patience.stop();
     this.batches.end();
     for (const resolve of this.#idle) resolve();
   }
@@ -190,19 +193,17 @@ export class Claim {
   }
 
   #write(batches: readonly Batch[]): void {
-    const { replica, clock, times, written, diskFailed } = this.#parts;
+    const { replica, clock, written } = this.#parts;
     const entries = batches.map(({ entry }) => entry);
     const newest = present(entries.at(-1), 'an entry to write');
     this.#pending.push(...batches);
     this.#peerSince ??= clock.now();
-    const answered = unlessAnswered(clock, times.diskTimeoutMs, () => {
-      if (!this.#isOver) diskFailed(`the disk has not answered for ${times.diskTimeoutMs} ms`);
-    });
+    this.#patience.wait();
     const bytes = entries.length === 1 ? newest.bytes : Buffer.concat(entries.map((entry) => entry.bytes));
     const append = replica.append(entries, bytes);
     written(entries);
     void append.then(() => {
-      answered();
+      this.#patience.answered();
       this.#stored(newest.seq);
     });
   }

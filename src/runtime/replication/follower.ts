@@ -20,7 +20,7 @@ import {
 } from '../../core/pair/index.ts';
 import { readEntries, type Entry } from '../../core/replication/index.ts';
 import type { Store } from '../../ports/index.ts';
-import { unlessAnswered } from './patience.ts';
+import { Patience } from './patience.ts';
 import type { Replica } from './replica.ts';
 import { SyncProgress, type SyncView } from './sync-progress.ts';
 import { asideText, storyOf, tailText } from './tail-story.ts';
@@ -41,8 +41,8 @@ export type FollowerParts = Readonly<{
    */
   adopt: (next: Store, keep: string | null) => Promise<void>;
   diskTimeoutMs: number;
-  /** Resolves when the disk can take more entries. */
-  room: () => Promise<void>;
+  /** Resolves when the disk can take more entries; null if it can now. */
+  room: () => Promise<void> | null;
 }>;
 
 /** Maximum number of chunks in one transaction, which blocks everything else while it inserts their keys and values. */
@@ -54,6 +54,7 @@ export class Follower {
   readonly #parts: FollowerParts;
   readonly #session: ReplicationSession;
   readonly #record: ArbitrationRecord;
+  readonly #patience: Patience;
   #isOver = false;
   /** The queue of work that changes the store, done in sequence. */
   #work: Promise<void> = Promise.resolve();
@@ -75,6 +76,7 @@ export class Follower {
     this.#parts = parts;
     this.#session = session;
     this.#record = record;
+    this.#patience = new Patience(parts.clock, parts.diskTimeoutMs, (why) => parts.replica.fail(why));
     this.#queue(() => this.#join());
   }
 
@@ -89,6 +91,7 @@ export class Follower {
     this.#progress = null;
     this.#received = [];
     await this.#work;
+    this.#patience.stop();
     const next = this.#next;
     this.#next = null;
     if (next !== null) await this.#parts.replica.abandonInstall(next.store);
@@ -118,8 +121,6 @@ export class Follower {
         this.#committed = seq(Math.max(this.#committed, frame.committed));
         if (!this.#isAppending) {
           this.#isAppending = true;
-          // Nothing is reported as durable until there is space, so the active server waits.
-          this.#queue(() => this.#answered(this.#parts.room()));
           this.#queue(() => this.#append());
         }
         return;
@@ -281,7 +282,11 @@ export class Follower {
 
   /** Appends everything received since the last sync, in one write. */
   async #append(): Promise<void> {
-    const { replica, send } = this.#parts;
+    const { replica, send, room } = this.#parts;
+    // Nothing is reported as durable until there is space, so the active server waits.
+    const waiting = room();
+    if (waiting !== null) await this.#answered(waiting);
+    if (this.#isOver) return;
     const parts = this.#received;
     this.#received = [];
     this.#isAppending = false;
@@ -301,12 +306,9 @@ export class Follower {
 
   /** Waits for `work`, and treats a disk that is not responding as failed. */
   async #answered(work: Promise<void>): Promise<void> {
-    const { replica, clock, diskTimeoutMs } = this.#parts;
-    const answered = unlessAnswered(clock, diskTimeoutMs, () =>
-      replica.fail(new Error(`the disk has not answered for ${diskTimeoutMs} ms`)),
-    );
+    this.#patience.wait();
     await work;
-    answered();
+    this.#patience.answered();
   }
 
   /**

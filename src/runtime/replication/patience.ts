@@ -3,7 +3,8 @@
  * pause (SIGSTOP, or a suspended virtual machine), timers fire immediately, before the disk's answers are read.
  * The process must not blame the disk for its own pause. Source: PROTOCOL.md §2 Ack.
  */
-import type { Cancel, Clock } from '../../base/index.ts';
+import type { Clock } from '../../base/index.ts';
+import { Deadline } from './deadline.ts';
 
 /**
  * The timeout is split into this many intervals. An interval that ends more than its own length late does not
@@ -11,21 +12,38 @@ import type { Cancel, Clock } from '../../base/index.ts';
  */
 const BEATS = 4;
 
-/** Calls `tooLong` once, at or shortly after `ms` milliseconds, unless it is cancelled first. */
-export function unlessAnswered(clock: Clock, ms: number, tooLong: () => void): Cancel {
-  const beatMs = ms / BEATS;
-  let left = BEATS;
-  let due = 0;
-  let cancel: Cancel = () => undefined;
-  const wait = (): void => {
-    due = clock.now() + beatMs;
-    cancel = clock.after(beatMs, beat);
-  };
-  const beat = (): void => {
-    if (clock.now() - due <= beatMs) left -= 1;
-    if (left === 0) tooLong();
-    else wait();
-  };
-  wait();
-  return () => cancel();
+/** Watches one disk operation at a time. */
+export class Patience {
+  readonly #clock: Clock;
+  readonly #beatMs: number;
+  readonly #beat: Deadline;
+  #left = 0;
+
+  /** Calls `tooLong` once, at or shortly after `ms` milliseconds of waiting. */
+  constructor(clock: Clock, ms: number, tooLong: (why: string) => void) {
+    this.#clock = clock;
+    this.#beatMs = ms / BEATS;
+    this.#beat = new Deadline(clock, (lateMs) => {
+      if (lateMs <= this.#beatMs) this.#left -= 1;
+      if (this.#left === 0) tooLong(`the disk has not answered for ${ms} ms`);
+      else this.#nextBeat();
+    });
+  }
+
+  wait(): void {
+    this.#left = BEATS;
+    this.#nextBeat();
+  }
+
+  answered(): void {
+    this.#beat.clear();
+  }
+
+  stop(): void {
+    this.#beat.stop();
+  }
+
+  #nextBeat(): void {
+    this.#beat.set(this.#clock.now() + this.#beatMs);
+  }
 }

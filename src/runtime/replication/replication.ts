@@ -312,10 +312,10 @@ export class Replication {
           seeShare: hooks.seeShare,
           takeOverFormats: () => this.formats.follow(hooks.peer()?.uses ?? replica.store.uses),
           diskTimeoutMs: times.diskTimeoutMs,
-          room: async () => {
-            await this.#checkpointer.room();
-            await this.#room?.told();
-          },
+          room: () =>
+            this.#checkpointer.isBehind() || this.#room?.hasToTell === true
+              ? this.#checkpointer.room().then(() => this.#room?.told())
+              : null,
           adopt: async (next, keep) => {
             await this.#checkpointer.pause();
             await replica.adopt(next, keep);

@@ -111,6 +111,11 @@ export class RoomKeeping {
     looked();
   }
 
+  /** False if `told` would not wait. */
+  get hasToTell(): boolean {
+    return this.isInDoubt || this.#shortSince !== null;
+  }
+
   /**
    * For the follower. Resolves when the peer has had time to learn of a shortage here, and so sends no more than
    * fits.

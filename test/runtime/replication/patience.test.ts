@@ -1,7 +1,7 @@
 /** How long a server waits for its own disk. Source: PROTOCOL.md §2 Ack. */
 import { expect, test } from 'vitest';
 import type { Clock } from '../../../src/base/index.ts';
-import { unlessAnswered } from '../../../src/runtime/replication/patience.ts';
+import { Patience } from '../../../src/runtime/replication/patience.ts';
 
 /**
  * Time that passes when the test says so: `lived` in small steps, and `paused` in a single one, as for a
@@ -9,7 +9,12 @@ import { unlessAnswered } from '../../../src/runtime/replication/patience.ts';
  */
 class HandClock implements Clock {
   #now = 0;
+  started = 0;
   #timers: { due: number; act: () => void }[] = [];
+
+  get pending(): number {
+    return this.#timers.length;
+  }
 
   now(): number {
     return this.#now;
@@ -21,6 +26,7 @@ class HandClock implements Clock {
 
   after(ms: number, act: () => void): () => void {
     const timer = { due: this.#now + ms, act };
+    this.started += 1;
     this.#timers.push(timer);
     return () => (this.#timers = this.#timers.filter((other) => other !== timer));
   }
@@ -41,10 +47,17 @@ class HandClock implements Clock {
   }
 }
 
+/** Starts to wait for a second. `told` gets the times of the reports. */
+function waiting(clock: Clock): { patience: Patience; told: number[] } {
+  const told: number[] = [];
+  const patience = new Patience(clock, 1_000, () => told.push(clock.now()));
+  patience.wait();
+  return { patience, told };
+}
+
 test('a disk that does not answer is told once, after the bound and not long after (Ack)', () => {
   const clock = new HandClock();
-  const told: number[] = [];
-  unlessAnswered(clock, 1_000, () => told.push(clock.now()));
+  const { told } = waiting(clock);
   clock.lived(999);
   expect(told).toEqual([]);
   clock.lived(2_000);
@@ -53,10 +66,9 @@ test('a disk that does not answer is told once, after the bound and not long aft
 
 test('a disk that has answered is never told of (Ack)', () => {
   const clock = new HandClock();
-  const told: number[] = [];
-  const answered = unlessAnswered(clock, 1_000, () => told.push(clock.now()));
+  const { told, patience } = waiting(clock);
   clock.lived(900);
-  answered();
+  patience.answered();
   clock.lived(2_000);
   expect(told).toEqual([]);
 });
@@ -65,12 +77,11 @@ test.each([0, 10, 990])(
   'a process that was paused after %i ms of waiting, for far longer than the bound, takes what came meanwhile first (Ack)',
   (livedMs) => {
     const clock = new HandClock();
-    const told: number[] = [];
-    const answered = unlessAnswered(clock, 1_000, () => told.push(clock.now()));
+    const { told, patience } = waiting(clock);
     clock.lived(livedMs);
     clock.paused(45_000);
     expect(told).toEqual([]);
-    answered();
+    patience.answered();
     clock.lived(2_000);
     expect(told).toEqual([]);
   },
@@ -78,9 +89,28 @@ test.each([0, 10, 990])(
 
 test('a disk that still does not answer after a pause is told of, too (Ack)', () => {
   const clock = new HandClock();
-  const told: number[] = [];
-  unlessAnswered(clock, 1_000, () => told.push(clock.now()));
+  const { told } = waiting(clock);
   clock.paused(45_000);
   clock.lived(1_000);
   expect(told).toEqual([46_000]);
+});
+
+test('each write gets the whole time, and many writes share a timer (Ack)', () => {
+  const clock = new HandClock();
+  const { told, patience } = waiting(clock);
+  for (let write = 0; write < 1_100; write += 1) {
+    clock.lived(1);
+    patience.answered();
+    patience.wait();
+  }
+  expect(clock.started).toBeLessThan(10);
+  clock.lived(2_000);
+  expect(told).toEqual([2_100]);
+});
+
+test('no timer is left after the stop', () => {
+  const clock = new HandClock();
+  const { patience } = waiting(clock);
+  patience.stop();
+  expect(clock.pending).toBe(0);
 });
