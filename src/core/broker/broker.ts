@@ -165,6 +165,11 @@ export class Broker {
     return !this.#state.ledger.leftovers.isEmpty;
   }
 
+  /** True if `changes` would mostly return messages that wait far back in their queues. */
+  get isMostlyBacklog(): boolean {
+    return this.#state.ledger.isMostlyBacklog;
+  }
+
   /**
    * Returns equal digests for equal durable states, however much of them is stored. Reads the whole state, so
    * use it for checks only.

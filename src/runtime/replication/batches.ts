@@ -147,7 +147,7 @@ export class Batches {
   }
 
   #hurryAt(at: number): void {
-    if (!this.#isUrgent && at < this.#later.at) this.#later.set(at);
+    if (!this.#isUrgent) this.#later.setUnlessEarlier(at);
   }
 
   #add(op: Op, done: Done): void {

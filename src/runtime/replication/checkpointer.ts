@@ -4,7 +4,8 @@
  * Queued messages stay in memory until a checkpoint has stored them. If too much arrives during a checkpoint,
  * publishers wait. Source: PROTOCOL.md §1 (state), §5 (trimming).
  */
-import type { Cancel, Clock } from '../../base/index.ts';
+import type { Clock } from '../../base/index.ts';
+import { Deadline } from './deadline.ts';
 import type { Replica } from './replica.ts';
 
 export type CheckpointTimes = Readonly<{
@@ -18,8 +19,11 @@ export type CheckpointTimes = Readonly<{
   freshBytesMax: number;
 }>;
 
-/** Shortens the interval while removed queues have left data to delete, or while publishers wait for disk space. */
-const TIDYING_PART = 1 / 20;
+/**
+ * Shortens the interval while removed queues have left data to delete, while publishers wait for disk space, and while
+ * a backlog grows. A backlog must be written anyway, and one large sync would hold up the journal on the same disk.
+ */
+const EARLY_PART = 1 / 20;
 
 export class Checkpointer {
   readonly #replica: Replica;
@@ -27,7 +31,7 @@ export class Checkpointer {
   readonly #times: CheckpointTimes;
   /** Called when checkpoints have caught up. */
   readonly #caughtUp: () => void;
-  #timer: Cancel | null = null;
+  readonly #due: Deadline;
   #underWay: Promise<void> | null = null;
   /** The next checkpoint, if a caller is waiting for it. */
   #following: Promise<void> | null = null;
@@ -49,6 +53,7 @@ export class Checkpointer {
     this.#clock = clock;
     this.#times = times;
     this.#caughtUp = caughtUp;
+    this.#due = new Deadline(clock, () => void (this.#underWay ?? this.#begin()));
     this.resume();
   }
 
@@ -96,8 +101,7 @@ export class Checkpointer {
    */
   async pause(): Promise<void> {
     this.#isClosed = true;
-    this.#timer?.();
-    this.#timer = null;
+    this.#due.stop();
     await this.#underWay;
   }
 
@@ -110,20 +114,19 @@ export class Checkpointer {
   #schedule(): void {
     if (this.#isClosed || this.#hasFailed) return;
     const { intervalMs, bytesMax, freshBytesMax } = this.#times;
-    const { freshBytes, hasLeftovers } = this.#replica.broker;
+    const { freshBytes, hasLeftovers, isMostlyBacklog } = this.#replica.broker;
     const bytes = this.#bytes + this.#replica.store.state.readBytes - this.#readAt;
     if (bytes >= bytesMax || freshBytes >= freshBytesMax) void (this.#underWay ?? this.#begin());
-    else if (hasLeftovers || (this.isSparing && this.#bytes > 0)) this.#after(intervalMs * TIDYING_PART);
+    else if (hasLeftovers || isMostlyBacklog || (this.isSparing && this.#bytes > 0)) this.#after(intervalMs * EARLY_PART);
     else if (this.#bytes > 0) this.#after(intervalMs);
   }
 
   #after(ms: number): void {
-    this.#timer ??= this.#clock.after(ms, () => void (this.#underWay ?? this.#begin()));
+    this.#due.setUnlessEarlier(this.#clock.now() + ms);
   }
 
   #begin(): Promise<void> {
-    this.#timer?.();
-    this.#timer = null;
+    this.#due.stop();
     const begun = this.#write().finally(() => {
       this.#underWay = null;
       this.#schedule();

@@ -17,17 +17,17 @@ export class Deadline {
     this.#act = act;
   }
 
-  /** Infinity if no time is set. */
-  get at(): number {
-    return this.#at;
-  }
-
   set(at: number): void {
     this.#at = at;
     if (at >= this.#timerAt) return;
     this.#cancel();
     this.#timerAt = at;
     this.#cancel = this.#clock.after(Math.max(0, at - this.#clock.now()), () => this.#expired());
+  }
+
+  /** Keeps an earlier time that is already set. */
+  setUnlessEarlier(at: number): void {
+    if (at < this.#at) this.set(at);
   }
 
   clear(): void {

@@ -26,6 +26,9 @@ type Held = Readonly<{ message: Message; bytes: number }>;
 /** Approximate memory that a message uses in addition to its payload. */
 const MESSAGE_MEMORY_BYTES = 300;
 
+/** Fewer pages are not worth the syncs of an early checkpoint. */
+const BACKLOG_PAGES_MIN = 8;
+
 export class Ledger {
   readonly reader: StateReader;
   readonly sizes: PagingSizes;
@@ -44,6 +47,8 @@ export class Ledger {
   #written: Readonly<{ page: Page; owner: PageOwner; isFarBack: boolean }>[] = [];
   #writtenBytes = 0;
   #freshBytes = 0;
+  /** What was added to backlogs since the last checkpoint. */
+  #backlog = { pages: 0, bytes: 0 };
 
   constructor(reader: StateReader, sizes: PagingSizes) {
     this.reader = reader;
@@ -66,6 +71,12 @@ export class Ledger {
   /** Approximate memory used by queued messages. */
   get memoryBytes(): number {
     return this.#freshBytes + this.#writtenBytes + this.cache.bytes + this.bodies.memoryBytes;
+  }
+
+  /** True if most of what the next checkpoint would write are pages of backlogs, so that waiting saves little. */
+  get isMostlyBacklog(): boolean {
+    const { pages, bytes } = this.#backlog;
+    return pages >= Math.max(BACKLOG_PAGES_MIN, this.#touched.size) && 2 * bytes >= this.#freshBytes;
   }
 
   /** Registers a part that has changes for the next checkpoint. */
@@ -131,7 +142,15 @@ export class Ledger {
       page.freshBytes += bytes + MESSAGE_MEMORY_BYTES;
     }
     page.freshFrom = page.to;
+    page.isFarBack = true;
     page.pack();
+  }
+
+  /** Counts a closed page at the end of a backlog. It will still be there at the next checkpoint. */
+  backlogged(page: Page): void {
+    page.isFarBack = true;
+    this.#backlog.pages += 1;
+    this.#backlog.bytes += page.memoryBytes;
   }
 
   /** Stops counting a page that was packed by `pack`. */
@@ -145,7 +164,8 @@ export class Ledger {
    * the checkpoint is durable.
    */
   written(page: Page, owner: PageOwner): void {
-    this.#written.push({ page, owner, isFarBack: page.freshBytes > 0 });
+    this.#written.push({ page, owner, isFarBack: page.isFarBack });
+    page.isFarBack = false;
     this.#writtenBytes += page.memoryBytes;
     this.pageGone(page);
   }
@@ -162,6 +182,7 @@ export class Ledger {
   take(): Change[] {
     for (const part of this.#touched) part.collect();
     this.#touched.clear();
+    this.#backlog = { pages: 0, bytes: 0 };
     for (const change of this.leftovers.collect(this.#checkpoint, this.#durable)) this.#changes.push(change);
     for (const change of this.bodies.collect(this.#checkpoint)) this.#changes.push(change);
     this.#checkpoint += 1;
@@ -177,8 +198,10 @@ export class Ledger {
     for (const { page, owner, isFarBack } of this.#written) {
       if (page.isGone || page.changedIn > this.#durable) continue;
       // The end of a long queue is not read soon, and would only push other pages out of the cache.
-      if (page.live === 0 || isFarBack) owner.forget(page);
-      else this.cache.keep(page, owner);
+      if (page.live === 0 || isFarBack) {
+        owner.forget(page);
+        page.release();
+      } else this.cache.keep(page, owner);
     }
     this.#written = [];
     this.#writtenBytes = 0;

@@ -19,7 +19,7 @@
  *
  *     CHANGED   `DurableQueue` has it among its changed pages; `changedIn` is the next checkpoint
  *     TAKEN     `Ledger` waits for the checkpoint that `changedIn` names; `isStored`, and `isClosed` if it is not small
- *     CACHED    `PageCache` may drop it; a page that was packed at the end of a long queue skips this state
+ *     CACHED    `PageCache` may drop it; a page at the end of a long queue skips this state
  */
 import { present } from '../../../base/index.ts';
 import type { Bodies } from './bodies.ts';
@@ -38,6 +38,8 @@ export class Page {
   freshFrom: number;
   /** What the page counts for in `Ledger.freshBytes`, if it was packed before a checkpoint took it. */
   freshBytes = 0;
+  /** True from the time the page fills up at the end of a long queue until a checkpoint takes it. */
+  isFarBack = false;
   /** True if the stored state has a key for the page, or will have one after the checkpoint in progress. */
   isStored = false;
   /** The checkpoint that stores the latest change. */
@@ -123,7 +125,7 @@ export class Page {
   remove(paged: PagedMessage, isOldest: boolean): void {
     this.#changing()[paged.number - this.from] = null;
     this.live -= 1;
-    if (!isOldest) this.#packed = null;
+    if (!isOldest || this.live === 0) this.#packed = null;
   }
 
   /** A snapshot of the messages, unaffected by later changes. */
@@ -158,6 +160,15 @@ export class Page {
     this.#slots = null;
     this.#wasRead = false;
     return this.#packed;
+  }
+
+  /**
+   * Frees the messages of a page that its queue has forgotten. V8's hash tables keep deleted entries alive until the next
+   * full collection, and with them the page.
+   */
+  release(): void {
+    this.#slots = null;
+    this.#packed = null;
   }
 
   /** Returns the messages for a change. */

@@ -29,6 +29,8 @@ const SMALL_PART = 1 / 8;
  * the garbage collector would have to copy it, which costs more than to pack and unpack it.
  */
 const LONG_PAGES = 4;
+/** A long queue is a backlog from this many pages on. A reader that only lags for a moment does not get there. */
+const BACKLOG_PAGES = 64;
 
 export class DurableQueue implements MessageQueue {
   readonly place: Place;
@@ -221,7 +223,10 @@ export class DurableQueue implements MessageQueue {
     if (takesIt) return last;
     // Later pages may leave memory before this one, which must not grow over them then.
     if (last !== undefined) last.isClosed = true;
-    if (last?.wasRead === false && this.#length >= LONG_PAGES * pageMessages) this.#ledger.pack(last);
+    if (last?.wasRead === false && this.#length >= LONG_PAGES * pageMessages) {
+      this.#ledger.pack(last);
+      if (this.#length >= BACKLOG_PAGES * pageMessages) this.#ledger.backlogged(last);
+    }
     const page = new Page(this.#next, this.#ledger.bodies);
     this.#pages.push(page);
     return page;
