@@ -10,7 +10,7 @@ export function textSize(text: string): number {
   return length;
 }
 
-/** Writes the text, and returns the position after it. `size`: the result of `textSize`. */
+/** Writes the text, and returns the position after it. `size`: the result of `textSize`, or less to cut a long text. */
 export function putText(bytes: Buffer, text: string, size: number, at: number): number {
   if (text.length > SHORT || size !== text.length) return at + bytes.write(text, at, size, 'utf8');
   for (let n = 0; n < size; n += 1) bytes[at + n] = text.charCodeAt(n);

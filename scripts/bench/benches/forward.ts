@@ -3,30 +3,30 @@ import { spawn } from 'node:child_process';
 import { writeFile } from 'node:fs/promises';
 import { constants, setPriority } from 'node:os';
 import { join } from 'node:path';
+import { otherServer, type ServerName } from '../../../src/core/pair/index.ts';
 import type { ForwardSight } from '../../../src/runtime/forwards/index.ts';
 import { freePort } from '../../../test/ports.ts';
+import type { PairUnderTest } from '../../../test/system/pair.ts';
 import type { Bench } from '../bench.ts';
 import { endpointsFrom, unstartedPair } from '../brokers.ts';
-import { isSound, startLoad, type LoadReport, type RunningLoad } from '../load.ts';
+import { isSound, startLoad } from '../load.ts';
 import { publishAll } from '../mqtt-load.ts';
 import { memoryMiB } from '../processes.ts';
 import type { Sample } from '../report.ts';
-import { after, type Point, type Session } from '../session.ts';
+import { after, type Session } from '../session.ts';
 
 const FILLERS = 4;
 const IN_FLIGHT = 1_000;
-const DAY_SECONDS = 86_400;
 /** Not measured, because the connections are still new. */
-const SETTLING_SECONDS = 3;
-/** Share of the clients that are measured. They connect for each run, while the others stay as in a plant. */
-const MEASURED_PART = 1 / 5;
+const SETTLING_SECONDS = 5;
+const MEASURED_SECONDS = 15;
 
 export const forward: Bench = {
   name: 'forward',
   question:
     'What do publishers notice while a forward sends a long backlog, and how much memory does that take?',
   setup:
-    'A pair forwards everything to a Mosquitto, with QoS 1 and 1,000 messages in flight. Each client publishes one message of 256 B per second. A fifth of them connect for each run and are measured, and the others stay connected. They are measured without a backlog first. Then the forward is paused and its queue is filled, and both servers are restarted. Then they are measured in turns while it is paused and while it sends, for 20 s each. At the end, it sends the rest without them. Mosquitto has the lowest priority, because it would run on another machine. Memory is the anonymous memory of the active server.',
+    'Two pairs forward everything to a Mosquitto, with QoS 1 and 1,000 messages in flight. One of them is paused while its queue is filled, and is then restarted. Then the pairs are measured in turns, for 15 s each, while the other is idle. Each client publishes one message of 256 B per second. At the end, the rest of the backlog is sent without clients. Mosquitto has the lowest priority, because it would run on another machine. Memory is the anonymous memory of the active server.',
   unit: 'ms, messages per second, MiB',
   columns: {
     'ack p50': 'ms',
@@ -37,128 +37,151 @@ export const forward: Bench = {
   },
   needsBuild: true,
   takesOthers: false,
-  runs: 5,
-  aims: [{ point: 'backlog, sending', figure: 'ack p99', max: 1.1, times: 'no backlog' }],
+  runs: 11,
+  aims: [
+    { point: 'backlog, sending', figure: 'ack p99', max: 1.1, times: 'no backlog' },
+    { point: 'backlog, sending', figure: 'memory', max: 1.1, times: 'no backlog' },
+  ],
   options: {
     messages: { default: '10000000', text: 'number of messages in the backlog' },
     clients: { default: '2000', text: 'number of clients that publish' },
   },
   async run(session) {
-    const office = { from: '#', to: `mqtt://127.0.0.1:${await mosquitto(session)}`, inFlightMax: IN_FLIGHT };
-    const { pair } = await unstartedPair(session, [`forwards=${JSON.stringify({ office })}`]);
-    let { active, passive } = await pair.startBoth();
-    const order = (type: 'pause' | 'resume'): Promise<unknown> =>
-      pair.client(active).post('/forwards', { type, name: 'office', why: 'a benchmark' });
-    const sight = async (): Promise<ForwardSight> => {
-      const [found] = (await pair.client(active).status())?.forwards ?? [];
-      if (found === undefined || found.state === 'stands by')
-        throw new Error(`a failover\n${pair.transcript()}`);
-      return found;
-    };
-    /** `work` calls `mark` when the measured time begins, and when it ends. */
-    const watched = async (work: (mark: () => void) => Promise<Sample['figures']>): Promise<Sample> => {
-      let memory = 0;
-      const timer = setInterval(
-        () => (memory = Math.max(memory, memoryMiB(pair.server(active).pid, 'RssAnon'))),
-        200,
-      );
-      const marks: Promise<ForwardSight & { at: number }>[] = [];
-      const mark = (): void =>
-        void marks.push(sight().then((found) => ({ ...found, at: performance.now() })));
-      const figures = await work(mark).finally(() => clearInterval(timer));
-      const [first, last] = await Promise.all(marks);
-      if (first === undefined || last === undefined) throw new Error('the measured time was not marked');
-      const forwarded = ((last.sent - first.sent) * 1000) / (last.at - first.at);
-      return { figures: { ...figures, forwarded, queued: last.waiting, memory } };
-    };
-    const clients = session.either(session.number('clients'), 100);
-    const measured = Math.ceil(clients * MEASURED_PART);
-    let acknowledged = 0;
-    const publishing = (
-      count: number,
-      seconds: number,
-      more: readonly string[],
-      marked: () => void,
-    ): RunningLoad => {
-      const warmup = ['--open', '--warmup', session.either(SETTLING_SECONDS, 0)];
-      const traffic = {
-        endpoints: endpointsFrom(pair, active),
-        publishers: count,
-        subscribers: 0,
-        rate: count,
-        seconds,
-      };
-      return startLoad(session, { more: [...warmup, ...more], ...traffic }, marked);
-    };
-    const counted = (found: LoadReport): LoadReport => {
-      if (!isSound(found)) process.exitCode = 1;
-      acknowledged += found.acked;
-      return found;
-    };
-    const amongOthers = async (points: readonly Point[]): Promise<void> => {
-      const names = ['--id', 'other', '--prefix', 'other'];
-      const others = await new Promise<RunningLoad>((resolve, reject) => {
-        const load = publishing(clients - measured, DAY_SECONDS, names, () => resolve(load));
-        load.report.catch(reject);
-      });
-      await session.warmedUp(points);
-      counted(await others.finish());
-    };
-    /** `orders`: for the start and the end of the measured time. The clients publish before and after it. */
-    const point = (name: string, orders: readonly ('pause' | 'resume')[] = []): Point => ({
-      name,
-      measure: () =>
-        watched(async (mark) => {
-          const given: Promise<unknown>[] = [];
-          const found = await publishing(measured, session.either(20, 1), [], () => {
-            mark();
-            const type = orders[given.length];
-            if (type !== undefined) given.push(order(type));
-          }).report;
-          await Promise.all(given);
-          const { p50, p99 } = counted(found).ackMs;
-          return { 'ack p50': p50, 'ack p99': p99 };
-        }),
-    });
-
-    await pair.until('the forward', async () => ((await sight()).state === 'runs' ? true : null));
-    await amongOthers([point('no backlog')]);
-    await order('pause');
-    const count = Math.ceil(session.either(session.number('messages'), 50_000) / FILLERS);
-    const fill = { topic: 'night', size: 256, count, window: 500 };
-    const filled = (): Promise<void> =>
-      publishAll(pair.ports[active].mqtt, fill, (more) => (acknowledged += more));
+    const to = `mqtt://127.0.0.1:${await mosquitto(session)}`;
+    const behind = await ForwardingPair.started(session, 'behind', to);
+    await behind.order('pause');
     session.tell('filling the queue');
-    const filling = await watched(async (mark) => {
-      mark();
-      await Promise.all(Array.from({ length: FILLERS }, filled));
-      mark();
-      return {};
-    });
-    session.report.add('filling at full speed', filling);
-    const before = await sight();
+    const count = session.either(session.number('messages'), 50_000);
+    session.report.add('filling at full speed', await behind.filled(count));
     // A real backlog grows for hours. The memory that this flood has needed must not count for it.
-    for (const server of [passive, active].map((name) => pair.server(name))) {
+    await behind.restart();
+    const level = await ForwardingPair.started(session, 'level', to);
+    await session.warmedUp([
+      { name: 'no backlog', measure: () => level.withClients() },
+      {
+        name: 'backlog, sending',
+        measure: async () => {
+          await behind.order('resume');
+          return behind.withClients().finally(() => behind.order('pause'));
+        },
+      },
+    ]);
+    await behind.order('resume');
+    session.report.add('the rest, without clients', await behind.emptied());
+    const { sent, dropped, aside } = await behind.sight();
+    session.tell(`${behind.acknowledged} acknowledged, ${sent} confirmed by Mosquitto`);
+    if (sent < behind.acknowledged || dropped + aside > 0) process.exitCode = 1;
+  },
+};
+
+/** A pair that forwards everything. */
+class ForwardingPair {
+  acknowledged = 0;
+  readonly #session: Session;
+  readonly #pair: PairUnderTest;
+  /** The name of the forward. */
+  readonly #name: string;
+  #active: ServerName = 'primary';
+  #sentBeforeRestart = 0;
+
+  private constructor(session: Session, pair: PairUnderTest, name: string) {
+    this.#session = session;
+    this.#pair = pair;
+    this.#name = name;
+  }
+
+  static async started(session: Session, name: string, to: string): Promise<ForwardingPair> {
+    const forwards = { [name]: { from: '#', to, inFlightMax: IN_FLIGHT } };
+    const { pair } = await unstartedPair(session, [`forwards=${JSON.stringify(forwards)}`]);
+    const started = new ForwardingPair(session, pair, name);
+    await started.#start('runs');
+    return started;
+  }
+
+  /** The forward must be paused. */
+  async restart(): Promise<void> {
+    this.#sentBeforeRestart = (await this.sight()).sent;
+    for (const name of [otherServer(this.#active), this.#active]) {
+      const server = this.#pair.server(name);
       server.kill('SIGTERM');
       await server.ended;
     }
-    ({ active, passive } = await pair.startBoth());
-    await pair.until('the paused forward', () => sight().catch(() => null));
-    await amongOthers([point('backlog, paused'), point('backlog, sending', ['resume', 'pause'])]);
-    await order('resume');
-    const rest = await watched(async (mark) => {
+    await this.#start('paused');
+  }
+
+  order(type: 'pause' | 'resume'): Promise<unknown> {
+    return this.#pair.client(this.#active).post('/forwards', { type, name: this.#name, why: 'a benchmark' });
+  }
+
+  async sight(): Promise<ForwardSight> {
+    const [found] = (await this.#pair.client(this.#active).status())?.forwards ?? [];
+    if (found === undefined || found.state === 'stands by')
+      throw new Error(`a failover\n${this.#pair.transcript()}`);
+    return { ...found, sent: this.#sentBeforeRestart + found.sent };
+  }
+
+  filled(count: number): Promise<Sample> {
+    const fill = { topic: 'night', size: 256, count: Math.ceil(count / FILLERS), window: 500 };
+    const filler = (): Promise<void> =>
+      publishAll(this.#pair.ports[this.#active].mqtt, fill, (more) => (this.acknowledged += more));
+    return this.#watched(async (mark) => {
       mark();
-      while ((await sight()).waiting > 0) await after(500);
+      await Promise.all(Array.from({ length: FILLERS }, filler));
       mark();
       return {};
     });
-    session.report.add('the rest, without clients', rest);
-    const { sent: since, dropped, aside } = await sight();
-    const sent = before.sent + since;
-    session.tell(`${acknowledged} acknowledged, ${sent} confirmed by Mosquitto`);
-    if (sent < acknowledged || dropped + aside > 0) process.exitCode = 1;
-  },
-};
+  }
+
+  withClients(): Promise<Sample> {
+    const session = this.#session;
+    const clients = session.either(session.number('clients'), 100);
+    const traffic = {
+      endpoints: endpointsFrom(this.#pair, this.#active),
+      publishers: clients,
+      subscribers: 0,
+      rate: clients,
+      seconds: session.either(MEASURED_SECONDS, 1),
+      more: ['--open', '--warmup', session.either(SETTLING_SECONDS, 0)],
+    };
+    return this.#watched(async (mark) => {
+      const found = await startLoad(session, traffic, mark).report;
+      if (!isSound(found)) process.exitCode = 1;
+      this.acknowledged += found.acked;
+      return { 'ack p50': found.ackMs.p50, 'ack p99': found.ackMs.p99 };
+    });
+  }
+
+  emptied(): Promise<Sample> {
+    return this.#watched(async (mark) => {
+      mark();
+      while ((await this.sight()).waiting > 0) await after(500);
+      mark();
+      return {};
+    });
+  }
+
+  async #start(state: ForwardSight['state']): Promise<void> {
+    this.#active = (await this.#pair.startBoth()).active;
+    await this.#pair.until('the forward', async () =>
+      (await this.sight().catch(() => null))?.state === state ? true : null,
+    );
+  }
+
+  /** `work` calls `mark` when the measured time begins, and when it ends. */
+  async #watched(work: (mark: () => void) => Promise<Sample['figures']>): Promise<Sample> {
+    const { pid } = this.#pair.server(this.#active);
+    let memory = 0;
+    const timer = setInterval(() => (memory = Math.max(memory, memoryMiB(pid, 'RssAnon'))), 200);
+    const marks: Promise<ForwardSight & { at: number }>[] = [];
+    const mark = (): void =>
+      void marks.push(this.sight().then((found) => ({ ...found, at: performance.now() })));
+    const figures = await work(mark).finally(() => clearInterval(timer));
+    const [first, last] = await Promise.all(marks);
+    if (first === undefined || last === undefined) throw new Error('the measured time was not marked');
+    const forwarded = ((last.sent - first.sent) * 1000) / (last.at - first.at);
+    return { figures: { ...figures, forwarded, queued: last.waiting, memory } };
+  }
+}
 
 /** Starts a Mosquitto for the time of the session, and returns its port. */
 async function mosquitto(session: Session): Promise<number> {

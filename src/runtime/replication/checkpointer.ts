@@ -117,7 +117,8 @@ export class Checkpointer {
     const { freshBytes, hasLeftovers, isMostlyBacklog } = this.#replica.broker;
     const bytes = this.#bytes + this.#replica.store.state.readBytes - this.#readAt;
     if (bytes >= bytesMax || freshBytes >= freshBytesMax) void (this.#underWay ?? this.#begin());
-    else if (hasLeftovers || isMostlyBacklog || (this.isSparing && this.#bytes > 0)) this.#after(intervalMs * EARLY_PART);
+    else if (hasLeftovers || isMostlyBacklog || (this.isSparing && this.#bytes > 0))
+      this.#after(intervalMs * EARLY_PART);
     else if (this.#bytes > 0) this.#after(intervalMs);
   }
 

@@ -298,6 +298,36 @@ test('packed pages of a long queue count as unsaved until they are settled, and 
   expect(store.entries().filter(({ key }) => key[0] === PAGE)).toEqual([]);
 });
 
+test('the end of a backlog asks for an early checkpoint, and leaves memory with it, also if its messages are shared', () => {
+  const { committer, store } = reader({ ...TINY_PAGES, memoryBytes: 1e6 });
+  const { broker } = committer;
+  committer.commit(open('b', { queue: roomFor(1e6) }), subscribe('b', '#', 2), ...published(190));
+  expect(broker.isMostlyBacklog).toBe(false);
+  committer.commit(...published(10, 190));
+  store.checkpoint(broker);
+  const before = broker.stats().queuedMemoryBytes;
+  committer.commit(...published(3, 200));
+  expect(broker.isMostlyBacklog).toBe(false);
+  committer.commit(...published(297, 203));
+  expect(broker.isMostlyBacklog).toBe(true);
+  store.checkpoint(broker);
+  expect(broker.isMostlyBacklog).toBe(false);
+  expect(broker.stats().queuedMemoryBytes - before).toBeLessThan(5_000);
+  for (const name of ['a', 'b'])
+    expect(numbersOf(committer, name)).toEqual(published(500).map((_, n) => `${n}:m${n}`));
+});
+
+test('a backlog asks for no early checkpoint if more queues than pages would be written', () => {
+  const { committer, store } = reader();
+  const others = Array.from({ length: 20 }, (_, n) => `other ${n}`);
+  committer.commit(...others.flatMap((name) => [open(name), subscribe(name, 'all')]), ...published(200));
+  store.checkpoint(committer.broker);
+  committer.commit(publish('all', 'm'), ...published(45, 200));
+  expect(committer.broker.isMostlyBacklog).toBe(false);
+  committer.commit(...published(45, 245));
+  expect(committer.broker.isMostlyBacklog).toBe(true);
+});
+
 test('a small page does not grow over a later one that has left memory', () => {
   const { committer, store } = reader({ ...TINY_PAGES, pageMessages: 8, pageBytes: 800, memoryBytes: 1e6 });
   const [small, large] = [publish('x', 's'), publish('x', 'l'.repeat(900))];

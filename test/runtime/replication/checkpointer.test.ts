@@ -58,7 +58,7 @@ class Storing {
     const samples = new SampleEntries();
     const first = bodyOf(open('a', { queue: roomFor(1e6) }), subscribe('a', '#'));
     const entries: Entry[] = [samples.claim(1), samples.batch(first)];
-    for (let n = 0; n < 100; n += 1) entries.push(samples.batch(bodyOf(publish('x', MESSAGE))));
+    for (let n = 0; n < 300; n += 1) entries.push(samples.batch(bodyOf(publish('x', MESSAGE))));
     await replica.append(entries, bytesOf(entries));
     replica.commitThrough(seq(2));
     return it;
@@ -97,6 +97,15 @@ test('what is queued is in memory until so much has come that a checkpoint is du
   expect(it.broker.stats()).toMatchObject({ queuedMessages: 10 });
   expect(it.broker.stats().queuedMemoryBytes).toBeLessThan(2000);
 });
+
+test('a backlog is stored long before the interval is over', async () => {
+  const it = await Storing.begin({ intervalMs: 10_000, freshBytesMax: 1e9 });
+  it.come(195);
+  await it.checkpointer.checkpoint();
+  it.come(1);
+  it.come(20);
+  await expect.poll(() => it.stored, { timeout: 8_000 }).toBe(it.applied);
+}, 10_000);
 
 test('while the disk is not done with a checkpoint as much may come again, and no more: then the server is behind', async () => {
   const it = await Storing.begin();

@@ -2,6 +2,7 @@
  * The user properties of a message, in the form that `Content` keeps: encoded as in a PUBLISH. Source: MQTT 5.0
  * §2.2.2.2, §3.3.2.3.7.
  */
+import { putText, textSize } from '../../../base/index.ts';
 
 /** A user property has two texts, and a payload format is a single byte. All others have one text. */
 const [USER_PROPERTY, PAYLOAD_FORMAT] = [0x26, 0x01] as const;
@@ -25,7 +26,7 @@ export function withUserProperties(
   const kept = properties.length === 0 ? [] : [...each(properties)];
   const names = Object.keys(values);
   let size = properties.length;
-  // A character takes at most three bytes. To count them would take longer than to write them.
+  // A character takes at most three bytes.
   for (const name of names) size += 5 + 3 * (name.length + (values[name]?.length ?? 0));
   // One buffer for everything, because a forward does this for each message.
   const result = Buffer.allocUnsafe(size);
@@ -71,6 +72,7 @@ function* each(properties: Uint8Array): Iterable<{ pair: UserProperty | null; by
  * Source: MQTT 5.0 §1.5.4.
  */
 function writeCut(bytes: Buffer, text: string, at: number): number {
-  const size = bytes.write(text, at + 2, Math.min(3 * text.length, TEXT_MAX));
-  return bytes.writeUInt16BE(size, at) + size;
+  const end = putText(bytes, text, Math.min(textSize(text), TEXT_MAX), at + 2);
+  bytes.writeUInt16BE(end - at - 2, at);
+  return end;
 }
