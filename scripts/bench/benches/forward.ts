@@ -48,40 +48,39 @@ export const forward: Bench = {
   },
   async run(session) {
     const to = `mqtt://127.0.0.1:${await mosquitto(session)}`;
-    const behind = await ForwardingPair.started(session, 'behind', to);
-    await behind.order('pause');
+    const withBacklog = await ForwardingPair.started(session, 'backlog', to);
+    await withBacklog.order('pause');
     session.tell('filling the queue');
     const count = session.either(session.number('messages'), 50_000);
-    session.report.add('filling at full speed', await behind.filled(count));
+    session.report.add('filling at full speed', await withBacklog.filled(count));
     // A real backlog grows for hours. The memory that this flood has needed must not count for it.
-    await behind.restart();
-    const level = await ForwardingPair.started(session, 'level', to);
+    await withBacklog.restart();
+    const withoutBacklog = await ForwardingPair.started(session, 'live', to);
     await session.warmedUp([
-      { name: 'no backlog', measure: () => level.withClients() },
+      { name: 'no backlog', measure: () => withoutBacklog.withClients() },
       {
         name: 'backlog, sending',
         measure: async () => {
-          await behind.order('resume');
-          return behind.withClients().finally(() => behind.order('pause'));
+          await withBacklog.order('resume');
+          return withBacklog.withClients().finally(() => withBacklog.order('pause'));
         },
       },
     ]);
-    await behind.order('resume');
-    session.report.add('the rest, without clients', await behind.emptied());
-    const { sent, dropped, aside } = await behind.sight();
-    session.tell(`${behind.acknowledged} acknowledged, ${sent} confirmed by Mosquitto`);
-    if (sent < behind.acknowledged || dropped + aside > 0) process.exitCode = 1;
+    await withBacklog.order('resume');
+    session.report.add('the rest, without clients', await withBacklog.emptied());
+    await withoutBacklog.emptied();
+    for (const pair of [withBacklog, withoutBacklog]) await pair.checkSent();
   },
 };
 
 /** A pair that forwards everything. */
 class ForwardingPair {
-  acknowledged = 0;
   readonly #session: Session;
   readonly #pair: PairUnderTest;
   /** The name of the forward. */
   readonly #name: string;
   #active: ServerName = 'primary';
+  #acknowledged = 0;
   #sentBeforeRestart = 0;
 
   private constructor(session: Session, pair: PairUnderTest, name: string) {
@@ -123,7 +122,7 @@ class ForwardingPair {
   filled(count: number): Promise<Sample> {
     const fill = { topic: 'night', size: 256, count: Math.ceil(count / FILLERS), window: 500 };
     const filler = (): Promise<void> =>
-      publishAll(this.#pair.ports[this.#active].mqtt, fill, (more) => (this.acknowledged += more));
+      publishAll(this.#pair.ports[this.#active].mqtt, fill, (more) => (this.#acknowledged += more));
     return this.#watched(async (mark) => {
       mark();
       await Promise.all(Array.from({ length: FILLERS }, filler));
@@ -146,7 +145,7 @@ class ForwardingPair {
     return this.#watched(async (mark) => {
       const found = await startLoad(session, traffic, mark).report;
       if (!isSound(found)) process.exitCode = 1;
-      this.acknowledged += found.acked;
+      this.#acknowledged += found.acked;
       return { 'ack p50': found.ackMs.p50, 'ack p99': found.ackMs.p99 };
     });
   }
@@ -158,6 +157,13 @@ class ForwardingPair {
       mark();
       return {};
     });
+  }
+
+  /** The queue must be empty. */
+  async checkSent(): Promise<void> {
+    const { sent, dropped, aside } = await this.sight();
+    this.#session.tell(`${this.#name}: ${this.#acknowledged} acknowledged, ${sent} confirmed by Mosquitto`);
+    if (sent < this.#acknowledged || dropped + aside > 0) process.exitCode = 1;
   }
 
   async #start(state: ForwardSight['state']): Promise<void> {

@@ -138,6 +138,7 @@ export class Broker {
     this.#state.time.collect();
     this.#state.access.collect();
     for (const [session, seen] of this.#local) {
+      if (session.queue.next === seen.compactThrough) continue;
       for (const { message } of session.queue.since(seen.compactThrough)) message.compact();
       seen.compactThrough = session.queue.next;
     }

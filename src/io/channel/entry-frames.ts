@@ -14,7 +14,7 @@ const [NUMBER_BYTES, SIZE_BYTES] = [8, 4] as const;
 /** The key of the body, and the type `bin 32`. Its size and its bytes follow. */
 const BODY_HEAD = Buffer.from([...pack('body'), 0xc6]);
 
-/** For the session of the last frame that this server has sent. */
+/** For the session in which this server last sent one of the two frames. */
 let heads: Heads | null = null;
 
 function headsOf(session: ReplicationSession): Heads {
@@ -32,11 +32,11 @@ function headsOf(session: ReplicationSession): Heads {
 
 /** Null for other types of frames. */
 export function entryFrameBytes(frame: Frame): Buffer | null {
-  if (frame.type === 'durable') return begun(headsOf(frame.session).durable, frame.seq, 0);
+  if (frame.type === 'durable') return withHead(headsOf(frame.session).durable, frame.seq, 0);
   if (frame.type !== 'entries') return null;
   const { session, committed, body } = frame;
   const head = headsOf(session).entries;
-  const bytes = begun(head, committed, BODY_HEAD.length + SIZE_BYTES + body.length);
+  const bytes = withHead(head, committed, BODY_HEAD.length + SIZE_BYTES + body.length);
   const at = head.length + NUMBER_BYTES;
   bytes.set(BODY_HEAD, at);
   bytes.set(body, bytes.writeUInt32BE(body.length, at + BODY_HEAD.length));
@@ -53,14 +53,14 @@ export function entryFrameFrom(bytes: Buffer): Frame | null {
   }
   const at = entries.length + NUMBER_BYTES;
   const bodyAt = at + BODY_HEAD.length + SIZE_BYTES;
-  if (bytes.length < bodyAt || !has(bytes, BODY_HEAD, at)) return null;
+  if (bytes.length < bodyAt || !matchesAt(bytes, BODY_HEAD, at)) return null;
   const committed = numberAfter(entries, bytes);
   if (committed === null || bytes.readUInt32BE(bodyAt - SIZE_BYTES) !== bytes.length - bodyAt) return null;
   return { type: 'entries', session, committed, body: bytes.subarray(bodyAt) };
 }
 
 /** Returns the head and the number, with space for `more` bytes. */
-function begun(head: Buffer, number: number, more: number): Buffer {
+function withHead(head: Buffer, number: number, more: number): Buffer {
   const bytes = Buffer.allocUnsafe(head.length + NUMBER_BYTES + more);
   bytes.set(head);
   bytes.writeDoubleBE(number, head.length);
@@ -69,10 +69,10 @@ function begun(head: Buffer, number: number, more: number): Buffer {
 
 function numberAfter(head: Buffer, bytes: Buffer): number | null {
   const number = bytes.readDoubleBE(head.length);
-  return has(bytes, head, 0) && isWhole(number) ? number : null;
+  return matchesAt(bytes, head, 0) && isWhole(number) ? number : null;
 }
 
-function has(bytes: Buffer, part: Buffer, at: number): boolean {
+function matchesAt(bytes: Buffer, part: Buffer, at: number): boolean {
   for (let n = 0; n < part.length; n += 1) if (bytes[at + n] !== part[n]) return false;
   return true;
 }

@@ -21,7 +21,8 @@ export type CheckpointTimes = Readonly<{
 
 /**
  * Shortens the interval while removed queues have left data to delete, while publishers wait for disk space, and while
- * a backlog grows. A backlog must be written anyway, and one large sync would hold up the journal on the same disk.
+ * a backlog grows. A backlog must be written anyway, and small checkpoints delay the journal on the same disk less
+ * than a large one.
  */
 const EARLY_PART = 1 / 20;
 

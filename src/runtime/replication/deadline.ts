@@ -1,6 +1,6 @@
 /**
- * A timer for a time that is set and cleared for every entry. Starting and cancelling a timer of the system costs as
- * much as handling a message. So that timer keeps running, and is only started again when it expires or is too late.
+ * A deadline that is set and cleared for every entry. Starting and cancelling a timer costs as much as handling a
+ * message. So the timer keeps running, and is restarted only when it expires or the deadline moves before it.
  */
 import type { Cancel, Clock } from '../../base/index.ts';
 

@@ -313,7 +313,7 @@ export class Replication {
           takeOverFormats: () => this.formats.follow(hooks.peer()?.uses ?? replica.store.uses),
           diskTimeoutMs: times.diskTimeoutMs,
           room: () =>
-            this.#checkpointer.isBehind() || this.#room?.hasToTell === true
+            this.#checkpointer.isBehind() || this.#room?.mayDelay === true
               ? this.#checkpointer.room().then(() => this.#room?.told())
               : null,
           adopt: async (next, keep) => {

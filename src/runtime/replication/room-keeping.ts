@@ -111,8 +111,8 @@ export class RoomKeeping {
     looked();
   }
 
-  /** False if `told` would not wait. */
-  get hasToTell(): boolean {
+  /** If this is false, `told` resolves immediately. */
+  get mayDelay(): boolean {
     return this.isInDoubt || this.#shortSince !== null;
   }
 

@@ -317,6 +317,21 @@ test('the end of a backlog asks for an early checkpoint, and leaves memory with 
     expect(numbersOf(committer, name)).toEqual(published(500).map((_, n) => `${n}:m${n}`));
 });
 
+test('pages that a checkpoint has closed neither ask for the next one nor stay in memory', () => {
+  const { committer, store } = reader({ ...TINY_PAGES, memoryBytes: 1e6 });
+  const { broker } = committer;
+  const others = Array.from({ length: 10 }, (_, n) => `other ${n}`);
+  committer.commit(...others.flatMap((name) => [open(name), subscribe(name, '#')]), ...published(201));
+  store.checkpoint(broker);
+  const before = broker.stats().queuedMemoryBytes;
+  for (let n = 201; n < 220; n += 1) {
+    committer.commit(...published(1, n));
+    expect(broker.isMostlyBacklog).toBe(false);
+    store.checkpoint(broker);
+  }
+  expect(broker.stats().queuedMemoryBytes).toBe(before);
+});
+
 test('a backlog asks for no early checkpoint if more queues than pages would be written', () => {
   const { committer, store } = reader();
   const others = Array.from({ length: 20 }, (_, n) => `other ${n}`);

@@ -142,13 +142,11 @@ export class Ledger {
       page.freshBytes += bytes + MESSAGE_MEMORY_BYTES;
     }
     page.freshFrom = page.to;
-    page.isFarBack = true;
     page.pack();
   }
 
-  /** Counts a closed page at the end of a backlog. It will still be there at the next checkpoint. */
+  /** Counts a full page at the end of a backlog. Its messages will probably still be queued at the next checkpoint. */
   backlogged(page: Page): void {
-    page.isFarBack = true;
     this.#backlog.pages += 1;
     this.#backlog.bytes += page.memoryBytes;
   }
@@ -161,11 +159,10 @@ export class Ledger {
 
   /**
    * The current checkpoint contains the page in its present form. The page may be dropped from memory once
-   * the checkpoint is durable.
+   * the checkpoint is durable. That happens immediately if it was packed by `pack`, or if `isFarBack` is set.
    */
-  written(page: Page, owner: PageOwner): void {
-    this.#written.push({ page, owner, isFarBack: page.isFarBack });
-    page.isFarBack = false;
+  written(page: Page, owner: PageOwner, isFarBack: boolean): void {
+    this.#written.push({ page, owner, isFarBack: isFarBack || page.freshBytes > 0 });
     this.#writtenBytes += page.memoryBytes;
     this.pageGone(page);
   }

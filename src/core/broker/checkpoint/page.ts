@@ -38,8 +38,6 @@ export class Page {
   freshFrom: number;
   /** What the page counts for in `Ledger.freshBytes`, if it was packed before a checkpoint took it. */
   freshBytes = 0;
-  /** True from the time the page fills up at the end of a long queue until a checkpoint takes it. */
-  isFarBack = false;
   /** True if the stored state has a key for the page, or will have one after the checkpoint in progress. */
   isStored = false;
   /** The checkpoint that stores the latest change. */
@@ -163,8 +161,8 @@ export class Page {
   }
 
   /**
-   * Frees the messages of a page that its queue has forgotten. V8's hash tables keep deleted entries alive until the next
-   * full collection, and with them the page.
+   * Frees the messages of a page that its queue has forgotten. The page itself may stay until the next full garbage
+   * collection, because V8 keeps the old contents of the queue's set of changed pages that long.
    */
   release(): void {
     this.#slots = null;

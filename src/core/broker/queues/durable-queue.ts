@@ -29,7 +29,7 @@ const SMALL_PART = 1 / 8;
  * the garbage collector would have to copy it, which costs more than to pack and unpack it.
  */
 const LONG_PAGES = 4;
-/** A long queue is a backlog from this many pages on. A reader that only lags for a moment does not get there. */
+/** With this many, it is a backlog. A reader that only lags for a moment does not get there. */
 const BACKLOG_PAGES = 64;
 
 export class DurableQueue implements MessageQueue {
@@ -177,6 +177,7 @@ export class DurableQueue implements MessageQueue {
 
   #collectPage(page: Page): void {
     const ledger = this.#ledger;
+    const isEndOfBacklog = this.#isEndOfBacklog(page);
     if (page.live > 0) {
       for (const paged of page.fresh()) ledger.stores(paged);
       page.freshFrom = page.to;
@@ -184,7 +185,11 @@ export class DurableQueue implements MessageQueue {
       if (page.bytes >= ledger.sizes.pageBytes * SMALL_PART) page.isClosed = true;
       ledger.push(page.store(pageKey(this.place, page.from)));
     }
-    ledger.written(page, this);
+    ledger.written(page, this, isEndOfBacklog && page.isClosed);
+  }
+
+  #isEndOfBacklog({ freshFrom, to, wasRead }: Page): boolean {
+    return freshFrom < to && !wasRead && this.#length >= BACKLOG_PAGES * this.#ledger.sizes.pageMessages;
   }
 
   /** Drops a page from memory. It must be empty or equal to its stored form. */
@@ -223,10 +228,8 @@ export class DurableQueue implements MessageQueue {
     if (takesIt) return last;
     // Later pages may leave memory before this one, which must not grow over them then.
     if (last !== undefined) last.isClosed = true;
-    if (last?.wasRead === false && this.#length >= LONG_PAGES * pageMessages) {
-      this.#ledger.pack(last);
-      if (this.#length >= BACKLOG_PAGES * pageMessages) this.#ledger.backlogged(last);
-    }
+    if (last !== undefined && this.#isEndOfBacklog(last)) this.#ledger.backlogged(last);
+    if (last?.wasRead === false && this.#length >= LONG_PAGES * pageMessages) this.#ledger.pack(last);
     const page = new Page(this.#next, this.#ledger.bodies);
     this.#pages.push(page);
     return page;
