@@ -158,7 +158,7 @@ class PagedServer {
 
 test('a broker that pages is the broker that does not, whenever its checkpoints begin and end and whenever it starts anew (PROTOCOL.md §1)', () => {
   fc.assert(
-    fc.property(sizes, steps, (of, all) => {
+    fc.property(sizes, steps, fc.boolean(), (of, all, hasBacklog) => {
       const whole = new Committer();
       const paged = new PagedServer(of);
       const opened = [
@@ -167,7 +167,8 @@ test('a broker that pages is the broker that does not, whenever its checkpoints 
         subscribe('a', '#', 2),
         subscribe('b', 'x'),
       ];
-      for (const step of [opened, ...all]) {
+      const backlog = published(hasBacklog ? 64 * of.pageMessages : 0);
+      for (const step of [[...opened, ...backlog], ...all]) {
         if (typeof step === 'string') paged.happens(step);
         else expect(paged.commit(step)).toEqual(whole.commit(...step));
       }
