@@ -21,12 +21,14 @@ const IN_FLIGHT = 1_000;
 const SETTLING_SECONDS = 5;
 const MEASURED_SECONDS = 15;
 
+type Order = 'pause' | 'resume';
+
 export const forward: Bench = {
   name: 'forward',
   question:
     'What do publishers notice while a forward sends a long backlog, and how much memory does that take?',
   setup:
-    'Two pairs forward everything to a Mosquitto, with QoS 1 and 1,000 messages in flight. One of them is paused while its queue is filled, and is then restarted. Then the pairs are measured in turns, for 15 s each, while the other is idle. Each client publishes one message of 256 B per second. At the end, the rest of the backlog is sent without clients. Mosquitto has the lowest priority, because it would run on another machine. Memory is the anonymous memory of the active server.',
+    'Two pairs forward everything to a Mosquitto, with QoS 1 and 1,000 messages in flight. One of them is paused while its queue is filled, and is then restarted. Then the pairs are measured in turns, for 15 s each, while the other is idle. Each client publishes one message of 256 B per second. The backlog is only sent in the measured time. At the end, the rest of the backlog is sent without clients. Mosquitto has the lowest priority, because it would run on another machine. Memory is the anonymous memory of the active server.',
   unit: 'ms, messages per second, MiB',
   columns: {
     'ack p50': 'ms',
@@ -58,13 +60,7 @@ export const forward: Bench = {
     const withoutBacklog = await ForwardingPair.started(session, 'live', to);
     await session.warmedUp([
       { name: 'no backlog', measure: () => withoutBacklog.withClients() },
-      {
-        name: 'backlog, sending',
-        measure: async () => {
-          await withBacklog.order('resume');
-          return withBacklog.withClients().finally(() => withBacklog.order('pause'));
-        },
-      },
+      { name: 'backlog, sending', measure: () => withBacklog.withClients(['resume', 'pause']) },
     ]);
     await withBacklog.order('resume');
     session.report.add('the rest, without clients', await withBacklog.emptied());
@@ -108,7 +104,7 @@ class ForwardingPair {
     await this.#start('paused');
   }
 
-  order(type: 'pause' | 'resume'): Promise<unknown> {
+  order(type: Order): Promise<unknown> {
     return this.#pair.client(this.#active).post('/forwards', { type, name: this.#name, why: 'a benchmark' });
   }
 
@@ -131,7 +127,8 @@ class ForwardingPair {
     });
   }
 
-  withClients(): Promise<Sample> {
+  /** `orders`: for the start and the end of the measured time. The clients publish before and after it. */
+  withClients(orders: readonly Order[] = []): Promise<Sample> {
     const session = this.#session;
     const clients = session.either(session.number('clients'), 100);
     const traffic = {
@@ -143,7 +140,13 @@ class ForwardingPair {
       more: ['--open', '--warmup', session.either(SETTLING_SECONDS, 0)],
     };
     return this.#watched(async (mark) => {
-      const found = await startLoad(session, traffic, mark).report;
+      const given: Promise<unknown>[] = [];
+      const found = await startLoad(session, traffic, () => {
+        mark();
+        const type = orders[given.length];
+        if (type !== undefined) given.push(this.order(type));
+      }).report;
+      await Promise.all(given);
       if (!isSound(found)) process.exitCode = 1;
       this.#acknowledged += found.acked;
       return { 'ack p50': found.ackMs.p50, 'ack p99': found.ackMs.p99 };
