@@ -285,8 +285,10 @@ export class Follower {
     const { replica, send, room } = this.#parts;
     // Nothing is reported as durable until there is space, so the active server waits.
     const waiting = room();
-    if (waiting !== null) await this.#answered(waiting);
-    if (this.#isOver) return;
+    if (waiting !== null) {
+      await this.#answered(waiting);
+      if (this.#isOver) return;
+    }
     const parts = this.#received;
     this.#received = [];
     this.#isAppending = false;
