@@ -19,11 +19,13 @@ export default class Watchdog implements Reporter {
   }
 
   onTestCaseResult({ module, name }: TestCase): void {
-    this.#watch(module, `the test "${name}" ended`);
+    // The result of a file's last test can arrive after the end of the file.
+    if (this.#timers.has(module.id)) this.#watch(module, `the test "${name}" ended`);
   }
 
   onTestModuleEnd({ id }: TestModule): void {
     clearTimeout(this.#timers.get(id));
+    this.#timers.delete(id);
   }
 
   #watch({ id, moduleId }: TestModule, since: string): void {
