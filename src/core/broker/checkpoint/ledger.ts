@@ -73,7 +73,7 @@ export class Ledger {
     return this.#freshBytes + this.#writtenBytes + this.cache.bytes + this.bodies.memoryBytes;
   }
 
-  /** True if most of what the next checkpoint would write are pages of backlogs, so that waiting saves little. */
+  /** True if the next checkpoint would mostly write pages of backlogs. Waiting for it then saves little. */
   get isMostlyBacklog(): boolean {
     const { pages, bytes } = this.#backlog;
     return pages >= Math.max(BACKLOG_PAGES_MIN, this.#touched.size) && 2 * bytes >= this.#freshBytes;

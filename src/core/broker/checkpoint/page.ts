@@ -161,8 +161,8 @@ export class Page {
   }
 
   /**
-   * Frees the messages of a page that its queue has forgotten. The page itself may stay until the next full garbage
-   * collection, because V8 keeps the old contents of the queue's set of changed pages that long.
+   * Frees the messages of a page that its queue has forgotten. Otherwise their bytes stay in memory until the next
+   * full garbage collection.
    */
   release(): void {
     this.#slots = null;
