@@ -26,6 +26,10 @@ type ReadTransaction = ReturnType<Database['useReadTransaction']>;
 const META_BYTES = 8;
 /** Free space that a checkpoint needs at least. */
 const FULL_BYTES = 1024 * 1024;
+/** If a checkpoint frees no more than this, reusing the space at once is not worth two more syncs. */
+const FREED_BYTES_MAX = 512 * 1024;
+/** The page that LMDB copies to change a key, and the unused rest of the value's last page. */
+const CHANGE_BYTES = 2 * 4096;
 
 /**
  * Number of bytes to prepare in one turn of the event loop, which takes about 2 ms. Each change costs as much
@@ -166,10 +170,13 @@ class LmdbState implements StateStore {
 
   async checkpoint(changes: Iterable<Change>, appliedSeq: Seq): Promise<void> {
     assert(appliedSeq >= this.#appliedSeq, `a checkpoint at ${appliedSeq} after one at ${this.#appliedSeq}`);
-    await this.#write(changes, appliedSeq);
+    this.#assertOpen();
+    const before = bytesIn(this.#database);
+    const writtenBytes = await this.#write(changes, appliedSeq);
     // LMDB reuses the pages that a transaction frees only from the second transaction after it. Without this
     // empty one in between, the file would grow up to twice as large.
-    await this.#write([], appliedSeq);
+    if (this.#isClosed || before + writtenBytes - bytesIn(this.#database) > FREED_BYTES_MAX)
+      await this.#write([], appliedSeq);
     this.#appliedSeq = appliedSeq;
   }
 
@@ -199,8 +206,11 @@ class LmdbState implements StateStore {
     await this.#database.close();
   }
 
-  /** Writes everything in one transaction. Synced when it fulfils, because LMDB's promises wait for that. */
-  #write(changes: Iterable<Change>, appliedSeq: Seq | null): Promise<void> {
+  /**
+   * Writes everything in one transaction. Synced when it fulfils, because LMDB's promises wait for that. Returns
+   * roughly the size of the pages that were written.
+   */
+  #write(changes: Iterable<Change>, appliedSeq: Seq | null): Promise<number> {
     if (this.#isClosed) return Promise.reject(this.#closedFault());
     const written = this.#batch(changes, appliedSeq).catch((error: unknown) => {
       throw stateFault(this.#path, error);
@@ -238,7 +248,7 @@ class LmdbState implements StateStore {
     return new StoreFault('LS_STORE_CLOSED', storeFaults.LS_STORE_CLOSED(this.#path));
   }
 
-  async #batch(changes: Iterable<Change>, appliedSeq: Seq | null): Promise<void> {
+  async #batch(changes: Iterable<Change>, appliedSeq: Seq | null): Promise<number> {
     const stored = await storedPairs(changes);
     const parts = new Set<PromiseLike<boolean>>();
     // `batch` and not `transaction`: everything that is put within one call becomes one transaction, without
@@ -254,6 +264,7 @@ class LmdbState implements StateStore {
     // Later reads must see what was just written.
     this.#database.resetReadTxn();
     if (mappedBytes() > this.#mappedBytesMax) await this.#openAgain();
+    return stored.reduce((sum, { value }) => sum + CHANGE_BYTES + (value?.length ?? 0), 0);
   }
 
   /**

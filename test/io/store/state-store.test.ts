@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { readFile, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { open } from 'lmdb';
 import { expect, onTestFinished, test } from 'vitest';
 import { openLmdbState } from '../../../src/io/store/index.ts';
 import { seq } from '../../../src/core/pair/index.ts';
@@ -65,6 +66,24 @@ test('LMDB: the place of what one checkpoint takes away is written again by the 
     await state.checkpoint(full, seq(n + 1));
   }
   expect((await stat(join(directory, 'data.mdb'))).size).toBeLessThan(1.05 * size);
+});
+
+test('LMDB: a checkpoint that frees little is one transaction, and the file still stops growing', async () => {
+  const directory = await freshDirectory();
+  const state = await lmdbIn(directory);
+  const key = (n: number): Buffer => Buffer.from(`page ${n}`);
+  for (let n = 1; n <= 100; n += 1) {
+    const changes = [
+      { key: key(n), value: Buffer.alloc(100_000) },
+      { key: key(n - 1), value: null },
+    ];
+    await state.checkpoint(changes, seq(n));
+  }
+  await state.close();
+  expect((await stat(join(directory, 'data.mdb'))).size).toBeLessThan(600_000);
+  const database = open({ path: directory, readOnly: true });
+  onTestFinished(() => database.close());
+  expect(database.getStats()).toMatchObject({ lastTxnId: 100 });
 });
 
 const WRITER = join(import.meta.dirname, '..', 'journal', 'disk-writers.ts');
