@@ -9,6 +9,11 @@ import type { Session } from './session.ts';
 
 type Latency = Readonly<Record<'p50' | 'p99' | 'p999' | 'max', number>>;
 
+/** A client's times from its last acknowledgement until its connection broke, it was accepted, and it got the next one. */
+type Outage = Readonly<
+  { role: 'pub' | 'sub' } & Record<'lastToDownMs' | 'downToUpMs' | 'lastToFirstMs', number>
+>;
+
 /** Times in ms, and rates per second, both for the measured time. Counts are for the whole run. */
 export type LoadReport = Readonly<{
   seconds: number;
@@ -29,6 +34,7 @@ export type LoadReport = Readonly<{
   gapAckMs?: number;
   gapDelivMs?: number;
   sessionLost?: number;
+  outages?: readonly Outage[];
   /**
    * Results of `--series`: the start of the first interval (clock of `process.hrtime`), and the
    * acknowledgements in each.

@@ -16,6 +16,7 @@ import { matching } from './benches/matching.ts';
 import { profile } from './benches/profile.ts';
 import { questions } from './benches/questions.ts';
 import { startup } from './benches/startup.ts';
+import { steps } from './benches/steps.ts';
 import { sync } from './benches/sync.ts';
 import { takeover } from './benches/takeover.ts';
 import { throughput } from './benches/throughput.ts';
@@ -26,6 +27,7 @@ export const BENCHES: readonly Bench[] = [
   throughput,
   latency,
   gap,
+  steps,
   takeover,
   sync,
   folder,

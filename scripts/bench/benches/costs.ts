@@ -15,19 +15,23 @@ type Shape = (session: Session, endpoint: string, marked: () => void) => Promise
 const secondsOf = (session: Session): number => session.either(session.number('seconds'), 1);
 
 const publishing =
-  (traffic: Pick<Traffic, 'publishers' | 'subscribers' | 'rate'>): Shape =>
+  (traffic: Partial<Traffic>): Shape =>
   async (session, endpoint, marked) => {
     const more = ['--open', '--warmup', 2];
-    const whole = { ...traffic, endpoints: [endpoint], seconds: secondsOf(session), more };
+    const whole = { endpoints: [endpoint], seconds: secondsOf(session), more, ...traffic };
     const found = await startLoad(session, { ...whole, topics: 'shared' }, marked).report;
     return Math.max(found.acksPerSec, found.delivPerSec) * found.seconds;
   };
 
+const FRESH = 'fresh pair';
+
 const SHAPES: Readonly<Record<string, Shape>> = {
   '2000 × 1/s': publishing({ publishers: 2_000, subscribers: 1, rate: 2_000 }),
+  [FRESH]: publishing({ publishers: 2_000, rate: 2_000, seconds: 10, more: ['--open', '--warmup', 0] }),
   '2000 × 5/s': publishing({ publishers: 2_000, subscribers: 1, rate: 10_000 }),
   '2000 × 10/s': publishing({ publishers: 2_000, subscribers: 1, rate: 20_000 }),
   'each to 1000': publishing({ publishers: 5, subscribers: 1_000, rate: 10 }),
+  '1×1': publishing({ window: 1, more: ['--warmup', 2] }),
   connections: async (session, endpoint, marked) => {
     const count = 500 * secondsOf(session);
     marked();
@@ -41,7 +45,7 @@ export const costs: Bench = {
   name: 'costs',
   question: 'Which functions take the CPU time of many devices?',
   setup:
-    'The loads of `crowd` on a warm pair, sampled with `perf` (Debian: `linux-perf`, as root). It counts all threads of both servers. The first rows show whose code was running. The others show the innermost JavaScript function, with the native code and the system calls below it. V8 reuses the addresses of its code, so a small row can have the name of an earlier function.',
+    "The loads of `crowd`, and one publisher with one message in flight, sampled with `perf` (Debian: `linux-perf`, as root). It counts all threads of both servers. The pair is warm, except for `fresh pair`. The first rows show whose code was running, and then the folders of Lockstep's. The others show the innermost JavaScript function, with the native code and the system calls below it. V8 reuses the addresses of its code, so a small row can have the name of an earlier function.",
   unit: 'µs for each message, delivery or connection',
   columns: { both: 'µs', active: 'µs', 'in the kernel': 'µs' },
   needsBuild: true,
@@ -49,13 +53,13 @@ export const costs: Bench = {
   runs: 3,
   options: {
     seconds: { default: '6', text: 'measured seconds of each run' },
-    functions: { default: '15', text: 'number of functions to show' },
+    functions: { default: '15', text: 'number of functions and folders to show' },
   },
   async run(session) {
     for (const [name, shape] of Object.entries(SHAPES)) {
       if (!session.isWanted(name)) continue;
       session.tell(name);
-      const runs = await measured(session, shape);
+      const runs = await measured(session, shape, name === FRESH);
       const row = (title: string, counts: (tick: Tick) => boolean): void => {
         for (const run of runs) {
           const ticks = run.filter(counts);
@@ -69,8 +73,9 @@ export const costs: Bench = {
       };
       row('everything', () => true);
       for (const owner of OWNERS) row(owner, (tick) => tick.owner === owner);
-      for (const task of mostExpensive(runs.flat()).slice(0, session.number('functions')))
-        row(task, (tick) => tick.task === task);
+      for (const nameOf of [folderOf, ({ task }: Tick) => task])
+        for (const title of mostExpensive(runs.flat(), nameOf).slice(0, session.number('functions')))
+          row(title, (tick) => nameOf(tick) === title);
     }
   },
 };
@@ -80,36 +85,53 @@ type Weighed = Tick & Readonly<{ us: number; isActive: boolean }>;
 
 const sumOf = (ticks: readonly Weighed[]): number => ticks.reduce((sum, { us }) => sum + us, 0);
 
-function mostExpensive(ticks: readonly Weighed[]): string[] {
+/** Null for code that is not Lockstep's. */
+const folderOf = ({ owner, task }: Tick): string | null =>
+  owner === 'Lockstep' ? (/(\w+(\/\w+)?)\/\S+$/.exec(task)?.[1] ?? null) : null;
+
+function mostExpensive(ticks: readonly Weighed[], nameOf: (tick: Tick) => string | null): string[] {
   const sums = new Map<string, number>();
-  for (const { task, us } of ticks) sums.set(task, (sums.get(task) ?? 0) + us);
-  return [...sums].sort(([, a], [, b]) => b - a).map(([task]) => task);
+  for (const tick of ticks) {
+    const name = nameOf(tick);
+    if (name !== null) sums.set(name, (sums.get(name) ?? 0) + tick.us);
+  }
+  return [...sums].sort(([, a], [, b]) => b - a).map(([name]) => name);
 }
 
-/** Returns the samples of each run. */
-async function measured(session: Session, shape: Shape): Promise<Weighed[][]> {
-  const { pair, active, passive, endpoints, end } = await startedPair(session, [], ({ places }) => {
-    for (const server of ['primary', 'secondary'] as const)
-      places[server] = { ...places[server], flags: [...PERF_FLAGS] };
-  });
-  const [endpoint = ''] = endpoints;
-  const pids = [active, passive].map((server) => pair.server(server).pid);
-  session.closeLater(() => pids.forEach((pid) => rmSync(namesOf(pid), { force: true })));
-  const usedSeconds = (): number => pids.reduce((sum, pid) => sum + fineCpuSeconds(pid), 0);
-  await shape(session, endpoint, () => undefined);
+/** Returns the samples of each run. `isFresh`: each run has a new pair. */
+async function measured(session: Session, shape: Shape, isFresh: boolean): Promise<Weighed[][]> {
   const runs: Weighed[][] = [];
   while (runs.length < session.asked.runs) {
-    const used: number[] = [];
-    let stop = (): Promise<Tick[]> => Promise.resolve([]);
-    let sampled = stop();
-    const count = await shape(session, endpoint, () => {
-      if (used.push(usedSeconds()) === 1) stop = sample(pids, join(session.directory, 'perf.data'));
-      else sampled = stop();
+    const { pair, active, passive, endpoints, end } = await startedPair(session, [], ({ places }) => {
+      for (const server of ['primary', 'secondary'] as const)
+        places[server] = { ...places[server], flags: [...PERF_FLAGS] };
     });
-    const [ticks, [before = 0, after = 0]] = [await sampled, used];
-    const us = ((after - before) * 1e6) / count / ticks.length;
-    runs.push(ticks.map((tick) => ({ ...tick, us, isActive: tick.pid === pids[0] })));
+    const [endpoint = ''] = endpoints;
+    const pids = [active, passive].map((server) => pair.server(server).pid);
+    session.closeLater(() => pids.forEach((pid) => rmSync(namesOf(pid), { force: true })));
+    if (!isFresh) await shape(session, endpoint, () => undefined);
+    do runs.push(await sampledRun(session, pids, (marked) => shape(session, endpoint, marked)));
+    while (!isFresh && runs.length < session.asked.runs);
+    await end();
   }
-  await end();
   return runs;
+}
+
+/** `pids`: the active server first. */
+async function sampledRun(
+  session: Session,
+  pids: readonly number[],
+  run: (marked: () => void) => Promise<number>,
+): Promise<Weighed[]> {
+  const usedSeconds = (): number => pids.reduce((sum, pid) => sum + fineCpuSeconds(pid), 0);
+  const used: number[] = [];
+  let stop = (): Promise<Tick[]> => Promise.resolve([]);
+  let sampled = stop();
+  const count = await run(() => {
+    if (used.push(usedSeconds()) === 1) stop = sample(pids, join(session.directory, 'perf.data'));
+    else sampled = stop();
+  });
+  const [ticks, [before = 0, after = 0]] = [await sampled, used];
+  const us = ((after - before) * 1e6) / count / ticks.length;
+  return ticks.map((tick) => ({ ...tick, us, isActive: tick.pid === pids[0] }));
 }

@@ -2,11 +2,10 @@
  * Measures many devices that each send little. This shows the cost of a connection, which a few fast
  * publishers would hide.
  */
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import type { Bench } from '../bench.ts';
 import { startedPair, type Subject } from '../brokers.ts';
 import { arrivals } from '../clients.ts';
+import { bareNode } from '../limits/bare.ts';
 import { isSound, watchedLoad, type Traffic } from '../load.ts';
 import { watch } from '../processes.ts';
 import type { Cost, Sample } from '../report.ts';
@@ -15,7 +14,6 @@ import { subjects } from './throughput.ts';
 
 /** More than are ever in flight, so that messages are sent on time even if the server is late. */
 const WINDOW = 64;
-const BARE = 'bare Node';
 const FRESH_SECONDS = 10;
 /** Time at the start of a run that is not measured, because its connections are still new. */
 const SETTLING_SECONDS = 2;
@@ -25,6 +23,8 @@ type Scenario = Readonly<{
   traffic: Readonly<Pick<Traffic, 'publishers' | 'subscribers' | 'topics' | 'rate'>>;
   /** Makes the runs this many times as long. */
   times?: number;
+  /** Bare Node is measured too, with this many subscribers. */
+  bareSubscribers?: number;
 }>;
 
 /**
@@ -37,6 +37,7 @@ const scenariosFor = (publishers: number): readonly Scenario[] => [
     traffic: { publishers, subscribers: 1, topics: 'shared' as const, rate: publishers * each },
     // A server that falls behind only now and then needs time to show it.
     times: each === 10 ? 3 : 1,
+    bareSubscribers: 0,
   })),
   {
     name: `${publishers} × 5/s, shared by 10`,
@@ -45,6 +46,7 @@ const scenariosFor = (publishers: number): readonly Scenario[] => [
   {
     name: `5 × 2/s, each to ${publishers / 2}`,
     traffic: { publishers: 5, subscribers: publishers / 2, topics: 'shared', rate: 10 },
+    bareSubscribers: publishers / 2,
   },
   {
     name: `${publishers / 2} × 5/s, each to one of its own`,
@@ -61,7 +63,7 @@ export const crowd: Bench = {
   name: 'crowd',
   question: 'What do many connections cost that each send a message now and then?',
   setup:
-    'MQTT 3.1.1, QoS 1, 256 B, durable subscribers. Publishers keep to their schedule even if the server is late, and the clock for a message starts when it is due. Each broker is warmed up first, and the time in which clients connect is left out. `fresh pair` is the first ten seconds of a new pair. New connections arrive at a steady rate, with one CONNECT each. `CPU` is the sum for all processes of the broker, and `each` is the same for one delivery or CONNECT. `bare Node` is a program of twenty lines that only acknowledges messages. It shows the cost of Node itself.',
+    'MQTT 3.1.1, QoS 1, 256 B, durable subscribers. Publishers keep to their schedule even if the server is late, and the clock for a message starts when it is due. Each broker is warmed up first, and the time in which clients connect is left out. `fresh pair` is the first ten seconds of a new pair. New connections arrive at a steady rate, with one CONNECT each. `CPU` is the sum for all processes of the broker, and `each` is the same for one delivery or CONNECT. `bare Node` only answers packets and passes messages on. It has no subscriber, except where each message goes to many. It shows the cost of Node itself.',
   unit: 'ms; CPU seconds per 100,000 acknowledged messages, or connections; MiB',
   columns: {
     rate: '1/s',
@@ -98,14 +100,13 @@ export const crowd: Bench = {
     const publishers = session.either(session.number('publishers'), 50);
     const bare = await bareNode(session);
     for (const scenario of scenariosFor(publishers)) {
-      const { name, traffic } = scenario;
-      const acknowledgedAlone = name.endsWith('/s') ? [bare] : [];
-      await session.warmedUp(
-        [...found, ...acknowledgedAlone].map((subject) => point(session, subject, scenario)),
-        traffic.rate === publishers ? [fresh(session, scenario)] : [],
-      );
+      const { traffic, bareSubscribers: subscribers } = scenario;
+      const points = found.map((subject) => point(session, subject, scenario));
+      if (subscribers !== undefined)
+        points.push(point(session, bare, { ...scenario, traffic: { ...traffic, subscribers } }));
+      await session.warmedUp(points, traffic.rate === publishers ? [fresh(session, scenario)] : []);
     }
-    await session.warmedUp(found.map((subject) => arriving(session, subject)));
+    await session.warmedUp([...found, bare].map((subject) => arriving(session, subject)));
   },
 };
 
@@ -137,14 +138,13 @@ async function published(
     session,
     {
       ...traffic,
-      ...(subject.name === BARE ? { subscribers: 0 } : {}),
       endpoints: subject.endpoints,
       window: WINDOW,
       more: ['--open', ...(traffic.more ?? [])],
     },
     await subject.roles(),
   );
-  const isOurs = subject.name !== BARE && !session.asked.against.includes(subject.name);
+  const isOurs = traffic.subscribers !== 0 && !session.asked.against.includes(subject.name);
   if (isOurs && !isSound(found)) process.exitCode = 1;
   const { p50, p99, max } = found.ackMs;
   const messages = found.acksPerSec * found.seconds;
@@ -155,7 +155,7 @@ async function published(
       'ack p50': p50,
       'ack p99': p99,
       'ack max': max,
-      lost: subject.name === BARE || found.drainTimedOut === 1 ? NaN : found.lost,
+      lost: traffic.subscribers === 0 || found.drainTimedOut === 1 ? NaN : found.lost,
       CPU: (secondsOf(costs) / messages) * 100_000,
       each: (secondsOf(costs) / (found.delivPerSec * found.seconds)) * 1_000,
     },
@@ -193,18 +193,3 @@ const arriving = (session: Session, subject: Subject): Point => {
     },
   };
 };
-
-async function bareNode(session: Session): Promise<Subject> {
-  const file = new URL('../limits/bare-node.ts', import.meta.url).pathname;
-  const child = spawn(process.execPath, [...process.execArgv, file], {
-    stdio: ['ignore', 'pipe', 'inherit'],
-  });
-  session.closeLater(() => void child.kill('SIGKILL'));
-  const [said] = (await once(child.stdout, 'data')) as [Buffer]; // its port
-  const { pid = 0 } = child;
-  return {
-    name: BARE,
-    endpoints: [`127.0.0.1:${said.toString().trim()}`],
-    roles: () => Promise.resolve({ server: [pid] }),
-  };
-}

@@ -1,6 +1,7 @@
 /** Measures the number of messages per second, for several brokers in one run. */
 import type { Bench } from '../bench.ts';
 import { startedAlone, startedPair, type Subject } from '../brokers.ts';
+import { barePair } from '../limits/bare.ts';
 import { costOf, isSound, load, type Traffic } from '../load.ts';
 import { startedPeer } from '../peers.ts';
 import { watch } from '../processes.ts';
@@ -88,7 +89,7 @@ export const throughput: Bench = {
   name: 'throughput',
   question: 'How many messages per second are acknowledged and delivered, and at what cost?',
   setup:
-    'MQTT 3.1.1, QoS 1, durable subscribers. A name such as 16×64 means 16 publishers with up to 64 unacknowledged messages each. In a pair, both servers fsync before the acknowledgement; a single server does so alone. All brokers of a run start first and are warmed up. Then they are measured in turn, while the others are idle. The load generator and the brokers share the machine.',
+    'MQTT 3.1.1, QoS 1, durable subscribers. A name such as 16×64 means 16 publishers with up to 64 unacknowledged messages each. In a pair, both servers fsync before the acknowledgement; a single server does so alone. All brokers of a run start first and are warmed up. Then they are measured in turn, while the others are idle. The load generator and the brokers share the machine. `bare Node, twice` does only what a pair must do at 1×1: two processes write each message to a file each, and then one of them acknowledges and delivers it.',
   unit: 'messages per second; CPU seconds per 100,000 acknowledged messages; MiB',
   columns: {
     acknowledged: '1/s',
@@ -116,8 +117,11 @@ export const throughput: Bench = {
       session.tell(`warming up ${name}`);
       await load(session, { endpoints, seconds: session.either(6, 1), publishers: 16, subscribers: 16 });
     }
-    for (const shape of shapes(session))
-      await session.alternate(found.map((subject) => point(session, subject, shape, seconds)));
+    const bare = await barePair(session);
+    for (const shape of shapes(session)) {
+      const measured = shape.publishers === 1 && shape.window === 1 ? [...found, bare] : found;
+      await session.alternate(measured.map((subject) => point(session, subject, shape, seconds)));
+    }
   },
 };
 
