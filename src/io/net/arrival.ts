@@ -17,20 +17,21 @@ export class Arrival {
   readonly #blamed: (fault: ArrivalFault) => void;
   #isUnderWay = true;
   #isBlamed = false;
-  readonly #limit: NodeJS.Timeout;
+  #limit: NodeJS.Timeout | undefined;
 
   /** `blamed` is called at most once, with the client's mistake. It is not called if the client just disconnects. */
-  constructor(
-    socket: Socket,
-    limit: Readonly<{ ms: number; fault: ArrivalFault }>,
-    blamed: (fault: ArrivalFault) => void,
-  ) {
+  constructor(socket: Socket, blamed: (fault: ArrivalFault) => void) {
     this.socket = socket;
     const { remoteAddress = 'an unknown address', remotePort = 0 } = socket;
     this.remote = endpointText({ address: remoteAddress, port: remotePort });
     this.#blamed = blamed;
-    this.#limit = setTimeout(() => this.fail(limit.fault), limit.ms);
-    socket.once('close', () => this.arrived());
+  }
+
+  /** Starts the time limit, unless the connection is a stream already, as one with plain TCP is. */
+  limitTo(ms: number, fault: () => ArrivalFault): void {
+    if (!this.#isUnderWay) return;
+    this.#limit = setTimeout(() => this.fail(fault()), ms);
+    this.socket.once('close', () => this.arrived());
   }
 
   /** Call when the connection has become a stream or is over. It ends the time limit. */

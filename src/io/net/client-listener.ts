@@ -258,17 +258,15 @@ export class ClientListener implements Listener {
     // Behind a load balancer, the address in its header counts instead.
     if (place.proxyProtocol === 'off' && !this.#admits(socket, socket.remoteAddress ?? '')) return;
     socket.setNoDelay(true);
-    const ms = this.#parts.arrivalMs;
-    const late: ArrivalFault = {
-      code: 'LS_ARRIVAL_TIMEOUT',
-      text: arrivalFaults.LS_ARRIVAL_TIMEOUT(this.#key, ms),
-    };
-    const arrival: Arrival = new Arrival(socket, { ms, fault: late }, (fault) =>
-      this.#warn(arrival.remote, fault),
-    );
+    const arrival: Arrival = new Arrival(socket, (fault) => this.#warn(arrival.remote, fault));
     this.#passProxy(arrival, () =>
       this.#passTls(arrival, (carrier) => this.#passWebSocket(arrival, carrier, events)),
     );
+    const ms = this.#parts.arrivalMs;
+    arrival.limitTo(ms, () => ({
+      code: 'LS_ARRIVAL_TIMEOUT',
+      text: arrivalFaults.LS_ARRIVAL_TIMEOUT(this.#key, ms),
+    }));
   }
 
   #passProxy(arrival: Arrival, passed: () => void): void {
