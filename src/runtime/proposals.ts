@@ -17,6 +17,8 @@ export interface Proposals {
    * being written in a steady stream, the operation waits for others of its kind.
    */
   proposeWithOthers(op: Op, done: ((outcome: Outcome) => void) | null): void;
+  /** Like `propose`, for a client that connects. While many connect, each waits up to 20 ms for the next ones. */
+  proposeInCrowd(op: Op, done: ((outcome: Outcome) => void) | null): void;
   /**
    * Like `propose`, for an operation that no client waits for and that can be repeated after a failover. It joins
    * the next batch, or gets its own after a while, so that client messages don't wait for an extra sync.

@@ -59,6 +59,10 @@ export class HeldProposals implements Proposals {
     if (this.isImmediate && this.#pending.length === 1) this.later(() => this.commitOnce());
   }
 
+  proposeInCrowd(op: Op, done: ((outcome: Outcome) => void) | null): void {
+    this.propose(op, done);
+  }
+
   proposeWithOthers(op: Op, done: ((outcome: Outcome) => void) | null): void {
     this.propose(op, done);
   }

@@ -382,6 +382,7 @@ export class Connections {
       reading: this.#reading,
       propose: (op, done) => this.#propose(op, done),
       proposeWithOthers: (op, done) => this.#propose(op, done, 'proposeWithOthers'),
+      proposeInCrowd: (op, done) => this.#propose(op, done, 'proposeInCrowd'),
       proposeLater: (op, done) => this.#propose(op, done, 'proposeLater'),
       isHoldingBack: () => this.#isHoldingBack(),
       isDraining: () => this.#isDraining,
@@ -417,7 +418,7 @@ export class Connections {
   #propose(
     op: Op,
     done: ((outcome: Outcome) => void) | null,
-    how: 'propose' | 'proposeWithOthers' | 'proposeLater' = 'propose',
+    how: Extract<keyof Proposals, `propose${string}`> = 'propose',
   ): void {
     if (!this.#isServing) return;
     const { broker, proposals } = this.#parts;

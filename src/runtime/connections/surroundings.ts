@@ -34,6 +34,7 @@ export interface Surroundings {
   propose(op: Op, done: ((outcome: Outcome) => void) | null): void;
   /** As in `Proposals`. */
   proposeWithOthers(op: Op, done: ((outcome: Outcome) => void) | null): void;
+  proposeInCrowd(op: Op, done: ((outcome: Outcome) => void) | null): void;
   proposeLater(op: Op, done: (() => void) | null): void;
   /** Returns true while nothing may be accepted from clients. `read` is called when this changes. */
   isHoldingBack(): boolean;

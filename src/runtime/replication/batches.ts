@@ -30,6 +30,11 @@ const COMPANY_MIN = 3;
 const DISTANCE_MS = 3;
 /** A stream is steady after this many entries in a row that each follow the last one within this time. */
 const [STEADY_ENTRIES, STEADY_MS] = [4, 10] as const;
+/**
+ * Clients that connect less than `gapMs` after each other are a crowd. Its entry is written at the first longer gap,
+ * after `msMax`, or when it has `sizeMax` operations. An entry costs about as much as two connections.
+ */
+const CROWD = { gapMs: 5, msMax: 20, sizeMax: 16 } as const;
 /** How long an entry waits for more operations. After this time the current turn is the last. */
 const GATHERING_MS_MAX = 1;
 
@@ -67,6 +72,9 @@ export class Batches {
   #isUrgent = false;
   /** The deadline for turning the open batch into an entry. */
   readonly #later: Deadline;
+  /** When the last client of a crowd came, and the deadline for the next one. */
+  #crowdAt = -Infinity;
+  readonly #crowdEnd: Deadline;
   /** When the last entry was made. */
   #madeAt = -Infinity;
   /** Number of entries in a row that have followed each other closely. */
@@ -75,6 +83,7 @@ export class Batches {
   constructor(parts: BatchesParts) {
     this.#parts = parts;
     this.#later = new Deadline(parts.clock, () => this.hurry());
+    this.#crowdEnd = new Deadline(parts.clock, () => this.hurry());
   }
 
   /** Everything proposed was given to the journal. */
@@ -115,6 +124,16 @@ export class Batches {
     this.#hurryAt(next);
   }
 
+  proposeInCrowd(op: Op, done: Done): void {
+    const now = this.#parts.clock.now();
+    const isAlone = now - this.#crowdAt >= CROWD.gapMs;
+    this.#crowdAt = now;
+    if (isAlone || this.#dones.length + 1 >= CROWD.sizeMax) return this.propose(op, done);
+    this.#crowdEnd.set(now + CROWD.gapMs);
+    this.#add(op, done);
+    this.#hurryAt(now + CROWD.msMax);
+  }
+
   hurry(): void {
     this.#later.clear();
     if (this.#dones.length === 0) return;
@@ -144,6 +163,7 @@ export class Batches {
   end(): void {
     this.#journal = 'over';
     this.#later.stop();
+    this.#crowdEnd.stop();
   }
 
   #hurryAt(at: number): void {
@@ -210,6 +230,7 @@ export class Batches {
     this.#steps = 0;
     this.#isUrgent = false;
     this.#later.clear();
+    this.#crowdEnd.clear();
     const now = this.#parts.clock.now();
     this.#streak = now - this.#madeAt < STEADY_MS ? this.#streak + 1 : 0;
     this.#madeAt = now;

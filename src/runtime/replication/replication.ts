@@ -103,6 +103,7 @@ export class Replication {
       propose: (op, done) => this.#claim?.batches.propose(op, done),
       proposeTogether: (ops, done) => this.#claim?.batches.proposeTogether(ops, done),
       proposeWithOthers: (op, done) => this.#claim?.batches.proposeWithOthers(op, done),
+      proposeInCrowd: (op, done) => this.#claim?.batches.proposeInCrowd(op, done),
       proposeLater: (op, done) => this.#claim?.batches.proposeLater(op, done),
       hurry: () => this.#claim?.batches.hurry(),
       idle: () => this.#claim?.idle() ?? Promise.resolve(),

@@ -270,3 +270,51 @@ test('clients that rarely send share an entry every three milliseconds, but only
   await alone(1);
   expect(it.acknowledged).toBe(13);
 });
+
+/** Lets a client connect after each of the pauses, on a fast disk. Returns the sizes of the entries so far. */
+async function connecting(it: Serving, pausesMs: readonly number[]): Promise<number[]> {
+  for (const ms of pausesMs) {
+    await passed(it, ms);
+    it.claim.batches.proposeInCrowd(OP, () => (it.acknowledged += 1));
+  }
+  return passed(it, 0);
+}
+
+/** Lets time pass, and the disk finish. Returns the sizes of the entries so far. */
+async function passed(it: Serving, ms: number): Promise<number[]> {
+  for (const step of [0, ms]) {
+    it.turns.pass(step);
+    it.turns.end();
+    it.turns.end();
+    await settled();
+    if (it.written.reduce((sum, size) => sum + size, 0) > it.acknowledged) await it.diskDone();
+  }
+  return it.written;
+}
+
+test('a client that connects alone does not wait', async () => {
+  const it = await Serving.begin();
+  it.written.length = 0;
+  expect(await connecting(it, [100, 5, 5])).toEqual([1, 1, 1]);
+  expect(it.acknowledged).toBe(3);
+});
+
+test.each([
+  { until: 'none has come for 5 ms', pausesMs: [1, 1, 1], leftMs: 5 },
+  { until: 'the first has waited for 20 ms', pausesMs: [3, 3, 3, 3, 3, 3, 3], leftMs: 2 },
+])('clients that connect in a crowd share an entry until $until', async ({ pausesMs, leftMs }) => {
+  const it = await Serving.begin();
+  it.written.length = 0;
+  await connecting(it, [100, ...pausesMs]);
+  expect(await passed(it, leftMs - 0.5)).toEqual([1]);
+  expect(await passed(it, 0.5)).toEqual([1, pausesMs.length]);
+  expect(it.acknowledged).toBe(1 + pausesMs.length);
+});
+
+test('a crowd waits no longer once it has sixteen clients, or another client needs an entry', async () => {
+  const it = await Serving.begin();
+  it.written.length = 0;
+  expect(await connecting(it, [100, ...Array.from({ length: 18 }, () => 0)])).toEqual([1, 16]);
+  it.propose(1);
+  expect(await passed(it, 0)).toEqual([1, 16, 3]);
+});

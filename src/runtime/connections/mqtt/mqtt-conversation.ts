@@ -364,7 +364,7 @@ export class MqttConversation implements Conversation {
     this.#connection.claim(op.clientId);
     this.#around.absentees.returned(op);
     const recognised = this.#around.absentees.recognise(op);
-    this.#around.proposeWithOthers(op, (outcome) => {
+    this.#around.proposeInCrowd(op, (outcome) => {
       if (!this.#connection.isOpen) return;
       assert(outcome.type === 'opened', 'a CONNECT opens a session');
       this.#connection.allowSilence(terms.silenceMsMax);
