@@ -9,7 +9,7 @@ import type { Session } from './session.ts';
 
 type Latency = Readonly<Record<'p50' | 'p99' | 'p999' | 'max', number>>;
 
-/** A client's times from its last acknowledgement until its connection broke, it was accepted, and it got the next one. */
+/** `last`, `first`: a client's acknowledgements around the outage. `down`: its connection broke. `up`: its CONNACK. */
 type Outage = Readonly<
   { role: 'pub' | 'sub' } & Record<'lastToDownMs' | 'downToUpMs' | 'lastToFirstMs', number>
 >;

@@ -45,7 +45,7 @@ export const costs: Bench = {
   name: 'costs',
   question: 'Which functions take the CPU time of many devices?',
   setup:
-    "The loads of `crowd`, and one publisher with one message in flight, sampled with `perf` (Debian: `linux-perf`, as root). It counts all threads of both servers. The pair is warm, except for `fresh pair`. The first rows show whose code was running, and then the folders of Lockstep's. The others show the innermost JavaScript function, with the native code and the system calls below it. V8 reuses the addresses of its code, so a small row can have the name of an earlier function.",
+    "The loads of `crowd`, and one publisher with one message in flight, sampled with `perf` (Debian: `linux-perf`, as root). It counts all threads of both servers. The pair is warm, except for `fresh pair`. The first rows show whose code was running, and then the directories of Lockstep's. The others show the innermost JavaScript function, with the native code and the system calls below it. V8 reuses the addresses of its code, so a small row can have the name of an earlier function.",
   unit: 'µs for each message, delivery or connection',
   columns: { both: 'µs', active: 'µs', 'in the kernel': 'µs' },
   needsBuild: true,
@@ -53,7 +53,7 @@ export const costs: Bench = {
   runs: 3,
   options: {
     seconds: { default: '6', text: 'measured seconds of each run' },
-    functions: { default: '15', text: 'number of functions and folders to show' },
+    functions: { default: '15', text: 'number of functions and directories to show' },
   },
   async run(session) {
     for (const [name, shape] of Object.entries(SHAPES)) {
@@ -73,7 +73,7 @@ export const costs: Bench = {
       };
       row('everything', () => true);
       for (const owner of OWNERS) row(owner, (tick) => tick.owner === owner);
-      for (const nameOf of [folderOf, ({ task }: Tick) => task])
+      for (const nameOf of [directoryOf, ({ task }: Tick) => task])
         for (const title of mostExpensive(runs.flat(), nameOf).slice(0, session.number('functions')))
           row(title, (tick) => nameOf(tick) === title);
     }
@@ -86,7 +86,7 @@ type Weighed = Tick & Readonly<{ us: number; isActive: boolean }>;
 const sumOf = (ticks: readonly Weighed[]): number => ticks.reduce((sum, { us }) => sum + us, 0);
 
 /** Null for code that is not Lockstep's. */
-const folderOf = ({ owner, task }: Tick): string | null =>
+const directoryOf = ({ owner, task }: Tick): string | null =>
   owner === 'Lockstep' ? (/(\w+(\/\w+)?)\/\S+$/.exec(task)?.[1] ?? null) : null;
 
 function mostExpensive(ticks: readonly Weighed[], nameOf: (tick: Tick) => string | null): string[] {

@@ -22,7 +22,7 @@ export const steps: Bench = {
   name: 'steps',
   question: 'What do clients wait for after `kill -9` of the active server?',
   setup:
-    'The traffic of `gap`, without and with a thousand more durable clients. Each column is the time from the end of the step before it. `noticing` lasts until the standby sees the backchannel close. `CONNACK` and `PUBACK` are the first ones that the publisher gets. The times of the standby come from its log at the level `debug`, which makes it a little slower.',
+    'The traffic of `gap`, without and with a thousand more durable clients. Each column is the time from the end of the step before it. `noticing` lasts until the standby sees the backchannel close. `CONNACK` and `PUBACK` are the first ones that the publisher gets. It counts from its last acknowledgement, up to 2 ms before the kill. The times of the standby come from its log at the level `debug`, which makes it a little slower.',
   unit: 'ms',
   columns: Object.fromEntries(COLUMNS.map((name) => [name, 'ms'])),
   needsBuild: true,

@@ -19,9 +19,11 @@ const PUBLISHERS = [1, 16, 200];
 const WINDOWS = [1, 10, 100];
 const READERS: readonly Readers[] = ['one', 'fan-out 10', 'fan-out 100', 'shared by 8'];
 
+const SINGLE: Shape = { payload: 256, publishers: 1, window: 1, to: 'each' };
+
 /** The shapes for the comparison with other brokers. */
 const COMPARED: readonly Shape[] = [
-  { payload: 256, publishers: 1, window: 1, to: 'each' },
+  SINGLE,
   { payload: 256, publishers: 1, window: 64, to: 'each' },
   { payload: 256, publishers: 16, window: 64, to: 'each' },
   { payload: 1024, publishers: 16, window: 64, to: 'each' },
@@ -118,8 +120,9 @@ export const throughput: Bench = {
       await load(session, { endpoints, seconds: session.either(6, 1), publishers: 16, subscribers: 16 });
     }
     const bare = await barePair(session);
+    await load(session, { ...trafficOf(SINGLE), endpoints: bare.endpoints, seconds: session.either(6, 1) });
     for (const shape of shapes(session)) {
-      const measured = shape.publishers === 1 && shape.window === 1 ? [...found, bare] : found;
+      const measured = shape === SINGLE ? [...found, bare] : found;
       await session.alternate(measured.map((subject) => point(session, subject, shape, seconds)));
     }
   },

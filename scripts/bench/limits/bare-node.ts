@@ -1,6 +1,6 @@
 /**
  * Measures the cost of Node itself: this server only answers packets, and passes each message to every subscriber. It
- * prints its port. It takes each chunk for one packet, so clients must send one at a time.
+ * prints its port. It treats each chunk as one packet, so clients must send one short packet at a time.
  *
  *     bare-node.ts               stores nothing
  *     bare-node.ts FILE          is a standby: writes what it receives to FILE, and answers with one byte
