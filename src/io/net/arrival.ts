@@ -27,7 +27,7 @@ export class Arrival {
     this.#blamed = blamed;
   }
 
-  /** Starts the time limit, unless the connection is a stream already, as one with plain TCP is. */
+  /** Starts the time limit. A plain TCP connection needs none, because it becomes a stream at once. */
   limitTo(ms: number, fault: () => ArrivalFault): void {
     if (!this.#isUnderWay) return;
     this.#limit = setTimeout(() => this.fail(fault()), ms);

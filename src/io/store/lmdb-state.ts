@@ -27,9 +27,9 @@ const META_BYTES = 8;
 /** Free space that a checkpoint needs at least. */
 const FULL_BYTES = 1024 * 1024;
 /** If a checkpoint frees no more than this, reusing the space at once is not worth two more syncs. */
-const FREED_BYTES_MAX = 512 * 1024;
-/** The page that LMDB copies to change a key, and the unused rest of the value's last page. */
-const CHANGE_BYTES = 2 * 4096;
+const FREED_BYTES_MAX = 1024 * 1024;
+/** Pages that a change takes in addition to its value: a leaf, a branch, and the rest of the value's last page. */
+const CHANGE_PAGES = 3;
 
 /**
  * Number of bytes to prepare in one turn of the event loop, which takes about 2 ms. Each change costs as much
@@ -114,6 +114,7 @@ const openDatabase = (path: string): Database =>
 class LmdbState implements StateStore {
   readonly #path: string;
   readonly #mappedBytesMax: number;
+  readonly #pageBytes: number;
   #database: Database;
   readonly #snapshots = new Set<LmdbSnapshot>();
   #appliedSeq: Seq;
@@ -125,6 +126,7 @@ class LmdbState implements StateStore {
   constructor(path: string, database: Database, mappedBytesMax: number) {
     this.#path = path;
     this.#mappedBytesMax = mappedBytesMax;
+    this.#pageBytes = pageBytesOf({ ...database.getStats() });
     this.#database = database;
     this.#appliedSeq = appliedSeqIn(database.get(META_KEY));
   }
@@ -264,7 +266,7 @@ class LmdbState implements StateStore {
     // Later reads must see what was just written.
     this.#database.resetReadTxn();
     if (mappedBytes() > this.#mappedBytesMax) await this.#openAgain();
-    return stored.reduce((sum, { value }) => sum + CHANGE_BYTES + (value?.length ?? 0), 0);
+    return stored.reduce((sum, { value }) => sum + CHANGE_PAGES * this.#pageBytes + (value?.length ?? 0), 0);
   }
 
   /**
@@ -388,6 +390,8 @@ function mappedBytes(): number {
 /** The statistics that LMDB returns are untyped. */
 type Stats = Readonly<Record<string, unknown>>;
 
+const pageBytesOf = (stats: Stats): number => Number(stats['pageSize']);
+
 /** Size of the pages in use. */
 const bytesIn = (database: Database): number => treeBytes({ ...database.getStats() });
 
@@ -397,7 +401,7 @@ const bytesIn = (database: Database): number => treeBytes({ ...database.getStats
  */
 function freeBytesIn(database: Database): number {
   const stats: Stats = { ...database.getStats() };
-  const fileBytes = Number(stats['pageSize']) * (Number(stats['lastPageNumber']) + 1);
+  const fileBytes = pageBytesOf(stats) * (Number(stats['lastPageNumber']) + 1);
   const freeList = stats['free'];
   const listBytes = typeof freeList === 'object' && freeList !== null ? treeBytes({ ...freeList }) : 0;
   return Math.max(0, fileBytes - treeBytes(stats) - listBytes);
@@ -405,7 +409,7 @@ function freeBytesIn(database: Database): number {
 
 function treeBytes(stats: Stats): number {
   const pages = ['treeBranchPageCount', 'treeLeafPageCount', 'overflowPages'];
-  return Number(stats['pageSize']) * pages.reduce((sum, name) => sum + Number(stats[name] ?? 0), 0);
+  return pageBytesOf(stats) * pages.reduce((sum, name) => sum + Number(stats[name] ?? 0), 0);
 }
 
 /** LMDB rejects with "see commitError", which is a promise that rejects with the system's own error. */
