@@ -31,10 +31,10 @@ const DISTANCE_MS = 3;
 /** A stream is steady after this many entries in a row that each follow the last one within this time. */
 const [STEADY_ENTRIES, STEADY_MS] = [4, 10] as const;
 /**
- * Clients that connect less than `gapMs` after each other are a crowd. Its entry is written at the first longer gap,
- * after `msMax`, or when it has `sizeMax` operations. An entry costs about as much as two connections.
+ * Clients are a crowd once `sizeMin` of them have connected less than `gapMs` after each other. Those that follow share
+ * an entry. It is written at the first longer gap, after `msMax`, or when it has `entrySize` operations.
  */
-const CROWD = { gapMs: 5, msMax: 20, sizeMax: 16 } as const;
+const CROWD = { sizeMin: 8, gapMs: 5, msMax: 20, entrySize: 16 } as const;
 /** How long an entry waits for more operations. After this time the current turn is the last. */
 const GATHERING_MS_MAX = 1;
 
@@ -72,8 +72,10 @@ export class Batches {
   #isUrgent = false;
   /** The deadline for turning the open batch into an entry. */
   readonly #later: Deadline;
-  /** When the last client of a crowd came, and the deadline for the next one. */
-  #crowdAt = -Infinity;
+  /** When a client last connected, and how many had connected in a row before it. */
+  #connectedAt = -Infinity;
+  #connectedBefore = 0;
+  /** The deadline for the next client of a crowd. */
   readonly #crowdEnd: Deadline;
   /** When the last entry was made. */
   #madeAt = -Infinity;
@@ -126,9 +128,10 @@ export class Batches {
 
   proposeInCrowd(op: Op, done: Done): void {
     const now = this.#parts.clock.now();
-    const isAlone = now - this.#crowdAt >= CROWD.gapMs;
-    this.#crowdAt = now;
-    if (isAlone || this.#dones.length + 1 >= CROWD.sizeMax) return this.propose(op, done);
+    this.#connectedBefore = now - this.#connectedAt < CROWD.gapMs ? this.#connectedBefore + 1 : 0;
+    this.#connectedAt = now;
+    if (this.#connectedBefore < CROWD.sizeMin || this.#dones.length + 1 >= CROWD.entrySize)
+      return this.propose(op, done);
     this.#crowdEnd.set(now + CROWD.gapMs);
     this.#add(op, done);
     this.#hurryAt(now + CROWD.msMax);

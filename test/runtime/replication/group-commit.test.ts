@@ -292,29 +292,35 @@ async function passed(it: Serving, ms: number): Promise<number[]> {
   return it.written;
 }
 
-test('a client that connects alone does not wait', async () => {
+/** Eight clients have just connected in a row, and none of them has waited. */
+async function crowded(): Promise<Serving> {
   const it = await Serving.begin();
   it.written.length = 0;
-  expect(await connecting(it, [100, 5, 5])).toEqual([1, 1, 1]);
-  expect(it.acknowledged).toBe(3);
+  expect(await connecting(it, [100, 1, 1, 1, 1, 1, 1, 1])).toEqual([1, 1, 1, 1, 1, 1, 1, 1]);
+  it.written.length = 0;
+  it.acknowledged = 0;
+  return it;
+}
+
+test('a client that connects 5 ms after a crowd does not wait, and neither does the next one', async () => {
+  expect(await connecting(await crowded(), [5, 1])).toEqual([1, 1]);
 });
 
 test.each([
   { until: 'none has come for 5 ms', pausesMs: [1, 1, 1], leftMs: 5 },
   { until: 'the first has waited for 20 ms', pausesMs: [3, 3, 3, 3, 3, 3, 3], leftMs: 2 },
 ])('clients that connect in a crowd share an entry until $until', async ({ pausesMs, leftMs }) => {
-  const it = await Serving.begin();
-  it.written.length = 0;
-  await connecting(it, [100, ...pausesMs]);
-  expect(await passed(it, leftMs - 0.5)).toEqual([1]);
-  expect(await passed(it, 0.5)).toEqual([1, pausesMs.length]);
-  expect(it.acknowledged).toBe(1 + pausesMs.length);
+  const it = await crowded();
+  await connecting(it, pausesMs);
+  expect(await passed(it, leftMs - 0.5)).toEqual([]);
+  expect(await passed(it, 0.5)).toEqual([pausesMs.length]);
+  expect(it.acknowledged).toBe(pausesMs.length);
 });
 
 test('a crowd waits no longer once it has sixteen clients, or another client needs an entry', async () => {
-  const it = await Serving.begin();
-  it.written.length = 0;
-  expect(await connecting(it, [100, ...Array.from({ length: 18 }, () => 0)])).toEqual([1, 16]);
+  const it = await crowded();
+  const together = Array.from({ length: 18 }, () => 0);
+  expect(await connecting(it, together)).toEqual([16]);
   it.propose(1);
-  expect(await passed(it, 0)).toEqual([1, 16, 3]);
+  expect(await passed(it, 0)).toEqual([16, 3]);
 });
