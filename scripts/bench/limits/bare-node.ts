@@ -54,7 +54,10 @@ function onBothServers(path: string, port: number): Store {
   onData(peer, () => answered());
   return (bytes, stored) => {
     let missing = 2;
-    answered = () => void (--missing === 0 && stored());
+    answered = () => {
+      missing -= 1;
+      if (missing === 0) stored();
+    };
     write(fd, bytes, 0, bytes.length, placeFor(bytes.length), answered);
     writeDirectly(peer, bytes);
   };
