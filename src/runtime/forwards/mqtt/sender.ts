@@ -69,7 +69,7 @@ export class Sender {
   #released: number[] = [];
   /** Messages that the broker has taken with QoS 1, and that the other server would still send again. */
   #unsettled = 0;
-  #sentInTurn = 0;
+  #isDue = false;
   #isAssigning = false;
   #isWaitingForRate = false;
   #isResting = false;
@@ -105,17 +105,28 @@ export class Sender {
     return this.#sent.size > 0 || this.#parts.broker.hasRefused;
   }
 
-  /** Sends what is ready, and proposes what the broker has taken. */
+  /**
+   * Sends what is ready, and proposes what the broker has taken. This happens once at the end of the turn, so that
+   * clients get their acknowledgements first.
+   */
   deliver(): void {
-    if (this.#isOver) return;
+    if (this.#isDue) return;
+    this.#isDue = true;
+    this.#parts.link.clock.soon(() => {
+      this.#isDue = false;
+      if (!this.#isOver) this.#deliverNow();
+    });
+  }
+
+  #deliverNow(): void {
     const { link, backlog } = this.#parts;
     // At pair time 0, nothing has expired.
     const now = link.target.forward.expired === 'send' ? 0 : link.now();
-    let room = this.#catchUp.room();
+    const room = this.#catchUp.room();
+    let sent = 0;
     while (
-      room > 0 &&
+      sent < Math.min(room, TURN_MAX) &&
       !this.#isResting &&
-      this.#sentInTurn < TURN_MAX &&
       this.#sent.size < this.#pace &&
       this.#repeatable < link.target.forward.inFlightMax &&
       backlog() < BACKLOG_MAX &&
@@ -125,11 +136,11 @@ export class Sender {
       if (this.#ready === null || !this.#isInSize(this.#ready.packet.length)) break;
       this.#send(this.#ready);
       this.#ready = null;
-      room -= 1;
+      sent += 1;
     }
-    if (room === 0 && link.reader.queue.length > this.#sent.size)
+    if (sent === room && link.reader.queue.length > this.#sent.size)
       this.#deliverAfter(this.#catchUp.waitMs(PORTION));
-    if (this.#window.hasDroppedMany) link.clock.soon(() => this.deliver());
+    if (sent === TURN_MAX || this.#window.hasDroppedMany) this.deliver();
     this.#leaveOut(this.#window.takeDropped());
     this.#propose();
     if (this.#isResting && this.#sent.size === 0) for (const settle of this.#rested.splice(0)) settle();
@@ -332,12 +343,6 @@ export class Sender {
     // The next link marks it as a repetition.
     link.reader.unsentFrom = Math.max(link.reader.unsentFrom, queued.number + 1);
     write(packet);
-    this.#sentInTurn += 1;
-    if (this.#sentInTurn === TURN_MAX)
-      link.clock.soon(() => {
-        this.#sentInTurn = 0;
-        this.deliver();
-      });
   }
 
   /** Handles messages that the window leaves out: they have expired, or the broker would not take them. */
