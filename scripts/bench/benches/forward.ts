@@ -19,7 +19,10 @@ const FILLERS = 4;
 const IN_FLIGHT = 1_000;
 /** Not measured, because the connections are still new. */
 const SETTLING_SECONDS = 5;
-const MEASURED_SECONDS = 15;
+const MEASURED_SECONDS = 10;
+/** The forward connects while the clients settle, because it does so only once for a whole backlog. */
+const RESUME_MS = 3_000;
+const STARTED_RUNS_MAX = 5;
 
 type Order = 'pause' | 'resume';
 
@@ -28,7 +31,7 @@ export const forward: Bench = {
   question:
     'What do publishers notice while a forward sends a long backlog, and how much memory does that take?',
   setup:
-    'Two pairs forward everything to a Mosquitto, with QoS 1 and 1,000 messages in flight. One of them is paused while its queue is filled, and is then restarted. Then the pairs are measured in turns, for 15 s each, while the other is idle. Each client publishes one message of 256 B per second. The backlog is only sent in the measured time. At the end, the rest of the backlog is sent without clients. Mosquitto has the lowest priority, because it would run on another machine. Memory is the anonymous memory of the active server.',
+    'Two pairs forward everything to a Mosquitto, with QoS 1 and 1,000 messages in flight. One of them is paused while its queue is filled, and is then restarted. Then the pairs are measured in turns, for 10 s each, while the other is idle. Each client publishes one message of 256 B per second. The backlog is only sent while clients publish. The clients connect again for each run, and their old connections stay in memory until a major garbage collection. So memory is also measured with one run after each restart. At the end, the rest of the backlog is sent without clients. Mosquitto has the lowest priority, because it would run on another machine. Memory is the anonymous memory of the active server.',
   unit: 'ms, messages per second, MiB',
   columns: {
     'ack p50': 'ms',
@@ -42,7 +45,7 @@ export const forward: Bench = {
   runs: 11,
   aims: [
     { point: 'backlog, sending', figure: 'ack p99', max: 1.1, times: 'no backlog' },
-    { point: 'backlog, sending', figure: 'memory', max: 1.1, times: 'no backlog' },
+    { point: 'restarted with a backlog', figure: 'memory', max: 1.1, times: 'restarted without' },
   ],
   options: {
     messages: { default: '10000000', text: 'number of messages in the backlog' },
@@ -56,12 +59,25 @@ export const forward: Bench = {
     const count = session.either(session.number('messages'), 50_000);
     session.report.add('filling at full speed', await withBacklog.filled(count));
     // A real backlog grows for hours. The memory that this flood has needed must not count for it.
-    await withBacklog.restart();
+    await withBacklog.restart('paused');
     const withoutBacklog = await ForwardingPair.started(session, 'live', to);
     await session.warmedUp([
       { name: 'no backlog', measure: () => withoutBacklog.withClients() },
-      { name: 'backlog, sending', measure: () => withBacklog.withClients(['resume', 'pause']) },
+      { name: 'backlog, sending', measure: () => withBacklog.withClients('resumed') },
     ]);
+    await session.alternate(
+      [
+        {
+          name: 'restarted without',
+          measure: () => withoutBacklog.restart('runs').then(() => withoutBacklog.withClients()),
+        },
+        {
+          name: 'restarted with a backlog',
+          measure: () => withBacklog.restart('paused').then(() => withBacklog.withClients('resumed')),
+        },
+      ],
+      Math.min(session.asked.runs, STARTED_RUNS_MAX),
+    );
     await withBacklog.order('resume');
     session.report.add('the rest, without clients', await withBacklog.emptied());
     await withoutBacklog.emptied();
@@ -93,15 +109,16 @@ class ForwardingPair {
     return started;
   }
 
-  /** The forward must be paused. */
-  async restart(): Promise<void> {
+  /** The forward must be paused, or have nothing more to send. */
+  async restart(state: 'paused' | 'runs'): Promise<void> {
+    if (state === 'runs') await this.emptied();
     this.#sentBeforeRestart = (await this.sight()).sent;
     for (const name of [otherServer(this.#active), this.#active]) {
       const server = this.#pair.server(name);
       server.kill('SIGTERM');
       await server.ended;
     }
-    await this.#start('paused');
+    await this.#start(state);
   }
 
   order(type: Order): Promise<unknown> {
@@ -127,8 +144,8 @@ class ForwardingPair {
     });
   }
 
-  /** `orders`: for the start and the end of the measured time. The clients publish before and after it. */
-  withClients(orders: readonly Order[] = []): Promise<Sample> {
+  /** `resumed`: the forward is paused before and after. */
+  withClients(forward?: 'resumed'): Promise<Sample> {
     const session = this.#session;
     const clients = session.either(session.number('clients'), 100);
     const traffic = {
@@ -141,10 +158,13 @@ class ForwardingPair {
     };
     return this.#watched(async (mark) => {
       const given: Promise<unknown>[] = [];
+      if (forward === 'resumed')
+        given.push(after(session.either(RESUME_MS, 0)).then(() => this.order('resume')));
+      let marks = 0;
       const found = await startLoad(session, traffic, () => {
         mark();
-        const type = orders[given.length];
-        if (type !== undefined) given.push(this.order(type));
+        marks += 1;
+        if (marks === 2 && forward === 'resumed') given.push(this.order('pause'));
       }).report;
       await Promise.all(given);
       if (!isSound(found)) process.exitCode = 1;
