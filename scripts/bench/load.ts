@@ -44,6 +44,8 @@ export type LoadReport = Readonly<{
   error: string;
 }>;
 
+type Turn = Pick<LoadReport, 'ackMs'>;
+
 export type Traffic = Readonly<{
   mode?: 'throughput' | 'failover';
   /** `host:port`, in the order in which clients try them. */
@@ -66,6 +68,8 @@ export type RunningLoad = Readonly<{
   report: Promise<LoadReport>;
   /** Stops publishing new messages, and waits for those in flight. */
   finish: () => Promise<LoadReport>;
+  /** With `--turns`: publishes for one warm-up and one measured time. */
+  turn: () => Promise<Turn>;
 }>;
 
 /** `marked` is called when the measured time begins, and when it ends. */
@@ -78,15 +82,19 @@ export function startLoad(session: Session, traffic: Traffic, marked = (): void 
     ...(rate === undefined ? [] : ['-r', rate / publishers]),
     ...(traffic.more ?? []),
   ];
-  const child = spawn(native('mqload'), words.map(String), { stdio: ['ignore', 'pipe', 'pipe'] });
+  const child = spawn(native('mqload'), words.map(String), { stdio: 'pipe' });
+  // `report` tells why the program has ended.
+  child.stdin.on('error', () => undefined);
   const closed = once(child, 'close');
   const forget = session.closeLater(async () => {
     child.kill('SIGKILL');
     await closed;
   });
   let [line, complained] = ['', ''];
+  const turns: ((found: Turn) => void)[] = [];
   createInterface(child.stdout).on('line', (text) => {
     if (text.startsWith('{')) line = text;
+    else if (text.startsWith('turn ')) turns.shift()?.(JSON.parse(text.slice('turn '.length)) as Turn);
     else if (text === 'measuring' || text === 'measured') marked();
   });
   child.stderr.setEncoding('utf8').on('data', (text: string) => (complained += text));
@@ -103,7 +111,12 @@ export function startLoad(session: Session, traffic: Traffic, marked = (): void 
     report,
     finish: () => {
       child.kill('SIGTERM');
+      child.stdin.end();
       return report;
+    },
+    turn: () => {
+      child.stdin.write('\n');
+      return Promise.race([new Promise<Turn>((resolve) => turns.push(resolve)), report]);
     },
   };
 }

@@ -9,7 +9,7 @@ import { freePort } from '../../../test/ports.ts';
 import type { PairUnderTest } from '../../../test/system/pair.ts';
 import type { Bench } from '../bench.ts';
 import { endpointsFrom, unstartedPair } from '../brokers.ts';
-import { isSound, startLoad } from '../load.ts';
+import { isSound, startLoad, type RunningLoad } from '../load.ts';
 import { publishAll } from '../mqtt-load.ts';
 import { memoryMiB } from '../processes.ts';
 import type { Sample } from '../report.ts';
@@ -17,11 +17,12 @@ import { after, type Session } from '../session.ts';
 
 const FILLERS = 4;
 const IN_FLIGHT = 1_000;
-/** Not measured, because the connections are still new. */
-const SETTLING_SECONDS = 5;
-const MEASURED_SECONDS = 10;
-/** The forward connects while the clients settle, because it does so only once for a whole backlog. */
-const RESUME_MS = 3_000;
+/** The forward connects in this time, which is not measured. */
+const SETTLING_SECONDS = 1;
+/** Short turns meet the same noise. Each still includes a regular checkpoint. */
+const MEASURED_SECONDS = 5;
+/** The pair finishes its work in this time, before the other one is measured. */
+const REST_MS = 300;
 const STARTED_RUNS_MAX = 5;
 
 type Order = 'pause' | 'resume';
@@ -31,7 +32,7 @@ export const forward: Bench = {
   question:
     'What do publishers notice while a forward sends a long backlog, and how much memory does that take?',
   setup:
-    'Two pairs forward everything to a Mosquitto, with QoS 1 and 1,000 messages in flight. One of them is paused while its queue is filled, and is then restarted. Then the pairs are measured in turns, for 10 s each, while the other is idle. Each client publishes one message of 256 B per second. The backlog is only sent while clients publish. The clients connect again for each run, and their old connections stay in memory until a major garbage collection. So memory is also measured with one run after each restart. At the end, the rest of the backlog is sent without clients. Mosquitto has the lowest priority, because it would run on another machine. Memory is the anonymous memory of the active server.',
+    'Two pairs forward everything to a Mosquitto, with QoS 1 and 1,000 messages in flight. One of them is paused while its queue is filled, and is then restarted. Then the pairs are measured in turns, for 5 s each, while the other is idle. Each pair has its own clients, which stay connected. During a turn, each client publishes one message of 256 B per second. The backlog is only sent in its turns. Memory depends on the time since the last major garbage collection. So it is also measured at a fixed time after a restart. At the end, the rest of the backlog is sent without clients. Mosquitto has the lowest priority, because it would run on another machine. Memory is the anonymous memory of the active server.',
   unit: 'ms, messages per second, MiB',
   columns: {
     'ack p50': 'ms',
@@ -42,7 +43,7 @@ export const forward: Bench = {
   },
   needsBuild: true,
   takesOthers: false,
-  runs: 11,
+  runs: 41,
   aims: [
     { point: 'backlog, sending', figure: 'ack p99', max: 1.1, times: 'no backlog' },
     { point: 'restarted with a backlog', figure: 'memory', max: 1.1, times: 'restarted without' },
@@ -78,6 +79,7 @@ export const forward: Bench = {
       ],
       Math.min(session.asked.runs, STARTED_RUNS_MAX),
     );
+    for (const pair of [withBacklog, withoutBacklog]) await pair.disconnect();
     await withBacklog.order('resume');
     session.report.add('the rest, without clients', await withBacklog.emptied());
     await withoutBacklog.emptied();
@@ -92,6 +94,9 @@ class ForwardingPair {
   /** The name of the forward. */
   readonly #name: string;
   #active: ServerName = 'primary';
+  #clients: RunningLoad | null = null;
+  /** Called when the measured time of a turn begins, and when it ends. */
+  #marked = (): void => undefined;
   #acknowledged = 0;
   #sentBeforeRestart = 0;
 
@@ -111,6 +116,7 @@ class ForwardingPair {
 
   /** The forward must be paused, or have nothing more to send. */
   async restart(state: 'paused' | 'runs'): Promise<void> {
+    await this.disconnect();
     if (state === 'runs') await this.emptied();
     this.#sentBeforeRestart = (await this.sight()).sent;
     for (const name of [otherServer(this.#active), this.#active]) {
@@ -144,33 +150,25 @@ class ForwardingPair {
     });
   }
 
-  /** `resumed`: the forward is paused before and after. */
-  withClients(forward?: 'resumed'): Promise<Sample> {
-    const session = this.#session;
-    const clients = session.either(session.number('clients'), 100);
-    const traffic = {
-      endpoints: endpointsFrom(this.#pair, this.#active),
-      publishers: clients,
-      subscribers: 0,
-      rate: clients,
-      seconds: session.either(MEASURED_SECONDS, 1),
-      more: ['--open', '--warmup', session.either(SETTLING_SECONDS, 0)],
-    };
+  /** Measures one turn. `resumed`: the forward is paused before and after. */
+  async withClients(forward?: 'resumed'): Promise<Sample> {
+    const clients = this.#clients ?? (await this.#connect());
     return this.#watched(async (mark) => {
-      const given: Promise<unknown>[] = [];
-      if (forward === 'resumed')
-        given.push(after(session.either(RESUME_MS, 0)).then(() => this.order('resume')));
-      let marks = 0;
-      const found = await startLoad(session, traffic, () => {
-        mark();
-        marks += 1;
-        if (marks === 2 && forward === 'resumed') given.push(this.order('pause'));
-      }).report;
-      await Promise.all(given);
-      if (!isSound(found)) process.exitCode = 1;
-      this.#acknowledged += found.acked;
-      return { 'ack p50': found.ackMs.p50, 'ack p99': found.ackMs.p99 };
+      this.#marked = mark;
+      if (forward === 'resumed') await this.order('resume');
+      const { ackMs } = await clients.turn();
+      if (forward === 'resumed') await this.order('pause');
+      await after(REST_MS);
+      return { 'ack p50': ackMs.p50, 'ack p99': ackMs.p99 };
     });
+  }
+
+  async disconnect(): Promise<void> {
+    if (this.#clients === null) return;
+    const found = await this.#clients.finish();
+    this.#clients = null;
+    if (!isSound(found)) process.exitCode = 1;
+    this.#acknowledged += found.acked;
   }
 
   emptied(): Promise<Sample> {
@@ -187,6 +185,24 @@ class ForwardingPair {
     const { sent, dropped, aside } = await this.sight();
     this.#session.tell(`${this.#name}: ${this.#acknowledged} acknowledged, ${sent} confirmed by Mosquitto`);
     if (sent < this.#acknowledged || dropped + aside > 0) process.exitCode = 1;
+  }
+
+  async #connect(): Promise<RunningLoad> {
+    const session = this.#session;
+    const count = session.either(session.number('clients'), 100);
+    const traffic = {
+      endpoints: endpointsFrom(this.#pair, this.#active),
+      publishers: count,
+      subscribers: 0,
+      rate: count,
+      seconds: session.either(MEASURED_SECONDS, 1),
+      more: ['--turns', '--open', '--warmup', session.either(SETTLING_SECONDS, 0)],
+    };
+    this.#marked = () => undefined;
+    this.#clients = startLoad(session, traffic, () => this.#marked());
+    // Not measured, because the connections are still new.
+    await this.#clients.turn();
+    return this.#clients;
   }
 
   async #start(state: ForwardSight['state']): Promise<void> {

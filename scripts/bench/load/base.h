@@ -118,7 +118,7 @@ static struct {
   const char *prefix, *idprefix, *user, *pass, *label;
   int keepalive;
   double retry_ms, connect_ms, drain_idle, drain_max;
-  int json, marks, cleanup;
+  int json, marks, turns, cleanup;
 } cfg = {
   .pubs = 1, .subs = 1, .window = 64, .payload = 256, .duration = 8, .warmup = 1,
   .sub_clean = 0, .pub_clean = -1, .prefix = "mqload", .idprefix = "mqload", .label = "",

@@ -31,6 +31,48 @@ static void enough(int sig) { (void)sig; is_enough = 1; }
 
 static void mark(const char *word) { if (cfg.marks) { puts(word); fflush(stdout); } }
 
+/* Publishes for the warm-up and the measured time. Returns the CPU seconds of the measured time. */
+static double publish(void) {
+  struct rusage ru0, ru1;
+  phase = 1;
+  t_begin = now_ns();
+  for (int i = 0; i < NC; i++) /* those of one rate take turns */
+    if (C[i].role == PUB && cfg.rate > 0) C[i].next_due = t_begin + (u64)(1e9 / cfg.rate / cfg.pubs * C[i].id);
+  u64 t_w = t_begin + (u64)(cfg.warmup * 1e9), t_end = t_w + (u64)(cfg.duration * 1e9);
+  while (!fatal_err && now_ns() < t_w) loop_once(t_w);
+  in_window = 1;
+  mark("measuring");
+  t_meas0 = now_ns();
+  getrusage(RUSAGE_SELF, &ru0);
+  if (cfg.count) {
+    u64 want = cfg.count * (u64)cfg.pubs, a = 0;
+    while (!fatal_err && !is_enough) { loop_once(now_ns() + 100 * MSEC); expected_total(&a); if (a >= want) break; }
+  } else
+    while (!fatal_err && !is_enough && now_ns() < t_end) loop_once(t_end);
+  t_meas1 = now_ns();
+  getrusage(RUSAGE_SELF, &ru1);
+  in_window = 0;
+  mark("measured");
+  phase = 2;
+  return cpu_sec(&ru1) - cpu_sec(&ru0);
+}
+
+/* Publishes once for each line of the input. Returns the CPU seconds of the last turn. */
+static double take_turns(void) {
+  double cpu = 0;
+  char line[64];
+  while (!fatal_err && fgets(line, sizeof line, stdin)) {
+    memset(&h_ack, 0, sizeof h_ack);
+    m_acks = m_deliv = 0;
+    cpu = publish();
+    u64 limit = now_ns() + (u64)(cfg.drain_max * 1e9);
+    while (!fatal_err && inflight() && now_ns() < limit) loop_once(limit);
+    if (!fatal_err && inflight()) fatal("messages of a turn were not acknowledged in time (--drain-max)");
+    if (!fatal_err) report_turn();
+  }
+  return cpu;
+}
+
 int main(int argc, char **argv) {
   parse_args(argc, argv);
   signal(SIGPIPE, SIG_IGN);
@@ -64,27 +106,7 @@ int main(int argc, char **argv) {
   while (!all_up() && !fatal_err && now_ns() < limit) loop_once(limit);
   if (!all_up()) die("set-up failed: %s", fatal_err ? fatal_msg : "not all clients were connected in time (--setup)");
 
-  struct rusage ru0, ru1;
-  phase = 1;
-  t_begin = now_ns();
-  for (int i = 0; i < NC; i++) /* those of one rate take turns */
-    if (C[i].role == PUB && cfg.rate > 0) C[i].next_due = t_begin + (u64)(1e9 / cfg.rate / cfg.pubs * C[i].id);
-  u64 t_w = t_begin + (u64)(cfg.warmup * 1e9), t_end = t_w + (u64)(cfg.duration * 1e9);
-  while (!fatal_err && now_ns() < t_w) loop_once(t_w);
-  in_window = 1;
-  mark("measuring");
-  t_meas0 = now_ns();
-  getrusage(RUSAGE_SELF, &ru0);
-  if (cfg.count) {
-    u64 want = cfg.count * (u64)cfg.pubs, a = 0;
-    while (!fatal_err && !is_enough) { loop_once(now_ns() + 100 * MSEC); expected_total(&a); if (a >= want) break; }
-  } else
-    while (!fatal_err && !is_enough && now_ns() < t_end) loop_once(t_end);
-  t_meas1 = now_ns();
-  getrusage(RUSAGE_SELF, &ru1);
-  in_window = 0;
-  mark("measured");
-  phase = 2;
+  double cpu = cfg.turns ? take_turns() : publish();
   u64 backlog = expected_total(NULL);
   backlog = backlog > t_deliv_all ? backlog - t_deliv_all : 0;
 
@@ -108,7 +130,7 @@ int main(int argc, char **argv) {
 
   summary s = {.drained = drained, .timed_out = timed_out, .drain_s = drain_s, .backlog = backlog,
     .lost = count_lost(), .unacked = inflight(), .secs = (double)(t_meas1 - t_meas0) / 1e9,
-    .cpu = cpu_sec(&ru1) - cpu_sec(&ru0)};
+    .cpu = cpu};
   s.expected = expected_total(&s.acked);
   for (int i = 0; i < NC; i++) if (C[i].role == PUB) s.sent += C[i].next_seq;
   for (int i = 0; i < cfg.pubs * cfg.subs; i++) { s.unique += R[i].unique; s.dups += R[i].dups; s.order += R[i].order; }

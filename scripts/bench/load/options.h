@@ -55,6 +55,9 @@ static const char *help =
 "      --label STR            copied to the report\n"
 "      --marks                print \"measuring\" and \"measured\" when the measured time\n"
 "                             begins and ends\n"
+"      --turns                publish once for each line of the standard input, and print\n"
+"                             the latencies of that turn; the clients stay connected in\n"
+"                             between, without keep-alive\n"
 "  -j, --json                 print one JSON line only\n"
 "\n"
 "SIGTERM ends the publishing early; what is under way is still seen to its end.\n"
@@ -82,7 +85,7 @@ static void parse_endpoints(char *s) {
 }
 
 static void parse_args(int argc, char **argv) {
-  enum { O_WILD = 256, O_PREFIX, O_ID, O_PUBCLEAN, O_USER, O_PASS, O_KEEP, O_RETRY, O_CONN, O_DRAIN, O_DRAINMAX, O_NOCLEAN, O_LABEL, O_OPEN, O_IDLE, O_SERIES, O_SETUP, O_ACK, O_MARKS };
+  enum { O_WILD = 256, O_PREFIX, O_ID, O_PUBCLEAN, O_USER, O_PASS, O_KEEP, O_RETRY, O_CONN, O_DRAIN, O_DRAINMAX, O_NOCLEAN, O_LABEL, O_OPEN, O_IDLE, O_SERIES, O_SETUP, O_ACK, O_MARKS, O_TURNS };
   static const struct option lo[] = {
     {"endpoints", 1, 0, 'e'}, {"pubs", 1, 0, 'P'}, {"subs", 1, 0, 'S'}, {"payload", 1, 0, 'B'}, {"window", 1, 0, 'W'},
     {"duration", 1, 0, 'd'}, {"warmup", 1, 0, 'w'}, {"count", 1, 0, 'n'}, {"rate", 1, 0, 'r'}, {"topics", 1, 0, 't'},
@@ -90,7 +93,7 @@ static void parse_args(int argc, char **argv) {
     {"pub-clean", 1, 0, O_PUBCLEAN}, {"user", 1, 0, O_USER}, {"pass", 1, 0, O_PASS}, {"keepalive", 1, 0, O_KEEP},
     {"retry-ms", 1, 0, O_RETRY}, {"connect-ms", 1, 0, O_CONN}, {"drain", 1, 0, O_DRAIN}, {"drain-max", 1, 0, O_DRAINMAX},
     {"no-cleanup", 0, 0, O_NOCLEAN}, {"label", 1, 0, O_LABEL}, {"open", 0, 0, O_OPEN}, {"idle", 1, 0, O_IDLE}, {"series", 1, 0, O_SERIES}, {"setup", 1, 0, O_SETUP},
-    {"ack-timeout", 1, 0, O_ACK}, {"marks", 0, 0, O_MARKS}, {"json", 0, 0, 'j'}, {"help", 0, 0, 'h'}, {0, 0, 0, 0}};
+    {"ack-timeout", 1, 0, O_ACK}, {"marks", 0, 0, O_MARKS}, {"turns", 0, 0, O_TURNS}, {"json", 0, 0, 'j'}, {"help", 0, 0, 'h'}, {0, 0, 0, 0}};
   char dflt[] = "127.0.0.1:1883";
   parse_endpoints(dflt);
   if (argc < 2 || !strcmp(argv[1], "--help") || !strcmp(argv[1], "-h")) { fputs(help, stdout); exit(argc < 2 ? 2 : 0); }
@@ -137,6 +140,7 @@ static void parse_args(int argc, char **argv) {
     case O_ACK: cfg.ack_timeout_ms = atof(optarg); break;
     case O_MARKS: cfg.marks = 1; break;
     case O_LABEL: cfg.label = optarg; break;
+    case O_TURNS: cfg.turns = 1; break;
     case 'j': cfg.json = 1; break;
     case 'h': fputs(help, stdout); exit(0);
     default: die("see --help");
@@ -147,6 +151,7 @@ static void parse_args(int argc, char **argv) {
   if (cfg.window < 1 || cfg.window > 65535) die("--window 1..65535");
   if (cfg.count) cfg.warmup = 0;
   if (cfg.wildcard && (cfg.subs != 1 || cfg.shared)) die("--wildcard needs one subscriber and per-pub topics");
+  if (cfg.turns) cfg.keepalive = 0;
   if (!cfg.failover) cfg.nep = 1;
 }
 

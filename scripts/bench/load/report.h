@@ -28,6 +28,13 @@ static void json_outages(void) {
   printf("]");
 }
 
+static void report_turn(void) {
+  printf("turn {\"label\":\"%s\"", cfg.label);
+  json_latency("ackMs", &h_ack);
+  puts("}");
+  fflush(stdout);
+}
+
 static void report_json(const summary *s) {
   printf("{\"mode\":\"%s\",\"label\":\"%s\"", cfg.failover ? "failover" : "throughput", cfg.label);
   printf(",\"seconds\":%.3f,\"acksPerSec\":%.1f,\"delivPerSec\":%.1f", s->secs, (double)m_acks / s->secs, (double)m_deliv / s->secs);

@@ -203,27 +203,50 @@ test('rateMax is kept in any second, and reached', async () => {
     expect(times.filter((at) => at >= from && at < from + 1_000).length).toBeLessThanOrEqual(50);
 });
 
-test('while clients publish, a backlog shrinks by catchUpRate; afterwards it goes at full speed', async () => {
-  const { clock, far, pair } = await forwarding({ catchUpRate: 100 });
+/** A forward with a backlog of this length, and a client that publishes 500 messages per second. */
+async function catchingUp(catchUpRate: number, backlog: number) {
+  const { clock, far, pair } = await forwarding({ catchUpRate });
   await clock.run(1_000);
   const sensor = pair.serving.connected('sensor');
   await clock.run(10);
   // The whole queue is a backlog for the next connection.
-  far.hangUp();
-  publishAll(pair, numbered(5_000));
+  if (backlog > 0) far.hangUp();
+  publishAll(pair, numbered(backlog));
   const publishFor = async (ms: number): Promise<void> => {
     for (let n = 0; n < ms / 2; n += 1) {
       sensor.send(publishPacket('plant/b', 'new'));
       await clock.run(2);
     }
   };
+  return { clock, far, pair, publishFor };
+}
+
+test('while clients publish, a backlog shrinks by catchUpRate; afterwards it goes at full speed', async () => {
+  const { clock, far, pair, publishFor } = await catchingUp(100, 5_000);
   await publishFor(3_000);
   const before = pair.waiting();
   await publishFor(5_000);
-  expect(before - pair.waiting()).toBeGreaterThan(480);
-  expect(before - pair.waiting()).toBeLessThan(520);
+  expect(before - pair.waiting()).toBeGreaterThan(450);
+  expect(before - pair.waiting()).toBeLessThan(550);
   await clock.run(2_000);
   expect([pair.waiting(), far.heard.length]).toEqual([0, 9_000]);
+});
+
+test('while clients publish, a backlog is sent in portions', async () => {
+  const { far, publishFor } = await catchingUp(100, 5_000);
+  await publishFor(3_000);
+  const before = far.packets.length;
+  await publishFor(5_000);
+  const times = far.packets.slice(before).map(({ at }) => at);
+  expect(times.length / new Set(times).size).toBeGreaterThan(30);
+});
+
+test('without a backlog, no message waits for a portion', async () => {
+  const { far, publishFor } = await catchingUp(1, 0);
+  for (let sent = 5; sent <= 200; sent += 5) {
+    await publishFor(10);
+    expect(far.heard.length).toBeGreaterThan(sent - 5);
+  }
 });
 
 test('each message has the time of its arrival, to the millisecond', async () => {

@@ -19,8 +19,8 @@ import { Unanswered, type Sent } from './unanswered.ts';
 const BACKLOG_MAX = 1024 * 1024;
 /** Messages in one turn of the event loop. Clients wait for the end of a turn, and new ones get in one by one. */
 const TURN_MAX = 50;
-/** A forward that is slowed waits until it may send this many messages, unless new ones arrive sooner. */
-const PORTION = 20;
+/** A forward that is slowed waits until it may send this many messages, which then share one write. */
+const PORTION = 40;
 /** A broker that ends the connection because of a message does so within this time. */
 const SUSPECT_MS = 2_000;
 /** A large message gets more time to be confirmed, for lines that carry at least this many bytes per millisecond. */
@@ -122,7 +122,9 @@ export class Sender {
     const { link, backlog } = this.#parts;
     // At pair time 0, nothing has expired.
     const now = link.target.forward.expired === 'send' ? 0 : link.now();
-    const room = this.#catchUp.room();
+    const { queue } = link.reader;
+    const allowed = this.#catchUp.room();
+    const room = allowed < Math.min(PORTION, queue.length - this.#repeatable) ? 0 : allowed;
     let sent = 0;
     while (
       sent < Math.min(room, TURN_MAX) &&
@@ -138,8 +140,7 @@ export class Sender {
       this.#ready = null;
       sent += 1;
     }
-    if (sent === room && link.reader.queue.length > this.#sent.size)
-      this.#deliverAfter(this.#catchUp.waitMs(PORTION));
+    if (sent === room && queue.length > this.#sent.size) this.#deliverAfter(this.#catchUp.waitMs(PORTION));
     if (sent === TURN_MAX || this.#window.hasDroppedMany) this.deliver();
     this.#leaveOut(this.#window.takeDropped());
     this.#propose();
