@@ -5,7 +5,7 @@
  * `LS_STORE_STATE` is thrown and ends the process, and the peer takes over. (If the disk returns nothing at
  * all, the kernel ends the process with SIGBUS.) Pages that were read stay mapped, and count as memory of the
  * process, until the database is closed. If they take too much, the database is closed after a checkpoint and
- * opened again.
+ * opened again. The same happens to change the length of its free list (see free-list.ts).
  * Source: PROTOCOL.md §1 (state), §5.
  */
 import { chmodSync, mkdirSync, readFileSync, statfsSync, statSync } from 'node:fs';
@@ -18,6 +18,7 @@ import type { Change, Snapshot, StateStore } from '../../ports/index.ts';
 import { whyOf } from '../journal/index.ts';
 import { PRIVATE_DIRECTORY, PRIVATE_FILE } from '../system/index.ts';
 import { StoreFault, storeFaults } from './faults.ts';
+import { FreeList, SHORT_FREE_LIST } from './free-list.ts';
 import { FIRST_KEY, inKeyOrder, META_KEY, pairOf, storedKey, storedValue, type Pair } from './stored-key.ts';
 
 type Database = RootDatabase<Buffer, Buffer>;
@@ -77,9 +78,9 @@ export function openLmdbState(path: string, mappedBytesMax = MAPPED_BYTES_MAX): 
  * Opens the database and closes its files to other users, because LMDB creates files that the user's group
  * may read.
  */
-function opened(path: string): Database {
+function opened(path: string, hasShortList = false): Database {
   mkdirSync(path, { recursive: true, mode: PRIVATE_DIRECTORY });
-  const database = openDatabase(path);
+  const database = openDatabase(path, hasShortList);
   for (const name of ['data.mdb', 'lock.mdb']) {
     const file = join(path, name);
     if (((statSync(file, { throwIfNoEntry: false })?.mode ?? 0) & 0o077) !== 0) {
@@ -93,7 +94,7 @@ function opened(path: string): Database {
   return database;
 }
 
-const openDatabase = (path: string): Database =>
+const openDatabase = (path: string, hasShortList: boolean): Database =>
   open({
     path,
     encoding: 'binary',
@@ -107,6 +108,7 @@ const openDatabase = (path: string): Database =>
     // failed, for example on a full disk, the rejection would end the process.
     eventTurnBatching: false,
     ...FROM_WHAT_WAS_SYNCED,
+    ...(hasShortList ? SHORT_FREE_LIST : {}),
     // Not `remapChunks`, which would unmap pages after reading: a transaction that removes much fails with it
     // (MDB_TXN_FULL, 3.5.6).
   });
@@ -116,8 +118,13 @@ class LmdbState implements StateStore {
   readonly #mappedBytesMax: number;
   readonly #pageBytes: number;
   #database: Database;
+  readonly #freeList = new FreeList();
+  /** The database was opened with a short free list. */
+  #hasShortList = false;
   readonly #snapshots = new Set<LmdbSnapshot>();
   #appliedSeq: Seq;
+  /** Size of the pages in use after the last transaction. */
+  #usedBytes: number;
   #readBytes = 0;
   #isClosed = false;
   /** Settles when the last write has settled. */
@@ -128,6 +135,7 @@ class LmdbState implements StateStore {
     this.#mappedBytesMax = mappedBytesMax;
     this.#pageBytes = pageBytesOf({ ...database.getStats() });
     this.#database = database;
+    this.#usedBytes = bytesIn(database);
     this.#appliedSeq = appliedSeqIn(database.get(META_KEY));
   }
 
@@ -141,6 +149,8 @@ class LmdbState implements StateStore {
 
   /** Free space within the file. While a snapshot is open, only the space that was free before it counts. */
   get reusableBytes(): number {
+    // A snapshot keeps the database open, with a list that may overlook free space.
+    if (this.#snapshots.size > 0 && this.#hasShortList && !this.#freeList.isShort) return 0;
     return Math.min(freeBytesIn(this.#database), ...[...this.#snapshots].map(({ freeBefore }) => freeBefore));
   }
 
@@ -173,11 +183,11 @@ class LmdbState implements StateStore {
   async checkpoint(changes: Iterable<Change>, appliedSeq: Seq): Promise<void> {
     assert(appliedSeq >= this.#appliedSeq, `a checkpoint at ${appliedSeq} after one at ${this.#appliedSeq}`);
     this.#assertOpen();
-    const before = bytesIn(this.#database);
+    const before = this.#usedBytes;
     const writtenBytes = await this.#write(changes, appliedSeq);
     // LMDB reuses the pages that a transaction frees only from the second transaction after it. Without this
     // empty one in between, the file would grow up to twice as large.
-    if (this.#isClosed || before + writtenBytes - bytesIn(this.#database) > FREED_BYTES_MAX)
+    if (this.#isClosed || before + writtenBytes - this.#usedBytes > FREED_BYTES_MAX)
       await this.#write([], appliedSeq);
     this.#appliedSeq = appliedSeq;
   }
@@ -265,7 +275,15 @@ class LmdbState implements StateStore {
     await Promise.all([whole, ...parts]).catch(causeOfFailure);
     // Later reads must see what was just written.
     this.#database.resetReadTxn();
-    if (mappedBytes() > this.#mappedBytesMax) await this.#openAgain();
+    const stats = { ...this.#database.getStats() };
+    this.#usedBytes = treeBytes(stats);
+    this.#freeList.written({
+      used: this.#usedBytes,
+      file: fileBytes(stats),
+      diskFree: diskFreeAt(this.#path),
+    });
+    if (this.#freeList.isShort !== this.#hasShortList || mappedBytes() > this.#mappedBytesMax)
+      await this.#openAgain();
     return stored.reduce((sum, { value }) => sum + CHANGE_PAGES * this.#pageBytes + (value?.length ?? 0), 0);
   }
 
@@ -278,9 +296,10 @@ class LmdbState implements StateStore {
     await new Promise<void>((resolve, reject) => {
       setImmediate(() => {
         if (this.#snapshots.size > 0) return resolve();
+        this.#hasShortList = this.#freeList.isShort;
         this.#database
           .close()
-          .then(() => (this.#database = opened(this.#path)))
+          .then(() => (this.#database = opened(this.#path, this.#hasShortList)))
           .then(() => resolve(), reject);
       });
     });
@@ -392,6 +411,8 @@ type Stats = Readonly<Record<string, unknown>>;
 
 const pageBytesOf = (stats: Stats): number => Number(stats['pageSize']);
 
+const fileBytes = (stats: Stats): number => pageBytesOf(stats) * (Number(stats['lastPageNumber']) + 1);
+
 /** Size of the pages in use. */
 const bytesIn = (database: Database): number => treeBytes({ ...database.getStats() });
 
@@ -401,10 +422,9 @@ const bytesIn = (database: Database): number => treeBytes({ ...database.getStats
  */
 function freeBytesIn(database: Database): number {
   const stats: Stats = { ...database.getStats() };
-  const fileBytes = pageBytesOf(stats) * (Number(stats['lastPageNumber']) + 1);
   const freeList = stats['free'];
   const listBytes = typeof freeList === 'object' && freeList !== null ? treeBytes({ ...freeList }) : 0;
-  return Math.max(0, fileBytes - treeBytes(stats) - listBytes);
+  return Math.max(0, fileBytes(stats) - treeBytes(stats) - listBytes);
 }
 
 function treeBytes(stats: Stats): number {
@@ -420,15 +440,16 @@ async function causeOfFailure(error: unknown): Promise<never> {
 
 /** If the disk takes only part of a write, LMDB reports an input/output error. */
 function stateFault(path: string, error: unknown): StoreFault {
-  const why = isDiskFull(path) ? `ENOSPC, ${whyOf(error)}` : whyOf(error);
+  const why = diskFreeAt(path) < FULL_BYTES ? `ENOSPC, ${whyOf(error)}` : whyOf(error);
   return new StoreFault('LS_STORE_STATE', storeFaults.LS_STORE_STATE(path, why));
 }
 
-function isDiskFull(path: string): boolean {
+/** NaN if the system does not tell. */
+function diskFreeAt(path: string): number {
   try {
     const { bavail, bsize } = statfsSync(path);
-    return bavail * bsize < FULL_BYTES;
+    return bavail * bsize;
   } catch {
-    return false;
+    return NaN;
   }
 }

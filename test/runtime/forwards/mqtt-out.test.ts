@@ -238,7 +238,7 @@ test('while clients publish, a backlog is sent in portions', async () => {
   const before = far.packets.length;
   await publishFor(5_000);
   const times = far.packets.slice(before).map(({ at }) => at);
-  expect(times.length / new Set(times).size).toBeGreaterThan(30);
+  expect(times.length / new Set(times).size).toBeGreaterThan(20);
 });
 
 test('without a backlog, no message waits for a portion', async () => {

@@ -20,7 +20,7 @@ const BACKLOG_MAX = 1024 * 1024;
 /** Messages in one turn of the event loop. Clients wait for the end of a turn, and new ones get in one by one. */
 const TURN_MAX = 50;
 /** A forward that is slowed waits until it may send this many messages, which then share one write. */
-const PORTION = 40;
+const PORTION = 30;
 /** A broker that ends the connection because of a message does so within this time. */
 const SUSPECT_MS = 2_000;
 /** A large message gets more time to be confirmed, for lines that carry at least this many bytes per millisecond. */
