@@ -83,7 +83,7 @@ export function startLoad(session: Session, traffic: Traffic, marked = (): void 
     ...(traffic.more ?? []),
   ];
   const child = spawn(native('mqload'), words.map(String), { stdio: 'pipe' });
-  // `report` tells why the program has ended.
+  // Ignores write errors, because `report` rejects with the cause.
   child.stdin.on('error', () => undefined);
   const closed = once(child, 'close');
   const forget = session.closeLater(async () => {

@@ -19,11 +19,13 @@ const FILLERS = 4;
 const IN_FLIGHT = 1_000;
 /** The forward connects in this time, which is not measured. */
 const SETTLING_SECONDS = 1;
-/** Short turns meet the same noise. Each still includes a regular checkpoint. */
+/** Short turns expose both pairs to similar noise. Each still includes a regular checkpoint. */
 const MEASURED_SECONDS = 5;
-/** The pair finishes its work in this time, before the other one is measured. */
-const REST_MS = 300;
-const STARTED_RUNS_MAX = 5;
+/** A pair writes its last checkpoint in this time, before the other one is measured. */
+const REST_MS = 5_200;
+const STARTED_RUNS_MAX = 3;
+/** Memory is measured in this turn after a restart. */
+const STARTED_TURNS = 5;
 
 type Order = 'pause' | 'resume';
 
@@ -32,7 +34,7 @@ export const forward: Bench = {
   question:
     'What do publishers notice while a forward sends a long backlog, and how much memory does that take?',
   setup:
-    'Two pairs forward everything to a Mosquitto, with QoS 1 and 1,000 messages in flight. One of them is paused while its queue is filled, and is then restarted. Then the pairs are measured in turns, for 5 s each, while the other is idle. Each pair has its own clients, which stay connected. During a turn, each client publishes one message of 256 B per second. The backlog is only sent in its turns. Memory depends on the time since the last major garbage collection. So it is also measured at a fixed time after a restart. At the end, the rest of the backlog is sent without clients. Mosquitto has the lowest priority, because it would run on another machine. Memory is the anonymous memory of the active server.',
+    'Two pairs forward everything to a Mosquitto, with QoS 1 and 1,000 messages in flight. One of them is paused while its queue is filled, and is then restarted. Then the pairs are measured in turns, for 5 s each, while the other is idle. Each pair has its own clients, which stay connected. During a turn, each client publishes one message of 256 B per second. The backlog is only sent in its turns. Memory depends on the time since the last major garbage collection. So it is also measured after a restart and half a minute of traffic. At the end, the rest of the backlog is sent without clients. Mosquitto has the lowest priority, because it would run on another machine. Memory is the anonymous memory of the active server.',
   unit: 'ms, messages per second, MiB',
   columns: {
     'ack p50': 'ms',
@@ -43,7 +45,7 @@ export const forward: Bench = {
   },
   needsBuild: true,
   takesOthers: false,
-  runs: 41,
+  runs: 31,
   aims: [
     { point: 'backlog, sending', figure: 'ack p99', max: 1.1, times: 'no backlog' },
     { point: 'restarted with a backlog', figure: 'memory', max: 1.1, times: 'restarted without' },
@@ -62,19 +64,20 @@ export const forward: Bench = {
     // A real backlog grows for hours. The memory that this flood has needed must not count for it.
     await withBacklog.restart('paused');
     const withoutBacklog = await ForwardingPair.started(session, 'live', to);
+    const rest = (): Promise<void> => after(session.either(REST_MS, 0));
     await session.warmedUp([
-      { name: 'no backlog', measure: () => withoutBacklog.withClients() },
-      { name: 'backlog, sending', measure: () => withBacklog.withClients('resumed') },
+      { name: 'no backlog', measure: () => withoutBacklog.withClients().finally(rest) },
+      { name: 'backlog, sending', measure: () => withBacklog.withClients('resumed').finally(rest) },
     ]);
     await session.alternate(
       [
         {
           name: 'restarted without',
-          measure: () => withoutBacklog.restart('runs').then(() => withoutBacklog.withClients()),
+          measure: () => withoutBacklog.afterRestart('runs'),
         },
         {
           name: 'restarted with a backlog',
-          measure: () => withBacklog.restart('paused').then(() => withBacklog.withClients('resumed')),
+          measure: () => withBacklog.afterRestart('paused'),
         },
       ],
       Math.min(session.asked.runs, STARTED_RUNS_MAX),
@@ -156,11 +159,17 @@ class ForwardingPair {
     return this.#watched(async (mark) => {
       this.#marked = mark;
       if (forward === 'resumed') await this.order('resume');
-      const { ackMs } = await clients.turn();
-      if (forward === 'resumed') await this.order('pause');
-      await after(REST_MS);
+      const { ackMs } = await clients.turn().finally(() => forward === 'resumed' && this.order('pause'));
       return { 'ack p50': ackMs.p50, 'ack p99': ackMs.p99 };
     });
+  }
+
+  async afterRestart(state: 'paused' | 'runs'): Promise<Sample> {
+    await this.restart(state);
+    const turn = (): Promise<Sample> => this.withClients(state === 'paused' ? 'resumed' : undefined);
+    for (let n = 1; n < this.#session.either(STARTED_TURNS, 1); n += 1) await turn();
+    const { memory = NaN } = (await turn()).figures;
+    return { figures: { memory } };
   }
 
   async disconnect(): Promise<void> {
@@ -200,7 +209,7 @@ class ForwardingPair {
     };
     this.#marked = () => undefined;
     this.#clients = startLoad(session, traffic, () => this.#marked());
-    // Not measured, because the connections are still new.
+    // This turn is not measured, because the connections are still new.
     await this.#clients.turn();
     return this.#clients;
   }

@@ -36,7 +36,7 @@ static double publish(void) {
   struct rusage ru0, ru1;
   phase = 1;
   t_begin = now_ns();
-  for (int i = 0; i < NC; i++) /* those of one rate take turns */
+  for (int i = 0; i < NC; i++) /* spreads the publishers over the interval */
     if (C[i].role == PUB && cfg.rate > 0) C[i].next_due = t_begin + (u64)(1e9 / cfg.rate / cfg.pubs * C[i].id);
   u64 t_w = t_begin + (u64)(cfg.warmup * 1e9), t_end = t_w + (u64)(cfg.duration * 1e9);
   while (!fatal_err && now_ns() < t_w) loop_once(t_w);
@@ -61,7 +61,7 @@ static double publish(void) {
 static double take_turns(void) {
   double cpu = 0;
   char line[64];
-  while (!fatal_err && fgets(line, sizeof line, stdin)) {
+  while (!fatal_err && !is_enough && fgets(line, sizeof line, stdin)) {
     memset(&h_ack, 0, sizeof h_ack);
     m_acks = m_deliv = 0;
     cpu = publish();

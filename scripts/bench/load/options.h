@@ -57,7 +57,7 @@ static const char *help =
 "                             begins and ends\n"
 "      --turns                publish once for each line of the standard input, and print\n"
 "                             the latencies of that turn; the clients stay connected in\n"
-"                             between, without keep-alive\n"
+"                             between, without keep-alive; ends with the input\n"
 "  -j, --json                 print one JSON line only\n"
 "\n"
 "SIGTERM ends the publishing early; what is under way is still seen to its end.\n"

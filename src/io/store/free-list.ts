@@ -2,44 +2,43 @@
  * Decides how much of its list of free pages LMDB loads. The library checks everything it has loaded at each commit.
  * While a long backlog is delivered, the free space falls into thousands of pieces, and the check takes several times as
  * long as the rest of a checkpoint. With a short list, LMDB may overlook free space and extend the file instead. So the
- * list is short only while the state shrinks: the pages that were freed last are then enough.
+ * list is short only while the state shrinks, because recently freed pages then cover the new writes.
  */
 
-/** Options of LMDB, in entries of the list. Its types don't include them. The defaults are a hundred times as high. */
+/** Limits in entries of the list. LMDB's types don't include these options. Its defaults are a hundred times as high. */
 export const SHORT_FREE_LIST = { maxFreeSpaceToLoad: 500, maxFreeSpaceToRetain: 750 };
 
-/** The state shrinks or grows if its size has changed by this much. */
+/** A smaller change of the state's size counts as neither shrinking nor growing. */
 const CHANGE_BYTES = 16 * 1024 * 1024;
-/** With less free space on the disk, a checkpoint may depend on the free space within the file. */
+/** The list is long if the disk has less free space, because a checkpoint may then need the space within the file. */
 const DISK_BYTES_MIN = 1024 * 1024 * 1024;
 
-/** In bytes: the pages in use, all pages of the file, and the free space on the disk. */
-export type Sizes = Readonly<{ used: number; file: number; diskFree: number }>;
+/** In bytes: the pages in use, and all pages of the file. */
+export type Sizes = Readonly<{ used: number; file: number }>;
 
 export class FreeList {
-  #isShort = false;
-  /** The most that was in use while the list was long, or the least while it was short. */
+  #isShrinking = false;
+  /** The lowest value of `used` while the state shrinks, and otherwise the highest. */
   #extreme = 0;
   #file = 0;
   /** Doubles whenever a short list has extended the file, so that this can't happen again and again. */
   #shrinkMin = CHANGE_BYTES;
 
-  /** True if the next transaction should use a short list. */
-  get isShort(): boolean {
-    return this.#isShort;
+  /** Returns true if the next transaction should use a short list. */
+  mayBeShort(diskFreeBytes: number): boolean {
+    return this.#isShrinking && diskFreeBytes >= DISK_BYTES_MIN;
   }
 
-  /** Call this after each transaction. */
-  written({ used, file, diskFree }: Sizes): void {
-    const wasShort = this.#isShort;
+  /** Call this after each transaction. `isListToBlame`: if it has extended the file, a short list may be the cause. */
+  written({ used, file }: Sizes, isListToBlame: boolean): void {
+    const wasShrinking = this.#isShrinking;
     const isExtended = file > this.#file;
     this.#file = file;
-    if (wasShort && isExtended) this.#shrinkMin *= 2;
-    const isShrinking = wasShort
+    if (isExtended && isListToBlame) this.#shrinkMin *= 2;
+    this.#isShrinking = wasShrinking
       ? !isExtended && used < this.#extreme + CHANGE_BYTES
       : used <= this.#extreme - this.#shrinkMin;
-    this.#isShort = isShrinking && diskFree >= DISK_BYTES_MIN;
-    if (this.#isShort !== wasShort) this.#extreme = used;
-    else this.#extreme = wasShort ? Math.min(this.#extreme, used) : Math.max(this.#extreme, used);
+    if (this.#isShrinking !== wasShrinking) this.#extreme = used;
+    else this.#extreme = wasShrinking ? Math.min(this.#extreme, used) : Math.max(this.#extreme, used);
   }
 }

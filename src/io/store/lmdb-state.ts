@@ -149,8 +149,6 @@ class LmdbState implements StateStore {
 
   /** Free space within the file. While a snapshot is open, only the space that was free before it counts. */
   get reusableBytes(): number {
-    // A snapshot keeps the database open, with a list that may overlook free space.
-    if (this.#snapshots.size > 0 && this.#hasShortList && !this.#freeList.isShort) return 0;
     return Math.min(freeBytesIn(this.#database), ...[...this.#snapshots].map(({ freeBefore }) => freeBefore));
   }
 
@@ -262,6 +260,8 @@ class LmdbState implements StateStore {
 
   async #batch(changes: Iterable<Change>, appliedSeq: Seq | null): Promise<number> {
     const stored = await storedPairs(changes);
+    const mayBeShort = this.#freeList.mayBeShort(diskFreeAt(this.#path));
+    if (mayBeShort !== this.#hasShortList) await this.#openAgain(mayBeShort);
     const parts = new Set<PromiseLike<boolean>>();
     // `batch` and not `transaction`: everything that is put within one call becomes one transaction, without
     // a callback from LMDB's thread.
@@ -277,29 +277,26 @@ class LmdbState implements StateStore {
     this.#database.resetReadTxn();
     const stats = { ...this.#database.getStats() };
     this.#usedBytes = treeBytes(stats);
-    this.#freeList.written({
-      used: this.#usedBytes,
-      file: fileBytes(stats),
-      diskFree: diskFreeAt(this.#path),
-    });
-    if (this.#freeList.isShort !== this.#hasShortList || mappedBytes() > this.#mappedBytesMax)
-      await this.#openAgain();
+    const isListToBlame = this.#hasShortList && this.#snapshots.size === 0;
+    this.#freeList.written({ used: this.#usedBytes, file: fileBytes(stats) }, isListToBlame);
+    if (mappedBytes() > this.#mappedBytesMax) await this.#openAgain(this.#hasShortList);
     return stored.reduce((sum, { value }) => sum + CHANGE_PAGES * this.#pageBytes + (value?.length ?? 0), 0);
   }
 
   /**
    * Closes the database and opens it again between two turns of the event loop, so that nothing reads from it
    * meanwhile. LMDB's `close` waits only for the promises of writes, which have all been fulfilled by then.
+   * Does nothing while a snapshot is open.
    */
-  async #openAgain(): Promise<void> {
+  async #openAgain(hasShortList: boolean): Promise<void> {
     await this.#database.flushed;
     await new Promise<void>((resolve, reject) => {
       setImmediate(() => {
         if (this.#snapshots.size > 0) return resolve();
-        this.#hasShortList = this.#freeList.isShort;
+        this.#hasShortList = hasShortList;
         this.#database
           .close()
-          .then(() => (this.#database = opened(this.#path, this.#hasShortList)))
+          .then(() => (this.#database = opened(this.#path, hasShortList)))
           .then(() => resolve(), reject);
       });
     });
@@ -444,7 +441,7 @@ function stateFault(path: string, error: unknown): StoreFault {
   return new StoreFault('LS_STORE_STATE', storeFaults.LS_STORE_STATE(path, why));
 }
 
-/** NaN if the system does not tell. */
+/** Free space on the disk in bytes; NaN if the system does not report it. */
 function diskFreeAt(path: string): number {
   try {
     const { bavail, bsize } = statfsSync(path);

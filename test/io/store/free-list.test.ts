@@ -21,8 +21,8 @@ describe('the rule', () => {
   function afterFilling() {
     const list = new FreeList();
     const isShortAt = (used: number, file = 1_000, diskFree = 5_000): boolean => {
-      list.written({ used: used * MIB, file: file * MIB, diskFree: diskFree * MIB });
-      return list.isShort;
+      list.written({ used: used * MIB, file: file * MIB }, list.mayBeShort(Infinity));
+      return list.mayBeShort(diskFree * MIB);
     };
     isShortAt(1_000);
     return isShortAt;
@@ -102,15 +102,18 @@ describe('LMDB', () => {
     expect(isWhole()).toBe(true);
   });
 
-  test('while a snapshot keeps the list short for too long, no free space is promised', async () => {
+  test('an open snapshot stays readable, and the list changes after it', async () => {
     const { state, checkpoint } = await withBacklog();
     for (let n = 0; n < 6; n += 1) await checkpoint(500, 0);
     const snapshot = state.snapshot(1_000);
-    expect(state.reusableBytes).toBeGreaterThan(40 * MIB);
     await checkpoint(0, 1_100);
-    expect(state.reusableBytes).toBe(0);
+    await checkpoint(0, 1);
+    expect(lists()).toEqual(['long', 'short']);
+    // A forward would drop messages if this space no longer counted as free.
+    expect(state.reusableBytes).toBeGreaterThan(20 * MIB);
+    expect(snapshot.next()).not.toBeNull();
     snapshot.close();
-    await checkpoint(0, 0);
-    expect([lists().at(-1), state.reusableBytes > 20 * MIB]).toEqual(['long', true]);
+    await checkpoint(0, 1);
+    expect(lists()).toEqual(['long', 'short', 'long']);
   });
 });
