@@ -62,7 +62,7 @@ const forwardOption = {
     { min: 1_000, max: 3_600_000 },
   ),
   catchUpRate: count(
-    500,
+    2_000,
     'Messages per second by which a backlog may shrink while clients publish. A higher rate delays their acknowledgements. 0: no limit.',
     { min: 0, max: 1_000_000 },
   ),
