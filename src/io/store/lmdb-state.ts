@@ -29,6 +29,8 @@ const META_BYTES = 8;
 const FULL_BYTES = 1024 * 1024;
 /** If a checkpoint frees no more than this, reusing the space at once is not worth two more syncs. */
 const FREED_BYTES_MAX = 1024 * 1024;
+/** The same with a short free list. The file and the disk both have space to spare then. */
+const SHORT_LIST_FREED_BYTES_MAX = 4 * 1024 * 1024;
 /** Pages that a change takes in addition to its value: a leaf, a branch, and the rest of the value's last page. */
 const CHANGE_PAGES = 3;
 
@@ -183,9 +185,10 @@ class LmdbState implements StateStore {
     this.#assertOpen();
     const before = this.#usedBytes;
     const writtenBytes = await this.#write(changes, appliedSeq);
+    const freedMax = this.#hasShortList ? SHORT_LIST_FREED_BYTES_MAX : FREED_BYTES_MAX;
     // LMDB reuses the pages that a transaction frees only from the second transaction after it. Without this
     // empty one in between, the file would grow up to twice as large.
-    if (this.#isClosed || before + writtenBytes - this.#usedBytes > FREED_BYTES_MAX)
+    if (this.#isClosed || before + writtenBytes - this.#usedBytes > freedMax)
       await this.#write([], appliedSeq);
     this.#appliedSeq = appliedSeq;
   }

@@ -74,6 +74,7 @@ describe('LMDB', () => {
       state,
       checkpoint,
       fileBytes: async () => (await stat(join(directory, 'data.mdb'))).size,
+      transactions: (): number => vi.mocked(open).mock.results.at(-1)?.value.getStats().lastTxnId,
       isWhole: () => {
         const found = [...state.range(pageKey(0), null)];
         return (
@@ -100,6 +101,17 @@ describe('LMDB', () => {
     expect(lists()).toEqual(['long', 'short', 'long']);
     expect(await fileBytes()).toBeLessThan(1.05 * before);
     expect(isWhole()).toBe(true);
+  });
+
+  test('a small checkpoint of a shrinking backlog is one transaction, and a large one is two', async () => {
+    const { checkpoint, fileBytes, transactions } = await withBacklog();
+    for (let n = 0; n < 3; n += 1) await checkpoint(500, 0);
+    const [before, size] = [transactions(), await fileBytes()];
+    for (let n = 0; n < 40; n += 1) await checkpoint(40, 20);
+    expect(transactions()).toBe(before + 40);
+    expect(await fileBytes()).toBe(size);
+    await checkpoint(500, 0);
+    expect(transactions()).toBe(before + 42);
   });
 
   test('an open snapshot stays readable, and the list changes after it', async () => {
