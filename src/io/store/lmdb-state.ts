@@ -29,7 +29,7 @@ const META_BYTES = 8;
 const FULL_BYTES = 1024 * 1024;
 /** If a checkpoint frees no more than this, reusing the space at once is not worth two more syncs. */
 const FREED_BYTES_MAX = 1024 * 1024;
-/** The same with a short free list. The file and the disk both have space to spare then. */
+/** The limit is higher with a short free list, because the file and the disk then have space to spare. */
 const SHORT_LIST_FREED_BYTES_MAX = 4 * 1024 * 1024;
 /** Pages that a change takes in addition to its value: a leaf, a branch, and the rest of the value's last page. */
 const CHANGE_PAGES = 3;
