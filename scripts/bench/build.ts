@@ -1,7 +1,5 @@
-/** Builds the servers to measure, if a source file is newer than the existing build. */
+/** Builds the servers to measure. */
 import { spawnSync } from 'node:child_process';
-import { readdirSync, statSync } from 'node:fs';
-import { join } from 'node:path';
 import { projectDirectory } from '../../src/profile/index.ts';
 import { releasedProgram } from '../../test/system/released.ts';
 
@@ -15,7 +13,7 @@ export type Build = Readonly<{ name: string | null; program: string | null }>;
 export async function buildsFor(commits: readonly string[]): Promise<readonly Build[]> {
   const others: Build[] = [];
   for (const name of commits) {
-    const { stdout, status } = spawnSync('git', ['rev-parse', '--short', '--verify', `${name}^{commit}`], {
+    const { stdout, status } = spawnSync('git', ['rev-parse', '--short=7', '--verify', `${name}^{commit}`], {
       cwd: projectDirectory,
       encoding: 'utf8',
     });
@@ -27,12 +25,6 @@ export async function buildsFor(commits: readonly string[]): Promise<readonly Bu
 }
 
 export function build(): void {
-  const source = join(projectDirectory, 'src');
-  const changed = readdirSync(source, { recursive: true, encoding: 'utf8' })
-    .map((name) => statSync(join(source, name)).mtimeMs)
-    .reduce((a, b) => Math.max(a, b), 0);
-  const built = statSync(join(projectDirectory, 'dist/cli/main.js'), { throwIfNoEntry: false })?.mtimeMs ?? 0;
-  if (built > changed) return;
   const { status } = spawnSync('npm', ['run', '-s', 'build'], { cwd: projectDirectory, stdio: 'inherit' });
   if (status !== 0) throw new Error('the build has failed');
 }

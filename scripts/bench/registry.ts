@@ -14,6 +14,7 @@ import { latency } from './benches/latency.ts';
 import { limits } from './benches/limits.ts';
 import { matching } from './benches/matching.ts';
 import { profile } from './benches/profile.ts';
+import { program } from './benches/program.ts';
 import { questions } from './benches/questions.ts';
 import { startup } from './benches/startup.ts';
 import { steps } from './benches/steps.ts';
@@ -31,6 +32,7 @@ export const BENCHES: readonly Bench[] = [
   takeover,
   sync,
   folder,
+  program,
   startup,
   backlog,
   forward,

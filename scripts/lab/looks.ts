@@ -13,7 +13,7 @@ export type Look = Readonly<{ what: string; ms: number | null; isRight: boolean 
  * answer; `none` if there is no file.
  */
 const READER = `
-const { ShareFiles } = await import('/program/dist/io/arbitration/share-files.js');
+const { ShareFiles } = await import('/program/dist/lab/share-files.js');
 const files = new ShareFiles('primary', '/share/looks/lock.lck');
 await files.renewOwnBlock();
 while (true) {
@@ -26,7 +26,7 @@ while (true) {
 /** Creates a new keeper's block. On a signal, it announces a number there, and prints how long this took. */
 const writer = (number: number): string => `
 const { existsSync } = await import('node:fs');
-const { ShareFiles } = await import('/program/dist/io/arbitration/share-files.js');
+const { ShareFiles } = await import('/program/dist/lab/share-files.js');
 const files = new ShareFiles('secondary', '/share/looks/lock.lck');
 await files.renewOwnBlock();
 console.log('ready');
@@ -38,7 +38,7 @@ console.log(Math.round(performance.now() - began));`;
 
 /** Starts a new keeper that takes the lock, and prints how long this took. */
 const LOCKER = `
-const { ShareFiles } = await import('/program/dist/io/arbitration/share-files.js');
+const { ShareFiles } = await import('/program/dist/lab/share-files.js');
 const files = new ShareFiles('secondary', '/share/looks/lock.lck');
 const began = performance.now();
 await files.renewOwnBlock();
@@ -48,8 +48,8 @@ process.exit();`;
 
 /** The number in a mark, written and read by the lock holder. */
 const HOLDER = `
-const { ShareFiles } = await import('/program/dist/io/arbitration/share-files.js');
-const { tryFlock } = await import('/program/dist/io/arbitration/flock.js');
+const { ShareFiles } = await import('/program/dist/lab/share-files.js');
+const { tryFlock } = await import('/program/dist/lab/flock.js');
 const files = new ShareFiles('primary', '/share/looks/lock.lck');
 await files.renewOwnBlock();
 const file = await files.openLock();

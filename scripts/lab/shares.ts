@@ -18,12 +18,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
+import { build } from 'esbuild';
 import type { ServerName } from '../../src/core/pair/index.ts';
 import { projectDirectory } from '../../src/profile/index.ts';
 import { releasedProgram } from '../../test/system/released.ts';
 import type { LoadReport } from '../bench/load.ts';
 import { native } from '../bench/native.ts';
 import { INSIDE, isolated } from '../chaos/isolate.ts';
+import { directImports } from '../build/direct-imports.ts';
 import { DoctorPart } from './doctor.ts';
 import { fileServer, LEASE_SECONDS, type FileServer, type ShareName } from './file-servers.ts';
 import { image, writeDisk, type Image } from './image.ts';
@@ -74,11 +76,25 @@ async function shippedProgram(folder: string): Promise<string> {
       // Other tools may keep a whole Debian there.
       filter: (path) => !path.endsWith('node_modules/.cache'),
     });
-  execFileSync('npm', ['prune', '--omit=dev', '--ignore-scripts'], { cwd: directory, stdio: 'ignore' });
-  if (values.lost === undefined) return directory;
+  // looks.ts runs these parts of the keeper.
+  await build({
+    entryPoints: ['share-files', 'flock'].map((name) =>
+      join(projectDirectory, `src/io/arbitration/${name}.ts`),
+    ),
+    outdir: join(directory, 'dist/lab'),
+    bundle: true,
+    platform: 'node',
+    format: 'esm',
+    packages: 'external',
+    plugins: [directImports],
+  });
+  if (values.lost === undefined) {
+    execFileSync('npm', ['prune', '--omit=dev', '--ignore-scripts'], { cwd: directory, stdio: 'ignore' });
+    return directory;
+  }
   const main = await releasedProgram(values.lost);
   if (main === null) throw new Error(`--lost: there is no commit ${values.lost}`);
-  // It finds the libraries of this checkout in the directory above.
+  // It finds the libraries of this checkout in the directory above, including those that are bundled today.
   for (const part of ['dist', 'profiles', 'package.json'])
     cpSync(join(main, '../../..', part), join(directory, RELEASED, part), { recursive: true });
   return directory;

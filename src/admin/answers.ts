@@ -2,7 +2,7 @@
  * Defines the parts of answers that several orders share. They are schemas, so the compiler checks what each order
  * returns.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 
 export const listOf = <T extends z.ZodType>(item: T) => z.array(item).readonly();
 export const serverName = z.enum(['primary', 'secondary']);

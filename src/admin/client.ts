@@ -5,14 +5,13 @@ import { errorCode } from '../base/index.ts';
 import { eventsIn, type PairEvent } from '../core/events/index.ts';
 import { keyedClient } from '../io/tls-port/index.ts';
 import { BATCH_HEADER, batchText, type Batch } from './batch.ts';
-import { NAME_HEADER } from './entrance.ts';
 import { AdminFault, adminFaults } from './faults.ts';
 import { KeptConnection } from './kept-connection.ts';
 import type { OperatorChange } from './operators.ts';
 import type { Answer, Body, OrderShapes, Query } from './order.ts';
 import type { ServerStatus } from './status.ts';
 import { isPlain, isStranger, whyUntrusted } from './strange-tls.ts';
-import { ADMIN_KEY, adminToken } from './token.ts';
+import { ADMIN_KEY, adminToken, NAME_HEADER } from './token.ts';
 
 /** Timeout for quick requests. A frozen server must not keep an operator waiting. */
 export const QUICK_MS_MAX = 2_000;

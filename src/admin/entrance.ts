@@ -7,10 +7,7 @@ import { isSecure } from '../io/tls-port/index.ts';
 import { AdminFault, adminFaults } from './faults.ts';
 import { isToken, type Doorkeeper } from './operators.ts';
 import type { Who } from './roles.ts';
-import { adminToken, isAuthorized, lookToken } from './token.ts';
-
-/** Header with the operator's name, for requests with the pair's own token. */
-export const NAME_HEADER = 'lockstep-operator';
+import { adminToken, isAuthorized, lookToken, NAME_HEADER } from './token.ts';
 const NAME_LENGTH_MAX = 100;
 /** Name for everyone who uses the read-only token. Operators can't have this name. */
 export const MONITOR = 'a monitor';

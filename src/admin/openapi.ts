@@ -1,6 +1,6 @@
 /** Describes the admin API for other programs. Source: OpenAPI 3.1.0; its schemas are JSON Schema 2020-12. */
 import { setImmediate as breath } from 'node:timers/promises';
-import { z } from 'zod';
+import * as z from 'zod';
 import { fault } from './answers.ts';
 import { HEALTH } from './health.ts';
 import type { OrderShape, OrderShapes } from './order.ts';

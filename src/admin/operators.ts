@@ -3,7 +3,7 @@
  * can't hash a password, so it sends the password itself, and the server hashes it.
  */
 import { createHash, randomBytes } from 'node:crypto';
-import { z } from 'zod';
+import * as z from 'zod';
 import { ROLES, type Who } from './roles.ts';
 
 /** Marks tokens, so that people recognise one that has leaked. */

@@ -3,7 +3,7 @@
  * table of orders gives the HTTP server its routes, the client its types, and `/openapi.json` and the manual their
  * text.
  */
-import type { z } from 'zod';
+import type * as z from 'zod';
 import type { Batch } from './batch.ts';
 import type { Role, Who } from './roles.ts';
 

@@ -24,3 +24,6 @@ export const lookToken = (secret: string): string =>
 export function isAuthorized(header: string | undefined, token: string): boolean {
   return isSameText(header ?? '', `Bearer ${token}`);
 }
+
+/** Header with the operator's name, for requests with the pair's own token. */
+export const NAME_HEADER = 'lockstep-operator';

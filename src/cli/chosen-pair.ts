@@ -6,7 +6,6 @@ import { realpathSync } from 'node:fs';
 import { INSTANCE } from '../io/system/index.ts';
 import { exitCode } from './exit-codes.ts';
 import { CliFault, cliFaults } from './faults.ts';
-import { isNamed, localPairs } from './local-pairs.ts';
 import { directoriesOf, hiddenFile, learnMachine, pairPlaces, type PairPlace } from './this-machine.ts';
 
 /** Commands that apply to the machine, even in a program that a further pair has started. */
@@ -74,6 +73,7 @@ async function placeOf(
   environment: NodeJS.ProcessEnv,
   directories: readonly string[],
 ): Promise<PairPlace> {
+  const { isNamed, localPairs } = await import('./local-pairs.ts');
   // A server of a further pair starts without reading the profile of any other pair.
   const further = pairPlaces(directories).find(({ instance }) => isNamed(instance, name));
   if (further !== undefined) return further;

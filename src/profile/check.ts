@@ -4,7 +4,7 @@
  * through its arguments.
  */
 import { isIP } from 'node:net';
-import type { z } from 'zod';
+import type * as z from 'zod/mini';
 import type { OptionTree } from '../base/index.ts';
 import { checkForwards, type Forwards } from '../core/forwards/options.ts';
 import { checkPairOptions, type PairOptions } from '../core/pair/options.ts';
@@ -50,10 +50,13 @@ const NAMES_WANTED = {
 
 export type Checked = Readonly<{ values: unknown; faults: readonly ProfileFault[] }>;
 
+let schema: z.ZodMiniType | undefined;
+
 /** If `faults` is empty, `values` has the form of `profileOptions`. */
 export function checkSource(source: ProfileSource): Checked {
   if (!source.isReadable) return { values: null, faults: source.faults };
-  const parsed = schemaOf(profileOptions).safeParse(source.values);
+  schema ??= schemaOf(profileOptions);
+  const parsed = schema.safeParse(source.values);
   const faults = [
     ...source.faults,
     ...(parsed.error?.issues ?? []).flatMap((issue) => issueFaults(source, issue)),

@@ -18,6 +18,7 @@ export {
   examined,
   isRefused,
   loadProfile,
+  profileIn,
   whyNoDirectory,
   type ProfileRequest,
 } from './load.ts';

@@ -113,7 +113,7 @@ function belowNames({ path, option }: Leaf, values: unknown): Leaf[] {
   return Object.keys(names)
     .map((name) => [...path, name])
     .flatMap((below) =>
-      isOption(of) ? [{ path: below, key: below.join('.'), option: of }] : leaves(of, below),
+      isOption(of) ? [{ path: below, key: below.join('.'), option: of }] : leavesBelow(of, below),
     )
     .flatMap((leaf) => [leaf, ...belowNames(leaf, values)]);
 }
@@ -121,10 +121,14 @@ function belowNames({ path, option }: Leaf, values: unknown): Leaf[] {
 const isThings = (value: unknown): value is Record<string, unknown> =>
   typeof value === 'object' && value !== null && !Array.isArray(value);
 
+const ALL_LEAVES = leavesBelow(profileOptions, []);
+
 /** Returns every option with its place, in the order of the profile. */
-export function leaves(tree: OptionTree = profileOptions, above: readonly string[] = []): Leaf[] {
+export const leaves = (): readonly Leaf[] => ALL_LEAVES;
+
+export function leavesBelow(tree: OptionTree, above: readonly string[]): Leaf[] {
   return Object.entries(tree).flatMap(([name, node]) => {
     const path = [...above, name];
-    return isOption(node) ? [{ path, key: path.join('.'), option: node }] : leaves(node, path);
+    return isOption(node) ? [{ path, key: path.join('.'), option: node }] : leavesBelow(node, path);
   });
 }

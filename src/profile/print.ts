@@ -3,7 +3,7 @@
  * every key. All three use the same definitions.
  */
 import { parseDocument, stringify } from 'yaml';
-import { isOption, leaves, profileOptions, sectionMeanings, type Leaf } from './keys.ts';
+import { isOption, leaves, leavesBelow, profileOptions, sectionMeanings, type Leaf } from './keys.ts';
 import { defaultOf, wantedOf } from './words.ts';
 import type { AnyOption, OptionTree } from '../base/index.ts';
 import { nodeAt, valueAt } from './check.ts';
@@ -42,7 +42,7 @@ function withNamed(leaf: Leaf): Leaf[] {
   const path = [...leaf.path, '<name>'];
   const below = isOption(option.of)
     ? [{ path, key: path.join('.'), option: option.of }]
-    : leaves(option.of, path);
+    : leavesBelow(option.of, path);
   return [leaf, ...below.flatMap(withNamed)];
 }
 

@@ -2,7 +2,8 @@
  * Converts options to zod schemas. There is one strict object for each section, so that unknown keys are
  * rejected and all errors are reported at once.
  */
-import { z } from 'zod';
+// Each command creates hundreds of these schemas, which takes several times as long with the full zod.
+import * as z from 'zod/mini';
 import { unreachable, type AnyOption, type OptionTree } from '../base/index.ts';
 import { isOption } from './keys.ts';
 
@@ -20,39 +21,43 @@ const listFrom = (value: unknown): unknown =>
     isPlain(one) ? String(one) : one,
   );
 
+const preprocess = (convert: (value: unknown) => unknown, schema: z.ZodMiniType): z.ZodMiniType =>
+  z.pipe(z.transform(convert), schema);
+const filledText = z.string().check(z.minLength(1));
+
 const conditionFrom = (value: unknown): unknown =>
   isPlain(value) || Array.isArray(value) ? { anyOf: listFrom(value) } : value;
 const conditionSchema = z.union([
-  z.strictObject({ anyOf: z.array(z.string()).min(1) }),
+  z.strictObject({ anyOf: z.array(z.string()).check(z.minLength(1)) }),
   z.strictObject({ above: z.number() }),
   z.strictObject({ below: z.number() }),
-  z.strictObject({ matches: z.string().min(1) }),
+  z.strictObject({ matches: filledText }),
 ]);
 
-function leafSchema(option: AnyOption): z.ZodType {
+function leafSchema(option: AnyOption): z.ZodMiniType {
   switch (option.kind) {
     case 'number':
-      return z.int().min(option.min).max(option.max);
+      return z.int().check(z.gte(option.min), z.lte(option.max));
     case 'text':
-      return option.isEmptyAllowed ? z.string() : z.string().min(1);
+      return option.isEmptyAllowed ? z.string() : filledText;
     case 'choice':
       // Sections in `--set` have numbers: `{ qos: 1 }`.
-      return z.preprocess(
+      return preprocess(
         (value) => (typeof value === 'number' ? String(value) : value),
         z.enum(option.choices),
       );
     case 'flag':
       return z.boolean();
     case 'list':
-      return z.preprocess(listFrom, z.array(z.string().min(1)).max(option.countMax));
+      return preprocess(listFrom, z.array(filledText).check(z.maxLength(option.countMax)));
     case 'condition':
-      return z.preprocess(conditionFrom, conditionSchema);
+      return preprocess(conditionFrom, conditionSchema);
     case 'named': {
       const below = isOption(option.of) ? leafSchema(option.of) : schemaOf(option.of);
-      const all = z.record(z.string().regex(option.names === 'word' ? NAME : TOPIC_NAME), below);
-      return z.preprocess(
+      const all = z.record(z.string().check(z.regex(option.names === 'word' ? NAME : TOPIC_NAME)), below);
+      return preprocess(
         (value) => value ?? {},
-        all.refine((value) => Object.keys(value).length <= option.countMax),
+        all.check(z.refine((value) => Object.keys(value).length <= option.countMax)),
       );
     }
     default:
@@ -61,15 +66,15 @@ function leafSchema(option: AnyOption): z.ZodType {
 }
 
 /** A section that is missing or empty (`timing:` with nothing below it) has its defaults. */
-export const schemaOf = (tree: OptionTree): z.ZodType =>
-  z.preprocess(
+export const schemaOf = (tree: OptionTree): z.ZodMiniType =>
+  preprocess(
     (value) => value ?? {},
     z.strictObject(
       Object.fromEntries(
         Object.entries(tree).map(([name, node]) => {
           if (!isOption(node)) return [name, schemaOf(node)];
           const leaf = leafSchema(node);
-          return [name, node.isRequired ? leaf : leaf.default(node.default)];
+          return [name, node.isRequired ? leaf : z._default(leaf, node.default)];
         }),
       ),
     ),

@@ -6,7 +6,7 @@ import { isMap, isScalar, isSeq, parse, type Document } from 'yaml';
 import { profileFaults, type ProfileFault } from './faults.ts';
 import { boundMeant, meantBy, wordFault, wordOf, type Written, type Wrong } from './meaning.ts';
 import { leaves, leavesOf, type Leaf } from './keys.ts';
-import { isRecord, scalarAt, scalarsAt, yamlIn, type Scalar } from './yaml-text.ts';
+import { isRecord, scalarAt, scalarsAt, yamlIn, type Scalar, type Yaml } from './yaml-text.ts';
 
 export type ProfileSource = Readonly<{
   /** Plain values, including those from `--set`. */
@@ -20,8 +20,13 @@ export type ProfileSource = Readonly<{
   where: (path: readonly string[], what: 'key' | 'value') => string;
 }>;
 
+/** A start reads the same text more than once. */
+let last: Readonly<{ text: string; yaml: Yaml }> | null = null;
+
 export function readSource(file: string, text: string, sets: readonly string[]): ProfileSource {
-  const { document, counter, tree, doubled, broken } = yamlIn(text, '`server: primary`');
+  if (last?.text !== text) last = { text, yaml: yamlIn(text, '`server: primary`') };
+  const { document, counter, doubled, broken } = last.yaml;
+  const tree = structuredClone(last.yaml.tree);
   const place = (offset: number): string => {
     const { line, col } = counter.linePos(offset);
     return `${file}:${line}:${col}`;

@@ -17,10 +17,7 @@ export function yamlFault(
   return (
     lineFault(line, start) ?? {
       at,
-      why:
-        whyOf(error.code, text.slice(at, start + line.length)) ??
-        error.message.split(/ at line \d/)[0] ??
-        error.message,
+      why: whyOf(error.code, text.slice(at, start + line.length)) ?? error.message,
     }
   );
 }

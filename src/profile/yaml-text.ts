@@ -3,18 +3,19 @@
  * file can't be read.
  */
 import {
+  Composer,
   isAlias,
   isMap,
   isScalar,
   isSeq,
   Lexer,
   LineCounter,
-  parseDocument,
   Parser,
   visit,
+  type CST,
   type Document,
 } from 'yaml';
-import { oddCharacter } from '../base/index.ts';
+import { oddCharacter, present } from '../base/index.ts';
 import { yamlFault, type YamlFault } from './yaml-faults.ts';
 
 export type Yaml = Readonly<{
@@ -47,12 +48,14 @@ export function yamlIn(text: string, example: string): Yaml {
 
 function readAsItIs(text: string, example: string): Yaml {
   const counter = new LineCounter();
-  const isDeep = isTooDeep(text);
-  // The parser would compare each key with all others, so `doubled` is faster.
-  const document = parseDocument(isDeep ? '' : text, { lineCounter: counter, uniqueKeys: false });
+  const tokens = tokensIn(text, counter);
+  // The composer would compare each key with all others, so `doubled` is faster.
+  const [first, second] = new Composer({ uniqueKeys: false }).compose(tokens ?? [], true, text.length);
+  const document = present(first, 'the document of a YAML text');
   const read = { text, document, counter, tree: null, doubled: [] };
-  if (isDeep) return { ...read, broken: { at: 0, why: 'the lists are nested too deeply' } };
-  const [error] = document.errors;
+  if (tokens === null) return { ...read, broken: { at: 0, why: 'the lists are nested too deeply' } };
+  const error =
+    document.errors[0] ?? (second && ({ code: 'MULTIPLE_DOCS', pos: second.range, message: '' } as const));
   // Later errors are usually consequences of the first.
   if (error !== undefined) return { ...read, broken: yamlFault(text, error) };
   try {
@@ -72,18 +75,18 @@ function readAsItIs(text: string, example: string): Yaml {
 const DEPTH_MAX = 200;
 
 /**
- * `parseDocument` is recursive, and V8 aborts the process if the stack overflows while it compiles a regular expression.
- * The lexer and the parser below it are not recursive.
+ * Returns null if the text is nested too deeply. The composer is recursive, and V8 aborts the process if the stack
+ * overflows while it compiles a regular expression. The lexer and the parser are not recursive.
  */
-function isTooDeep(text: string): boolean {
-  // Each level starts with one of these.
-  if ((text.match(/[[{]|[-?:]\s/g) ?? []).length <= DEPTH_MAX) return false;
-  const parser = new Parser();
-  for (const token of new Lexer().lex(text)) {
-    Array.from(parser.next(token));
-    if (parser.stack.length > DEPTH_MAX) return true;
+function tokensIn(text: string, counter: LineCounter): CST.Token[] | null {
+  counter.addNewLine(0);
+  const parser = new Parser(counter.addNewLine);
+  const tokens: CST.Token[] = [];
+  for (const lexeme of new Lexer().lex(text)) {
+    for (const token of parser.next(lexeme)) tokens.push(token);
+    if (parser.stack.length > DEPTH_MAX) return null;
   }
-  return false;
+  return [...tokens, ...parser.end()];
 }
 
 /**

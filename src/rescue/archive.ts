@@ -10,7 +10,7 @@
  * parts are detected. A backup without the end part is incomplete.
  */
 import { crc32 } from 'node:zlib';
-import { z } from 'zod';
+import * as z from 'zod';
 import { claimId, epoch, pairId, seq } from '../core/pair/index.ts';
 import type { Bytes } from '../ports/index.ts';
 import { RescueFault, rescueFaults } from './faults.ts';

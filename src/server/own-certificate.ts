@@ -7,7 +7,7 @@ import { X509Certificate } from 'node:crypto';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import type { SecureContextOptions } from 'node:tls';
-import { z } from 'zod';
+import * as z from 'zod';
 import { newAuthority, serverCertificate, type Issued } from '../io/certificates/index.ts';
 import { readFile, writeDurably } from '../io/side/index.ts';
 import type { Profile } from '../profile/index.ts';

@@ -15,7 +15,7 @@ import { openEventFile } from '../io/events/index.ts';
 import { openForwarding } from '../io/forwarding/index.ts';
 import { NodeScrypt } from '../io/passwords/index.ts';
 import { stopWaiting } from '../io/side/index.ts';
-import { askForStopTime, SystemClock, SystemRandom } from '../io/system/index.ts';
+import { askForStopTime, SystemClock, SystemRandom, warmsUp, withSources } from '../io/system/index.ts';
 import { endMsMax, version, type Profile, type ProfileRequest } from '../profile/index.ts';
 import { AccessGate, HashPlaces, PasswordChecks } from '../runtime/access/index.ts';
 import type { SelfKnowledge } from '../runtime/connections/index.ts';
@@ -150,7 +150,7 @@ class ServerProcess {
     const [clock, random] = [this.#clock, this.#random];
     this.#closeLater(easeCollector(clock));
     const { listeners, limits, certificates } = await clientSide({ profile, clock, log });
-    const dryRuns = dryRunsOf(() => this.#parts?.pair ?? null, log);
+    const dryRuns = warmsUp() ? dryRunsOf(() => this.#parts?.pair ?? null, log) : null;
     const opened = await Server.open(
       settingsOf(profile, {
         incarnation: this.#incarnation,
@@ -169,7 +169,7 @@ class ServerProcess {
         stepped: () => {
           this.#parts?.services.stepped();
           this.#parts?.standing.stepped();
-          dryRuns();
+          dryRuns?.();
         },
         yields: (why) => {
           if (this.#parts !== null) void yieldsPlace(this.#parts, why);
@@ -188,7 +188,7 @@ class ServerProcess {
     await pair.start();
     // Rehearses only while this server is still looking for the other one.
     const goesOn = (): boolean => this.#ending === null && !serves(pair.state);
-    if (!goesOn()) return;
+    if (!goesOn() || !warmsUp()) return;
     const rehearsed = rehearse({ profile, goesOn, clock, random, log });
     // Waits for the rehearsal, so that its temporary stores are removed before this server stops.
     this.#closeLater(() => rehearsed.then(() => undefined));
@@ -354,7 +354,7 @@ class ServerProcess {
     this.#request.log.say({
       level: 'error',
       code: 'LS_SERVER_STOPPED',
-      text: `This server stops to protect the messages: ${why}`,
+      text: `This server stops to protect the messages: ${withSources(why)}`,
     });
     this.#ending ??= over.then(() => this.#end(ENDED.stopped));
   }

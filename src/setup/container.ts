@@ -8,7 +8,7 @@ import { isIP } from 'node:net';
 import { dirname, join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { parse, stringify } from 'yaml';
-import { z } from 'zod';
+import * as z from 'zod';
 import { errorText, nullIfMissing } from '../base/index.ts';
 import { witnessKey } from '../io/witness-client/index.ts';
 import { addressFrom, addressText, hostFrom, isRecord, WITNESS_PORT, yamlIn } from '../profile/index.ts';

@@ -7,7 +7,7 @@ import { createPrivateKey, randomBytes, X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import { join } from 'node:path';
 import { parse, stringify } from 'yaml';
-import { z } from 'zod';
+import * as z from 'zod';
 import { isLoopback, shortProfileText, type Profile } from '../profile/index.ts';
 import { newAuthority, serverCertificate, type Issued } from '../io/certificates/index.ts';
 import { setupFaults, SetupFault } from './faults.ts';

@@ -1,6 +1,6 @@
 /** The file that adds a pair to its witness. It contains a separate key, never the pair's secret. */
 import { stringify } from 'yaml';
-import { z } from 'zod';
+import * as z from 'zod';
 import { witnessKey } from '../io/witness-client/index.ts';
 import { yamlIn, type Profile } from '../profile/index.ts';
 import { setupFaults, SetupFault } from './faults.ts';

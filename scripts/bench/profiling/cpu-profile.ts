@@ -4,12 +4,13 @@
  * monotonic clock, as in `process.hrtime`.
  */
 import { z } from 'zod';
+import { unbundled } from './unbundled.ts';
 
 const profileSchema = z.object({
   nodes: z.array(
     z.object({
       id: z.number(),
-      callFrame: z.object({ functionName: z.string(), url: z.string() }),
+      callFrame: z.object({ functionName: z.string(), url: z.string(), lineNumber: z.number().default(0) }),
       children: z.array(z.number()).optional(),
     }),
   ),
@@ -46,7 +47,10 @@ export function stacksIn(text: string, { from, to }: Span): Stack[] {
     for (let next: number | undefined = id; next !== undefined; next = parents.get(next)) {
       const frame = byId.get(next)?.callFrame;
       if (frame !== undefined && frame.functionName !== '(root)')
-        calls.unshift({ name: frame.functionName || '(anonymous)', url: frame.url });
+        calls.unshift({
+          name: frame.functionName || '(anonymous)',
+          url: unbundled(frame.url, frame.lineNumber + 1),
+        });
     }
     return { calls, us };
   });

@@ -1,6 +1,7 @@
 /** Samples processes with Linux's `perf`, which also sees the kernel and all threads, and only counts CPU time. */
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { unbundled } from './unbundled.ts';
 
 /** Makes V8 write the names of its functions to the file of `namesOf`. */
 export const PERF_FLAGS = ['--perf-basic-prof', '--no-logfile-per-isolate', '--logfile=/dev/null'] as const;
@@ -37,7 +38,8 @@ function blamed(stack: string): Omit<Tick, 'pid'> {
   if (/CollectGarbage|Scaveng|Marking|Sweep|MarkCompact/.test(stack))
     return { owner: 'garbage and compiler', task: 'garbage collection' };
   if (/[Cc]ompiler::/.test(stack)) return { owner: 'garbage and compiler', task: 'compilation' };
-  const [, name, path = ''] = / JS:[~*^+]?(.*) (\S+?):\d+:\d+ /.exec(stack) ?? [];
+  const [, name, url = '', line] = / JS:[~*^+]?(.*) (\S+?):(\d+):\d+ /.exec(stack) ?? [];
+  const path = unbundled(url, Number(line));
   const isKernel = /^\s*\d+\s*\n.*\[kernel/.test(stack);
   const isOurs = path.includes('/dist/') && !path.includes('node_modules');
   const owner = isKernel ? 'kernel' : isOurs ? 'Lockstep' : 'Node and libraries';

@@ -6,21 +6,15 @@ import {
   examined,
   homeDirectory,
   isRefused,
+  profileIn,
   weaknessesOf,
   type Profile,
-  type ProfileRequest,
+  type ProfileFault,
 } from '../../profile/index.ts';
 import { takeConfiguration } from './configuration.ts';
 import { exitCode } from '../exit-codes.ts';
 import { CliFault, cliFaults } from '../faults.ts';
-import {
-  onServer,
-  profileFile,
-  profileOf,
-  requestFor,
-  type ServerName,
-  type TargetOptions,
-} from '../target.ts';
+import { onServer, profileFile, requestFor, type ServerName, type TargetOptions } from '../target.ts';
 import { ownsItsData } from '../this-machine.ts';
 
 type ServeOptions = TargetOptions & Readonly<{ newPair: boolean }>;
@@ -31,8 +25,10 @@ export function addServe(program: Command): void {
     .action(async (server: ServerName, options: ServeOptions) => {
       refuseStrangers();
       const request = requestFor(server, options, 'run');
-      const said = [...(await takeConfiguration(request)), ...(await warningsOf(request))];
-      const profile = await profileOf(server, options, 'run');
+      const configured = await takeConfiguration(request);
+      const checked = await examined(request);
+      const profile = profileIn(checked, request.home);
+      const said = [...configured, ...warningsIn(checked.faults)];
       requireAddon();
       const { serve } = await import('./serving.ts');
       const weak = await weakLines(profile, profileFile(server, options));
@@ -43,12 +39,10 @@ export function addServe(program: Command): void {
 }
 
 /** Returns errors in the profile that earlier releases accepted, so they are only warnings. */
-async function warningsOf(request: ProfileRequest): Promise<LogLine[]> {
-  const { faults } = await examined(request);
-  return faults
+const warningsIn = (faults: readonly ProfileFault[]): LogLine[] =>
+  faults
     .filter((fault) => !isRefused(fault))
     .map(({ where, code, text }) => ({ level: 'warn', code, text: `${where}: ${text}` }));
-}
 
 /** Returns warnings about weak settings, for the console. The server starts despite them. */
 export const weakLines = async (profile: Profile, file: string): Promise<LogLine[]> =>

@@ -5,6 +5,7 @@
 import { errorText, type LogLine } from '../../base/index.ts';
 import { neverWaitFor, openConsole, type Console } from '../../io/console/index.ts';
 import { sideFaults, stopWaiting, useSideProcess } from '../../io/side/index.ts';
+import { stackOf } from '../../io/system/index.ts';
 import type { Profile, ProfileRequest } from '../../profile/index.ts';
 import { runMember, runServer, type RunningServer } from '../../server/index.ts';
 import { cliFaults, codeOf, exitCodeOf } from '../faults.ts';
@@ -114,7 +115,3 @@ async function reloaded(server: RunningServer | null, why: string, log: Console)
     log.say({ level: 'error', text: cliFaults.LS_CLI_RELOAD(stackOf(error)), code: 'LS_CLI_RELOAD' });
   }
 }
-
-/** Returns the stack trace, which a bug report needs. */
-const stackOf = (error: unknown): string =>
-  error instanceof Error ? (error.stack ?? error.message) : String(error);

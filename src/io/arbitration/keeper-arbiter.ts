@@ -25,6 +25,7 @@ import type {
   WriteOutcome,
   WriteRequest,
 } from '../../ports/index.ts';
+import { warmsUp } from '../system/index.ts';
 import { arbitrationFaults } from './faults.ts';
 import {
   lockText,
@@ -191,7 +192,7 @@ export class KeeperArbiter implements Arbiter {
     this.#processes.add(keeper);
     const { keeperTimeout, activeLockReacquisitionInterval: probeInterval } = timing;
     const firstHold = holdNumber(this.#startedKeepers * HOLDS_PER_KEEPER + 1);
-    const rehearses = this.#startedKeepers === 0 && lock.kind === 'share';
+    const rehearses = this.#startedKeepers === 0 && lock.kind === 'share' && warmsUp();
     this.#startedKeepers += 1;
     send(keeper, {
       type: 'open',

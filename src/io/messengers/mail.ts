@@ -2,7 +2,6 @@
  * Sends e-mails through the site's own mail server: plain text, to the addresses in the profile. Text from an
  * event can't become a header or an address.
  */
-import { createTransport } from 'nodemailer';
 import { errorText } from '../../base/index.ts';
 import type { MailOptions } from '../../core/triggers/options.ts';
 import type { Delivery, Outgoing } from '../../ports/index.ts';
@@ -24,6 +23,7 @@ export async function sendMail(
   const password = passwordFile === '' ? '' : (await passwordIn(passwordFile)).trim();
   const domain = from.slice(from.indexOf('@') + 1);
   const machine = hostname();
+  const { createTransport } = await import('nodemailer');
   const transport = createTransport({
     host,
     // Mail relays refuse a greeting without a fully qualified name. Source: RFC 5321 §4.1.1.1.

@@ -2,7 +2,7 @@
  * The side process, for calls that may hang or take long. It ends by SIGKILL, because `process.exit` would
  * wait for threads that are stuck on a share.
  */
-import { setPriority } from 'node:os';
+import { getPriority, setPriority } from 'node:os';
 import { CALLS } from './calls.ts';
 import { kindOf, refusalOf, type FromSide, type ToSide } from './messages.ts';
 import { newThread, type Thread } from './thread.ts';
@@ -13,7 +13,8 @@ const NICENESS = 5;
 const LAST_MS = 1_000;
 
 process.title = 'lockstep-side';
-setPriority(NICENESS);
+// Only root may raise its priority, so a server that was started with `nice` keeps its own.
+setPriority(Math.max(NICENESS, getPriority()));
 
 const endNow = (): void => void process.kill(process.pid, 'SIGKILL');
 let underWay = 0;

@@ -6,7 +6,7 @@
  */
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { z } from 'zod';
+import * as z from 'zod';
 import { covers, FIRST_FORMATS, type StoreFormats } from '../../core/pair/index.ts';
 import { whyOf, writeDurably } from '../journal/index.ts';
 import { StoreFault, storeFaults } from './faults.ts';

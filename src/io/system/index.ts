@@ -2,6 +2,7 @@
  * The machine's clock and random numbers, for the ports of `base`, and the resources that it has left for
  * this process.
  */
+export { nameSourcesOfUncaughtErrors, sourceAt, stackOf, withSources } from './bundle.ts';
 export { isForeign } from './foreign-file.ts';
 export { madeDirectory } from './made-directory.ts';
 export { closeToOthers, madePrivateDirectory, PRIVATE_DIRECTORY, PRIVATE_FILE } from './private-files.ts';
@@ -12,3 +13,4 @@ export { SystemClock } from './system-clock.ts';
 export { SystemRandom } from './system-random.ts';
 export { fileLocks } from './file-locks.ts';
 export { askForStopTime } from './stop-time.ts';
+export { warmsUp } from './warm-up.ts';

@@ -46,6 +46,8 @@ export function keyedClient(shared: SharedKey): ConnectionOptions {
     ecdhCurve: 'X25519:P-256',
     ciphers: KEYED_CIPHER,
     rejectUnauthorized: true,
+    // Without this, Node parses all public authorities, which takes longer than the handshake.
+    ca: [],
     // Called only if the server sent a certificate, which means that the key was not used.
     checkServerIdentity: () => new Error("it does not know this pair's secret"),
   };

@@ -59,7 +59,8 @@ export class TlsPort {
     };
     this.#certificate = certificate;
     this.#presented = certificate();
-    this.#secure = createServer({ handshakeTimeout: SILENT_MS_MAX, ...this.#presented, ...options });
+    // Clients show no certificates here, so Node need not parse its list of authorities.
+    this.#secure = createServer({ handshakeTimeout: SILENT_MS_MAX, ca: [], ...this.#presented, ...options });
     this.#secure.on('secureConnection', (secured) => {
       const carrier = this.#greeted(secured);
       // Without addresses, the connection is already gone.

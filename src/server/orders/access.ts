@@ -2,7 +2,7 @@
  * Lists and changes users and rules. A change is replicated like a client's message, and is done once both servers
  * have it.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import {
   AdminFault,
   adminFaults,

@@ -2,7 +2,7 @@
  * Lists and ends sessions, and disconnects clients. There may be a million sessions, so a server handles only some in
  * each turn of its event loop, and answers with one page.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import { AdminFault, adminFaults, CLIENT_BYTES_MAX, listOf, report, time } from '../../admin/index.ts';
 import type { Session } from '../../core/broker/index.ts';
 import { serves } from '../../core/pair/index.ts';

@@ -1,5 +1,5 @@
 /** Shows dead letters, which are messages that a reader could not process. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { time } from '../../admin/index.ts';
 import { deadLettersOf, fromDeadLetter, type Broker } from '../../core/broker/index.ts';
 

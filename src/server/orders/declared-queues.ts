@@ -1,5 +1,5 @@
 /** Lists the queues that clients share, sends dead letters back to them, and removes queues that no profile names. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { listOf, report, time } from '../../admin/index.ts';
 import { deadLettersOf, type QueueSight } from '../../core/broker/index.ts';
 import { serves } from '../../core/pair/index.ts';

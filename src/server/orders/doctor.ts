@@ -1,5 +1,5 @@
 /** Runs the doctor. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { listOf, serverName } from '../../admin/index.ts';
 import { order } from './order.ts';
 

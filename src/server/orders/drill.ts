@@ -1,5 +1,5 @@
 /** Records the result of a drill in the event log. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { done, order } from './order.ts';
 
 const whole = z.int().nonnegative();

@@ -2,7 +2,7 @@
  * Makes a server active although the record does not allow it. The operator has made sure that the other server is
  * off. Source: PROTOCOL.md §2 Force.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import { named, report, serverName } from '../../admin/index.ts';
 import { mayForce, recordFits, serves } from '../../core/pair/index.ts';
 import { done, failed, order, refusedNow } from './order.ts';

@@ -1,5 +1,5 @@
 /** Lists and controls forwards, which send messages to other systems. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { AdminFault, adminFaults, listOf, report, time } from '../../admin/index.ts';
 import { placeIn } from '../../core/forwards/index.ts';
 import { serves } from '../../core/pair/index.ts';

@@ -1,5 +1,5 @@
 /** Summarises the history of the pair: totals for a period, its parts for a chart, and its events. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { AdminFault, adminFaults, listOf, serverName, time } from '../../admin/index.ts';
 import {
   historyOf,

@@ -1,5 +1,5 @@
 /** Lists and changes operators: people with passwords and programs with tokens. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { listOf, operatorChange, report, ROLES, time } from '../../admin/index.ts';
 import { serves } from '../../core/pair/index.ts';
 import { passwordRecord } from '../../io/passwords/index.ts';

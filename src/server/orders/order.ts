@@ -1,5 +1,5 @@
 /** Provides what all orders share: the check whether this server may carry them out, and the event in the log. */
-import { z } from 'zod';
+import * as z from 'zod';
 import {
   BODY_BYTES_MAX,
   type Answer,

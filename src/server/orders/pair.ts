@@ -1,5 +1,5 @@
 /** Returns the status of both servers, for the web console and for monitors. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { AdminFault, adminFaults, serverName, time } from '../../admin/index.ts';
 import { webAddress } from '../web/addresses.ts';
 import { order } from './order.ts';

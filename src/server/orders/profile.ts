@@ -1,5 +1,5 @@
 /** Lists the settings of the servers and changes them in their profiles. Changes apply after the next start. */
-import { z } from 'zod';
+import * as z from 'zod';
 import {
   AdminClient,
   listOf,

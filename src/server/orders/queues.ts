@@ -1,5 +1,5 @@
 /** Lists the longest queues, for an overview of the pair. `GET /clients` sorts and searches all of them. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { listOf } from '../../admin/index.ts';
 import { serves } from '../../core/pair/index.ts';
 import { clientRow, rowOf } from './clients.ts';

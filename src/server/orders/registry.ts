@@ -2,7 +2,7 @@
  * Lets members use the pair's registry, which records which member has which service. Either server accepts the
  * request.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import { report, time } from '../../admin/index.ts';
 import { errorText } from '../../base/index.ts';
 import { serviceOrderFaults } from '../faults.ts';

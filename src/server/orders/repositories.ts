@@ -1,5 +1,5 @@
 /** Lists and controls repositories, which are directories that both servers keep in sync. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { AdminFault, adminFaults, listOf, report, serverName, time } from '../../admin/index.ts';
 import { errorText } from '../../base/index.ts';
 import { done, order, refusedNow } from './order.ts';

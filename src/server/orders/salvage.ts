@@ -2,7 +2,7 @@
  * Publishes messages that a server had set aside, each once. A note of the pair records the progress. It shares a
  * journal entry with the messages, so it is correct after any interruption and on either server.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import { listOf, place, report, type Refusal } from '../../admin/index.ts';
 import type { Op, Outcome, Place } from '../../core/broker/index.ts';
 import { serves } from '../../core/pair/index.ts';

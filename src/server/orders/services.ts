@@ -1,5 +1,5 @@
 /** Lists and controls services. If an operator stops one, it stays stopped on both servers. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { listOf, named, report } from '../../admin/index.ts';
 import { serves } from '../../core/pair/index.ts';
 import { serviceOrderFaults } from '../faults.ts';

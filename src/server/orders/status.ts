@@ -1,6 +1,6 @@
 /** Returns the status of this server and what it knows about the pair. */
 import { hostname } from 'node:os';
-import { z } from 'zod';
+import * as z from 'zod';
 import { listOf, repositoryBrief, serverName, time, type ServerStatus } from '../../admin/index.ts';
 import { silentPlaces } from '../../io/side/index.ts';
 import { version } from '../../profile/index.ts';

@@ -1,5 +1,5 @@
 /** Stops a server, or restarts it. The answer is sent first, because the stop closes the operator's connection. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { AdminFault, adminFaults, type From } from '../../admin/index.ts';
 import type { ServerParts } from '../parts.ts';
 import { wrongIn } from '../settings/unsaved.ts';

@@ -1,5 +1,5 @@
 /** Switches over to the other server. Services stop first. Source: PROTOCOL.md §3. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { report, serverName } from '../../admin/index.ts';
 import {
   inOwnWords,

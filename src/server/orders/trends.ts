@@ -1,5 +1,5 @@
 /** Returns what this server did for its clients in the last ten minutes, for charts. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { listOf, time } from '../../admin/index.ts';
 import { TREND_MS } from '../watch/trends.ts';
 import { order } from './order.ts';

@@ -1,5 +1,5 @@
 /** Lists, tests and mutes triggers. A mute applies to both servers. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { listOf, report, time } from '../../admin/index.ts';
 import { serves } from '../../core/pair/index.ts';
 import { MUTE_MS_MAX, MUTES_NOTE, mutesText, spanText, type Mutes } from '../../core/triggers/index.ts';

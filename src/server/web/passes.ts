@@ -4,7 +4,7 @@
  * password or token. The same applies to links that operators create.
  */
 import { createHmac, randomBytes } from 'node:crypto';
-import { z } from 'zod';
+import * as z from 'zod';
 import { ROLES, type Who } from '../../admin/index.ts';
 import { isSameText } from '../../io/tls-port/index.ts';
 import type { SharedNotes } from '../../runtime/notes/index.ts';

@@ -1,0 +1,71 @@
+/**
+ * Bundles the program, because Node needs much longer to load a thousand small files than a few large ones. The code
+ * is not minified, and a comment names the source file of each part: see src/io/system/bundle.ts.
+ */
+import { readFileSync } from 'node:fs';
+import { gzipSync } from 'node:zlib';
+import { build, type BuildOptions } from 'esbuild';
+import { directImports } from './direct-imports.ts';
+import { licences } from './licences.ts';
+
+export type Output = Readonly<{ path: string; contents: Uint8Array | string }>;
+
+const COMMON = {
+  bundle: true,
+  format: 'esm',
+  write: false,
+  metafile: true,
+  logLevel: 'warning',
+  legalComments: 'none',
+} as const satisfies BuildOptions;
+
+/** `processes`: the entry points of child processes and threads. Returns the files of dist/. */
+export async function bundle(processes: readonly string[]): Promise<Output[]> {
+  const { dependencies, optionalDependencies } = JSON.parse(readFileSync('package.json', 'utf8')) as Record<
+    string,
+    object
+  >;
+  // All files are in one directory, so that the code finds the others, and package.json two levels up.
+  const program = {
+    ...COMMON,
+    platform: 'node',
+    target: 'node20',
+    outdir: 'dist/cli',
+    entryNames: '[name]',
+    // ws uses utf-8-validate only if it is installed.
+    external: [...Object.keys({ ...dependencies, ...optionalDependencies }), 'utf-8-validate'],
+    plugins: [directImports],
+    // CommonJS libraries load the modules of Node with `require`.
+    banner: {
+      js: "import { createRequire as newRequire } from 'node:module';\nconst require = newRequire(import.meta.url);",
+    },
+  } satisfies BuildOptions;
+  const web = {
+    ...COMMON,
+    minify: true,
+    jsx: 'automatic',
+    jsxImportSource: 'preact',
+    outdir: 'dist/web',
+  } satisfies BuildOptions;
+
+  const results = await Promise.all([
+    // Each command is a file of its own.
+    build({ ...program, entryPoints: ['src/cli/main.ts'], splitting: true }),
+    // scripts/after-install.mjs uses places.ts.
+    build({ ...program, entryPoints: [...processes, 'src/profile/places.ts'] }),
+    build({ ...web, entryPoints: { app: 'src/web/main.tsx' }, target: 'es2022' }),
+    build({ ...web, entryPoints: ['src/web/first.tsx'], platform: 'node', target: 'node20' }),
+  ]);
+  const outputs = results.flatMap(({ outputFiles }) => outputFiles);
+  return [
+    ...outputs,
+    // A server sends the compressed script as it is.
+    ...outputs
+      .filter(({ path }) => path.endsWith('/dist/web/app.js'))
+      .map(({ path, contents }) => ({ path: `${path}.gz`, contents: gzipSync(contents, { level: 9 }) })),
+    {
+      path: 'dist/THIRD-PARTY-LICENSES.txt',
+      contents: licences(results.flatMap(({ metafile }) => Object.keys(metafile.inputs))),
+    },
+  ];
+}
