@@ -1,18 +1,50 @@
 // Runs after an installation with npm. Shows what is missing for the file-lock add-on, and saves data that
 // the first release kept in its own directory, which npm is about to delete.
-import { lstatSync, mkdirSync, readdirSync, readlinkSync, renameSync, symlinkSync } from 'node:fs';
+import { spawnSync } from 'node:child_process';
+import {
+  existsSync,
+  lstatSync,
+  mkdirSync,
+  readdirSync,
+  readlinkSync,
+  realpathSync,
+  renameSync,
+  symlinkSync,
+  unlinkSync,
+} from 'node:fs';
 import { createRequire } from 'node:module';
 import { basename, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 const program = dirname(dirname(fileURLToPath(import.meta.url)));
 
+// npm only packs a temporary clone of the repository. prepare.mjs explains the link.
+if (process.env._PACOTE_NO_PREPARE_ !== undefined && existsSync(join(program, 'src'))) {
+  const link = join(
+    process.env.npm_config_global_prefix ?? '',
+    'lib/node_modules',
+    process.env.npm_package_name,
+  );
+  if (existsSync(link) && realpathSync(link) === program) {
+    unlinkSync(link);
+    mkdirSync(link);
+  }
+  process.exit(0);
+}
+
 try {
   createRequire(import.meta.url)('fs-ext');
-} catch {
+} catch (error) {
+  const missing = ['python3', 'make', 'c++'].filter(
+    (tool) => spawnSync(tool, ['--version']).error !== undefined,
+  );
   console.error(
-    'lockstep: the file-lock add-on (fs-ext) could not be built; install a compiler and python ' +
-      '(Debian: apt-get install -y python3 make g++), then install again.',
+    missing.length > 0
+      ? `lockstep: the file-lock add-on (fs-ext) could not be built without ${missing.join(' and ')}. ` +
+          'Install them (Debian: apt-get install -y python3 make g++), then install again.'
+      : `lockstep: the file-lock add-on (fs-ext) can't be loaded: ${error.message.split('\n')[0]}. ` +
+          'Install again with --foreground-scripts to see why. Its build needs the headers of Node, and npm must ' +
+          'neither omit optional packages nor block its script (--allow-scripts=fs-ext).',
   );
   process.exit(1);
 }
@@ -39,7 +71,7 @@ async function save(data) {
 
 /** Moves the data to where this program looks for it, if possible; otherwise next to the packages. */
 async function moved(data) {
-  const { homeDirectory } = await import('../dist/profile/places.js');
+  const { homeDirectory } = await import('../dist/cli/places.js');
   const beside = join(program.split('/node_modules/')[0], 'lockstep-data');
   for (const place of [homeDirectory(process.env), beside])
     try {
