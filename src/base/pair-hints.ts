@@ -8,7 +8,8 @@ export const unitOf = (name: string): string => `lockstep@${name}${/\.[a-z]+$/.t
 
 /** The commands that take `--pair`. A test compares them with the program. */
 const COMMANDS = [
-  'access|backup|certificates|clients|doctor|drill|force-active|forward|import|log|operator|profiles|queue',
+  'access|backup|certificates|clients|doctor|drill|force-active|forward|import|log|operator|profiles|pub',
+  'queue|sub',
   'registry|reload|report|repository|restart|restore|rule|salvage|serve|service|status|stop|switchover|tails',
   'token|trigger|user|wait|web|witness file',
 ].join('|');

@@ -1,8 +1,9 @@
 /**
  * Adds the server that a command applies to if it is not on the command line. Users can name it first or after
- * `--on`, or leave it out if this machine knows which server it is.
+ * `--on`, or leave it out if this machine knows which server it is, or runs both.
  */
 import type { Command } from 'commander';
+import type { TargetOptions } from './target.ts';
 
 const isServer = (word: string | undefined): boolean => /^(primary|secondary)$/i.test(word ?? '');
 
@@ -27,8 +28,8 @@ export function firstLook(words: readonly string[], own: string | undefined): re
   return ['status', ...(hasServer ? [] : ['primary']), '--short', ...words];
 }
 
-/** `program`: must be new, because repeated options accumulate. `own`: the server on this machine. */
-export function completed(program: Command, words: readonly string[], own: string | undefined): string[] {
+/** Returns the command that the words start with, and the number of words in its name. */
+function commandIn(program: Command, words: readonly string[]): { command: Command; at: number } {
   let command = program;
   let at = 0;
   for (; at < words.length; at += 1) {
@@ -36,9 +37,37 @@ export function completed(program: Command, words: readonly string[], own: strin
     if (below === undefined) break;
     command = below;
   }
+  return { command, at };
+}
+
+const asksForHelp = (words: readonly string[]): boolean => words.includes('--help') || words.includes('-h');
+
+/** Commands about the pair. Those that stop, start or change one server always need its name. */
+const ABOUT_THE_PAIR = [
+  ...['status', 'web', 'doctor', 'log', 'report', 'switchover', 'wait', 'token', 'drill', 'backup', 'user'],
+  ...['rule', 'operator', 'queue', 'trigger', 'service', 'forward', 'repository', 'access', 'clients'],
+];
+
+/** Adds `--on` if no server is named, and both servers run on this machine. `program`: must be new. */
+export async function withDemoServer(program: Command, words: readonly string[]): Promise<readonly string[]> {
+  const { command, at } = commandIn(program, words);
+  const hasOn = command.options.some(({ long }) => long === '--on');
+  if (!ABOUT_THE_PAIR.includes(words[0] ?? '') || !hasOn || asksForHelp(words)) return words;
+  const { operands } = command.parseOptions(words.slice(at));
+  const options = command.opts<TargetOptions & { on?: string; servers?: string }>();
+  const isPositional = command.registeredArguments[0]?.name() === 'server' && isServer(operands[0]);
+  if (isPositional || options.on !== undefined || options.servers !== undefined) return words;
+  const { demoServer } = await import('./demo-server.ts');
+  // A script may wait for a pair that is still starting.
+  const server = await demoServer(options, words[0] === 'wait' ? 'primary' : undefined);
+  return server === undefined ? words : words.toSpliced(at, 0, '--on', server);
+}
+
+/** `program`: must be new, because repeated options accumulate. `own`: the server on this machine. */
+export function completed(program: Command, words: readonly string[], own: string | undefined): string[] {
+  const { command, at } = commandIn(program, words);
   const wanted = command.registeredArguments;
-  if (wanted[0]?.name() !== 'server' || words.some((word) => word === '--help' || word === '-h'))
-    return [...words];
+  if (wanted[0]?.name() !== 'server' || asksForHelp(words)) return [...words];
   const { operands } = command.parseOptions(words.slice(at));
   if (isServer(operands[0]) || operands.length >= wanted.length) return [...words];
   const { on, servers } = command.opts<{ on?: string; servers?: string }>();

@@ -6,12 +6,12 @@ export const cliFaults = {
   LS_CLI_SETTING: (found: string) =>
     `can't read the setting ${found}; use key=value, for example mqtt.qosMax=1`,
   LS_CLI_SERVER: (found: string) => `there is no server ${found}; use primary or secondary`,
-  LS_CLI_WHICH: (hidden: string | null, isFirstMissing = false) =>
+  LS_CLI_WHICH: (command: string, hidden: string | null, isFirstMissing: boolean) =>
     hidden !== null
       ? `which server? ${hidden} names it, but you don't have permission to read that file. Run the command as root, for example \`sudo lockstep status\``
       : isFirstMissing
         ? 'which pair? This machine has no first pair, so each command needs --pair. `lockstep pairs` lists the names'
-        : 'which server? Name primary or secondary once, for example `lockstep status --on primary`. If this machine does not belong to a pair yet, run `lockstep init`; commands then use the server on this machine',
+        : `which server? Name primary or secondary once, for example \`lockstep ${command} --on primary\`. If this machine does not belong to a pair yet, run \`lockstep init\`; commands then use the server on this machine. To try Lockstep on one machine, run \`lockstep pair\``,
   LS_CLI_PAIR: (found: string, names: readonly string[], hidden: string | null) =>
     hidden !== null
       ? `can't look up the pairs of this machine, because you don't have permission to read ${hidden}. Run the command with sudo`
@@ -102,7 +102,8 @@ export function exitCodeOf(error: unknown): number {
   if (/^LS_(SETUP|BACKUP|RESTORE)_/.test(code)) return exitCode('refused');
   if (code === 'LS_WITNESS_RUNS') return exitCode('busy');
   if (/^LS_WITNESS_(PAIR|DIRECTORY)/.test(code)) return exitCode('refused');
-  if (code === 'LS_ADMIN_SILENT') return exitCode('silent');
+  if (code === 'LS_ADMIN_SILENT' || code === 'LS_CLI_MQTT_TIMEOUT') return exitCode('silent');
+  if (code === 'LS_CLI_MQTT_REFUSED' || code === 'LS_CLI_MQTT_CERTIFICATE') return exitCode('refused');
   if (code.startsWith('LS_ADMIN_') && code !== 'LS_ADMIN_PORT') return exitCode('refused');
   return /^LS_PORT_|_(PORT|BUSY)$/.test(code) ? exitCode('busy') : exitCode('fault');
 }

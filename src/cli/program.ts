@@ -10,6 +10,8 @@ const COMMANDS: Readonly<Record<string, () => Promise<Adds>>> = {
   init: async () => (await import('./setup/init.ts')).addInit,
   pair: async () => (await import('./running/pair.ts')).addPair,
   serve: async () => (await import('./running/serve.ts')).addServe,
+  pub: async () => (await import('./messages/pub.ts')).addPub,
+  sub: async () => (await import('./messages/sub.ts')).addSub,
   witness: async () => (await import('./witness/witness.ts')).addWitness,
   container: async () => (await import('./container/container.ts')).addContainer,
   status: async () => (await import('./status/status.ts')).addStatus,
@@ -53,8 +55,8 @@ const COMMANDS: Readonly<Record<string, () => Promise<Adds>>> = {
   explore: async () => (await import('./proof/explore.ts')).addExplore,
 };
 
-/** Loads only the command `asked`, which takes half the time. Loads all if there is no such command. */
-export async function lockstep(asked?: string): Promise<Command> {
+/** `asked`: the first word of the command line. Only the code that it needs is loaded. */
+export async function lockstep(asked = ''): Promise<Command> {
   const program = new Command('lockstep')
     .description(
       'Run and manage an MQTT broker on two servers. The standby takes over if the active server fails.',
@@ -63,10 +65,15 @@ export async function lockstep(asked?: string): Promise<Command> {
     .configureHelp({ optionDescription })
     .exitOverride()
     .showSuggestionAfterError();
-  const one = asked !== undefined && Object.hasOwn(COMMANDS, asked) ? COMMANDS[asked] : undefined;
-  const wanted = one === undefined ? Object.values(COMMANDS) : [one];
-  for (const add of await Promise.all(wanted.map((load) => load()))) add(program);
+  for (const add of await Promise.all(neededFor(asked).map((load) => load()))) add(program);
   return program;
+}
+
+/** The help page, and the suggestions for an unknown command, need all commands. */
+function neededFor(asked: string): (() => Promise<Adds>)[] {
+  if (asked === '--version' || asked === '-V') return [];
+  const one = Object.hasOwn(COMMANDS, asked) ? COMMANDS[asked] : undefined;
+  return one === undefined ? Object.values(COMMANDS) : [one];
 }
 
 /** Omits defaults that say nothing, and shows durations as users type them. */

@@ -39,7 +39,7 @@ export const onServer = (program: Command, name: string, description: string): C
     .hook('preAction', (_, command) => {
       const [server] = command.processedArgs as (ServerName | undefined)[]; // by its parser
       const { on = server } = command.opts<{ on?: string }>();
-      if (server === undefined || on !== server) command.error(which());
+      if (server === undefined || on !== server) command.error(which(command));
     });
 
 /** Adds a command for this machine's server, or for the one given with `--on`. */
@@ -47,12 +47,25 @@ export const ownServer = (program: Command, name: string, description: string): 
   withProfile(program.command(name).description(description))
     .option('--on <server>', 'primary or secondary; default: the server on this machine', serverNamed, own())
     .hook('preAction', (_, command) => {
-      if (command.opts<{ on?: ServerName }>().on === undefined) command.error(which());
+      if (command.opts<{ on?: ServerName }>().on === undefined) command.error(which(command));
     });
 
-function which(): string {
+/** Adds a command that only needs the addresses of both servers, which either profile has. */
+export const eitherServer = (program: Command, name: string, description: string): Command =>
+  withProfile(program.command(name).description(description))
+    .option('--on <server>', 'whose profile to read: primary or secondary', serverNamed, own() ?? 'primary')
+    .hook('preAction', (_, command) => {
+      const { servers } = command.opts<{ servers?: string }>();
+      const isNamed = servers !== undefined || command.getOptionValueSource('profile') === 'cli';
+      // Without this check, the command would use the shipped profile instead of this machine's pair.
+      const hasPair = hiddenFile(process.env) !== null || pairPlaces().length > 0;
+      if (!isNamed && own() === undefined && hasPair) command.error(which(command));
+    });
+
+function which(command: Command): string {
+  const name = command.parent?.parent ? `${command.parent.name()} ${command.name()}` : command.name();
   const isFirstMissing = own() === undefined && typeof pairPlaces()[0]?.instance === 'string';
-  return cliFaults.LS_CLI_WHICH(hiddenFile(process.env), isFirstMissing);
+  return cliFaults.LS_CLI_WHICH(name, hiddenFile(process.env), isFirstMissing);
 }
 
 function own(): ServerName | undefined {

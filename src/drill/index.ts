@@ -1,3 +1,2 @@
 /** A built-in client that measures how a failover affects clients, and whether any acknowledged message is lost. */
-export { type Door, type Login } from './mqtt-link.ts';
 export { Probe, type Tally } from './probe.ts';

@@ -4,60 +4,68 @@
  * longest time between two acknowledgements.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { MqttLink, type Door, type Login } from './mqtt-link.ts';
+import { errorText } from '../base/index.ts';
+import { FailoverClient, type ClientOptions } from '../client/index.ts';
 
 const TICK_MS = 10;
 /** About two hundred messages per second. */
 const MESSAGES_A_TICK = 2;
-/** Maximum number of messages in flight. Packet IDs must be below 65,536. */
-const UNDER_WAY_MAX = 1_000;
-/**
- * The connection to a frozen server stays open, so the client also tries the other server after this long without
- * an acknowledgement.
- */
-const DOUBT_MS = 300;
-const AGAIN_MS = 20;
+const UNACKNOWLEDGED_MAX = 1_000;
+/** Short, so that the drill measures the pair and not the client. */
+const SUSPECT_MS = 300;
+const START_MS_MAX = 5_000;
 const FINISH_MS_MAX = 30_000;
 
 export type Tally = Readonly<{ acknowledged: number; delivered: number }>;
 
 export class Probe {
-  readonly #doors: readonly Door[];
-  readonly #login: Login;
+  readonly #client: FailoverClient;
   readonly #topic: string;
-  #link: MqttLink | null = null;
-  #door: Door | null = null;
-  /** The numbers of unacknowledged messages, by packet ID. */
-  readonly #underWay = new Map<number, number>();
   readonly #acknowledged = new Set<number>();
   readonly #delivered = new Set<number>();
   #sent = 0;
   #lastAt = 0;
   #gap = 0;
-  #timer: NodeJS.Timeout | null = null;
-  #isDialling = false;
-  #isOver = false;
-  /** Reason for the last failed or closed connection. */
-  why = '';
+  #timer: NodeJS.Timeout | undefined;
+  /** Why the client has given up; empty if it has not. */
+  failure = '';
 
-  constructor(doors: readonly Door[], login: Login, topic: string) {
-    this.#doors = doors;
-    this.#login = login;
+  constructor(login: Pick<ClientOptions, 'endpoints' | 'clientId' | 'user'>, topic: string) {
     this.#topic = topic;
+    this.#client = new FailoverClient(
+      {
+        ...login,
+        suspectMs: SUSPECT_MS,
+        keepsSession: false,
+        receiveMax: UNACKNOWLEDGED_MAX,
+        timeoutMs: Infinity,
+      },
+      {
+        message: ({ payload }, acknowledge) => {
+          this.#delivered.add(Number(payload.toString()));
+          acknowledge();
+        },
+      },
+    );
+    this.#client.failed.catch((error: unknown) => {
+      this.failure = errorText(error);
+      clearInterval(this.#timer);
+    });
   }
 
-  /** Connects, subscribes and starts to publish. Returns false if that fails; `why` then has the reason. */
-  async start(): Promise<boolean> {
-    await this.#dialEach();
-    const link = this.#link;
-    if (link === null) return false;
-    if (!(await link.subscribe(this.#topic))) {
-      this.why = 'it has no permission to subscribe';
-      return false;
-    }
+  /** Subscribes and starts to publish. Returns null, or why that failed. */
+  async start(): Promise<string | null> {
+    const why = await Promise.race([
+      this.#client.subscribe([this.#topic], 1).then(() => null),
+      this.#client.failed.catch(errorText),
+      sleep(START_MS_MAX, null, { ref: false }).then(
+        () => this.#client.whyNotConnected ?? 'the server is not responding',
+      ),
+    ]);
+    if (why !== null) return why;
     this.#lastAt = performance.now();
     this.#timer = setInterval(() => this.#tick(), TICK_MS);
-    return true;
+    return null;
   }
 
   get tally(): Tally {
@@ -74,95 +82,34 @@ export class Probe {
 
   /** Stops publishing, and waits up to 30 s until all messages are acknowledged and delivered. */
   async finish(): Promise<void> {
-    this.#isOver = true;
+    clearInterval(this.#timer);
     const end = performance.now() + FINISH_MS_MAX;
-    const isDone = (): boolean => {
-      const { acknowledged, delivered } = this.tally;
-      return this.#underWay.size === 0 && acknowledged === delivered;
-    };
-    while (!isDone() && performance.now() < end) await sleep(AGAIN_MS);
+    while (this.tally.delivered < this.#sent && this.failure === '' && performance.now() < end)
+      await sleep(TICK_MS);
   }
 
   /** Disconnects, and removes the client's session from the pair. */
-  async close(): Promise<void> {
-    if (this.#timer !== null) clearInterval(this.#timer);
-    this.#timer = null;
-    this.#link?.close();
-    this.#link = null;
-    for (const door of this.#doors) {
-      const last = await MqttLink.open(door, this.#login, SILENT, true);
-      last?.close();
-      if (last !== null) return;
-    }
+  close(): Promise<void> {
+    return this.#client.close(true);
   }
 
   #tick(): void {
-    const link = this.#link;
-    if (link === null || performance.now() - this.#lastAt > DOUBT_MS) void this.#dial();
-    if (link === null || this.#isOver) return;
-    for (let n = 0; n < MESSAGES_A_TICK && this.#underWay.size < UNDER_WAY_MAX; n += 1) {
-      this.#sent += 1;
-      const packetId = (this.#sent % 65_535) + 1;
-      this.#underWay.set(packetId, this.#sent);
-      link.publish(this.#topic, packetId, String(this.#sent), false);
+    for (
+      let n = 0;
+      n < MESSAGES_A_TICK && this.#sent - this.#acknowledged.size < UNACKNOWLEDGED_MAX;
+      n += 1
+    ) {
+      const number = (this.#sent += 1);
+      void this.#client
+        .publish({ topic: this.#topic, payload: Buffer.from(String(number)), qos: 1, isRetained: false })
+        .then(() => this.#noteAcknowledged(number));
     }
   }
 
-  async #dial(): Promise<void> {
-    if (this.#isDialling || (this.#isOver && this.#underWay.size === 0 && this.#link !== null)) return;
-    this.#isDialling = true;
-    await this.#dialEach();
-    await sleep(AGAIN_MS);
-    this.#isDialling = false;
-  }
-
-  /**
-   * Connects to both servers at the same time, or only to the other one if the current connection is in doubt. The
-   * first server that accepts is used.
-   */
-  async #dialEach(): Promise<void> {
-    const doors = this.#doors.filter((door) => this.#link === null || door !== this.#door);
-    const former = this.#link;
-    const opened = doors.map(async (door) => {
-      const link = await this.#opened(door);
-      if (link === null) return;
-      if (this.#link !== former) return link.drop();
-      former?.drop();
-      this.#link = link;
-      this.#door = door;
-      this.#sendAgain(link);
-    });
-    await Promise.all(opened);
-  }
-
-  async #opened(door: Door): Promise<MqttLink | null> {
-    const found: { link: MqttLink | null } = { link: null };
-    found.link = await MqttLink.open(door, this.#login, {
-      acknowledged: (packetId) => this.#noteAcknowledged(packetId),
-      delivered: (payload) => void this.#delivered.add(Number(payload)),
-      over: (why) => {
-        this.why = why;
-        if (found.link !== null && this.#link === found.link) this.#link = null;
-      },
-    });
-    return found.link;
-  }
-
-  /** Resends the unacknowledged messages on a new connection. */
-  #sendAgain(link: MqttLink): void {
-    for (const [packetId, number] of this.#underWay)
-      link.publish(this.#topic, packetId, String(number), true);
-  }
-
-  #noteAcknowledged(packetId: number): void {
-    const number = this.#underWay.get(packetId);
-    if (number === undefined) return;
-    this.#underWay.delete(packetId);
+  #noteAcknowledged(number: number): void {
     this.#acknowledged.add(number);
     const now = performance.now();
     this.#gap = Math.max(this.#gap, now - this.#lastAt);
     this.#lastAt = now;
   }
 }
-
-const SILENT = { acknowledged: () => undefined, delivered: () => undefined, over: () => undefined };

@@ -8,20 +8,21 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Command } from 'commander';
 import { isServing, QUICK_MS_MAX, type ServerStatus } from '../../admin/index.ts';
 import { errorText } from '../../base/index.ts';
-import { Probe, type Door } from '../../drill/index.ts';
+import type { Endpoint } from '../../client/index.ts';
+import { Probe } from '../../drill/index.ts';
 import type { Profile } from '../../profile/index.ts';
 import { strike, thaw, whyNotLocal, type DrillKind } from './blow.ts';
 import { DRILL_TOPICS, drillLogin } from './login.ts';
 import { duration } from '../terminal/duration.ts';
 import { exitCode } from '../exit-codes.ts';
 import { CliFault, cliFaults } from '../faults.ts';
+import { endpointsOf } from '../messages/endpoints.ts';
 import { endingOf, pairStatus } from '../status/status.ts';
 import {
   clientsOf,
   otherServer,
   ownServer,
   profileOf,
-  reachable,
   type ServerName,
   type TargetOptions,
   type ServerClient,
@@ -47,8 +48,9 @@ export function addDrill(program: Command): void {
         ...(options.freeze ? (['freeze'] as const) : []),
       ];
       const drill = new Drill(profile, options.for);
-      const doors = doorsOf(profile, options.cafile === undefined ? null : await readFile(options.cafile));
-      const hasPassed = await drill.run(kinds.length === 0 ? ['switchover'] : kinds, doors);
+      const authority = options.cafile === undefined ? null : await readFile(options.cafile);
+      const endpoints = endpointsFor(profile, authority);
+      const hasPassed = await drill.run(kinds.length === 0 ? ['switchover'] : kinds, endpoints);
       process.exitCode = exitCode(hasPassed ? 'done' : 'refused');
     });
 }
@@ -67,7 +69,7 @@ class Drill {
     ({ own: this.#own, peer: this.#peer } = clientsOf(profile));
   }
 
-  async run(kinds: readonly DrillKind[], doors: readonly Door[]): Promise<boolean> {
+  async run(kinds: readonly DrillKind[], endpoints: readonly Endpoint[]): Promise<boolean> {
     const first = await this.#protected();
     if (first === null)
       throw refused('the pair is not protected, so clients could be disconnected. Run `lockstep` to see why');
@@ -77,13 +79,13 @@ class Drill {
     const login = await drillLogin(this.#profile);
     const id = `${process.pid}-${Date.now().toString(36)}`;
     const probe = new Probe(
-      doors,
-      { clientId: `lockstep-drill-${id}`, user: login.user },
+      { endpoints, clientId: `lockstep-drill-${id}`, user: login.user },
       `${DRILL_TOPICS}/${id}`,
     );
     let failure = '';
     try {
-      if (!(await probe.start())) throw refused(`its test client can't connect: ${probe.why}`);
+      const whyNot = await probe.start();
+      if (whyNot !== null) throw refused(`its test client can't connect: ${whyNot}`);
       await sleep(STEADY_MS);
       for (const kind of kinds) await this.#thereAndBack(kind, first.server, probe);
       await sleep(STEADY_MS);
@@ -91,6 +93,7 @@ class Drill {
       failure = errorText(error);
     }
     await probe.finish();
+    failure ||= probe.failure;
     const { acknowledged, delivered } = probe.tally;
     if (failure === '' && delivered < acknowledged)
       failure = `${acknowledged - delivered} acknowledged messages were not delivered`;
@@ -177,20 +180,17 @@ const WHAT: Readonly<Record<DrillKind, string>> = {
   freeze: 'Frozen',
 };
 
-/** Returns the addresses of both servers for clients, without TLS if possible. */
-function doorsOf({ listeners, peer, tls }: Profile, authority: Buffer | null): Door[] {
-  const isSecure = !listeners.mqtt.enabled;
-  const own = isSecure ? listeners.mqtts : listeners.mqtt;
-  if (!own.enabled)
+/** `authority`: null to accept any certificate. */
+function endpointsFor(profile: Profile, authority: Buffer | null): Endpoint[] {
+  const endpoints = endpointsOf(
+    profile,
+    authority === null ? { rejectUnauthorized: false } : { ca: authority },
+  );
+  if (endpoints === null)
     throw refused('its test client needs MQTT over TCP or TLS, but neither listener is enabled');
-  if (isSecure && tls.clientCertificates === 'required')
+  if (!profile.listeners.mqtt.enabled && profile.tls.clientCertificates === 'required')
     throw refused('its test client has no certificate, but tls.clientCertificates is required');
-  const both = { isSecure, isBehindProxy: own.proxyProtocol === 'required', authority };
-  const there = peer.clientHost === '' ? peer.host : peer.clientHost;
-  return [
-    { host: reachable(own.host), port: own.port, ...both },
-    { host: there, port: isSecure ? peer.clientMqttsPort : peer.clientPort, ...both },
-  ];
+  return endpoints;
 }
 
 const refused = (why: string): CliFault =>

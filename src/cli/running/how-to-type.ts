@@ -1,21 +1,20 @@
-/** Shows a command as the reader has to type it: with the script in a checkout, otherwise with `lockstep` or npx. */
+/** Shows a command as the reader has to type it: with its path in a checkout, otherwise with `lockstep` or npx. */
 import { shellWord } from '../../base/index.ts';
 import { places } from '../../profile/index.ts';
-import type { ServerName } from '../target.ts';
 
-export type HowToType = (
-  order: 'serve' | 'status' | 'switchover' | 'web',
-  server: ServerName,
-  profile: string,
-) => string;
+/** `words`: the command with its arguments. `target`: the profile and the kind of the servers. */
+export type HowToType = (words: string, target: Readonly<{ profile: string; kind: string }>) => string;
 
 export const howToType = (isCheckout: boolean, environment: NodeJS.ProcessEnv): HowToType => {
-  const command = environment['npm_command'] === 'exec' ? 'npx lockstep' : 'lockstep';
-  return (order, server, profile) => {
-    const more = profile === 'haprofile1' ? '' : ` --profile ${shellWord(profile)}`;
-    if (!isCheckout) return `${command} ${order} ${order === 'web' ? '--on ' : ''}${server}${more}`;
-    return `scripts/server.sh ${server}${order === 'serve' ? '' : ` ${order}`}${more}`;
-  };
+  const installed = environment['npm_command'] === 'exec' ? 'npx lockstep' : 'lockstep';
+  const usual = environment['LOCKSTEP_PROFILE'] ?? 'haprofile1';
+  return (words, { profile, kind }) =>
+    [
+      isCheckout ? 'bin/lockstep' : installed,
+      words,
+      ...(profile === usual ? [] : ['--profile', shellWord(profile)]),
+      ...(kind === 'peer' ? [] : ['--kind', kind]),
+    ].join(' ');
 };
 
 export const toType = howToType(places.isCheckout, process.env);

@@ -11,7 +11,7 @@ import { isServing } from '../../admin/index.ts';
 import { places, type Profile } from '../../profile/index.ts';
 import { exitCode } from '../exit-codes.ts';
 import { toType } from './how-to-type.ts';
-import { kindWords, whatToTry } from './pair-hints.ts';
+import { whatToTry } from './pair-hints.ts';
 import { startServer, type ServerProcess } from './server-process.ts';
 import { ENDING_SIGNALS, onSignals } from './signals.ts';
 import { clientsOf, profileOf, type ServerName } from '../target.ts';
@@ -56,7 +56,8 @@ async function runPair(name: string, kind: string): Promise<number> {
   void explain(pair, name);
   const endings = await Promise.all(pair.map((running) => running.process.ended));
   forget();
-  say('both servers have stopped');
+  // The user may have started a server again in another terminal.
+  say(wish.isStopping ? 'both servers have stopped' : 'both servers of this terminal have stopped');
   const bad = endings.find(({ code }) => code !== 0);
   return wish.isStopping && bad === undefined ? exitCode('done') : (bad?.code ?? exitCode('fault'));
 }
@@ -69,10 +70,10 @@ async function report(
 ): Promise<void> {
   const { words, code } = await ended.ended;
   const other = pair.find((running) => running.profile.server !== profile.server);
+  const again = `To start ${profile.server} again, run this in another terminal: ${toType(`serve ${profile.server}`, { profile: name, kind: profile.kind })}`;
+  const goesOn = other?.process.isRunning() === true ? `; ${other.profile.server} continues` : '';
   const rest =
-    other?.process.isRunning() === true && !isStopping()
-      ? `; ${other.profile.server} continues. To start ${profile.server} again, run this in another terminal: ${toType('serve', profile.server, name)}${kindWords(profile)}`
-      : '';
+    !isStopping() && (goesOn !== '' || words.startsWith('was killed')) ? `${goesOn}. ${again}` : '';
   say(`${profile.server} ${words}${rest}`);
   // Many people who try the shipped profile have another broker on port 1883.
   if (code === exitCode('busy') && name === 'haprofile1')
@@ -87,13 +88,8 @@ async function explain(pair: readonly Running[], name: string): Promise<void> {
     const states = await Promise.all(pair.map(({ profile }) => stateOf(profile)));
     const active = pair[states.findIndex((state) => state === 'ACTIVE')];
     if (active !== undefined && states.includes('PASSIVE')) {
-      const pids = pair.map((running) => ({ server: running.profile.server, pid: running.process.pid }));
-      for (const line of whatToTry(
-        pair.map(({ profile }) => profile),
-        active.profile.server,
-        { name, pids, page: await pageOf(active) },
-      ))
-        say(line);
+      const facts = { name, pid: active.process.pid, page: await pageOf(active) };
+      for (const line of whatToTry(active.profile, facts)) say(line);
       return;
     }
     await sleep(LOOK_MS, null, { ref: false });

@@ -41,7 +41,9 @@ export function startServer(server: ServerName, more: readonly string[]): Server
   const isRunning = (): boolean =>
     child.pid !== undefined && child.exitCode === null && child.signalCode === null;
   return {
-    pid: child.pid ?? 0,
+    get pid() {
+      return child.pid ?? 0;
+    },
     ended,
     isRunning,
     kill: () => {

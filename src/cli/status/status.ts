@@ -119,7 +119,7 @@ async function short(profile: Profile, options: TargetOptions): Promise<{ text: 
 const UNSET = `NOT SET UP   This machine does not belong to a pair yet, and no server is running.
 Do now: run lockstep init to create a pair. On the second machine, run lockstep
 init --from with the file that the first machine has written. On a witness, run
-lockstep witness.`;
+lockstep witness. To try a pair on this machine alone, run lockstep pair.`;
 
 const NO_FIRST = `NOT SET UP   This machine has no first pair, so each command needs --pair.
 Do now: run lockstep pairs to see the names of the other pairs.`;

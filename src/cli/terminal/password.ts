@@ -18,6 +18,13 @@ export async function typedPassword(name: string, isPiped: boolean): Promise<str
   return checked(password);
 }
 
+/** Asks once for a password that exists already. */
+export async function askedPassword(name: string): Promise<string> {
+  if (!process.stdin.isTTY) throw fault('there is no terminal to type it in; use --password-file');
+  const [password = ''] = await hidden([`Password for ${name}: `]);
+  return password;
+}
+
 /** Decodes the line that was piped, in any encoding that a shell or an editor may use. */
 export const passwordIn = (input: Uint8Array): string => checked(savedText(input).replace(/\r?\n$/, ''));
 

@@ -1,10 +1,12 @@
 /**
- * Encodes the packets that only a client sends. This server is one when it forwards messages to another broker.
+ * Encodes the packets that only a client sends. This server is one when it forwards messages to another broker, and
+ * so are `lockstep pub` and `sub`.
  * Acknowledgements are the same from both sides: see `packetWriter`. Source: MQTT 3.1.1 §3; MQTT 5.0 §3.
  */
 import { textSize } from '../../base/index.ts';
 import { PACKET } from './fields.ts';
 import type { Level } from './packet.ts';
+import { PROPERTY } from './property-table.ts';
 import { PropertyWriter } from './property-writer.ts';
 import { varintSize, writeText, writeVarint } from './wire.ts';
 
@@ -29,9 +31,10 @@ export type ConnectTerms = Readonly<{
   /** The longest packet that this client accepts, and how many unacknowledged messages. */
   packetSizeMax: number;
   receiveMax: number;
+  /** MQTT 5 only. By default, the session stays as long as the server allows. */
+  expirySeconds?: number;
 }>;
 
-/** In MQTT 5, the session stays as long as the server allows. */
 export function connectPacket(terms: ConnectTerms): Buffer {
   const { level, clientId, isClean, isBridge, keepAliveSeconds, user, password, will } = terms;
   const flags =
@@ -40,7 +43,7 @@ export function connectPacket(terms: ConnectTerms): Buffer {
     (password === null ? 0 : PASSWORD) +
     (user === null ? 0 : USER);
   const own = new PropertyWriter()
-    .u32('sessionExpiry', 0xffff_ffff)
+    .u32('sessionExpiry', terms.expirySeconds ?? 0xffff_ffff)
     .u16('receiveMax', terms.receiveMax)
     .u32('packetSizeMax', terms.packetSizeMax);
   const none = new PropertyWriter();
@@ -64,24 +67,38 @@ export function connectPacket(terms: ConnectTerms): Buffer {
 
 const [NO_LOCAL, AS_PUBLISHED, SEND_IF_NEW] = [4, 8, 16] as const;
 
-/** In MQTT 5, the client gets none of its own messages, and retained ones only for a new subscription. */
+/** In MQTT 5, a bridge gets none of its own messages, and retained ones only for a new subscription. */
 export const subscribePacket = (
   level: Level,
   packetId: number,
   filters: readonly string[],
-  qos: 1 | 2,
+  qos: 0 | 1 | 2,
+  isBridge = true,
 ): Buffer =>
   packet((PACKET.subscribe << 4) + 2, [
     u16(packetId),
     ...(level === 5 ? [Buffer.from([0])] : []),
     ...filters.flatMap((filter) => [
       text(filter),
-      Buffer.from([qos + (level === 5 ? NO_LOCAL + AS_PUBLISHED + SEND_IF_NEW : 0)]),
+      Buffer.from([qos + (level === 5 && isBridge ? NO_LOCAL + AS_PUBLISHED + SEND_IF_NEW : 0)]),
     ]),
   ]);
 
 export const PINGREQ = Buffer.from([PACKET.pingreq << 4, 0]);
 export const DISCONNECT = Buffer.from([PACKET.disconnect << 4, 0]);
+
+/** MQTT 5 only: also removes the session, by setting its expiry to 0. Source: MQTT 5.0 §3.14.2.2.2. */
+export const DISCONNECT_AND_END = Buffer.from([
+  PACKET.disconnect << 4,
+  7,
+  0,
+  5,
+  PROPERTY.sessionExpiry,
+  0,
+  0,
+  0,
+  0,
+]);
 
 function packet(head: number, parts: readonly Uint8Array[]): Buffer {
   const size = parts.reduce((sum, { length }) => sum + length, 0);

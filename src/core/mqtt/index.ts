@@ -3,7 +3,14 @@
  * packets into requests to the broker, and `Window` tracks the messages in flight to one client. None of them
  * uses sockets or a clock.
  */
-export { connectPacket, DISCONNECT, PINGREQ, subscribePacket, type ConnectTerms } from './client-writer.ts';
+export {
+  connectPacket,
+  DISCONNECT,
+  DISCONNECT_AND_END,
+  PINGREQ,
+  subscribePacket,
+  type ConnectTerms,
+} from './client-writer.ts';
 export { Decoder, ServerDecoder } from './decoder.ts';
 export { mqttFaults, MqttViolation, type MqttFaultCode } from './faults.ts';
 export {

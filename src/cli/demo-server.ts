@@ -1,0 +1,29 @@
+/** Chooses the server for a command if both servers run on this machine, as with `lockstep pair`. */
+import { isServing } from '../admin/index.ts';
+import { isLoopback } from '../profile/index.ts';
+import { clientsOf, profileOf, type ServerName, type TargetOptions } from './target.ts';
+
+/** Time that a frozen server can delay a command, if the other one is not active. */
+const TIMEOUT_MS = 1_000;
+
+/**
+ * Returns the active server, or else one that responds. Returns `fallback` if neither does, and undefined if the
+ * profile is that of a pair on two machines.
+ */
+export async function demoServer(
+  options: TargetOptions,
+  fallback?: ServerName,
+): Promise<ServerName | undefined> {
+  const profile = await profileOf('primary', options, 'look').catch(() => null);
+  if (profile === null || !isLoopback(profile.peer.host)) return undefined;
+  const answers = Object.values(clientsOf(profile)).map((client) =>
+    client.status(TIMEOUT_MS).catch(() => null),
+  );
+  const active = answers.map(async (answer) => {
+    const status = await answer;
+    if (status === null || !isServing(status)) throw new Error('not active');
+    return status;
+  });
+  const found = await Promise.any(active).catch(async () => (await Promise.all(answers)).find(Boolean));
+  return found?.server ?? fallback;
+}

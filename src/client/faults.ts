@@ -1,0 +1,18 @@
+/** The errors after which the client gives up. */
+import { CodedFault } from '../base/index.ts';
+
+export const clientFaults = {
+  LS_CLI_MQTT_TIMEOUT: (seconds: number, why: string) =>
+    `gave up after ${seconds} s: ${why}. Run \`lockstep\` to see the status of the pair`,
+  LS_CLI_MQTT_REFUSED: (server: string, what: string, why: string) => `${server} ${what}: ${why}`,
+  LS_CLI_MQTT_CERTIFICATE: (server: string, why: string) =>
+    `the certificate of ${server} is not trusted: ${why}. Name its authority with --ca-file, or a host in the certificate with --servers`,
+} as const;
+
+export class ClientFault extends CodedFault<keyof typeof clientFaults> {
+  override name = 'ClientFault';
+}
+
+/** `server`: its address. `what`: for example "refused the message". */
+export const refusal = (server: string, what: string, why: string): ClientFault =>
+  new ClientFault('LS_CLI_MQTT_REFUSED', clientFaults.LS_CLI_MQTT_REFUSED(server, what, why));
