@@ -9,25 +9,33 @@ import { FORMATS, QUEUE_FORMATS } from '../../src/core/pair/index.ts';
 import { pairsIn, putPair } from '../../src/core/replication/index.ts';
 import { ByteWriter } from '../../src/base/index.ts';
 import type { Channel } from '../../src/ports/index.ts';
-import { firstRelease, secondRelease, TODAY, type SimRelease } from '../../src/simulator/pair/sim-release.ts';
+import {
+  firstRelease,
+  secondRelease,
+  thirdRelease,
+  TODAY,
+  type SimRelease,
+} from '../../src/simulator/pair/sim-release.ts';
 import type { Server } from '../../src/runtime/server/index.ts';
 import { simulate } from '../../src/simulator/runs/simulate.ts';
+import { forms } from '../forms.ts';
 import { LONG_MS, TwoServers } from '../runtime/two-servers.ts';
 
-test.each(['primary', 'secondary'] as const)(
-  'with an older %s nothing that was acknowledged is lost, and the pair heals, in ten seeds (Formats, Ack, Claim)',
-  async (older) => {
-    for (let seed = 1; seed <= 10; seed += 1) {
-      const { broken, trace } = await simulate(seed, { safetyMs: 40_000, older });
-      expect(
-        broken === null
-          ? null
-          : [`seed ${seed}: ${broken.promise}: ${broken.what}`, ...trace.slice(-30)].join('\n'),
-      ).toBe(null);
-    }
-  },
-  120_000,
-);
+for (const { count, tags } of forms(4, 10))
+  test.each(['primary', 'secondary'] as const)(
+    `with an older %s nothing that was acknowledged is lost, and the pair heals, in ${count} seeds (Formats, Ack, Claim)`,
+    { tags },
+    async (older) => {
+      for (let seed = 1; seed <= count; seed += 1) {
+        const { broken, trace } = await simulate(seed, { safetyMs: 40_000, older });
+        expect(
+          broken === null
+            ? null
+            : [`seed ${seed}: ${broken.promise}: ${broken.what}`, ...trace.slice(-30)].join('\n'),
+        ).toBe(null);
+      }
+    },
+  );
 
 /** The journal, store and backchannel of a future release, in which `frame` and `operation` are new. */
 const later = (what: Readonly<{ frame?: string; operation?: string }>): SimRelease => ({
@@ -163,7 +171,7 @@ test('formats are not raised while the peer is away or too old, and the reason i
 
 test.each<[string, string, StoreFormats, SimRelease, SimRelease]>([
   ['users whom Mosquitto has known', 'adopt', { journal: 2, store: 2 }, firstRelease(), secondRelease()],
-  ['declared queues', 'declareQueue', QUEUE_FORMATS, secondRelease(), TODAY],
+  ['declared queues', 'declareQueue', QUEUE_FORMATS, secondRelease(), thirdRelease()],
 ])(
   '%s are refused beside a release that does not know them, and accepted beside one that does (Formats)',
   async (_, operation, wanted, older, newer) => {

@@ -16,13 +16,17 @@ export const FIRST = '432f819';
 /** Journal and store have number 2: users whose passwords were hashed by Mosquitto. */
 export const SECOND = '781a3c7';
 /** Release 0.2.0, which uses the same formats. */
-export const PREVIOUS = 'cecd219';
+export const RELEASE_0_2 = 'cecd219';
 /** Journal and store have number 3: declared queues. The first commit with queues in profiles. */
 export const THIRD = 'd32beca';
+/** Release 0.3.0, which uses the same formats, and has forwards and the witness. */
+export const RELEASE_0_3 = '3be50bc';
 
 /** Returns the journal format that the commit knows. */
 export const journalOf = (commit: string): 1 | 2 | 3 =>
-  commit === FIRST ? 1 : commit === SECOND || commit === PREVIOUS ? 2 : 3;
+  commit === FIRST ? 1 : commit === SECOND || commit === RELEASE_0_2 ? 2 : 3;
+
+export const hasForwards = (commit: string): boolean => journalOf(commit) >= 3 && commit !== THIRD;
 
 /**
  * Returns the program of that commit, for `node`. Returns null if the commit is not in the history, for
@@ -47,15 +51,21 @@ export async function releasedProgram(commit: string): Promise<string | null> {
   await run('tar', ['-xf', archive], { cwd: making });
   await rm(archive);
   await needs(making);
-  await run(process.execPath, ['node_modules/typescript/bin/tsc', '-p', 'tsconfig.build.json'], {
-    cwd: making,
-  });
-  // Older releases have no web console.
-  if (existsSync(join(making, 'scripts/build-web.mjs')))
-    await run(process.execPath, ['scripts/build-web.mjs'], { cwd: making });
+  for (const words of buildOf(making)) await run(process.execPath, words, { cwd: making });
   // Another process may have built it meanwhile.
   await rename(making, built).catch(() => rm(making, { recursive: true, force: true }));
   return main;
+}
+
+/** Returns the arguments for Node that build this source tree. */
+function buildOf(directory: string): string[][] {
+  const has = (file: string): boolean => existsSync(join(directory, file));
+  if (!has('tsconfig.build.json')) return [['--import', 'tsx', 'scripts/build/main.ts']];
+  // The code is the same without the type check, which takes most of the time.
+  const quick = ['--noCheck', '--declaration', 'false', '--sourceMap', 'false'];
+  const compile = ['node_modules/typescript/bin/tsc', '-p', 'tsconfig.build.json', ...quick];
+  // Releases before 0.3.0 have no web console.
+  return has('scripts/build-web.mjs') ? [compile, ['scripts/build-web.mjs']] : [compile];
 }
 
 /**

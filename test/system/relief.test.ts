@@ -5,10 +5,8 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { present } from '../../src/base/index.ts';
 import type { PairUnderTest } from './pair.ts';
-import { FIRST, PREVIOUS, releasedProgram } from './released.ts';
+import { FIRST, RELEASE_0_2, RELEASE_0_3, releasedProgram } from './released.ts';
 import { freshPair, Traffic } from './traffic.ts';
-
-const [first, previous] = [await releasedProgram(FIRST), await releasedProgram(PREVIOUS)];
 
 type Death = Readonly<{ pair: PairUnderTest; traffic: Traffic; freeLock: () => void }>;
 
@@ -35,10 +33,7 @@ async function primaryDies(main: string | null): Promise<Death> {
   return { pair, traffic, freeLock };
 }
 
-test.for([
-  ['this release', null],
-  ['release 0.2.0', previous],
-] as const)('the standby takes over from a dead machine with %s under its relief file', async ([, main]) => {
+async function relieves(main: string | null): Promise<void> {
   const { pair, traffic, freeLock } = await primaryDies(main);
   const secondary = pair.server('secondary');
   await pair.reaches('secondary', 'STANDALONE');
@@ -57,11 +52,25 @@ test.for([
   await pair.protected();
   await traffic.flows();
   await traffic.judged();
-});
+}
 
-test.runIf(first !== null)(
+test('the standby takes over from a dead machine with this release under its relief file', () =>
+  relieves(null));
+
+test.for([
+  ['release 0.2.0', RELEASE_0_2],
+  ['release 0.3.0', RELEASE_0_3],
+] as const)(
+  'the standby takes over from a dead machine with %s under its relief file',
+  { tags: ['integration'] },
+  async ([, commit], { skip }) => relieves((await releasedProgram(commit)) ?? skip()),
+);
+
+test(
   'the standby waits for the lock of a dead machine with release 0.1.0',
-  async () => {
+  { tags: ['integration'] },
+  async ({ skip }) => {
+    const first = (await releasedProgram(FIRST)) ?? skip();
     const { pair, traffic, freeLock } = await primaryDies(first);
     await pair.server('secondary').line(/Primary Server is DEAD/);
     // Rule Relief would allow the second attempt.

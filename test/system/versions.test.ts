@@ -1,157 +1,74 @@
 /**
- * Two releases in one pair, and the stores that a release has left. `432f819` is the first. Source:
- * docs/VERSIONS.md; PROTOCOL.md §2 Formats.
+ * Two releases in one pair. Source: docs/VERSIONS.md; PROTOCOL.md §2 Formats.
+ *
+ * @module-tag integration
  */
-import { execFileSync } from 'node:child_process';
-import { readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { MqttClient } from 'mqtt';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import type { ServerName } from '../../src/core/pair/index.ts';
 import { connect } from './clients.ts';
 import type { PairUnderTest, Place } from './pair.ts';
-import { FIRST, journalOf, PREVIOUS, releasedProgram, SECOND, THIRD } from './released.ts';
-import {
-  ABSENT,
-  ADOPTED,
-  clientOf,
-  formatsOf,
-  messages,
-  newClient,
-  QUEUE,
-  RETAINED,
-  RULES,
-  SETTINGS,
-  USER,
-} from './stores/contents.ts';
+import { FIRST, RELEASE_0_2, RELEASE_0_3, releasedProgram } from './released.ts';
+import { formatsOf, QUEUE } from './stores/contents.ts';
+import { everythingIn, pairOfStores, readFrom } from './stores/open.ts';
 import { FarBroker, FarListener } from './far-broker.ts';
 import { forwardsSetting } from './forwarding/watched.ts';
 import { freshPair, Traffic } from './traffic.ts';
 
 const released = await releasedProgram(FIRST);
-const previous = await releasedProgram(PREVIOUS);
+const previous = await releasedProgram(RELEASE_0_2);
+const latest = await releasedProgram(RELEASE_0_3);
 
 const SERVERS = ['primary', 'secondary'] as const;
-
-/**
- * A pair with the stores of that release's servers. One server was killed. The other one took over and was
- * then stopped.
- */
-async function pairOfStores(release: string): Promise<PairUnderTest> {
-  const pair = await freshPair(SETTINGS);
-  execFileSync('tar', ['-C', pair.home, '-xzf', join(import.meta.dirname, 'stores', `${release}.tar.gz`)]);
-  return pair;
-}
 
 /** From now on, this server runs a released program. */
 function older(pair: PairUnderTest, name: ServerName, main: string): void {
   pair.places[name] = { ...pair.places[name], main };
 }
 
-describe.each([FIRST, SECOND, PREVIOUS, THIRD])('the stores of %s', (release) => {
-  test('open whole: sessions with their queues, a group, a retained message, a will, users and rules', async () => {
-    const pair = await pairOfStores(release);
-    const { active } = await pair.startBoth();
-    for (const { clientId, gets } of ABSENT.filter((each) => each.gets.length > 0)) {
-      const client = newClient(pair, active, clientId);
-      const got = messages(client, gets.length);
-      client.connect();
-      expect((await got).map(({ payload }) => String(payload))).toEqual(gets);
-      await client.endAsync();
-    }
-
-    const late = await clientOf(pair, active, 'late', { clean: true });
-    const retained = messages(late, 1);
-    await late.subscribeAsync('state/#', { qos: 1 });
-    const [state] = await retained;
-    expect(state).toMatchObject({ topic: RETAINED.topic, retain: true, properties: RETAINED.properties });
-    expect(String(state?.payload)).toBe(RETAINED.payload);
-
-    const rules = await pair.run('rule list', active);
-    // Quoted for a shell if necessary.
-    for (const rule of RULES) expect(rules.output.replaceAll("'", '')).toContain(rule);
-    expect((await pair.run('user list', active)).output).toContain(USER.username);
-    await late.endAsync();
-    if (journalOf(release) >= 2) await (await clientOf(pair, active, 'adopted', ADOPTED)).endAsync();
-    if (journalOf(release) >= 3) {
-      const printer = await clientOf(pair, active, 'printer', { clean: true, properties: {} });
-      expect(await readFrom(printer, QUEUE.address, QUEUE.gets.length)).toEqual(QUEUE.gets);
-      expect(await readFrom(printer, QUEUE.refusedAddress, 1)).toEqual([QUEUE.refused]);
-      await printer.endAsync();
-    }
-  });
-});
-
-/** Subscribes and returns the payloads of the first `count` messages. */
-async function readFrom(reader: MqttClient, address: string, count: number): Promise<string[]> {
-  const got = messages(reader, count);
-  await reader.subscribeAsync(address, { qos: 1 });
-  return (await got).map(({ payload }) => String(payload));
-}
-
-test('a store that is newer than the program is refused with a sentence, and nothing of it is changed', async () => {
-  const pair = await pairOfStores(FIRST);
-  const store = pair.storePath('secondary');
-  const directory = join(store, (await readFile(join(store, 'current'), 'utf8')).trim());
-  await writeFile(
-    join(directory, 'version.json'),
-    JSON.stringify({ program: '9.1.0', uses: { journal: 1, store: 9 }, later: 'a key of its own' }),
-  );
-  const before = await everythingIn(store);
-  const server = pair.start('secondary');
-  expect(await server.ended).not.toBe(0);
-  expect(server.lines.join('\n')).toMatch(/written by release 9\.1\.0\. Nothing was changed.*LS_STORE_NEWER/);
-  expect(await everythingIn(store)).toEqual(before);
-});
-
-/** Names and contents, except for the lock that every server takes. */
-async function everythingIn(path: string): Promise<Record<string, string>> {
-  const names = await readdir(path, { recursive: true, withFileTypes: true });
-  const files = names.filter((name) => name.isFile() && !name.name.includes('lock'));
-  const read = files.map(async ({ parentPath, name }): Promise<[string, string]> => {
-    const file = join(parentPath, name);
-    return [file, (await readFile(file)).toString('base64')];
-  });
-  return Object.fromEntries(await Promise.all(read));
-}
-
-describe.skipIf(released === null || previous === null)('beside an older release', () => {
+describe.skipIf(released === null)('beside an older release', () => {
   const main = released ?? '';
 
-  test.each([
-    ['0.1.0', 'primary', main],
-    ['0.1.0', 'secondary', main],
-    ['0.2.0', 'primary', previous ?? ''],
-    ['0.2.0', 'secondary', previous ?? ''],
-  ] as const)(
-    'with release %s as the %s the pair protects in both roles, and nothing is lost',
-    async (_, name, program) => {
-      const pair = await freshPair();
-      older(pair, name, program);
-      const { active } = await pair.startBoth();
-      const traffic = await Traffic.start(pair, 200);
-      for (const from of [active, active === 'primary' ? 'secondary' : 'primary'] as const) {
-        expect(await pair.run('switchover', from)).toMatchObject({ code: 0 });
+  // Each server is active and standby in each test, so one name for each release is the short form.
+  for (const [release, name, program, tags] of [
+    ['0.1.0', 'primary', main, []],
+    ['0.1.0', 'secondary', main, ['long']],
+    ['0.2.0', 'primary', previous ?? '', ['long']],
+    ['0.2.0', 'secondary', previous ?? '', []],
+    ['0.3.0', 'primary', latest ?? '', []],
+    ['0.3.0', 'secondary', latest ?? '', ['long']],
+  ] as const)
+    test(
+      `with release ${release} as the ${name} the pair protects in both roles, and nothing is lost`,
+      { tags: [...tags] },
+      async () => {
+        const pair = await freshPair();
+        older(pair, name, program);
+        const { active } = await pair.startBoth();
+        const traffic = await Traffic.start(pair, 200);
+        for (const from of [active, active === 'primary' ? 'secondary' : 'primary'] as const) {
+          expect(await pair.run('switchover', from)).toMatchObject({ code: 0 });
+          await pair.protected();
+          await traffic.flows();
+        }
+        // Without any command, each takes over from the other.
+        for (let n = 0; n < 2; n += 1) {
+          const { active: victim, passive } = await pair.protected();
+          pair.server(victim).kill('SIGKILL');
+          await pair.server(victim).ended;
+          await pair.reaches(passive, 'STANDALONE');
+          await traffic.flows();
+          pair.start(victim);
+        }
         await pair.protected();
-        await traffic.flows();
-      }
-      // Without any command, each takes over from the other.
-      for (let n = 0; n < 2; n += 1) {
-        const { active: victim, passive } = await pair.protected();
-        pair.server(victim).kill('SIGKILL');
-        await pair.server(victim).ended;
-        await pair.reaches(passive, 'STANDALONE');
-        await traffic.flows();
-        pair.start(victim);
-      }
-      await pair.protected();
-      await traffic.judged();
-    },
-  );
+        await traffic.judged();
+      },
+    );
 
   test(
     'by the lines of the manual a pair is upgraded, goes back, and moves to another machine, under load, and nothing is lost',
-    { tags: ['slow'] },
+    { tags: ['long'] },
     async () => {
       const pair = await freshPair();
       const today = pair.places.primary;
@@ -237,7 +154,7 @@ describe.skipIf(released === null || previous === null)('beside an older release
 
     await rm(store, { recursive: true });
     const from = primary.lines.length;
-    const remedy = /upgrade the secondary to release 0\.3\.0.*LS_PAIR_RELEASES/;
+    const remedy = /upgrade the secondary to release 0\.4\.0.*LS_PAIR_RELEASES/;
     const empty = pair.start('secondary');
     await Promise.all([primary.line(remedy, from), empty.line(remedy)]);
     expect([await pair.state('primary'), await pair.state('secondary')]).toEqual(['STANDALONE', 'WAITING']);

@@ -57,6 +57,8 @@ type Knowledge = Readonly<{
   beat: readonly string[];
   /** Stores records with unknown keys, which it can't read at its next start. */
   isSpoiltByKeys: boolean;
+  /** Knows the note of rule Stop, relief files, and the field `yields` of a handover. */
+  hasRelief: boolean;
 }>;
 
 const FIRST: Knowledge = {
@@ -65,6 +67,7 @@ const FIRST: Knowledge = {
   hello: ['protocol', 'server', 'incarnation', 'store', 'share', 'wasPassive', 'following', 'report'],
   beat: ['type', 'number', 'echo'],
   isSpoiltByKeys: true,
+  hasRelief: false,
 };
 
 const SECOND: Knowledge = {
@@ -73,6 +76,16 @@ const SECOND: Knowledge = {
   hello: [...FIRST.hello, 'release', 'answers'],
   beat: [...FIRST.beat, 'lacks', 'takesClients', 'uses', 'time'],
   isSpoiltByKeys: false,
+  hasRelief: false,
+};
+
+const THIRD: Knowledge = {
+  formats: { backchannel: 1, journal: 3, store: 3 },
+  operations: [...SECOND.operations, 'declareQueue', 'endQueue', 'send', 'fail'],
+  hello: [...SECOND.hello, 'yourAddress'],
+  beat: [...SECOND.beat, 'has', 'clients'],
+  isSpoiltByKeys: false,
+  hasRelief: true,
 };
 
 /**
@@ -82,6 +95,9 @@ export const firstRelease = (without: readonly string[] = []): SimRelease => ear
 
 /** Creates release 0.2.0, which knows users whose passwords were hashed by Mosquitto, but no declared queues. */
 export const secondRelease = (): SimRelease => earlierRelease(SECOND, []);
+
+/** Creates release 0.3.0, which also knows declared queues and the witness. */
+export const thirdRelease = (): SimRelease => earlierRelease(THIRD, []);
 
 function earlierRelease(knowledge: Knowledge, without: readonly string[]): SimRelease {
   const { formats, isSpoiltByKeys } = knowledge;
@@ -123,7 +139,7 @@ function earlierRelease(knowledge: Knowledge, without: readonly string[]): SimRe
       swap: (former, next, keep) => inner.swap(former, next, keep),
       abandon: (next) => inner.abandon(next),
     }),
-    arbiter: withoutNotes,
+    arbiter: knowledge.hasRelief ? TODAY.arbiter : withoutNotes,
   };
 }
 
@@ -150,9 +166,9 @@ function unnoted(reading: ShareReading): ShareReading {
 }
 
 /** Returns the frame without the fields that the release does not have. */
-function asSaid(frame: Frame, { hello, beat }: Knowledge): Frame {
+function asSaid(frame: Frame, { hello, beat, hasRelief }: Knowledge): Frame {
   if (frame.type === 'hello') return { type: 'hello', hello: only(frame.hello, hello) };
-  if (frame.type === 'handover') return only(frame, ['type', 'report']);
+  if (frame.type === 'handover') return only(frame, ['type', 'report', ...(hasRelief ? ['yields'] : [])]);
   return frame.type === 'beat' ? only(frame, beat) : frame;
 }
 

@@ -19,7 +19,7 @@ import { DISK_FAILURES } from '../disk/failures.ts';
 import { lockNeededBy, Misfortune, type FaultName } from '../faults/index.ts';
 import { nothingPlanted, type Plant } from '../pair/plant.ts';
 import { SERVERS, SimPair, type LockKind } from '../pair/sim-pair.ts';
-import { firstRelease, secondRelease, TODAY, type SimRelease } from '../pair/sim-release.ts';
+import { firstRelease, secondRelease, thirdRelease, TODAY, type SimRelease } from '../pair/sim-release.ts';
 import { drawSettings, type SimSettings } from '../pair/sim-settings.ts';
 import { plainSetting, type Setting } from '../planted/index.ts';
 import { SimRandom } from '../time/sim-random.ts';
@@ -93,7 +93,7 @@ export type SimulateOptions = Readonly<{
   hasQueues: boolean | null;
   /** The server with an earlier release; null to let the seed decide. The seed also decides which release. */
   older: ServerName | null;
-  /** Where the lock is; null to let the faults or the seed decide. Earlier releases know only the share. */
+  /** Where the lock is; null to let the faults or the seed decide. Releases before 0.3.0 know only the share. */
   lock: LockKind | null;
   /** Adds debug lines, for reading a single run. */
   isVerbose: boolean;
@@ -136,27 +136,31 @@ export function simulate(seed: number, options: Partial<SimulateOptions> = {}): 
 }
 
 /** The server with an earlier release, and the journal format that this release knows. */
-type Older = Readonly<{ server: ServerName; journal: 1 | 2 }>;
+type Older = Readonly<{ server: ServerName; journal: 1 | 2 | 3 }>;
+
+const RELEASES = { 1: firstRelease, 2: secondRelease, 3: thirdRelease } as const;
 
 /** Chosen with its own random numbers, so that a run has the same faults with and without an older server. */
 function drawOlder(seed: number, given: ServerName | null): Older | null {
   const random = new SimRandom(seed + 0x5eed);
   const server = given ?? (random.chance(MIXED_PART) ? random.oneOf(SERVERS) : null);
-  return server === null ? null : { server, journal: random.oneOf([1, 2]) };
+  return server === null ? null : { server, journal: random.oneOf([1, 2, 3]) };
 }
+
+const knowsQueuesAndWitness = (older: Older | null): boolean => older === null || older.journal >= 3;
 
 /** Chosen with its own random numbers, so that the choice changes nothing in a run with a share. */
 function drawLock(seed: number, { lock, faults, older }: SimulateOptions): LockKind {
   const needed = new Set(faults?.flatMap((name) => lockNeededBy(name) ?? []));
   const given = lock ?? (needed.size === 1 ? [...needed][0] : undefined);
   if (given !== undefined) return given;
-  if (drawOlder(seed, older) !== null) return 'share';
+  if (!knowsQueuesAndWitness(drawOlder(seed, older))) return 'share';
   return new SimRandom(seed + 0x717e55).chance(WITNESS_PART / (1 - MIXED_PART)) ? 'witness' : 'share';
 }
 
 function releasesWith(older: Older | null): Readonly<Record<ServerName, SimRelease>> {
   const releases = { primary: TODAY, secondary: TODAY };
-  if (older !== null) releases[older.server] = older.journal === 1 ? firstRelease() : secondRelease();
+  if (older !== null) releases[older.server] = RELEASES[older.journal]();
   return releases;
 }
 
@@ -199,7 +203,8 @@ class Simulation {
     this.#settings = drawSettings(this.#random);
     this.#trace = new Trace(() => this.#pair.clock.now());
     this.#lock = drawLock(seed, options);
-    this.#older = this.#lock === 'share' ? drawOlder(seed, options.older) : null;
+    const older = drawOlder(seed, options.older);
+    this.#older = this.#lock === 'share' || knowsQueuesAndWitness(older) ? older : null;
     const queueRandom = drawQueues(seed, options.hasQueues);
     this.#pair = new SimPair({
       seed: this.#random.below(2 ** 32),
@@ -234,8 +239,8 @@ class Simulation {
       pair: this.#pair,
       traffic: this.#traffic,
       mortals: this.#mortals,
-      // Earlier releases do not know declared queues, so no server declares any.
-      queues: this.#older === null ? this.#queues : [],
+      // No server declares a queue beside a release before 0.3.0.
+      queues: knowsQueuesAndWitness(this.#older) ? this.#queues : [],
     });
     this.#misfortune = new Misfortune(
       {

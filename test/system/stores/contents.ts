@@ -51,6 +51,14 @@ export const QUEUE = {
   refused: 'a print without paper',
   refusedAddress: '$queue/DLQ.prints',
 } as const;
+
+/** A forward whose destination was down, so its messages are still queued. Since release 0.3.0. */
+export const FORWARD = {
+  setting: (port: number): string => `forwards={ office: { from: meter/#, to: "mqtt://127.0.0.1:${port}" } }`,
+  topic: 'meter/7',
+  gets: Array.from({ length: 15 }, (_, n) => `reading ${n + 1}`),
+} as const;
+
 /** Source: MQTT 5.0 §3.4.2.1. */
 const UNSPECIFIED_ERROR = 0x80;
 
@@ -131,6 +139,8 @@ export async function fill(pair: PairUnderTest, name: ServerName, journal: 1 | 2
     await order('rule add', QUEUE.rule.split(' '));
     await fillQueue(pair, name, publisher);
   }
+  if ((await pair.status(name))?.forwards?.length === 1)
+    for (const payload of FORWARD.gets) await publisher.publishAsync(FORWARD.topic, payload, { qos: 1 });
   const { topic, payload, properties } = RETAINED;
   await publisher.publishAsync(topic, payload, { qos: 1, retain: true, properties });
   await publisher.endAsync();

@@ -4,15 +4,20 @@
  */
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
+import { freePort } from '../../ports.ts';
 import { PairUnderTest } from '../pair.ts';
-import { journalOf, releasedProgram } from '../released.ts';
-import { fill, QUEUE, SETTINGS } from './contents.ts';
+import { hasForwards, journalOf, releasedProgram } from '../released.ts';
+import { fill, FORWARD, QUEUE, SETTINGS } from './contents.ts';
 
 const [commit = ''] = process.argv.slice(2);
 const main = await releasedProgram(commit);
 if (main === null) throw new Error(`no commit ${commit} here`);
 const journal = journalOf(commit);
-const pair = await PairUnderTest.create(journal >= 3 ? [...SETTINGS, QUEUE.setting] : SETTINGS);
+const pair = await PairUnderTest.create([
+  ...SETTINGS,
+  ...(journal >= 3 ? [QUEUE.setting] : []),
+  ...(hasForwards(commit) ? [FORWARD.setting(await freePort())] : []),
+]);
 try {
   for (const name of ['primary', 'secondary'] as const) pair.places[name] = { ...pair.places[name], main };
   const { active, passive } = await pair.startBoth();

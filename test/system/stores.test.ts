@@ -1,0 +1,84 @@
+/** The stores that each release has left. Source: docs/VERSIONS.md; PROTOCOL.md §2 Formats. */
+import { readFile, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { describe, expect, test } from 'vitest';
+import { FarListener } from './far-broker.ts';
+import { FIRST, journalOf, RELEASE_0_2, RELEASE_0_3, SECOND, THIRD } from './released.ts';
+import {
+  ABSENT,
+  ADOPTED,
+  clientOf,
+  FORWARD,
+  messages,
+  newClient,
+  QUEUE,
+  RETAINED,
+  RULES,
+  USER,
+} from './stores/contents.ts';
+import { everythingIn, pairOfStores, readFrom } from './stores/open.ts';
+import { freshPair } from './traffic.ts';
+
+describe.each([FIRST, SECOND, RELEASE_0_2, THIRD, RELEASE_0_3])('the stores of %s', (release) => {
+  test('open whole: sessions with their queues, a group, a retained message, a will, users and rules', async () => {
+    const pair = await pairOfStores(release);
+    const { active } = await pair.startBoth();
+    for (const { clientId, gets } of ABSENT.filter((each) => each.gets.length > 0)) {
+      const client = newClient(pair, active, clientId);
+      const got = messages(client, gets.length);
+      client.connect();
+      expect((await got).map(({ payload }) => String(payload))).toEqual(gets);
+      await client.endAsync();
+    }
+
+    const late = await clientOf(pair, active, 'late', { clean: true });
+    const retained = messages(late, 1);
+    await late.subscribeAsync('state/#', { qos: 1 });
+    const [state] = await retained;
+    expect(state).toMatchObject({ topic: RETAINED.topic, retain: true, properties: RETAINED.properties });
+    expect(String(state?.payload)).toBe(RETAINED.payload);
+
+    const rules = await pair.run('rule list', active);
+    // Quoted for a shell if necessary.
+    for (const rule of RULES) expect(rules.output.replaceAll("'", '')).toContain(rule);
+    expect((await pair.run('user list', active)).output).toContain(USER.username);
+    await late.endAsync();
+    if (journalOf(release) >= 2) await (await clientOf(pair, active, 'adopted', ADOPTED)).endAsync();
+    if (journalOf(release) >= 3) {
+      const printer = await clientOf(pair, active, 'printer', { clean: true, properties: {} });
+      expect(await readFrom(printer, QUEUE.address, QUEUE.gets.length)).toEqual(QUEUE.gets);
+      expect(await readFrom(printer, QUEUE.refusedAddress, 1)).toEqual([QUEUE.refused]);
+      await printer.endAsync();
+    }
+  });
+});
+
+test.each([RELEASE_0_3])(
+  "a forward's backlog in the stores of %s reaches its destination, in order",
+  async (release) => {
+    const office = await freshPair();
+    await office.start('primary', ['--new-pair']).line(/switched to STANDALONE/);
+    const there = new FarListener(office.ports.primary.mqtt, 'meter/#');
+    await there.ready;
+    const pair = await pairOfStores(release, [QUEUE.setting, FORWARD.setting(office.ports.primary.mqtt)]);
+    await pair.startBoth();
+    await expect
+      .poll(() => there.heard)
+      .toEqual(FORWARD.gets.map((payload) => `${FORWARD.topic}=${payload}`));
+  },
+);
+
+test('a store that is newer than the program is refused with a sentence, and nothing of it is changed', async () => {
+  const pair = await pairOfStores(FIRST);
+  const store = pair.storePath('secondary');
+  const directory = join(store, (await readFile(join(store, 'current'), 'utf8')).trim());
+  await writeFile(
+    join(directory, 'version.json'),
+    JSON.stringify({ program: '9.1.0', uses: { journal: 1, store: 9 }, later: 'a key of its own' }),
+  );
+  const before = await everythingIn(store);
+  const server = pair.start('secondary');
+  expect(await server.ended).not.toBe(0);
+  expect(server.lines.join('\n')).toMatch(/written by release 9\.1\.0\. Nothing was changed.*LS_STORE_NEWER/);
+  expect(await everythingIn(store)).toEqual(before);
+});
