@@ -1,60 +1,82 @@
-import { configDefaults, defineConfig } from 'vitest/config';
+import { availableParallelism } from 'node:os';
+import { configDefaults, defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
+import { BaseSequencer, type TestSpecification } from 'vitest/node';
 import { awaitedFolders } from './test/conformance/versions.ts';
 
 // With this variable, every Node process parses all certificates when it starts, which triples its start time. Tests
 // start thousands of processes. npm has a setting of its own, `cafile`.
 delete process.env['NODE_EXTRA_CA_CERTS'];
 
-/** Four kinds of tests: pure ones (milliseconds), scenarios (transcripts), contracts (real and simulated ports), systems (real processes). */
-// The timeouts only stop tests that are stuck. They are generous, so that no test fails on a busy machine.
-const expectations = { poll: { timeout: 60_000 } };
-const tags = [{ name: 'slow', description: '`npm test` skips these, and `npm run test:slow` runs them.' }];
+/** See scripts/test/suites.ts. */
+const tags = [
+  {
+    name: 'integration',
+    description:
+      'Needs root or other programs, or tests a further feature with real servers. `npm run test:integration` runs it.',
+  },
+  { name: 'long', description: 'The long form of another test. `npm run test:long` runs it.' },
+];
+
+/** Files that replace modules or globals, or otherwise need a process of their own. */
+const ISOLATED = ['test/{web,cli}/**/*.test.ts', 'test/server/{operators,rehearsal,web}/*.test.ts'];
+
+/** The timeouts only stop tests that are stuck. They are generous, so that no test fails on a busy machine. */
+const project = (
+  name: string,
+  test: TestProjectInlineConfiguration['test'],
+): TestProjectInlineConfiguration => ({
+  test: {
+    name,
+    tags,
+    testTimeout: 120_000,
+    hookTimeout: 240_000,
+    expect: { poll: { timeout: 60_000 } },
+    ...test,
+  },
+});
+
+/** Starts the slowest files first, so that no worker is still busy long after the others. */
+class SlowestFirst extends BaseSequencer {
+  override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
+    const order = ['/test/long/', '/test/explorer/', '/test/system/', '/test/io/', '/test/simulator/'];
+    const rank = ({ moduleId }: TestSpecification): number =>
+      [...order, ''].findIndex((directory) => moduleId.includes(directory));
+    return (await super.sort(files)).sort((a, b) => rank(a) - rank(b));
+  }
+}
+
 export default defineConfig({
   test: {
     tags,
     projects: [
-      {
-        test: {
-          name: 'pure',
-          // Tests that use files, networks or databases are in the project `contract`.
-          include: ['test/*/**/*.test.ts'],
-          exclude: [
-            ...configDefaults.exclude,
-            ...awaitedFolders.map((folder) => `${folder}**`),
-            'test/{io,scenarios,system,long}/**',
-          ],
-          testTimeout: 80_000,
-          expect: expectations,
-        },
-      },
-      {
-        test: {
-          name: 'scenarios',
-          include: ['test/scenarios/**/*.test.ts'],
-          testTimeout: 120_000,
-          expect: expectations,
-        },
-      },
-      {
-        test: {
-          name: 'contract',
-          include: ['test/io/**/*.test.ts'],
-          testTimeout: 120_000,
-          expect: expectations,
-        },
-      },
-      {
-        test: {
-          name: 'system',
-          tags,
-          include: ['test/system/**/*.test.ts'],
-          testTimeout: 480_000,
-          expect: expectations,
-          hookTimeout: 240_000,
-        },
-      },
+      // Without files, networks or databases. The files share their processes, which then load the sources only once.
+      project('pure', {
+        include: ['test/*/**/*.test.ts'],
+        exclude: [
+          ...configDefaults.exclude,
+          ...awaitedFolders.map((folder) => `${folder}**`),
+          ...ISOLATED,
+          'test/{io,system,long}/**',
+        ],
+        isolate: false,
+      }),
+      project('isolated', { include: ISOLATED }),
+      // The same tests for the real and the simulated implementation of each port.
+      project('contract', { include: ['test/io/**/*.test.ts'] }),
+      // Real processes. A test of the warm-up turns it on again.
+      project('system', {
+        include: ['test/system/**/*.test.ts'],
+        testTimeout: 480_000,
+        env: { LOCKSTEP_WARM_UP: 'no' },
+      }),
+      ...(process.env['TEST_SUITE'] === 'long'
+        ? [project('long', { include: ['test/long/**/*.test.ts'], testTimeout: 3_600_000 })]
+        : []),
     ],
-    maxWorkers: 2,
-    reporters: ['default', './test/summary.ts', './test/watchdog.ts'],
+    // test/ports.ts has ports for four workers.
+    maxWorkers: availableParallelism() >= 6 ? 4 : 2,
+    sequence: { sequencer: SlowestFirst },
+    slowTestThreshold: 5_000,
+    reporters: ['./test/summary.ts', './test/watchdog.ts'],
   },
 });

@@ -1,7 +1,6 @@
 /**
  * The Node.js for the packages, from conda-forge: the program, its libraries, their licences, and the headers
- * for building add-ons. It is downloaded once per checkout. If this file is run directly, it prints the
- * directory.
+ * for building add-ons. It is downloaded once per checkout.
  */
 import { createHash } from 'node:crypto';
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs';
@@ -74,5 +73,3 @@ export function nodeInside(): string {
   rmSync(making, { recursive: true });
   return place;
 }
-
-if (process.argv[1] === import.meta.filename) console.log(nodeInside());

@@ -36,10 +36,14 @@ export function makeNpmPackage(to: string): string {
   return join(to, `${name}-${version}.tgz`);
 }
 
-/** `npmPackage`: the file that npm would install. */
-export function stageTree(npmPackage: string, tree: string, architecture: ArchitectureName = 'x64'): void {
+/** `npmPackage`: the file that npm would install. `node`: a directory with `bin/node` and its headers. */
+export function stageTree(
+  npmPackage: string,
+  tree: string,
+  architecture: ArchitectureName = 'x64',
+  node = nodeInside(),
+): void {
   const isArm = architecture === 'arm64';
-  const node = nodeInside();
   rmSync(tree, { recursive: true, force: true });
   mkdirSync(join(tree, 'bin'), { recursive: true });
   run('tar', ['-xf', npmPackage, '-C', tree, '--strip-components=1']);
@@ -86,8 +90,8 @@ function putNode(node: string, to: string): void {
     // The other libraries belong to the system.
     if (existsSync(join(node, 'lib', name))) copyFileSync(join(node, 'lib', name), join(lib, name));
   // Removes debug information, which is a sixth of their size.
-  run('strip', ['--strip-unneeded', ...readdirSync(lib).map((name) => join(lib, name))]);
-  for (const licences of ['licenses', 'share/licenses'])
+  for (const name of readdirSync(lib)) run('strip', ['--strip-unneeded', join(lib, name)]);
+  for (const licences of ['licenses', 'share/licenses'].filter((name) => existsSync(join(node, name))))
     cpSync(join(node, licences), join(to, 'licenses'), { recursive: true });
 }
 

@@ -1,4 +1,8 @@
-/** If root runs `lockstep`, it checks files as the server's user, with the groups of the running server. */
+/**
+ * If root runs `lockstep`, it checks files as the server's user, with the groups of the running server.
+ *
+ * @module-tag integration
+ */
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { chownSync, mkdtempSync, rmSync } from 'node:fs';
@@ -6,7 +10,7 @@ import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 
-const MODULE = new URL('../../dist/cli/servers-user.js', import.meta.url).href;
+const MODULE = new URL('../../src/cli/servers-user.ts', import.meta.url).href;
 const NOBODY = 65_534;
 const MORE = 54_321;
 
@@ -16,7 +20,9 @@ function become(home: string, server: unknown): unknown {
     const name = becomeServersUser(${JSON.stringify(home)}, ${JSON.stringify(server)});
     console.log(JSON.stringify({ name, uid: process.getuid(), gid: process.getgid(), groups: process.getgroups() }));`;
   return JSON.parse(
-    execFileSync(process.execPath, ['--input-type=module', '-e', code], { encoding: 'utf8' }),
+    execFileSync(process.execPath, ['--import', 'tsx', '--input-type=module', '-e', code], {
+      encoding: 'utf8',
+    }),
   );
 }
 

@@ -57,7 +57,8 @@ const HOLDS = 'a store that may claim holds everything acknowledged';
 const APPLIED = 'nothing is applied that was not committed';
 const CUT = 'nothing applied is ever cut';
 
-test.each<[string, Setting, string]>([
+/** A clause, the runs without it, and what then fails. */
+const LEFT_OUT: [string, Setting, string][] = [
   [
     'the second look (rule Write 3)',
     setting('protected, lying', { claims: 1, cuts: 1 }, ['secondLook']),
@@ -123,14 +124,24 @@ test.each<[string, Setting, string]>([
     setting('protected, exclusive', { claims: 2, crashes: 1, operations: 2 }, ['alignment']),
     APPLIED,
   ],
-])('without %s a run breaks, and it is told move by move', (_, of, sentence) => {
-  const violation = violationIn(of);
+];
 
-  expect(violation?.sentence).toBe(sentence);
-  const lines = violation === null ? [] : transcript(violation);
-  expect(lines.length).toBeGreaterThan(10);
-  expect(lines.join('\n')).toMatch(/(channelUp|channelLost|handedOver): .* → /);
-});
+/** The runs without these clauses take longest to find. */
+const LARGE: readonly Clause[] = ['readUnderLock', 'stopNoteVersion', 'alignment', 'sessionCheck'];
+
+for (const [clause, of, sentence] of LEFT_OUT)
+  test(
+    `without ${clause} a run breaks, and it is told move by move`,
+    { tags: LARGE.some((one) => of.without.has(one)) ? ['long'] : [] },
+    () => {
+      const violation = violationIn(of);
+
+      expect(violation?.sentence).toBe(sentence);
+      const lines = violation === null ? [] : transcript(violation);
+      expect(lines.length).toBeGreaterThan(10);
+      expect(lines.join('\n')).toMatch(/(channelUp|channelLost|handedOver): .* → /);
+    },
+  );
 
 test('the record read before the lock is caught by the looks of rule Write alone (Claim, Write)', () => {
   const bounds = { claims: 2, cuts: 1 };

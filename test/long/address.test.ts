@@ -2,6 +2,8 @@
  * A floating IP address, as seen by a client that knows no other. In one test, the active server is killed.
  * In the other, its whole machine freezes and wakes up. With the timing of a new profile. Source:
  * docs/SERVICES.md.
+ *
+ * @module-tag long
  */
 import { readdirSync, readlinkSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';

@@ -1,6 +1,8 @@
 /**
  * The messages to operators during long problems: a network cable with a loose contact, and a mail server
  * that refuses everything for minutes. Source: docs/ALARMS.md.
+ *
+ * @module-tag long
  */
 import { expect, test } from 'vitest';
 import type { ParsedMail } from 'mailparser';

@@ -1,4 +1,8 @@
-/** The arm64 packages, built on x64 and run in an emulator. Source: docs/INSTALL.md. */
+/**
+ * The arm64 packages, built on x64 and run in an emulator. Source: docs/INSTALL.md.
+ *
+ * @module-tag long
+ */
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { readdirSync, rmSync, writeFileSync } from 'node:fs';

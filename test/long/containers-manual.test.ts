@@ -1,6 +1,8 @@
 /**
  * Follows docs/CONTAINERS.md with the image file, on Debian machines with Docker and Podman. The commands are read
  * from the page. Each test continues where the one before has ended.
+ *
+ * @module-tag long
  */
 import { copyFile, rm, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';

@@ -1,6 +1,8 @@
 /**
  * What happens to services if their PostgreSQL is stopped, cut off, restored, or has the wrong time. Source:
  * docs/SERVICES.md.
+ *
+ * @module-tag long
  */
 import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync, writeFileSync } from 'node:fs';

@@ -1,6 +1,8 @@
 /**
  * Services on one of many servers, with real databases: members with an encrypted connection, and many that
  * write at the same time. Source: docs/SERVICES.md.
+ *
+ * @module-tag long
  */
 import { execFileSync } from 'node:child_process';
 import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';

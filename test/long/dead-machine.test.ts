@@ -3,6 +3,8 @@
  * dead machine sends nothing, and does not even close its connections. So this test cuts its cable and
  * freezes its processes. Their lock stays taken until clients are served again. Source:
  * docs/PERFORMANCE.md.
+ *
+ * @module-tag long
  */
 import { expect, test } from 'vitest';
 import { ownNetwork } from '../io/programs/own-network.ts';

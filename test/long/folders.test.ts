@@ -1,6 +1,8 @@
 /**
  * Synchronised directories at full length: slow copies, interrupted builds, and minutes in which nothing may
  * happen. Source: docs/REPOSITORIES.md.
+ *
+ * @module-tag long
  */
 import { lstat, open, readdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';

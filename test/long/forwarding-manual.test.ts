@@ -1,6 +1,8 @@
 /**
  * Follows docs/FORWARDING.md with the .deb, on Debian machines with systemd, from a new pair to messages in a Mosquitto
  * and rows in a PostgreSQL. Commands and settings are read from the page. The second test continues the first.
+ *
+ * @module-tag long
  */
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';

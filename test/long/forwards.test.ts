@@ -1,6 +1,8 @@
 /**
  * Forwards from a real pair to real systems, at full length. `npm run bench -- forward` measures a long backlog, and
  * test/system/versions.test.ts has a pair with an earlier release.
+ *
+ * @module-tag long
  */
 import { test } from 'vitest';
 import { renewedCertificates } from '../system/forwarding/certificates.ts';

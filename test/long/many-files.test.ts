@@ -1,6 +1,8 @@
 /**
  * The maximum number of files in a repository, in more directories than the system can watch. Checks that
  * everything arrives, and prints how long clients waited, because this depends on the machine.
+ *
+ * @module-tag long
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';

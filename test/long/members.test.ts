@@ -1,6 +1,8 @@
 /**
  * Services on one of many machines. The owner of a service is killed or cut off a hundred times. Source:
  * docs/SERVICES.md.
+ *
+ * @module-tag long
  */
 import { expect, test } from 'vitest';
 import { ownDatabase } from '../io/registry/database.ts';

@@ -1,6 +1,8 @@
 /**
  * Follows docs/PAIRS.md with the .deb, on Debian machines with systemd. The commands are read from the page. Each
  * test continues where the one before has ended.
+ *
+ * @module-tag long
  */
 import { execFile } from 'node:child_process';
 import { copyFile, readFile, rm, writeFile } from 'node:fs/promises';

@@ -1,4 +1,8 @@
-/** Follows each recipe of docs/RECIPES.md with the .deb, on Debian machines with systemd, and kills its servers. */
+/**
+ * Follows each recipe of docs/RECIPES.md with the .deb, on Debian machines with systemd, and kills its servers.
+ *
+ * @module-tag long
+ */
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdtempSync, renameSync } from 'node:fs';
 import { readFile, rename, writeFile } from 'node:fs/promises';

@@ -1,6 +1,8 @@
 /**
  * Two machines with the same name in the registry, as after copying a machine: the first one sleeps while the
  * second starts. Source: docs/SERVICES.md.
+ *
+ * @module-tag long
  */
 import { expect, test } from 'vitest';
 import { ownDatabase } from '../io/registry/database.ts';

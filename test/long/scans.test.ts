@@ -1,4 +1,8 @@
-/** Incoming files, while the program that processes them is killed repeatedly. Source: docs/SERVICES.md. */
+/**
+ * Incoming files, while the program that processes them is killed repeatedly. Source: docs/SERVICES.md.
+ *
+ * @module-tag long
+ */
 import { appendFileSync } from 'node:fs';
 import { chmod, mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';

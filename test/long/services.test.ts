@@ -1,6 +1,8 @@
 /**
  * Services that must run only once, at full length and with the timing of a new profile: kills, long freezes,
  * and programs that stop slowly or not at all. Source: docs/SERVICES.md.
+ *
+ * @module-tag long
  */
 import { chmod, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';

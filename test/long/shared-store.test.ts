@@ -1,6 +1,8 @@
 /**
  * Migrates from a real ActiveMQ to a pair, with the settings of docs/SHARED-STORE.md. The programs that have not moved
  * yet use STOMP, which reaches the same topics and queues as JMS.
+ *
+ * @module-tag long
  */
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';

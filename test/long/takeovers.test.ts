@@ -1,6 +1,8 @@
 /**
  * Services that keep their machines while the pair, which is their registry, loses servers and gets them
  * back. Source: docs/SERVICES.md.
+ *
+ * @module-tag long
  */
 import { expect, test } from 'vitest';
 import { Diary, overlaps } from '../system/diary.ts';

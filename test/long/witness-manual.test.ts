@@ -1,6 +1,8 @@
 /**
  * Follows docs/WITNESS.md with the .deb, on Debian machines with systemd. The commands are read from the page.
  * Each test continues where the one before has ended.
+ *
+ * @module-tag long
  */
 import { copyFile } from 'node:fs/promises';
 import { join } from 'node:path';

@@ -1,4 +1,8 @@
-/** The long form of a case in test/system/witness.test.ts. */
+/**
+ * The long form of a case in test/system/witness.test.ts.
+ *
+ * @module-tag long
+ */
 import { test } from 'vitest';
 import { Witnessed } from '../system/witnessed.ts';
 

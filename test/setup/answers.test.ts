@@ -165,6 +165,7 @@ test('a share that the server could not write is refused', async () => {
 
 test.runIf(process.getuid?.() === 0)(
   'whether a directory can be written is judged as the server will find it',
+  { tags: ['integration'] },
   async () => {
     const directory = mkdtempSync(join(tmpdir(), 'lockstep-writable-'));
     onTestFinished(() => rmSync(directory, { recursive: true }));

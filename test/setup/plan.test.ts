@@ -98,43 +98,47 @@ test('the file for the other machine says all that it needs; another file, or ha
     expect(() => carriedFrom('x.yaml', wrong)).toThrow(/x\.yaml is not the complete file/);
 });
 
-test('certificates name both servers by what clients and operators dial, and stand up to strict judges', async () => {
-  const { share, ...at } = await place();
-  const { for: grounds, authority } = newPair(answersWith(share));
-  await writeNew(filesFor(grounds.primary, at), at);
-  const file = join(at.directory, 'primary/server.crt');
-  const certificate = new X509Certificate(await readFile(file));
-  expect(certificate.checkHost('srv-a.example.org')).toBe('srv-a.example.org');
-  expect(certificate.checkIP('192.168.1.12')).toBe('192.168.1.12');
-  expect(certificate.checkIP('10.0.0.1')).toBe('10.0.0.1');
-  expect(certificate.checkIP('10.0.0.3')).toBeUndefined();
-  const days = (Date.parse(certificate.validTo) - Date.parse(certificate.validFrom)) / 86_400_000;
-  expect(days).toBeLessThanOrEqual(825);
-  const ca = join(at.directory, 'ca.crt');
-  const judged = (path: string): string =>
-    execFileSync('openssl', ['verify', '-x509_strict', '-purpose', 'sslserver', '-CAfile', ca, path], {
-      encoding: 'utf8',
-    });
-  expect(judged(file)).toContain('OK');
+test(
+  'certificates name both servers by what clients and operators dial, and stand up to strict judges',
+  { tags: ['integration'] },
+  async () => {
+    const { share, ...at } = await place();
+    const { for: grounds, authority } = newPair(answersWith(share));
+    await writeNew(filesFor(grounds.primary, at), at);
+    const file = join(at.directory, 'primary/server.crt');
+    const certificate = new X509Certificate(await readFile(file));
+    expect(certificate.checkHost('srv-a.example.org')).toBe('srv-a.example.org');
+    expect(certificate.checkIP('192.168.1.12')).toBe('192.168.1.12');
+    expect(certificate.checkIP('10.0.0.1')).toBe('10.0.0.1');
+    expect(certificate.checkIP('10.0.0.3')).toBeUndefined();
+    const days = (Date.parse(certificate.validTo) - Date.parse(certificate.validFrom)) / 86_400_000;
+    expect(days).toBeLessThanOrEqual(825);
+    const ca = join(at.directory, 'ca.crt');
+    const judged = (path: string): string =>
+      execFileSync('openssl', ['verify', '-x509_strict', '-purpose', 'sslserver', '-CAfile', ca, path], {
+        encoding: 'utf8',
+      });
+    expect(judged(file)).toContain('OK');
 
-  await expect(renewedFiles(at.directory, await profilesIn(at))).rejects.toThrow(/ca\.key can't be read/);
-  await writeFile(join(at.directory, 'ca.key'), authority?.key ?? '');
-  await writeOver(await renewedFiles(at.directory, await profilesIn(at)));
-  expect(judged(file)).toContain('OK');
-  const renewed = new X509Certificate(await readFile(file));
-  expect(renewed.serialNumber).not.toBe(certificate.serialNumber);
-  expect(renewed.subjectAltName).toBe(certificate.subjectAltName);
+    await expect(renewedFiles(at.directory, await profilesIn(at))).rejects.toThrow(/ca\.key can't be read/);
+    await writeFile(join(at.directory, 'ca.key'), authority?.key ?? '');
+    await writeOver(await renewedFiles(at.directory, await profilesIn(at)));
+    expect(judged(file)).toContain('OK');
+    const renewed = new X509Certificate(await readFile(file));
+    expect(renewed.serialNumber).not.toBe(certificate.serialNumber);
+    expect(renewed.subjectAltName).toBe(certificate.subjectAltName);
 
-  // Both files of the other server are missing on this machine, so they are created.
-  expect(existsSync(join(at.directory, 'secondary/server.key'))).toBe(true);
+    // Both files of the other server are missing on this machine, so they are created.
+    expect(existsSync(join(at.directory, 'secondary/server.key'))).toBe(true);
 
-  // Clients that only know the floating address also accept both certificates.
-  const moving = 'addresses: { site: { address: 10.0.0.10/24, interface: eth0 } }\n';
-  for (const server of ['primary', 'secondary'])
-    await appendFile(join(at.directory, server, 'peer.yaml'), moving);
-  await writeOver(await renewedFiles(at.directory, await profilesIn(at)));
-  expect(new X509Certificate(await readFile(file)).checkIP('10.0.0.10')).toBe('10.0.0.10');
-});
+    // Clients that only know the floating address also accept both certificates.
+    const moving = 'addresses: { site: { address: 10.0.0.10/24, interface: eth0 } }\n';
+    for (const server of ['primary', 'secondary'])
+      await appendFile(join(at.directory, server, 'peer.yaml'), moving);
+    await writeOver(await renewedFiles(at.directory, await profilesIn(at)));
+    expect(new X509Certificate(await readFile(file)).checkIP('10.0.0.10')).toBe('10.0.0.10');
+  },
+);
 
 test('certificates and keys of another authority are never replaced, and then nothing else is either', async () => {
   const { share, ...at } = await place();

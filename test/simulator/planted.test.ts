@@ -31,8 +31,10 @@ const FROM: Readonly<Partial<Record<PlantName, number>>> = {
   refillUnasked: 7,
 };
 
-test.each(PLANT_NAMES.map((name) => [name, PLANTED[name].wrong] as const))('%s: %s', async (name) => {
-  const { caught, unclean } = await hunt(name, { from: FROM[name] ?? 1, seeds: SEEDS, safetyMs });
-  expect(unclean).toEqual([]);
-  expect(caught).not.toBeNull();
-});
+for (const [index, name] of PLANT_NAMES.entries())
+  // Every fourth bug is the short form.
+  test(`${name}: ${PLANTED[name].wrong}`, { tags: index % 4 === 0 ? [] : ['long'] }, async () => {
+    const { caught, unclean } = await hunt(name, { from: FROM[name] ?? 1, seeds: SEEDS, safetyMs });
+    expect(unclean).toEqual([]);
+    expect(caught).not.toBeNull();
+  });

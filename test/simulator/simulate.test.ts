@@ -4,6 +4,7 @@
  */
 import { expect, test } from 'vitest';
 import { simulate, type Verdict } from '../../src/simulator/runs/simulate.ts';
+import { forms } from '../forms.ts';
 
 const SEEDS = Array.from({ length: 50 }, (_, n) => n + 1);
 
@@ -17,25 +18,44 @@ const failureOf = ({ seed, broken, trace }: Verdict): string | null =>
 
 for (let first = 0; first < SEEDS.length; first += 10) {
   const seeds = SEEDS.slice(first, first + 10);
-  test(`seeds ${seeds[0] ?? 0} to ${seeds.at(-1) ?? 0}: whatever breaks, nothing acknowledged is lost, and the pair heals (Ack, Claim, Shrink, Grow)`, async () => {
-    for (const seed of seeds) expect(failureOf(await simulate(seed, { safetyMs }))).toBe(null);
-  }, 120_000);
+  test(
+    `seeds ${seeds[0] ?? 0} to ${seeds.at(-1) ?? 0}: whatever breaks, nothing acknowledged is lost, and the pair heals (Ack, Claim, Shrink, Grow)`,
+    { tags: first === 0 ? [] : ['long'] },
+    async () => {
+      for (const seed of seeds) expect(failureOf(await simulate(seed, { safetyMs }))).toBe(null);
+    },
+  );
 }
 
-test('with groups of consumers each message reaches one member, and with QoS 2 no other, whatever breaks, in ten seeds (MQTT 5.0 §4.8.2) (Ack, Claim)', async () => {
-  for (const seed of SEEDS.slice(0, 10))
-    expect(failureOf(await simulate(seed, { safetyMs, hasGroups: true }))).toBe(null);
-}, 120_000);
+for (const { count, tags } of forms(3, 10))
+  test(
+    `with groups of consumers each message reaches one member, and with QoS 2 no other, whatever breaks, in ${count} seeds (MQTT 5.0 §4.8.2) (Ack, Claim)`,
+    { tags },
+    async () => {
+      for (const seed of SEEDS.slice(0, count))
+        expect(failureOf(await simulate(seed, { safetyMs, hasGroups: true }))).toBe(null);
+    },
+  );
 
-test('with clients of MQTT 5, few messages at a time and topics by alias, nothing that was acknowledged is lost, whatever breaks, in ten seeds (Ack, Claim)', async () => {
-  for (const seed of SEEDS.slice(0, 10))
-    expect(failureOf(await simulate(seed, { safetyMs, hasMqtt5: true }))).toBe(null);
-}, 120_000);
+for (const { count, tags } of forms(3, 10))
+  test(
+    `with clients of MQTT 5, few messages at a time and topics by alias, nothing that was acknowledged is lost, whatever breaks, in ${count} seeds (Ack, Claim)`,
+    { tags },
+    async () => {
+      for (const seed of SEEDS.slice(0, count))
+        expect(failureOf(await simulate(seed, { safetyMs, hasMqtt5: true }))).toBe(null);
+    },
+  );
 
-test('with declared queues each message waits for one reader, and leaves only when it is answered, whatever breaks, in ten seeds (Ack, Claim)', async () => {
-  for (const seed of SEEDS.slice(0, 10))
-    expect(failureOf(await simulate(seed, { safetyMs, hasQueues: true }))).toBe(null);
-}, 120_000);
+for (const { count, tags } of forms(3, 10))
+  test(
+    `with declared queues each message waits for one reader, and leaves only when it is answered, whatever breaks, in ${count} seeds (Ack, Claim)`,
+    { tags },
+    async () => {
+      for (const seed of SEEDS.slice(0, count))
+        expect(failureOf(await simulate(seed, { safetyMs, hasQueues: true }))).toBe(null);
+    },
+  );
 
 test('the same seed gives the same run, another one another', async () => {
   const [once, twice, other] = [

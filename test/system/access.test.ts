@@ -1,6 +1,8 @@
 /**
  * Users and rules, set by an operator and tested with Debian's clients, before and after a takeover. Source:
  * MQTT 3.1.1 §5.4; docs/ACCESS.md.
+ *
+ * @module-tag integration
  */
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -156,7 +158,7 @@ test.skipIf(!isInstalled)(
 
 test(
   'lockstep user and rule: what is wrong is said in a sentence with its code, and nothing is changed',
-  { tags: ['slow'] },
+  { tags: ['long'] },
   async () => {
     const { pair, active, passive } = await protectedPair();
     const refused = async (

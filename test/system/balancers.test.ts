@@ -1,6 +1,8 @@
 /**
  * HAProxy and nginx in front of a pair, with exactly the lines of the manual, while the active server is
  * killed. Source: docs/PROGRAMS.md.
+ *
+ * @module-tag integration
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

@@ -1,6 +1,8 @@
 /**
  * Compares a real Mosquitto with the pair that `lockstep import` creates from its configuration: what each
  * client may do. Source: docs/IMPORT.md, "Differences".
+ *
+ * @module-tag integration
  */
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { writeFile } from 'node:fs/promises';
@@ -187,48 +189,52 @@ const SETTINGS: Readonly<Record<string, Setting>> = {
   },
 };
 
-test.skipIf(!isInstalled).each(Object.entries(SETTINGS))(
-  `nobody may do more than at Mosquitto, and what differs is told: %s${REASON}`,
-  async (_, { conf, acl = '', listeners = ['first'], lost = /^$/, note = /^/, people = PEOPLE }) => {
-    const pair = await freshPair();
-    const file = (name: string): string => join(pair.home, name);
-    const ports = { first: await freePort(), second: await freePort() };
-    for (const [place, name] of PASSWORDS.entries())
-      execFileSync(
-        'mosquitto_passwd',
-        [...(place === 0 ? ['-c'] : []), '-b', file('passwd'), name, String(PEOPLE[name]?.password)],
-        { stdio: 'pipe' },
+// The first setting is the short form.
+for (const [index, [title, setting]] of Object.entries(SETTINGS).entries())
+  test.skipIf(!isInstalled)(
+    `nobody may do more than at Mosquitto, and what differs is told: ${title}${REASON}`,
+    { tags: index === 0 ? [] : ['long'] },
+    async () => {
+      const { conf, acl = '', listeners = ['first'], lost = /^$/, note = /^/, people = PEOPLE } = setting;
+      const pair = await freshPair();
+      const file = (name: string): string => join(pair.home, name);
+      const ports = { first: await freePort(), second: await freePort() };
+      for (const [place, name] of PASSWORDS.entries())
+        execFileSync(
+          'mosquitto_passwd',
+          [...(place === 0 ? ['-c'] : []), '-b', file('passwd'), name, String(PEOPLE[name]?.password)],
+          { stdio: 'pipe' },
+        );
+      const places = {
+        FIRST: String(ports.first),
+        SECOND: String(ports.second),
+        PASSWD: file('passwd'),
+        ACL: file('acl'),
+        CA: authority.certificateFile,
+        CERT: server.certificateFile,
+        KEY: server.keyFile,
+      };
+      await writeFile(file('acl'), acl);
+      await writeFile(
+        file('mosquitto.conf'),
+        `user root\n${conf.replace(/[A-Z]{2,}/g, (word) => Reflect.get(places, word) as string)}`,
       );
-    const places = {
-      FIRST: String(ports.first),
-      SECOND: String(ports.second),
-      PASSWD: file('passwd'),
-      ACL: file('acl'),
-      CA: authority.certificateFile,
-      CERT: server.certificateFile,
-      KEY: server.keyFile,
-    };
-    await writeFile(file('acl'), acl);
-    await writeFile(
-      file('mosquitto.conf'),
-      `user root\n${conf.replace(/[A-Z]{2,}/g, (word) => Reflect.get(places, word) as string)}`,
-    );
-    const asked = (first: number): Partial<Record<Listener, number>> =>
-      Object.fromEntries(listeners.map((name) => [name, name === 'first' ? first : ports[name]]));
+      const asked = (first: number): Partial<Record<Listener, number>> =>
+        Object.fromEntries(listeners.map((name) => [name, name === 'first' ? first : ports[name]]));
 
-    const stop = await mosquitto(file('mosquitto.conf'), ports.first);
-    const there = await rights(asked(ports.first), people);
-    await stop();
-    const { notes, port } = await imported(
-      pair,
-      file('mosquitto.conf'),
-      people === PEOPLE ? 'mqtt' : 'mqtts',
-    );
-    const here = await rights(asked(port), people);
+      const stop = await mosquitto(file('mosquitto.conf'), ports.first);
+      const there = await rights(asked(ports.first), people);
+      await stop();
+      const { notes, port } = await imported(
+        pair,
+        file('mosquitto.conf'),
+        people === PEOPLE ? 'mqtt' : 'mqtts',
+      );
+      const here = await rights(asked(port), people);
 
-    expect(there.length).toBeGreaterThan(10);
-    expect(here.filter((line) => !there.includes(line))).toEqual([]);
-    expect(there.filter((line) => !here.includes(line) && !lost.test(line))).toEqual([]);
-    expect(notes).toMatch(note);
-  },
-);
+      expect(there.length).toBeGreaterThan(10);
+      expect(here.filter((line) => !there.includes(line))).toEqual([]);
+      expect(there.filter((line) => !here.includes(line) && !lost.test(line))).toEqual([]);
+      expect(notes).toMatch(note);
+    },
+  );

@@ -1,4 +1,8 @@
-/** Both servers are stopped, one after the other, and only the first returns. Source: PROTOCOL.md §2 Stop. */
+/**
+ * Both servers are stopped, one after the other, and only the first returns. Source: PROTOCOL.md §2 Stop.
+ *
+ * @module-tag long
+ */
 import { expect, test } from 'vitest';
 import type { ServerName } from '../../src/core/pair/index.ts';
 import { connect, connected } from './clients.ts';
@@ -10,34 +14,30 @@ async function stop(pair: PairUnderTest, name: ServerName): Promise<void> {
   expect(await pair.server(name).ended).toBe(0);
 }
 
-test(
-  'it serves if no client came in between; else it stays down, and status says which server to start (Stop)',
-  { tags: ['slow'] },
-  async () => {
-    const { pair, active, passive } = await protectedPair();
-    await stop(pair, active);
-    await pair.reaches(passive, 'STANDALONE');
-    await stop(pair, passive);
-    pair.start(active);
-    await pair.reaches(active, 'STANDALONE');
+test('it serves if no client came in between; else it stays down, and status says which server to start (Stop)', async () => {
+  const { pair, active, passive } = await protectedPair();
+  await stop(pair, active);
+  await pair.reaches(passive, 'STANDALONE');
+  await stop(pair, passive);
+  pair.start(active);
+  await pair.reaches(active, 'STANDALONE');
 
-    pair.start(passive);
-    await pair.protected();
-    await stop(pair, passive);
-    await pair.reaches(active, 'STANDALONE');
-    const client = connect(pair, { clientId: 'meter' });
-    await connected(client);
-    await client.publishAsync('plant/count', '1', { qos: 1 });
-    await client.endAsync();
-    await stop(pair, active);
-    const back = pair.start(passive);
-    await back.line(/does not serve/);
-    const { output } = await pair.run('status', passive, ['--short']);
-    expect(output.replaceAll(/\s+/g, ' ')).toContain(
-      `Start the ${active}, because it has messages that the ${passive} is missing`,
-    );
-    expect(await pair.state(passive)).toBe('WAITING');
-    pair.start(active);
-    expect(await pair.protected()).toEqual({ active, passive });
-  },
-);
+  pair.start(passive);
+  await pair.protected();
+  await stop(pair, passive);
+  await pair.reaches(active, 'STANDALONE');
+  const client = connect(pair, { clientId: 'meter' });
+  await connected(client);
+  await client.publishAsync('plant/count', '1', { qos: 1 });
+  await client.endAsync();
+  await stop(pair, active);
+  const back = pair.start(passive);
+  await back.line(/does not serve/);
+  const { output } = await pair.run('status', passive, ['--short']);
+  expect(output.replaceAll(/\s+/g, ' ')).toContain(
+    `Start the ${active}, because it has messages that the ${passive} is missing`,
+  );
+  expect(await pair.state(passive)).toBe('WAITING');
+  pair.start(active);
+  expect(await pair.protected()).toEqual({ active, passive });
+});

@@ -1,6 +1,8 @@
 /**
  * A Mosquitto broker with a bridge in both directions to a pair with default settings, during a switchover.
  * Source: mosquitto.conf(5), bridges.
+ *
+ * @module-tag integration
  */
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';

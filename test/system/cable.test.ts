@@ -1,6 +1,8 @@
 /**
  * The cable between one server and its clients is pulled, but not the one between the two servers. Source:
  * PROTOCOL.md §2 Yield; docs/OPERATING.md (automatic switchover).
+ *
+ * @module-tag long
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -16,7 +18,6 @@ const SERVERS = ['primary', 'secondary'] as const;
 
 test.runIf(process.getuid?.() === 0)(
   'the other server takes over, each status says why, and an operator who switches back is obeyed (Yield)',
-  { tags: ['slow'] },
   async () => {
     const { first, second, client } = await ownNetwork();
     const machines: Readonly<Record<ServerName, Machine>> = { primary: first, secondary: second };

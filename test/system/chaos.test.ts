@@ -2,6 +2,8 @@
  * A few rounds of chaos with a real pair and short faults: nothing acknowledged is lost, two servers never
  * acknowledge at the same time, and both stores are equal at the end. `npm run chaos` runs more rounds with
  * more kinds of fault. Source: PROTOCOL.md §2 Ack, Claim; REASONS.md.
+ *
+ * @module-tag integration
  */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';

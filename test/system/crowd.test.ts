@@ -1,4 +1,8 @@
-/** A thousand clients lose their server at the same time. Source: PROTOCOL.md §3; MQTT-3.1.2-4. */
+/**
+ * A thousand clients lose their server at the same time. Source: PROTOCOL.md §3; MQTT-3.1.2-4.
+ *
+ * @module-tag integration
+ */
 import { connect as dial, type Socket } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import { connect as connectPacket, ServerPackets } from '../../src/simulator/clients/mqtt-bytes.ts';

@@ -1,6 +1,8 @@
 /**
  * The disk of one server or of both is damaged, truncated, restored from an old copy, or full. Source:
  * PROTOCOL.md §2 Ack, Claim, Tail, §5; REASONS A6, A9.
+ *
+ * @module-tag integration
  */
 import { execFileSync } from 'node:child_process';
 import { cp, open, readFile, rm, truncate } from 'node:fs/promises';
@@ -82,7 +84,7 @@ test('bits are turned in the journal of the passive between two runs: it gets ev
 });
 
 describe('both were killed, and the disk of the passive is not what it was: started alone it never serves, and with the other nothing is lost (Claim)', () => {
-  test('its journal is cut short', async () => {
+  test('its journal is cut short', { tags: ['long'] }, async () => {
     const { pair, active, passive, traffic } = await withTraffic();
     await traffic.flows(300);
     await traffic.judged();
@@ -96,7 +98,7 @@ describe('both were killed, and the disk of the passive is not what it was: star
     await traffic.judged();
   });
 
-  test('it was put back from an old copy', { tags: ['slow'] }, async () => {
+  test('it was put back from an old copy', { tags: ['long'] }, async () => {
     const { pair, active, passive, traffic } = await withTraffic();
     await kill(pair, passive);
     const [path, copy] = [pair.storePath(passive), join(pair.home, 'copy')];
@@ -125,7 +127,7 @@ async function startsAloneInVain(pair: PairUnderTest, name: ServerName): Promise
 describe('a disk takes nothing more', () => {
   test(
     'first that of the active, then that of the other, which then serves alone: each ends at its first write, and nothing is lost (Ack)',
-    { tags: ['slow'] },
+    { tags: ['long'] },
     async () => {
       const { pair, active, passive, traffic } = await withTraffic();
       takesNothing(pair, active);

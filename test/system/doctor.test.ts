@@ -1,6 +1,8 @@
 /**
  * `lockstep doctor` with two real servers: each checks its machine, they test the lock, and leave no files.
  * With one server, it reports what it could not check. Source: docs/DOCTOR.md.
+ *
+ * @module-tag integration
  */
 import { chmod, mkdir, readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';

@@ -1,6 +1,8 @@
 /**
  * Drills with servers that run as in production: in the background, with automatic restart. Also the report
  * for an auditor.
+ *
+ * @module-tag integration
  */
 import { spawn } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
@@ -15,7 +17,7 @@ const BOTH = ['primary', 'secondary'] as const satisfies readonly ServerName[];
 
 test(
   'a drill by switchover, by a kill and by a frozen server loses nothing, ends where it began, leaves no user, and stands in the log and the report',
-  { tags: ['slow'] },
+  { tags: ['long'] },
   async () => {
     const pair = await freshPair(['access.anonymous=deny']);
     const pidOf = async (name: ServerName): Promise<number> =>

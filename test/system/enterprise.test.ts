@@ -1,4 +1,8 @@
-/** A peer server gets its configuration from an enterprise pair. Source: docs/ENTERPRISE.md. */
+/**
+ * A peer server gets its configuration from an enterprise pair. Source: docs/ENTERPRISE.md.
+ *
+ * @module-tag integration
+ */
 import { spawn } from 'node:child_process';
 import { mkdir, readFile, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';

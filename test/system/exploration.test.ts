@@ -1,6 +1,8 @@
 /**
  * The long rounds of the exploration, each run completely with the built program. The quick ones are in
  * test/explorer/explore.test.ts. Source: PROTOCOL.md §2, §3; docs/PROOF.md.
+ *
+ * @module-tag long
  */
 import { expect, test } from 'vitest';
 import { rounds } from '../../src/explorer/index.ts';

@@ -1,16 +1,18 @@
 /**
  * Directories that had files before they became repositories, and a server with an earlier release. Source:
  * docs/REPOSITORIES.md.
+ *
+ * @module-tag integration
  */
 import { chmod, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { becomes, contents, folderOf, pairWith, save } from './folders.ts';
-import { PREVIOUS, releasedProgram } from './released.ts';
+import { RELEASE_0_2, releasedProgram } from './released.ts';
 
 test(
   'where both servers have other files nothing is copied until somebody says which count; the others are set aside',
-  { tags: ['slow'] },
+  { tags: ['long'] },
   async () => {
     const pair = await pairWith();
     await save(pair, 'primary', 'report.sh', 'old');
@@ -44,7 +46,7 @@ test(
   },
 );
 
-const previous = await releasedProgram(PREVIOUS);
+const previous = await releasedProgram(RELEASE_0_2);
 
 test.runIf(previous !== null)(
   'with a server of release 0.2.0 files go both ways, also where only one of the two knows of folders',

@@ -1,6 +1,8 @@
 /**
  * `lockstep` without a command, with real servers in any condition: there is always an answer. Source:
  * docs/OPERATING.md (Pair status).
+ *
+ * @module-tag integration
  */
 import { spawnSync } from 'node:child_process';
 import { expect, test } from 'vitest';

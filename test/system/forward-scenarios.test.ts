@@ -1,4 +1,8 @@
-/** The short forms of the scenarios in test/long/forwards.test.ts. Most of them share one pair. */
+/**
+ * The short forms of the scenarios in test/long/forwards.test.ts. Most of them share one pair.
+ *
+ * @module-tag integration
+ */
 import { test } from 'vitest';
 import { renewedCertificates } from './forwarding/certificates.ts';
 import { strictClouds } from './forwarding/clouds.ts';
@@ -13,7 +17,6 @@ import {
 } from './forwarding/pair-faults.ts';
 import { openSite } from './forwarding/site.ts';
 import { overfilled, smallSite } from './forwarding/small-disk.ts';
-import { twoPairs } from './forwarding/two-pairs.ts';
 import { canMount } from './small-disks.ts';
 
 test('Mosquitto, PostgreSQL and an HTTP service get everything, whatever happens to the pair and its line', async () => {
@@ -34,8 +37,6 @@ test('PostgreSQL and an HTTP service get everything after their own failures', a
   await badService(site, 1);
 });
 
-test('two pairs that forward everything to each other have each message once', () => twoPairs(1));
-
 test(
   'an expired certificate stops a forward, and a renewed one is used without a restart',
   renewedCertificates,
@@ -46,7 +47,7 @@ test('brokers with the rules of AWS IoT Core and Azure Event Grid never close th
 
 test.runIf(canMount)(
   'a forward whose line is down drops its oldest messages before a disk is full',
-  { tags: ['slow'] },
+  { tags: ['long'] },
   async () => {
     await overfilled(
       await smallSite(128, [

@@ -1,4 +1,8 @@
-/** Forwards between a real pair and real systems: Mosquitto and a second pair. */
+/**
+ * Forwards between a real pair and real systems: Mosquitto and a second pair.
+ *
+ * @module-tag integration
+ */
 import { expect, test } from 'vitest';
 import { connect, connected } from './clients.ts';
 import { FarBroker, FarListener } from './far-broker.ts';

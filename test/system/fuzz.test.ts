@@ -1,3 +1,8 @@
+/**
+ * A real pair under corrupt packets.
+ *
+ * @module-tag integration
+ */
 import { expect, test } from 'vitest';
 import { attack, ATTACKED } from '../fuzz/attack.ts';
 import { protectedPair } from './traffic.ts';

@@ -1,4 +1,8 @@
-/** If a file server hangs, only operations that need it are delayed. Source: src/io/side/. */
+/**
+ * If a file server hangs, only operations that need it are delayed. Source: src/io/side/.
+ *
+ * @module-tag integration
+ */
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
 import { canHang, hungMount } from '../long/hung-mount.ts';

@@ -1,6 +1,8 @@
 /**
  * Unpacks the container image and runs it in namespaces, as its configuration tells an engine to.
  * test/long/containers-manual.test.ts uses real engines.
+ *
+ * @module-tag integration
  */
 import { createHash } from 'node:crypto';
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';

@@ -1,6 +1,8 @@
 /**
  * Creates a pair from Mosquitto's files with real passwords (mosquitto_passwd), two real servers, and
  * Mosquitto's own clients. Source: docs/IMPORT.md.
+ *
+ * @module-tag integration
  */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { pbkdf2Sync } from 'node:crypto';
@@ -75,7 +77,7 @@ test.skipIf(!isInstalled)(
 
 test(
   'a Mosquitto with 10,000 users is imported, and access add gives all of them to the pair',
-  { tags: ['slow'] },
+  { tags: ['long'] },
   async () => {
     const { pair, active, passive } = await protectedPair();
     const file = (name: string): string => join(pair.home, name);

@@ -5,8 +5,10 @@
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { nodeInside } from '../../scripts/package/node.ts';
 import { run } from '../../scripts/package/run.ts';
 import { makeNpmPackage, stageTree } from '../../scripts/package/tree.ts';
+import { isInstalled } from '../../scripts/test/requirements.ts';
 import { projectDirectory } from '../../src/profile/index.ts';
 
 const CACHE = join(projectDirectory, 'node_modules/.cache/lockstep');
@@ -33,7 +35,13 @@ export function stagedTree(work: string): string {
   for (const name of MADE_BY) sum.update(readFileSync(join(projectDirectory, name)));
   const place = join(CACHE, `tree-${sum.digest('hex').slice(0, 12)}`);
   if (!existsSync(place)) {
-    stageTree(npmPackage, tree);
+    // Without micromamba, the package gets the Node that runs the tests.
+    stageTree(
+      npmPackage,
+      tree,
+      'x64',
+      isInstalled('micromamba') ? nodeInside() : join(process.execPath, '../..'),
+    );
     // Another test may have created it meanwhile.
     if (!existsSync(place)) renameSync(tree, place);
   }

@@ -2,6 +2,8 @@
  * Services, repositories, addresses and alerts on two machines with the package: as the user `lockstep`, with
  * systemd, and with a network between them. Everything is set up as in the manual. Source: docs/INSTALL.md,
  * docs/SERVICES.md, docs/REPOSITORIES.md, docs/ALARMS.md.
+ *
+ * @module-tag integration
  */
 import { beforeAll, describe, expect, test } from 'vitest';
 import type { DebianMachine } from './debian.ts';

@@ -1,6 +1,8 @@
 /**
  * All failures of the lock, its keeper and the share that operators can meet. Source: PROTOCOL.md §1, §2
  * Keeper, Grow, None, Force, §3.
+ *
+ * @module-tag integration
  */
 import { execFileSync } from 'node:child_process';
 import { mkdir, open, rename, rm } from 'node:fs/promises';
@@ -73,6 +75,7 @@ describe('the keeper', () => {
 
   test.each(['SIGKILL', 'SIGSTOP'] as const)(
     'of a STANDALONE server gets %s: it serves on when it has the lock again within its interval (§3)',
+    { tags: ['long'] },
     async (signal) => {
       const { pair, alone } = await standalone(PATIENT);
       const traffic = await Traffic.start(pair, 500);
@@ -88,20 +91,24 @@ describe('the keeper', () => {
 });
 
 describe('a share that hangs', () => {
-  test('below a STANDALONE server: it stops serving after its interval, and serves again when the share answers (§3)', async () => {
-    const { pair, alone } = await standalone();
-    const traffic = await Traffic.start(pair, 300);
-    const answersAgain = await hangs(pair, alone);
-    await signalKeeper(pair, alone, 'SIGSTOP');
-    await pair.server(alone).line(/switched to WAITING \(from STANDALONE: the lock is lost/);
-    await pair.until('the console-words of a share that hangs', async () =>
-      (await pair.status(alone))?.why.includes('has not responded for') === true ? true : null,
-    );
-    await answersAgain();
-    await pair.reaches(alone, 'STANDALONE');
-    await traffic.flows();
-    await traffic.judged();
-  });
+  test(
+    'below a STANDALONE server: it stops serving after its interval, and serves again when the share answers (§3)',
+    { tags: ['long'] },
+    async () => {
+      const { pair, alone } = await standalone();
+      const traffic = await Traffic.start(pair, 300);
+      const answersAgain = await hangs(pair, alone);
+      await signalKeeper(pair, alone, 'SIGSTOP');
+      await pair.server(alone).line(/switched to WAITING \(from STANDALONE: the lock is lost/);
+      await pair.until('the console-words of a share that hangs', async () =>
+        (await pair.status(alone))?.why.includes('has not responded for') === true ? true : null,
+      );
+      await answersAgain();
+      await pair.reaches(alone, 'STANDALONE');
+      await traffic.flows();
+      await traffic.judged();
+    },
+  );
 
   test('below the ACTIVE server: the pair serves on without the lock, and has it again when the share answers (§3)', async () => {
     const { pair, active } = await protectedPair();
@@ -121,25 +128,29 @@ describe('a share that hangs', () => {
     expect(pair.server(active).states(from)).toEqual([]);
   });
 
-  test('and then the passive is lost too: status says that nobody is answered, until the share is back (Shrink)', async () => {
-    const { pair, active, passive } = await protectedPair([`timing.shrinkTimeout=${paced(60_000)}`]);
-    const answersAgain = await hangs(pair, active);
-    await signalKeeper(pair, active, 'SIGSTOP');
-    await pair.server(active).line(/\[LS_PAIR_LOCK_LOST\]/);
-    pair.server(passive).kill('SIGKILL');
-    await pair.until('a status that tells', async () =>
-      (await pair.status(active))?.isHoldingBack === true ? true : null,
-    );
-    const { code, output } = await pair.run('status', active);
-    // Both servers have a column, whose lines are side by side.
-    expect(output).toContain('active, but serving no clients');
-    expect(output).toContain("can't answer clients");
-    expect(code).toBe(11);
-    expect((await pair.status(active))?.state).toBe('ACTIVE');
-    await answersAgain();
-    await pair.reaches(active, 'STANDALONE');
-    expect((await pair.run('status', active)).code).toBe(10);
-  });
+  test(
+    'and then the passive is lost too: status says that nobody is answered, until the share is back (Shrink)',
+    { tags: ['long'] },
+    async () => {
+      const { pair, active, passive } = await protectedPair([`timing.shrinkTimeout=${paced(60_000)}`]);
+      const answersAgain = await hangs(pair, active);
+      await signalKeeper(pair, active, 'SIGSTOP');
+      await pair.server(active).line(/\[LS_PAIR_LOCK_LOST\]/);
+      pair.server(passive).kill('SIGKILL');
+      await pair.until('a status that tells', async () =>
+        (await pair.status(active))?.isHoldingBack === true ? true : null,
+      );
+      const { code, output } = await pair.run('status', active);
+      // Both servers have a column, whose lines are side by side.
+      expect(output).toContain('active, but serving no clients');
+      expect(output).toContain("can't answer clients");
+      expect(code).toBe(11);
+      expect((await pair.status(active))?.state).toBe('ACTIVE');
+      await answersAgain();
+      await pair.reaches(active, 'STANDALONE');
+      expect((await pair.run('status', active)).code).toBe(10);
+    },
+  );
 });
 
 describe('the lock file', () => {
@@ -165,19 +176,23 @@ describe('the lock file', () => {
     expect(output).toMatch(/lock\.file: found .*nowhere.* whose directory is missing.*\[LS_PROFILE_LOCK/);
   });
 
-  test('loses its directory: the pair stays ACTIVE with a sentence that says so, and has the lock again when it is back (§3)', async () => {
-    const { pair, active } = await protectedPair();
-    const traffic = await Traffic.start(pair, 500);
-    const from = pair.server(active).lines.length;
-    const share = dirname(pair.lockFile);
-    await rename(share, `${share}.gone`);
-    await pair.server(active).line(/\[LS_PAIR_LOCK_LOST\]/, from);
-    await traffic.flows(200);
-    await rename(`${share}.gone`, share);
-    await pair.server(active).line(/Successfully acquired lock on/, from);
-    await traffic.judged();
-    expect(pair.server(active).states(from)).toEqual([]);
-  });
+  test(
+    'loses its directory: the pair stays ACTIVE with a sentence that says so, and has the lock again when it is back (§3)',
+    { tags: ['long'] },
+    async () => {
+      const { pair, active } = await protectedPair();
+      const traffic = await Traffic.start(pair, 500);
+      const from = pair.server(active).lines.length;
+      const share = dirname(pair.lockFile);
+      await rename(share, `${share}.gone`);
+      await pair.server(active).line(/\[LS_PAIR_LOCK_LOST\]/, from);
+      await traffic.flows(200);
+      await rename(`${share}.gone`, share);
+      await pair.server(active).line(/Successfully acquired lock on/, from);
+      await traffic.judged();
+      expect(pair.server(active).states(from)).toEqual([]);
+    },
+  );
 
   test('is in an empty directory, as under a share that was unmounted: both connected servers begin a new record from the newest they have seen (None)', async () => {
     const { pair } = await protectedPair();
@@ -196,7 +211,7 @@ describe('the lock file', () => {
 
 test(
   'two different shares: the joiner is never let in, never two serve, and the console says so (Grow; REASONS C8)',
-  { tags: ['slow'] },
+  { tags: ['long'] },
   async () => {
     const pair = await freshPair();
     await mkdir(join(pair.home, 'elsewhere'));

@@ -1,5 +1,7 @@
 /**
  * `lockstep log`: the history of a pair from both servers, even if one of them is down, and after restarts.
+ *
+ * @module-tag integration
  */
 import { appendFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';

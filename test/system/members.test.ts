@@ -1,6 +1,8 @@
 /**
  * Servers without a broker run services once, with a registry in the pair or in PostgreSQL. Source:
  * docs/SERVICES.md.
+ *
+ * @module-tag integration
  */
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -76,7 +78,7 @@ test.each(['pair', 'postgres'] as const)(
 
 test(
   'over the pair no service moves while its active is killed again and again; members have a token of their own',
-  { tags: ['slow'] },
+  { tags: ['long'] },
   async () => {
     const leaseMs = paced(4_500);
     const pair = await freshPair(await certified());
@@ -146,7 +148,7 @@ test(
 
 test.each(['pair', 'postgres'] as const)(
   'a second member of the same name does not start, and says who runs, with a registry of kind %s',
-  { tags: ['slow'] },
+  { tags: ['long'] },
   async (kind) => {
     const pair = await freshPair([`registry.heartbeat=${paced(200)}`]);
     const where =

@@ -1,6 +1,8 @@
 /**
  * Debian's own clients during a takeover: they get what MQTT 3.1.1 requires. Source: PROTOCOL.md §2 Ack;
  * MQTT-3.1.2-5, 3.1.2-8, 3.3.1-6.
+ *
+ * @module-tag integration
  */
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';

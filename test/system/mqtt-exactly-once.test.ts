@@ -70,6 +70,7 @@ function client(
 
 test.skipIf(!isInstalled)(
   `mosquitto_pub and mosquitto_sub with -q 2 through kill -9 of the active: every message exactly once${REASON}`,
+  { tags: ['integration'] },
   async () => {
     const { pair } = await protectedPair();
     const port = await frontOf([pair.ports.primary.mqtt, pair.ports.secondary.mqtt]);

@@ -1,6 +1,8 @@
 /**
  * People with passwords and programs with tokens, with two real servers. Each can do what its role allows,
  * even after a failover. Source: docs/ACCESS.md.
+ *
+ * @module-tag integration
  */
 import { spawnSync } from 'node:child_process';
 import { writeFile } from 'node:fs/promises';

@@ -1,6 +1,8 @@
 /**
  * The backchannel is cut in both directions or one, briefly or for long, and the gateway stops responding.
  * Source: PROTOCOL.md §3, §4.
+ *
+ * @module-tag integration
  */
 import { describe, expect, onTestFinished, test } from 'vitest';
 import type { ServerName } from '../../src/core/pair/index.ts';
@@ -71,7 +73,7 @@ describe('the backchannel is cut, and the gateway answers', () => {
 
   test.each(['active', 'passive'] as const)(
     'one way, what the %s sends is lost: each finds out, one goes on alone, and both protect again after it (REASONS B9)',
-    { tags: ['slow'] },
+    { tags: ['long'] },
     async (role) => {
       const net = await network();
       const { pair, backchannel, active, passive } = net;
@@ -104,7 +106,7 @@ describe('the backchannel is cut, and the gateway answers', () => {
 describe('the backchannel is cut, and the gateway is silent', () => {
   test(
     'for the active alone: it is WAITING without a try for the lock, and the passive takes over (§4.1)',
-    { tags: ['slow'] },
+    { tags: ['long'] },
     async () => {
       const { pair, backchannel, gateways, active, passive } = await network();
       const traffic = await Traffic.start(pair, 500);
@@ -121,22 +123,26 @@ describe('the backchannel is cut, and the gateway is silent', () => {
     },
   );
 
-  test('for the passive alone: it is WAITING, and the active goes on alone (§4.1)', async () => {
-    const { pair, backchannel, gateways, active, passive } = await network();
-    const traffic = await Traffic.start(pair, 500);
-    await gateways[passive].freeze();
-    backchannel.cut('primary', 'secondary');
-    await pair.reaches(passive, 'WAITING');
-    expect((await pair.status(passive))?.why).toContain('the gateway is not responding');
-    await pair.reaches(active, 'STANDALONE');
-    await traffic.flows();
-    await traffic.judged();
-    expect(pair.server(passive).states()).not.toContain('STANDALONE');
-  });
+  test(
+    'for the passive alone: it is WAITING, and the active goes on alone (§4.1)',
+    { tags: ['long'] },
+    async () => {
+      const { pair, backchannel, gateways, active, passive } = await network();
+      const traffic = await Traffic.start(pair, 500);
+      await gateways[passive].freeze();
+      backchannel.cut('primary', 'secondary');
+      await pair.reaches(passive, 'WAITING');
+      expect((await pair.status(passive))?.why).toContain('the gateway is not responding');
+      await pair.reaches(active, 'STANDALONE');
+      await traffic.flows();
+      await traffic.judged();
+      expect(pair.server(passive).states()).not.toContain('STANDALONE');
+    },
+  );
 
   test(
     'for both: nobody serves, and both protect again once they see each other, with the gateway still silent (§3, §6)',
-    { tags: ['slow'] },
+    { tags: ['long'] },
     async () => {
       const { pair, backchannel, gateways, active, passive } = await network();
       const traffic = await Traffic.start(pair, 500);

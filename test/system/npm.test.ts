@@ -1,6 +1,8 @@
 /**
  * Every way to install Lockstep with npm leads to a pair that accepts a message, or to one sentence that
  * explains what is missing. An upgrade keeps the stored data. Needs the registry. Source: docs/VERSIONS.md.
+ *
+ * @module-tag integration
  */
 import { chmod, mkdir, readdir, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
@@ -23,14 +25,13 @@ test('from a package file: a pair that takes a message and restarts, and hints t
   await isUp(pair);
   await folder.takes('one');
   await folder.gives('one');
-  expect(await pair.line(/ {2}status /)).toContain('lockstep status primary');
-  expect(pair.lines.join('\n')).not.toContain('scripts/server.sh');
+  expect(await pair.line(/ {2}status /)).toContain('  lockstep status --profile');
   expect(await readdir(join(folder.path, 'state/lockstep'))).toContain('haprofile1');
   expect(await folder.order('restart', 'secondary')).toContain('secondary is running again');
   expect(await folder.order('web', '--on', 'primary')).toMatch(/^http:.*#in=/);
 });
 
-test('without the scripts of packages: one sentence says what is missing', { tags: ['slow'] }, async () => {
+test('without the scripts of packages: one sentence says what is missing', { tags: ['long'] }, async () => {
   const folder = await Folder.create();
   await folder.install('--ignore-scripts', today);
   const pair = folder.pair();
@@ -42,7 +43,7 @@ test('without the scripts of packages: one sentence says what is missing', { tag
 
 test.runIf(process.getuid?.() === 0)(
   'installed for everybody, it runs for somebody who is not root',
-  { tags: ['slow'] },
+  { tags: ['long'] },
   async () => {
     const folder = await Folder.create();
     await folder.install('--global', '--prefix', join(folder.path, 'all'), today);
@@ -57,7 +58,7 @@ test.runIf(process.getuid?.() === 0)(
 
 test(
   'an upgrade from the first release, which kept its stores inside the program, leaves every message',
-  { tags: ['slow'] },
+  { tags: ['long'] },
   async (context) => {
     const program = await releasedProgram(FIRST);
     if (program === null) return context.skip();

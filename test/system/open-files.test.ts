@@ -1,4 +1,8 @@
-/** If the system allows a server few open files, clients don't use up those that the server needs. */
+/**
+ * If the system allows a server few open files, clients don't use up those that the server needs.
+ *
+ * @module-tag integration
+ */
 import { connect as dial, type Socket } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import { connect as connectPacket } from '../../src/simulator/clients/mqtt-bytes.ts';
@@ -44,7 +48,7 @@ test('more clients come than there are files: some are turned away, and the serv
 
 test('where there are too few even to load the program, it says so in one sentence', async () => {
   const pair = await freshPair();
-  pair.places.primary = { ...pair.places.primary, command: allowing(64) };
+  pair.places.primary = { ...pair.places.primary, command: allowing(40) };
   const server = pair.start('primary');
   expect(await server.ended).toBe(1);
   expect(server.lines).toEqual([

@@ -1,6 +1,8 @@
 /**
  * Commands of an operator and their results: texts, exit codes and files. Source: docs/OPTIONS.md,
  * docs/OPERATING.md (exit codes); PROTOCOL.md §2 None.
+ *
+ * @module-tag integration
  */
 import { spawn } from 'node:child_process';
 import { cp, mkdir, readdir, readFile, watch, writeFile } from 'node:fs/promises';
@@ -79,7 +81,7 @@ describe('lockstep status', () => {
 describe('lockstep restart', () => {
   test(
     'of a server that was started by hand is refused, and so is one that clients would wait for',
-    { tags: ['slow'] },
+    { tags: ['long'] },
     async () => {
       const { pair, active } = await protectedPair();
       const byHand = await pair.run('restart', active);
@@ -126,6 +128,7 @@ describe('lockstep stop', () => {
     const store = pair.storePath('primary');
     await mkdir(store, { recursive: true });
     const begins = beginning(store, 'rehearsal');
+    pair.warmUp();
     const server = pair.start('primary');
     await begins;
     server.kill('SIGTERM');
@@ -152,7 +155,7 @@ describe('a start is refused', () => {
     expect(await pair.state('primary')).toBe('WAITING');
   });
 
-  test('with a port taken: exit code 4, and the sentence names the key', { tags: ['slow'] }, async () => {
+  test('with a port taken: exit code 4, and the sentence names the key', { tags: ['long'] }, async () => {
     const { pair, alone, stopped } = await standalone();
     for (const [key, port, fault] of [
       ['listeners.mqtt.port', 'mqtt', 'LS_PORT_BUSY'],
@@ -252,7 +255,7 @@ test('a wrong secret on one side: each refuses the other, warns once, and nobody
 
 test(
   'who offers itself to a serving server with a wrong secret, or as one of another pair, is refused with the cause, and clients notice nothing (Fence)',
-  { tags: ['slow'] },
+  { tags: ['long'] },
   async () => {
     const { pair, alone, stopped } = await standalone();
     const traffic = await Traffic.start(pair, 300);
@@ -275,17 +278,21 @@ test(
   },
 );
 
-test('--new-pair: a server that never had a peer founds a pair and serves alone, and the other joins it later (None)', async () => {
-  const pair = await freshPair();
-  pair.start('secondary', ['--new-pair']);
-  await pair.reaches('secondary', 'STANDALONE');
-  pair.start('primary');
-  expect(await pair.protected()).toEqual({ active: 'secondary', passive: 'primary' });
-});
+test(
+  '--new-pair: a server that never had a peer founds a pair and serves alone, and the other joins it later (None)',
+  { tags: ['long'] },
+  async () => {
+    const pair = await freshPair();
+    pair.start('secondary', ['--new-pair']);
+    await pair.reaches('secondary', 'STANDALONE');
+    pair.start('primary');
+    expect(await pair.protected()).toEqual({ active: 'secondary', passive: 'primary' });
+  },
+);
 
 test(
   'scripts/server.sh: both in the background, status, switchover, stop, and no pid file is left',
-  { tags: ['slow'] },
+  { tags: ['long'] },
   async () => {
     const pair = await freshPair();
     const script = async (

@@ -1,6 +1,8 @@
 /**
  * The packages on a machine with only Debian, from installation to removal. Each test continues where the one
  * before has ended. Source: docs/INSTALL.md.
+ *
+ * @module-tag integration
  */
 import { execFileSync } from 'node:child_process';
 import { copyFile, readFile, rm, writeFile } from 'node:fs/promises';

@@ -55,7 +55,7 @@ export type Place = Readonly<{
 }>;
 
 /** Earlier releases have no web console, and refuse its settings. */
-const hasWebConsole = (main: string): boolean => existsSync(join(dirname(main), '..', 'server', 'web'));
+const hasWebConsole = (main: string): boolean => existsSync(join(dirname(main), '..', 'web'));
 
 /** The names of the listeners. By default, only `mqtt` is on. */
 export const LISTENERS = ['mqtt', 'mqtts', 'ws', 'wss'] as const;
@@ -173,6 +173,7 @@ export class PairUnderTest {
   readonly own: Record<ServerName, string[]> = { primary: [], secondary: [] };
   readonly #sets: readonly string[];
   readonly #all: ServerUnderTest[] = [];
+  readonly #statusClients = new Map<string, ServerClient>();
 
   private constructor(home: string, ports: Readonly<Record<ServerName, Ports>>, sets: readonly string[]) {
     this.home = home;
@@ -185,6 +186,14 @@ export class PairUnderTest {
     await mkdir(join(home, 'share'));
     const [primary, secondary] = await portsOfTwo();
     return new PairUnderTest(home, { primary, secondary }, sets);
+  }
+
+  /** Makes the servers warm up after their start, as they do outside of tests. */
+  warmUp(): void {
+    for (const name of ['primary', 'secondary'] as const) {
+      const place = this.places[name];
+      this.places[name] = { ...place, environment: { ...place.environment, LOCKSTEP_WARM_UP: 'yes' } };
+    }
   }
 
   get lockFile(): string {
@@ -299,22 +308,24 @@ export class PairUnderTest {
   }
 
   async status(name: ServerName): Promise<ServerStatus | null> {
-    return this.client(name)
-      .status()
-      .catch(() => null);
+    // Tests ask all the time, and a new TLS connection would cost several times as much as the answer.
+    const address = `${this.places[name].adminHost} ${this.ports[name].admin}`;
+    const client = this.#statusClients.get(address) ?? this.client(name);
+    this.#statusClients.set(address, client);
+    return client.status().catch(() => null);
   }
 
   async state(name: ServerName): Promise<StateName | null> {
     return (await this.status(name))?.state ?? null;
   }
 
-  /** Asks repeatedly with a short pause until the answer is not null. */
+  /** Asks repeatedly, with a pause that grows to 100 ms, until the answer is not null. */
   async until<T>(what: string, ask: () => Promise<T | null>, ms = WAIT_MS): Promise<T> {
     const end = Date.now() + ms;
-    while (Date.now() < end) {
+    for (let pauseMs = 20; Date.now() < end; pauseMs = Math.min(100, pauseMs + 5)) {
       const answer = await ask();
       if (answer !== null) return answer;
-      await new Promise((resolve) => setTimeout(resolve, 20));
+      await new Promise((resolve) => setTimeout(resolve, pauseMs));
     }
     throw new Error(`not within ${ms} ms: ${what}\n${this.transcript()}`);
   }

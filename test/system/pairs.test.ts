@@ -1,6 +1,8 @@
 /**
  * Several pairs on two machines and one share. Loopback addresses represent the machines. The tests with the package
  * are in test/long/pairs-manual.test.ts. Source: docs/PAIRS.md.
+ *
+ * @module-tag integration
  */
 import { existsSync } from 'node:fs';
 import { appendFile, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';

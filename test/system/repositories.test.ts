@@ -1,4 +1,8 @@
-/** Directories that two real servers keep in sync. Source: docs/REPOSITORIES.md. */
+/**
+ * Directories that two real servers keep in sync. Source: docs/REPOSITORIES.md.
+ *
+ * @module-tag integration
+ */
 import { chmod, mkdir, open, rename, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -82,7 +86,7 @@ test('a folder is the same on both servers, follows the role, and loses nothing 
 
 test(
   'a disk that is not mounted removes nothing on the other server, and goes on when it is back',
-  { tags: ['slow'] },
+  { tags: ['long'] },
   async () => {
     const pair = await pairWith();
     await save(pair, 'primary', 'a', 'one');

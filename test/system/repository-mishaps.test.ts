@@ -1,6 +1,8 @@
 /**
  * Repositories with a full disk, a server that dies during a copy, and people who save files at the wrong
  * moment. Source: docs/REPOSITORIES.md.
+ *
+ * @module-tag integration
  */
 import { chmod, chown, mkdir, open, readdir, rm, symlink, unlink, writeFile } from 'node:fs/promises';
 import { spawnSync } from 'node:child_process';
@@ -16,7 +18,7 @@ const MIB = 1024 * 1024;
 
 test.runIf(canMount)(
   'a full disk stops one repository, which is told once, while messages go on; with room again both are alike without an order',
-  { tags: ['slow'] },
+  { tags: ['long'] },
   async () => {
     const pair = await pairWith('', [
       'triggers={ full: { on: synchronisation, when: { success: no }, message: { topic: alarm, payload: "{{server}}: {{why}}" } } }',
@@ -65,7 +67,7 @@ test.runIf(canMount)(
 
 test(
   'files that were removed while the other server was off stay removed, whichever server is active',
-  { tags: ['slow'] },
+  { tags: ['long'] },
   async () => {
     const pair = await pairWith();
     await save(pair, 'primary', 'application/run.sh', 'echo');
@@ -91,7 +93,7 @@ test(
 
 test(
   'a server that takes over during a build has the complete files of one build, and the rest is set aside on the other',
-  { tags: ['slow'] },
+  { tags: ['long'] },
   async () => {
     const outcomes = await killedInBuilds({
       files: 100,

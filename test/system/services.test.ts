@@ -1,4 +1,8 @@
-/** Services that must run only once, with real servers and real programs. Source: docs/SERVICES.md. */
+/**
+ * Services that must run only once, with real servers and real programs. Source: docs/SERVICES.md.
+ *
+ * @module-tag integration
+ */
 import { chmod, mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
@@ -87,7 +91,7 @@ test('a service runs on the server that serves: through kills, a freeze, the los
 
 test(
   'a service on one of the servers stays where it is when the other one serves, and moves when its server dies or an operator says so',
-  { tags: ['slow'] },
+  { tags: ['long'] },
   async () => {
     const pair = await freshPair([`registry.heartbeat=${paced(200)}`, `registry.lease=${paced(1_500)}`]);
     const diary = await Diary.open(pair);
@@ -200,7 +204,7 @@ test('every file of a folder is published, whole and under its name, also those 
 
 test(
   'beside a server of the first release services run on the newer one alone, and its loss does not interrupt them',
-  { tags: ['slow'] },
+  { tags: ['long'] },
   async () => {
     const program = await releasedProgram(FIRST);
     if (program === null) return;

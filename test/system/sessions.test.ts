@@ -1,6 +1,8 @@
 /**
  * Clients that keep their sessions while servers are killed: one name on many connections, and one that
  * forwards messages. Source: MQTT-3.1.4-2, MQTT-4.3.2-1; PROTOCOL.md §2 Ack.
+ *
+ * @module-tag integration
  */
 import mqtt, { type MqttClient } from 'mqtt';
 import { expect, onTestFinished, test } from 'vitest';
@@ -116,7 +118,7 @@ class Mover {
 
 test(
   'a client moves messages on and acknowledges each when the next server has: after two kills every one has arrived, and repeats are its only sin [MQTT-4.3.2-1] (Ack)',
-  { tags: ['slow'] },
+  { tags: ['long'] },
   async () => {
     const { pair, active, passive } = await protectedPair();
     const mover = new Mover(pair);

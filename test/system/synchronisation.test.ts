@@ -1,6 +1,8 @@
 /**
  * A server that is missing data gets it in a full synchronisation or a delta. If nothing is missing, nothing
  * is copied. Source: PROTOCOL.md §2 Tail, None, §5.
+ *
+ * @module-tag integration
  */
 import { createHash } from 'node:crypto';
 import { readFile, rename, rm } from 'node:fs/promises';
@@ -59,24 +61,28 @@ test('a wiped server gets a full synchronisation while the active serves, ends P
   await traffic.judged();
 });
 
-test('a passive that was away under load gets a delta, and serves with everything after kill -9 of the active (§5)', async () => {
-  const { pair, active, passive } = await protectedPair();
-  const traffic = await Traffic.start(pair, 500);
-  pair.server(passive).kill('SIGKILL');
-  await pair.reaches(active, 'STANDALONE');
-  await traffic.flows(500);
-  pair.start(passive);
-  await pair.server(passive).line(/^\S+ \S+ Synchronisation from the peer has ended/);
-  expect(await pair.protected()).toEqual({ active, passive });
-  pair.server(active).kill('SIGKILL');
-  await pair.reaches(passive, 'STANDALONE');
-  await traffic.judged();
-  expect(pair.server(passive).lines.join('\n')).not.toContain('Full synchronisation');
-});
+test(
+  'a passive that was away under load gets a delta, and serves with everything after kill -9 of the active (§5)',
+  { tags: ['long'] },
+  async () => {
+    const { pair, active, passive } = await protectedPair();
+    const traffic = await Traffic.start(pair, 500);
+    pair.server(passive).kill('SIGKILL');
+    await pair.reaches(active, 'STANDALONE');
+    await traffic.flows(500);
+    pair.start(passive);
+    await pair.server(passive).line(/^\S+ \S+ Synchronisation from the peer has ended/);
+    expect(await pair.protected()).toEqual({ active, passive });
+    pair.server(active).kill('SIGKILL');
+    await pair.reaches(passive, 'STANDALONE');
+    await traffic.judged();
+    expect(pair.server(passive).lines.join('\n')).not.toContain('Full synchronisation');
+  },
+);
 
 test(
   'a store of another pair never joins: it is refused with a sentence and left untouched, and the serving server serves on (None)',
-  { tags: ['slow'] },
+  { tags: ['long'] },
   async () => {
     const { pair, alone, stopped } = await standalone();
     const foreign = await freshPair();

@@ -20,7 +20,9 @@ describe('cold start', () => {
 
 describe('the active goes', () => {
   test('by kill -9: the passive takes over and the killed one returns as PASSIVE by delta', async () => {
-    const { pair, active, passive } = await protectedPair();
+    const pair = await freshPair();
+    pair.warmUp();
+    const { active, passive } = await pair.startBoth();
     const clients = await Traffic.start(pair, 500);
     pair.server(active).kill('SIGKILL');
     await pair.reaches(passive, 'STANDALONE');
@@ -106,7 +108,7 @@ describe('switchover', () => {
 describe('both go', () => {
   test.each(['SIGKILL', 'SIGTERM'] as const)(
     'one after the other by %s: the first of them, started alone, never serves; the last one does (Claim)',
-    { tags: ['slow'] },
+    { tags: ['long'] },
     async (signal) => {
       const { pair, active, passive } = await protectedPair();
       const clients = await Traffic.start(pair, 300);
@@ -131,7 +133,7 @@ describe('both go', () => {
 
   test.each(['activeFirst', 'passiveFirst'] as const)(
     'both killed and started again, %s: nothing acknowledged is lost',
-    { tags: ['slow'] },
+    { tags: ['long'] },
     async (order) => {
       const { pair, active, passive } = await protectedPair();
       const clients = await Traffic.start(pair, 500);

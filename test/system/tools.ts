@@ -5,9 +5,8 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 
-const INSTALL = 'apt-get install -y --no-install-recommends $(cat .ci/packages)';
-
-const missing = (what: string): Error => new Error(`${what} is not here; for this test: ${INSTALL}`);
+const missing = (what: string): Error =>
+  new Error(`${what} is not here; \`npm run test:integration\` installs or lists what these tests need`);
 
 /** Throws unless all of them can be started. */
 export function needMosquitto(): void {

@@ -1,6 +1,8 @@
 /**
  * Clients with TLS, WebSocket and their own certificates, during a failover. Also reloading certificates.
  * Source: MQTT-6.0.0-1 to 6.0.0-4; PROTOCOL.md §3.
+ *
+ * @module-tag integration
  */
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -244,7 +246,7 @@ test('new certificates are read by `lockstep reload` and by SIGHUP, on either se
 
 test(
   'a start with a bad certificate is refused (exit code 3), and one with a port taken names its listener (4)',
-  { tags: ['slow'] },
+  { tags: ['long'] },
   async () => {
     const own = papers();
     const pair = await freshPair(own.sets);

@@ -1,6 +1,8 @@
 /**
  * Muting alerts, and events that the standby reports itself, with real servers and a real mail server.
  * Source: docs/ALARMS.md.
+ *
+ * @module-tag integration
  */
 import { expect, onTestFinished, test } from 'vitest';
 import { connect, connected } from './clients.ts';
@@ -17,7 +19,7 @@ const settings = (mail: MailServer, trigger: string): string[] => [
 
 test(
   'a muted trigger tells nobody, also after a failover and a restart; what still holds when it is muted no longer is told then, once',
-  { tags: ['slow'] },
+  { tags: ['long'] },
   async () => {
     const mail = await mailServer();
     const trigger = '{ when: { word: [AT RISK, ALONE, DOWN] }, email: { to: ops@example.org } }';
@@ -88,7 +90,7 @@ test('a service that fails on the server that stands by is told from there', asy
 
 test(
   'a client that does not read is told by name, and the name is only ever text',
-  { tags: ['slow'] },
+  { tags: ['long'] },
   async () => {
     const mail = await mailServer();
     const trigger = '{ on: queue, when: { waiting: { above: 5 } }, email: { to: ops@example.org } }';

@@ -15,9 +15,8 @@ import { stagedTree, workplace } from './installable.ts';
 export const mayBoot =
   process.getuid?.() === 0 &&
   process.arch === 'x64' &&
-  ['mmdebstrap', 'rpmbuild', 'micromamba'].every((program) => spawnSync(program, ['--version']).status === 0);
-if (!mayBoot)
-  console.warn('no root, no mmdebstrap, no rpmbuild or no micromamba: tests of the packages are left out');
+  ['mmdebstrap', 'rpmbuild'].every((program) => spawnSync(program, ['--version']).status === 0);
+if (!mayBoot) console.warn('no root, no mmdebstrap or no rpmbuild: tests of the packages are left out');
 
 /** On `eth0`. The machine with the switch is .1, and the switch is its `br0`. */
 export const HOSTS = { primary: '10.77.0.2', secondary: '10.77.0.3' } as const;

@@ -1,16 +1,20 @@
-/** What people complain about in the consoles of other brokers and databases, tried in a real browser. */
+/**
+ * What people complain about in the consoles of other brokers and databases, tried in a real browser.
+ *
+ * @module-tag integration
+ */
 import { connectAsync, type MqttClient } from 'mqtt';
 import type { Page } from 'playwright-core';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
 import type { ServerName } from '../../src/core/pair/index.ts';
 import { closeBrowser, signedIn } from './browser.ts';
 import type { PairUnderTest } from './pair.ts';
-import { PREVIOUS, releasedProgram } from './released.ts';
+import { RELEASE_0_2, releasedProgram } from './released.ts';
 import { freshPair, protectedPair } from './traffic.ts';
 
 afterAll(closeBrowser);
 
-const previous = await releasedProgram(PREVIOUS);
+const previous = await releasedProgram(RELEASE_0_2);
 
 /** A client with a durable session that does not connect again. */
 async function connected(pair: PairUnderTest, name: ServerName, clientId: string): Promise<MqttClient> {

@@ -1,4 +1,8 @@
-/** The web console in a real browser, in all the situations that a pair can be in. */
+/**
+ * The web console in a real browser, in all the situations that a pair can be in.
+ *
+ * @module-tag integration
+ */
 import { cp, readdir, readFile, writeFile } from 'node:fs/promises';
 import { request } from 'node:http';
 import { join } from 'node:path';
@@ -158,85 +162,89 @@ test('while somebody scrolls and types, a hundred updates move and overwrite not
   expect(await page.evaluate(() => scrollY)).toBe(place);
 });
 
-test('of two people who save the same setting at once, the second one sees both values and decides', async () => {
-  const pair = await freshPair();
-  const profiles = join(pair.home, 'profiles');
-  await cp(fileURLToPath(new URL('../../profiles/haprofile1', import.meta.url)), profiles, {
-    recursive: true,
-  });
-  // As editors on Windows save them.
-  const fileOf = (name: string): string => join(profiles, name, 'peer.yaml');
-  const texts = {
-    primary: (await readFile(fileOf('primary'), 'utf8')).replaceAll('\n', '\r\n'),
-    secondary: `\ufeff${await readFile(fileOf('secondary'), 'utf8')}`,
-  };
-  for (const name of ['primary', 'secondary'] as const) {
-    await writeFile(fileOf(name), texts[name]);
-    pair.places[name] = { ...pair.places[name], environment: { LOCKSTEP_RESTARTS: 'yes' } };
-    pair.start(name, ['--profile', profiles]);
-  }
-  const { active, passive } = await pair.protected();
-  const [ann, bob] = [await signedIn(pair, active), await signedIn(pair, passive)];
-  const field = (page: Page): Locator => page.getByLabel('mqtt.subscriptionsMax, both servers');
-  // The page asks again if it got no answer.
-  await ann.route('**/profile?*', (route) => route.abort(), { times: 2 });
-  for (const page of [ann, bob]) {
-    await page.getByRole('link', { name: 'Settings' }).click();
-    await page.getByRole('button', { name: 'Show all settings' }).click({ timeout: 120_000 });
-    await field(page).waitFor();
-    await page.getByRole('searchbox').fill('mqtt maximum client');
-  }
-  await field(ann).fill('many');
-  await ann.getByText('To correct').waitFor();
-  expect(await ann.getByRole('button', { name: 'Review and save' }).isDisabled()).toBe(true);
-  const save = async (page: Page, value: string): Promise<void> => {
-    await field(page).fill(value);
-    await page.getByRole('button', { name: 'Review and save' }).click();
-    await page.getByRole('dialog').getByRole('button', { name: 'Save 1 setting' }).click();
-  };
-  await save(ann, '70');
-  await ann.getByText('1 saved setting waits for a restart of both servers').waitFor();
-  await picture(ann, 'settings');
-  await save(bob, '80');
-  const question = bob.getByRole('dialog', { name: /somebody else has changed 1/ });
-  await question.getByText('as it is saved now').waitFor();
-  await picture(bob, 'settings-conflict');
-  await question.getByLabel('80').check();
-  await question.getByRole('button', { name: 'Save 1 setting' }).click();
-  await question.waitFor({ state: 'detached' });
-  const has = async (value: number): Promise<void> => {
-    for (const name of ['primary', 'secondary'] as const)
-      expect(await readFile(fileOf(name), 'utf8')).toBe(
-        texts[name].replace(/(?<=^ {2}subscriptionsMax: )\d+/m, String(value)),
-      );
-  };
-  await has(80);
+test(
+  'of two people who save the same setting at once, the second one sees both values and decides',
+  { tags: ['long'] },
+  async () => {
+    const pair = await freshPair();
+    const profiles = join(pair.home, 'profiles');
+    await cp(fileURLToPath(new URL('../../profiles/haprofile1', import.meta.url)), profiles, {
+      recursive: true,
+    });
+    // As editors on Windows save them.
+    const fileOf = (name: string): string => join(profiles, name, 'peer.yaml');
+    const texts = {
+      primary: (await readFile(fileOf('primary'), 'utf8')).replaceAll('\n', '\r\n'),
+      secondary: `\ufeff${await readFile(fileOf('secondary'), 'utf8')}`,
+    };
+    for (const name of ['primary', 'secondary'] as const) {
+      await writeFile(fileOf(name), texts[name]);
+      pair.places[name] = { ...pair.places[name], environment: { LOCKSTEP_RESTARTS: 'yes' } };
+      pair.start(name, ['--profile', profiles]);
+    }
+    const { active, passive } = await pair.protected();
+    const [ann, bob] = [await signedIn(pair, active), await signedIn(pair, passive)];
+    const field = (page: Page): Locator => page.getByLabel('mqtt.subscriptionsMax, both servers');
+    // The page asks again if it got no answer.
+    await ann.route('**/profile?*', (route) => route.abort(), { times: 2 });
+    for (const page of [ann, bob]) {
+      await page.getByRole('link', { name: 'Settings' }).click();
+      await page.getByRole('button', { name: 'Show all settings' }).click({ timeout: 120_000 });
+      await field(page).waitFor();
+      await page.getByRole('searchbox').fill('mqtt maximum client');
+    }
+    await field(ann).fill('many');
+    await ann.getByText('To correct').waitFor();
+    expect(await ann.getByRole('button', { name: 'Review and save' }).isDisabled()).toBe(true);
+    const save = async (page: Page, value: string): Promise<void> => {
+      await field(page).fill(value);
+      await page.getByRole('button', { name: 'Review and save' }).click();
+      await page.getByRole('dialog').getByRole('button', { name: 'Save 1 setting' }).click();
+    };
+    await save(ann, '70');
+    await ann.getByText('1 saved setting waits for a restart of both servers').waitFor();
+    await picture(ann, 'settings');
+    await save(bob, '80');
+    const question = bob.getByRole('dialog', { name: /somebody else has changed 1/ });
+    await question.getByText('as it is saved now').waitFor();
+    await picture(bob, 'settings-conflict');
+    await question.getByLabel('80').check();
+    await question.getByRole('button', { name: 'Save 1 setting' }).click();
+    await question.waitFor({ state: 'detached' });
+    const has = async (value: number): Promise<void> => {
+      for (const name of ['primary', 'secondary'] as const)
+        expect(await readFile(fileOf(name), 'utf8')).toBe(
+          texts[name].replace(/(?<=^ {2}subscriptionsMax: )\d+/m, String(value)),
+        );
+    };
+    await has(80);
 
-  // As if a server had failed between the two files.
-  const file = fileOf(active);
-  await writeFile(
-    file,
-    (await readFile(file, 'utf8')).replace('subscriptionsMax: 80', 'subscriptionsMax: 90'),
-  );
-  await bob.reload();
-  await bob.getByText('differ where they must match').waitFor();
-  await bob.getByRole('button', { name: `90, as on the ${active}` }).click();
-  await bob.getByRole('button', { name: 'Review and save' }).click();
-  await bob.getByRole('dialog').getByRole('button', { name: 'Save 1 setting' }).click();
-  await bob.getByText('differ where they must match').waitFor({ state: 'detached' });
-  await bob.getByText('1 saved setting waits').waitFor();
-  await has(90);
+    // As if a server had failed between the two files.
+    const file = fileOf(active);
+    await writeFile(
+      file,
+      (await readFile(file, 'utf8')).replace('subscriptionsMax: 80', 'subscriptionsMax: 90'),
+    );
+    await bob.reload();
+    await bob.getByText('differ where they must match').waitFor();
+    await bob.getByRole('button', { name: `90, as on the ${active}` }).click();
+    await bob.getByRole('button', { name: 'Review and save' }).click();
+    await bob.getByRole('dialog').getByRole('button', { name: 'Save 1 setting' }).click();
+    await bob.getByText('differ where they must match').waitFor({ state: 'detached' });
+    await bob.getByText('1 saved setting waits').waitFor();
+    await has(90);
 
-  const name = `Restart the ${passive}`;
-  await bob.getByRole('button', { name }).click();
-  await bob.getByRole('dialog').getByRole('button', { name }).click();
-  await pair.server(passive).ended;
-  expect(await bob.getByRole('dialog').count()).toBe(1);
-  pair.start(passive, ['--profile', profiles]);
-  await pair.protected();
-  await bob.getByRole('dialog').waitFor({ state: 'detached' });
-  await bob.getByRole('button', { name: `Restart the ${active}` }).waitFor();
-});
+    const name = `Restart the ${passive}`;
+    await bob.getByRole('button', { name }).click();
+    await bob.getByRole('dialog').getByRole('button', { name }).click();
+    await pair.server(passive).ended;
+    expect(await bob.getByRole('dialog').count()).toBe(1);
+    pair.start(passive, ['--profile', profiles]);
+    await pair.protected();
+    await bob.getByRole('dialog').waitFor({ state: 'detached' });
+    await bob.getByRole('button', { name: `Restart the ${active}` }).waitFor();
+  },
+);
 
 test('every page can be used by keyboard and screen reader, as far as axe can tell', async () => {
   const { pair, active } = await protectedPair();
@@ -259,42 +267,45 @@ test('every page can be used by keyboard and screen reader, as far as axe can te
   }
 });
 
-test.runIf(process.env['PICTURES'] === '1')('the pictures of the manual show a pair that works', async () => {
-  const { pair, active } = await protectedPair();
-  const url = `mqtt://127.0.0.1:${pair.ports[active].mqtt}`;
-  const [servers, reconnectPeriod] = [pair.ports, 200];
-  const connect = (clientId: string): Promise<MqttClient> =>
-    connectAsync(url, {
-      clientId,
-      clean: false,
-      reconnectPeriod,
-      servers: [servers.primary, servers.secondary].map(({ mqtt }) => ({ host: '127.0.0.1', port: mqtt })),
-    });
-  const machines = await Promise.all(
-    ['press-1', 'press-2', 'oven-1', 'oven-2', 'scale-1', 'historian'].map(connect),
-  );
-  onTestFinished(() => Promise.all(machines.map((machine) => machine.endAsync(true))).then(() => undefined));
-  await machines.at(-1)?.subscribeAsync('line/#', { qos: 1 });
-  const away = await connect('scanner-7');
-  await away.subscribeAsync('line/+/orders', { qos: 1 });
-  await away.endAsync();
-  const working = setInterval(() => {
-    const machine = machines[Math.floor(Math.random() * 5)];
-    machine?.publish('line/2/temperature', '20.4', { qos: 1 });
-    if (Math.random() < 0.1) machine?.publish('line/2/orders', 'next', { qos: 1 });
-  }, 8);
-  onTestFinished(() => clearInterval(working));
-  const [page, dark] = [await signedIn(pair, active), await signedIn(pair, active, { colours: 'dark' })];
-  // The charts cover ten minutes; a third of that is enough to show a line.
-  await new Promise((resolve) => setTimeout(resolve, 200_000));
-  await picture(page, 'now');
-  await picture(await signedIn(pair, active, { width: 380 }), 'now-phone');
-  await page.getByRole('link', { name: 'Clients', exact: true }).click();
-  await page.getByRole('link', { name: 'scanner-7' }).waitFor();
-  await picture(page, 'clients');
-  pair.server(active).kill('SIGKILL');
-  await dark.locator(WORD, { hasText: 'ALONE' }).waitFor();
-  await dark.getByText('6 clients, 6 before').waitFor();
-  await dark.getByText('interruption').waitFor();
-  await picture(dark, 'alone');
-});
+if (process.env['PICTURES'] === '1')
+  test('the pictures of the manual show a pair that works', async () => {
+    const { pair, active } = await protectedPair();
+    const url = `mqtt://127.0.0.1:${pair.ports[active].mqtt}`;
+    const [servers, reconnectPeriod] = [pair.ports, 200];
+    const connect = (clientId: string): Promise<MqttClient> =>
+      connectAsync(url, {
+        clientId,
+        clean: false,
+        reconnectPeriod,
+        servers: [servers.primary, servers.secondary].map(({ mqtt }) => ({ host: '127.0.0.1', port: mqtt })),
+      });
+    const machines = await Promise.all(
+      ['press-1', 'press-2', 'oven-1', 'oven-2', 'scale-1', 'historian'].map(connect),
+    );
+    onTestFinished(() =>
+      Promise.all(machines.map((machine) => machine.endAsync(true))).then(() => undefined),
+    );
+    await machines.at(-1)?.subscribeAsync('line/#', { qos: 1 });
+    const away = await connect('scanner-7');
+    await away.subscribeAsync('line/+/orders', { qos: 1 });
+    await away.endAsync();
+    const working = setInterval(() => {
+      const machine = machines[Math.floor(Math.random() * 5)];
+      machine?.publish('line/2/temperature', '20.4', { qos: 1 });
+      if (Math.random() < 0.1) machine?.publish('line/2/orders', 'next', { qos: 1 });
+    }, 8);
+    onTestFinished(() => clearInterval(working));
+    const [page, dark] = [await signedIn(pair, active), await signedIn(pair, active, { colours: 'dark' })];
+    // The charts cover ten minutes; a third of that is enough to show a line.
+    await new Promise((resolve) => setTimeout(resolve, 200_000));
+    await picture(page, 'now');
+    await picture(await signedIn(pair, active, { width: 380 }), 'now-phone');
+    await page.getByRole('link', { name: 'Clients', exact: true }).click();
+    await page.getByRole('link', { name: 'scanner-7' }).waitFor();
+    await picture(page, 'clients');
+    pair.server(active).kill('SIGKILL');
+    await dark.locator(WORD, { hasText: 'ALONE' }).waitFor();
+    await dark.getByText('6 clients, 6 before').waitFor();
+    await dark.getByText('interruption').waitFor();
+    await picture(dark, 'alone');
+  });

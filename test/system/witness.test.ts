@@ -49,39 +49,43 @@ test('with a witness, the standby replaces a killed server, a dead machine and a
   await site.judged();
 });
 
-test('a pair goes on while its witness is restarted, away, replaced by an empty one, or put back from a backup', async () => {
-  const site = await Witnessed.start();
-  const { pair, witness } = site;
-  const backup = join(pair.home, 'backup');
-  await cp(join(witness.directory, 'pairs'), backup, { recursive: true });
+test(
+  'a pair goes on while its witness is restarted, away, replaced by an empty one, or put back from a backup',
+  { tags: ['integration'] },
+  async () => {
+    const site = await Witnessed.start();
+    const { pair, witness } = site;
+    const backup = join(pair.home, 'backup');
+    await cp(join(witness.directory, 'pairs'), backup, { recursive: true });
 
-  let isUndisturbed = site.undisturbed();
-  await witness.end('SIGTERM');
-  await witness.start();
-  await site.isProtected();
-  await site.goesWithoutWitness(500);
-  await witness.end('SIGKILL');
-  await witness.startEmpty();
-  await site.isProtected();
-  isUndisturbed();
-  // The record that was written again is valid for a takeover.
-  await site.failsOver();
+    let isUndisturbed = site.undisturbed();
+    await witness.end('SIGTERM');
+    await witness.start();
+    await site.isProtected();
+    await site.goesWithoutWitness(500);
+    await witness.end('SIGKILL');
+    await witness.startEmpty();
+    await site.isProtected();
+    isUndisturbed();
+    // The record that was written again is valid for a takeover.
+    await site.failsOver();
 
-  isUndisturbed = site.undisturbed();
-  await witness.end('SIGKILL');
-  await rm(join(witness.directory, 'pairs'), { recursive: true });
-  await cp(backup, join(witness.directory, 'pairs'), { recursive: true });
-  await witness.start();
-  await site.isProtected();
-  isUndisturbed();
-  await site.failsOver();
+    isUndisturbed = site.undisturbed();
+    await witness.end('SIGKILL');
+    await rm(join(witness.directory, 'pairs'), { recursive: true });
+    await cp(backup, join(witness.directory, 'pairs'), { recursive: true });
+    await witness.start();
+    await site.isProtected();
+    isUndisturbed();
+    await site.failsOver();
 
-  await site.judged();
-});
+    await site.judged();
+  },
+);
 
 test(
   'without its witness a standby takes nothing over, with an empty one it needs force-active, and after a clean stop it starts alone',
-  { tags: ['slow'] },
+  { tags: ['long'] },
   async () => {
     // Few messages, because after the outage the client sends its queued messages one at a time.
     const site = await Witnessed.start(25);

@@ -1,6 +1,8 @@
 /**
  * A double failure from an operator's view: one server is forced to be active, and messages that only the
  * other one had are published again, each once.
+ *
+ * @module-tag integration
  */
 import { readFile } from 'node:fs/promises';
 import type { MqttClient } from 'mqtt';
@@ -19,7 +21,7 @@ async function client(pair: PairUnderTest, clientId: string): Promise<MqttClient
 
 test(
   'force-active says what is missing; what the other server had taken alone is listed, shown without control characters, and published again once (Force, Tail)',
-  { tags: ['slow'] },
+  { tags: ['long'] },
   async () => {
     const { pair, active, passive } = await protectedPair();
     const publisher = await client(pair, 'meter');

@@ -14,7 +14,7 @@
  */
 import { randomBytes } from 'node:crypto';
 import { crc32 } from 'node:zlib';
-import { z } from 'zod';
+import * as z from 'zod';
 import { ByteReader, ByteWriter } from '../../base/index.ts';
 import { claimId, epoch, seq } from '../../core/pair/index.ts';
 import type { Position } from '../../core/replication/index.ts';

@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { isCovered, isMatched, isOverlap, levelsOf } from '../../../src/core/access/filters.ts';
 import { matches } from '../../../src/core/broker/index.ts';
+import { forms } from '../../forms.ts';
 
 /**
  * One more name and one more level than the filters have, and names that start with $. These cover all
@@ -33,26 +34,36 @@ test('a topic is matched by a filter as the broker matches it', () => {
   );
 });
 
-test('a filter is covered by others when, and only when, each topic that it matches is matched by one of them', () => {
-  fc.assert(
-    fc.property(filter, fc.array(filter, { maxLength: 5 }), (one, others) => {
-      const isAll = matched(one).every((topic) => others.some((other) => matches(other, topic)));
-      expect(isCovered(levelsOf(one), others.map(levelsOf))).toBe(isAll);
-    }),
-    { numRuns: 5000 },
+for (const { count, tags } of forms(1000, 5000))
+  test(
+    `a filter is covered by others when, and only when, each topic that it matches is matched by one of them, in ${count} cases`,
+    { tags },
+    () => {
+      fc.assert(
+        fc.property(filter, fc.array(filter, { maxLength: 5 }), (one, others) => {
+          const isAll = matched(one).every((topic) => others.some((other) => matches(other, topic)));
+          expect(isCovered(levelsOf(one), others.map(levelsOf))).toBe(isAll);
+        }),
+        { numRuns: count },
+      );
+    },
   );
-});
 
-test('two filters overlap when, and only when, there is a topic that both match', () => {
-  fc.assert(
-    fc.property(filter, filter, (one, other) => {
-      const isCommon = matched(one).some((topic) => matches(other, topic));
-      expect(isOverlap(levelsOf(one), levelsOf(other))).toBe(isCommon);
-      expect(isOverlap(levelsOf(other), levelsOf(one))).toBe(isCommon);
-    }),
-    { numRuns: 5000 },
+for (const { count, tags } of forms(1000, 5000))
+  test(
+    `two filters overlap when, and only when, there is a topic that both match, in ${count} cases`,
+    { tags },
+    () => {
+      fc.assert(
+        fc.property(filter, filter, (one, other) => {
+          const isCommon = matched(one).some((topic) => matches(other, topic));
+          expect(isOverlap(levelsOf(one), levelsOf(other))).toBe(isCommon);
+          expect(isOverlap(levelsOf(other), levelsOf(one))).toBe(isCommon);
+        }),
+        { numRuns: count },
+      );
+    },
   );
-});
 
 test.each([
   ['a/#', ['a', 'a/+/#'], true],

@@ -3,7 +3,7 @@
  * settings in JSON.
  */
 import { KeeperArbiter } from '../../../src/io/arbitration/index.ts';
-import { keeperFromSource, type Timing } from './share-fixture.ts';
+import { builtKeeper, type Timing } from './share-fixture.ts';
 
 export type BrokerSettings = Readonly<{ lockFile: string; storeDirectory: string; timing: Timing }>;
 
@@ -15,7 +15,7 @@ const arbiter = new KeeperArbiter({
   ...settings,
   lock: { kind: 'share', file: settings.lockFile },
   server: 'primary',
-  program: keeperFromSource(),
+  program: builtKeeper(),
   events: { lockLost: () => say('lost') },
   log: { say: () => undefined },
 });

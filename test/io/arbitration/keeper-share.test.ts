@@ -55,28 +55,31 @@ test('a lock file that was made too narrow is mended by its owner (REASONS M7)',
   expect(((await stat(fixture.lockFile)).mode & 0o777).toString(8)).toBe('660');
 });
 
-test('a right that is missing is said with file and user before the lock is needed, and never counts as no mark (REASONS M1, M7)', async () => {
-  const fixture = await setUp();
-  // Root ignores permissions, so the keeper runs as another user.
-  const isRoot = process.getuid?.() === 0;
-  const prefix = isRoot ? ['setpriv', '--reuid', '65534', '--regid', '65534', '--clear-groups'] : [];
-  for (const directory of [fixture.directory, dirname(fixture.lockFile), fixture.storeDirectory('primary')])
-    await chmod(directory, 0o777);
-  await writeFile(fixture.lockFile, '');
-  await chmod(fixture.lockFile, isRoot ? 0o644 : 0o444);
-  const primary = fixture.arbiter('primary', still, prefix);
+test.runIf(process.getuid?.() === 0)(
+  'a right that is missing is said with file and user before the lock is needed, and never counts as no mark (REASONS M1, M7)',
+  { tags: ['integration'] },
+  async () => {
+    const fixture = await setUp();
+    // The keeper runs as another user, because it would correct the permissions of its own files.
+    const prefix = ['setpriv', '--reuid', '65534', '--regid', '65534', '--clear-groups'];
+    for (const directory of [fixture.directory, dirname(fixture.lockFile), fixture.storeDirectory('primary')])
+      await chmod(directory, 0o777);
+    await writeFile(fixture.lockFile, '');
+    await chmod(fixture.lockFile, 0o644);
+    const primary = fixture.arbiter('primary', still, prefix);
 
-  const why = expect.stringMatching(
-    /this server's user \(uid \d+\) has no permission to read and write \S+lock\.lck \(EACCES\)/,
-  ) as string;
-  expect(await primary.read()).toEqual({ kind: 'unreachable', why });
-  expect(await primary.lock(0)).toEqual({ kind: 'unreachable', why });
-  expect(fixture.lines.filter(({ code }) => code === 'LS_LOCK_UNREACHABLE')).toHaveLength(1);
-  expect(await readFile(fixture.lockFile, 'utf8')).toBe('');
+    const why = expect.stringMatching(
+      /this server's user \(uid \d+\) has no permission to read and write \S+lock\.lck \(EACCES\)/,
+    ) as string;
+    expect(await primary.read()).toEqual({ kind: 'unreachable', why });
+    expect(await primary.lock(0)).toEqual({ kind: 'unreachable', why });
+    expect(fixture.lines.filter(({ code }) => code === 'LS_LOCK_UNREACHABLE')).toHaveLength(1);
+    expect(await readFile(fixture.lockFile, 'utf8')).toBe('');
 
-  await chmod(fixture.lockFile, 0o666);
-  await held(primary);
-});
+    await chmod(fixture.lockFile, 0o666);
+    await held(primary);
+  },
+);
 
 test('a mount is known by its device: NFS and SMB are read past their caches, and an option that keeps locks on this machine is found (§2 Write)', () => {
   const table = [

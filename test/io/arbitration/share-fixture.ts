@@ -2,20 +2,14 @@
 import { mkdir, mkdtemp, open, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import type { Clock, Log, LogLine } from '../../../src/base/index.ts';
 import type { ServerName } from '../../../src/core/pair/index.ts';
 import { COPY_BYTES } from '../../../src/core/pair/record.ts';
 import { KeeperArbiter } from '../../../src/io/arbitration/index.ts';
 import { paced } from '../../pace.ts';
+import { built } from '../../built.ts';
 
-/** The keeper from the sources of this checkout. */
-export const keeperFromSource = (): string[] => [
-  process.execPath,
-  '--import',
-  'tsx',
-  fileURLToPath(new URL('../../../src/io/arbitration/keeper-main.ts', import.meta.url)),
-];
+export const builtKeeper = (): string[] => [process.execPath, built('keeper-main')];
 
 export const realClock: Clock = {
   now: () => performance.now(),
@@ -67,7 +61,7 @@ export class ShareFixture {
       lock: { kind: 'share', file: this.lockFile },
       storeDirectory: this.storeDirectory(server),
       timing,
-      program: [...prefix, ...keeperFromSource()],
+      program: [...prefix, ...builtKeeper()],
       events: {
         lockLost: (why) => this.#tellLost(server, why),
         lockMoved: () => void this.moved.push(server),

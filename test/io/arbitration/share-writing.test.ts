@@ -22,6 +22,7 @@ const hasMounts = spawnSync('unshare', ['--mount', 'true']).status === 0;
 
 test.runIf(hasMounts)(
   'a share that is mounted read-only is not to be written, and the sentence names it',
+  { tags: ['integration'] },
   async () => {
     const directory = await freshDirectory();
     const script = `mount --bind "$1" "$1" && mount -o remount,bind,ro "$1" && shift && exec "$@"`;

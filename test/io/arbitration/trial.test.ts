@@ -5,16 +5,11 @@
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
 import { Trial } from '../../../src/io/arbitration/index.ts';
+import { built } from '../../built.ts';
 
-const PROGRAM = [
-  process.execPath,
-  '--import',
-  'tsx',
-  fileURLToPath(new URL('../../../src/io/arbitration/trial-main.ts', import.meta.url)),
-];
+const PROGRAM = [process.execPath, built('trial-main')];
 
 function directory(): string {
   const path = mkdtempSync(join(tmpdir(), 'lockstep-trial-'));

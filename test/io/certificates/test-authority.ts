@@ -1,13 +1,11 @@
-/**
- * Test certificates, created with openssl (Debian package openssl) in a directory that is removed after the
- * test.
- */
-import { execFileSync } from 'node:child_process';
-import { X509Certificate } from 'node:crypto';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+/** Test certificates, in a directory that is removed after the test. */
+import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
+import { newAuthority } from '../../../src/io/certificates/index.ts';
+import { extension, newKey, sequence, signed, subjectNames } from '../../../src/io/certificates/x509.ts';
 
 export type Issued = Readonly<{ certificateFile: string; keyFile: string; cert: Buffer; key: Buffer }>;
 
@@ -17,35 +15,23 @@ export type Wish = Readonly<{
   /** Negative for an expired certificate. */
   days?: number;
   passphrase?: string;
-  /** Further parts of the subject, for example `/CN=second`. */
-  moreSubject?: string;
+  /** Further common names of the subject. */
+  moreNames?: readonly string[];
 }>;
-
-const NEW_KEY = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256'];
 
 export class TestAuthority {
   readonly directory: string;
   readonly certificateFile: string;
   readonly certificate: Buffer;
+  readonly #issuer: Readonly<{ issuer: string; signer: string }>;
 
   private constructor(directory: string, name: string) {
+    const { certificate, key } = newAuthority(name);
     this.directory = directory;
     this.certificateFile = join(directory, 'authority.crt');
-    this.#openssl(
-      'req',
-      '-x509',
-      ...NEW_KEY,
-      '-nodes',
-      '-subj',
-      `/CN=${name}`,
-      '-days',
-      '30',
-      '-keyout',
-      'authority.key',
-      '-out',
-      'authority.crt',
-    );
-    this.certificate = readFileSync(this.certificateFile);
+    this.certificate = Buffer.from(certificate);
+    this.#issuer = { issuer: name, signer: key };
+    writeFileSync(this.certificateFile, certificate);
   }
 
   /** Removed at the end of the current test. */
@@ -77,57 +63,12 @@ export class TestAuthority {
   }
 
   /** Creates a certificate with `commonName`, in `<file>.crt` and `<file>.key`. */
-  issue(
-    commonName: string,
-    { names = [], days = 30, passphrase, moreSubject = '' }: Wish = {},
-    file = commonName,
-  ): Issued {
-    const guard = passphrase === undefined ? ['-nodes'] : ['-passout', `pass:${passphrase}`];
-    this.#openssl(
-      'req',
-      ...NEW_KEY,
-      ...guard,
-      '-subj',
-      `/CN=${commonName}${moreSubject}`,
-      '-keyout',
-      `${file}.key`,
-      '-out',
-      'request.csr',
-    );
-    const signer = ['-CA', 'authority.crt', '-CAkey', 'authority.key', '-CAcreateserial'];
-    const extensions = names.length === 0 ? [] : ['-extfile', 'names.ext'];
-    if (names.length > 0)
-      writeFileSync(join(this.directory, 'names.ext'), `subjectAltName=${names.join(',')}\n`);
-    this.#openssl(
-      'x509',
-      '-req',
-      '-in',
-      'request.csr',
-      ...signer,
-      ...extensions,
-      '-days',
-      String(days),
-      '-out',
-      `${file}.crt`,
-    );
-    return this.#issued(file);
+  issue(commonName: string, wish: Wish = {}, file = commonName): Issued {
+    return this.#written(file, commonName, wish, false);
   }
 
-  /** Self-signed. */
   selfSigned(commonName: string): Issued {
-    const files = ['-keyout', 'self-signed.key', '-out', 'self-signed.crt'];
-    this.#openssl(
-      'req',
-      '-x509',
-      ...NEW_KEY,
-      '-nodes',
-      '-subj',
-      `/CN=${commonName}`,
-      '-days',
-      '30',
-      ...files,
-    );
-    return this.#issued('self-signed');
+    return this.#written('self-signed', commonName, {}, true);
   }
 
   /** For servers on loopback. */
@@ -135,15 +76,30 @@ export class TestAuthority {
     return this.issue(commonName, { names: ['DNS:localhost', 'IP:127.0.0.1', 'IP:::1'], ...more });
   }
 
-  #issued(file: string): Issued {
+  #written(file: string, commonName: string, wish: Wish, isSelfSigned: boolean): Issued {
+    const { names = [], days = 30, passphrase, moreNames = [] } = wish;
+    const { key: plain, publicKey } = newKey();
+    const hosts = names.map((name) => name.replace(/^(DNS|IP):/, ''));
+    const cert = signed({
+      ...(isSelfSigned ? { issuer: commonName, signer: plain } : this.#issuer),
+      subject: [commonName, ...moreNames],
+      extensions: [
+        extension('basicConstraints', sequence()),
+        ...(hosts.length > 0 ? [subjectNames(hosts)] : []),
+      ],
+      days,
+      publicKey,
+    });
+    const key =
+      passphrase === undefined
+        ? plain
+        : createPrivateKey(plain).export({ type: 'pkcs8', format: 'pem', cipher: 'aes-256-cbc', passphrase });
     const [certificateFile, keyFile] = [
       join(this.directory, `${file}.crt`),
       join(this.directory, `${file}.key`),
     ];
-    return { certificateFile, keyFile, cert: readFileSync(certificateFile), key: readFileSync(keyFile) };
-  }
-
-  #openssl(...words: readonly string[]): void {
-    execFileSync('openssl', words, { cwd: this.directory, stdio: 'pipe' });
+    writeFileSync(certificateFile, cert);
+    writeFileSync(keyFile, key, { mode: 0o600 });
+    return { certificateFile, keyFile, cert: Buffer.from(cert), key: Buffer.from(key) };
   }
 }

@@ -3,11 +3,11 @@ import { createHash } from 'node:crypto';
 import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
 import { ReadingThread, Reads } from '../../../src/io/folders/index.ts';
+import { built } from '../../built.ts';
 
-const SCRIPT = fileURLToPath(new URL('./reading-main.mjs', import.meta.url));
+const SCRIPT = built('reading-main');
 const MANY = 450;
 
 const readers = {

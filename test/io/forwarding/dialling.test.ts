@@ -91,34 +91,38 @@ test('a certificate that has expired, is for another name or from an unknown aut
   expect((await dialled(`mqtts://localhost:${plain}`, { caFile })).result).toMatchObject({ kind: 'setUp' });
 });
 
-test("a broker refuses this server's certificate, and accepts it as soon as the file is replaced", async () => {
-  const authority = TestAuthority.create();
-  const server = authority.issueLocal();
-  const port = await freePort();
-  // Node's own server does not say why it closes a connection.
-  const broker = spawn('openssl', [
-    ...['s_server', '-accept', `127.0.0.1:${port}`, '-quiet', '-Verify', '1', '-verify_return_error'],
-    ...['-cert', server.certificateFile, '-key', server.keyFile, '-CAfile', authority.certificateFile],
-  ]);
-  onTestFinished(() => void broker.kill());
-  await expect.poll(() => forwarding.reach(targetAt(`mqtts://127.0.0.1:${port}`))).toBe(null);
-  const { certificateFile, keyFile } = TestAuthority.create('unknown').issue('pair');
-  const dial = async (): Promise<unknown> =>
-    (
-      await dialled(`mqtts://localhost:${port}`, {
-        caFile: authority.certificateFile,
-        certificateFile,
-        keyFile,
-      })
-    ).result;
-  const refused = { kind: 'setUp', why: containing('refuses the certificate of this server') };
-  expect(await dial()).toMatchObject(refused);
-  const good = authority.issue('pair');
-  copyFileSync(good.certificateFile, certificateFile);
-  expect(await dial()).toMatchObject({ kind: 'setUp', why: containing("can't be used together") });
-  copyFileSync(good.keyFile, keyFile);
-  expect(await dial()).toMatchObject({ transport: 'tls' });
-});
+test(
+  "a broker refuses this server's certificate, and accepts it as soon as the file is replaced",
+  { tags: ['integration'] },
+  async () => {
+    const authority = TestAuthority.create();
+    const server = authority.issueLocal();
+    const port = await freePort();
+    // Node's own server does not say why it closes a connection.
+    const broker = spawn('openssl', [
+      ...['s_server', '-accept', `127.0.0.1:${port}`, '-quiet', '-Verify', '1', '-verify_return_error'],
+      ...['-cert', server.certificateFile, '-key', server.keyFile, '-CAfile', authority.certificateFile],
+    ]);
+    onTestFinished(() => void broker.kill());
+    await expect.poll(() => forwarding.reach(targetAt(`mqtts://127.0.0.1:${port}`))).toBe(null);
+    const { certificateFile, keyFile } = TestAuthority.create('unknown').issue('pair');
+    const dial = async (): Promise<unknown> =>
+      (
+        await dialled(`mqtts://localhost:${port}`, {
+          caFile: authority.certificateFile,
+          certificateFile,
+          keyFile,
+        })
+      ).result;
+    const refused = { kind: 'setUp', why: containing('refuses the certificate of this server') };
+    expect(await dial()).toMatchObject(refused);
+    const good = authority.issue('pair');
+    copyFileSync(good.certificateFile, certificateFile);
+    expect(await dial()).toMatchObject({ kind: 'setUp', why: containing("can't be used together") });
+    copyFileSync(good.keyFile, keyFile);
+    expect(await dial()).toMatchObject({ transport: 'tls' });
+  },
+);
 
 test('a file is missing, nothing listens, or nobody answers', async () => {
   const port = await freePort();

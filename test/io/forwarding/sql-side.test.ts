@@ -1,6 +1,8 @@
 /**
  * Messages become rows of a real PostgreSQL, each once, and errors show who has to act. Source:
  * ports/forwarding.ts.
+ *
+ * @module-tag integration
  */
 import { execFileSync } from 'node:child_process';
 import { chmodSync, copyFileSync } from 'node:fs';

@@ -2,8 +2,7 @@
  * The result of a message by e-mail or HTTP: sent, to be retried, or permanently refused. With real servers
  * on loopback. Source: src/ports/messenger.ts.
  */
-import { execFileSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { createServer as createHttps } from 'node:https';
 import type { AddressInfo } from 'node:net';
@@ -119,18 +118,15 @@ test('a mail server that asks for a login is tried again, and is greeted with a 
 });
 
 test('a password file may be saved by Windows, and an authority of the company signs for the mail server', async () => {
-  const directory = mkdtempSync(join(tmpdir(), 'lockstep-mail-'));
-  onTestFinished(() => rmSync(directory, { recursive: true }));
-  const words =
-    'req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2 -subj /CN=mail -addext subjectAltName=IP:127.0.0.1 -keyout key -out crt';
-  execFileSync('openssl', words.split(' '), { cwd: directory, stdio: 'pipe' });
-  const [caFile, passwordFile] = [join(directory, 'crt'), join(directory, 'password')];
+  const authority = TestAuthority.create();
+  const { cert, key } = authority.issueLocal();
+  const [caFile, passwordFile] = [authority.certificateFile, join(authority.directory, 'password')];
   writeFileSync(passwordFile, Buffer.from('\ufeffgeheim ü \r\n', 'utf16le'));
   const said: unknown[] = [];
   const { port, mails } = await mailbox({
     disabledCommands: [],
-    key: readFileSync(join(directory, 'key')),
-    cert: readFileSync(caFile),
+    key,
+    cert,
     onAuth: ({ password }, _session, answer) => {
       said.push(password);
       answer(null, { user: 'ann' });

@@ -1,6 +1,8 @@
 /**
  * Certificate files as authorities deliver them: in any encoding and order, or with small errors. Source: RFC
  * 7468, RFC 8446 §4.4.2.
+ *
+ * @module-tag integration
  */
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';

@@ -47,25 +47,29 @@ async function isCutOff(port: PortUnderTest, tls: Parameters<PortUnderTest['carr
 }
 
 describe('the certificate of the server', () => {
-  test('a client that does not trust it goes, with a warning that says why, and others are served', async () => {
-    const port = await openPort(TLS);
-    const stranger = TestAuthority.create('somebody else');
-    // Node's own client gives no reason when it disconnects, but this one does.
-    const words = [
-      's_client',
-      '-connect',
-      `127.0.0.1:${port.port}`,
-      '-verify_return_error',
-      '-CAfile',
-      stranger.certificateFile,
-    ];
-    const client = spawn('openssl', words, { stdio: ['ignore', 'ignore', 'ignore'] });
-    expect(await once(client, 'close')).not.toEqual([0, null]);
-    await until(() => codes(port).length > 0);
-    expect(said(port, 'LS_TLS_HANDSHAKE')).toContain("does not trust this server's certificate");
-    const { one } = await port.met();
-    expect(one.stream.remote).toMatch(/^127\.0\.0\.1:\d+$/);
-  });
+  test(
+    'a client that does not trust it goes, with a warning that says why, and others are served',
+    { tags: ['integration'] },
+    async () => {
+      const port = await openPort(TLS);
+      const stranger = TestAuthority.create('somebody else');
+      // Node's own client gives no reason when it disconnects, but this one does.
+      const words = [
+        's_client',
+        '-connect',
+        `127.0.0.1:${port.port}`,
+        '-verify_return_error',
+        '-CAfile',
+        stranger.certificateFile,
+      ];
+      const client = spawn('openssl', words, { stdio: ['ignore', 'ignore', 'ignore'] });
+      expect(await once(client, 'close')).not.toEqual([0, null]);
+      await until(() => codes(port).length > 0);
+      expect(said(port, 'LS_TLS_HANDSHAKE')).toContain("does not trust this server's certificate");
+      const { one } = await port.met();
+      expect(one.stream.remote).toMatch(/^127\.0\.0\.1:\d+$/);
+    },
+  );
 
   test('one that has expired is shown, with a warning, and clients refuse it', async () => {
     const authority = TestAuthority.create();
@@ -202,7 +206,7 @@ describe('certificates of clients', () => {
   test('one with two common names is good, and names nobody', async () => {
     const { clients, port } = await wanting('required');
     const accepted = port.next();
-    await port.client(clients.issue('pump-7', { moreSubject: '/CN=admin' }));
+    await port.client(clients.issue('pump-7', { moreNames: ['admin'] }));
     expect((await accepted).stream.certificateName).toBe(null);
   });
 

@@ -1,13 +1,16 @@
-/** A floating IP address between two machines on one switch. Source: docs/SERVICES.md. */
+/**
+ * A floating IP address between two machines on one switch. Source: docs/SERVICES.md.
+ *
+ * @module-tag integration
+ */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
 import { WardenPrograms } from '../../../src/io/programs/index.ts';
 import { ownNetwork, type Machine } from './own-network.ts';
+import { built } from '../../built.ts';
 
-const WARDEN = fileURLToPath(new URL('../../../src/io/programs/warden-main.ts', import.meta.url));
 const isRoot = process.getuid?.() === 0;
 
 /** `without`: a program that is missing on this machine. */
@@ -31,7 +34,7 @@ async function server(machine: Machine, address: string, without = 'nothing') {
       ...machine.inside,
       ...['sh', '-c', `echo $$ > "$0"; exec "$@"`, pidFile],
       ...['env', `PATH=${directory}:${process.env['PATH'] ?? ''}`],
-      ...[process.execPath, '--import', 'tsx', WARDEN],
+      ...[process.execPath, built('warden-main')],
     ],
   });
   onTestFinished(() => programs.close());

@@ -2,25 +2,31 @@
  * Programs that the server runs, with a real warden and real processes: none of them survives. Source:
  * ports/programs.ts, docs/SERVICES.md.
  */
-import { execFileSync, spawnSync } from 'node:child_process';
-import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import {
+  chmodSync,
+  existsSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
 import type { Program } from '../../../src/ports/index.ts';
 import { WardenPrograms } from '../../../src/io/programs/index.ts';
+import { built } from '../../built.ts';
 
 /** Writes its process ID to that file. */
-const wardenFromSource = (pidFile: string): string[] => [
+const builtWarden = (pidFile: string): string[] => [
   '/bin/sh',
   '-c',
   'echo $$ > "$0"; exec "$@"',
   pidFile,
   process.execPath,
-  '--import',
-  'tsx',
-  fileURLToPath(new URL('../../../src/io/programs/warden-main.ts', import.meta.url)),
+  built('warden-main'),
 ];
 
 /** Returns a warden that is ready, and its events in order. */
@@ -50,7 +56,7 @@ async function rig(around: (directory: string) => readonly string[] = () => []) 
     const programs = new WardenPrograms({
       directory: join(directory, 'services'),
       silenceMsMax: 20_000,
-      program: [...around(directory), ...wardenFromSource(pidFile)],
+      program: [...around(directory), ...builtWarden(pidFile)],
     });
     onTestFinished(() => programs.close());
     programs.open(
@@ -101,10 +107,14 @@ setsid ${SLEEP} &
 echo "token $LOCKSTEP_TOKEN"
 while :; do sleep 0.1; done`;
 
-const daemons = (): string[] => {
-  const { stdout } = spawnSync('pgrep', ['-f', SLEEP], { encoding: 'utf8' });
-  return stdout.split('\n').filter((line) => line !== '');
-};
+const daemons = (): string[] =>
+  readdirSync('/proc').filter((pid) => {
+    try {
+      return readFileSync(`/proc/${pid}/cmdline`, 'utf8').replaceAll('\0', ' ').includes(SLEEP);
+    } catch {
+      return false;
+    }
+  });
 
 test('a program that takes no SIGTERM is killed after its time, with a daemon that has left it', async () => {
   const { programs, comes, script } = await rig();
@@ -162,24 +172,28 @@ const instead =
     return ['/usr/bin/env', `PATH=${directory}:${process.env['PATH'] ?? ''}`];
   };
 
-test('a program hears every signal, though the unshare and the shell before it ignore some', async () => {
-  const unshare = execFileSync('which', ['unshare'], { encoding: 'utf8' }).trim();
-  const { programs, comes, script, told } = await rig(
-    instead('unshare', `trap '' TERM INT QUIT HUP; exec ${unshare} "$@"`),
-  );
-  expect(told[0]).toBe('ready ');
-  const text = ['TERM', 'INT', 'QUIT', 'HUP']
-    .map((signal) => `trap 'echo heard ${signal}' ${signal}; kill -${signal} $$`)
-    .join('\n');
-  programs.begin(program('a', [script('kind', text)]));
-  await comes(/^ended/);
-  expect(told.filter((line) => line.startsWith('said'))).toEqual([
-    'said a heard TERM',
-    'said a heard INT',
-    'said a heard QUIT',
-    'said a heard HUP',
-  ]);
-});
+test(
+  'a program hears every signal, though the unshare and the shell before it ignore some',
+  { tags: ['integration'] },
+  async () => {
+    const unshare = execFileSync('which', ['unshare'], { encoding: 'utf8' }).trim();
+    const { programs, comes, script, told } = await rig(
+      instead('unshare', `trap '' TERM INT QUIT HUP; exec ${unshare} "$@"`),
+    );
+    expect(told[0]).toBe('ready ');
+    const text = ['TERM', 'INT', 'QUIT', 'HUP']
+      .map((signal) => `trap 'echo heard ${signal}' ${signal}; kill -${signal} $$`)
+      .join('\n');
+    programs.begin(program('a', [script('kind', text)]));
+    await comes(/^ended/);
+    expect(told.filter((line) => line.startsWith('said'))).toEqual([
+      'said a heard TERM',
+      'said a heard INT',
+      'said a heard QUIT',
+      'said a heard HUP',
+    ]);
+  },
+);
 
 test('programs end when their time is over, whatever the server does', async () => {
   const { programs, comes, script } = await rig();

@@ -1,6 +1,8 @@
 /**
  * Services on one of many servers, with real PostgreSQL and MariaDB, and requirements for every registry.
  * Source: ports/registry.ts, docs/SERVICES.md.
+ *
+ * @module-tag integration
  */
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -401,25 +403,29 @@ test('a server that a restored database does not know writes itself down again, 
     expect((await late.read()).get('scan')).toMatchObject({ owner: 'early' });
   }));
 
-test('a database that comes back empty gets its tables again, and each service runs again, once', () =>
-  overEach(async (database) => {
-    const members = new Members(database);
-    for (const name of ['a', 'b']) members.start(name);
-    // A server that has never read the registry can't know that it has returned empty.
-    await members.until(
-      'all run, and all know it',
-      () => members.running.size === SERVICES.length && members.allKnow,
-    );
-    for (const loss of ['drop table service_status, server_registry', 'delete from service_status']) {
-      const turns = members.turns.length;
-      await database.run(loss);
+test(
+  'a database that comes back empty gets its tables again, and each service runs again, once',
+  { tags: ['long'] },
+  () =>
+    overEach(async (database) => {
+      const members = new Members(database);
+      for (const name of ['a', 'b']) members.start(name);
+      // A server that has never read the registry can't know that it has returned empty.
       await members.until(
-        `all run again after: ${loss}`,
-        () => members.turns.length >= turns + SERVICES.length && members.running.size === SERVICES.length,
+        'all run, and all know it',
+        () => members.running.size === SERVICES.length && members.allKnow,
       );
-    }
-    members.checkTurns();
-  }));
+      for (const loss of ['drop table service_status, server_registry', 'delete from service_status']) {
+        const turns = members.turns.length;
+        await database.run(loss);
+        await members.until(
+          `all run again after: ${loss}`,
+          () => members.turns.length >= turns + SERVICES.length && members.running.size === SERVICES.length,
+        );
+      }
+      members.checkTurns();
+    }),
+);
 
 test('PostgreSQL gets the password of passwordFile; one in the address counts first', async () => {
   const database = await ownDatabase();

@@ -9,12 +9,12 @@ import fs from 'node:fs/promises';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { NodeScrypt } from '../../../src/io/passwords/index.ts';
 import * as door from '../../../src/io/side/index.ts';
+import { built } from '../../built.ts';
 
-const SCRIPT = fileURLToPath(new URL('./side-main.mjs', import.meta.url));
+const SCRIPT = built('side-main');
 /** More than Node's number of threads. */
 const HANGING = 9;
 

@@ -226,6 +226,7 @@ const canMount = spawnSync('unshare', ['--mount', 'true']).status === 0;
 
 test.runIf(canMount)(
   'what a claim writes has its place: it can be written when the disk has no byte left (Claim)',
+  { tags: ['integration'] },
   async () => {
     const path = await freshDirectory();
     const mounted = `mount -t tmpfs -o size=8m small '${path}' && exec "$0" "$@"`;

@@ -57,7 +57,8 @@ test('what else lies in the directory of the stores keeps its permissions, and s
   expect(open.sort()).toEqual(['.', 'share', 'share/report.sh']);
 });
 
-test('a log is private; what its owner gave to a group it keeps, also when it is rotated', async () => {
+/** Returns the path of a new log, and a function that writes a line and returns the file's permissions. */
+async function newLog() {
   withUmask(0o022);
   const path = join(await freshDirectory(), 'logs/server.log');
   const written = async (line: string): Promise<number> => {
@@ -71,6 +72,11 @@ test('a log is private; what its owner gave to a group it keeps, also when it is
     await new Promise<void>((settle) => void file.end(settle));
     return (await stat(path)).mode & 0o777;
   };
+  return { path, written };
+}
+
+test('a log is private; what its owner gave to a group it keeps, also when it is rotated', async () => {
+  const { path, written } = await newLog();
   expect(await written('one\n')).toBe(0o600);
   await chmod(path, 0o644);
   await appendFile(path, 'of an earlier release\n');
@@ -78,8 +84,17 @@ test('a log is private; what its owner gave to a group it keeps, also when it is
   await chmod(path, 0o640);
   expect(await written('three and more\n')).toBe(0o640);
   expect((await stat(`${path}.1`)).mode & 0o777).toBe(0o640);
-  if (process.getuid?.() !== 0) return;
-  await chown(path, 0, 4);
-  expect(await written('once more\n')).toBe(0o640);
-  expect((await stat(path)).gid).toBe(4);
 });
+
+test.runIf(process.getuid?.() === 0)(
+  'a log keeps its group when it is rotated',
+  { tags: ['integration'] },
+  async () => {
+    const { path, written } = await newLog();
+    await written('the first line\n');
+    await chmod(path, 0o640);
+    await chown(path, 0, 4);
+    expect(await written('once more\n')).toBe(0o640);
+    expect((await stat(path)).gid).toBe(4);
+  },
+);

@@ -173,6 +173,7 @@ test('a pair is refused if its key has the wrong form, or if the witness is full
 
 test.runIf(process.getuid?.() === 0)(
   'what root adds belongs to the owner of the directory, and to nobody else',
+  { tags: ['integration'] },
   async () => {
     const directory = join((await setUp()).home, 'owned');
     await mkdir(directory);

@@ -9,6 +9,7 @@ import { RegisteredServices } from '../../../src/runtime/services/registered.ts'
 import { LocalClock } from '../../../src/simulator/time/local-clock.ts';
 import { SimClock } from '../../../src/simulator/time/sim-clock.ts';
 import { SimRandom } from '../../../src/simulator/time/sim-random.ts';
+import { forms } from '../../forms.ts';
 
 const [HEARTBEAT_MS, LEASE_MS] = [3_000, 15_000] as const;
 const NAMES = ['a', 'b', 'c', 'd', 'e'] as const;
@@ -149,15 +150,20 @@ class World {
   }
 }
 
-test('a service is never on two servers, its tokens only rise, and one has it when all is well', async () => {
-  for (let seed = 1; seed <= 40; seed += 1) {
-    const world = new World(seed);
-    await world.misfortunes(HOUR_MS);
-    await world.clock.run(120_000);
-    expect(world.overlaps, `seed ${seed}`).toEqual([]);
-    for (const service of SERVICES) expect(world.owners(service), `seed ${seed}`).toHaveLength(1);
-  }
-});
+for (const { count, tags } of forms(10, 40))
+  test(
+    `a service is never on two servers, its tokens only rise, and one has it when all is well, in ${count} seeds`,
+    { tags },
+    async () => {
+      for (let seed = 1; seed <= count; seed += 1) {
+        const world = new World(seed);
+        await world.misfortunes(HOUR_MS);
+        await world.clock.run(120_000);
+        expect(world.overlaps, `seed ${seed}`).toEqual([]);
+        for (const service of SERVICES) expect(world.owners(service), `seed ${seed}`).toHaveLength(1);
+      }
+    },
+  );
 
 test('a registry that comes back empty, at any moment, gives a service to no second server', async () => {
   for (let seed = 1; seed <= 40; seed += 1) {

@@ -6,18 +6,24 @@ import { expect, test } from 'vitest';
 import { endMsMax, Roster, type Services, type Situation } from '../../../src/core/services/index.ts';
 import { loneRunner } from './lone-runner.ts';
 import { LEASE_MS, plainService, ServiceWorld } from './service-world.ts';
+import { forms } from '../../forms.ts';
 
 const SEEDS = 60;
 
-test('a service never runs on both servers, whatever befalls them; and it runs on one again when all is well', async () => {
-  for (let seed = 1; seed <= SEEDS; seed += 1) {
-    const world = new ServiceWorld(seed);
-    await world.misfortunes(300_000);
-    expect(world.overlaps, `seed ${seed}`).toEqual([]);
-    expect(await world.rests(60_000), `seed ${seed}`).toHaveLength(1);
-    expect(world.overlaps, `seed ${seed}`).toEqual([]);
-  }
-});
+for (const { count, tags } of forms(15, SEEDS))
+  test(
+    `a service never runs on both servers, whatever befalls them; and it runs on one again when all is well, in ${count} seeds`,
+    { tags },
+    async () => {
+      for (let seed = 1; seed <= count; seed += 1) {
+        const world = new ServiceWorld(seed);
+        await world.misfortunes(300_000);
+        expect(world.overlaps, `seed ${seed}`).toEqual([]);
+        expect(await world.rests(60_000), `seed ${seed}`).toHaveLength(1);
+        expect(world.overlaps, `seed ${seed}`).toEqual([]);
+      }
+    },
+  );
 
 test('a server that waits for less than the lease of the other one is found out', async () => {
   let found = 0;

@@ -133,7 +133,7 @@ test('however many orders come, the log still knows who serves', async () => {
     // It sends no more at a time than a disk can handle quickly.
     if (at % 800 !== 0) return;
     const written = (): Promise<string> => readFile(join(directory, 'events.log'), 'utf8').catch(() => '');
-    while (!(await written()).includes(`"at":${at},`)) await new Promise(setImmediate);
+    await expect.poll(async () => (await written()).includes(`"at":${at},`)).toBe(true);
   };
   const state = { present: 'STANDALONE', previous: 'WAITING', why: 'claim made, no peer' };
   await tell(1_000, { type: 'server', fields: { what: 'started', version: '1', why: '' } });

@@ -4,7 +4,6 @@
  */
 import { chmod, mkdir, readdir, readFile, stat, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
 import { openAdmin } from '../../../src/admin/index.ts';
 import {
@@ -26,6 +25,7 @@ import {
 import { adminOptions, type Acts } from '../../admin/admin-rig.ts';
 import { scratch } from '../../scratch.ts';
 import { Ordered } from '../orders/given.ts';
+import { built } from '../../built.ts';
 
 type Server = 'primary' | 'secondary';
 
@@ -122,7 +122,7 @@ test('two people save at once: the second is refused with the values of the firs
 
 test('a server changes its file in a thread, which also says why it did not', async () => {
   const pair = await newPair();
-  const script = fileURLToPath(new URL('./profile-main.mjs', import.meta.url));
+  const script = built('profile-main');
   const file = new ProfileThread(pair.request('primary'), script);
   const { hash } = await file.draft([]);
   const changes = [{ key: 'log.level', value: 'debug' }];

@@ -5,6 +5,7 @@
 import { expect, test } from 'vitest';
 import type { SimFolder } from './sim-folder.ts';
 import { FolderWorld, type Planted } from './world.ts';
+import { forms } from '../../forms.ts';
 
 const SEEDS = Number(process.env.SEEDS ?? 60);
 const STEPS = 60;
@@ -43,20 +44,25 @@ async function run(seed: number, planted: Planted = {}): Promise<FolderWorld> {
   return world;
 }
 
-test(`in ${SEEDS} runs with crashes at any step a folder is whole or does not say so, and in the end both are alike`, async () => {
-  let [generations, takeovers] = [0, 0];
-  for (let seed = 1; seed <= SEEDS; seed += 1) {
-    const world = await run(seed);
-    expect(world.faults, `seed ${seed}`).toEqual([]);
-    expect(world.disks.secondary.contents, `seed ${seed}`).toEqual(world.disks.primary.contents);
-    expect(world.hashes('primary'), `seed ${seed}`).toEqual(world.listed('primary'));
-    generations += world.generations;
-    takeovers += world.takeovers;
-  }
-  // Enough has happened.
-  expect(generations).toBeGreaterThan(5 * SEEDS);
-  expect(takeovers).toBeGreaterThan(2 * SEEDS);
-});
+for (const { count, tags } of forms(20, SEEDS))
+  test(
+    `in ${count} runs with crashes at any step a folder is whole or does not say so, and in the end both are alike`,
+    { tags },
+    async () => {
+      let [generations, takeovers] = [0, 0];
+      for (let seed = 1; seed <= count; seed += 1) {
+        const world = await run(seed);
+        expect(world.faults, `seed ${seed}`).toEqual([]);
+        expect(world.disks.secondary.contents, `seed ${seed}`).toEqual(world.disks.primary.contents);
+        expect(world.hashes('primary'), `seed ${seed}`).toEqual(world.listed('primary'));
+        generations += world.generations;
+        takeovers += world.takeovers;
+      }
+      // Enough has happened.
+      expect(generations).toBeGreaterThan(5 * count);
+      expect(takeovers).toBeGreaterThan(2 * count);
+    },
+  );
 
 test('until there is a copy, an empty folder takes what the other has, however often it breaks off, and no file of either is lost or mixed', async () => {
   let conflicts = 0;

@@ -1,0 +1,46 @@
+/**
+ * Runs one suite of tests: `npm test`, `npm run test:integration` or `npm run test:long`. Further words select files,
+ * and options go to vitest: `npm test -- takeover -t SIGSTOP`. `--install` only installs what the suite needs.
+ */
+import { join } from 'node:path';
+import { installMissing, isInstalled, isRoot, missingText, requirementsIn } from './requirements.ts';
+import { build, check, runOnPackagedNode, runTests } from './steps.ts';
+import { isSuite, SUITES, type Suite } from './suites.ts';
+
+const [name, ...words] = process.argv.slice(2);
+if (!isSuite(name)) throw new Error(`expected one of ${Object.keys(SUITES).join(', ')}`);
+const isWhole = words.length === 0;
+process.chdir(join(import.meta.dirname, '../..'));
+// Debian puts some servers there, and leaves it out of the path of other users than root.
+if (name !== 'standard') process.env['PATH'] = `${process.env['PATH'] ?? ''}:/usr/sbin`;
+
+console.log(`${SUITES[name].command}: ${SUITES[name].contents}.`);
+const missing = installMissing(SUITES[name].packageLists.flatMap(requirementsIn));
+const hasPackagedNode = name !== 'standard' && isInstalled('micromamba');
+if (missing.length > 0) console.error(missingText(missing));
+if (name !== 'standard' && !isRoot)
+  console.error('Without root, the tests with mounts, networks of their own and systemd are skipped.');
+if (name !== 'standard' && !hasPackagedNode)
+  console.error(
+    'Without micromamba (https://mamba.readthedocs.io), the packages are tested with this Node instead of their own.',
+  );
+if (words.includes('--install') || (isWhole && missing.length > 0)) process.exit(missing.length > 0 ? 1 : 0);
+
+const hasPassed = (await build()) && (await run(name));
+const seconds = Math.round(process.uptime());
+console.log(
+  `\n${SUITES[name].command} ${hasPassed ? 'passed' : 'FAILED'} after ${Math.floor(seconds / 60)} min ${seconds % 60} s. The other test commands:`,
+);
+for (const [other, { command, contents }] of Object.entries(SUITES))
+  if (other !== name) console.log(`  ${command.padEnd(26)}${contents}`);
+process.exitCode = hasPassed ? 0 : 1;
+
+async function run(suite: Suite): Promise<boolean> {
+  if (!isWhole) return runTests(suite, words);
+  if (suite === 'standard') {
+    console.log('Checking types and lint while the tests run. Tests with real servers come first.');
+    return (await Promise.all([check(), runTests(suite, [])])).every(Boolean);
+  }
+  const onPackagedNode = !hasPackagedNode || (await runOnPackagedNode(suite === 'long'));
+  return (await runTests(suite, [])) && onPackagedNode;
+}
