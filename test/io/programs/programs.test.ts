@@ -120,7 +120,7 @@ test('a program that takes no SIGTERM is killed after its time, with a daemon th
   const { programs, comes, script } = await rig();
   programs.begin(program('a', [script('stubborn', STUBBORN)]));
   expect(await comes(/^said/)).toBe('said a token 7');
-  expect(daemons()).toHaveLength(1);
+  await expect.poll(daemons).toHaveLength(1);
   programs.end('a', 200);
   expect(await comes(/^ended/)).toMatch(/^ended a \S+ order$/);
   expect(daemons()).toEqual([]);
@@ -317,7 +317,7 @@ test('where the system gives no namespace it says so, and finds what has hidden 
   expect(told[0]).toBe('ready this system provides no PID namespace (Operation not permitted)');
   programs.begin(program('a', [script('stubborn', STUBBORN)]));
   await comes(/^said/);
-  expect(daemons()).toHaveLength(1);
+  await expect.poll(daemons).toHaveLength(1);
   programs.end('a', 100);
   await comes(/^ended a/);
   expect(daemons()).toEqual([]);
