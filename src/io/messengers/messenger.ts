@@ -15,6 +15,8 @@ export class RealMessenger implements Messenger {
 
   constructor(mail: MailOptions) {
     this.#mail = mail;
+    // Loads the library now, because the first alert may be about a failover or a lack of open files.
+    if (mail.host !== '') import('nodemailer').catch(() => undefined);
   }
 
   async send(outgoing: Outgoing): Promise<Delivery> {
