@@ -107,10 +107,16 @@ setsid ${SLEEP} &
 echo "token $LOCKSTEP_TOKEN"
 while :; do sleep 0.1; done`;
 
+const SIGKILL_BIT = 1n << 8n;
+
+/** Leaves out processes with a pending SIGKILL, which never run again. */
 const daemons = (): string[] =>
   readdirSync('/proc').filter((pid) => {
     try {
-      return readFileSync(`/proc/${pid}/cmdline`, 'utf8').replaceAll('\0', ' ').includes(SLEEP);
+      const read = (file: string): string => readFileSync(`/proc/${pid}/${file}`, 'utf8');
+      if (!read('cmdline').replaceAll('\0', ' ').includes(SLEEP)) return false;
+      const pending = BigInt(`0x${/^ShdPnd:\s+(\w+)/m.exec(read('status'))?.[1] ?? '0'}`);
+      return (pending & SIGKILL_BIT) === 0n;
     } catch {
       return false;
     }
