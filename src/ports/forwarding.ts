@@ -39,22 +39,33 @@ export type FarPosition = Readonly<{
   refused: readonly Position[];
 }>;
 
+/**
+ * `taken`: the destination has confirmed all messages. `moved`: it has another position, because the other server has
+ * sent to it, or the connection was lost. Call `open` again. With a trouble, `stored` has the indexes of messages that
+ * it has confirmed nevertheless.
+ */
+export type PutResult =
+  Readonly<{ kind: 'taken' | 'moved' }> | (Trouble & Readonly<{ stored?: readonly number[] }>);
+
+/** `warnings`: sentences about things that work, but may not do what the operator expects. */
+export type TestResult = Readonly<{ kind: 'works'; warnings: readonly string[] }> | Trouble;
+
 /** A system that takes batches. No call rejects, and each settles within `forward.ackTimeout`. */
 export interface FarSide {
   /** Connects if necessary. The trouble is never `message`. */
   open(): Promise<FarPosition | Trouble>;
   /**
-   * Takes all messages in this order, or none. `after`: its position before them, as it last reported. `refused`:
-   * messages
-   * that it has refused and that are still in the queue here; it keeps the list for the other server. `moved`: it has
-   * another position, because the other server has sent to it, or the connection was lost. Call `open` again.
-   * Its position never goes back: a message that it has refused may follow later ones.
+   * Sends the messages in this order. `after`: the destination's position before them, as it last reported. `refused`:
+   * earlier messages that it has refused and that are still in the queue here; it keeps the list for the other server.
    */
-  put(
-    batch: readonly Outbound[],
-    after: Position | null,
-    refused: readonly Position[],
-  ): Promise<Readonly<{ kind: 'taken' | 'moved' }> | Trouble>;
+  put(batch: readonly Outbound[], after: Position | null, refused: readonly Position[]): Promise<PutResult>;
+  /**
+   * Answers like `put`, but stores nothing. A destination that keeps a position has this, because its position must
+   * not pass a message that is still to be sent.
+   */
+  dryRun?(message: Outbound): Promise<PutResult>;
+  /** For `lockstep forward try`: checks as much as possible without sending a message. */
+  test(): Promise<TestResult>;
   close(): Promise<void>;
 }
 

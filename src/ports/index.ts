@@ -26,6 +26,8 @@ export {
   type FarSide,
   type Forwarding,
   type Outbound,
+  type PutResult,
+  type TestResult,
   type Target,
 } from './forwarding.ts';
 export { type Delivery, type Messenger, type Outgoing } from './messenger.ts';

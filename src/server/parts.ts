@@ -23,7 +23,10 @@ import type { Trends } from './watch/trends.ts';
 import type { PairWatch } from './web/pair-watch.ts';
 import type { Passes } from './web/passes.ts';
 
-export type ServerParts = Pick<Server, 'broker' | 'replication' | 'connections' | 'declarations' | 'pair'> &
+export type ServerParts = Pick<
+  Server,
+  'broker' | 'replication' | 'connections' | 'declarations' | 'drops' | 'pair'
+> &
   Readonly<{
     profile: Profile;
     /** The file from which it was read, with changes for the next start. */

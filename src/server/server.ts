@@ -198,7 +198,7 @@ class ServerProcess {
   #assembled(opened: Server, certificates: ServerParts['certificates']): ServerParts {
     const { profile, log } = this.#request;
     const [clock, random, questions] = [this.#clock, this.#random, this.#questions];
-    const { broker, replication, connections, declarations, forwards, notes, pair } = opened;
+    const { broker, replication, connections, declarations, drops, forwards, notes, pair } = opened;
     this.#closeLater(() => replication.close());
     const kept = openEventFile(profile.store.path, log);
     this.#closeLater(() => kept.close());
@@ -277,7 +277,7 @@ class ServerProcess {
     });
     this.#closeLater(() => watch.close());
     return {
-      ...{ broker, replication, connections, declarations, forwards, pair },
+      ...{ broker, replication, connections, declarations, drops, forwards, pair },
       ...{ profile, notes, changes, chronicle, services, queues, repositories, triggers, doctor },
       ...{ takeovers, trends, batches, certificates, clock, log },
       profileFile: new ProfileThread(this.#request.source),

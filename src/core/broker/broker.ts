@@ -20,6 +20,7 @@ import { decodeOps } from './operations/op-codec.ts';
 import { type Op, type Outcome, placesOf, type RecallPiece } from './operations/op.ts';
 import type { QueueBounds } from './operations/queue-bounds.ts';
 import { type SharedFilter, type Subscription, wantsRetained } from './operations/subscription.ts';
+import type { DropCounter } from './queues/drops.ts';
 import type { Taker } from './queues/taker.ts';
 import { restore } from './restore.ts';
 import { isOf, type Recall } from './retained/recalls.ts';
@@ -198,6 +199,11 @@ export class Broker {
     return this.#state.router.dropped;
   }
 
+  /** Messages that declared queues have dropped. `load` replaces this object. */
+  get drops(): DropCounter {
+    return this.#state.drops;
+  }
+
   /** Wills of disconnected clients, with the pair time (ms) at which to publish each. */
   dueWills(): readonly (HeldWill & Readonly<{ dueAt: number }>)[] {
     const due: (HeldWill & { dueAt: number })[] = [];
@@ -237,6 +243,16 @@ export class Broker {
   /** True if a declared queue gets the messages of this address, so that both servers must have them. */
   isCollected(address: string): boolean {
     return this.#applying.queues.isCollected(address);
+  }
+
+  /** See `Router.isTooLargeForQueue`. */
+  isTooLargeForQueue(address: string, bytes: number): boolean {
+    return this.#state.router.isTooLargeForQueue(address, bytes);
+  }
+
+  /** True if a client, a group or a queue would get a message of this address. */
+  hasRecipients(address: string): boolean {
+    return this.#state.router.reach(address) > 0;
   }
 
   /** True if any retained message has an expiry time. */

@@ -115,7 +115,7 @@ export class DeclaredQueues {
       group === null
         ? numbers.flatMap((number) => (reader === null ? [] : this.#takeOut(reader, number)))
         : group.applyFail(numbers, isFinal);
-    // A dead letter that is refused again is dropped.
+    // Only an earlier release proposes this for a dead letter.
     if (dead.length === 0 || isDeadLetters(name)) return true;
     const target = deadLettersOf(name);
     if (this.get(target) === null) this.declare({ name: target, terms: DEAD_LETTER_TERMS }, place);

@@ -9,9 +9,10 @@ import { NO_IDS, type Passing } from './operations/delivery.ts';
 import type { DeclaredQueue } from './operations/declared-queue.ts';
 import { lowerQos, type Message, NOWHERE, type Place, type Qos } from './operations/message.ts';
 import { nameOf, type SharedFilter, type Subscription } from './operations/subscription.ts';
+import type { DropCounter } from './queues/drops.ts';
 import type { LocalQueues } from './queues/local-queues.ts';
 import type { Ready } from './queues/ready.ts';
-import { isFullFor, makeRoom } from './queues/room.ts';
+import { dropReason, isFullFor, makeRoom } from './queues/room.ts';
 import { KnownRecipients, type Recipient, type Recipients } from './recipients.ts';
 import type { Session } from './sessions/session.ts';
 import type { FilterTree } from './topics/filter-tree.ts';
@@ -31,6 +32,7 @@ export type RouterParts = Readonly<{
   groups: Groups;
   ready: Ready;
   locals: LocalQueues;
+  drops: DropCounter;
 }>;
 
 export class Router {
@@ -38,19 +40,21 @@ export class Router {
   readonly #groups: Groups;
   readonly #ready: Ready;
   readonly #locals: LocalQueues;
+  readonly #drops: DropCounter;
   readonly #known = new KnownRecipients();
   #dropped = 0;
   #steps = 0;
   #subscriptions = 0;
 
-  constructor({ tree, groups, ready, locals }: RouterParts) {
+  constructor({ tree, groups, ready, locals, drops }: RouterParts) {
     this.#tree = tree;
     this.#groups = groups;
     this.#ready = ready;
     this.#locals = locals;
+    this.#drops = drops;
   }
 
-  /** Messages dropped from full queues. */
+  /** Messages dropped from the full queues of clients and shared subscriptions. */
   get dropped(): number {
     return this.#dropped + this.#groups.dropped + this.#locals.dropped;
   }
@@ -122,6 +126,12 @@ export class Router {
     );
   }
 
+  /** True if a declared queue that clients read would get a message of this size, but could never hold it. */
+  isTooLargeForQueue(address: string, bytes: number): boolean {
+    const { groups } = this.#recipientsOf(address, null);
+    return groups.some(({ declared }) => declared !== null && bytes > declared.terms.bounds.bytes);
+  }
+
   /** Adds a message to a declared queue that this server reads. */
   send(reader: Session, message: Message): void {
     this.#deliver(reader, message, { granted: 2, isRetained: message.isRetained, ids: NO_IDS });
@@ -152,8 +162,11 @@ export class Router {
   routeToRoom(message: Message): Routed {
     const all = this.#recipientsOf(message.address, null);
     const sessions = all.sessions.filter((recipient) => !lacksRoom(recipient, message));
-    const groups = all.groups.filter((group) => !group.refuses(message));
-    this.#dropped += all.sessions.length + all.groups.length - sessions.length - groups.length;
+    const groups: Group[] = [];
+    for (const group of all.groups)
+      if (group.refuses(message)) group.countDropped(message, 1);
+      else groups.push(group);
+    this.#dropped += all.sessions.length - sessions.length;
     return this.#give(message, { sessions, groups }, null);
   }
 
@@ -260,7 +273,7 @@ export class Router {
     const from = handshakes.assignedThrough;
     const { hasRoom, gone } = makeRoom(message, { queue, bounds, from }, (number) => queue.remove(number));
     if (session.declared === null) this.#dropped += gone;
-    else session.dropped += gone;
+    else this.#drops.count(session.declared.name, dropReason(bounds, message), gone);
     return hasRoom;
   }
 }

@@ -6,6 +6,7 @@ import type { StateReader } from './checkpoint/state-reader.ts';
 import { Groups, type Subscriber } from './groups/groups.ts';
 import type { Subscription } from './operations/subscription.ts';
 import { PairTime } from './pair-time.ts';
+import { DropCounter } from './queues/drops.ts';
 import { LocalQueues } from './queues/local-queues.ts';
 import { Ready } from './queues/ready.ts';
 import { Retained } from './retained/retained.ts';
@@ -23,6 +24,7 @@ export type State = Readonly<{
   access: AccessState;
   ready: Ready;
   locals: LocalQueues;
+  drops: DropCounter;
   groups: Groups;
   router: Router;
 }>;
@@ -37,7 +39,8 @@ export function emptyState(reader: StateReader, { paging, localBytesMax }: Memor
   // One tree of filters finds all recipients, sessions as well as groups.
   const tree = new FilterTree<Subscriber, Subscription | null>();
   const locals = new LocalQueues(localBytesMax);
-  const groups = new Groups({ ledger, ready, tree, locals });
+  const drops = new DropCounter();
+  const groups = new Groups({ ledger, ready, tree, locals, drops });
   return {
     ledger,
     sessions: new DurableSessions(ledger),
@@ -47,7 +50,8 @@ export function emptyState(reader: StateReader, { paging, localBytesMax }: Memor
     access: new AccessState(ledger),
     ready,
     locals,
+    drops,
     groups,
-    router: new Router({ tree, groups, ready, locals }),
+    router: new Router({ tree, groups, ready, locals, drops }),
   };
 }

@@ -1,11 +1,16 @@
 /**
- * Why messages can't be forwarded now. `later`: the network or the other system is down or busy, and the forward
- * retries indefinitely. `setUp`: an operator must change a setting on either side; the forward also retries, and
- * reports the problem immediately. `message`: the other system permanently refuses one message, and the others
- * continue.
+ * Why messages can't be forwarded now. The forward retries in every case. Only `message` and `unclear` can make a
+ * message a dead letter, and only while the destination accepts others.
+ *
+ *     later        the network or the destination is down, or it asks for a pause, as with 429
+ *     setUp        an operator must change a setting on either side, so it is reported immediately
+ *     timeout      the destination has not answered a request in time. The batch may have been too large
+ *     unavailable  it can't take these messages now, as with 503. It may take those of other topics
+ *     unclear      the request has failed, perhaps because of a message in it, as with 500 or a closed connection
+ *     message      it refuses a message in the request
  */
 export type Trouble = Readonly<{
-  kind: 'later' | 'setUp' | 'message';
+  kind: 'later' | 'setUp' | 'timeout' | 'unavailable' | 'unclear' | 'message';
   /** For display, for example `a.example.com refuses the password`. */
   why: string;
   /** What to do about it; empty if nothing. */

@@ -1,9 +1,9 @@
 /** What operators see and do with forwards. */
-import type { Trouble } from '../../core/forwards/index.ts';
+import type { TestResult } from '../../ports/index.ts';
 import type { Disk } from './disk-share.ts';
 
 /**
- * `runs`: connected. `waits`: see `why`; it is tried again. `stopped`: the same, and somebody has to change something.
+ * `runs`: messages are leaving, or none wait. `waits`: see `why`; it is tried again. `stopped`: the same, and somebody has to change something.
  * `paused`: by an operator. `leftOver`: in no profile any more, but its messages are still here. `stands by`: the other
  * server forwards.
  */
@@ -16,6 +16,10 @@ export type ForwardSight = Readonly<{
   since: number;
   /** The address in use, without a password; null if there is none. */
   to: string | null;
+  /** False if there is no connection to the other system, or if this server is not active. */
+  isConnected: boolean;
+  /** False if its queue is not declared yet, so that published messages don't reach it. */
+  isCollecting: boolean;
   /** Empty if it runs. */
   why: string;
   todo: string;
@@ -25,7 +29,7 @@ export type ForwardSight = Readonly<{
   oldestAt: number | null;
   /** Messages per second in the last minute. */
   rate: number;
-  /** Messages sent, and dropped because a limit was reached, since this server became active. */
+  /** Messages sent, and dropped for any reason, since this server became active. */
   sent: number;
   dropped: number;
   /** Messages that the other system has refused. They wait in the queue for dead letters. */
@@ -46,6 +50,9 @@ export type StandbyReport = Readonly<{ disk: Disk | null; unreachable: Readonly<
 /** Null: done. Otherwise the reason why it was refused. */
 export type Word = string | null;
 
+/** How many messages were moved. `isFull`: the others stay where they are, because there is no room for them. */
+export type Moved = Readonly<{ messages: number; isFull: boolean }>;
+
 export interface ForwardDesk {
   list(): readonly ForwardSight[];
   /** Gives the standby's report to the active server. Null: there is no standby. */
@@ -53,13 +60,14 @@ export interface ForwardDesk {
   hear(report: StandbyReport | null): void;
   pause(name: string, by: string, why: string): Promise<Word>;
   resume(name: string): Promise<Word>;
-  /** Sets the oldest messages aside: those that arrived before `before`, or `count`. Returns how many. */
-  skip(name: string, what: Readonly<{ before: number } | { count: number }>): Promise<number>;
-  /** Sends the messages again that were set aside, or removes them. Returns how many. */
-  retryAside(name: string): Promise<number>;
+  /** Sets the oldest messages aside: those that arrived before `before`, or `count`. */
+  skip(name: string, what: Readonly<{ before: number } | { count: number }>): Promise<Moved>;
+  /** Queues the messages again that were set aside. */
+  retryAside(name: string): Promise<Moved>;
+  /** Removes them. Returns how many. */
   removeAside(name: string): Promise<number>;
-  /** Removes the queue of a forward that no profile names. */
+  /** Removes the queue of a forward that no profile names, and the messages that were set aside. */
   end(name: string): Promise<Word>;
-  /** Connects as an additional client, checks login and permissions, and sends nothing. Returns null if it works. */
-  try(name: string): Promise<Trouble | null>;
+  /** Connects as an additional client, checks login and permissions, and sends nothing. */
+  try(name: string): Promise<TestResult>;
 }

@@ -30,7 +30,7 @@ import {
 import { Desk, Forwards, queuesOf, type ForwardDesk } from '../forwards/index.ts';
 import { SharedNotes } from '../notes/index.ts';
 import { PairDriver, type DriverParts } from '../pair/index.ts';
-import { Declarations } from '../queues/index.ts';
+import { Declarations, DropTotals } from '../queues/index.ts';
 import { Replication, type ReplicationParts, type RoomBounds } from '../replication/index.ts';
 
 export type ServerPorts = Readonly<{
@@ -104,6 +104,7 @@ export class Server {
   readonly connections: Connections;
   readonly notes: SharedNotes;
   readonly declarations: Declarations;
+  readonly drops: Pick<DropTotals, 'of' | 'sinceActive' | 'forget'>;
   readonly forwards: ForwardDesk;
   readonly pair: PairDriver;
   #hasFailed = false;
@@ -177,7 +178,7 @@ export class Server {
     });
     const pair = (): string => pairLabel(settings.pair, replication.replica.store.identity.pairId ?? '');
     // The connections create it, because it works only while they are open.
-    const late: { forwards: Forwards | null } = { forwards: null };
+    const late: { forwards?: Forwards; drops?: DropTotals } = {};
     this.connections = new Connections({
       broker,
       proposals: replication.pipeline,
@@ -190,9 +191,11 @@ export class Server {
       protocols: { mqtt: speakMqtt({ options: settings.mqtt, pair, ...settings.clients }) },
       companions: [
         () => this.declarations,
+        (around) => (late.drops = new DropTotals({ ...around, notes: this.notes })),
         (around) => (late.forwards = this.#forwardsAround(around, pair, settings, ports)),
       ],
     });
+    this.drops = present(late.drops, 'the totals of dropped messages');
     this.forwards = new Desk(present(late.forwards, 'the forwards'), () => this.declarations.whyNot);
     this.pair = new PairDriver({
       ...{ me, incarnation, timing, program, formats, answers, addresses, mayFoundAlone, step },

@@ -26,7 +26,7 @@ import { nameOf, type SharedFilter, type Subscription } from '../operations/subs
 import { Dealer, type DealerSurroundings, type Supply } from '../queues/dealer.ts';
 import { DurableQueue } from '../queues/durable-queue.ts';
 import type { LocalQueues } from '../queues/local-queues.ts';
-import { isFullFor, makeRoom } from '../queues/room.ts';
+import { dropReason, isFullFor, makeRoom } from '../queues/room.ts';
 import { Stock } from '../queues/stock.ts';
 import type { Lent, Taker } from '../queues/taker.ts';
 import type { Session } from '../sessions/session.ts';
@@ -39,7 +39,7 @@ export interface GroupSurroundings extends DealerSurroundings {
   /** Called when the group's durable queue begins. */
   began(group: Group, place: Place): void;
   ended(group: Group, place: Place): void;
-  /** Counts messages dropped from a full queue. */
+  /** Counts messages dropped from the full queue of a shared subscription. */
   dropped(count: number): void;
 }
 
@@ -186,12 +186,19 @@ export class Group implements Supply {
     const bounds = durable?.bounds ?? present(this.#localBounds, 'bounds of a queue that is wanted');
     // A will or a message with QoS 0 has no publisher that could be told of a refusal.
     if (declared !== null && bounds.whenFull !== 'dropOldest' && isFullFor(stock.queue, bounds, message))
-      return this.#around.dropped(1);
+      return this.countDropped(message, 1);
     const around = { queue: stock.queue, bounds, from: 0 };
     const { hasRoom, gone } = makeRoom(message, around, (number) => letGo(stock, number));
-    if (gone > 0) this.#around.dropped(gone);
+    if (gone > 0) this.countDropped(message, gone);
     if (hasRoom) add(stock, message, qos);
     this.dealer.added();
+  }
+
+  /** Counts messages that were dropped when this one arrived at the full queue. */
+  countDropped(message: Message, count: number): void {
+    const { declared } = this;
+    if (declared === null) this.#around.dropped(count);
+    else this.#around.drops.count(declared.name, dropReason(declared.terms.bounds, message), count);
   }
 
   /**

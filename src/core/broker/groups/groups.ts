@@ -11,6 +11,7 @@ import type { Op } from '../operations/op.ts';
 import { nameOf, type SharedFilter, type Subscription } from '../operations/subscription.ts';
 import type { Consumer } from '../queues/consumer.ts';
 import type { Dealer } from '../queues/dealer.ts';
+import type { DropCounter } from '../queues/drops.ts';
 import type { DurableQueue } from '../queues/durable-queue.ts';
 import type { LocalQueues } from '../queues/local-queues.ts';
 import type { Ready } from '../queues/ready.ts';
@@ -31,6 +32,7 @@ export type GroupsParts = Readonly<{
   ready: Ready;
   tree: FilterTree<Subscriber, Subscription | null>;
   locals: LocalQueues;
+  drops: DropCounter;
 }>;
 
 export class Groups implements Lending {
@@ -47,11 +49,12 @@ export class Groups implements Lending {
   readonly #roomy = new Set<Session>();
   #dropped = 0;
 
-  constructor({ ledger, ready, tree, locals }: GroupsParts) {
+  constructor({ ledger, ready, tree, locals, drops }: GroupsParts) {
     this.#tree = tree;
     this.#around = {
       ledger,
       locals,
+      drops,
       began: (group, place) => void this.#durable.set(placeText(place), group),
       ended: (group, place) => {
         this.#durable.delete(placeText(place));
@@ -67,7 +70,7 @@ export class Groups implements Lending {
     };
   }
 
-  /** Messages dropped from full queues. */
+  /** Messages dropped from the full queues of shared subscriptions. */
   get dropped(): number {
     return this.#dropped;
   }
@@ -216,6 +219,10 @@ export class Groups implements Lending {
       }
     } while (this.#offerRoom());
     return asked;
+  }
+
+  expire(name: string, numbers: readonly number[]): void {
+    this.queue(name)?.dealer.expire(numbers);
   }
 
   takeOps(): readonly Op[] {

@@ -29,6 +29,8 @@ export interface Lending {
    * the number of groups asked, counting repeats.
    */
   deal(now: number): number;
+  /** Drops these expired messages of a declared queue, unless a reader has them. Call `takeOps` afterwards. */
+  expire(name: string, numbers: readonly number[]): void;
   /** Returns the operations to propose after messages were given out or couldn't be. */
   takeOps(): readonly Op[];
   /**

@@ -11,12 +11,13 @@
  * On the standby no member is connected, so this class does nothing there. Source: MQTT 5.0 §4.8.2.
  */
 import { assert, present } from '../../../base/index.ts';
-import type { DeclaredQueue } from '../operations/declared-queue.ts';
+import { type DeclaredQueue, isDeadLetters } from '../operations/declared-queue.ts';
 import { type Delivery, deliveryOf, type Queued } from '../operations/delivery.ts';
-import type { Message, Place } from '../operations/message.ts';
+import { Message, type Place } from '../operations/message.ts';
 import type { Op } from '../operations/op.ts';
 import type { Subscription } from '../operations/subscription.ts';
 import type { Consumer } from './consumer.ts';
+import type { DropCounter } from './drops.ts';
 import type { Free, Stock } from './stock.ts';
 import { type Lender, Lent, type Returned, type Taker } from './taker.ts';
 
@@ -59,6 +60,7 @@ export interface Supply {
 
 /** Receives a dealer's notifications of new work. */
 export interface DealerSurroundings {
+  readonly drops: DropCounter;
   /** The taker has something new to deliver. */
   ready(taker: Taker): void;
   /** The dealer may have messages to give out, and operations to propose as a result. */
@@ -163,10 +165,14 @@ export class Dealer implements Lender {
     this.#finish(lent.stock, lent.number);
   }
 
-  /** Settles a message that a member has refused. A declared queue keeps it as a dead letter. */
+  /**
+   * Settles a message that a member has refused. A declared queue keeps it as a dead letter. If it is one already,
+   * it stays with the member until the connection ends.
+   */
   refuse(lent: Lent, why: string): void {
     const { declared, durable } = this.#supply;
     if (declared === null || lent.stock !== durable?.stock) return this.settle(lent);
+    if (this.#hasDeadLetters) return;
     lent.taker.membership?.close(lent);
     if (lent.stage !== 'lent') return;
     lent.stage = 'done';
@@ -181,10 +187,10 @@ export class Dealer implements Lender {
     this.#dealtAt = now;
     for (let free = this.#peek(); free !== null; free = this.#peek()) {
       const { stock, queued } = free;
-      if (queued.message.hasExpired(now)) {
+      if (queued.message.hasExpired(now) && !this.#hasDeadLetters) {
         if (this.#settled.length >= EXPIRED_MAX) return false;
         stock.shift(free);
-        this.#finish(stock, queued.number);
+        this.#expire(stock, queued.number);
         continue;
       }
       const turn = this.#turnOf(queued);
@@ -198,6 +204,12 @@ export class Dealer implements Lender {
       this.#setAside(free);
     }
     return false;
+  }
+
+  /** Drops these expired messages of the durable queue, unless a member has them. */
+  expire(numbers: readonly number[]): void {
+    const { durable } = this.#supply;
+    if (durable !== null) for (const number of numbers) this.#expire(durable.stock, number);
   }
 
   /** Returns the operations to propose. */
@@ -277,6 +289,18 @@ export class Dealer implements Lender {
     if (this.#supply.durable !== null) this.#forget(this.#supply.durable.stock);
   }
 
+  get #hasDeadLetters(): boolean {
+    const { declared } = this.#supply;
+    return declared !== null && isDeadLetters(declared.name);
+  }
+
+  #expire(stock: Stock<Lent>, number: number): void {
+    if (!stock.expire(number)) return;
+    const { declared } = this.#supply;
+    if (declared !== null) this.#around.drops.count(declared.name, 'expired', 1);
+    this.#finish(stock, number);
+  }
+
   /** Forgets the messages given out of the durable queue, and the operations to propose for it. */
   #forget(stock: Stock<Lent>): void {
     for (const lent of stock.lents()) lent.endPending();
@@ -293,7 +317,7 @@ export class Dealer implements Lender {
    */
   #blame(lents: readonly Returned[]): void {
     const { declared, durable } = this.#supply;
-    if (declared === null || declared.terms.failuresMax === 0) return;
+    if (declared === null || declared.terms.failuresMax === 0 || this.#hasDeadLetters) return;
     const sent = lents.filter(({ lent, wasSent }) => wasSent && lent.stock === durable?.stock);
     const number = Math.min(...sent.map(({ lent }) => lent.number));
     if (sent.length > 0)
@@ -424,7 +448,14 @@ export class Dealer implements Lender {
     }
   }
 
+  /**
+   * A dead letter is delivered without its expiry, and with QoS 1 at most, so that it stays in its queue until the
+   * reader has acknowledged it.
+   */
   #deliveryFor(taker: Taker, queued: Queued): Delivery {
-    return deliveryOf(queued, this.#supply.subscriptionOf(taker));
+    const subscription = this.#supply.subscriptionOf(taker);
+    if (!this.#hasDeadLetters) return deliveryOf(queued, subscription);
+    const { place, content } = queued.message;
+    return deliveryOf({ message: new Message(place, { ...content, expiresAt: null }), qos: 1 }, subscription);
   }
 }

@@ -34,6 +34,7 @@ const BACKLOG_PAGES = 64;
 
 export class DurableQueue implements MessageQueue {
   readonly place: Place;
+  expiringThrough: number;
   readonly #ledger: Ledger;
   /** The pages in memory, ordered by number. */
   #pages: Page[] = [];
@@ -59,6 +60,7 @@ export class DurableQueue implements MessageQueue {
     this.#ledger = ledger;
     this.#first = stored?.first ?? 0;
     this.#next = stored?.next ?? 0;
+    this.expiringThrough = this.#next;
     this.#length = stored?.messages ?? 0;
     this.#bytes = stored?.bytes ?? 0;
     this.#wasStored = stored !== null;
@@ -88,6 +90,7 @@ export class DurableQueue implements MessageQueue {
     page.add(paged);
     this.#willChange(page);
     this.#next += 1;
+    if (message.expiresAt !== null) this.expiringThrough = this.#next;
     this.#length += 1;
     this.#bytes += paged.bytes;
     this.#ledger.waiting.came(1, paged.bytes);

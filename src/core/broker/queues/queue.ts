@@ -14,6 +14,8 @@ export interface MessageQueue {
   readonly bytes: number;
   /** The number that the next message will get. */
   readonly next: number;
+  /** No message from this number on has an expiry. */
+  readonly expiringThrough: number;
   add(message: Message, marks: Marks): Queued;
   /** Skips the next `count` numbers and returns the first of them. */
   skip(count: number): number;
@@ -53,6 +55,10 @@ export class Queue implements MessageQueue {
   }
 
   get next(): number {
+    return this.#next;
+  }
+
+  get expiringThrough(): number {
     return this.#next;
   }
 

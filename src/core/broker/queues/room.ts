@@ -1,6 +1,7 @@
 /** Whether a queue has room for a message, and which messages are dropped to make room. */
 import type { Message } from '../operations/message.ts';
 import type { QueueBounds } from '../operations/queue-bounds.ts';
+import type { DropReason } from './drops.ts';
 import type { MessageQueue } from './queue.ts';
 
 export const isFullFor = (
@@ -8,6 +9,10 @@ export const isFullFor = (
   bounds: QueueBounds,
   message: Message,
 ): boolean => queue.length >= bounds.messages || queue.bytes + message.bytes > bounds.bytes;
+
+/** Returns why a queue with these bounds has dropped messages when this one arrived. */
+export const dropReason = (bounds: QueueBounds, message: Message): DropReason =>
+  message.bytes > bounds.bytes ? 'tooLarge' : 'full';
 
 /**
  * Makes room in a full queue by dropping its oldest messages, which `letGo` removes. A client that reconnects

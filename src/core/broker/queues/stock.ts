@@ -21,6 +21,8 @@ export class Stock<Given extends Numbered> {
   /** All lower numbers were given out or set aside. Those that are free again are in `#again`, in order. */
   #through = 0;
   #again: Again[] = [];
+  /** Expired messages whose removal is not committed yet. */
+  readonly #expired = new Set<number>();
   /**
    * Messages with lower numbers were in the queue before this server started to give out any, so they may
    * have been sent earlier, by the other server or by this one. Null: it has not started.
@@ -75,6 +77,13 @@ export class Stock<Given extends Numbered> {
     this.#given.delete(number);
   }
 
+  /** Marks a message as expired. Returns false if it is gone, was marked before, or a taker has it. */
+  expire(number: number): boolean {
+    if (this.#given.has(number) || this.#expired.has(number) || this.queue.get(number) === null) return false;
+    this.#expired.add(number);
+    return true;
+  }
+
   /** Makes messages free again that were given out but not settled. */
   free(messages: readonly Again[]): void {
     if (messages.length === 0) return;
@@ -87,6 +96,7 @@ export class Stock<Given extends Numbered> {
    */
   remove(number: number): Queued | null {
     this.#given.delete(number);
+    if (this.#expired.size > 0) this.#expired.delete(number);
     return this.queue.remove(number);
   }
 
@@ -94,6 +104,7 @@ export class Stock<Given extends Numbered> {
   cease(): void {
     this.#given.clear();
     this.#again = [];
+    this.#expired.clear();
     this.#through = 0;
     this.#foundThrough = null;
   }

@@ -28,8 +28,6 @@ export class Session implements Taker {
   handshakes = new Handshakes();
   /** The queue that the active server reads with this session; null if the session belongs to a client. */
   declared: DeclaredQueue | null = null;
-  /** Messages of the declared queue that were dropped since this server loaded its state. */
-  dropped = 0;
   user: string | null;
   bounds: QueueBounds;
   expirySeconds: number;

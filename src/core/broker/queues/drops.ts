@@ -1,0 +1,35 @@
+/** Counts the messages that declared queues have dropped, by reason. The counts are not part of the replicated state. */
+
+/**
+ *     full      the queue had reached its limit
+ *     tooLarge  the message alone is larger than that limit
+ *     expired   the expiry that its publisher set has passed
+ *     age       it has waited for longer than `limits.ageMax` of its forward
+ *     disk      the disk of a server was nearly full
+ */
+export const DROP_REASONS = ['full', 'tooLarge', 'expired', 'age', 'disk'] as const;
+export type DropReason = (typeof DROP_REASONS)[number];
+export type Drops = Readonly<Record<DropReason, number>>;
+
+export const NO_DROPS: Drops = { full: 0, tooLarge: 0, expired: 0, age: 0, disk: 0 };
+
+export const totalOf = (drops: Drops): number => DROP_REASONS.reduce((sum, reason) => sum + drops[reason], 0);
+
+export class DropCounter {
+  /** By the name of the queue. */
+  #counts = new Map<string, Record<DropReason, number>>();
+
+  count(queue: string, reason: DropReason, messages: number): void {
+    if (messages === 0) return;
+    const counts = this.#counts.get(queue) ?? { ...NO_DROPS };
+    counts[reason] += messages;
+    this.#counts.set(queue, counts);
+  }
+
+  /** Returns the counts since the last call. */
+  take(): ReadonlyMap<string, Drops> {
+    const counts = this.#counts;
+    if (counts.size > 0) this.#counts = new Map();
+    return counts;
+  }
+}

@@ -1,0 +1,108 @@
+/** How many messages each declared queue has dropped since it was created. Both servers keep this in a shared note. */
+import { DROP_REASONS, NO_DROPS, totalOf, type Broker, type Drops } from '../../core/broker/index.ts';
+import type { Companion, Surroundings } from '../connections/index.ts';
+import type { SharedNotes } from '../notes/index.ts';
+
+/** A server that fails can lose the counts of this time. */
+const SAVE_MS = 100;
+
+/** `at`: pair time (ms) of the last drop; null if there was none. */
+export type DropTotal = Drops & Readonly<{ at: number | null }>;
+
+const NONE: DropTotal = { ...NO_DROPS, at: null };
+
+export type DropTotalsParts = Pick<Surroundings, 'clock' | 'pairClock' | 'proposeLater' | 'isDraining'> &
+  Readonly<{ broker: Pick<Broker, 'drops'>; notes: Pick<SharedNotes, 'read' | 'operation'> }>;
+
+export class DropTotals implements Companion {
+  readonly #parts: DropTotalsParts;
+  /** The totals that have changed since this server became active, and by how many messages. */
+  readonly #changed = new Map<string, Readonly<{ total: DropTotal; added: number }>>();
+  readonly #unsaved = new Set<string>();
+  #savedAt = -Infinity;
+  #cancel: (() => void) | null = null;
+  #isActive = false;
+
+  constructor(parts: DropTotalsParts) {
+    this.#parts = parts;
+  }
+
+  /** `queue`: the name of a declared queue, which may be that of a forward or of dead letters. */
+  of(queue: string): DropTotal {
+    this.#collect();
+    return this.#totalOf(queue);
+  }
+
+  /** The number of messages that the queue has dropped since this server became active. */
+  sinceActive(queue: string): number {
+    this.#collect();
+    return this.#changed.get(queue)?.added ?? 0;
+  }
+
+  /** Call this when the queue is deleted. */
+  forget(queue: string): void {
+    this.#collect();
+    this.#changed.set(queue, { total: NONE, added: 0 });
+    this.#unsaved.add(queue);
+    this.#save();
+  }
+
+  begin(): void {
+    this.#isActive = true;
+    // The standby counts too, but the server that was active has saved those.
+    this.#parts.broker.drops.take();
+  }
+
+  delivered(): void {
+    this.#collect();
+    if (this.#unsaved.size === 0 || this.#cancel !== null) return;
+    const { clock, isDraining } = this.#parts;
+    if (isDraining()) return this.#save();
+    this.#cancel = clock.after(Math.max(0, this.#savedAt + SAVE_MS - clock.now()), () => this.#save());
+  }
+
+  async drain(): Promise<void> {
+    this.#collect();
+    this.#save();
+  }
+
+  end(): void {
+    this.#isActive = false;
+    this.#cancel?.();
+    this.#cancel = null;
+    this.#changed.clear();
+    this.#unsaved.clear();
+  }
+
+  #collect(): void {
+    if (!this.#isActive) return;
+    const { broker, pairClock } = this.#parts;
+    for (const [queue, drops] of broker.drops.take()) {
+      const total = { ...this.#totalOf(queue), at: pairClock.now() };
+      for (const reason of DROP_REASONS) total[reason] += drops[reason];
+      this.#changed.set(queue, { total, added: (this.#changed.get(queue)?.added ?? 0) + totalOf(drops) });
+      this.#unsaved.add(queue);
+    }
+  }
+
+  #totalOf(queue: string): DropTotal {
+    const changed = this.#changed.get(queue);
+    if (changed !== undefined) return changed.total;
+    const text = this.#parts.notes.read(noteOf(queue));
+    return text === null ? NONE : { ...NONE, ...(JSON.parse(text) as Partial<DropTotal>) }; // From `#save`.
+  }
+
+  #save(): void {
+    const { clock, notes, proposeLater } = this.#parts;
+    this.#cancel?.();
+    this.#cancel = null;
+    this.#savedAt = clock.now();
+    for (const queue of this.#unsaved) {
+      const total = this.#totalOf(queue);
+      proposeLater(notes.operation(noteOf(queue), total === NONE ? '' : JSON.stringify(total), null), null);
+    }
+    this.#unsaved.clear();
+  }
+}
+
+const noteOf = (queue: string): string => `drops/${queue}`;
