@@ -17,6 +17,7 @@ export {
   enterpriseIn,
   examined,
   isRefused,
+  isSetIn,
   loadProfile,
   profileIn,
   whyNoDirectory,

@@ -55,12 +55,24 @@ export async function loadProfile(request: ProfileRequest): Promise<Profile> {
 }
 
 /** Throws `ProfileRefused` if a server would not start with it. */
-export function profileIn({ values, faults }: Examined, home: string): Profile {
+export function profileIn({ source, values, faults }: Examined, home: string): Profile {
   if (faults.some(isRefused)) throw new ProfileRefused(faults);
   resolvePaths(values, home);
   // The schema and the type are made from the same options.
-  return frozen(values) as Profile;
+  const profile = frozen(values) as Profile;
+  written.set(profile, source.values);
+  return profile;
 }
+
+/** The values of each profile without the defaults. They are kept apart, because profiles are compared by digests. */
+const written = new WeakMap<Profile, unknown>();
+
+/**
+ * Returns true if the operator has set this key, in any layer and even to its default. `profile` must be the object
+ * that `profileIn` returned, not a copy.
+ */
+export const isSetIn = (profile: Profile, path: readonly string[]): boolean =>
+  valueAt(written.get(profile), path) !== undefined;
 
 /** Returns true if the error prevents a server from starting. */
 export const isRefused = ({ isWarning }: ProfileFault): boolean => isWarning !== true;

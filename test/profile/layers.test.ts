@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { keepConfiguration, keptConfiguration } from '../../src/profile/layers.ts';
-import { examined } from '../../src/profile/load.ts';
+import { examined, isSetIn, loadProfile } from '../../src/profile/load.ts';
 import { scratch } from '../scratch.ts';
 
 const OWN = `server: primary
@@ -49,6 +49,30 @@ test("the server's own file counts more than its configuration, and that more th
     admin: { port: 8400 },
     server: 'primary',
   });
+});
+
+test('a key counts as set in whichever layer it is, even with its default', async () => {
+  const home = await scratch('layers');
+  const file = join(home, 'peer.yaml');
+  const forward = 'from: a/#, to: "http://127.0.0.1:9/"';
+  await writeFile(file, `${OWN}forwards: { own: { inFlightMax: 100 } }\n`);
+  const text = `${GOOD}forwards:
+  own: { ${forward} }
+  common: { ${forward}, inFlightMax: 100 }
+  given: { ${forward} }
+  unset: { ${forward} }
+`;
+  const profile = await loadProfile({
+    file,
+    server: 'primary',
+    home,
+    sets: ['forwards.given.inFlightMax=100'],
+    purpose: 'look',
+    configuration: [{ name: 'common.yaml', text }],
+  });
+  const names = Object.keys(profile.forwards);
+  expect(names.filter((name) => !isSetIn(profile, ['forwards', name, 'inFlightMax']))).toEqual(['unset']);
+  expect(profile.forwards['own']).toEqual(profile.forwards['unset']);
 });
 
 test('a fault is told where it stands, and secrets do not travel', async () => {
