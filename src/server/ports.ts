@@ -10,7 +10,7 @@ import { KeeperArbiter, keeperProgram, type LockSettings } from '../io/arbitrati
 import { WsChannel, type HttpQuestions } from '../io/channel/index.ts';
 import { openStoreRoot } from '../io/store/index.ts';
 import { witnessKey } from '../io/witness-client/index.ts';
-import { lockSite, version, witnessAddress, type Profile } from '../profile/index.ts';
+import { isSetIn, lockSite, version, witnessAddress, type Profile } from '../profile/index.ts';
 import { queuesFrom } from '../runtime/queues/index.ts';
 import { ROOM_BOUNDS } from '../runtime/replication/index.ts';
 import type { ServerPorts, ServerSettings } from '../runtime/server/index.ts';
@@ -90,7 +90,12 @@ export function settingsOf(profile: Profile, own: Own): ServerSettings {
   const { server, timing, mqtt, queues, forwards } = profile;
   return {
     ...own,
-    forwards,
+    forwards: Object.fromEntries(
+      Object.entries(forwards).map(([name, forward]) => [
+        name,
+        { ...forward, isInFlightMaxSet: isSetIn(profile, ['forwards', name, 'inFlightMax']) },
+      ]),
+    ),
     pair: profile.pair.name,
     me: server,
     timing,

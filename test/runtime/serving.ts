@@ -22,6 +22,7 @@ import {
   type MqttOptions,
   type MqttParts,
 } from '../../src/runtime/connections/index.ts';
+import { queueRefusals } from '../../src/runtime/queues/index.ts';
 import { PIECES } from '../../src/runtime/connections/mqtt/recaller.ts';
 import { AccessGate, type AccessOptions } from '../../src/runtime/access/index.ts';
 import type { Proposals } from '../../src/runtime/proposals.ts';
@@ -357,6 +358,7 @@ export class Serving {
         mqtt: speakMqtt({
           options: chosen,
           pair: () => label,
+          queueRefusal: queueRefusals(broker, []),
           peerReference: ({ transport }) => `peer.example:${transport}`,
           pieces,
           self: { version: '1.2.3', heapBytes: () => this.heapBytes, pair: () => this.pair },

@@ -236,18 +236,13 @@ export class Broker {
   }
 
   /** The declared queues. */
-  get queues(): Pick<DeclaredQueues, 'get' | 'all' | 'readersOf'> {
+  get queues(): Pick<DeclaredQueues, 'get' | 'all' | 'readersOf' | 'isTooLarge'> {
     return this.#applying.queues;
   }
 
   /** True if a declared queue gets the messages of this address, so that both servers must have them. */
   isCollected(address: string): boolean {
     return this.#applying.queues.isCollected(address);
-  }
-
-  /** See `Router.isTooLargeForQueue`. */
-  isTooLargeForQueue(address: string, bytes: number): boolean {
-    return this.#state.router.isTooLargeForQueue(address, bytes);
   }
 
   /** True if a client, a group or a queue would get a message of this address. */

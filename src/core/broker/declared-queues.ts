@@ -30,6 +30,8 @@ type Failure = Extract<Op, { type: 'fail' }>;
 export class DeclaredQueues {
   readonly #state: Pick<State, 'groups' | 'router' | 'sessions'>;
   readonly #names = new Set<string>();
+  /** No queue has a lower limit for its size. */
+  #bytesMin = Infinity;
 
   constructor(state: Pick<State, 'groups' | 'router' | 'sessions'>) {
     this.#state = state;
@@ -54,13 +56,18 @@ export class DeclaredQueues {
     return this.#names.size > 0 && this.#state.router.isCollected(address);
   }
 
+  /** True if a queue that clients read would get a message of this size, but could never hold it. */
+  isTooLarge(address: string, bytes: number): boolean {
+    return bytes > this.#bytesMin && this.#state.router.isTooLargeForQueue(address, bytes);
+  }
+
   /** Starts a queue, or changes its terms and keeps its messages. If its kind of reader changes, it starts empty. */
   declare({ name, terms }: DeclaredQueue, place: Place): void {
     const { router, sessions } = this.#state;
     const declared = { name, terms };
     const former = this.get(name);
     if (former !== null && former.terms.readers !== terms.readers) this.end(name);
-    this.#names.add(name);
+    this.#note(declared);
     if (terms.readers === 'clients') return router.declare(declared, place);
     const reader = this.#readerOf(name) ?? sessions.beginReader(declared, place);
     reader.declared = declared;
@@ -70,7 +77,7 @@ export class DeclaredQueues {
   }
 
   restore({ declared, failures }: StoredQueue, queue: DurableQueue): Session | null {
-    this.#names.add(declared.name);
+    this.#note(declared);
     if (declared.terms.readers === 'clients') {
       this.#state.groups.restoreQueue({ declared, failures }, queue);
       return null;
@@ -128,6 +135,11 @@ export class DeclaredQueues {
         ),
       );
     return true;
+  }
+
+  #note({ name, terms }: DeclaredQueue): void {
+    this.#names.add(name);
+    this.#bytesMin = Math.min(this.#bytesMin, terms.bounds.bytes);
   }
 
   #add(name: string, message: Message): void {

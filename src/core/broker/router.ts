@@ -126,7 +126,7 @@ export class Router {
     );
   }
 
-  /** True if a declared queue that clients read would get a message of this size, but could never hold it. */
+  /** See `DeclaredQueues.isTooLarge`. */
   isTooLargeForQueue(address: string, bytes: number): boolean {
     const { groups } = this.#recipientsOf(address, null);
     return groups.some(({ declared }) => declared !== null && bytes > declared.terms.bounds.bytes);

@@ -4,6 +4,7 @@
  * tried.
  */
 import type { Forward } from './forward-options.ts';
+import { mappedTopic } from './topic.ts';
 
 export type Dialect = Readonly<{
   /** For display. */
@@ -18,9 +19,14 @@ export type Dialect = Readonly<{
   /** Bytes. A single message may exceed `inFlightSizeMax`. */
   inFlightSizeMax: number;
   payloadMax: number;
+  retainedPayloadMax: number;
   topicMax: number;
   /** Slashes in a topic. */
   slashesMax: number;
+  /** The start of a topic that does not count for these two limits. */
+  freePrefix: RegExp | null;
+  /** Filters in one SUBSCRIBE. */
+  filtersMax: number;
   clientIdMax: number;
   keepAliveSecondsMax: number;
   hasQos2: boolean;
@@ -36,8 +42,11 @@ const PLAIN: Dialect = {
   connectPauseMs: 0,
   inFlightSizeMax: Infinity,
   payloadMax: Infinity,
-  topicMax: Infinity,
+  retainedPayloadMax: Infinity,
+  topicMax: 0xffff,
   slashesMax: Infinity,
+  freePrefix: null,
+  filtersMax: Infinity,
   clientIdMax: Infinity,
   keepAliveSecondsMax: Infinity,
   hasQos2: true,
@@ -59,6 +68,8 @@ export const DIALECTS: Readonly<Record<Forward['mqtt']['dialect'], Dialect>> = {
     payloadMax: 128 * KIB,
     topicMax: 256,
     slashesMax: 7,
+    freePrefix: /^\$aws\/rules\/[^/]+\//,
+    filtersMax: 8,
     clientIdMax: 128,
     keepAliveSecondsMax: 1200,
     hasQos2: false,
@@ -77,20 +88,44 @@ export const DIALECTS: Readonly<Record<Forward['mqtt']['dialect'], Dialect>> = {
     name: 'Azure Event Grid',
     inFlightMax: 100,
     rateMax: 100,
+    // The limit is 1 MB. Packets can arrive closer together than they were sent.
+    rateSizeMax: 900 * KIB,
+    connectPauseMs: 1_000,
     inFlightSizeMax: 64 * KIB,
     payloadMax: 512 * KIB,
+    retainedPayloadMax: 64 * KIB,
     topicMax: 256,
-    slashesMax: 7,
+    slashesMax: 14,
+    filtersMax: 10,
     clientIdMax: 128,
     keepAliveSecondsMax: 1160,
     hasQos2: false,
   },
 };
 
+/** The text before a field that is the value of a property for Azure IoT Hub. */
+const PROPERTY_VALUE = /\/messages\/events\/.*=[^&]*$/;
+
+/** Returns the topic that a message gets at the other broker. */
+export const topicFor = ({ topic: template, mqtt }: Forward, topic: string): string =>
+  mqtt.dialect === 'azure-iot-hub'
+    ? mappedTopic(template, topic, (value, before) =>
+        PROPERTY_VALUE.test(before) ? encodeURIComponent(value) : value,
+      )
+    : mappedTopic(template, topic);
+
 /** Returns why the service would refuse such a message; null if it would accept it. */
-export function whyNotTaken(dialect: Dialect, topic: string, payloadBytes: number): string | null {
-  const { name, payloadMax, topicMax, slashesMax } = dialect;
+export function whyNotTaken(
+  dialect: Dialect,
+  whole: string,
+  payloadBytes: number,
+  isRetained = false,
+): string | null {
+  const { name, payloadMax, retainedPayloadMax, topicMax, slashesMax, freePrefix } = dialect;
+  const topic = freePrefix === null ? whole : whole.replace(freePrefix, '');
   if (payloadBytes > payloadMax) return `${name} accepts payloads of up to ${payloadMax / KIB} KiB`;
+  if (isRetained && payloadBytes > retainedPayloadMax)
+    return `${name} accepts retained payloads of up to ${retainedPayloadMax / KIB} KiB`;
   if (Buffer.byteLength(topic) > topicMax) return `${name} accepts topics of up to ${topicMax} bytes`;
   if (topic.length > slashesMax && topic.split('/').length - 1 > slashesMax)
     return `${name} accepts topics with up to ${slashesMax} slashes`;

@@ -158,5 +158,6 @@ export const forwardsOption = named(
   { relation: 'same', countMax: 32, hasOwnFiles: true },
 );
 
-export type Forward = ValuesOf<typeof forwardOption>;
-export type Forwards = ValuesOf<typeof forwardsOption>;
+/** `isInFlightMaxSet`: true if the profile names that key. It is no part of the profile's values. */
+export type Forward = ValuesOf<typeof forwardOption> & Readonly<{ isInFlightMaxSet?: boolean }>;
+export type Forwards = Readonly<Record<string, Forward>>;

@@ -4,17 +4,24 @@ const FIELD = /\{\{(?:(topic)|(level|rest)\.([1-9]\d?))\}\}/g;
 
 /**
  * Fills in a template: `{{topic}}` is the whole topic, `{{level.2}}` its second level, `{{rest.3}}` everything from the
- * third level on. A level that the topic does not have is empty.
+ * third level on. A level that the topic does not have is empty. `escape` gets each value with the template before it.
  */
-export const mappedTopic = (template: string, topic: string): string =>
+export const mappedTopic = (
+  template: string,
+  topic: string,
+  escape: (value: string, before: string) => string = unchanged,
+): string =>
   template === '{{topic}}'
     ? topic
-    : template.replaceAll(FIELD, (_, whole: string | undefined, part: string, number: string) => {
-        if (whole !== undefined) return topic;
+    : template.replaceAll(FIELD, (_, whole: string | undefined, part: string, number: string, at: number) => {
+        const before = template.slice(0, at);
+        if (whole !== undefined) return escape(topic, before);
         const levels = topic.split('/');
         const from = Number(number) - 1;
-        return part === 'level' ? (levels[from] ?? '') : levels.slice(from).join('/');
+        return escape(part === 'level' ? (levels[from] ?? '') : levels.slice(from).join('/'), before);
       });
+
+const unchanged = (value: string): string => value;
 
 /** Returns what is wrong with a template, for example `{{levle.2}}`; null if nothing. */
 export const strangeField = (template: string): string | null =>

@@ -1,3 +1,5 @@
+import { errorCode } from '../../base/index.ts';
+
 /**
  * Why messages can't be forwarded now. The forward retries in every case. Only `message` and `unclear` can make a
  * message a dead letter, and only while the destination accepts others.
@@ -16,3 +18,13 @@ export type Trouble = Readonly<{
   /** What to do about it; empty if nothing. */
   todo: string;
 }>;
+
+/** For an error that the code of forwards does not expect. Its message may contain secrets, so it is left out. */
+export function unexpectedError(error: unknown): Trouble {
+  const name = errorCode(error) ?? (error instanceof Error ? error.name : typeof error);
+  return {
+    kind: 'setUp',
+    why: `an unexpected error occurred in this forward (${name})`,
+    todo: 'Check the settings of this forward. If they are right, report this with the log line LS_FORWARD_ERROR',
+  };
+}

@@ -33,7 +33,11 @@ export const mqttFaults = {
   LS_MQTT_ANSWER_SIZE: (bytes: number, max: number) =>
     `accepts packets of up to ${max} bytes, but the response has ${bytes}. Raise the client's maximum packet size`,
   LS_MQTT_REFUSED: () =>
-    'published a message, but the queue of a subscriber is full and mqtt.queueWhenFull is refuse. The client was disconnected without an acknowledgement, so that it keeps the message. Make sure that the subscriber reads its messages, or raise mqtt.queueMessagesMax and mqtt.queueSizeMax',
+    'published a message, but the queue of a subscriber is full and mqtt.queueWhenFull is refuse, or a declared queue is full. The client was disconnected without an acknowledgement, so that it keeps the message. Make sure that the messages are read, or raise mqtt.queueMessagesMax and mqtt.queueSizeMax, or the limits of the declared queue',
+  LS_MQTT_NO_QUEUE: () =>
+    'published to $queue/ with a name that no queue has and no client has subscribed to. The message was refused. Compare the name with `lockstep queue list`',
+  LS_MQTT_QUEUE_SIZE: () =>
+    'published a message that is larger than the sizeMax of a queue that would get it. The message was refused. Send smaller messages, or raise the limit',
 } as const;
 
 export type MqttFaultCode = keyof typeof mqttFaults;

@@ -49,6 +49,7 @@ export {
   type Exchange,
   type Mechanisms,
   type Outgoing,
+  type QueueRefusal,
   type SessionLimits,
   type SessionParts,
   type Terms,

@@ -16,7 +16,7 @@ export type Connack = Readonly<{
   isPresent: boolean;
   /** A return code in MQTT 3.1.1, a reason in MQTT 5. */
   code: number;
-  /** For people; empty if there is none. */
+  /** For people, with the server reference; empty if there is none. */
   reasonString: string;
   receiveMax: number;
   packetSizeMax: number;
@@ -120,22 +120,23 @@ const SIZES: Readonly<Partial<Record<number, 1 | 2 | 4>>> = {
   [PROPERTY.packetSizeMax]: 4,
 };
 
-/** Reads the properties, if there are any. Adds numbers to `numbers`, and returns the reason string. */
+/** Reads the properties, if there are any. Adds numbers to `numbers`, and returns the texts for people. */
 function readTexts(reader: PacketReader, numbers: Map<number, number> = new Map()): string {
-  let reasonString = '';
-  if (reader.level !== 5 || reader.left === 0) return reasonString;
+  if (reader.level !== 5 || reader.left === 0) return '';
+  const texts = { reason: '', reference: '' };
   reader.openProperties();
   while (reader.left > 0) {
     const id = reader.u8();
     const size = SIZES[id];
     if (size !== undefined)
       numbers.set(id, size === 1 ? reader.u8() : size === 2 ? reader.u16() : reader.u32());
-    else if (id === PROPERTY.reasonString) reasonString = reader.text();
+    else if (id === PROPERTY.reasonString) texts.reason = reader.text();
+    else if (id === PROPERTY.serverReference) texts.reference = `it refers to ${reader.text()}`;
     else {
       reader.bytes();
       if (id === PROPERTY.userProperty) reader.bytes();
     }
   }
   reader.closeProperties();
-  return reasonString;
+  return [texts.reason, texts.reference].filter((text) => text !== '').join(', ');
 }

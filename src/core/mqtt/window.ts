@@ -108,6 +108,15 @@ export class Window {
     return this.#sent.size - this.#again.size + this.#releasing.size;
   }
 
+  /** The number from which the session's own messages are sent next. Change it only while none is in flight. */
+  get cursor(): number {
+    return this.#sentThrough;
+  }
+
+  set cursor(number: number) {
+    this.#sentThrough = number;
+  }
+
   /**
    * Starts a connection. `next` first repeats the messages that were sent on an earlier one and not
    * acknowledged. Messages lent by groups have gone back to them.

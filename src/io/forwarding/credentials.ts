@@ -17,7 +17,8 @@ export async function credentialsFor(target: Target, now: number): Promise<Crede
   if (mqtt.login === 'password') {
     try {
       const password = file === '' ? null : Buffer.from(await passwordIn(file));
-      return { user: user === '' ? null : user, password, endsAt: null };
+      const usual = mqtt.dialect === 'azure-iot-hub' ? hubUser(target) : null;
+      return { user: user === '' ? usual : user, password, endsAt: null };
     } catch (error) {
       return fileTrouble(error);
     }
@@ -40,7 +41,12 @@ export async function credentialsFor(target: Target, now: number): Promise<Crede
 
 type Made = Readonly<{ user: string; token: string }>;
 
-async function withSas({ forward, address }: Target, now: number): Promise<Made> {
+/** Azure IoT Hub needs this user name with a token and with a certificate. */
+const hubUser = ({ forward, address }: Target): string =>
+  `${placeOf(address).host}/${forward.mqtt.clientId}/?api-version=2021-04-12`;
+
+async function withSas(target: Target, now: number): Promise<Made> {
+  const { forward, address } = target;
   const { user, passwordFile: file, mqtt } = forward;
   const key = await passwordIn(file);
   // The user name starts with the name of the hub, which may differ from the address.
@@ -48,7 +54,7 @@ async function withSas({ forward, address }: Target, now: number): Promise<Made>
   // The client ID of a module is `device/module`.
   const resource = `${hub}/devices/${mqtt.clientId.replace('/', '/modules/')}`;
   return {
-    user: user === '' ? `${hub}/${mqtt.clientId}/?api-version=2021-04-12` : user,
+    user: user === '' ? hubUser(target) : user,
     token: sasToken(resource, key, now + TOKEN_SECONDS),
   };
 }

@@ -93,6 +93,8 @@ export class Connections {
   #deliveredAt = 0;
   readonly #spoken: ReadonlyMap<string, Spoken>;
   readonly #companions: readonly Companion[];
+  /** Those of them that can hold clients back. */
+  readonly #holders: readonly Companion[];
   /** The declared queues that this server reads. */
   readonly #readers = new Map<Session, () => void>();
   readonly #connections = new Set<Connection>();
@@ -129,7 +131,7 @@ export class Connections {
       },
       emptied: () => {
         this.#deliverReady();
-        if (this.#wasHoldingBack && !this.#isHoldingBack()) this.#release();
+        this.released();
         this.#settleDrains();
       },
     });
@@ -161,6 +163,7 @@ export class Connections {
       ...Array.from(this.#spoken.values(), ({ protocol }) => protocol),
       ...(parts.companions ?? []).map((accompany) => accompany(this.#surroundings())),
     ];
+    this.#holders = this.#companions.filter((companion) => 'isHoldingBack' in companion);
   }
 
   /** Checks whether every port is open or could be opened. */
@@ -326,11 +329,16 @@ export class Connections {
   applied(): void {
     if (!this.#isServing) return;
     this.#deliverReady();
-    if (this.#wasHoldingBack && !this.#isHoldingBack()) this.#release();
+    this.released();
     if (this.#lackedRoom && !this.#lacksRoom()) this.#release();
     this.#review.look();
     this.#sweep.look();
     this.#warnOfDropped();
+  }
+
+  /** Continues with what was held back, if there is no reason for that any more. */
+  released(): void {
+    if (this.#wasHoldingBack && !this.#isHoldingBack()) this.#release();
   }
 
   /** Returns all sessions that can have queued messages. Sessions can start and end during the iteration. */
@@ -445,7 +453,8 @@ export class Connections {
       this.#isDraining ||
       proposals.pendingBytes() >= options.pendingSizeMax ||
       proposals.isBehind() ||
-      this.#isLagging();
+      this.#isLagging() ||
+      this.#holders.some((companion) => companion.isHoldingBack?.());
     if (isHoldingBack) this.#wasHoldingBack = true;
     return isHoldingBack;
   }

@@ -33,6 +33,8 @@ export interface Conversation {
 export interface Companion {
   /** The server is becoming active and will open its ports. */
   begin?(): void;
+  /** Returns true while nothing may be accepted from clients. Call `released` if that ends without a commit. */
+  isHoldingBack?(): boolean;
   /** Everything that previous active servers committed is applied. */
   claimed?(): void;
   /**

@@ -3,7 +3,6 @@
  * last one is answered, so there is no delay at rest, and batches are large under load. One is in progress at a
  * time.
  */
-import type { Cancel } from '../../base/index.ts';
 import { userProperties, type Queued } from '../../core/broker/index.ts';
 import {
   comparePositions,
@@ -13,25 +12,31 @@ import {
   type Position,
   type Trouble,
 } from '../../core/forwards/index.ts';
-import type { FarSide, Forwarding, Outbound } from '../../ports/index.ts';
+import type { Forward } from '../../core/forwards/options.ts';
+import type { FarSide, Forwarding, Outbound, PutResult } from '../../ports/index.ts';
 import type { SharedNotes } from '../notes/index.ts';
+import { BatchSize } from './batch-size.ts';
 import { CatchUp } from './catch-up.ts';
 import type { Link, LinkParts, OpenLink } from './link.ts';
 import { confirmedNote } from './memory.ts';
 import { Rate } from './rate.ts';
-import { REFUSED_MS_MAX, Refusals } from './refusals.ts';
 
 export type BatchParts = Readonly<{
+  forward: Forward;
   forwarding: Pick<Forwarding, 'farSide'>;
   /** Returns the identifier of the pair, as in its record. */
   pairId: () => string;
   notes: Pick<SharedNotes, 'read' | 'write'>;
 }>;
 
-export const batchLinks =
-  (batchParts: BatchParts): OpenLink =>
-  (parts) =>
-    new BatchLink(parts, batchParts);
+/** Returns the opener for the links of one forward. */
+export function batchLinks(batchParts: BatchParts): OpenLink {
+  const { http, inFlightMax, isInFlightMaxSet } = batchParts.forward;
+  const size = new BatchSize(
+    http.body === 'single' ? 1 : isInFlightMaxSet === true ? inFlightMax : MESSAGES_MAX,
+  );
+  return (parts) => new BatchLink(parts, batchParts, size);
+}
 
 const MESSAGES_MAX = 1_000;
 const BYTES_MAX = 1024 * 1024;
@@ -39,8 +44,7 @@ const BYTES_MAX = 1024 * 1024;
 const SEEN_MAX = 10_000;
 /** How often the other server learns how far the other system has confirmed. */
 const NOTE_MS = 60_000;
-
-type Waiting = Readonly<{ number: number; outbound: Outbound }>;
+const HELD_BACK_MS = 1_000;
 
 class BatchLink implements Link {
   readonly #parts: LinkParts;
@@ -48,41 +52,42 @@ class BatchLink implements Link {
   readonly #far: FarSide;
   readonly #rate: Rate;
   readonly #catchUp: CatchUp;
-  readonly #refusals = new Refusals();
-  readonly #messagesMax: number;
+  readonly #size: BatchSize;
   /** The last position that the other system has; null if it does not know. */
   #at: Position | null = null;
   /** Earlier positions that it has refused, according to the server that was active before. */
   #refusedBefore: ReadonlySet<string> = new Set();
-  /** The number of the first message in the queue that was not sent yet. */
+  /** Dead letters that may still be in the queue. The other system must not count them as stored. */
+  #refused: Readonly<{ number: number; position: Position }>[] = [];
+  /** The number in the queue from which the next batch is taken. */
   #next = 0;
   /** To be proposed. */
   #settled: number[] = [];
-  #dropped: number[] = [];
+  #expired: number[] = [];
   #notedAt = -Infinity;
   #isOpen = false;
   #isRunning = false;
   #isDraining = false;
   #isOver = false;
   #wake: () => void = () => undefined;
-  /** Until refused messages have waited too long for another one to be taken. */
-  #patience: Cancel = () => undefined;
+  /** True while a new message would end the pause. */
+  #isIdle = false;
   #rested: (() => void)[] = [];
 
-  constructor(parts: LinkParts, batchParts: BatchParts) {
+  constructor(parts: LinkParts, batchParts: BatchParts, size: BatchSize) {
     const { target } = parts;
     this.#parts = parts;
     this.#batchParts = batchParts;
+    this.#size = size;
     this.#far = batchParts.forwarding.farSide(target);
     this.#rate = new Rate(target.forward.rateMax);
     this.#catchUp = new CatchUp(parts);
-    const isSingle = /^https?:/.test(target.address) && target.forward.http.body === 'single';
-    this.#messagesMax = isSingle ? 1 : MESSAGES_MAX;
-    void this.#run();
+    this.deliver();
   }
 
   deliver(): void {
-    void this.#run();
+    if (this.#isIdle) this.#wake();
+    this.#run().catch(this.#parts.failed);
   }
 
   drain(): Promise<void> {
@@ -92,10 +97,10 @@ class BatchLink implements Link {
   }
 
   close(): void {
+    this.#propose();
     this.#isOver = true;
-    this.#patience();
     this.#wake();
-    void this.#far.close();
+    this.#far.close().catch(() => undefined);
   }
 
   get #mayGoOn(): boolean {
@@ -105,30 +110,41 @@ class BatchLink implements Link {
   async #run(): Promise<void> {
     if (this.#isRunning || this.#isOver) return;
     this.#isRunning = true;
-    while (this.#mayGoOn && (await this.#step()));
-    this.#propose();
-    this.#isRunning = false;
-    for (const settle of this.#rested.splice(0)) settle();
+    try {
+      while (this.#mayGoOn && (await this.#step()));
+      this.#propose();
+    } finally {
+      this.#isRunning = false;
+      for (const settle of this.#rested.splice(0)) settle();
+    }
+    // A message may have arrived while the last step was ending.
+    if (this.#mayGoOn && this.#parts.reader.queue.from(this.#next) !== null) this.deliver();
   }
 
   /** Returns false if there is nothing more to do. */
   async #step(): Promise<boolean> {
-    const { clock, reader } = this.#parts;
+    const { clock, reader, retries } = this.#parts;
     this.#propose();
     if (!this.#isOpen) return this.#open();
-    const whyStuck = this.#refusals.whyStuck(clock.now());
-    if (whyStuck !== null) return this.#endAsAllAreRefused(whyStuck);
-    const room = this.#rate.room(clock.now());
+    const plan = retries.plan(this.#next);
+    if (plan.type === 'stop') return this.#end(plan.trouble);
+    if (plan.type === 'wait') return this.#pause(plan.ms, true);
+    if (plan.from < this.#next) await this.#commit();
+    this.#next = plan.from;
+    const room = Math.min(this.#rate.room(clock.now()), plan.isAlone ? 1 : this.#size.value);
     if (room <= 0) return this.#pause(this.#rate.waitMs(clock.now()));
     const { length, next } = reader.queue;
     // A forward that is slowed sends few large batches, not many small ones.
-    const waitMs = this.#catchUp.waitMs(Math.min(room, this.#messagesMax, length, next - this.#next));
+    const waitMs = this.#catchUp.waitMs(Math.min(room, length, next - this.#next));
     if (waitMs > 0) await this.#pause(waitMs);
     if (!this.#mayGoOn) return false;
-    const batch = this.#take(Math.min(room, this.#messagesMax, this.#catchUp.room()));
+    const batch = this.#take(Math.min(room, this.#catchUp.room()));
     this.#catchUp.sent(batch.length);
     if (batch.length > 0) return this.#send(batch);
-    return reader.queue.from(this.#next) !== null && this.#pause(0);
+    return (
+      ((this.#next !== plan.from && retries.isActive) || reader.queue.from(this.#next) !== null) &&
+      this.#pause(0)
+    );
   }
 
   async #open(): Promise<boolean> {
@@ -145,31 +161,33 @@ class BatchLink implements Link {
   }
 
   /** Returns the next messages to send, and settles those that the other system has. */
-  #take(messagesMax: number): Waiting[] {
-    const { reader, now, positionOf, refused } = this.#parts;
-    const batch: Waiting[] = [];
+  #take(messagesMax: number): Queued[] {
+    const { reader, target, retries, now, positionOf } = this.#parts;
+    const batch: Queued[] = [];
     let bytes = 0;
     let seen = 0;
     for (const queued of reader.queue.since(this.#next)) {
       const { number, message } = queued;
       bytes += message.bytes + message.address.length;
-      if (seen === SEEN_MAX || batch.length === messagesMax || (batch.length > 0 && bytes > BYTES_MAX)) break;
+      if (seen === SEEN_MAX || batch.length >= messagesMax || (seen > 0 && bytes > BYTES_MAX)) break;
       seen += 1;
-      this.#next = number + 1;
       const position = positionOf(message);
-      if (this.#at !== null && comparePositions(position, this.#at) <= 0) {
-        if (this.#refusedBefore.has(positionText(position))) {
-          this.#refusals.inherit(number, position);
-          refused([number], 'the other system refused it before this server became active');
-        } else this.#settled.push(number);
-      } else if (this.#parts.target.forward.expired === 'drop' && message.hasExpired(now())) {
-        this.#dropped.push(number);
-      } else batch.push({ number, outbound: this.#outbound(queued, position) });
+      const isPassed = this.#at !== null && comparePositions(position, this.#at) <= 0;
+      const isExpired = target.forward.expired === 'drop' && message.hasExpired(now());
+      // A batch that fails is taken from the queue again, so nothing within it may leave before.
+      if (batch.length > 0 && isExpired) break;
+      this.#next = number + 1;
+      if (isPassed && this.#refusedBefore.has(positionText(position)))
+        this.#setAside(queued, 'the other system refused it before this server became active');
+      else if (isPassed) this.#settled.push(number);
+      else if (isExpired) this.#expired.push(number);
+      else if (!retries.isDelayed(queued)) batch.push(queued);
     }
     return batch;
   }
 
-  #outbound({ message }: Queued, position: Position): Outbound {
+  #outbound({ message }: Queued): Outbound {
+    const position = this.#parts.positionOf(message);
     const { address: topic, payload, properties, arrivedAt } = message;
     return {
       position,
@@ -182,107 +200,97 @@ class BatchLink implements Link {
     };
   }
 
-  /**
-   * Sends the messages, in halves if one of them is refused. Returns false if the rest must wait. `isLastTry`: it is one
-   * message that was refused before.
-   */
-  async #send(batch: readonly Waiting[], isLastTry = false): Promise<boolean> {
-    const { clock, reader, took } = this.#parts;
+  /** Returns false if the link has ended. */
+  async #send(batch: readonly Queued[]): Promise<boolean> {
+    const { clock, reader, target, retries, positionOf } = this.#parts;
     const [first, last] = [batch[0], batch.at(-1)];
     if (first === undefined || last === undefined) return true;
-    while (this.#mayGoOn && this.#rate.room(clock.now()) < batch.length)
-      await this.#pause(this.#rate.waitMs(clock.now()));
-    if (!this.#mayGoOn) return false;
-    this.#rate.sent(clock.now(), batch.length);
-    const answer = await this.#far.put(
-      batch.map(({ outbound }) => outbound),
-      this.#at,
-      this.#refusals.positions(
-        (number) => reader.queue.get(number) !== null,
-        isLastTry ? first.number : null,
-      ),
-    );
+    const sentAt = clock.now();
+    this.#rate.sent(sentAt, batch.length);
+    this.#refused = this.#refused.filter(({ number }) => reader.queue.get(number) !== null);
+    const dryRun = retries.hasSkipped ? this.#far.dryRun?.(this.#outbound(first)) : undefined;
+    const answer: PutResult = await (dryRun ??
+      this.#far.put(
+        batch.map((queued) => this.#outbound(queued)),
+        this.#at,
+        this.#refused.map(({ position }) => position),
+      ));
     if (this.#isOver) return false;
-    switch (answer.kind) {
-      case 'taken':
-        for (const { number } of batch) this.#settled.push(number);
-        took(batch.length);
-        if (isLastTry) {
-          this.#refusals.forget(first.number);
-          return true;
-        }
-        if (this.#at !== null) this.#at = last.outbound.position;
-        this.#note();
-        return this.#sendRefused();
-      case 'moved':
-        this.#isOpen = false;
-        this.#next = first.number;
-        return true;
-      case 'message': {
-        if (batch.length === 1)
-          return isLastTry ? this.#setAside(first, answer.why) : this.#refuse(first, answer.why);
-        const half = Math.ceil(batch.length / 2);
-        // After `moved`, the rest is taken from the queue again.
-        return (await this.#send(batch.slice(0, half))) && (!this.#isOpen || this.#send(batch.slice(half)));
-      }
-      default:
-        return this.#end(answer);
-    }
-  }
-
-  /**
-   * The other system has taken a message, so those that it has refused get a last try. Perhaps they were not at fault,
-   * and somebody has just corrected the table. Returns false if the rest must wait.
-   */
-  async #sendRefused(): Promise<boolean> {
-    const { reader, positionOf } = this.#parts;
-    const numbers = [...this.#refusals.othersAreTaken().values()].flat().sort((a, b) => a - b);
-    for (const number of numbers) {
-      const queued = reader.queue.get(number);
-      if (queued === null || !this.#isOpen) continue;
-      const outbound = this.#outbound(queued, positionOf(queued.message));
-      if (!(await this.#send([{ number, outbound }], true))) return false;
+    if ('why' in answer) return this.#failed(batch, answer);
+    if (answer.kind === 'moved') {
+      this.#isOpen = false;
+      this.#next = first.number;
+    } else if (dryRun !== undefined) retries.accepted(first.number);
+    else {
+      this.#taken(batch);
+      this.#size.taken(last.number, clock.now() - sentAt > target.forward.ackTimeout / 2);
+      if (this.#at !== null) this.#at = positionOf(last.message);
+      this.#note();
     }
     return true;
   }
 
-  /** Always returns true. */
-  #setAside({ number }: Waiting, why: string): boolean {
-    this.#parts.refused([number], why);
+  #taken(messages: readonly Queued[]): void {
+    const { retries, took } = this.#parts;
+    const last = messages.at(-1);
+    if (last === undefined) return;
+    for (const { number } of messages) this.#settled.push(number);
+    took(messages.length);
+    retries.accepted(last.number);
+  }
+
+  /** Returns false if the link has ended. */
+  async #failed(
+    batch: readonly Queued[],
+    { stored = [], ...trouble }: Extract<PutResult, Trouble>,
+  ): Promise<boolean> {
+    const { clock, retries } = this.#parts;
+    const indexes = new Set(stored);
+    const failed = batch.filter((_, n) => !indexes.has(n));
+    this.#taken(batch.filter((_, n) => indexes.has(n)));
+    const [first, last] = [failed[0], failed.at(-1)];
+    if (first === undefined || last === undefined) return true;
+    this.#size.failed(failed.length, last.number, trouble.kind);
+    if (batch.length > 1) {
+      const mayBeMessage = trouble.kind === 'message' || trouble.kind === 'unclear';
+      if (!mayBeMessage && !(trouble.kind === 'unavailable' && retries.isPassingTopics))
+        return this.#end(trouble);
+      if (indexes.size > 0 && trouble.kind === 'unclear')
+        for (const { number } of failed) retries.failedAmongOthers(number);
+      if (indexes.size > 0) await this.#commit();
+      this.#next = first.number;
+    } else if (retries.failed(first, trouble)) this.#setAside(first, trouble.why);
+    // A message can fail without a request, and clients must be served in between.
+    await new Promise<void>((resolve) => clock.soon(resolve));
     return true;
   }
 
-  #refuse({ number, outbound: { position, topic } }: Waiting, why: string): boolean {
-    const { clock } = this.#parts;
-    if (!this.#refusals.isHolding) {
-      this.#patience();
-      this.#patience = clock.after(REFUSED_MS_MAX, () => void this.#run());
-    }
-    const whyAll = this.#refusals.add({ number, position, topic, why }, clock.now());
-    return whyAll === null || this.#endAsAllAreRefused(whyAll);
-  }
-
-  /** Always returns false. */
-  #endAsAllAreRefused(why: string): boolean {
-    return this.#end({
-      kind: 'setUp',
-      why: `the other system ${why}`,
-      todo: 'Check the settings of this forward, and what the other system expects. No message was set aside',
-    });
+  #setAside({ number, message }: Queued, why: string): void {
+    const { positionOf, refused } = this.#parts;
+    this.#refused.push({ number, position: positionOf(message) });
+    refused([number], why);
   }
 
   #propose(): void {
-    const { reader, proposeLater, isHoldingBack } = this.#parts;
+    const { reader, proposeLater, expired, isHoldingBack } = this.#parts;
     if (this.#isOver || isHoldingBack()) return;
     const { clientId } = reader;
     if (this.#settled.length > 0)
       proposeLater({ type: 'settle', clientId, numbers: this.#settled.splice(0) }, null);
-    if (this.#dropped.length > 0)
-      proposeLater({ type: 'drop', clientId, numbers: this.#dropped.splice(0) }, null);
+    if (this.#expired.length > 0) expired(this.#expired.splice(0));
   }
 
-  /** Always returns true. */
-  async #pause(ms: number): Promise<boolean> {
+  /** Fulfils when the messages that need not be sent again have left the queue. */
+  async #commit(): Promise<void> {
+    while (this.#mayGoOn && this.#parts.isHoldingBack()) await this.#pause(HELD_BACK_MS, true);
+    if (!this.#mayGoOn) return;
+    this.#propose();
+    await new Promise((resolve) => this.#parts.propose({ type: 'barrier' }, resolve));
+  }
+
+  /** Always returns true. `isIdle`: a new message ends the pause. */
+  async #pause(ms: number, isIdle = false): Promise<boolean> {
+    this.#isIdle = isIdle;
     await new Promise<void>((settle) => {
       const cancel = this.#parts.clock.after(ms, settle);
       this.#wake = () => {
@@ -290,12 +298,12 @@ class BatchLink implements Link {
         settle();
       };
     });
+    this.#isIdle = false;
     return true;
   }
 
   /** Always returns false. */
   #end(trouble: Trouble): boolean {
-    this.#propose();
     this.#note(true);
     this.close();
     this.#parts.over(trouble);

@@ -1,12 +1,12 @@
 /**
  * Keeps the queues of forwards out of the last quarter of both servers' disks, so that publishers never wait because of
- * a forward. The longest queue loses its oldest messages, and only as many as necessary.
+ * a forward. Their dead letters count too. The longest queue loses its oldest messages, and only as many as necessary.
  */
 import type { Cancel, Clock } from '../../base/index.ts';
-import type { Broker, Session } from '../../core/broker/index.ts';
+import { deadLettersOf, type QueueSight } from '../../core/broker/index.ts';
 import type { Room } from '../../ports/index.ts';
-import { dropOldest } from './drop-oldest.ts';
-import type { LinkParts } from './link.ts';
+import { dropOldest, type DropParts } from './drop.ts';
+import { queueOf } from './flow.ts';
 
 /** Forwards leave this part of a disk to everything else. */
 const DISK_PART = 1 / 4;
@@ -22,20 +22,19 @@ const LOOKS_KEPT = 12;
 
 export type Disk = Pick<Room, 'free' | 'reusable' | 'total'>;
 
-export type DiskShareParts = Readonly<{
-  broker: Pick<Broker, 'queues' | 'attachReader'>;
-  clock: Clock;
-  /** The disks of both servers, as far as they are known. */
-  disks: () => readonly Disk[];
-  /** True while publishers wait for space on a disk. */
-  lacksRoom: () => boolean;
-  propose: LinkParts['propose'];
-}>;
+export type DiskShareParts = DropParts &
+  Readonly<{
+    clock: Clock;
+    /** The disks of both servers, as far as they are known. */
+    disks: () => readonly Disk[];
+    /** True while publishers wait for space on a disk. */
+    lacksRoom: () => boolean;
+  }>;
 
 export class DiskShare {
   readonly #parts: DiskShareParts;
   /** Also those of forwards that are in no profile any more. */
-  #readers: readonly Session[] = [];
+  #queues: readonly QueueSight[] = [];
   /** The size of their queues at the last checks. */
   #sizes: readonly number[] = [];
   #bytesMax = Infinity;
@@ -48,7 +47,7 @@ export class DiskShare {
 
   end(): void {
     this.#timer();
-    this.#readers = [];
+    this.#queues = [];
     this.#sizes = [];
     this.#bytesMax = Infinity;
     this.#isDropping = false;
@@ -58,11 +57,11 @@ export class DiskShare {
   trim(): void {
     const excess = this.#bytes - this.#bytesMax;
     if (excess <= 0 || this.#isDropping) return;
-    const longest = this.#readers.reduce((a, b) => (b.queue.bytes > a.queue.bytes ? b : a));
+    const longest = this.#queues.reduce((a, b) => (b.queue.bytes > a.queue.bytes ? b : a));
     this.#isDropping = dropOldest(
-      longest,
+      this.#parts,
+      { name: longest.name, reason: 'disk' },
       (_, before) => before < excess,
-      this.#parts.propose,
       () => {
         this.#isDropping = false;
         this.trim();
@@ -80,7 +79,7 @@ export class DiskShare {
   }
 
   get #bytes(): number {
-    return this.#readers.reduce((sum, { queue }) => sum + queue.bytes, 0);
+    return this.#queues.reduce((sum, { queue }) => sum + queue.bytes, 0);
   }
 
   /** Below 0 if the disk is too full. */
@@ -93,8 +92,10 @@ export class DiskShare {
   look(): void {
     this.#timer();
     const { broker, clock, disks } = this.#parts;
-    this.#readers = broker.queues.all().flatMap(({ name }) => broker.attachReader(name) ?? []);
-    if (this.#readers.length === 0) return;
+    this.#queues = broker.queues
+      .all()
+      .filter(({ name, terms }) => terms.readers === 'server' || name.startsWith(deadLettersOf(queueOf(''))));
+    if (this.#queues.length === 0) return;
     this.#sizes = [this.#bytes, ...this.#sizes].slice(0, LOOKS_KEPT);
     // A disk still counts messages that were dropped a moment ago. They must not be paid for twice.
     const stored = Math.max(...this.#sizes);

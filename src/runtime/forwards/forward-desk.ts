@@ -6,26 +6,36 @@ import {
   type Queued,
   type QueueSight,
 } from '../../core/broker/index.ts';
-import type { Trouble } from '../../core/forwards/index.ts';
-import type { Target } from '../../ports/index.ts';
-import { returnLetters } from '../queues/index.ts';
-import type { ForwardDesk, ForwardSight, ForwardState, StandbyReport, Word } from './desk.ts';
+import { unexpectedError } from '../../core/forwards/index.ts';
+import type { Target, TestResult } from '../../ports/index.ts';
+import { returnLetters, type DropTotals } from '../queues/index.ts';
+import type { ForwardDesk, ForwardSight, ForwardState, Moved, StandbyReport, Word } from './desk.ts';
 import { queueOf } from './flow.ts';
 import { isMqtt, type Forwards } from './forwards.ts';
 import { tryMqtt } from './mqtt/try-mqtt.ts';
 
 /** Number of messages that one operation moves. */
 const PIECE = 1_000;
+/** Upper limit of the bytes that are added to a dead letter, without the name of its queue. */
+const LETTER_BYTES = 128;
+
+const NOTHING_MOVED: Moved = { messages: 0, isFull: false };
 
 const NOT_ACTIVE = 'this server is not active';
 
 export class Desk implements ForwardDesk {
   readonly #forwards: Forwards;
+  readonly #drops: Pick<DropTotals, 'sinceActive' | 'forget'>;
   /** Why the queues of the forwards are not declared yet; null if they are. */
   readonly #whyNotDeclared: () => string | null;
 
-  constructor(forwards: Forwards, whyNotDeclared: () => string | null) {
+  constructor(
+    forwards: Forwards,
+    drops: Pick<DropTotals, 'sinceActive' | 'forget'>,
+    whyNotDeclared: () => string | null,
+  ) {
     this.#forwards = forwards;
+    this.#drops = drops;
     this.#whyNotDeclared = whyNotDeclared;
   }
 
@@ -62,35 +72,46 @@ export class Desk implements ForwardDesk {
     return null;
   }
 
-  async skip(name: string, what: Readonly<{ before: number } | { count: number }>): Promise<number> {
+  async skip(name: string, what: Readonly<{ before: number } | { count: number }>): Promise<Moved> {
     const forwarder = this.#forwards.running.get(name);
-    if (forwarder === undefined) return 0;
+    const letters = this.#letters(name);
+    if (forwarder === undefined || letters === null) return NOTHING_MOVED;
     // A link must not send what is about to leave the queue.
     forwarder.pause();
     const why = 'an operator skipped it';
     const fail = { type: 'fail', name: queueOf(name), why, isFinal: true, at: this.#now() } as const;
-    const skipped = await this.#inPieces(
+    const { bounds } = letters.terms;
+    const room = {
+      messages: bounds.messages - letters.queue.length,
+      bytes: bounds.bytes - letters.queue.bytes,
+    };
+    const hasRoom = (): boolean => room.messages >= 0 && room.bytes >= 0;
+    const messages = await this.#inPieces(
       forwarder.reader.queue,
-      ({ message }, done) =>
-        'count' in what ? done < what.count : (message.arrivedAt ?? Infinity) < what.before,
+      ({ message }, done) => {
+        if ('count' in what ? done >= what.count : (message.arrivedAt ?? Infinity) >= what.before)
+          return false;
+        room.messages -= 1;
+        room.bytes -= message.bytes + LETTER_BYTES + Buffer.byteLength(fail.name);
+        return hasRoom();
+      },
       (numbers) => ({ ...fail, numbers }),
     );
     forwarder.go();
-    return skipped;
+    return { messages, isFull: !hasRoom() };
   }
 
-  async retryAside(name: string): Promise<number> {
+  async retryAside(name: string): Promise<Moved> {
     const { parts, around } = this.#forwards;
     const letters = this.#letters(name);
-    if (letters === null) return 0;
+    if (letters === null) return NOTHING_MOVED;
     const propose = around.propose.bind(around);
     // Some may come back in the meantime.
     const through = letters.queue.next;
-    let returned = 0;
-    for (;;) {
+    for (let messages = 0; ;) {
       const { count, next } = await returnLetters({ broker: parts.broker, propose }, queueOf(name), through);
-      returned += count;
-      if (next !== 'more') return returned;
+      messages += count;
+      if (next !== 'more') return { messages, isFull: next === 'full' };
     }
   }
 
@@ -111,32 +132,38 @@ export class Desk implements ForwardDesk {
       return `forward ${name} is in the profile. Remove it there in both profiles, and restart the servers first`;
     if (!isServing) return NOT_ACTIVE;
     if (parts.broker.queues.get(queueOf(name)) === null) return `there is no forward ${name}`;
-    await this.#commit({ type: 'endQueue', name: queueOf(name) });
+    for (const queue of [deadLettersOf(queueOf(name)), queueOf(name)]) {
+      await this.#commit({ type: 'endQueue', name: queue });
+      this.#drops.forget(queue);
+    }
     this.#forwards.memoryOf(name).forget();
     return null;
   }
 
-  async try(name: string): Promise<Trouble | null> {
-    const forward = this.#forwards.parts.forwards[name];
-    if (forward === undefined) return { kind: 'setUp', why: `the profile has no forward ${name}`, todo: '' };
+  async try(name: string): Promise<TestResult> {
+    const { forwards } = this.#forwards.parts;
+    const forward = Object.hasOwn(forwards, name) ? forwards[name] : undefined;
+    const unknown = { kind: 'setUp', why: `the profile has no forward ${name}`, todo: '' } as const;
+    if (forward === undefined) return unknown;
+    const troubles: TestResult[] = [];
     // Some systems respond at one of their addresses only.
-    let first: Trouble | null = null;
     for (const address of forward.to) {
-      const trouble = await this.#tryOne({ name, forward, address });
-      if (trouble === null) return null;
-      first ??= trouble;
+      const result = await this.#tryOne({ name, forward, address }).catch(unexpectedError);
+      if (result.kind === 'works') return result;
+      troubles.push(result);
     }
-    return first;
+    return troubles[0] ?? unknown;
   }
 
-  async #tryOne(target: Target): Promise<Trouble | null> {
+  async #tryOne(target: Target): Promise<TestResult> {
     const { parts, around } = this.#forwards;
     const { forwarding, pair } = parts;
-    if (isMqtt(target.forward)) return tryMqtt({ target, pair: pair(), forwarding, clock: around.clock });
+    if (isMqtt(target.forward)) {
+      const trouble = await tryMqtt({ target, pair: pair(), forwarding, clock: around.clock });
+      return trouble ?? { kind: 'works', warnings: [] };
+    }
     const side = forwarding.farSide(target);
-    const opened = await side.open();
-    await side.close();
-    return opened.kind === 'open' ? null : opened;
+    return side.test().finally(() => side.close());
   }
 
   #sightOf(name: string): ForwardSight {
@@ -148,7 +175,7 @@ export class Desk implements ForwardDesk {
     const pause = this.#forwards.memoryOf(name).content.pause;
     const oldest = queue?.from(0)?.message ?? null;
     const state = this.#stateOf(name);
-    const trouble = forwarder?.standing.trouble ?? null;
+    const trouble = forwarder?.trouble ?? null;
     const whyPaused = pause === null ? '' : `paused by ${pause.by}: ${pause.why}`;
     const why = {
       runs: '',
@@ -164,8 +191,10 @@ export class Desk implements ForwardDesk {
     return {
       name,
       state,
-      since: state === 'paused' ? (pause?.at ?? 0) : (forwarder?.standing.since ?? 0),
+      since: state === 'paused' ? (pause?.at ?? 0) : (forwarder?.standing.since ?? this.#forwards.since),
       to: forwarder?.address ?? null,
+      isConnected: forwarder?.standing.isConnected ?? false,
+      isCollecting: queue !== null,
       why,
       todo: todo === '' ? (trouble?.todo ?? '') : todo,
       waiting: queue?.length ?? 0,
@@ -173,7 +202,7 @@ export class Desk implements ForwardDesk {
       oldestAt: oldest?.arrivedAt ?? null,
       rate: flow.rateOf(name),
       sent: forwarder?.sent ?? 0,
-      dropped: forwarder?.reader.dropped ?? 0,
+      dropped: this.#drops.sinceActive(queueOf(name)),
       aside,
       roomMs: flow.roomMs(name),
       unreachable: reach.reasons.get(name) ?? null,

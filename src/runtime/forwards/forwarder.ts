@@ -1,18 +1,24 @@
 /**
  * Runs one forward while this server is active: opens links, tries the next address when one fails, waits longer
- * after each failure, and drops messages that have waited too long.
+ * after each failure, and drops messages that have waited too long. An error in a link stops only this forward.
  */
-import type { Cancel, Clock, Log, Random } from '../../base/index.ts';
+import { errorText, type Cancel, type Clock, type Log, type Random } from '../../base/index.ts';
 import type { Message, Session } from '../../core/broker/index.ts';
-import { DIALECTS } from '../../core/forwards/index.ts';
-import { dropOldest } from './drop-oldest.ts';
+import { DIALECTS, unexpectedError, type Trouble } from '../../core/forwards/index.ts';
+import type { SweptQueue } from '../queues/index.ts';
+import { drop, dropOldest, type DropParts } from './drop.ts';
 import { queueOf } from './flow.ts';
+import { guarded } from './guarded.ts';
 import type { Link, LinkParts, OpenLink } from './link.ts';
 import type { ForwardMemory } from './memory.ts';
+import { Retries } from './retries.ts';
 import { Standing } from './standing.ts';
 
-/** The first and the longest pause between two rounds through all addresses. */
-const [PAUSE_MS, PAUSE_MS_MAX] = [1_000, 60_000] as const;
+/**
+ * The pause between two rounds through all addresses: the first, the longest, and the longest if bad messages may be
+ * holding up good ones.
+ */
+const [PAUSE_MS, PAUSE_MS_MAX, SEARCH_PAUSE_MS_MAX] = [1_000, 60_000, 30_000] as const;
 /** A connection works if it has lasted this long. A system that refuses every message is noticed sooner. */
 const LASTING_MS = 15_000;
 const LOOK_MS = 10_000;
@@ -22,6 +28,7 @@ export type ForwarderParts = Readonly<{
   openLink: OpenLink;
   addresses: readonly string[];
   target: Omit<LinkParts['target'], 'address'>;
+  broker: DropParts['broker'];
   memory: ForwardMemory;
   log: Log;
   clock: Clock;
@@ -35,7 +42,12 @@ export class Forwarder {
   readonly #parts: ForwarderParts;
   readonly reader: Session;
   readonly standing: Standing;
+  readonly #retries: Retries;
   #link: Link | null = null;
+  /** Handles an unexpected error of that link. */
+  #failed: (error: unknown) => void = () => undefined;
+  /** From then on, errors of that link are ignored. */
+  #disown: () => void = () => undefined;
   #address = 0;
   /** Failures since messages were last taken, or since a connection has lasted. */
   #failures = 0;
@@ -57,9 +69,13 @@ export class Forwarder {
     const { target, log, now, clock } = parts;
     this.#parts = parts;
     this.reader = reader;
-    // A standby counts too. The other server has reported those.
-    reader.dropped = 0;
-    this.standing = new Standing(target.name, log, now);
+    const { name, forward } = target;
+    const { queue } = reader;
+    this.standing = new Standing({ name, queue, log, now });
+    // A database has one position for all messages, and packet identifiers with QoS 2 must not be used twice.
+    const mayOvertake =
+      !parts.addresses.some((one) => one.startsWith('postgres')) && forward.mqtt.qos === '1';
+    this.#retries = new Retries({ name, queue, mayOvertake, now: () => clock.now() });
     this.#look = clock.after(LOOK_MS, () => this.#dropOld());
     this.go();
   }
@@ -70,14 +86,39 @@ export class Forwarder {
     return addresses[this.#address % addresses.length] ?? '';
   }
 
+  /** Why it does not run; null if it does, or if it is connecting for the first time. */
+  get trouble(): Trouble | null {
+    const { runs, trouble, isConnected } = this.standing;
+    if (runs || trouble !== null || !isConnected) return trouble;
+    const why = this.#retries.failure?.why ?? 'the other system has not confirmed the oldest message yet';
+    return { kind: 'later', why, todo: '' };
+  }
+
+  /** Its queue, if expired messages must leave it although no link sends; otherwise null. */
+  get swept(): SweptQueue | null {
+    const { addresses, target } = this.#parts;
+    const { expired } = target.forward;
+    const isDropping =
+      expired === 'drop' || (expired === 'auto' && addresses[0]?.startsWith('mqtt') === true);
+    if (!isDropping || this.standing.runs) return null;
+    const { queue, handshakes, unsentFrom } = this.reader;
+    // A message with QoS 2 that the other broker may have is still delivered. Source: MQTT5-4.3.3-7.
+    const from = Math.min(unsentFrom, handshakes.assignedThrough);
+    return { queue, expire: (numbers) => this.#expire(numbers.filter((number) => number >= from)) };
+  }
+
   deliver(): void {
-    this.#link?.deliver();
+    try {
+      this.#link?.deliver();
+    } catch (error) {
+      this.#failed(error);
+    }
   }
 
   /** Finishes what was sent, and sends nothing more until `undrain`. */
   async drain(): Promise<void> {
     this.#isDraining = true;
-    await this.#link?.drain();
+    await this.#link?.drain().catch(this.#failed);
   }
 
   undrain(): void {
@@ -100,8 +141,8 @@ export class Forwarder {
   pause(): void {
     // A CONNECT may be on its way.
     if (this.#link !== null) this.#noteConnection();
-    this.#link?.close();
-    this.#forgetLink();
+    this.#closeLink();
+    this.#retries.endRound();
     this.standing.ended(null, false);
   }
 
@@ -124,23 +165,38 @@ export class Forwarder {
   }
 
   #open(): void {
-    const { openLink, target, memory, epochs, clock, random } = this.#parts;
+    let isCurrent = true;
+    const failed = (error: unknown): void => {
+      if (isCurrent) this.#stopAfter(error);
+    };
+    this.#failed = failed;
+    this.#disown = () => (isCurrent = false);
+    guarded(() => (this.#link = this.#parts.openLink(this.#linkParts(failed))), failed)();
+  }
+
+  #linkParts(failed: LinkParts['failed']): LinkParts {
+    const { target, memory, epochs, clock, random } = this.#parts;
     const { pair, now, published, positionOf, propose, proposeLater, isHoldingBack } = this.#parts;
     const { present, forced } = epochs();
     const { epoch } = memory.content;
     const startsClean = epoch === 0 || epoch < forced;
-    this.#link = openLink({
-      ...{ pair, now, published, positionOf, propose, proposeLater, isHoldingBack, clock, random },
+    return {
+      ...{ pair, now, published, positionOf, isHoldingBack, random, memory, startsClean, failed },
       target: { ...target, address: this.address },
       reader: this.reader,
-      startsClean,
+      retries: this.#retries,
+      clock: {
+        now: () => clock.now(),
+        wall: () => clock.wall(),
+        after: (ms, act) => clock.after(ms, guarded(act, failed)),
+        soon: (act) => clock.soon(guarded(act, failed)),
+      },
+      propose: (op, done) => propose(op, done && guarded(done, failed)),
+      proposeLater: (op, done) => proposeLater(op, done && guarded(done, failed)),
       connected: (hasLostSession) => {
         this.standing.connected();
         this.#noteConnection();
-        this.#timer = clock.after(LASTING_MS, () => {
-          this.#failures = 0;
-          this.standing.lasts();
-        });
+        this.#awaitLasting();
         if (epoch !== present) this.#isNoted = memory.change({ epoch: present });
         if (hasLostSession && this.#hasSession) this.#warnOfLostSession();
         this.#hasSession = !startsClean;
@@ -149,19 +205,62 @@ export class Forwarder {
       took: (count) => {
         this.sent += count;
         this.#failures = 0;
-        this.standing.works();
+        this.standing.progress(true);
       },
       refused: (numbers, why) => {
         const name = queueOf(target.name);
         propose({ type: 'fail', name, numbers, why, isFinal: true, at: now() }, null);
+        this.standing.progress(false);
       },
+      expired: (numbers) => this.#expire(numbers),
       over: (trouble) => {
         this.#forgetLink();
-        if (trouble === null) return void this.#isNoted.then(() => this.go());
-        const rounds = this.#again();
-        this.standing.ended(trouble, trouble.kind !== 'later' || rounds > 1);
+        if (trouble === null) void this.#isNoted.then(() => this.go());
+        else this.#backOff(trouble);
       },
+    };
+  }
+
+  #awaitLasting(): void {
+    this.#timer();
+    this.#timer = this.#parts.clock.after(LASTING_MS, () => {
+      this.standing.lasts();
+      if (this.standing.runs) this.#failures = 0;
+      this.#awaitLasting();
     });
+  }
+
+  #stopAfter(error: unknown): void {
+    const { target, log } = this.#parts;
+    const trouble = unexpectedError(error);
+    if (this.standing.trouble?.why !== trouble.why) {
+      const frames =
+        (error instanceof Error ? (error.stack ?? '') : '')
+          .split(errorText(error))
+          .at(-1)
+          ?.match(/^ +at .*/gm) ?? [];
+      const text = [`Forward ${target.name} has stopped: ${trouble.why}`, ...frames].join('\n');
+      log.say({ level: 'error', code: 'LS_FORWARD_ERROR', text });
+    }
+    this.#closeLink();
+    this.#backOff(trouble);
+  }
+
+  #backOff(trouble: Trouble): void {
+    this.#retries.endRound();
+    const rounds = this.#again();
+    this.standing.ended(trouble, trouble.kind === 'setUp' || rounds > 1);
+  }
+
+  #expire(numbers: readonly number[]): void {
+    const { name } = this.#parts.target;
+    if (numbers.length > 0) drop(this.#parts, { name: queueOf(name), reason: 'expired' }, numbers, null);
+  }
+
+  #closeLink(): void {
+    const link = this.#link;
+    this.#forgetLink();
+    guarded(() => link?.close(), this.#failed)();
   }
 
   #noteConnection(): void {
@@ -171,6 +270,7 @@ export class Forwarder {
 
   #forgetLink(): void {
     this.#timer();
+    this.#disown();
     this.#link = null;
   }
 
@@ -184,7 +284,8 @@ export class Forwarder {
     this.#address = (this.#address + 1) % addresses.length;
     const rounds = Math.floor(this.#failures / addresses.length);
     const isNewRound = this.#failures % addresses.length === 0;
-    const pause = isNewRound ? Math.min(PAUSE_MS * 2 ** (rounds - 1), PAUSE_MS_MAX) : PAUSE_MS / 10;
+    const longest = this.#retries.isSearching ? SEARCH_PAUSE_MS_MAX : PAUSE_MS_MAX;
+    const pause = isNewRound ? Math.min(PAUSE_MS * 2 ** (rounds - 1), longest) : PAUSE_MS / 10;
     this.#timer = clock.after(pause * (0.75 + random.unit() / 2), () => this.go());
     return rounds;
   }
@@ -199,10 +300,10 @@ export class Forwarder {
   }
 
   #dropOld(): void {
-    const { clock, target, now, propose } = this.#parts;
+    const { clock, target, now } = this.#parts;
     const { ageMax } = target.forward.limits;
     const isOld = ({ arrivedAt = Infinity }: Message): boolean => ageMax > 0 && arrivedAt + ageMax <= now();
-    if (!dropOldest(this.reader, isOld, propose, () => this.#dropOld()))
+    if (!dropOldest(this.#parts, { name: queueOf(target.name), reason: 'age' }, isOld, () => this.#dropOld()))
       this.#look = clock.after(LOOK_MS, () => this.#dropOld());
   }
 }

@@ -3,12 +3,19 @@
  * has what operators see and do.
  */
 import type { Log } from '../../base/index.ts';
-import type { Broker, DeclaredQueue, Message } from '../../core/broker/index.ts';
+import {
+  DEAD_LETTER_TERMS,
+  deadLettersOf,
+  type Broker,
+  type DeclaredQueue,
+  type Message,
+} from '../../core/broker/index.ts';
 import type { Position } from '../../core/forwards/index.ts';
 import type { Forward, Forwards as ForwardOptions } from '../../core/forwards/options.ts';
 import type { Forwarding, Room, Target } from '../../ports/index.ts';
 import type { Companion, Surroundings } from '../connections/index.ts';
 import type { SharedNotes } from '../notes/index.ts';
+import { ExpirySweep } from '../queues/index.ts';
 import { batchLinks } from './batch-link.ts';
 import type { StandbyReport } from './desk.ts';
 import { DiskShare } from './disk-share.ts';
@@ -25,22 +32,29 @@ const FILLED_TOGETHER = 1_000;
 
 export const isMqtt = ({ to: [first = ''] }: Pick<Forward, 'to'>): boolean => first.startsWith('mqtt');
 
-/** Returns the queues that the forwards of a profile need. */
+/**
+ * Returns the queues that the forwards of a profile need. Each has a second one for its dead letters, which can hold
+ * all messages of the first.
+ */
 export const queuesOf = (forwards: ForwardOptions): DeclaredQueue[] =>
-  Object.entries(forwards).map(([name, forward]) => ({
-    name: queueOf(name),
-    terms: {
-      readers: 'server',
-      filters: forward.from,
-      qos: isMqtt(forward) && forward.mqtt.qos === '2' ? 2 : 1,
-      bounds: {
-        messages: forward.limits.messagesMax === 0 ? ANY : forward.limits.messagesMax,
-        bytes: forward.limits.sizeMax,
-        whenFull: forward.limits.full,
+  Object.entries(forwards).flatMap(([name, forward]) => {
+    const { messagesMax, sizeMax, full } = forward.limits;
+    const bounds = { messages: messagesMax === 0 ? ANY : messagesMax, bytes: sizeMax, whenFull: full };
+    const qos = isMqtt(forward) && forward.mqtt.qos === '2' ? 2 : 1;
+    const least = DEAD_LETTER_TERMS.bounds;
+    const letters = {
+      ...least,
+      messages: Math.max(least.messages, bounds.messages),
+      bytes: Math.max(least.bytes, bounds.bytes),
+    };
+    return [
+      {
+        name: queueOf(name),
+        terms: { readers: 'server', filters: forward.from, qos, bounds, failuresMax: 0 },
       },
-      failuresMax: 0,
-    },
-  }));
+      { name: deadLettersOf(queueOf(name)), terms: { ...DEAD_LETTER_TERMS, bounds: letters } },
+    ];
+  });
 
 export type ForwardsParts = Readonly<{
   forwards: ForwardOptions;
@@ -64,15 +78,19 @@ export class Forwards implements Companion {
   readonly reach: Reach;
   readonly flow: Flow;
   readonly #share: DiskShare;
+  readonly #sweep: ExpirySweep;
   /** Null if there is no standby, or if it has not reported yet. */
   standby: StandbyReport | null = null;
   readonly #memories = new Map<string, ForwardMemory>();
   /** True while this server is active. */
   isServing = false;
+  /** Pair time at which that last changed. */
+  since: number;
 
   constructor(parts: ForwardsParts, around: Surroundings) {
     this.parts = parts;
     this.around = around;
+    this.since = around.clock.wall();
     const { forwards, forwarding, broker, disk } = parts;
     const { clock } = around;
     const targets = Object.entries(forwards).flatMap(([name, forward]) =>
@@ -86,6 +104,9 @@ export class Forwards implements Companion {
       lacksRoom: () => around.lacksRoom(),
       propose: (op, done) => around.propose(op, done),
     });
+    this.#sweep = new ExpirySweep(around, () =>
+      [...this.running.values()].flatMap(({ swept }) => swept ?? []),
+    );
     this.flow = new Flow({
       ...{ broker, clock },
       roomFor: (queueBytes) => this.#share.roomFor(queueBytes),
@@ -95,8 +116,10 @@ export class Forwards implements Companion {
 
   begin(): void {
     this.isServing = true;
+    this.since = this.around.pairClock.now();
     this.reach.end();
     this.flow.begin();
+    if (Object.keys(this.parts.forwards).length > 0) this.#sweep.begin();
     this.#share.look();
   }
 
@@ -127,7 +150,9 @@ export class Forwards implements Companion {
 
   end(): void {
     this.isServing = false;
+    this.since = this.around.pairClock.now();
     this.flow.end();
+    this.#sweep.end();
     this.#share.end();
     this.standby = null;
     for (const forwarder of this.running.values()) forwarder.end();
@@ -143,11 +168,11 @@ export class Forwards implements Companion {
   }
 
   #partsOf(name: string, forward: Forward): ConstructorParameters<typeof Forwarder>[0] {
-    const { pair, pairId, forwarding, notes, log, positionOf, epochs } = this.parts;
+    const { pair, pairId, forwarding, broker, notes, log, positionOf, epochs } = this.parts;
     const { around } = this;
     const { clock, random } = around;
     return {
-      ...{ log, positionOf, epochs, clock, random },
+      ...{ broker, log, positionOf, epochs, clock, random },
       propose: (op, done) => around.propose(op, done),
       proposeLater: (op, done) => around.proposeLater(op, done),
       isHoldingBack: () => around.isHoldingBack(),
@@ -155,7 +180,7 @@ export class Forwards implements Companion {
       pair: pair(),
       openLink: isMqtt(forward)
         ? mqttLinks({ forwarding, forward, lacksRoom: () => around.lacksRoom() })
-        : batchLinks({ forwarding, pairId, notes }),
+        : batchLinks({ forward, forwarding, pairId, notes }),
       target: { name, forward },
       addresses: forward.to,
       memory: this.memoryOf(name),
@@ -173,7 +198,9 @@ export class Forwards implements Companion {
       for (const address of addresses.splice(0, FILLED_TOGETHER)) {
         const content = broker.retainedAt(address)?.content;
         if (content !== undefined)
-          this.around.propose({ type: 'send', name: queueOf(name), ...content }, null);
+          this.around.propose({ type: 'send', name: queueOf(name), ...content }, ({ type }) => {
+            if (type === 'refused') broker.drops.count(queueOf(name), 'full', 1);
+          });
       }
       await new Promise<void>((resolve) => this.around.propose({ type: 'barrier' }, () => resolve()));
     }

@@ -3,6 +3,7 @@ export {
   type ForwardDesk,
   type ForwardSight,
   type ForwardState,
+  type Moved,
   type StandbyReport,
   type Word,
 } from './desk.ts';

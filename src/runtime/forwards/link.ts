@@ -6,6 +6,8 @@ import type { Clock, Random } from '../../base/index.ts';
 import type { Message, Op, Outcome, Session } from '../../core/broker/index.ts';
 import type { Position, Trouble } from '../../core/forwards/index.ts';
 import type { Target } from '../../ports/index.ts';
+import type { ForwardMemory } from './memory.ts';
+import type { Retries } from './retries.ts';
 
 export interface Link {
   /** Messages may be waiting. Called after each commit that brought some. */
@@ -23,6 +25,9 @@ export type LinkParts = Readonly<{
   pair: string;
   /** Reads the forward's queue. Its `clientId` is the one for the operations `settle`, `assign` and so on. */
   reader: Session;
+  retries: Retries;
+  memory: Pick<ForwardMemory, 'content' | 'change'>;
+  /** An error in a callback of the clock or of a proposal goes to `failed`. */
   clock: Clock;
   random: Random;
   /** Returns the pair time (ms since 1970). */
@@ -48,6 +53,10 @@ export type LinkParts = Readonly<{
   took: (count: number) => void;
   /** The other system refuses these messages permanently, so they are set aside. `numbers`: in the queue. */
   refused: (numbers: readonly number[], why: string) => void;
+  /** These messages have expired, so they are dropped. */
+  expired: (numbers: readonly number[]) => void;
+  /** An unexpected error has occurred. The link is closed, and the forward stops. */
+  failed: (error: unknown) => void;
   /** The link has ended without a call to end it. Called once, and last. Null: it only has to connect again. */
   over: (trouble: Trouble | null) => void;
 }>;

@@ -9,9 +9,11 @@ export type Remembered = Readonly<{
   pause: Pause | null;
   /** True if the retained messages that are older than the forward were sent. */
   isFilled: boolean;
+  /** What the session at the other broker has subscribed to; null if that is not known. */
+  subscribed: string | null;
 }>;
 
-const NOTHING: Remembered = { epoch: 0, pause: null, isFilled: false };
+const NOTHING: Remembered = { epoch: 0, pause: null, isFilled: false, subscribed: null };
 
 /** The note that records how far a database has confirmed. */
 export const confirmedNote = (forward: string): string => `forward/${forward}/confirmed`;

@@ -3,6 +3,7 @@
  * of the pair is otherwise noticed at the next takeover.
  */
 import type { Cancel, Clock } from '../../base/index.ts';
+import { unexpectedError } from '../../core/forwards/index.ts';
 import type { Forwarding, Target } from '../../ports/index.ts';
 
 /** The second interval applies after a failure, so that a fix is noticed soon. */
@@ -36,11 +37,19 @@ export class Reach {
     this.#whyNot.clear();
   }
 
+  async #reach(target: Target): Promise<string | null> {
+    try {
+      return await this.#parts.forwarding.reach(target);
+    } catch (error) {
+      return unexpectedError(error).why;
+    }
+  }
+
   async #look(): Promise<void> {
-    const { targets, forwarding, clock } = this.#parts;
+    const { targets, clock } = this.#parts;
     const mine = this.#timer;
     const found = await Promise.all(
-      targets.map(async (target) => ({ name: target.name, whyNot: await forwarding.reach(target) })),
+      targets.map(async (target) => ({ name: target.name, whyNot: await this.#reach(target) })),
     );
     if (this.#timer !== mine) return;
     for (const name of new Set(targets.map((target) => target.name))) {

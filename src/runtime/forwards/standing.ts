@@ -1,91 +1,135 @@
 /** Whether a forward works, for people: operators see it, and the log gets a line when that changes. */
 import type { Log } from '../../base/index.ts';
+import type { MessageQueue } from '../../core/broker/index.ts';
 import type { Trouble } from '../../core/forwards/index.ts';
 
 /** For this long, operators see that messages may be missing. */
 const MISSING_MS = 3_600_000;
+/** A forward does not count as running if messages wait and none has left for this long. */
+const STALLED_MS = 15_000;
+
+export type StandingParts = Readonly<{
+  /** The name of the forward. */
+  name: string;
+  queue: Pick<MessageQueue, 'from' | 'length'>;
+  log: Log;
+  /** Returns the pair time. */
+  now: () => number;
+}>;
 
 export class Standing {
-  readonly #name: string;
-  readonly #log: Log;
-  readonly #now: () => number;
+  readonly #parts: StandingParts;
   #isConnected = false;
+  #hasLasted = false;
   #trouble: Trouble | null = null;
   /** The problem started while the forward was connected, so a new connection does not show that it is fixed. */
   #isStubborn = false;
   #since: number;
+  /** When a message last left the queue. */
+  #progressAt: number;
   #isLogged = false;
   #missing: Readonly<{ what: string; at: number }> | null = null;
 
-  /** `name`: of the forward. `now`: pair time. */
-  constructor(name: string, log: Log, now: () => number) {
-    this.#name = name;
-    this.#log = log;
-    this.#now = now;
-    this.#since = now();
+  constructor(parts: StandingParts) {
+    this.#parts = parts;
+    this.#since = parts.now();
+    this.#progressAt = this.#since;
   }
 
+  get isConnected(): boolean {
+    return this.#isConnected;
+  }
+
+  /** True if messages are leaving, or if it is connected and none wait. */
   get runs(): boolean {
-    return this.#isConnected && this.#trouble === null;
+    return this.#isWell && this.#stalledSince === null;
   }
 
-  /** Why it does not run; null if it does, or if it is still connecting for the first time. */
+  /** Why it does not run; null if it does, or if no reason is known yet. */
   get trouble(): Trouble | null {
     return this.#trouble;
   }
 
   /** Pair time since which it has been running or not. */
   get since(): number {
-    return this.#since;
+    const stalledSince = this.#stalledSince;
+    return stalledSince === null
+      ? this.#since
+      : Math.min(stalledSince, this.#isWell ? Infinity : this.#since);
   }
 
   /** Which messages may be missing, if that was found a short time ago. */
   get missing(): string | null {
     const missing = this.#missing;
-    return missing !== null && this.#now() - missing.at < MISSING_MS ? missing.what : null;
+    return missing !== null && this.#parts.now() - missing.at < MISSING_MS ? missing.what : null;
   }
 
   /** The other system has lost messages. */
   misses(code: 'LS_FORWARD_LOST' | 'LS_FORWARD_SESSION', what: string): void {
-    this.#missing = { what, at: this.#now() };
-    this.#log.say({ level: 'warn', code, text: `Forward ${this.#name}: ${what}` });
+    const { name, log, now } = this.#parts;
+    this.#missing = { what, at: now() };
+    log.say({ level: 'warn', code, text: `Forward ${name}: ${what}` });
   }
 
   connected(): void {
-    this.#become(true, this.#isStubborn ? this.#trouble : null);
+    const isOpen = this.#isStubborn && (this.#trouble?.kind === 'setUp' || this.#parts.queue.length > 0);
+    this.#become(true, isOpen ? this.#trouble : null);
   }
 
-  /** The other system has taken messages. */
-  works(): void {
-    if (this.#trouble !== null) this.#become(true, null);
+  /** Messages have left the queue. `isTaken`: the other system has taken them. */
+  progress(isTaken: boolean): void {
+    this.#progressAt = this.#parts.now();
+    if (isTaken && (this.#trouble !== null || this.#isLogged)) this.#recover();
   }
 
-  /** The connection has lasted for a while. */
+  /** Call this now and then once the connection has lasted for a while. */
   lasts(): void {
-    this.works();
-    if (!this.#isLogged) return;
-    this.#isLogged = false;
-    this.#log.say({ level: 'info', text: `Forward ${this.#name} is connected again` });
+    this.#hasLasted = true;
+    if (this.#parts.queue.length === 0 || this.runs) this.#recover();
   }
 
   /** `trouble`: null if an operator has ended the connection. `isLogged`: people should know by now. */
   ended(trouble: Trouble | null, isLogged: boolean): void {
-    this.#isStubborn = trouble?.kind === 'setUp' && (this.#isConnected || this.#isStubborn);
+    const { name, log, now } = this.#parts;
+    const state = this.#isConnected ? "can't send its messages" : 'is not connected';
+    this.#isStubborn = this.#isConnected || (this.#isStubborn && trouble?.kind === 'setUp');
+    this.#hasLasted = false;
     this.#become(false, trouble);
+    if (trouble === null) this.#since = this.#progressAt = now();
     if (trouble === null || !isLogged || this.#isLogged) return;
     this.#isLogged = true;
     const { why, todo } = trouble;
-    this.#log.say({
+    log.say({
       level: 'warn',
       code: 'LS_FORWARD_WAITS',
-      text: `Forward ${this.#name} is not connected: ${why}. Its messages wait here${todo === '' ? '' : `. To do: ${todo}`}`,
+      text: `Forward ${name} ${state}: ${why}. Its messages wait here${todo === '' ? '' : `. To do: ${todo}`}`,
     });
   }
 
+  get #isWell(): boolean {
+    return this.#isConnected && this.#trouble === null;
+  }
+
+  /** Since when messages wait and none leaves; null if that is not so, or only for a moment. */
+  get #stalledSince(): number | null {
+    const { queue, now } = this.#parts;
+    const oldest = queue.from(0)?.message;
+    const since = oldest === undefined ? Infinity : Math.max(oldest.arrivedAt ?? 0, this.#progressAt);
+    return now() - since >= STALLED_MS ? since : null;
+  }
+
+  #recover(): void {
+    const { name, log } = this.#parts;
+    this.#become(true, null);
+    if (!this.#isLogged || !this.#hasLasted) return;
+    this.#isLogged = false;
+    log.say({ level: 'info', text: `Forward ${name} is connected again` });
+  }
+
   #become(isConnected: boolean, trouble: Trouble | null): void {
-    const ran = this.runs;
+    const wasWell = this.#isWell;
     this.#isConnected = isConnected;
     this.#trouble = trouble;
-    if (this.runs !== ran) this.#since = this.#now();
+    if (this.#isWell !== wasWell) this.#since = this.#parts.now();
   }
 }

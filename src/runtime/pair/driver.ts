@@ -233,6 +233,7 @@ export class PairDriver {
           // The peer has not been told about a change of state between this server's hello and its own.
           if (hellos.mine.report.present !== this.state)
             this.#link.send({ type: 'state', report: this.#self.report() });
+          this.#parts.replication.formats.peerChanged();
           this.tell({ type: isNew ? 'channelUp' : 'hellosRenewed', ...hellos });
           // Each hello of the peer restarts the timer after which this server would renew its own (REASONS.md N12).
           if (!isNew && this.state === 'WAITING')

@@ -1,33 +1,48 @@
 /**
- * Declares the queues of the profile while this server is active. Earlier releases do not know such queues. So the
- * first one is declared when the other server is connected and knows them; from then on, an earlier release can't
- * join this pair. Source: PROTOCOL.md §2 Formats.
+ * Declares the queues of the profile while this server is active. Clients wait meanwhile, so that no acknowledged
+ * message misses a queue. Earlier releases do not know such queues. So in an older pair, the first one is declared
+ * when the other server is connected and knows them; from then on, an earlier release can't join this pair. Until
+ * then, clients are served and nothing is collected. Source: PROTOCOL.md §2 Formats.
  */
 import type { Cancel, Clock, Log } from '../../base/index.ts';
-import { isSameQueue, type Broker, type DeclaredQueue, type Op } from '../../core/broker/index.ts';
-import { QUEUE_FORMATS, type StoreFormats } from '../../core/pair/index.ts';
+import {
+  isDeadLetters,
+  isSameQueue,
+  type Broker,
+  type DeclaredQueue,
+  type Op,
+} from '../../core/broker/index.ts';
 import type { Companion } from '../connections/index.ts';
 
-const AGAIN_MS = 500;
+const AGAIN_MS = 100;
+/** Clients wait at most this long for the other server to record the format. */
+const WAIT_MS_MAX = 10_000;
 
 export type DeclarationsParts = Readonly<{
   queues: readonly DeclaredQueue[];
   broker: Pick<Broker, 'queues'>;
   clock: Clock;
   log: Log;
-  /** As in `FormatsInUse`. */
-  raise: (wanted: StoreFormats) => Promise<string | null>;
-  propose: (op: Op, done: () => void) => void;
+  /** As in `FormatsInUse`, for the formats of queues. */
+  whyNotRaise: () => string | null;
+  raise: () => Promise<string | null>;
+  propose: (op: Op, done: (() => void) | null) => void;
+  /** Clients need not wait any more, although nothing was committed. */
+  released: () => void;
   /** All queues are declared. Called each time this server has become active. */
   declared: () => void;
 }>;
 
 export class Declarations implements Companion {
   readonly #parts: DeclarationsParts;
-  /** Changes when this server starts or stops being active. */
+  /** Changes when this server stops being active. */
   #term = 0;
   #cancel: Cancel = () => undefined;
+  /** The queues that are new or have changed. */
+  #missing: readonly DeclaredQueue[] = [];
   #whyNot: string | null = null;
+  /** `late`: the other server has not recorded the format in time. */
+  #stage: 'idle' | 'declaring' | 'late' = 'idle';
 
   constructor(parts: DeclarationsParts) {
     this.#parts = parts;
@@ -38,48 +53,72 @@ export class Declarations implements Companion {
     return this.#whyNot;
   }
 
+  isHoldingBack(): boolean {
+    if (this.#missing.length === 0 || this.#stage === 'late') return false;
+    return this.#stage === 'declaring' || this.#parts.whyNotRaise() === null;
+  }
+
+  begin(): void {
+    const { queues, broker } = this.#parts;
+    this.#missing = queues.filter((queue) => {
+      const present = broker.queues.get(queue.name);
+      return present === null || !isSameQueue(present, queue);
+    });
+    this.#stage = 'declaring';
+  }
+
   claimed(): void {
-    this.#term += 1;
-    void this.#declare(this.#term);
+    if (this.#missing.length === 0) this.#parts.declared();
+    else void this.#declare(this.#term);
   }
 
   end(): void {
     this.#term += 1;
+    this.#missing = [];
     this.#whyNot = null;
     this.#cancel();
   }
 
+  get #names(): string {
+    return this.#missing.flatMap(({ name }) => (isDeadLetters(name) ? [] : name)).join(', ');
+  }
+
   async #declare(term: number): Promise<void> {
-    const { queues, broker, clock, log, raise, propose, declared } = this.#parts;
-    const changed = queues.filter((queue) => {
-      const present = broker.queues.get(queue.name);
-      return present === null || !isSameQueue(present, queue);
-    });
-    if (changed.length === 0) return declared();
-    const whyNot = await raise(QUEUE_FORMATS);
+    const { clock, log, raise, propose, declared } = this.#parts;
+    this.#stage = 'declaring';
+    this.#cancel = clock.after(WAIT_MS_MAX, () =>
+      this.#serveWithout(
+        'late',
+        'the other server has not recorded the new format of its store. Check its log',
+      ),
+    );
+    const whyNot = await raise();
     if (term !== this.#term) return;
-    const names = changed.map(({ name }) => name).join(', ');
+    this.#cancel();
     if (whyNot !== null) {
-      if (this.#whyNot !== whyNot) {
-        log.say({
-          level: 'warn',
-          code: 'LS_QUEUES_WAIT',
-          text: `Messages are not collected yet for ${names}: ${whyNot}`,
-        });
-      }
-      this.#whyNot = whyNot;
       this.#cancel = clock.after(AGAIN_MS, () => void this.#declare(term));
-      return;
+      return this.#serveWithout('idle', whyNot);
     }
-    const hasWaited = this.#whyNot !== null;
-    this.#whyNot = null;
-    let left = changed.length;
-    for (const queue of changed)
-      propose({ type: 'declareQueue', ...queue }, () => {
-        left -= 1;
-        if (left > 0 || term !== this.#term) return;
-        if (hasWaited) log.say({ level: 'info', text: `Messages are now collected for ${names}` });
-        declared();
-      });
+    this.#stage = 'declaring';
+    for (const queue of this.#missing) propose({ type: 'declareQueue', ...queue }, null);
+    propose({ type: 'barrier' }, () => {
+      if (term !== this.#term) return;
+      if (this.#whyNot !== null)
+        log.say({ level: 'info', text: `Messages are now collected for ${this.#names}` });
+      this.#whyNot = null;
+      this.#missing = [];
+      declared();
+    });
+  }
+
+  #serveWithout(stage: 'idle' | 'late', whyNot: string): void {
+    const { log, released } = this.#parts;
+    if (this.#whyNot !== whyNot) {
+      const text = `Messages are not collected yet for ${this.#names}: ${whyNot}`;
+      log.say({ level: 'warn', code: 'LS_QUEUES_WAIT', text });
+    }
+    this.#whyNot = whyNot;
+    this.#stage = stage;
+    released();
   }
 }

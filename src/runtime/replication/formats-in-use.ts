@@ -25,6 +25,8 @@ type Raising = Readonly<{ to: StoreFormats; from: StoreFormats; done: () => void
 export class FormatsInUse {
   readonly #parts: FormatParts;
   #raising: Raising | null = null;
+  /** What the other server announced last; null if it was never connected to this process. */
+  #lastPeer: Release | null = null;
 
   constructor(parts: FormatParts) {
     this.#parts = parts;
@@ -42,19 +44,31 @@ export class FormatsInUse {
   }
 
   /**
-   * Puts higher formats into use permanently. From then on, a server whose release does not know them can't join
-   * this pair. Resolves with null when they may be written, otherwise with the reason and the remedy.
+   * Returns null if these formats are in use or can be put into use now, otherwise the reason and the remedy.
+   * `isAtFounding`: a new pair starts with them, even without the other server, unless that is known to be older.
    */
-  async raise(wanted: StoreFormats): Promise<string | null> {
+  whyNotRaise(wanted: StoreFormats, isAtFounding = false): string | null {
+    const { replica } = this.#parts;
+    if (covers(this.current, wanted)) return null;
+    if (this.#raising !== null) return 'another change of formats is in progress';
+    const isFounding = isAtFounding && replica.store.journal.last.epoch === 1;
+    const peer = this.#parts.peer() ?? (isFounding ? this.#lastPeer : null);
+    if (peer === null) return isFounding ? null : 'the other server is not connected. Start it';
+    return covers(peer.knows, wanted)
+      ? null
+      : `the other server has release ${peer.program}, which does not support this. Upgrade it`;
+  }
+
+  /**
+   * Puts higher formats into use permanently. From then on, a server whose release does not know them can't join
+   * this pair. Resolves with null when they may be written, otherwise as `whyNotRaise`.
+   */
+  async raise(wanted: StoreFormats, isAtFounding = false): Promise<string | null> {
     const { table, replica } = this.#parts;
     assert(covers(table.knows, wanted), 'a server raises to what it knows');
-    if (this.#raising !== null) return 'another change of formats is in progress';
+    const whyNot = this.whyNotRaise(wanted, isAtFounding);
+    if (whyNot !== null || covers(this.current, wanted)) return whyNot;
     const to = higherOf(replica.store.uses, wanted);
-    if (covers(this.current, to)) return null;
-    const peer = this.#parts.peer();
-    if (peer === null) return 'the other server is not connected. Start it';
-    if (!covers(peer.knows, to))
-      return `the other server has release ${peer.program}, which does not support this. Upgrade it`;
     const agreed = new Promise<void>((done) => {
       this.#raising = { to, from: this.current, done };
     });
@@ -65,12 +79,13 @@ export class FormatsInUse {
   }
 
   /**
-   * Called when the other server has announced something new about its store, or has disconnected. If it comes
-   * back, it announces the formats of its store again before it joins, and then uses those of this store.
+   * Called when the other server has connected, announced something new about its store, or disconnected. If it
+   * comes back, it announces the formats of its store again before it joins, and then uses those of this store.
    */
   peerChanged(): void {
     const peer = this.#parts.peer();
     const raising = this.#raising;
+    this.#lastPeer = peer ?? this.#lastPeer;
     if (raising === null || !covers(this.#parts.replica.store.uses, raising.to)) return;
     if (peer !== null && !covers(peer.uses, raising.to)) return;
     this.#raising = null;

@@ -7,7 +7,7 @@ import { present, type Clock, type Log, type Random } from '../../base/index.ts'
 import { Broker, type DeclaredQueue, type PagingSizes } from '../../core/broker/index.ts';
 import { pairLabel } from '../../core/forwards/index.ts';
 import type { Forwards as ForwardOptions } from '../../core/forwards/options.ts';
-import { seq, type PairFact, type ServerName, type Stamp } from '../../core/pair/index.ts';
+import { QUEUE_FORMATS, seq, type PairFact, type ServerName, type Stamp } from '../../core/pair/index.ts';
 import { epochAt } from '../../core/replication/index.ts';
 import type {
   Arbiter,
@@ -30,7 +30,7 @@ import {
 import { Desk, Forwards, queuesOf, type ForwardDesk } from '../forwards/index.ts';
 import { SharedNotes } from '../notes/index.ts';
 import { PairDriver, type DriverParts } from '../pair/index.ts';
-import { Declarations, DropTotals } from '../queues/index.ts';
+import { Declarations, DropTotals, queueRefusals, sweepOfQueues } from '../queues/index.ts';
 import { Replication, type ReplicationParts, type RoomBounds } from '../replication/index.ts';
 
 export type ServerPorts = Readonly<{
@@ -61,7 +61,7 @@ export type ServerSettings = Readonly<{
   mqtt: MqttOptions;
   /** Decides who may connect, by the users and rules of this broker. */
   access: (broker: Broker) => AccessGate;
-  clients: Omit<MqttParts, 'options' | 'pair'>;
+  clients: Omit<MqttParts, 'options' | 'pair' | 'queueRefusal'>;
   paging: PagingSizes;
   checkpoint: ReplicationParts['times']['checkpoint'];
   room: RoomBounds;
@@ -168,16 +168,24 @@ export class Server {
     const now = (): number => this.connections.now();
     this.notes = new SharedNotes({ broker, proposals: replication.pipeline, clock, now });
     this.declarations = new Declarations({
-      queues: [...settings.queues, ...queuesOf(settings.forwards)],
+      // A queue of the profile replaces the queue for dead letters of the same name.
+      queues: [
+        ...new Map(
+          [...queuesOf(settings.forwards), ...settings.queues].map((one) => [one.name, one]),
+        ).values(),
+      ],
       broker,
       clock,
       log,
-      raise: (wanted) => replication.formats.raise(wanted),
+      whyNotRaise: () => replication.formats.whyNotRaise(QUEUE_FORMATS, true),
+      raise: () => replication.formats.raise(QUEUE_FORMATS, true),
+      released: () => this.connections.released(),
       propose: (op, done) => replication.pipeline.propose(op, done),
       declared: () => late.forwards?.declared(),
     });
     const pair = (): string => pairLabel(settings.pair, replication.replica.store.identity.pairId ?? '');
-    // The connections create it, because it works only while they are open.
+    const queueRefusal = queueRefusals(broker, settings.queues);
+    // The connections create these, because they work only while they are open.
     const late: { forwards?: Forwards; drops?: DropTotals } = {};
     this.connections = new Connections({
       broker,
@@ -188,15 +196,20 @@ export class Server {
       random,
       log,
       options: settings.mqtt,
-      protocols: { mqtt: speakMqtt({ options: settings.mqtt, pair, ...settings.clients }) },
+      protocols: { mqtt: speakMqtt({ options: settings.mqtt, pair, queueRefusal, ...settings.clients }) },
       companions: [
         () => this.declarations,
+        sweepOfQueues,
         (around) => (late.drops = new DropTotals({ ...around, notes: this.notes })),
         (around) => (late.forwards = this.#forwardsAround(around, pair, settings, ports)),
       ],
     });
     this.drops = present(late.drops, 'the totals of dropped messages');
-    this.forwards = new Desk(present(late.forwards, 'the forwards'), () => this.declarations.whyNot);
+    this.forwards = new Desk(
+      present(late.forwards, 'the forwards'),
+      this.drops,
+      () => this.declarations.whyNot,
+    );
     this.pair = new PairDriver({
       ...{ me, incarnation, timing, program, formats, answers, addresses, mayFoundAlone, step },
       ...{ arbiter, gateway, channel, clientNetwork, clock, random, log, replication },

@@ -140,14 +140,14 @@ test('a message that a reader refuses is a dead letter, which tells why', () => 
   const { content, letter: told } = fromDeadLetter(letter.content);
   expect(told).toMatchObject({ queue: 'q', why: 'it makes no sense' });
   expect(content.properties.length).toBe(0);
-  // A reader that refuses a dead letter has dealt with it.
+  // A dead letter that is refused again stays.
   it.connect('mender');
   join(it, 'mender', '$queue/DLQ.q');
   it.commit();
   it.refuse('mender', it.taken('mender')[0]?.packetId ?? 0);
   it.commit();
   expect(it.broker.queues.all().map(({ name, queue }) => [name, queue.length])).toEqual([
-    ['DLQ.q', 0],
+    ['DLQ.q', 1],
     ['q', 0],
   ]);
   expect(it.digests[0]).toBe(it.digests[1]);
@@ -199,8 +199,7 @@ test('a queue for this server takes everything with its own QoS, keeps the newes
     publish('plant/5', 'last'),
   );
   expect(waitingIn(it.broker, 'f')).toEqual(['q2 q1', 'more q1', 'last q1']);
-  const reader = it.broker.attachReader('f');
-  expect(reader?.dropped).toBe(1);
+  expect(it.broker.drops.take().get('f')).toMatchObject({ full: 1 });
   expect([it.broker.isCollected('plant/x'), it.broker.isCollected('other')]).toEqual([true, false]);
   // The queue's session is not listed as a client, and an operator can't end it.
   expect([...it.broker.sessions()].map(({ clientId }) => clientId)).toEqual(['a']);

@@ -35,6 +35,7 @@ export async function serve(
       mqtt: speakMqtt({
         options: chosen,
         pair: () => '',
+        queueRefusal: () => null,
         peerReference: () => null,
         self: { version: '0', heapBytes: () => 0, pair: () => null },
       }),

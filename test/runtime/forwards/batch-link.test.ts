@@ -7,6 +7,8 @@ import type { Op, Outcome } from '../../../src/core/broker/index.ts';
 import { comparePositions, type Position, type Trouble } from '../../../src/core/forwards/index.ts';
 import type { FarPosition, FarSide, Outbound } from '../../../src/ports/index.ts';
 import { batchLinks } from '../../../src/runtime/forwards/batch-link.ts';
+import { ForwardMemory } from '../../../src/runtime/forwards/memory.ts';
+import { Retries } from '../../../src/runtime/forwards/retries.ts';
 import type { Link } from '../../../src/runtime/forwards/link.ts';
 import { SimClock } from '../../../src/simulator/time/sim-clock.ts';
 import { SimRandom } from '../../../src/simulator/time/sim-random.ts';
@@ -59,6 +61,14 @@ class FarStore {
         this.refused = refused;
         return fate === 'lost' ? later('no answer') : { kind: 'taken' };
       },
+      ...(this.#hasMarks && {
+        dryRun: async (message: Outbound) => {
+          await soon();
+          const text = textOf(message);
+          return this.isBad(text) ? { kind: 'message', why: `${text} is bad`, todo: '' } : { kind: 'taken' };
+        },
+      }),
+      test: async () => ({ kind: 'works', warnings: [] }),
       close: async () => undefined,
     };
   }
@@ -114,16 +124,29 @@ function pair({ hasMarks = true, address = 'postgres://db/site', ...forward }: S
           if (outcome !== undefined) done?.(outcome);
         });
       };
+      const target = targetAt(address, forward);
+      const retries = new Retries({
+        name: 'f',
+        queue: reader.queue,
+        now: () => clock.now(),
+        mayOvertake: !hasMarks,
+      });
+      const openLink = batchLinks({
+        forward: target.forward,
+        forwarding: { farSide: () => far.connect() },
+        pairId: () => 'pair',
+        notes: {
+          read: (name) => notes.get(name) ?? null,
+          write: (name, text) => void notes.set(name, text),
+        },
+      });
       const open = (): void => {
-        its.link = batchLinks({
-          forwarding: { farSide: () => far.connect() },
-          pairId: () => 'pair',
-          notes: {
-            read: (name) => notes.get(name) ?? null,
-            write: (name, text) => void notes.set(name, text),
-          },
-        })({
-          target: targetAt(address, forward),
+        its.link = openLink({
+          target,
+          retries,
+          memory: new ForwardMemory({ read: () => null, write: () => undefined }, 'f'),
+          expired: (numbers) => propose({ type: 'drop', clientId: reader.clientId, numbers }, null),
+          failed: (error) => expect.fail(String(error)),
           pair: 'plant',
           reader,
           clock,
@@ -145,6 +168,7 @@ function pair({ hasMarks = true, address = 'postgres://db/site', ...forward }: S
           },
           over: (trouble) => {
             if (trouble !== null) it.troubles.push(trouble);
+            retries.endRound();
             its.link = null;
             clock.after(1_000, () => {
               if (its.isActive) open();
@@ -229,7 +253,7 @@ test('one of a thousand messages is refused: it becomes a dead letter, and the o
   await it.clock.run(2_000);
   expect(it.far.rows).toEqual(texts(1_000).filter((text) => text !== 'm700'));
   expect([it.waiting, it.dead, it.refused]).toEqual([0, 1, ['m700 is bad']]);
-  expect(it.far.batches.length).toBeLessThan(25);
+  expect(it.far.batches.length).toBeLessThan(30);
 });
 
 test('a server dies after others were taken and before the refused message is set aside: the next one does that', async () => {
@@ -237,10 +261,10 @@ test('a server dies after others were taken and before the refused message is se
   it.far.isBad = (text) => text === 'm1';
   it.publish(...texts(3));
   const server = it.server();
-  // The operation is proposed in the same moment, and lost.
-  await it.clock.runUntil(() => it.refused.length > 0, 1_000);
+  // The operation was proposed just before, and is lost.
+  await it.clock.runUntil(() => it.far.rows.length === 2, 1_000);
   server.die();
-  expect([it.waiting, it.far.rows]).toEqual([3, ['m0', 'm2']]);
+  expect([it.waiting, it.dead, it.far.rows]).toEqual([2, 0, ['m0', 'm2']]);
   it.server();
   await it.clock.run(1_000);
   expect([it.waiting, it.dead, it.far.rows]).toEqual([0, 1, ['m0', 'm2']]);
@@ -251,7 +275,7 @@ test('the next server dies too, after it has stored more: the refused message is
   it.far.isBad = (text) => text === 'm0';
   it.publish(...texts(2));
   const first = it.server();
-  await it.clock.runUntil(() => it.refused.length > 0, 1_000);
+  await it.clock.runUntil(() => it.far.rows.length > 0, 1_000);
   first.die();
   it.publish('m2');
   const second = it.server();
@@ -270,7 +294,7 @@ test('everything is refused: nothing is set aside, and it is tried again', async
   await it.clock.run(3_000);
   expect(it.troubles[0]).toMatchObject({
     kind: 'setUp',
-    why: expect.stringContaining('m9 is bad') as string,
+    why: expect.stringContaining('m127 is bad') as string,
   });
   expect([it.waiting, it.dead, it.refused]).toEqual([500, 0, []]);
   it.far.isBad = () => false;
@@ -291,7 +315,7 @@ test('the table is corrected just after it has refused messages: they are stored
   server.die();
   it.server();
   await it.clock.run(1_000);
-  expect([it.waiting, it.dead, it.far.rows]).toEqual([0, 1, ['m3', 'm0', 'm2']]);
+  expect([it.waiting, it.dead, it.far.rows]).toEqual([0, 1, ['m0', 'm2', 'm3']]);
 });
 
 test('the only message is refused: people learn why after ten seconds, and it is tried again', async () => {

@@ -36,12 +36,12 @@ test('the oldest messages are skipped, and sent again later', async () => {
   const before = pair.serving.connections.now();
   publishAll(pair, numbered(1_000, 1_500));
   await clock.run(1_000);
-  expect(await now(clock, pair.desk.skip('far', { before }))).toBe(1_500);
-  expect(await now(clock, pair.desk.skip('far', { count: 500 }))).toBe(500);
+  expect(await now(clock, pair.desk.skip('far', { before }))).toEqual({ messages: 1_500, isFull: false });
+  expect(await now(clock, pair.desk.skip('far', { count: 500 }))).toMatchObject({ messages: 500 });
   far.isReachable = true;
   await clock.run(2 * MINUTE_MS);
   expect(far.heard).toEqual(numbered(500, 2_000));
-  expect(await now(clock, pair.desk.retryAside('far'))).toBe(2_000);
+  expect(await now(clock, pair.desk.retryAside('far'))).toMatchObject({ messages: 2_000 });
   await clock.run(MINUTE_MS);
   expect([far.heard.slice(500), pair.aside()]).toEqual([numbered(2_000), []]);
 });
@@ -51,7 +51,7 @@ test('refused messages that are sent again and refused again are set aside once 
   far.judge = ({ topic }) => (topic === 'plant/bad' ? REASON.notAuthorized : REASON.success);
   publishAll(pair, ['plant/bad=x', ...numbered(2)]);
   await clock.run(1_000);
-  expect(await now(clock, pair.desk.retryAside('far'))).toBe(1);
+  expect(await now(clock, pair.desk.retryAside('far'))).toMatchObject({ messages: 1 });
   publishAll(pair, numbered(2, 2));
   await clock.run(1_000);
   expect(pair.aside()).toEqual(['plant/bad=x']);
@@ -76,7 +76,7 @@ test('a forward that is not in the profile any more keeps its messages until an 
 test('a try finds out whether the broker accepts this pair, and disturbs nothing', async () => {
   const { clock, far, pair } = await forwarding();
   await clock.run(1_000);
-  expect(await now(clock, pair.desk.try('far'))).toBeNull();
+  expect(await now(clock, pair.desk.try('far'))).toEqual({ kind: 'works', warnings: [] });
   far.welcome = REASON.notAuthorized;
   expect(await now(clock, pair.desk.try('far'))).toMatchObject({ kind: 'setUp' });
   far.isReachable = false;

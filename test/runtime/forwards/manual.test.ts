@@ -61,7 +61,7 @@ const RULES: Readonly<Record<string, Rules>> = {
   },
   grid: {
     accepts: ({ clientId, userName }) => clientId === 'plant-a' && userName === 'plant-a',
-    ...{ payloadMax: 512 * KIB, perSecondMax: 100, otherwise: 'close', topic: TOPIC },
+    ...{ payloadMax: 512 * KIB, perSecondMax: 100, otherwise: 'close', topic: /^([^/]*\/){0,14}[^/]*$/ },
   },
   hub: {
     accepts: ({ level, clientId, userName, password, will, keepAliveSeconds }) =>
@@ -110,7 +110,7 @@ test.each(Object.entries(RULES))(
     expect(far.connects.every(rules.accepts)).toBe(true);
     for (let n = 0; n < 1_000; n += 1) pair.publish(`plant/${n}/value`, String(n));
     pair.publish('plant/1/value', 'x'.repeat(600 * KIB));
-    if (name !== 'hub') pair.publish('plant/1/2/3/4/5/6/7/8/9', 'deep');
+    if (name !== 'hub') pair.publish(`plant${'/x'.repeat(name === 'aws' ? 8 : 15)}`, 'deep');
     pair.publish('plant/last/value', 'last');
     await clock.run(60_000);
     expect(far.heard.map((line) => line.split('=').at(-1))).toEqual(

@@ -6,9 +6,10 @@ import type { LogLine } from '../../../src/base/index.ts';
 import { Broker, NO_PROPERTIES, plainSubscription, type Content } from '../../../src/core/broker/index.ts';
 import type { Forward } from '../../../src/core/forwards/options.ts';
 import type { Forwarding, StreamEvents } from '../../../src/ports/index.ts';
+import type { Surroundings } from '../../../src/runtime/connections/index.ts';
 import { Desk, Forwards, queuesOf, type ForwardDesk } from '../../../src/runtime/forwards/index.ts';
 import { SharedNotes } from '../../../src/runtime/notes/index.ts';
-import { Declarations } from '../../../src/runtime/queues/index.ts';
+import { Declarations, DropTotals } from '../../../src/runtime/queues/index.ts';
 import type { SimClock } from '../../../src/simulator/time/sim-clock.ts';
 import { open as openSession } from '../../core/broker/entries.ts';
 import { forwardWith } from '../../forwards.ts';
@@ -34,6 +35,7 @@ export class MemoryPair {
   #brokers: readonly [active: Broker, other: Broker] = [new Broker(), new Broker()];
   #serving: Serving | null = null;
   #forwards: Forwards | null = null;
+  #drops: DropTotals | null = null;
   #streams: End[] = [];
   readonly lines: LogLine[] = [];
   /** How long it takes to commit. */
@@ -70,14 +72,19 @@ export class MemoryPair {
     return present(this.#forwards);
   }
 
+  get drops(): DropTotals {
+    return present(this.#drops);
+  }
+
   get desk(): ForwardDesk {
-    return new Desk(this.forwards, () => null);
+    return new Desk(this.forwards, this.drops, () => null);
   }
 
   /** What an operator sees and does at the standby. */
   standbyDesk(): ForwardDesk {
     const [active, other] = this.#brokers;
-    return new Desk(this.#server([other, active]).forwards, () => null);
+    const { forwards, drops } = this.#server([other, active]);
+    return new Desk(forwards, drops, () => null);
   }
 
   /** Codes of warnings in the log, and the texts of other lines. */
@@ -166,16 +173,23 @@ export class MemoryPair {
 
   async #serve(): Promise<void> {
     this.epoch += 1;
-    const { serving, forwards } = this.#server(this.#brokers);
+    const { serving, forwards, drops } = this.#server(this.#brokers);
+    this.#drops = drops;
     this.#serving = serving;
     this.#forwards = forwards;
     await serving.connections.open();
   }
 
-  #server([broker, other]: readonly [Broker, Broker]): Readonly<{ serving: Serving; forwards: Forwards }> {
+  #server([broker, other]: readonly [Broker, Broker]): Readonly<{
+    serving: Serving;
+    forwards: Forwards;
+    drops: DropTotals;
+  }> {
     const { clock, label } = this;
     const forwards = this.#forwardOptions;
-    const late: { forwards: Forwards | null } = { forwards: null };
+    const late: { forwards: Forwards | null; drops: DropTotals | null } = { forwards: null, drops: null };
+    const notesFor = ({ propose, pairClock }: Surroundings): SharedNotes =>
+      new SharedNotes({ broker, clock, proposals: { propose }, now: () => pairClock.now() });
     const serving: Serving = new Serving({}, broker, {
       ...{ clock, label },
       companions: [
@@ -184,9 +198,12 @@ export class MemoryPair {
             ...{ broker, clock, propose },
             queues: queuesOf(forwards),
             log: { say: (line) => void this.lines.push(line) },
+            whyNotRaise: () => null,
             raise: async () => null,
+            released: () => undefined,
             declared: () => late.forwards?.declared(),
           }),
+        (around) => (late.drops = new DropTotals({ ...around, notes: notesFor(around) })),
         (around) =>
           (late.forwards = new Forwards(
             {
@@ -194,11 +211,7 @@ export class MemoryPair {
               pair: () => label,
               pairId: () => label,
               forwarding: this.#forwarding,
-              notes: new SharedNotes({
-                ...{ broker, clock },
-                proposals: { propose: (op, done) => around.propose(op, done) },
-                now: () => around.pairClock.now(),
-              }),
+              notes: notesFor(around),
               log: { say: (line) => void this.lines.push(line) },
               positionOf: ({ place }) => ({ epoch: 1, ...place }),
               epochs: () => ({ present: this.epoch, forced: this.forced }),
@@ -218,7 +231,7 @@ export class MemoryPair {
       other.apply(proposals.bodies.at(-1) ?? Buffer.alloc(0), broker.appliedSeq);
       connections.applied();
     };
-    return { serving, forwards: present(late.forwards) };
+    return { serving, forwards: present(late.forwards), drops: present(late.drops) };
   }
 
   get #forwarding(): Forwarding {

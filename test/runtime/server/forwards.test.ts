@@ -44,6 +44,7 @@ async function withService(more: Partial<SimPairOptions> = {}) {
             far.taken.push(...batch);
             return { kind: 'taken' };
           },
+          test: async () => ({ kind: 'works', warnings: [] }),
           close: soon,
         }),
       };

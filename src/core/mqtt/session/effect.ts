@@ -2,6 +2,7 @@
 import type { Content, Op, SharedFilter, Subscription } from '../../broker/index.ts';
 import type { Level } from '../packet.ts';
 import type { Reason } from '../reasons.ts';
+import type { QueueRefusal } from './parts.ts';
 
 /** What to send to the client. */
 export type Answer = Readonly<
@@ -14,16 +15,18 @@ export type Answer = Readonly<
   | { type: 'close'; lastWord: Buffer | null; code: string; text: string }
 >;
 
+/** The answer to a message whatever the outcome is. Without one, the outcome decides. */
+export type Verdict = Reason | QueueRefusal;
+
 /**
  * The answer to send once an operation is committed. The proposer keeps it and returns it with the outcome.
  */
 export type Ask = Readonly<
-  /** `verdict`: the reason to send whatever the outcome is; null: the outcome decides. */
-  | { type: 'puback'; packetId: number; verdict: Reason | null }
+  | { type: 'puback'; packetId: number; verdict: Verdict | null }
   /**
    * `isRepeat`: the message was received before, in a session that is not durable. It is not published again.
    */
-  | { type: 'pubrec'; packetId: number; verdict: Reason | null; isRepeat: boolean }
+  | { type: 'pubrec'; packetId: number; verdict: Verdict | null; isRepeat: boolean }
   /**
    * `isKnown`: the identifier is known, as far as this conversation can tell. For a durable session, the
    * outcome decides.

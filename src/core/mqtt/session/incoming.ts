@@ -12,9 +12,9 @@ import { isFailure, REASON, type Reason } from '../reasons.ts';
 import { excessOf } from '../topics.ts';
 import { InboundAliases } from './aliases.ts';
 import { answerTo, type Client, type ClientSession } from './client.ts';
-import type { Answer, Ask, Effect } from './effect.ts';
+import type { Answer, Ask, Effect, Verdict } from './effect.ts';
 import { cappedExpiry } from './expiry.ts';
-import type { SessionParts } from './parts.ts';
+import type { QueueRefusal, SessionParts } from './parts.ts';
 import { notOffered } from './offers.ts';
 import { retainedFault } from './retaining.ts';
 
@@ -28,7 +28,23 @@ const EXPLANATIONS: Readonly<Partial<Record<Reason, string>>> = {
   [REASON.payloadFormatInvalid]: 'the payload is marked as UTF-8 but is not valid UTF-8',
 };
 
-export type IncomingParts = Pick<SessionParts, 'limits' | 'retainedExcess' | 'lacksRoom' | 'warn'> &
+const QUEUE_REFUSALS = {
+  unknown: {
+    code: 'LS_MQTT_NO_QUEUE',
+    reason: REASON.topicNameInvalid,
+    reasonString: 'no queue has this name, and no client has subscribed to it',
+  },
+  tooLarge: {
+    code: 'LS_MQTT_QUEUE_SIZE',
+    reason: REASON.quotaExceeded,
+    reasonString: 'the message is larger than the size limit of a queue that would get it',
+  },
+} as const satisfies Record<QueueRefusal, unknown>;
+
+export type IncomingParts = Pick<
+  SessionParts,
+  'limits' | 'retainedExcess' | 'lacksRoom' | 'queueRefusal' | 'warn'
+> &
   Readonly<{ permissions: () => Permissions }>;
 
 export class Incoming {
@@ -82,10 +98,16 @@ export class Incoming {
     const fault =
       isAllowed && !isMisread ? retainedFault(this.#client.connect.clientId, content, this.#parts) : null;
     const isUnstored = this.#lacksRoomFor(content);
-    if (isRepeat && (!isAllowed || isMisread || fault !== null || isUnstored))
+    const refusal = this.#parts.queueRefusal(content);
+    if (isRepeat && (!isAllowed || isMisread || fault !== null || isUnstored || refusal !== null))
       return this.#turnedDown(qos, packetId, REASON.success);
     if (!isAllowed) return this.#denied(packet);
     if (isMisread) return this.#misread(packet);
+    if (refusal !== null && qos !== 0) return this.#turnedDown(qos, packetId, refusal);
+    if (refusal === 'unknown') {
+      this.#parts.warn('LS_MQTT_NO_QUEUE', mqttFaults.LS_MQTT_NO_QUEUE());
+      return { type: 'nothing' };
+    }
     if (fault !== null && qos !== 0) return this.#unkept(qos, packetId, fault);
     if (fault !== null) this.#parts.warn('LS_MQTT_RETAINED', fault);
     if (qos !== 0 && isUnstored) return this.#turnedDown(qos, packetId, REASON.quotaExceeded);
@@ -143,6 +165,13 @@ export class Incoming {
     { type, packetId, verdict }: Extract<IncomingAsk, { type: 'puback' | 'pubrec' }>,
     outcome: Outcome,
   ): Answer {
+    if (typeof verdict === 'string') {
+      const { code, reason, reasonString } = QUEUE_REFUSALS[verdict];
+      const text = mqttFaults[code]();
+      if (this.#client.writer.level !== 5) return { type: 'close', lastWord: null, code, text };
+      this.#parts.warn(code, text);
+      return this.#say(type, packetId, reason, reasonString);
+    }
     if (verdict !== null) return this.#say(type, packetId, verdict);
     if (outcome.type !== 'refused') {
       const isUnmatched = outcome.type === 'published' && !outcome.isMatched;
@@ -154,10 +183,14 @@ export class Incoming {
     return { type: 'close', lastWord: null, code: 'LS_MQTT_REFUSED', text: mqttFaults.LS_MQTT_REFUSED() };
   }
 
-  #say(type: 'puback' | 'pubrec', packetId: number, reason: Reason): Answer {
+  #say(
+    type: 'puback' | 'pubrec',
+    packetId: number,
+    reason: Reason,
+    reasonString = EXPLANATIONS[reason],
+  ): Answer {
     if (type === 'puback' || isFailure(reason)) this.#unacknowledged.delete(packetId);
     const { writer } = this.#client;
-    const reasonString = EXPLANATIONS[reason];
     const bytes =
       reasonString === undefined
         ? writer[type](packetId, reason)
@@ -262,7 +295,7 @@ export class Incoming {
   /**
    * Answers after earlier messages are committed, so that acknowledgements keep the order of their messages.
    */
-  #turnedDown(qos: 1 | 2, packetId: number, verdict: Reason): Effect {
+  #turnedDown(qos: 1 | 2, packetId: number, verdict: Verdict): Effect {
     const op = { type: 'barrier' } as const;
     const ask: Ask =
       qos === 1

@@ -9,6 +9,7 @@ export {
   type AuthAnswer,
   type Exchange,
   type Mechanisms,
+  type QueueRefusal,
   type SessionLimits,
   type SessionParts,
 } from './parts.ts';

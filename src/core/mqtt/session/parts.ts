@@ -2,7 +2,7 @@
  * What a conversation needs from outside: this server's limits, and the ways for clients to prove their
  * identity.
  */
-import type { QueueBounds, RetainedBounds, Retaining } from '../../broker/index.ts';
+import type { Content, QueueBounds, RetainedBounds, Retaining } from '../../broker/index.ts';
 import type { Permissions } from '../permissions.ts';
 import type { PublishCopies } from '../publish-copies.ts';
 import type { Reason } from '../reasons.ts';
@@ -69,6 +69,9 @@ export interface Mechanisms {
   begin(method: string, client: ClientOfExchange): Exchange | null;
 }
 
+/** `unknown`: the topic names a queue that does not exist. `tooLarge`: the message is larger than a queue's limit. */
+export type QueueRefusal = 'unknown' | 'tooLarge';
+
 export type SessionParts = Readonly<{
   /** The client ID to assign if the client sends none. */
   spareClientId: string;
@@ -84,6 +87,8 @@ export type SessionParts = Readonly<{
    * 3.1.1 can't be told, so they are paused before their messages get here.
    */
   lacksRoom: () => boolean;
+  /** Returns why a queue could not keep this message; null if nothing speaks against it. */
+  queueRefusal: (content: Content) => QueueRefusal | null;
   warn: Warn;
   /** Cache for packets that go to many clients; null: none. */
   copies: PublishCopies | null;

@@ -78,6 +78,7 @@ export class MqttConversation implements Conversation {
       mechanisms: mechanismsFor(entrance, connection.login),
       retainedExcess: (retaining, bounds) => around.broker.retainedExcess(retaining, bounds),
       lacksRoom: () => around.lacksRoom(),
+      queueRefusal: around.queueRefusal,
       warn: (code, text) => around.warn(connection, { code, text }),
       copies,
     });

@@ -1,6 +1,6 @@
 /** MQTT as used by one server: the data that its connections share, and the clients that are offline. */
 import type { Session } from '../../../core/broker/index.ts';
-import { PublishCopies, Window, type WindowTerms } from '../../../core/mqtt/index.ts';
+import { PublishCopies, Window, type SessionParts, type WindowTerms } from '../../../core/mqtt/index.ts';
 import { SysTopics, type PairSight, type SysSnapshot } from '../../sys/index.ts';
 import type { Connection } from '../connection.ts';
 import type { Protocol } from '../conversation.ts';
@@ -19,6 +19,7 @@ export type MqttParts = Readonly<{
   /** Returns `host:port` under which this client reaches the other server; null if not known. */
   peerReference: (connection: Connection) => string | null;
   self: SelfKnowledge;
+  queueRefusal: SessionParts['queueRefusal'];
   /** Size of the pieces in which subscribers get retained messages. Normally the default. */
   pieces?: PieceSizes;
 }>;
@@ -51,7 +52,7 @@ class Mqtt implements Protocol {
   #windows = new WeakMap<Session, Window>();
 
   constructor(parts: MqttParts, around: Surroundings) {
-    const { options, pair, pieces } = parts;
+    const { options, pair, pieces, queueRefusal } = parts;
     const { clock, broker } = around;
     this.#parts = parts;
     this.#began = clock.now();
@@ -76,6 +77,7 @@ class Mqtt implements Protocol {
       ...around,
       options,
       pair,
+      queueRefusal,
       limits: limitsOf(options),
       queue: boundsOf(options),
       copies: new PublishCopies(),

@@ -1,6 +1,12 @@
 /** What an MQTT connection needs from the server, in addition to what every connection needs. */
 import type { Content, QueueBounds, Session } from '../../../core/broker/index.ts';
-import type { PublishCopies, SessionLimits, Window, WindowTerms } from '../../../core/mqtt/index.ts';
+import type {
+  PublishCopies,
+  SessionLimits,
+  SessionParts,
+  Window,
+  WindowTerms,
+} from '../../../core/mqtt/index.ts';
 import type { Surroundings } from '../surroundings.ts';
 import type { Absentees } from './absentees.ts';
 import type { MqttOptions } from './options.ts';
@@ -16,6 +22,7 @@ export interface MqttSurroundings extends Surroundings {
   readonly options: MqttOptions;
   /** As in `MqttParts`. */
   readonly pair: () => string;
+  readonly queueRefusal: SessionParts['queueRefusal'];
   /** The limits for clients, some of which they are told. */
   readonly limits: SessionLimits;
   /** The limits for the queue of a client. */

@@ -1,5 +1,5 @@
 /** What the answers of another MQTT broker mean for a forward. */
-import { REASON, REASONS, type Connack } from '../../../core/mqtt/index.ts';
+import { REASON, REASONS, type Connack, type ServerAck } from '../../../core/mqtt/index.ts';
 import type { Trouble } from '../../../core/forwards/index.ts';
 import type { Forward } from '../../../core/forwards/options.ts';
 
@@ -16,10 +16,22 @@ const LATER: readonly number[] = [
   REASON.connectionRateExceeded,
   REASON.maximumConnectTime,
   REASON.receiveMaximumExceeded,
+  REASON.useAnotherServer,
+  REASON.serverMoved,
 ];
 
-/** Answers that do not show whether the message is at fault. */
-const UNCLEAR: readonly number[] = [REASON.unspecifiedError, REASON.implementationSpecificError];
+/** Answers that confirm a message, even if nobody has subscribed there. */
+const TAKEN: readonly number[] = [REASON.success, REASON.noMatchingSubscribers];
+/** Answers that refuse the message itself. */
+const REFUSED: readonly number[] = [
+  REASON.notAuthorized,
+  REASON.topicNameInvalid,
+  REASON.packetTooLarge,
+  REASON.payloadFormatInvalid,
+];
+
+/** The other broker's text is cut to this length. */
+const TEXT_MAX = 300;
 
 /** Return codes of MQTT 3.1.1 as reasons of MQTT 5. Source: MQTT 3.1.1 table 3.1. */
 const RETURN_CODES = [
@@ -43,11 +55,15 @@ const ADVICE: Readonly<Record<number, string>> = {
   [REASON.notAuthorized]: 'Check user, passwordFile and the permissions at the other broker.',
   [REASON.clientIdentifierNotValid]: 'Set mqtt.clientId to a client ID that the other broker accepts.',
   [REASON.banned]: 'Ask the operator of the other broker.',
+  [REASON.useAnotherServer]: 'Add the address of the other server to `to`.',
+  [REASON.serverMoved]: 'Enter the new address in `to`.',
 };
 
 const said = (packet: 'connack' | 'puback' | 'disconnect', code: number, reasonString: string): string => {
   const name = REASONS[packet].get(code) ?? `reason 0x${code.toString(16)}`;
-  return reasonString === '' ? name : `${name}, ${reasonString}`;
+  return reasonString === ''
+    ? name
+    : `${name}, ${reasonString.slice(0, TEXT_MAX).replaceAll(/\p{C}+/gu, ' ')}`;
 };
 
 /** Returns why the forward can't use the connection; null if it can. */
@@ -57,13 +73,12 @@ export function whyNotAccepted(
   { mqtt }: Forward,
 ): Trouble | null {
   const reason = connectReason(code);
+  const isTemporary = LATER.includes(reason) && reason !== REASON.serverMoved;
   if (reason !== REASON.success)
     return {
-      kind: LATER.includes(reason) ? 'later' : 'setUp',
+      kind: isTemporary ? 'later' : 'setUp',
       why: `${where} refuses the connection (${said('connack', reason, reasonString)})`,
-      todo: LATER.includes(reason)
-        ? ''
-        : (ADVICE[reason] ?? 'Compare this forward with what the other broker allows.'),
+      todo: ADVICE[reason] ?? (isTemporary ? '' : 'Compare this forward with what the other broker allows.'),
     };
   if (qosMax >= Number(mqtt.qos)) return null;
   const todo =
@@ -71,29 +86,21 @@ export function whyNotAccepted(
   return { kind: 'setUp', why: `${where} does not support QoS ${mqtt.qos}`, todo };
 }
 
-/** `isOfMessage`: it may have done so because of the last message. */
 export const disconnectedBy = (
   where: string,
-  reason: number,
-  reasonString: string,
-): Readonly<{ trouble: Trouble; isOfMessage: boolean }> => ({
-  trouble: {
-    kind: 'later',
-    why: `${where} closed the connection (${said('disconnect', reason, reasonString)})`,
-    todo: '',
-  },
-  isOfMessage: !LATER.includes(reason),
+  { reason, reasonString }: Pick<ServerAck, 'reason' | 'reasonString'>,
+): Trouble => ({
+  kind: LATER.includes(reason) ? 'later' : 'unclear',
+  why: `${where} closed the connection (${said('disconnect', reason, reasonString)})`,
+  todo: LATER.includes(reason) ? (ADVICE[reason] ?? '') : '',
 });
 
-/**
- * The meaning of a PUBACK or PUBREC. `taken`: even if nobody has subscribed there. `later`: it may be sent
- * again on another connection. `unclear`: the same, but only a few times.
- */
-export const verdictOn = (reason: number): 'taken' | 'later' | 'unclear' | 'refused' => {
-  if (reason < 0x80) return 'taken';
-  if (UNCLEAR.includes(reason)) return 'unclear';
-  return LATER.includes(reason) ? 'later' : 'refused';
-};
-
-export const whyRefused = (reason: number, reasonString: string): string =>
-  said('puback', reason, reasonString);
+/** Returns null if the PUBACK or PUBREC confirms its message. */
+export function whyNotConfirmed(where: string, { reason, reasonString }: ServerAck): Trouble | null {
+  if (TAKEN.includes(reason)) return null;
+  const why = said('puback', reason, reasonString);
+  if (REFUSED.includes(reason)) return { kind: 'message', why, todo: '' };
+  // A quota may apply to one topic only.
+  const kind = reason === REASON.quotaExceeded ? 'unavailable' : LATER.includes(reason) ? 'later' : 'unclear';
+  return { kind, why: `${where} refuses a message (${why})`, todo: '' };
+}

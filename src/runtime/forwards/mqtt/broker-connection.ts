@@ -13,10 +13,11 @@ import {
   type ServerPacket,
 } from '../../../core/mqtt/index.ts';
 import type { ByteStream, Credentials, Forwarding, Target } from '../../../ports/index.ts';
+import { guarded } from '../guarded.ts';
 
-/** Messages that the other broker may send before they are acknowledged, and the longest packet. */
+/** Messages that the other broker may send before they are acknowledged, and the longest packet that the journal takes. */
 export const RECEIVE_MAX = 100;
-const PACKET_MAX = 256 * 1024 * 1024;
+const PACKET_MAX = 32 * 1024 * 1024;
 
 /** The client ID of a forward, the same for both servers. `pair`: the label of the pair. */
 export const clientIdOf = ({ name, forward }: Target, pair: string): string =>
@@ -34,10 +35,12 @@ export type BrokerConnectionParts = Readonly<{
   clientId: string;
   /** The broker forgets the session of this client. */
   isClean: boolean;
-  /** With MQTT 3.1.1, sets Mosquitto's bridge flag, so that the broker does not send this client's messages back. */
+  /** False: the session ends with the connection. */
+  isDurable: boolean;
+  /** As in `KnownBroker`. */
   isBridge: boolean;
-  /** With a message that the broker publishes if the connection is lost. */
-  hasWill: boolean;
+  /** The CONNECT is sent when this is done. */
+  beforeConnect?: () => Promise<void>;
 }>;
 
 export type BrokerEvents = Readonly<{
@@ -45,10 +48,12 @@ export type BrokerEvents = Readonly<{
   /** Everything that had arrived was passed on, or the network accepts more. */
   quiet: () => void;
   /**
-   * The connection could not be opened, or the broker has ended it. Called once, and last. `isClosed`: the broker
-   * has closed it without a DISCONNECT.
+   * The connection could not be opened, or the broker has ended it. Called once, and last. The trouble is `unclear`
+   * if the broker has closed it without a DISCONNECT.
    */
-  over: (trouble: Trouble, isClosed: boolean) => void;
+  over: (trouble: Trouble) => void;
+  /** An unexpected error has occurred, here or in one of these functions. */
+  failed: (error: unknown) => void;
 }>;
 
 export class BrokerConnection {
@@ -68,7 +73,7 @@ export class BrokerConnection {
     this.#events = events;
     this.#decoder = new ServerDecoder(PACKET_MAX, parts.level);
     this.#where = hostOf(parts.target.address);
-    void this.#open();
+    this.#open().catch(events.failed);
   }
 
   /** The keep-alive that the CONNECT names. */
@@ -108,34 +113,36 @@ export class BrokerConnection {
   }
 
   async #open(): Promise<void> {
-    const { target, forwarding } = this.#parts;
+    const { target, forwarding, beforeConnect } = this.#parts;
     const credentials = await forwarding.credentials(target);
     if ('kind' in credentials) return this.#ends(credentials);
+    const { failed } = this.#events;
+    const closed = guarded(() => this.#closed(), failed);
     const stream = await forwarding.dial(target, {
-      data: (bytes) => this.#take(bytes),
-      drained: () => this.#tellQuiet(),
-      ended: () => this.#closed(),
-      closed: () => this.#closed(),
+      data: guarded((bytes: Buffer) => this.#take(bytes), failed),
+      drained: guarded(() => this.#tellQuiet(), failed),
+      ended: closed,
+      closed,
     });
     if ('kind' in stream) return this.#ends(stream);
     if (this.#isOver) return stream.destroy();
     this.#stream = stream;
     this.endsAt = credentials.endsAt ?? Infinity;
+    await beforeConnect?.();
     this.write(this.#connect(credentials));
   }
 
   #connect({ user, password }: Credentials): Buffer {
-    const { target, level, clientId, isClean, isBridge, hasWill } = this.#parts;
+    const { target, level, clientId, isClean, isBridge, isDurable } = this.#parts;
     const { mqtt } = target.forward;
     return connectPacket({
       ...{ level, clientId, isClean, isBridge, user, password },
       keepAliveSeconds: this.keepAliveSeconds,
       will:
-        hasWill && mqtt.status !== '' && DIALECTS[mqtt.dialect].hasWill
-          ? { topic: mqtt.status, payload: '0' }
-          : null,
+        mqtt.status !== '' && DIALECTS[mqtt.dialect].hasWill ? { topic: mqtt.status, payload: '0' } : null,
       packetSizeMax: PACKET_MAX,
       receiveMax: RECEIVE_MAX,
+      ...(isDurable ? {} : { expirySeconds: 0 }),
     });
   }
 
@@ -159,12 +166,12 @@ export class BrokerConnection {
   }
 
   #closed(): void {
-    this.#ends({ kind: 'later', why: `${this.#where} closed the connection`, todo: '' }, true);
+    this.#ends({ kind: 'unclear', why: `${this.#where} closed the connection`, todo: '' });
   }
 
-  #ends(trouble: Trouble, isClosed = false): void {
+  #ends(trouble: Trouble): void {
     if (this.#isOver) return;
     this.destroy();
-    this.#events.over(trouble, isClosed);
+    this.#events.over(trouble);
   }
 }

@@ -9,19 +9,19 @@ import {
   packetWriter,
   PINGREQ,
   REASON,
-  subscribePacket,
   type Connack,
   type PacketWriter,
   type ServerPacket,
 } from '../../../core/mqtt/index.ts';
 import type { Forwarding } from '../../../ports/index.ts';
 import type { Link, LinkParts, OpenLink } from '../link.ts';
-import { disconnectedBy, refusesVersion, whyNotAccepted } from './answers.ts';
+import { disconnectedBy, whyNotAccepted } from './answers.ts';
 import { BrokerConnection, clientIdOf, hostOf } from './broker-connection.ts';
 import { KnownBroker } from './known-broker.ts';
 import { Publications } from './publications.ts';
 import { Receiver } from './receiver.ts';
 import { Sender } from './sender.ts';
+import { Subscriptions } from './subscriptions.ts';
 
 const LOOK_MS = 1_000;
 /** Part of the lifetime of a token after which a new one is used. */
@@ -30,6 +30,8 @@ const RENEWED_PART = 0.8;
 const PING_PART = 0.7;
 /** Distance of the packet identifier of a SUBSCRIBE from those of messages. */
 const FAR = 32_768;
+/** Mosquitto's default for `max_inflight_messages`. */
+const MOSQUITTO_IN_FLIGHT = 20;
 
 export type MqttLinkParts = Readonly<{
   forwarding: Pick<Forwarding, 'dial' | 'credentials'>;
@@ -40,8 +42,7 @@ export type MqttLinkParts = Readonly<{
 
 /** Returns the opener for the links of one forward. */
 export function mqttLinks(mqttParts: MqttLinkParts): OpenLink {
-  const { version, dialect } = mqttParts.forward.mqtt;
-  const broker = new KnownBroker(version === '5' && DIALECTS[dialect].hasMqtt5 ? 5 : 4);
+  const broker = new KnownBroker(mqttParts.forward);
   return (parts) => new MqttLink(parts, mqttParts, broker);
 }
 
@@ -62,13 +63,17 @@ class MqttLink implements Link {
   /** Null until the other broker has accepted this server. */
   #publications: Publications | null = null;
   #receiver: Receiver | null = null;
+  /** Null unless a SUBACK is expected. */
+  #subscriptions: Subscriptions | null = null;
+  /** What the session had subscribed to before this connection; null if that is not known. */
+  #subscribed: string | null = null;
   /** Null until messages may be sent. */
   #sender: Sender | null = null;
   #isOver = false;
 
   constructor(parts: LinkParts, mqttParts: MqttLinkParts, broker: KnownBroker) {
-    const { target, clock, pair, startsClean } = parts;
-    const { level } = broker;
+    const { target, clock, pair, startsClean, failed } = parts;
+    const { level, isBridge } = broker;
     this.#parts = parts;
     this.#mqttParts = mqttParts;
     this.#broker = broker;
@@ -78,16 +83,17 @@ class MqttLink implements Link {
     this.#askedAt = clock.now();
     this.#connection = new BrokerConnection(
       {
-        ...{ target, clock, level, forwarding: mqttParts.forwarding },
+        ...{ target, clock, level, isBridge, forwarding: mqttParts.forwarding },
         clientId: clientIdOf(target, pair),
         isClean: startsClean,
-        isBridge: this.#isBridge,
-        hasWill: true,
+        isDurable: true,
+        beforeConnect: () => this.#doubtSubscriptions(),
       },
       {
         packet: (packet) => this.#heard(packet),
         quiet: () => this.deliver(),
-        over: (trouble, isClosed) => this.#lost(trouble, isClosed),
+        over: (trouble) => this.#lost(trouble),
+        failed,
       },
     );
     this.#look();
@@ -110,9 +116,20 @@ class MqttLink implements Link {
     this.#connection.end();
   }
 
-  get #isBridge(): boolean {
-    const { back, mqtt } = this.#parts.target.forward;
-    return back.from.length > 0 && mqtt.dialect === 'plain' && !this.#broker.refusesBridges;
+  /**
+   * A CONNECT can start a new session without subscriptions. If its CONNACK is lost, the next one says that a session
+   * is present. So both servers forget the subscriptions until a CONNACK has arrived.
+   */
+  async #doubtSubscriptions(): Promise<void> {
+    const { memory } = this.#parts;
+    this.#subscribed = memory.content.subscribed;
+    if (this.#subscribed !== null && !this.#isOver) await memory.change({ subscribed: null });
+  }
+
+  /** Identifies the subscriptions that the forward needs. */
+  get #wanted(): string {
+    const { address, forward } = this.#parts.target;
+    return JSON.stringify([address, forward.back.qos, forward.back.from]);
   }
 
   #heard(packet: ServerPacket): void {
@@ -121,18 +138,8 @@ class MqttLink implements Link {
     switch (packet.type) {
       case 'connack':
         return this.#answered(packet);
-      case 'suback': {
-        const refused = packet.reasons.findIndex((reason) => reason >= 0x80);
-        const { forward, address } = this.#parts.target;
-        const filter = forward.back.from[refused];
-        if (filter === undefined) {
-          this.#broker.subscribedAt = address;
-          return this.#begin();
-        }
-        const why = `${this.#where} refuses the subscription to ${filter}`;
-        const todo = 'Check back.from, and the permissions of this client at the other broker.';
-        return this.#end({ kind: 'setUp', why, todo });
-      }
+      case 'suback':
+        return this.#granted(packet.reasons);
       case 'publish':
       case 'pubrel':
         return this.#receiver?.take(packet);
@@ -148,16 +155,11 @@ class MqttLink implements Link {
   }
 
   #answered(connack: Connack): void {
-    const { startsClean, target, connected } = this.#parts;
-    if (refusesVersion(connack) && this.#broker.level === 5) {
-      this.#broker.level = 4;
-      return this.#end(null);
-    }
-    // The bridge flag is a bit of the version number, so brokers that don't know it refuse the version.
-    if (refusesVersion(connack) && this.#isBridge) {
-      this.#broker.refusesBridges = true;
-      return this.#end(null);
-    }
+    const { startsClean, target, memory, connected } = this.#parts;
+    if (this.#publications !== null) return;
+    const isSessionKept = connack.isPresent || connack.code !== REASON.success;
+    if (isSessionKept && this.#subscribed !== null) void memory.change({ subscribed: this.#subscribed });
+    if (this.#broker.fallsBack(connack)) return this.#end(null);
     const trouble = whyNotAccepted(this.#where, connack, target.forward);
     if (trouble !== null) return this.#end(trouble);
     connected(!connack.isPresent && !startsClean);
@@ -167,7 +169,7 @@ class MqttLink implements Link {
   }
 
   #accepted(connack: Connack): void {
-    const { target, clock, reader, propose } = this.#parts;
+    const { target, clock, reader, propose, lost } = this.#parts;
     const { mqtt, back } = target.forward;
     const { endsAt, keepAliveSeconds } = this.#connection;
     const { level } = this.#writer;
@@ -183,17 +185,49 @@ class MqttLink implements Link {
       write: (bytes) => this.#connection.write(bytes),
       pause: (isPaused) => this.#connection.pause(isPaused),
     });
-    const { clientId, handshakes, queue } = reader;
-    // A broker that starts a new session may use the packet identifiers of earlier messages for new ones.
-    if (!connack.isPresent)
+    const { clientId, handshakes } = reader;
+    if (!connack.isPresent) {
+      // A broker that starts a new session may use the packet identifiers of earlier messages for new ones.
       for (const packetId of handshakes.received) propose({ type: 'release', clientId, packetId }, null);
+      const { size } = handshakes.releasing;
+      if (size > 0)
+        lost(
+          `${this.#where} has lost the session of this pair, and with it perhaps up to ${size} of the last messages that it had confirmed. Enable persistence there`,
+        );
+    }
     // Before MQTT 5, each SUBSCRIBE brings all retained messages again.
-    const isSubscribed = connack.isPresent && this.#broker.subscribedAt === target.address;
-    if (back.from.length === 0 || isSubscribed) return this.#begin();
+    if (back.from.length === 0 || (connack.isPresent && this.#subscribed === this.#wanted))
+      return this.#begin();
+    this.#subscriptions = new Subscriptions(target, level);
+    this.#subscribe(this.#subscriptions);
+  }
+
+  #granted(reasons: readonly number[]): void {
+    if (this.#subscriptions === null) return;
+    const trouble = this.#subscriptions.answered(reasons);
+    if (trouble === null) this.#subscribe(this.#subscriptions);
+    else this.#end(trouble);
+  }
+
+  #subscribe(subscriptions: Subscriptions): void {
+    const { reader, clock, memory } = this.#parts;
+    const first = reader.queue.from(0)?.number ?? reader.queue.next;
+    const packet = subscriptions.packet(((first + FAR) % 0xffff) + 1);
     this.#askedAt = clock.now();
-    const first = queue.from(0)?.number ?? queue.next;
-    const packetId = ((first + FAR) % 0xffff) + 1;
-    this.#connection.write(subscribePacket(level, packetId, back.from, back.qos === '2' ? 2 : 1));
+    if (packet !== null) return this.#connection.write(packet);
+    this.#subscriptions = null;
+    void memory.change({ subscribed: this.#wanted });
+    this.#begin();
+  }
+
+  /**
+   * MQTT 3.1.1 can't announce a limit. Mosquitto confirms messages with QoS 2 above its limit, and drops them. Only
+   * one at a time is safe with every setting there.
+   */
+  get #unannouncedMax(): number {
+    const { mqtt, isInFlightMaxSet } = this.#parts.target.forward;
+    if (this.#writer.level === 5 || mqtt.qos === '1') return Infinity;
+    return isInFlightMaxSet === true ? MOSQUITTO_IN_FLIGHT : 1;
   }
 
   /** Sends messages once all proposals of earlier links are committed. */
@@ -208,10 +242,14 @@ class MqttLink implements Link {
       this.#sender = new Sender({
         link: this.#parts,
         where: this.#where,
-        broker: this.#broker,
         publications,
         writer: this.#writer,
-        inFlightMax: Math.min(forward.inFlightMax, publications.receiveMax, dialect.inFlightMax),
+        inFlightMax: Math.min(
+          forward.inFlightMax,
+          publications.receiveMax,
+          dialect.inFlightMax,
+          this.#unannouncedMax,
+        ),
         rateMax: rates.length === 0 ? 0 : Math.min(...rates),
         dialect,
         write: (bytes) => this.#connection.write(bytes),
@@ -223,18 +261,18 @@ class MqttLink implements Link {
     });
   }
 
-  #disconnected({ reason, reasonString }: Extract<ServerPacket, { type: 'disconnect' }>): void {
-    const { trouble, isOfMessage } = disconnectedBy(this.#where, reason, reasonString);
-    if (isOfMessage) return this.#end(this.#sender?.ended(trouble) ?? trouble);
-    if (reason !== REASON.sessionTakenOver || !this.#broker.isContested()) return this.#end(trouble);
+  #disconnected(packet: Extract<ServerPacket, { type: 'disconnect' }>): void {
+    if (packet.reason !== REASON.sessionTakenOver || !this.#broker.isContested())
+      return this.#lost(disconnectedBy(this.#where, packet));
     const clientId = clientIdOf(this.#parts.target, this.#parts.pair);
     const why = `another client connects to ${this.#where} with the client ID ${clientId}`;
     this.#end({ kind: 'setUp', why, todo: 'Set mqtt.clientId to a client ID that no other client has.' });
   }
 
-  #lost(trouble: Trouble, isClosed: boolean): void {
-    if (!isClosed) return this.#end(trouble);
-    if (this.#publications !== null) return this.#end(this.#sender?.ended(trouble) ?? trouble);
+  #lost(trouble: Trouble): void {
+    if (trouble.kind !== 'unclear') return this.#end(trouble);
+    if (this.#sender !== null) return this.#end(this.#sender.closed(trouble));
+    if (this.#publications !== null) return this.#end(trouble);
     // It is not clear whether MQTT 5 is the reason. The older version can't show which pairs a message has passed.
     const todo =
       this.#broker.level === 5 ? 'If that broker does not know MQTT 5, set mqtt.version: 3.1.1.' : '';
@@ -254,7 +292,7 @@ class MqttLink implements Link {
     this.#timer = clock.after(LOOK_MS, () => {
       // An answer to a ping comes after those to messages, which may take long on a slow line.
       const trouble = this.#sender?.isBusy === true ? this.#sender.whyStuck() : this.#whySilent();
-      if (trouble !== null) return this.#end(trouble);
+      if (trouble !== null) return this.#end(this.#sender === null ? trouble : this.#sender.closed(trouble));
       if (clock.wall() >= this.#renewAt) {
         this.#renewAt = Infinity;
         void this.#sender?.drain().then(() => this.#end(null));

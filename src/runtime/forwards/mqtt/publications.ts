@@ -1,6 +1,6 @@
 /** Makes the packets with forwarded messages, and knows which ones the other broker would not take. */
 import { NO_PROPERTIES, type Queued } from '../../../core/broker/index.ts';
-import { mappedTopic, positionText, whyNotTaken, type Dialect } from '../../../core/forwards/index.ts';
+import { positionText, topicFor, whyNotTaken, type Dialect } from '../../../core/forwards/index.ts';
 import {
   encodePublish,
   pairsPassed,
@@ -37,7 +37,7 @@ export class Publications {
 
   /** How many unacknowledged messages the broker accepts. */
   get receiveMax(): number {
-    return this.#parts.terms.receiveMax;
+    return Math.max(1, this.#parts.terms.receiveMax);
   }
 
   /** `sending`: for a message of the forward's queue. */
@@ -58,9 +58,9 @@ export class Publications {
     const { level, link, dialect, terms } = this.#parts;
     const { address, payload, properties, bytes } = queued.message;
     if (pairsPassed(properties).length >= PAIRS_MAX) return `it has passed ${PAIRS_MAX} pairs`;
-    const topic = mappedTopic(link.target.forward.topic, address);
+    const topic = topicFor(link.target.forward, address);
     if (topic === '') return 'its topic would be empty at the other broker';
-    const why = whyNotTaken(dialect, topic, payload.length);
+    const why = whyNotTaken(dialect, topic, payload.length, this.#isRetained(queued));
     if (why !== null || bytes + 3 * topic.length + ADDED_MAX <= terms.packetSizeMax) return why;
     const marks = this.#marksOf(queued, { packetId: 1, isDup: false });
     return publishSize(level, this.#contentOf(queued), marks) <= terms.packetSizeMax
@@ -71,7 +71,7 @@ export class Publications {
   #contentOf({ message }: Queued): PublishContent {
     const { level, link } = this.#parts;
     const { arrivedAt, payload } = message;
-    const address = mappedTopic(link.target.forward.topic, message.address);
+    const address = topicFor(link.target.forward, message.address);
     if (level !== 5) return { address, payload, properties: NO_PROPERTIES };
     const properties = withPair(message.properties, link.pair, {
       'lockstep-id': `${link.pair}/${positionText(link.positionOf(message))}`,
@@ -88,17 +88,23 @@ export class Publications {
     return `${this.#second.text}${String(ms).padStart(3, '0')}Z`;
   }
 
-  #marksOf(
-    { message: { expiresAt }, qos, isRetained }: Queued,
-    { packetId, isDup }: Pick<Sending, 'packetId' | 'isDup'>,
-  ): PublishMarks {
+  #isRetained({ isRetained }: Queued): boolean {
     const { link, terms } = this.#parts;
+    return isRetained && terms.isRetainAvailable && link.target.forward.retained !== 'none';
+  }
+
+  #marksOf(queued: Queued, { packetId, isDup }: Pick<Sending, 'packetId' | 'isDup'>): PublishMarks {
+    const { link } = this.#parts;
+    const {
+      message: { expiresAt },
+      qos,
+    } = queued;
     const left = expiresAt === null ? 0 : Math.ceil((expiresAt - link.now()) / 1000);
     return {
       qos,
       packetId,
       isDup,
-      isRetained: isRetained && terms.isRetainAvailable && link.target.forward.retained !== 'none',
+      isRetained: this.#isRetained(queued),
       ids: [],
       alias: null,
       // None if it has expired and is sent anyway.

@@ -31,6 +31,8 @@ export type ReceiverParts = Readonly<{
 
 /** Delay before retrying messages that could not be published. */
 const AGAIN_MS = 1_000;
+/** The longest topic that MQTT can carry. */
+const TOPIC_MAX = 0xffff;
 
 export class Receiver {
   readonly #parts: ReceiverParts;
@@ -111,7 +113,8 @@ export class Receiver {
     const address = mappedTopic(target.forward.back.topic, topic);
     // The broker keeps subscriptions that the profile does not have any more.
     const isWanted = this.#filters.some((filter) => matches(filter, topic));
-    const mayBePublished = address !== '' && !address.startsWith('$');
+    const mayBePublished =
+      address !== '' && !address.startsWith('$') && Buffer.byteLength(address) <= TOPIC_MAX;
     if (!isWanted || !mayBePublished || pairsPassed(properties).includes(pair)) return { type: 'barrier' };
     const content = {
       ...{ address, payload, qos, isRetained },

@@ -9,8 +9,7 @@ import { REASON, Window, type PacketWriter, type ServerAck } from '../../../core
 import { CatchUp } from '../catch-up.ts';
 import type { LinkParts } from '../link.ts';
 import { Rate } from '../rate.ts';
-import { verdictOn, whyRefused } from './answers.ts';
-import type { KnownBroker } from './known-broker.ts';
+import { whyNotConfirmed } from './answers.ts';
 import { loweredSession } from './lowered-session.ts';
 import type { Publications } from './publications.ts';
 import { Unanswered, type Sent } from './unanswered.ts';
@@ -33,7 +32,6 @@ export type SenderParts = Readonly<{
   link: LinkParts;
   /** The other broker, for people. */
   where: string;
-  broker: KnownBroker;
   publications: Publications;
   writer: PacketWriter;
   inFlightMax: number;
@@ -61,24 +59,29 @@ export class Sender {
    * which message ends connections, and few are repeated if the line is bad.
    */
   #pace = 1;
-  /** Numbers in the queue for the next proposal: taken by the broker, complete, and not to be sent. */
+  /** Numbers in the queue for the next proposal: taken by the broker, complete, and expired. */
   #settled: number[] = [];
   #completed: number[] = [];
-  #dropped: number[] = [];
+  #expired: number[] = [];
   /** Packet identifiers that get a PUBREL when this is committed. */
   #released: number[] = [];
   /** Messages that the broker has taken with QoS 1, and that the other server would still send again. */
   #unsettled = 0;
+  /** Messages with an unclear answer since the last time that nothing was in flight. */
+  #unclear: number[] = [];
   #isDue = false;
   #isAssigning = false;
-  #isWaitingForRate = false;
+  /** True while messages that will not be sent again are leaving the queue. */
+  #isRewinding = false;
+  /** The time of the next `deliver` that is due without a commit or an answer. */
+  #wakesAt = Infinity;
   #isResting = false;
   #rested: (() => void)[] = [];
   #isOver = false;
 
   /** Everything that earlier links have proposed must be committed. */
   constructor(parts: SenderParts) {
-    const { link, broker, publications, inFlightMax, rateMax, writer } = parts;
+    const { link, publications, rateMax, writer } = parts;
     const { reader } = link;
     this.#parts = parts;
     this.#rate = new Rate(rateMax);
@@ -87,11 +90,11 @@ export class Sender {
     if (!this.#isExact) this.#completed.push(...reader.handshakes.releasing);
     this.#window = new Window(this.#isExact ? reader : loweredSession(reader), {
       level: writer.level,
-      inFlightMax,
+      inFlightMax: link.target.forward.inFlightMax,
       fits: (delivery) => {
         // Only messages of this queue are in the window.
         const queued = delivery as Queued;
-        return !broker.isRefused(queued.number) && publications.whyNot(queued) === null;
+        return !link.retries.isDelayed(queued) && publications.whyNot(queued) === null;
       },
     });
     for (const packetId of this.#window.releasing()) {
@@ -100,9 +103,9 @@ export class Sender {
     }
   }
 
-  /** True if the broker must answer messages, or has refused some. */
+  /** True if the broker must answer messages. */
   get isBusy(): boolean {
-    return this.#sent.size > 0 || this.#parts.broker.hasRefused;
+    return this.#sent.size > 0;
   }
 
   /**
@@ -125,11 +128,12 @@ export class Sender {
     const { queue } = link.reader;
     const allowed = this.#catchUp.room();
     const room = allowed < Math.min(PORTION, queue.length - this.#repeatable) ? 0 : allowed;
+    const planned = this.#planned();
+    if (this.#isOver) return;
     let sent = 0;
     while (
-      sent < Math.min(room, TURN_MAX) &&
-      !this.#isResting &&
-      this.#sent.size < this.#pace &&
+      sent < Math.min(room, planned) &&
+      this.#sent.size < Math.min(this.#pace, this.#parts.inFlightMax) &&
       this.#repeatable < link.target.forward.inFlightMax &&
       backlog() < BACKLOG_MAX &&
       this.#isInRate(this.#rate, 1)
@@ -142,9 +146,37 @@ export class Sender {
     }
     if (sent === room && queue.length > this.#sent.size) this.#deliverAfter(this.#catchUp.waitMs(PORTION));
     if (sent === TURN_MAX || this.#window.hasDroppedMany) this.deliver();
-    this.#leaveOut(this.#window.takeDropped());
+    const leftOut = this.#window.takeDropped();
+    this.#leaveOut(leftOut);
+    if (leftOut.length > 0 && link.retries.isActive) this.deliver();
     this.#propose();
     if (this.#isResting && this.#sent.size === 0) for (const settle of this.#rested.splice(0)) settle();
+  }
+
+  /** Returns how many messages may be sent in this turn. After a failure, `Retries` decides which ones. */
+  #planned(): number {
+    const { link, end } = this.#parts;
+    if (this.#isResting || this.#isRewinding) return 0;
+    if (!link.retries.isActive) return TURN_MAX;
+    if (this.#ready !== null) return 1;
+    if (this.#sent.size > 0 || this.#isAssigning || link.isHoldingBack()) return 0;
+    this.#unclear = [];
+    const plan = link.retries.plan(this.#window.cursor);
+    if (plan.type === 'stop') end(plan.trouble);
+    else if (plan.type === 'wait') this.#deliverAfter(plan.ms);
+    else if (plan.from >= this.#window.cursor) {
+      this.#window.cursor = plan.from;
+      return plan.isAlone ? 1 : TURN_MAX;
+    } else {
+      this.#isRewinding = true;
+      this.#propose();
+      link.propose({ type: 'barrier' }, () => {
+        this.#window.cursor = plan.from;
+        this.#isRewinding = false;
+        this.deliver();
+      });
+    }
+    return 0;
   }
 
   /** Sends nothing more. Fulfils when everything is acknowledged, or the link has ended. */
@@ -163,51 +195,49 @@ export class Sender {
     for (const settle of this.#rested.splice(0)) settle();
   }
 
-  answered({ type, packetId, reason, reasonString }: ServerAck): void {
+  answered(ack: ServerAck): void {
+    const { type, packetId } = ack;
     if (type === 'pubcomp') {
       const number = this.#window.complete(packetId);
       if (number !== null) this.#completed.push(number);
       return this.#forget(packetId);
     }
-    const why = whyRefused(reason, reasonString);
-    const trouble = {
-      kind: 'later',
-      why: `${this.#parts.where} refuses a message (${why})`,
-      todo: '',
-    } as const;
-    switch (verdictOn(reason)) {
-      case 'later':
-        return this.#endAfter(packetId, trouble);
-      case 'unclear':
-        return this.#endAfter(packetId, this.#blame(this.#sent.get(packetId), trouble));
-      case 'refused':
-        return this.#refused(type, packetId, why);
-      case 'taken':
-        return this.#taken(type, packetId);
-    }
+    const trouble = whyNotConfirmed(this.#parts.where, ack);
+    if (trouble === null) this.#taken(type, packetId);
+    else this.#refused(type, packetId, trouble);
   }
 
   /**
-   * The broker has ended the connection. Remembers the message that is probably the reason, if there is one. Returns
-   * why forwarding stops.
+   * The broker has closed the connection, or it is not responding. A message in flight may be the reason. Returns why
+   * the forward must back off; null if it connects again now.
    */
-  ended(trouble: Trouble): Trouble {
+  closed(trouble: Trouble): Trouble | null {
+    const { retries } = this.#parts.link;
+    const unconfirmed = this.#sent.messages();
+    const [first, last] = [unconfirmed[0], unconfirmed.at(-1)];
     const { oldest } = this.#sent;
-    return oldest !== undefined && this.#waitedMs(oldest) < SUSPECT_MS
-      ? this.#blame(oldest, trouble)
-      : trouble;
+    if (first === undefined || last === undefined || oldest === undefined) return trouble;
+    const isSuspect = trouble.kind === 'unclear' && this.#waitedMs(oldest) < SUSPECT_MS;
+    if (this.#sent.size > 1) {
+      if (!isSuspect) return trouble;
+      retries.isolate(first.number, last.number);
+      return null;
+    }
+    if (!isSuspect && trouble.kind !== 'timeout') return trouble;
+    // The broker may have the message, so with QoS 2, the next connection releases its packet identifier.
+    if (retries.failed(first, trouble)) this.#parts.link.refused([first.number], trouble.why);
+    return retries.stop;
   }
 
-  /** Returns a reason to end the link if the broker has taken nothing for too long. */
+  /** Returns a reason to end the link if the broker has not answered for too long. */
   whyStuck(): Trouble | null {
-    const { link, where, broker } = this.#parts;
+    const { link, where } = this.#parts;
     const { ackTimeout } = link.target.forward;
     const { oldest } = this.#sent;
     const extraMs = (oldest?.queued?.message.bytes ?? 0) / SLOWEST;
-    if (oldest === undefined || this.#waitedMs(oldest) <= ackTimeout + extraMs)
-      return this.#ifAll(broker.refusesAll(link.clock.now()));
+    if (oldest === undefined || this.#waitedMs(oldest) <= ackTimeout + extraMs) return null;
     return {
-      kind: 'later',
+      kind: 'timeout',
       why: `${where} has not confirmed a message for ${ackTimeout / 1000} s`,
       todo: '',
     };
@@ -228,17 +258,8 @@ export class Sender {
     return this.#parts.link.clock.now() - Math.max(oldest.at, this.#oldestSince);
   }
 
-  /**
-   * Ends the link, because a message can only be sent again on another connection. Waits for the answers to the
-   * others, so that they are not repeated.
-   */
-  #endAfter(packetId: number, trouble: Trouble): void {
-    this.#forget(packetId);
-    void this.drain().then(() => this.#parts.end(trouble));
-  }
-
   #taken(type: ServerAck['type'], packetId: number): void {
-    const { link, broker } = this.#parts;
+    const { link } = this.#parts;
     const number = type === 'puback' ? this.#window.settle(packetId) : this.#window.release(packetId);
     if (type === 'puback') this.#forget(packetId);
     else {
@@ -250,37 +271,19 @@ export class Sender {
     if (!this.#isExact) this.#unsettled += 1;
     this.#pace += 1;
     link.took(1);
-    const { aside, isRetryDue } = broker.takes();
-    for (const [why, numbers] of aside) this.#setAside(numbers, why);
-    if (isRetryDue) void this.drain().then(() => this.#parts.end(null));
+    link.retries.accepted(number);
+    if (this.#unclear.length > 0)
+      for (const failed of this.#unclear.splice(0)) link.retries.failedAmongOthers(failed);
   }
 
-  #refused(type: ServerAck['type'], packetId: number, why: string): void {
-    const { broker, link, end } = this.#parts;
+  #refused(type: ServerAck['type'], packetId: number, trouble: Trouble): void {
     const queued = this.#sent.get(packetId)?.queued;
+    if (queued === undefined || queued === null) return;
     if (type === 'puback') this.#window.settle(packetId);
     else this.#window.refuse(packetId);
     this.#forget(packetId);
-    if (queued === undefined || queued === null) return;
-    const trouble = this.#ifAll(broker.refuses(this.#refusalOf(queued, why), link.clock.now()));
-    if (trouble !== null) end(trouble);
-  }
-
-  /** The message may be the reason for the trouble. Returns why forwarding stops. */
-  #blame(sent: Sent | undefined, trouble: Trouble): Trouble {
-    const { broker, link } = this.#parts;
-    if (sent === undefined || sent.queued === null) return trouble;
-    return this.#ifAll(broker.endsAt(this.#refusalOf(sent.queued, trouble.why), link.clock.now())) ?? trouble;
-  }
-
-  #refusalOf({ number, message }: Queued, why: string): Parameters<KnownBroker['refuses']>[0] {
-    return { number, position: this.#parts.link.positionOf(message), topic: message.address, why };
-  }
-
-  #ifAll(whyAll: string | null): Trouble | null {
-    if (whyAll === null) return null;
-    const todo = 'Compare this forward with what the other broker accepts. No message was set aside';
-    return { kind: 'setUp', why: `${this.#parts.where} ${whyAll}`, todo };
+    if (this.#parts.link.retries.failed(queued, trouble)) this.#setAside([queued.number], trouble.why);
+    else if (trouble.kind === 'unclear') this.#unclear.push(queued.number);
   }
 
   #setAside(numbers: readonly number[], why: string): void {
@@ -290,7 +293,7 @@ export class Sender {
   }
 
   #propose(): void {
-    const { reader, target, propose, proposeLater, isHoldingBack } = this.#parts.link;
+    const { reader, target, propose, proposeLater, expired, isHoldingBack } = this.#parts.link;
     if (isHoldingBack()) return;
     const { clientId, queue } = reader;
     const [settled, released] = [this.#settled, this.#released];
@@ -313,8 +316,7 @@ export class Sender {
     }
     if (this.#completed.length > 0)
       proposeLater({ type: 'complete', clientId, numbers: this.#completed.splice(0) }, null);
-    if (this.#dropped.length > 0)
-      proposeLater({ type: 'drop', clientId, numbers: this.#dropped.splice(0) }, null);
+    if (this.#expired.length > 0) expired(this.#expired.splice(0));
   }
 
   #release(packetId: number): void {
@@ -348,13 +350,13 @@ export class Sender {
 
   /** Handles messages that the window leaves out: they have expired, or the broker would not take them. */
   #leaveOut(numbers: readonly number[]): void {
-    const { link, broker, publications } = this.#parts;
+    const { link, publications } = this.#parts;
     const aside = new Map<string, number[]>();
     for (const number of numbers) {
       const queued = link.reader.queue.get(number);
-      if (queued === null || broker.isRefused(number)) continue;
+      if (queued === null || link.retries.isDelayed(queued)) continue;
       const why = publications.whyNot(queued);
-      if (why === null) this.#dropped.push(number);
+      if (why === null) this.#expired.push(number);
       else aside.set(why, [...(aside.get(why) ?? []), number]);
     }
     for (const [why, unfit] of aside) this.#setAside(unfit, why);
@@ -387,10 +389,12 @@ export class Sender {
   }
 
   #deliverAfter(ms: number): void {
-    if (this.#isWaitingForRate) return;
-    this.#isWaitingForRate = true;
-    this.#parts.link.clock.after(ms, () => {
-      this.#isWaitingForRate = false;
+    const { clock } = this.#parts.link;
+    const at = clock.now() + ms;
+    if (at >= this.#wakesAt - 1) return;
+    this.#wakesAt = at;
+    clock.after(ms, () => {
+      if (this.#wakesAt === at) this.#wakesAt = Infinity;
       this.deliver();
     });
   }

@@ -30,6 +30,11 @@ export class Unanswered {
     return this.#order[0]?.sent ?? undefined;
   }
 
+  /** The messages that the broker has not confirmed, oldest first. */
+  messages(): Queued[] {
+    return this.#order.flatMap(({ sent }) => sent?.queued ?? []);
+  }
+
   get(packetId: number): Sent | undefined {
     return this.#byPacketId.get(packetId)?.sent ?? undefined;
   }

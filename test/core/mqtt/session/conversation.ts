@@ -44,6 +44,7 @@ export const fresh = ({ limits: changed, ...more }: More = {}): MqttSession =>
     copies: null,
     retainedExcess: () => null,
     lacksRoom: () => false,
+    queueRefusal: () => null,
     warn: () => undefined,
     ...more,
     limits: { ...limits, ...changed },

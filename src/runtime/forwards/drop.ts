@@ -1,0 +1,54 @@
+/** Drops messages of a forward, or its dead letters, and counts them. */
+import type { Broker, DropReason, Message } from '../../core/broker/index.ts';
+import type { LinkParts } from './link.ts';
+
+/** Number of messages in one operation. */
+const DROPPED_MAX = 1_000;
+
+export type DropParts = Readonly<{
+  broker: Pick<Broker, 'queues' | 'attachReader' | 'drops'>;
+  propose: LinkParts['propose'];
+}>;
+
+/** The name of a declared queue, and why its messages are dropped. */
+type Drop = Readonly<{ name: string; reason: DropReason }>;
+
+/** `done` is called when they are gone. */
+export function drop(
+  { broker, propose }: DropParts,
+  { name, reason }: Drop,
+  numbers: readonly number[],
+  done: (() => void) | null,
+): void {
+  const group = broker.queues.get(name)?.place;
+  if (group === undefined) return;
+  broker.drops.count(name, reason, numbers.length);
+  const reader = broker.attachReader(name);
+  if (reader === null) return propose({ type: 'settleShared', group, numbers }, done);
+  const { clientId, handshakes } = reader;
+  // The other system may have some of them with QoS 2. Their packet identifiers must still be released.
+  const isPerhapsSent = (number: number): boolean => number < handshakes.assignedThrough;
+  propose({ type: 'settle', clientId, numbers: numbers.filter(isPerhapsSent) }, null);
+  propose({ type: 'drop', clientId, numbers: numbers.filter((number) => !isPerhapsSent(number)) }, done);
+}
+
+/**
+ * Drops the oldest messages as long as `isMeant` returns true. It also gets the bytes of the earlier ones. Returns
+ * false if there are none. Otherwise `done` is called when they are gone, and there may be more.
+ */
+export function dropOldest(
+  parts: DropParts,
+  what: Drop,
+  isMeant: (message: Message, bytesBefore: number) => boolean,
+  done: () => void,
+): boolean {
+  const numbers: number[] = [];
+  let bytes = 0;
+  for (const { number, message } of parts.broker.queues.get(what.name)?.queue.since(0) ?? []) {
+    if (numbers.length >= DROPPED_MAX || !isMeant(message, bytes)) break;
+    numbers.push(number);
+    bytes += message.bytes;
+  }
+  if (numbers.length > 0) drop(parts, what, numbers, done);
+  return numbers.length > 0;
+}

@@ -1,0 +1,113 @@
+/**
+ * Finds expired messages in queues that nobody reads, so that they don't take the room of new ones. It reads a limited
+ * amount at a time, and remembers for each range of a queue when its first message expires.
+ */
+import type { Cancel } from '../../base/index.ts';
+import { isDeadLetters, type MessageQueue } from '../../core/broker/index.ts';
+import type { Companion, Surroundings } from '../connections/index.ts';
+
+/** The interval between two sweeps, and between the steps of one. */
+const [SWEEP_MS, STEP_MS] = [1_000, 50] as const;
+const STEP = { messages: 1_000, bytes: 1024 * 1024 } as const;
+
+/** The numbers from `from` to before `to`. `dueAt`: pair time (ms) at which to read them again. */
+type Range = { from: number; to: number; dueAt: number };
+/** `through`: messages from this number on are in no range yet. */
+type Known = { through: number; ranges: Range[] };
+
+export type SweptQueue = Readonly<{ queue: MessageQueue; expire: (numbers: readonly number[]) => void }>;
+type SweepParts = Pick<Surroundings, 'clock' | 'pairClock' | 'isHoldingBack'>;
+
+export class ExpirySweep implements Companion {
+  readonly #parts: SweepParts;
+  readonly #queues: () => readonly SweptQueue[];
+  #known = new WeakMap<MessageQueue, Known>();
+  #cancel: Cancel = () => undefined;
+  #steps = 0;
+
+  constructor(parts: SweepParts, queues: () => readonly SweptQueue[]) {
+    this.#parts = parts;
+    this.#queues = queues;
+  }
+
+  begin(): void {
+    this.#cancel = this.#parts.clock.after(SWEEP_MS, () => this.#step());
+  }
+
+  end(): void {
+    this.#cancel();
+    this.#known = new WeakMap();
+  }
+
+  #step(): void {
+    const queues = this.#parts.isHoldingBack() ? [] : this.#queues();
+    const left = { ...STEP };
+    // Each step starts with another queue, so that a long one does not hold up the others.
+    const first = (this.#steps += 1) % queues.length;
+    const isComplete = [...queues.slice(first), ...queues.slice(0, first)].every((one) =>
+      this.#sweep(one, left),
+    );
+    this.#cancel = this.#parts.clock.after(isComplete ? SWEEP_MS : STEP_MS, () => this.#step());
+  }
+
+  /** Returns false if nothing is left of the step. */
+  #sweep({ queue, expire }: SweptQueue, left: Record<keyof typeof STEP, number>): boolean {
+    const now = this.#parts.pairClock.now();
+    const ranges = this.#rangesOf(queue);
+    const expired: number[] = [];
+    const isSpent = (): boolean => left.messages <= 0 || left.bytes <= 0;
+    for (const [n, range] of ranges.entries()) {
+      if (range.dueAt > now) continue;
+      if (isSpent()) break;
+      range.dueAt = Infinity;
+      for (const { number, message } of queue.since(range.from)) {
+        if (number >= range.to) break;
+        if (isSpent()) {
+          ranges.splice(n + 1, 0, { from: number, to: range.to, dueAt: 0 });
+          range.to = number;
+          break;
+        }
+        left.messages -= 1;
+        left.bytes -= message.bytes;
+        if (message.hasExpired(now)) expired.push(number);
+        // An expired message stays if a reader has it.
+        range.dueAt = Math.min(range.dueAt, Math.max(message.expiresAt ?? Infinity, now + SWEEP_MS));
+      }
+    }
+    if (expired.length > 0) expire(expired);
+    return !isSpent();
+  }
+
+  /** Adds a range for new messages, removes those that are not needed, and joins short ones. */
+  #rangesOf(queue: MessageQueue): Range[] {
+    const known = this.#known.get(queue) ?? { through: 0, ranges: [] };
+    this.#known.set(queue, known);
+    const oldest = known.ranges.length === 0 ? 0 : (queue.from(0)?.number ?? queue.next);
+    const ranges: Range[] = [];
+    for (const range of known.ranges) {
+      const last = ranges.at(-1);
+      if (range.to <= oldest || range.dueAt === Infinity) continue;
+      if (last === undefined || range.dueAt === 0 || range.to - last.from > STEP.messages) ranges.push(range);
+      else Object.assign(last, { to: range.to, dueAt: Math.min(last.dueAt, range.dueAt) });
+    }
+    if (queue.expiringThrough > known.through)
+      ranges.push({ from: known.through, to: queue.expiringThrough, dueAt: 0 });
+    known.through = queue.expiringThrough;
+    return (known.ranges = ranges);
+  }
+}
+
+/** Returns the sweep for the queues that clients read. Dead letters don't expire. */
+export const sweepOfQueues = (around: Surroundings): ExpirySweep =>
+  new ExpirySweep(around, () =>
+    around.broker.queues
+      .all()
+      .filter(({ name, terms }) => terms.readers === 'clients' && !isDeadLetters(name))
+      .map(({ name, queue }) => ({
+        queue,
+        expire: (numbers) => {
+          around.broker.lending.expire(name, numbers);
+          around.deliverReady();
+        },
+      })),
+  );

@@ -1,0 +1,26 @@
+/** Finds messages that no queue could keep, so that they are refused instead of acknowledged. */
+import {
+  addressOf,
+  isDeadLetters,
+  type Broker,
+  type Content,
+  type DeclaredQueue,
+} from '../../core/broker/index.ts';
+import type { QueueRefusal } from '../../core/mqtt/index.ts';
+
+const PREFIX = addressOf('');
+
+const isQueue = ({ name, terms }: DeclaredQueue): boolean =>
+  terms.readers === 'clients' && !isDeadLetters(name);
+
+/** `queues`: those of the profile. In a pair without queues, `$queue/…` is an ordinary topic. */
+export const queueRefusals =
+  (broker: Pick<Broker, 'queues' | 'hasRecipients'>, queues: readonly DeclaredQueue[]) =>
+  ({ address, payload, properties, isRetained }: Content): QueueRefusal | null => {
+    if (broker.queues.isTooLarge(address, payload.length + properties.length)) return 'tooLarge';
+    // An empty retained message only deletes one.
+    if (!address.startsWith(PREFIX) || (isRetained && payload.length === 0)) return null;
+    const isUnknown =
+      !broker.hasRecipients(address) && (queues.length > 0 || broker.queues.all().some(isQueue));
+    return isUnknown ? 'unknown' : null;
+  };
