@@ -159,3 +159,27 @@ test.each([true, false])(
     expect(pair.published).toEqual(commands(1));
   },
 );
+
+test('with MQTT 3.1.1, a retained command comes once, however often the servers take over', async () => {
+  const { clock, pair } = await forwarding({ ...BACK, mqtt: { version: '3.1.1' } }, (far) =>
+    far.retained.set('cmd/x', '0'),
+  );
+  await clock.run(5_000);
+  for (const takeOver of [() => pair.switchOver(), () => pair.failOver(), () => pair.switchOver()]) {
+    await takeOver();
+    await clock.run(5_000);
+  }
+  expect(pair.published).toEqual(commands(1));
+});
+
+test('the broker starts a new session, and its CONNACK is lost: the forward subscribes again', async () => {
+  const { clock, far, pair } = await forwarding(BACK);
+  await clock.run(5_000);
+  let packets = 0;
+  far.breaks = () => (packets += 1) === 2;
+  far.forgetSessions();
+  await clock.run(MINUTE_MS);
+  far.publish('cmd/x', '0');
+  await clock.run(1_000);
+  expect(pair.published).toEqual(commands(1));
+});

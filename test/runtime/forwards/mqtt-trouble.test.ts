@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest';
 import { REASON } from '../../../src/core/mqtt/index.ts';
 import type { Forwarding } from '../../../src/ports/index.ts';
+import { whyNotConfirmed } from '../../../src/runtime/forwards/mqtt/answers.ts';
 import { SimClock } from '../../../src/simulator/time/sim-clock.ts';
 import { FarBroker } from './far-broker.ts';
 import { forwarding, MINUTE_MS, numbered, publishAll } from './forwarding.ts';
@@ -322,4 +323,42 @@ test('the active server fails while commits are slow: at most inFlightMax messag
   pair.commitMs = MINUTE_MS;
   await clock.run(1_000);
   expect(far.heard.length - (5_000 - pair.waiting())).toBe(10);
+});
+
+test.each([
+  ['3.1.1', false, 1],
+  ['3.1.1', true, 20],
+  ['5', false, 100],
+] as const)(
+  'with QoS 2 and MQTT %s (inFlightMax is set: %s), up to %d are in flight',
+  async (version, isInFlightMaxSet, most) => {
+    const { clock, far, pair } = await forwarding({ isInFlightMaxSet, mqtt: { qos: '2', version } });
+    far.answersAfterMs = 50;
+    publishAll(pair, numbered(500));
+    await clock.run(MINUTE_MS);
+    expect([far.heard, far.inFlight]).toEqual([numbered(500), most]);
+  },
+);
+
+test('only the two answers that MQTT defines for it confirm a message', () => {
+  const confirms = (reason: number): boolean =>
+    whyNotConfirmed('far', { type: 'puback', packetId: 1, reason, reasonString: '' }) === null;
+  expect([...Array(256).keys()].filter(confirms)).toEqual([REASON.success, REASON.noMatchingSubscribers]);
+});
+
+test('expired messages leave the queue of a forward that is not connected, and are counted', async () => {
+  const { clock, pair } = await forwarding({}, (it) => (it.isReachable = false));
+  publishAll(pair, numbered(1));
+  pair.publish('plant/a', 'old', { expiresAt: pair.serving.connections.now() + 1_000 });
+  await clock.run(5_000);
+  await pair.switchOver();
+  expect([pair.waiting(), pair.drops.of('forward/far').expired]).toEqual([1, 1]);
+});
+
+test('a topic that grows too long for MQTT is set aside', async () => {
+  const { clock, far, pair } = await forwarding({ topic: '{{topic}}/{{topic}}' });
+  pair.publish(`plant/${'x'.repeat(40_000)}`, '');
+  pair.publish('plant/a', '0');
+  await clock.run(5_000);
+  expect([far.heard, pair.aside().length]).toEqual([['plant/a/plant/a=0'], 1]);
 });

@@ -22,3 +22,31 @@ test('with an older server no queue is declared, and the console says why once; 
   expect(await pair.until(() => declaredAt(pair).length === SIM_QUEUES.length, LONG_MS)).toBe(true);
   expect(pair.primary.server?.declarations.whyNot).toBe(null);
 });
+
+test.each([false, true])(
+  'the first message of a new pair reaches its queue (founded alone: %s)',
+  async (newPair) => {
+    const pair = new TwoServers({ queues: SIM_QUEUES });
+    pair.primary.start({ newPair });
+    if (!newPair) pair.secondary.start();
+    const client = await pair.client().connects();
+    const packetId = client.publish('first', 'plain/a');
+    expect(await pair.until(() => client.acknowledged.has(packetId), LONG_MS)).toBe(true);
+    expect(pair.primary.server?.broker.queues.get('filled')?.queue.length).toBe(1);
+    expect(pair.codes).not.toContain('primary: LS_QUEUES_WAIT');
+  },
+);
+
+test('an older store without the other server serves clients, and says that nothing is collected', async () => {
+  const releases = { primary: secondRelease(), secondary: secondRelease() };
+  const pair = await TwoServers.together({ releases, queues: SIM_QUEUES });
+  pair.secondary.crash();
+  await pair.until(() => pair.inSync === 'primary', LONG_MS);
+  pair.primary.crash();
+  pair.primary.becomes(TODAY);
+  pair.primary.start();
+  const client = await pair.client().connects();
+  const packetId = client.publish('first', 'plain/a');
+  expect(await pair.until(() => client.acknowledged.has(packetId), LONG_MS)).toBe(true);
+  expect(pair.primary.server?.declarations.whyNot).toContain('not connected');
+});

@@ -20,14 +20,22 @@ type Rules = Readonly<{
   bytesPerSecond: number;
   bytesInFlight: number;
   connectMs: number;
+  levelsMax: number;
 }>;
 const RULES: Readonly<Record<string, Rules>> = {
-  'aws-iot': { payloadMax: 128 * KIB, bytesPerSecond: 512 * KIB, bytesInFlight: Infinity, connectMs: 990 },
+  'aws-iot': {
+    payloadMax: 128 * KIB,
+    bytesPerSecond: 512 * KIB,
+    bytesInFlight: Infinity,
+    connectMs: 990,
+    levelsMax: 8,
+  },
   'azure-event-grid': {
     payloadMax: 512 * KIB,
-    bytesPerSecond: Infinity,
+    bytesPerSecond: 1024 * KIB,
     bytesInFlight: 64 * KIB,
-    connectMs: 0,
+    connectMs: 990,
+    levelsMax: 15,
   },
 };
 
@@ -86,7 +94,7 @@ class Cloud {
       QoS: qos === 1,
       'size of the payload': payload.length <= payloadMax,
       'size of the topic': Buffer.byteLength(topic) <= 256,
-      'levels of the topic': topic.split('/').length <= 8,
+      'levels of the topic': topic.split('/').length <= this.#rules.levelsMax,
       'messages per second': used.messages <= 100 * seconds,
       'bytes per second': used.bytes <= bytesPerSecond * seconds,
       'messages in flight': sizes.length <= 100,
@@ -124,7 +132,7 @@ export async function strictClouds(seconds: number): Promise<void> {
   const [large, small] = [names('large', 10 * seconds), names('small', 100 * seconds)];
   const messages = [
     ...large.map((name) => ['plant/camera', name.padEnd(100 * KIB)]),
-    ['plant/1/2/3/4/5/6/7/8', 'too deep'],
+    [`plant${'/x'.repeat(15)}`, 'too deep'],
     [`plant/${'ü'.repeat(200)}`, 'too long in bytes'],
     ['plant/camera', 'too large'.padEnd(600 * KIB)],
     ...small.map((name) => ['plant/value', name]),

@@ -1,0 +1,155 @@
+/** A message for a queue is refused, queued, confirmed, a dead letter, or counted as dropped. Source: docs/QUEUES.md. */
+import { expect, test } from 'vitest';
+import { Broker, NO_PROPERTIES, type Content, type Op } from '../../../src/core/broker/index.ts';
+import { SharedNotes } from '../../../src/runtime/notes/index.ts';
+import {
+  DropTotals,
+  queuesFrom,
+  returnLetters,
+  sweepOfQueues,
+  type Queues,
+} from '../../../src/runtime/queues/index.ts';
+import { SimClock } from '../../../src/simulator/time/sim-clock.ts';
+import { exactPacket, publishPacket, Serving, subscribePacket } from '../serving.ts';
+
+const USUAL = { from: [], messagesMax: 1e6, sizeMax: 1e9, whenFull: 'refuse', failuresMax: 20 } as const;
+
+/** An active server with the queue `orders`. */
+async function server(options: Partial<Queues[string]> | null = {}, broker = new Broker()) {
+  const clock = new SimClock();
+  const late: { drops?: DropTotals } = {};
+  const serving = new Serving({}, broker, {
+    clock,
+    companions: [
+      sweepOfQueues,
+      (around) => {
+        const notes = new SharedNotes({
+          broker,
+          clock,
+          proposals: around,
+          now: () => around.pairClock.now(),
+        });
+        return (late.drops = new DropTotals({ ...around, notes }));
+      },
+    ],
+  });
+  await serving.connections.open();
+  const { proposals, connections } = serving;
+  const commit = (...ops: readonly Op[]): void => {
+    for (const op of ops) proposals.propose(op, null);
+    proposals.commit();
+  };
+  if (options !== null)
+    commit(
+      ...queuesFrom({ orders: { ...USUAL, ...options } }).map(
+        (one) => ({ type: 'declareQueue', ...one }) as const,
+      ),
+    );
+  return {
+    ...{ serving, broker, commit },
+    now: () => connections.now(),
+    run: async (seconds: number): Promise<void> => {
+      for (let n = 0; n < seconds * 20; n += 1) await clock.run(50).then(() => commit());
+    },
+    drops: (name = 'orders') => late.drops?.of(name),
+    length: (name = 'orders') => broker.queues.get(name)?.queue.length,
+  };
+}
+
+const order = (more: Partial<Content> = {}): Op => ({
+  ...{ type: 'publish', from: null, address: '$queue/orders', payload: Buffer.from('x'), qos: 1 },
+  ...{ isRetained: false, properties: NO_PROPERTIES, expiresAt: null, ...more },
+});
+
+const refuse = (...numbers: number[]): Op => ({
+  type: 'fail',
+  name: 'orders',
+  numbers,
+  why: 'no',
+  isFinal: true,
+  at: 1,
+});
+
+test.each([
+  ['QoS 1', publishPacket('$queue/order', 'x', 2)],
+  ['QoS 2', exactPacket('$queue/order', 'x', 2)],
+  ['retained', publishPacket('$queue/order', 'x', 2, true)],
+  ['too large', publishPacket('$queue/orders', 'x'.repeat(101), 2)],
+  ['too large, by its topic', publishPacket('plant/1', 'x'.repeat(101), 2)],
+])(
+  'a message that no queue can keep is not acknowledged, but the one before it is (%s)',
+  async (_, packet) => {
+    const it = await server({ from: ['plant/#'], sizeMax: 100, whenFull: 'dropOldest' });
+    const client = it.serving.connected('shop');
+    client.send(publishPacket('$queue/orders', 'good', 1), packet);
+    it.commit();
+    expect([client.received(), client.isOpen, it.length()]).toEqual(['40020001', false, 1]);
+  },
+);
+
+test('`$queue/…` is an ordinary topic if somebody has subscribed to it, or if the pair has no queues', async () => {
+  for (const options of [{}, null]) {
+    const it = await server(options);
+    if (options !== null) it.serving.connected('reader').send(subscribePacket(1, '$queue/order'));
+    const client = it.serving.connected('shop');
+    client.send(publishPacket('$queue/order', 'x', 1));
+    it.commit();
+    expect(client.received()).toBe('40020001');
+  }
+});
+
+test('expired messages leave a queue without readers, wherever they are, and are counted once', async () => {
+  const it = await server();
+  const lifetimes = [null, 2_000, 20_000];
+  const expiry = (ms: number | null = null): number | null => (ms === null ? null : it.now() + ms);
+  it.commit(...Array.from({ length: 7_500 }, (_, n) => order({ expiresAt: expiry(lifetimes[n % 3]) })));
+  await it.run(5);
+  expect([it.length(), it.drops()?.expired]).toEqual([5_000, 2_500]);
+  await it.run(20);
+  expect([it.length(), it.drops()?.expired]).toEqual([2_500, 5_000]);
+});
+
+test('drops are counted by reason, and the next active server continues the counts', async () => {
+  const first = await server({ messagesMax: 2, sizeMax: 100, whenFull: 'dropOldest' });
+  first.commit(order(), order(), order(), order({ qos: 0, payload: Buffer.alloc(101) }));
+  await first.run(1);
+  await first.serving.connections.close('a failover');
+  const second = await server(null, first.broker);
+  second.commit(order());
+  expect(second.drops()).toMatchObject({ full: 2, tooLarge: 1, expired: 0 });
+  expect(second.broker.droppedMessages).toBe(0);
+});
+
+test('a dead letter outlives its expiry: it can be read, and returned to its queue', async () => {
+  const it = await server();
+  it.commit(order({ expiresAt: it.now() + 1_000 }), refuse(0));
+  await it.run(5);
+  const reader = it.serving.connected('reader');
+  reader.send(subscribePacket(1, '$queue/DLQ.orders', 2));
+  await it.run(1);
+  expect([reader.packets().join(), it.length('DLQ.orders')]).toEqual([expect.stringContaining('=x q1'), 1]);
+  void returnLetters(
+    { broker: it.broker, propose: (op, done) => it.serving.proposals.propose(op, done) },
+    'orders',
+    1,
+  );
+  await it.run(5);
+  expect([it.length(), it.length('DLQ.orders')]).toEqual([1, 0]);
+});
+
+test('dead letters that are returned to a full queue push nothing out', async () => {
+  const it = await server({ messagesMax: 3, whenFull: 'dropOldest' });
+  it.commit(order(), order(), refuse(0, 1), order(), order());
+  const { proposals } = it.serving;
+  const returned = returnLetters(
+    { broker: it.broker, propose: (op, done) => proposals.propose(op, done) },
+    'orders',
+    2,
+  );
+  await it.run(1);
+  expect([await returned, it.length('DLQ.orders'), it.drops()?.full]).toEqual([
+    { count: 1, next: 'full' },
+    1,
+    0,
+  ]);
+});
