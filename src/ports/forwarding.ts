@@ -24,7 +24,7 @@ export type Outbound = Readonly<{
   /** Topic at the other system. */
   mapped: string;
   payload: Uint8Array;
-  /** User properties. */
+  /** The user properties that `sql.columns` names. */
   properties: readonly (readonly [name: string, value: string])[];
 }>;
 

@@ -30,7 +30,7 @@ export {
   type DeclaredQueue,
   type QueueTerms,
 } from './operations/declared-queue.ts';
-export { userProperties, withUserProperties } from './operations/user-properties.ts';
+export { userProperty, withUserProperties } from './operations/user-properties.ts';
 export { type Delivery, type Passing, type Queued, type QueuedQos } from './operations/delivery.ts';
 export { Message, NO_PROPERTIES, type Content, type Place, type Qos } from './operations/message.ts';
 export { decodeOps, encodeOp } from './operations/op-codec.ts';

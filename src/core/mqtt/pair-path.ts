@@ -2,7 +2,7 @@
  * Records in a user property which pairs a message has passed through. A message that returns to a pair goes no
  * further, so forwards between pairs can't create a loop. MQTT 3.1.1 has no user properties.
  */
-import { userProperties, withUserProperties } from '../broker/index.ts';
+import { userProperty, withUserProperties } from '../broker/index.ts';
 
 const PATH = 'lockstep-path';
 
@@ -11,8 +11,7 @@ export function pairsPassed(properties: Uint8Array): readonly string[] {
   const { buffer, byteOffset, length } = properties;
   // Most messages have no properties, and few have this one.
   if (length === 0 || !Buffer.from(buffer, byteOffset, length).includes(PATH)) return [];
-  const found = userProperties(properties).find(([name]) => name === PATH);
-  return found === undefined ? [] : found[1].split(',');
+  return userProperty(properties, PATH)?.split(',') ?? [];
 }
 
 /** Adds this pair, unless it is the last one already, and other user properties. An undefined value only removes. */

@@ -42,6 +42,9 @@ export type ServerPacket =
   | Readonly<{ type: 'pingresp' }>
   | Readonly<{ type: 'disconnect'; reason: number; reasonString: string }>;
 
+/** No SUBSCRIBE of this program has more filters. */
+const FILTERS_MAX = 0xffff;
+
 const ACKS = {
   [PACKET.puback]: 'puback',
   [PACKET.pubrec]: 'pubrec',
@@ -67,7 +70,7 @@ export function parseServerPacket(head: number, reader: PacketReader): ServerPac
     case PACKET.suback: {
       const packetId = reader.packetId();
       readTexts(reader);
-      return { type: 'suback', packetId, reasons: [...reader.rest()] };
+      return { type: 'suback', packetId, reasons: [...reader.rest().subarray(0, FILTERS_MAX)] };
     }
     case PACKET.pingresp:
       return { type: 'pingresp' };

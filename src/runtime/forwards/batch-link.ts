@@ -3,8 +3,9 @@
  * last one is answered, so there is no delay at rest, and batches are large under load. One is in progress at a
  * time.
  */
-import { userProperties, type Queued } from '../../core/broker/index.ts';
+import { userProperty, type Queued } from '../../core/broker/index.ts';
 import {
+  columnSource,
   comparePositions,
   mappedTopic,
   positionIn,
@@ -53,6 +54,8 @@ class BatchLink implements Link {
   readonly #rate: Rate;
   readonly #catchUp: CatchUp;
   readonly #size: BatchSize;
+  /** The user properties that become columns. */
+  readonly #propertyNames: readonly string[];
   /** The last position that the other system has; null if it does not know. */
   #at: Position | null = null;
   /** Earlier positions that it has refused, according to the server that was active before. */
@@ -79,6 +82,9 @@ class BatchLink implements Link {
     this.#parts = parts;
     this.#batchParts = batchParts;
     this.#size = size;
+    this.#propertyNames = Object.values(target.forward.sql.columns)
+      .map(columnSource)
+      .flatMap((source) => (source?.kind === 'property' ? source.name : []));
     this.#far = batchParts.forwarding.farSide(target);
     this.#rate = new Rate(target.forward.rateMax);
     this.#catchUp = new CatchUp(parts);
@@ -196,7 +202,10 @@ class BatchLink implements Link {
       topic,
       mapped: mappedTopic(this.#parts.target.forward.topic, topic),
       payload,
-      properties: properties.length === 0 ? [] : userProperties(properties),
+      properties: this.#propertyNames.flatMap((name) => {
+        const value = userProperty(properties, name);
+        return value === null ? [] : [[name, value] as const];
+      }),
     };
   }
 

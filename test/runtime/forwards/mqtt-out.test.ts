@@ -1,6 +1,6 @@
 /** Forwards to another MQTT broker, with all kinds of failure of the broker and the network. */
 import { expect, test } from 'vitest';
-import { userProperties } from '../../../src/core/broker/index.ts';
+import { userProperty } from '../../../src/core/broker/index.ts';
 import { REASON } from '../../../src/core/mqtt/index.ts';
 import { publishPacket } from '../serving.ts';
 import { forwarding, MINUTE_MS, numbered, publishAll } from './forwarding.ts';
@@ -254,9 +254,9 @@ test('each message has the time of its arrival, to the millisecond', async () =>
   const times = [1_900_000_000_007, 1_900_000_000_999, 1_900_000_001_000, 1_900_000_000_040];
   for (const arrivedAt of times) pair.publish('plant/a', 'x', { arrivedAt });
   await clock.run(1_000);
-  expect(
-    far.packets.map(({ properties }) => new Map(userProperties(properties)).get('lockstep-time')),
-  ).toEqual(times.map((at) => new Date(at).toISOString()));
+  expect(far.packets.map(({ properties }) => userProperty(properties, 'lockstep-time'))).toEqual(
+    times.map((at) => new Date(at).toISOString()),
+  );
 });
 
 test('messages that come more slowly than rateMax never wait', async () => {

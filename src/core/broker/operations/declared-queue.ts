@@ -7,7 +7,7 @@ import { list, qosFrom, writeList } from './content-codec.ts';
 import type { QueuedQos } from './delivery.ts';
 import type { Content } from './message.ts';
 import type { QueueBounds } from './queue-bounds.ts';
-import { userProperties, withUserProperties } from './user-properties.ts';
+import { userProperty, withUserProperties } from './user-properties.ts';
 
 export type QueueTerms = Readonly<{
   /**
@@ -98,10 +98,10 @@ export const asDeadLetter = (content: Content, { queue, why, at }: DeadLetter): 
 
 /** Returns the content without these user properties, and their values; null if they are missing. */
 export function fromDeadLetter(content: Content): Readonly<{ content: Content; letter: DeadLetter | null }> {
-  const told = new Map(userProperties(content.properties));
-  const queue = told.get(QUEUE);
-  if (queue === undefined) return { content, letter: null };
-  const letter = { queue, why: told.get(REASON) ?? '', at: Date.parse(told.get(TIME) ?? '') };
+  const told = (name: string): string | null => userProperty(content.properties, name);
+  const queue = told(QUEUE);
+  if (queue === null) return { content, letter: null };
+  const letter = { queue, why: told(REASON) ?? '', at: Date.parse(told(TIME) ?? '') };
   const removed = { [QUEUE]: undefined, [REASON]: undefined, [TIME]: undefined };
   return { content: { ...content, properties: withUserProperties(content.properties, removed) }, letter };
 }

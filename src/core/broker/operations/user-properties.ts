@@ -10,12 +10,14 @@ const [USER_PROPERTY, PAYLOAD_FORMAT] = [0x26, 0x01] as const;
 /** Maximum length of a text. */
 const TEXT_MAX = 0xffff;
 
-export type UserProperty = readonly [name: string, value: string];
-
-export function userProperties(properties: Uint8Array): readonly UserProperty[] {
-  const found: UserProperty[] = [];
-  for (const { pair } of each(properties)) if (pair !== null) found.push(pair);
-  return found;
+/** Returns the first value of this name; null if there is none. */
+export function userProperty(properties: Uint8Array, name: string): string | null {
+  if (properties.length === 0) return null;
+  const bytes = Buffer.from(properties.buffer, properties.byteOffset, properties.length);
+  const wanted = Buffer.from(name);
+  for (let at = 0; at < bytes.length; at = endOf(bytes, at))
+    if (isNamed(bytes, at, wanted)) return bytes.toString('utf8', at + 5 + wanted.length, endOf(bytes, at));
+  return null;
 }
 
 /** Sets these user properties and removes others of the same names. An undefined value only removes. */
@@ -23,19 +25,13 @@ export function withUserProperties(
   properties: Uint8Array,
   values: Readonly<Record<string, string | undefined>>,
 ): Uint8Array {
-  const kept = properties.length === 0 ? [] : [...each(properties)];
   const names = Object.keys(values);
   let size = properties.length;
   // A character takes at most three bytes.
   for (const name of names) size += 5 + 3 * (name.length + (values[name]?.length ?? 0));
   // One buffer for everything, because a forward does this for each message.
   const result = Buffer.allocUnsafe(size);
-  let at = 0;
-  for (const { pair, bytes } of kept) {
-    if (pair !== null && Object.hasOwn(values, pair[0])) continue;
-    result.set(bytes, at);
-    at += bytes.length;
-  }
+  let at = properties.length === 0 ? 0 : copyWithout(properties, names, result);
   for (const name of names) {
     const value = values[name];
     if (value === undefined) continue;
@@ -45,26 +41,34 @@ export function withUserProperties(
   return result.subarray(0, at);
 }
 
-function* each(properties: Uint8Array): Iterable<{ pair: UserProperty | null; bytes: Uint8Array }> {
+/** Returns the size of the copy. A message can have 200,000 properties, so nothing is allocated for each. */
+function copyWithout(properties: Uint8Array, names: readonly string[], target: Buffer): number {
   const bytes = Buffer.from(properties.buffer, properties.byteOffset, properties.length);
-  const endOf = (at: number): number => at + 2 + bytes.readUInt16BE(at);
-  for (let at = 0; at < bytes.length;) {
-    const [start, id] = [at, bytes[at]];
-    if (id === PAYLOAD_FORMAT) at += 2;
-    else {
-      const middle = endOf(start + 1);
-      at = id === USER_PROPERTY ? endOf(middle) : middle;
-      if (id === USER_PROPERTY) {
-        const pair = [
-          bytes.toString('utf8', start + 3, middle),
-          bytes.toString('utf8', middle + 2, at),
-        ] as const;
-        yield { pair, bytes: bytes.subarray(start, at) };
-        continue;
-      }
+  const unwanted = names.map((name) => Buffer.from(name));
+  let [size, from] = [0, 0];
+  for (let at = 0; at < bytes.length; at = endOf(bytes, at))
+    for (const name of unwanted) {
+      if (!isNamed(bytes, at, name)) continue;
+      if (at > from) size += bytes.copy(target, size, from, at);
+      from = endOf(bytes, at);
     }
-    yield { pair: null, bytes: bytes.subarray(start, at) };
-  }
+  return size + bytes.copy(target, size, from);
+}
+
+const textEnd = (bytes: Buffer, at: number): number =>
+  at + 2 + ((bytes[at] ?? 0) << 8) + (bytes[at + 1] ?? 0);
+
+/** Returns the end of the property that starts here. */
+function endOf(bytes: Buffer, at: number): number {
+  if (bytes[at] === PAYLOAD_FORMAT) return at + 2;
+  const end = textEnd(bytes, at + 1);
+  return bytes[at] === USER_PROPERTY ? textEnd(bytes, end) : end;
+}
+
+function isNamed(bytes: Buffer, at: number, name: Buffer): boolean {
+  if (bytes[at] !== USER_PROPERTY || textEnd(bytes, at + 1) !== at + 3 + name.length) return false;
+  for (let n = 0; n < name.length; n += 1) if (bytes[at + 3 + n] !== name[n]) return false;
+  return true;
 }
 
 /**
