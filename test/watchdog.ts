@@ -1,7 +1,7 @@
 import type { Reporter, TestCase, TestModule } from 'vitest/node';
 
 /** Longer than the timeout of any test. */
-const SILENT_MINUTES_MAX = 30;
+const SILENT_MINUTES_MAX = process.env['TEST_SUITE'] === 'long' ? 70 : 30;
 
 /**
  * Ends a run in which a file is stuck, and names the file. The timeout of a test can't do this if the worker is blocked,
