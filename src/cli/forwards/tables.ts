@@ -1,5 +1,6 @@
 /** Prints the SQL that a forward to a database needs, for sites where its user may not create tables. */
-import { MARKS_TABLE } from '../../io/forwarding/index.ts';
+import { unescape } from 'node:querystring';
+import { MARKS_TABLE, quoted, quotedTable } from '../../io/forwarding/index.ts';
 import type { Profile } from '../../profile/index.ts';
 
 /** The types of columns by the start of their value. Everything else is text. */
@@ -12,8 +13,8 @@ const TYPES: Readonly<Record<string, string>> = {
 export function tablesFor({ to: [address = ''], user, sql }: Profile['forwards'][string]): string {
   const { table, columns, marks } = sql;
   const { username } = new URL(address);
-  const role = quoted(decodeURIComponent(username) || user || 'lockstep');
-  const place = table.split('.').map(quoted).join('.');
+  const role = quoted(unescape(username) || user || 'lockstep');
+  const place = quotedTable(table);
   const rows = Object.entries(columns).map(([column, value]) => {
     const [kind = ''] = value.split('.');
     return `  ${quoted(column)} ${value === 'json' ? 'jsonb' : (TYPES[kind] ?? 'text')}`;
@@ -22,7 +23,9 @@ export function tablesFor({ to: [address = ''], user, sql }: Profile['forwards']
   return [
     '-- The table for the messages, if there is none yet.',
     ...(hasValues
-      ? ['-- Change the type of columns whose values are not numbers, for example to text.']
+      ? [
+          '-- Change the type of columns whose values are not numbers, for example to text, or to timestamptz for Unix times.',
+        ]
       : []),
     `create table if not exists ${place} (\n${rows.join(',\n')}\n);`,
     `grant insert on ${place} to ${role};`,
@@ -37,5 +40,3 @@ export function tablesFor({ to: [address = ''], user, sql }: Profile['forwards']
     '',
   ].join('\n');
 }
-
-const quoted = (name: string): string => `"${name.replaceAll('"', '""')}"`;

@@ -1,6 +1,6 @@
 /** Connects to the address of a forward, over TLS if the address specifies it. */
 import { createSecureContext, connect as connectTls, type TLSSocket } from 'node:tls';
-import { connect, isIP, type Socket } from 'node:net';
+import { isIP, type Socket } from 'node:net';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { errorText } from '../../base/index.ts';
 import type { Forward } from '../../core/forwards/options.ts';
@@ -8,6 +8,7 @@ import { authoritiesIn } from '../credentials/index.ts';
 import { pemFile } from '../net/index.ts';
 import type { TlsFiles } from '../registry/index.ts';
 import { inTime } from './in-time.ts';
+import { tcpTo } from './tcp.ts';
 
 const PORTS: Readonly<Record<string, number>> = {
   'mqtt:': 1883,
@@ -26,6 +27,7 @@ export type Place = Readonly<{
   isSecured: boolean;
 }>;
 
+/** Throws if the address is not a URL. */
 export function placeOf(address: string): Place {
   const { protocol, hostname, port: given } = new URL(address);
   const port = given === '' ? (PORTS[protocol] ?? 0) : Number(given);
@@ -67,32 +69,41 @@ export type ConnectSettings = Readonly<{
   tls: TlsFiles | null;
   /** The name of a protocol (ALPN); empty: none. */
   alpn?: string;
+  /** The name for TLS, if it is not the host; empty: none. */
+  serverName?: string | undefined;
+  /** False if a request follows, which shows whether the other system accepts this server's certificate. */
+  awaitsTicket?: boolean;
   timeoutMs: number;
 }>;
 
 /** Rejects with an error for `connectionTrouble`. */
-export async function connected(place: Place, settings: ConnectSettings): Promise<Socket> {
-  const { host, port } = place;
-  const { tls, alpn = '', timeoutMs } = settings;
-  const socket =
-    tls === null
-      ? connect({ host, port, noDelay: true })
-      : connectTls({
-          host,
-          port,
-          ...tls,
-          // An IP address must not be sent as the name. Source: RFC 6066 §3.
-          ...(isIP(host) === 0 ? { servername: host } : {}),
-          ...(alpn === '' ? {} : { ALPNProtocols: [alpn] }),
-        });
-  // This listener stays, because a destroyed socket can still emit errors.
-  socket.on('error', () => undefined);
-  const ready = tls === null ? happened(socket, 'connect') : accepted(socket as TLSSocket);
-  try {
-    await inTime(timeoutMs, ready);
+export async function connected(
+  { host, port }: Pick<Place, 'host' | 'port'>,
+  settings: ConnectSettings,
+): Promise<Socket> {
+  // An IP address must not be sent as the name. Source: RFC 6066 §3.
+  const { tls, alpn = '', serverName = isIP(host) === 0 ? host : '', awaitsTicket = true } = settings;
+  const failure = new AbortController();
+  const open = async (): Promise<Socket> => {
+    const plain = await tcpTo(host, port, failure.signal);
+    failure.signal.addEventListener('abort', () => plain.destroy());
+    if (tls === null) return plain;
+    const socket = connectTls({
+      socket: plain,
+      host,
+      ...tls,
+      ...(serverName === '' ? {} : { servername: serverName }),
+      ...(alpn === '' ? {} : { ALPNProtocols: [alpn] }),
+    });
+    // This listener stays, because a destroyed socket can still emit errors.
+    socket.on('error', () => undefined);
+    await (awaitsTicket ? accepted(socket) : happened(socket, 'secureConnect'));
     return socket;
+  };
+  try {
+    return await inTime(settings.timeoutMs, open());
   } catch (error) {
-    socket.destroy();
+    failure.abort();
     throw error;
   }
 }
@@ -108,7 +119,6 @@ async function accepted(socket: TLSSocket): Promise<void> {
   const ticket = happened(socket, 'session');
   ticket.catch(() => undefined);
   await happened(socket, 'secureConnect');
-  socket.setNoDelay();
   if (socket.getProtocol() !== 'TLSv1.3') return;
   await Promise.race([ticket, new Promise((settle) => setTimeout(settle, TICKET_MS))]);
   // Node does not send what is written while it reports the ticket.

@@ -1,11 +1,14 @@
 /** Connections to other systems for forwards. Source: ports/forwarding.ts. */
-import type { FarSide, Forwarding, Target } from '../../ports/index.ts';
+import { errorCode } from '../../base/index.ts';
+import type { Trouble } from '../../core/forwards/index.ts';
+import type { ByteStream, FarSide, Forwarding, StreamEvents, Target } from '../../ports/index.ts';
 import { SocketStream } from '../net/index.ts';
 import { connected, placeOf, tlsFiles } from './connecting.ts';
 import { credentialsFor } from './credentials.ts';
 import { HttpSide } from './http-side.ts';
+import { Payloads } from './payload.ts';
 import { SqlSide } from './sql-side.ts';
-import { connectionTrouble, fileTrouble } from './trouble.ts';
+import { connectionTrouble, fileTrouble, setUp } from './trouble.ts';
 
 /** A reachable machine responds much faster. */
 const CONNECT_MS = 10_000;
@@ -21,34 +24,74 @@ export type ForwardingParts = Readonly<{
 export function openForwarding({ pairId }: ForwardingParts): Forwarding {
   /** When a service that has asked for a pause may be called again, by address (ms since 1970). */
   const pauses = new Map<string, number>();
+  const payloads = new Payloads();
   return {
-    dial: async ({ forward, address }, events) => {
-      const place = placeOf(address);
-      const tls = place.isSecured ? await tlsFiles(forward).catch(fileTrouble) : null;
-      if (tls !== null && 'kind' in tls) return tls;
-      try {
-        const timeoutMs = Math.min(CONNECT_MS, forward.ackTimeout);
-        const socket = await connected(place, { tls, alpn: forward.mqtt.alpn, timeoutMs });
-        const transport = tls === null ? 'tcp' : 'tls';
-        const stream = new SocketStream(socket, { transport, remote: place.name, certificateName: null });
-        stream.tell(events);
-        return stream;
-      } catch (error) {
-        return connectionTrouble(place.name, error);
-      }
-    },
-    credentials: (target) => credentialsFor(target, Date.now()),
-    farSide: (target): FarSide =>
-      /^https?:/.test(target.address) ? new HttpSide(target, pauses) : new SqlSide(target, pairId),
-    reach: ({ address }: Target) => {
-      const place = placeOf(address);
-      return connected(place, { tls: null, timeoutMs: CONNECT_MS }).then(
-        (socket) => {
-          socket.destroy();
-          return null;
-        },
-        (error: unknown) => connectionTrouble(place.name, error).why,
-      );
-    },
+    dial: (target, events) => guarded(target, () => dial(target, events)),
+    credentials: (target) => guarded(target, () => credentialsFor(target, Date.now())),
+    farSide: (target) =>
+      guardedSide(target, () =>
+        /^https?:/.test(target.address)
+          ? new HttpSide(target, payloads, pauses)
+          : new SqlSide(target, payloads, pairId),
+      ),
+    reach: async (target) => (await guarded(target, () => reach(target)))?.why ?? null,
+  };
+}
+
+async function dial({ forward, address }: Target, events: StreamEvents): Promise<ByteStream | Trouble> {
+  const place = placeOf(address);
+  const tls = place.isSecured ? await tlsFiles(forward).catch(fileTrouble) : null;
+  if (tls !== null && 'kind' in tls) return tls;
+  try {
+    const timeoutMs = Math.min(CONNECT_MS, forward.ackTimeout);
+    const socket = await connected(place, { tls, alpn: forward.mqtt.alpn, timeoutMs });
+    const transport = tls === null ? 'tcp' : 'tls';
+    const stream = new SocketStream(socket, { transport, remote: place.name, certificateName: null });
+    stream.tell(events);
+    return stream;
+  } catch (error) {
+    return connectionTrouble(place.name, error);
+  }
+}
+
+async function reach({ address }: Target): Promise<Trouble | null> {
+  const place = placeOf(address);
+  try {
+    (await connected(place, { tls: null, timeoutMs: CONNECT_MS })).destroy();
+    return null;
+  } catch (error) {
+    return connectionTrouble(place.name, error);
+  }
+}
+
+/** Makes a trouble of any error. The error's text is left out, because it may quote the address or a file. */
+async function guarded<T>({ address }: Target, call: () => Promise<T>): Promise<T | Trouble> {
+  if (!URL.canParse(address)) return setUp('the address is not a valid URL', 'Correct the address in `to`');
+  try {
+    return await call();
+  } catch (error) {
+    const name = errorCode(error) ?? (error instanceof Error ? error.name : 'unknown');
+    return setUp(
+      `an unexpected error has occurred (${name})`,
+      'Check the settings of this forward. If they are right, report this as a bug',
+    );
+  }
+}
+
+function guardedSide(target: Target, make: () => HttpSide | SqlSide): FarSide {
+  let made: HttpSide | SqlSide | undefined;
+  const side = (): HttpSide | SqlSide => (made ??= make());
+  const dryRun: FarSide['dryRun'] = (message) =>
+    guarded(target, async () => {
+      const far = side();
+      return far instanceof SqlSide ? far.dryRun(message) : { kind: 'moved' };
+    });
+  const keepsPosition = /^postgres/.test(target.address) && target.forward.sql.marks;
+  return {
+    open: () => guarded(target, () => side().open()),
+    put: (batch, after, refused) => guarded(target, () => side().put(batch, after, refused)),
+    ...(keepsPosition ? { dryRun } : {}),
+    test: () => guarded(target, () => side().test()),
+    close: async () => made?.close().catch(() => undefined),
   };
 }

@@ -1,13 +1,26 @@
 /** Time limits for calls to other systems. */
 
-const timedOut = (ms: number): Error =>
-  Object.assign(new Error(`no response for ${ms / 1000} s`), { code: 'ETIMEDOUT' });
+/** The slowest line on which a large message still arrives (bytes per ms). */
+const SLOWEST = 10;
 
-/** Rejects with the code ETIMEDOUT if `answer` takes longer. */
+/** Returns the time limit for a request. A request with one message can't be split, so it gets more time. */
+export const requestMs = (ackTimeout: number, messages: number, bytes: number): number =>
+  ackTimeout + (messages === 1 ? Math.floor(bytes / SLOWEST) : 0);
+
+export class TimedOut extends Error {
+  override name = 'TimedOut';
+  readonly code = 'ETIMEDOUT';
+
+  constructor(ms: number) {
+    super(`did not respond within ${Math.round(ms / 1000)} s`);
+  }
+}
+
+/** Rejects with `TimedOut` if `answer` takes longer. */
 export async function inTime<T>(ms: number, answer: Promise<T>): Promise<T> {
   let timer: NodeJS.Timeout | undefined;
   const end = new Promise<never>((_, reject) => {
-    timer = setTimeout(() => reject(timedOut(ms)), ms);
+    timer = setTimeout(() => reject(new TimedOut(ms)), ms);
   });
   try {
     return await Promise.race([answer, end]);

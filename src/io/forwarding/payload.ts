@@ -1,39 +1,110 @@
-/** Messages as text, for systems that do not take bytes. */
+/** Checks and encodes payloads for systems that do not take bytes. All forwards share the results. */
 import { isUtf8 } from 'node:buffer';
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Outbound } from '../../ports/index.ts';
+import type { Pieces } from './body.ts';
+import type { Found, JsonPaths } from './json-paths.ts';
+import { isHighSurrogate, scanJson, unitAt, type Span } from './json-scan.ts';
+import { SLICE, turnFor } from './turns.ts';
 
-/** A thousand messages take several milliseconds, in which clients would wait. */
-const AT_A_TIME = 100;
-
-/** Returns a JSON list. `entryOf`: returns JSON. */
-export async function listOf(
-  batch: readonly Outbound[],
-  entryOf: (message: Outbound) => string,
-): Promise<string> {
-  const entries: string[] = [];
-  for (const message of batch) {
-    entries.push(entryOf(message));
-    if (entries.length % AT_A_TIME === 0) await nextTurn();
-  }
-  return `[${entries.join(',')}]`;
-}
-
-/** Null if the payload is not text. */
-export const textIn = (payload: Uint8Array): string | null =>
-  isUtf8(payload) ? Buffer.from(payload.buffer, payload.byteOffset, payload.length).toString('utf8') : null;
+/** `json`: exactly as the standard defines it, within the limit for nesting. `text`: other UTF-8. */
+export type Format = 'json' | 'text' | 'base64';
 
 /**
- * Returns the payload unchanged if it is JSON, otherwise null. Writing the parsed value again would change large
- * numbers.
+ * `text`, `base64`, `hex`: the content of a JSON string. `unescaped`: the same JSON, with characters beyond ASCII in
+ * place of their escapes.
  */
-export function jsonIn(payload: Uint8Array): string | null {
-  const text = textIn(payload);
-  if (text === null) return null;
-  try {
-    JSON.parse(text);
-    return text;
-  } catch {
-    return null;
+export type Encoding = 'text' | 'base64' | 'hex' | 'unescaped';
+
+/** Smaller payloads are checked faster than their result is kept and found. */
+const SHARED_FROM = 512;
+const RESULTS_MAX = 8_192;
+
+export const bytesOf = ({ payload }: Outbound): Buffer =>
+  Buffer.isBuffer(payload) ? payload : Buffer.from(payload.buffer, payload.byteOffset, payload.length);
+
+export class Payloads {
+  /** By message and question, the oldest first. */
+  readonly #results = new Map<string, Promise<unknown> | WeakRef<Pieces>>();
+
+  formatOf(message: Outbound): Promise<Format> {
+    return this.#once(message, 'format', async (bytes) => {
+      await turnFor(bytes.length);
+      if (!isUtf8(bytes)) return 'base64';
+      const scan = await scanJson(bytes);
+      return scan.kind === 'json' && scan.isStrict ? 'json' : 'text';
+    });
   }
+
+  partsOf(message: Outbound, paths: JsonPaths): Promise<Found> {
+    return this.#once(message, paths.id, (bytes) => paths.findIn(bytes));
+  }
+
+  /** The result is kept only for as long as a caller refers to it, because it can be large. */
+  encoded(message: Outbound, encoding: Encoding, span?: Span): Promise<Pieces> {
+    const { start, end } = span ?? { start: 0, end: message.payload.length };
+    return this.#once(message, `${encoding} ${start} ${end}`, async (bytes, key) => {
+      const part = bytes.subarray(start, end);
+      const pieces = await (encoding === 'unescaped' ? unescaped(part) : encoded(part, encoding));
+      if (key !== null && this.#results.has(key)) this.#results.set(key, new WeakRef(pieces));
+      return pieces;
+    });
+  }
+
+  #once<T>(
+    message: Outbound,
+    question: string,
+    answer: (bytes: Buffer, key: string | null) => Promise<T>,
+  ): Promise<T> {
+    const bytes = bytesOf(message);
+    if (bytes.length < SHARED_FROM) return answer(bytes, null);
+    const key = `${message.id} ${bytes.length} ${question}`;
+    const kept = this.#results.get(key);
+    const known = kept instanceof WeakRef ? kept.deref() : kept;
+    // The cast is safe, because the question determines the type.
+    if (known !== undefined) return Promise.resolve(known as T);
+    if (this.#results.size >= RESULTS_MAX)
+      for (const old of [...this.#results.keys()].slice(0, RESULTS_MAX / 2)) this.#results.delete(old);
+    const result = answer(bytes, key);
+    this.#results.set(key, result);
+    result.catch(() => this.#results.delete(key));
+    return result;
+  }
+}
+
+async function encoded(bytes: Buffer, encoding: 'text' | 'base64' | 'hex'): Promise<Pieces> {
+  const pieces: Uint8Array[] = [];
+  for (let at = 0; at < bytes.length; at += SLICE) {
+    const slice = bytes.subarray(at, at + SLICE);
+    await turnFor(slice.length);
+    // Only ASCII is escaped. As Latin-1, all other bytes pass unchanged, even if the slice ends inside a character.
+    const text =
+      encoding === 'text' ? JSON.stringify(slice.toString('latin1')).slice(1, -1) : slice.toString(encoding);
+    pieces.push(Buffer.from(text, 'latin1'));
+  }
+  return pieces;
+}
+
+const BACKSLASH = 0x5c;
+
+/** `json` must not contain half a surrogate pair. */
+async function unescaped(json: Buffer): Promise<Pieces> {
+  // No character is longer than its escape.
+  const result = Buffer.allocUnsafe(json.length);
+  let [at, length] = [0, 0];
+  while (at < json.length) {
+    const until = Math.min(at + SLICE, json.length);
+    await turnFor(until - at);
+    while (at < until) {
+      const unit = unitAt(json, at);
+      if (unit < 0x80) {
+        if (json[at] === BACKSLASH) result[length++] = json[at++] ?? 0;
+        result[length++] = json[at++] ?? 0;
+      } else {
+        const units = isHighSurrogate(unit) ? [unit, unitAt(json, at + 6)] : [unit];
+        length += result.write(String.fromCharCode(...units), length);
+        at += 6 * units.length;
+      }
+    }
+  }
+  return [result.subarray(0, length)];
 }

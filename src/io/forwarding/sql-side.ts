@@ -1,6 +1,6 @@
 /**
  * Stores messages in PostgreSQL, each once. The table `lockstep_marks` has the position of the last message that was
- * stored. The statement that inserts rows moves it too, and only from the expected position. So after a lost answer or
+ * stored. The transaction that inserts rows moves it too, and only from the expected position. So after a lost answer or
  * a takeover, the position shows what is there, and of two servers only one can store a message.
  */
 import { errorCode } from '../../base/index.ts';
@@ -11,12 +11,24 @@ import {
   type Position,
   type Trouble,
 } from '../../core/forwards/index.ts';
-import type { FarPosition, FarSide, Outbound, Target } from '../../ports/index.ts';
+import type { FarPosition, FarSide, Outbound, PutResult, Target, TestResult } from '../../ports/index.ts';
 import { postgresClient, type PostgresClient } from '../registry/index.ts';
-import { placeOf, tlsFiles } from './connecting.ts';
-import { inTime } from './in-time.ts';
-import { BadMessage, insertionFor, type Insertion } from './sql-insertion.ts';
-import { sqlTrouble } from './sql-trouble.ts';
+import type { Body } from './body.ts';
+import { connected, placeOf, tlsFiles } from './connecting.ts';
+import { inTime, requestMs } from './in-time.ts';
+import type { Payloads } from './payload.ts';
+import { hiding } from './secrets.ts';
+import { runPipeline, type Outcome, type Statement } from './sql-pipeline.ts';
+import { BadMessage, Rows } from './sql-rows.ts';
+import {
+  columnWarnings,
+  describe,
+  insertStatement,
+  sameTypesStatement,
+  type Ask,
+  type Table,
+} from './sql-table.ts';
+import { insertTrouble, isFromDatabase, openingTrouble, type Database } from './sql-trouble.ts';
 import { fileTrouble, later, refusal, setUp } from './trouble.ts';
 
 /** `refused`: positions of earlier messages that were refused and may still be in the pair's queue. */
@@ -31,12 +43,20 @@ export const MARKS_TABLE = `create table if not exists lockstep_marks (
 /** Before any message. */
 const START: Position = { epoch: 0, seq: 0, index: 0 };
 
+const NO_POSITION: FarPosition = { kind: 'open', through: null, refused: [] };
+
 const READ = 'select position, refused from lockstep_marks where pair = $1 and forward = $2';
 const BEGIN =
   'insert into lockstep_marks (pair, forward, position) values ($1, $2, $3) on conflict do nothing';
 
+/** Lets the rest of the transaction know whether the mark was at the expected position. */
+const MOVE = `update lockstep_marks set position = $1, refused = $2
+where pair = $3 and forward = $4 and position = $5
+returning set_config('lockstep.moved', 'yes', true)`;
+const HAS_MOVED = "current_setting('lockstep.moved', true) = 'yes'";
+
 /**
- * No batch takes longer than `ackTimeout`. An older transaction belongs to a connection that was lost in the middle of
+ * A forward gives up a batch after `ackTimeout`. An older transaction belongs to a connection that was lost in the middle of
  * a statement, and it would block the mark until the database notices.
  */
 const END_LOST = `select pg_terminate_backend(pid) from pg_stat_activity
@@ -48,62 +68,87 @@ const GOODBYE_MS = 1_000;
 /** PostgreSQL cuts longer names. */
 const NAME_MAX = 63;
 
-const [NO_TABLE, NO_PERMISSION] = ['42P01', '42501'];
+const [NO_TABLE, NO_PERMISSION, DIVISION_BY_ZERO] = ['42P01', '42501', '22012'];
 
-type Rows = readonly Readonly<Record<string, unknown>>[];
+/** A connection whose table has been checked. */
+type Ready = Readonly<{ opened: PostgresClient; table: Table; rows: Rows }>;
 
 export class SqlSide implements FarSide {
   readonly #target: Target;
+  readonly #payloads: Payloads;
   readonly #pairId: () => string;
-  readonly #place: string;
-  #client: PostgresClient | null = null;
+  #database: Database;
+  #opened: PostgresClient | null = null;
+  #ready: Ready | null = null;
   /** Changes when the connection is dropped, even while it is being opened. */
   #connection = 0;
-  #insertion: Insertion | null = null;
 
-  constructor(target: Target, pairId: () => string) {
+  constructor(target: Target, payloads: Payloads, pairId: () => string) {
     this.#target = target;
+    this.#payloads = payloads;
     this.#pairId = pairId;
-    this.#place = placeOf(target.address).name;
+    this.#database = { name: placeOf(target.address).name, shown: hiding([]) };
   }
 
-  async open(): Promise<FarPosition | Trouble> {
-    const result = await this.#try(async () => {
-      if (this.#client === null) {
-        const trouble = await this.#connect();
-        if (trouble !== null) return trouble;
-      }
-      return this.#hasMarks ? this.#readMark() : this.#tried({ kind: 'open', through: null, refused: [] });
-    });
-    // No message was sent.
-    return result.kind === 'message' ? later(`${this.#place}: ${result.why}`) : result;
+  open(): Promise<FarPosition | Trouble> {
+    return this.#open({ endsLost: true });
   }
 
-  put(
+  async put(
     batch: readonly Outbound[],
     after: Position | null,
     refused: readonly Position[],
-  ): Promise<Readonly<{ kind: 'taken' | 'moved' }> | Trouble> {
-    return this.#try(async () => {
-      const last = batch.at(-1);
-      if (this.#client === null) return { kind: 'moved' };
-      if (last === undefined) return { kind: 'taken' };
-      const stored = await this.#insert(batch, {
-        from: after === null ? '' : positionText(after),
-        to: positionText(
-          after !== null && comparePositions(after, last.position) > 0 ? after : last.position,
-        ),
-        refused: refused.map(positionText).join(' '),
-      });
-      // Triggers can redirect rows, and then the database counts none. The mark shows whether they were stored.
-      return { kind: this.#hasMarks && stored === 0 ? 'moved' : 'taken' };
+  ): Promise<PutResult> {
+    const last = batch.at(-1)?.position;
+    if (last === undefined) return { kind: this.#ready === null ? 'moved' : 'taken' };
+    const mark = this.#move(
+      after === null ? '' : positionText(after),
+      positionText(after !== null && comparePositions(after, last) > 0 ? after : last),
+      refused.map(positionText).join(' '),
+    );
+    return this.#insert(batch, async ({ opened, table }, rows) => {
+      const statements = [...mark, this.#insertion(table, rows), { text: sameTypesStatement(table) }];
+      const { counts, error } = await runPipeline(opened.client, statements);
+      if (counts.length === statements.length - 1 && errorCode(error) === DIVISION_BY_ZERO) {
+        this.#ready = null;
+        return 'moved';
+      }
+      throwIfFailed({ counts, error });
+      // The rows are not counted, because triggers and rules can redirect them.
+      return mark.length > 0 && counts[0] === 0 ? 'moved' : 'taken';
     });
   }
 
+  dryRun(message: Outbound): Promise<PutResult> {
+    return this.#insert([message], async ({ opened, table }, rows) => {
+      const outcome = await runPipeline(opened.client, [
+        { text: 'begin' },
+        { text: insertStatement(table, 'true'), values: [rows] },
+        // Deferred constraints would be checked only by a commit.
+        { text: 'set constraints all immediate' },
+      ]);
+      // Closing the connection also ends the transaction.
+      await opened.client.query('rollback').catch(() => this.#drop(opened));
+      throwIfFailed(outcome);
+      return 'taken';
+    });
+  }
+
+  async test(): Promise<TestResult> {
+    // The forward itself may be in the middle of a large message.
+    const result = await this.#open({ endsLost: false });
+    if (result.kind !== 'open') return result;
+    const table = this.#ready?.table;
+    const warnings = [
+      ...sslWarnings(this.#target.address),
+      ...(table === undefined ? [] : columnWarnings(table)),
+    ];
+    return { kind: 'works', warnings };
+  }
+
   async close(): Promise<void> {
-    const opened = this.#client;
-    this.#client = null;
-    this.#connection += 1;
+    const opened = this.#opened;
+    this.#forget();
     if (opened === null) return;
     // Closes the connection cleanly, because the database logs connections that end abruptly.
     await inTime(GOODBYE_MS, opened.client.end()).catch(() => undefined);
@@ -114,129 +159,168 @@ export class SqlSide implements FarSide {
     return this.#target.forward.sql.marks;
   }
 
-  /** Returns null if it is connected. */
-  async #connect(): Promise<Trouble | null> {
+  async #open({ endsLost }: Readonly<{ endsLost: boolean }>): Promise<FarPosition | Trouble> {
+    const { name, forward } = this.#target;
+    const open = async (): Promise<FarPosition | Trouble> => {
+      const opened = this.#opened ?? (await this.#connect());
+      if ('kind' in opened) return opened;
+      const ask: Ask = async (text, values) =>
+        (await opened.client.query<Record<string, unknown>>(text, [...values])).rows;
+      if (this.#hasMarks && endsLost)
+        await ask(END_LOST, [`lockstep ${name}`.slice(0, NAME_MAX), forward.ackTimeout]);
+      const position = this.#hasMarks ? await this.#readMark(ask) : NO_POSITION;
+      if (position.kind !== 'open') return position;
+      const table = await describe(forward.sql, ask);
+      // Checks columns and permissions without a row.
+      throwIfFailed(
+        await runPipeline(opened.client, [...this.#move('none', '', ''), this.#insertion(table, '[]')]),
+      );
+      if (this.#opened === opened) this.#ready = { opened, table, rows: new Rows(table, this.#payloads) };
+      return position;
+    };
+    this.#ready = null;
+    try {
+      return await inTime(forward.ackTimeout, open());
+    } catch (error) {
+      // Closes it cleanly if the database has answered.
+      if (isFromDatabase(error)) void this.close();
+      else this.#drop(this.#opened);
+      return openingTrouble(this.#database, error);
+    }
+  }
+
+  async #connect(): Promise<PostgresClient | Trouble> {
     const { name, forward, address } = this.#target;
     const connection = this.#connection;
     const url = new URL(address);
     if (url.username === '') url.username = encodeURIComponent(forward.user);
+    url.pathname = url.pathname.replace(/(?<=[^/])\/+$/, '');
     let opened: PostgresClient;
     try {
-      this.#insertion = insertionFor(forward.sql);
       opened = await postgresClient({
         url: url.href,
         passwordFile: forward.passwordFile,
         tls: () => tlsFiles(forward),
         isSecured: forward.caFile !== '' || forward.certificateFile !== '',
-        // `#try` enforces the overall timeout.
+        // The callers enforce the overall timeout.
         timeoutMs: 0,
         name,
       });
     } catch (error) {
       return fileTrouble(error);
     }
-    if (connection !== this.#connection) return later('the connection was closed');
-    this.#client = opened;
     const { client } = opened;
-    client.on('error', () => {
-      if (this.#client === opened) this.#drop();
-    });
-    try {
-      await client.connect();
-      return null;
-    } catch (error) {
-      this.#drop();
-      throw error;
+    this.#database = { ...this.#database, shown: hiding([client.password ?? '']) };
+    client.on('error', () => this.#drop(opened));
+    // A host that starts with a slash is the directory of a socket.
+    if (!client.host.startsWith('/'))
+      opened.use(await connected(client, { tls: null, timeoutMs: forward.ackTimeout }));
+    if (connection !== this.#connection) {
+      opened.drop();
+      return later('the connection was closed');
     }
+    this.#opened = opened;
+    await client.connect();
+    return opened;
   }
 
-  async #readMark(): Promise<FarPosition | Trouble> {
-    const { name, forward } = this.#target;
-    await this.#ask(END_LOST, [`lockstep ${name}`.slice(0, NAME_MAX), forward.ackTimeout]);
+  async #readMark(ask: Ask): Promise<FarPosition | Trouble> {
+    const { name } = this.#target;
     const own = [this.#pairId(), name];
-    let rows: Rows;
+    let mark;
     try {
-      ({ rows } = await this.#ask(READ, own));
+      [mark] = await ask(READ, own);
     } catch (error) {
       if (errorCode(error) !== NO_TABLE) throw error;
-      const trouble = await this.#createTable();
+      const trouble = await this.#createTable(ask);
       if (trouble !== null) return trouble;
-      rows = [];
     }
-    const [mark] = rows;
     if (mark === undefined) {
-      await this.#ask(BEGIN, [...own, positionText(START)]);
-      return this.#tried({ kind: 'open', through: START, refused: [] });
+      await ask(BEGIN, [...own, positionText(START)]);
+      return { kind: 'open', through: START, refused: [] };
     }
     const through = positionIn(String(mark['position']));
     const refused = String(mark['refused'])
       .split(' ')
       .flatMap((text) => positionIn(text) ?? []);
-    if (through !== null) return this.#tried({ kind: 'open', through, refused });
+    if (through !== null) return { kind: 'open', through, refused };
     return setUp(
-      `${this.#place}: the position in lockstep_marks is damaged`,
+      `${this.#database.name}: the position in lockstep_marks is damaged`,
       `Correct it, or delete the row of ${name}. Then all queued messages are stored`,
     );
   }
 
-  async #createTable(): Promise<Trouble | null> {
+  async #createTable(ask: Ask): Promise<Trouble | null> {
     try {
-      await this.#ask(MARKS_TABLE, []);
+      await ask(MARKS_TABLE, []);
       return null;
     } catch (error) {
       if (errorCode(error) !== NO_PERMISSION) throw error;
       return setUp(
-        `${this.#place}: the table lockstep_marks is missing, and this user may not create it`,
+        `${this.#database.name}: the table lockstep_marks is missing, and this user may not create it`,
         `Run this there, and grant the user select, insert and update: ${MARKS_TABLE.replaceAll(/\s+/g, ' ')}`,
       );
     }
   }
 
-  /** Checks table, columns and permissions without a row. */
-  async #tried(position: FarPosition): Promise<FarPosition> {
-    await this.#insert([], { from: 'none', to: '', refused: '' });
-    return position;
+  /** Returns no statement for a forward without marks. */
+  #move(from: string, to: string, refused: string): Statement[] {
+    return this.#hasMarks
+      ? [{ text: MOVE, values: [to, refused, this.#pairId(), this.#target.name, from] }]
+      : [];
   }
 
-  /** Returns the number of rows that were stored. */
+  #insertion(table: Table, rows: Body | string): Statement {
+    return { text: insertStatement(table, this.#hasMarks ? HAS_MOVED : 'true'), values: [rows] };
+  }
+
+  /** Makes the rows and calls `send`. Drops the connection after any error that may have ended it. */
   async #insert(
     batch: readonly Outbound[],
-    mark: Readonly<{ from: string; to: string; refused: string }>,
-  ): Promise<number> {
-    const insertion = this.#insertion;
-    if (insertion === null) return 0;
-    const values = await insertion.values(batch);
-    if (!this.#hasMarks) return (await this.#ask(insertion.text('true'), values)).count;
-    const value = (n: number): string => `$${values.length + n}`;
-    const move = `with mark as (
-  update lockstep_marks set position = ${value(1)}, refused = ${value(2)}
-  where pair = ${value(3)} and forward = ${value(4)} and position = ${value(5)} returning 1
-)`;
-    const own = [mark.to, mark.refused, this.#pairId(), this.#target.name, mark.from];
-    return (await this.#ask(`${move}\n${insertion.text('exists (select 1 from mark)')}`, [...values, ...own]))
-      .count;
-  }
-
-  async #ask(text: string, values: readonly unknown[]): Promise<Readonly<{ rows: Rows; count: number }>> {
-    if (this.#client === null) throw new Error('the connection was closed');
-    const { rows, rowCount } = await this.#client.client.query<Record<string, unknown>>(text, [...values]);
-    return { rows, count: rowCount ?? 0 };
-  }
-
-  /** Drops the connection after any error that is not an answer of the database. */
-  async #try<T>(act: () => Promise<T | Trouble>): Promise<T | Trouble> {
+    send: (ready: Ready, rows: Body) => Promise<'taken' | 'moved'>,
+  ): Promise<PutResult> {
+    const ready = this.#ready;
+    if (ready === null) return { kind: 'moved' };
+    let rows: Body;
     try {
-      return await inTime(this.#target.forward.ackTimeout, act());
+      rows = await ready.rows.of(batch);
     } catch (error) {
       if (error instanceof BadMessage) return refusal(error.message);
-      if (!(error instanceof Error && 'severity' in error)) this.#drop();
-      return sqlTrouble(this.#place, error);
+      throw error;
+    }
+    if (this.#ready !== ready) return { kind: 'moved' };
+    try {
+      const ms = requestMs(this.#target.forward.ackTimeout, batch.length, rows.length);
+      return { kind: await inTime(ms, send(ready, rows)) };
+    } catch (error) {
+      const trouble = insertTrouble(this.#database, error);
+      if (!isFromDatabase(error) || trouble.kind === 'unclear') this.#drop(ready.opened);
+      return trouble;
     }
   }
 
-  #drop(): void {
-    this.#connection += 1;
-    this.#client?.drop();
-    this.#client = null;
+  #drop(opened: PostgresClient | null): void {
+    if (opened === this.#opened) this.#forget();
+    opened?.drop();
   }
+
+  #forget(): void {
+    this.#connection += 1;
+    this.#opened = null;
+    this.#ready = null;
+  }
+}
+
+function throwIfFailed({ error }: Outcome): void {
+  if (error !== null) throw error;
+}
+
+function sslWarnings(address: string): string[] {
+  const { searchParams } = new URL(address);
+  const mode = searchParams.getAll('sslmode').at(-1) ?? '';
+  if (!['allow', 'prefer', 'require', 'verify-ca'].includes(mode) || searchParams.has('uselibpqcompat'))
+    return [];
+  return [
+    `unlike in psql, sslmode=${mode} requires TLS and checks the certificate and its name. Write sslmode=verify-full, which means the same`,
+  ];
 }

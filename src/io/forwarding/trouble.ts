@@ -8,13 +8,19 @@ const TEXT_MAX = 300;
 /** Makes one short line of a text from another system. */
 export const shortLine = (text: string): string =>
   text
+    .slice(0, 10 * TEXT_MAX)
     .replaceAll(/[\s\u0000-\u001f\u007f-\u009f]+/g, ' ')
     .trim()
     .slice(0, TEXT_MAX);
 
-export const setUp = (why: string, todo: string): Trouble => ({ kind: 'setUp', why: shortLine(why), todo });
-export const later = (why: string, todo = ''): Trouble => ({ kind: 'later', why: shortLine(why), todo });
-export const refusal = (why: string): Trouble => ({ kind: 'message', why: shortLine(why), todo: '' });
+export const troubleOf = (kind: Trouble['kind'], why: string, todo = ''): Trouble => ({
+  kind,
+  why: shortLine(why),
+  todo,
+});
+export const setUp = (why: string, todo: string): Trouble => troubleOf('setUp', why, todo);
+export const later = (why: string, todo = ''): Trouble => troubleOf('later', why, todo);
+export const refusal = (why: string): Trouble => troubleOf('message', why);
 
 /** For a file of the forward that can't be used. The error names the file. */
 export const fileTrouble = (error: unknown): Trouble =>

@@ -1,5 +1,7 @@
 /** Prepares a connection to PostgreSQL, with the password and the certificates from files. */
+import type { Socket } from 'node:net';
 import type { Client } from 'pg';
+import { errorText } from '../../base/index.ts';
 import { passwordFile as passwordIn } from '../credentials/index.ts';
 
 /** PEM. */
@@ -18,11 +20,26 @@ export type PostgresSettings = Readonly<{
   name: string;
 }>;
 
-/** `drop`: ends the connection with its socket, because a half-open one would never end on its own. */
-export type PostgresClient = Readonly<{ client: Client; drop: () => void }>;
+export type PostgresClient = Readonly<{
+  client: Client;
+  /** Makes the client use this open socket when it connects. */
+  use: (socket: Socket) => void;
+  /** Ends the connection with its socket, because a half-open one would never end on its own. */
+  drop: () => void;
+}>;
+
+type Listen = (event: string, listener: (bytes: Buffer) => void) => unknown;
 
 /** Members of the library's client for which it has no option. */
-type Inner = { ssl: boolean | Partial<TlsFiles>; stream: { destroy: () => void } };
+type Inner = {
+  ssl: boolean | Partial<TlsFiles>;
+  stream: Socket;
+  on: Listen;
+  attachListeners: (stream: Readonly<{ on: Listen }>) => void;
+};
+
+/** How much longer than its question an answer may be. An error can quote a value several times. */
+const [ANSWER_EXTRA, ANSWER_FACTOR] = [8 * 1024 * 1024, 4];
 
 /** Rejects if a file can't be read. The caller connects. */
 export async function postgresClient(settings: PostgresSettings): Promise<PostgresClient> {
@@ -30,7 +47,7 @@ export async function postgresClient(settings: PostgresSettings): Promise<Postgr
   // Loaded here, because most servers do not need the library.
   const { default: library } = await import('pg');
   const client = new library.Client({
-    connectionString: url,
+    connectionString: withPlainSslMode(url),
     connectionTimeoutMillis: timeoutMs,
     query_timeout: timeoutMs,
     application_name: `lockstep ${name}`,
@@ -42,11 +59,50 @@ export async function postgresClient(settings: PostgresSettings): Promise<Postgr
   // On its own, the library does not use the authorities that this system trusts.
   if (connection.ssl !== false)
     connection.ssl = { ...(await tls()), ...(connection.ssl === true ? {} : connection.ssl) };
+  guardAnswers(connection);
   return {
     client,
+    use: (socket) => {
+      connection.stream = Object.assign(socket, {
+        connect: () => process.nextTick(() => socket.emit('connect')),
+      });
+    },
     drop: () => {
       client.end().catch(() => undefined);
       connection.stream.destroy();
     },
+  };
+}
+
+/** The library reads these modes as `verify-full`, and prints a long warning unless the URL says so. */
+const withPlainSslMode = (url: string): string =>
+  /[?&]uselibpqcompat=true\b/.test(url)
+    ? url
+    : url.replaceAll(/([?&]sslmode=)(prefer|require|verify-ca)(?=[&#]|$)/g, '$1verify-full');
+
+/**
+ * Ends the connection if an answer is endless or can't be read. The library would keep all of it in memory, or throw in
+ * the socket's listener, which ends the process.
+ */
+function guardAnswers(connection: Inner): void {
+  const attach = connection.attachListeners.bind(connection);
+  connection.attachListeners = () => {
+    const { stream } = connection;
+    let [received, sentBefore] = [0, 0];
+    connection.on('readyForQuery', () => ([received, sentBefore] = [0, stream.bytesWritten]));
+    const guarded = (listener: (bytes: Buffer) => void, bytes: Buffer): void => {
+      try {
+        received += bytes.length;
+        if (received > ANSWER_EXTRA + ANSWER_FACTOR * (stream.bytesWritten - sentBefore))
+          throw new Error('it is too long');
+        listener(bytes);
+      } catch (error) {
+        stream.destroy(new Error(`its answer can't be read: ${errorText(error)}`));
+      }
+    };
+    attach({
+      on: (event, listener) =>
+        stream.on(event, event === 'data' ? (bytes: Buffer) => guarded(listener, bytes) : listener),
+    });
   };
 }

@@ -4,10 +4,11 @@
  */
 import { spawn } from 'node:child_process';
 import { copyFileSync } from 'node:fs';
-import { createServer, type AddressInfo, type Server } from 'node:net';
+import { createServer, type AddressInfo, type Server, Socket } from 'node:net';
 import { createServer as createTlsServer, type TlsOptions, type TLSSocket } from 'node:tls';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { openForwarding } from '../../../src/io/forwarding/index.ts';
+import { firstConnected } from '../../../src/io/forwarding/tcp.ts';
 import type { ByteStream, StreamEvents } from '../../../src/ports/index.ts';
 import { targetAt } from '../../forwards.ts';
 import { freePort } from '../../ports.ts';
@@ -123,6 +124,22 @@ test(
     expect(await dial()).toMatchObject({ transport: 'tls' });
   },
 );
+
+test('an address that is slow keeps its chance while the next ones are tried', async () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const [silent, slow, unreachable] = [new Socket(), new Socket(), new Socket()];
+  const started: Socket[] = [];
+  const attempts = [silent, slow, unreachable].map((socket) => () => (started.push(socket), socket));
+  const first = firstConnected(attempts, new AbortController().signal);
+  expect(started).toHaveLength(1);
+  await vi.runAllTimersAsync();
+  expect(started).toHaveLength(3);
+  unreachable.emit('error', new Error('no route'));
+  slow.emit('connect');
+  expect(await first).toBe(slow);
+  expect([silent.destroyed, slow.destroyed]).toEqual([true, false]);
+});
 
 test('a file is missing, nothing listens, or nobody answers', async () => {
   const port = await freePort();

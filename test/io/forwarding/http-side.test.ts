@@ -4,7 +4,10 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import { createServer as createSecureServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { pauseIn } from '../../../src/io/forwarding/http-status.ts';
+import { requestMs } from '../../../src/io/forwarding/in-time.ts';
+import { NESTING_MAX } from '../../../src/io/forwarding/json-scan.ts';
 import { openForwarding } from '../../../src/io/forwarding/index.ts';
 import type { FarSide } from '../../../src/ports/index.ts';
 import { targetAt } from '../../forwards.ts';
@@ -122,34 +125,76 @@ test('each status tells whether to wait, to change something, or to set the mess
     return far.put([messageWith(1, '1')], null, []);
   };
   expect(await answerTo(500, {}, 'out of\n order')).toEqual({
-    kind: 'later',
+    kind: 'unclear',
     why: `${place} responded with 500: out of order`,
     todo: '',
   });
-  for (const status of [408, 425, 429, 503]) expect(await answerTo(status)).toMatchObject({ kind: 'later' });
-  for (const status of [400, 413, 415, 422])
-    expect(await answerTo(status)).toMatchObject({ kind: 'message' });
-  for (const status of [401, 403, 404, 405]) expect(await answerTo(status)).toMatchObject({ kind: 'setUp' });
-  expect(await answerTo(307, { location: 'https://elsewhere.example.com/' })).toEqual({
+  for (const [kind, statuses] of Object.entries({
+    taken: [200, 201, 202, 204],
+    message: [400, 413, 415, 422],
+    unclear: [207, 500, 502, 507],
+    timeout: [408, 504],
+    unavailable: [409, 425, 503],
+    later: [429],
+    setUp: [401, 403, 404, 405, 431],
+  }))
+    for (const status of statuses) expect(await answerTo(status), String(status)).toMatchObject({ kind });
+  for (const status of [413, 500, 503])
+    expect(await answerTo(status, { 'retry-after': '0' })).toMatchObject({ kind: 'later' });
+  expect(await answerTo(307, { location: 'https://elsewhere.example.com/in?key=1' })).toEqual({
     kind: 'setUp',
-    why: `${place} redirects to https://elsewhere.example.com/`,
-    todo: 'Enter that address in `to`',
+    why: `${place} redirects to an address at https://elsewhere.example.com`,
+    todo: 'Enter the new address in `to`',
   });
 });
 
-test('a REST bridge of Kafka gets records, and each must be stored', async () => {
-  let offsets: unknown = [
-    { partition: 0, offset: 7, error_code: null, error: null },
-    { partition: 1, offset: 1 },
-  ];
-  const { asked, url, place } = await serverWith((response) =>
+test('all three forms of a date in Retry-After are GMT, in any time zone', () => {
+  vi.stubEnv('TZ', 'America/Chicago');
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const now = Date.UTC(2030, 0, 6, 8, 49, 7);
+  for (const date of [
+    'Sun, 06 Jan 2030 08:49:37 GMT',
+    'Sunday, 06-Jan-30 08:49:37 GMT',
+    'Sun Jan  6 08:49:37 2030',
+  ])
+    expect(pauseIn(date, now), date).toBe(30_000);
+  for (const other of ['', 'soon', '-1']) expect(pauseIn(other, now)).toBe(null);
+});
+
+test('a reason has no secret of the forward, even if the service repeats it in another form', async () => {
+  const files = await scratch('http');
+  const [headersFile, passwordFile] = [join(files, 'headers'), join(files, 'password')];
+  writeFileSync(headersFile, 'X-Key: Kx81\nCookie: a=Cq77Zr; b=1\n');
+  writeFileSync(passwordFile, 'Pw<4&Yt>9\n');
+  let said = '';
+  const { place } = await serverWith((response) => ended(400, {}, `bad message: ${said}.`)(response));
+  const address = `http://${place}/messages/Hk29sLm0Qp4Vw8Ze?code=Qs%2F55%2BUv`;
+  const far = farAt(address, { user: 'ann', passwordFile, http: { headersFile } });
+  await far.open();
+  for (said of [
+    ...['/messages/Hk29sLm0Qp4Vw8Ze', '\\/messages\\/Hk29sLm0Qp4Vw8Ze', 'hk29slm0qp4v', 'Kx81', 'Cq77Zr'],
+    ...['Qs/55+Uv', 'Qs%252F55%252BUv', 'Pw<4&Yt>9', 'Pw&lt;4&amp;Yt&gt;9', 'Pw\\u003c4\\u0026Yt\\u003e9'],
+    Buffer.from('ann:Pw<4&Yt>9').toString('base64'),
+  ])
+    expect(await far.put([messageWith(1, '1')], null, []), said).toMatchObject({
+      why: expect.stringMatching(/400: bad message: \W*…\W*$/) as string,
+    });
+});
+
+test('Kafka: only an offset confirms a record, and each bridge has its own way to refuse one', async () => {
+  let offsets: unknown;
+  const { asked, url } = await serverWith((response) =>
     ended(200, {}, JSON.stringify({ offsets }))(response),
   );
   const far = farAt(url, { http: { body: 'kafka' } });
   await far.open();
-  const put = (): Promise<unknown> =>
-    far.put([messageWith(1, '{"value":1}'), messageWith(2, 'warm')], null, []);
-  expect(await put()).toEqual({ kind: 'taken' });
+  const put = async (answer: unknown): Promise<unknown> => {
+    offsets = answer;
+    const result = await far.put([messageWith(1, '{"value":1}'), messageWith(2, 'warm')], null, []);
+    return 'stored' in result ? [result.kind, result.stored] : result.kind;
+  };
+  const good = { partition: 0, offset: 7 };
+  expect(await put([{ ...good, error_code: null, error: null }, good])).toBe('taken');
   expect(asked[0]?.request.headers['content-type']).toBe('application/vnd.kafka.json.v2+json');
   expect(JSON.parse(asked[0]?.body ?? '')).toMatchObject({
     records: [
@@ -157,21 +202,108 @@ test('a REST bridge of Kafka gets records, and each must be stored', async () =>
       { key: 'site/press', value: { id: 'pair/1.2.0', payload: 'warm' } },
     ],
   });
-  const failed = (code: number): unknown => [
-    { partition: 0, offset: 8 },
-    { error_code: code, error: 'too large' },
-  ];
-  offsets = failed(1);
-  expect(await put()).toMatchObject({
-    kind: 'message',
-    why: `${place}: Kafka has not stored a record: too large`,
+  const confluent = (code: number): unknown => ({
+    partition: null,
+    offset: null,
+    error_code: code,
+    error: 'no',
   });
-  for (const code of [2, 503]) {
-    offsets = failed(code);
-    expect(await put()).toMatchObject({ kind: 'later' });
-  }
-  offsets = [];
-  expect(await put()).toMatchObject({ kind: 'setUp', why: expect.stringContaining('REST bridge') as string });
+  const strimzi = (message: string, code = 500): unknown => ({ error_code: code, message });
+  const redpanda = (code: number): unknown => ({ partition: 1, offset: -1, error_code: code });
+  for (const [answer, result] of [
+    [
+      [good, confluent(50002)],
+      ['message', [0]],
+    ],
+    [
+      [confluent(50003), good],
+      ['unavailable', [1]],
+    ],
+    [[confluent(50002), confluent(50003)], 'unavailable'],
+    [[confluent(1), confluent(1)], 'message'],
+    [[confluent(2), confluent(2)], 'unavailable'],
+    [
+      [good, strimzi('The message is 2000000 bytes when serialized which is larger than 1048576')],
+      ['message', [0]],
+    ],
+    [
+      [good, strimzi('Expiring 1 record(s) for plant-0')],
+      ['unavailable', [0]],
+    ],
+    [
+      [good, strimzi('what now')],
+      ['unclear', [0]],
+    ],
+    [[strimzi('no such topic', 404), strimzi('no such topic', 404)], 'setUp'],
+    // Redpanda lists partitions, so the place of an entry says nothing about a record.
+    [[good], 'taken'],
+    [[redpanda(6)], 'unavailable'],
+    [[good, redpanda(10)], 'message'],
+    [[redpanda(37)], 'unclear'],
+    [[{ partition: 0, offset: -1 }], 'unclear'],
+    [[null, 7], 'unclear'],
+    [[{ ...good, error_code: null, error: null }], 'setUp'],
+    [[good, good, good], 'setUp'],
+    [[], 'setUp'],
+    [undefined, 'setUp'],
+  ])
+    expect(await put(answer), JSON.stringify(answer)).toEqual(result);
+});
+
+test('a test posts an empty list with the headers of the forward, and warns of what it could not check', async () => {
+  let status = 204;
+  const { asked, url } = await serverWith((response) => ended(status)(response));
+  const passwordFile = join(await scratch('http'), 'token');
+  writeFileSync(passwordFile, 'abc\n');
+  const tried = (more: Settings = {}): Promise<unknown> => farAt(url, { passwordFile, ...more }).test();
+  const warning = (text: string): unknown => ({ kind: 'works', warnings: [containing(text)] });
+  expect(await tried()).toEqual({ kind: 'works', warnings: [] });
+  expect(asked).toMatchObject([{ body: '[]', request: { headers: { authorization: 'Bearer abc' } } }]);
+  expect(await tried({ http: { body: 'single' } })).toEqual(warning('login were not checked'));
+  expect(asked).toHaveLength(1);
+  expect(await tried({ http: { body: 'kafka' } })).toMatchObject({ why: containing('REST bridge') });
+  expect(asked[1]?.body).toBe('{"records":[]}');
+  expect(await tried({ user: 'ann', passwordFile: '' })).toEqual(warning('`user` is not sent'));
+  for (status of [400, 413, 415, 422, 500]) expect(await tried()).toEqual(warning('an empty list'));
+  for (status of [401, 404, 502, 503])
+    expect(await tried()).toMatchObject({ why: containing(`with ${status}`) });
+  writeFileSync(passwordFile, 'Bearer abc\n');
+  status = 204;
+  expect(await tried()).toEqual(warning('starts with "Bearer"'));
+  writeFileSync(passwordFile, 'ab€\n');
+  expect(await tried()).toMatchObject({ kind: 'setUp', why: containing("can't be sent as a token") });
+});
+
+test('JSON with a byte order mark, a final NUL or too many levels is sent as text, byte for byte', async () => {
+  const { asked, url } = await serverWith(ended(204));
+  const far = farAt(url);
+  await far.open();
+  const nested = (depth: number): string => '['.repeat(depth) + ']'.repeat(depth);
+  const texts = ['\ufeff{"a":1}', '{"a":1}\0', nested(NESTING_MAX + 1), 'é"\n€'.repeat(50_000)];
+  const bytes = Buffer.alloc(300_001, 'ff00fe', 'hex');
+  await far.put(
+    [...texts, bytes, nested(NESTING_MAX)].map((one, n) => messageWith(n + 1, one)),
+    null,
+    [],
+  );
+  expect(JSON.parse(asked[0]?.body ?? '')).toMatchObject([
+    ...texts.map((payload) => ({ format: 'text', payload })),
+    { format: 'base64', payload: bytes.toString('base64') },
+    { format: 'json' },
+  ]);
+});
+
+test('a service that confirms before it has read a large message still gets all of it', async () => {
+  const { server, asked, url } = await serverWith(() => undefined);
+  server.on('request', (_, response: ServerResponse) => response.end());
+  const far = farAt(url, { http: { body: 'single' } });
+  await far.open();
+  expect(await far.put([messageWith(1, 'x'.repeat(8_000_000))], null, [])).toEqual({ kind: 'taken' });
+  await expect.poll(() => asked[0]?.body.length).toBe(8_000_000);
+});
+
+test('only a request with one message gets more time for its size', () => {
+  expect([requestMs(1_000, 1, 50_000), requestMs(1_000, 2, 50_000)]).toEqual([6_000, 1_000]);
 });
 
 test('a server that asks for a pause is left alone for so long, also by the next connection', async () => {
@@ -186,7 +318,7 @@ test('a server that asks for a pause is left alone for so long, also by the next
   expect(asked).toHaveLength(1);
 });
 
-test('no answer in time, or half of one: later', async () => {
+test('no answer in time, or half of one, confirms nothing', async () => {
   const { url } = await serverWith((response, count) => {
     if (count === 1) return;
     response.writeHead(200, { 'content-length': '100' });
@@ -195,12 +327,12 @@ test('no answer in time, or half of one: later', async () => {
   const far = farAt(url, { ackTimeout: 1_000 });
   await far.open();
   expect(await far.put([messageWith(1, '1')], null, [])).toMatchObject({
-    kind: 'later',
+    kind: 'timeout',
     why: containing('did not respond within 1 s'),
   });
   expect(await far.put([messageWith(1, '1')], null, [])).toMatchObject({
-    kind: 'later',
-    why: containing('the response was cut off'),
+    kind: 'unclear',
+    why: containing('closed the connection'),
   });
 });
 

@@ -8,9 +8,9 @@ import { execFileSync } from 'node:child_process';
 import { chmodSync, copyFileSync } from 'node:fs';
 import { join } from 'node:path';
 import pg from 'pg';
-import { beforeEach, describe, expect, onTestFinished, test } from 'vitest';
+import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { Position, Trouble } from '../../../src/core/forwards/index.ts';
-import { openForwarding } from '../../../src/io/forwarding/index.ts';
+import { MARKS_TABLE, openForwarding } from '../../../src/io/forwarding/index.ts';
 import type { FarSide, Outbound } from '../../../src/ports/index.ts';
 import { targetAt } from '../../forwards.ts';
 import { freePort } from '../../ports.ts';
@@ -126,7 +126,7 @@ describe('with a database', () => {
     const at = await opened(far);
     const batch = values(1_000);
     for (const [payload, why] of [
-      ['{"other": 1}', 'null value in column "value"'],
+      ['{"value": null}', 'null value in column "value"'],
       ['warm', 'the payload is not JSON'],
       ['{"value": "warm"}', 'invalid input syntax for type double precision: "warm"'],
     ] as const) {
@@ -197,7 +197,7 @@ describe('with a database', () => {
         begin insert into part select new.*; return null; end $$;
       create trigger part before insert on readings for each row execute function part()`);
     const far = farAt(database.url);
-    expect(await far.put(values(5), await opened(far), [])).toEqual({ kind: 'moved' });
+    expect(await far.put(values(5), await opened(far), [])).toEqual({ kind: 'taken' });
     expect(await opened(far)).toEqual(value(5).position);
     expect(await database.run('select count(*)::int as n from part')).toEqual([{ n: 5 }]);
   });
@@ -211,8 +211,8 @@ describe('with a database', () => {
     const at = await opened(far);
     relay.mute();
     expect(await far.put(values(5), at, [])).toMatchObject({
-      kind: 'later',
-      why: containing('is not responding'),
+      kind: 'timeout',
+      why: containing('did not respond within 1 s'),
     });
     await opened(far);
     await database.stop();
@@ -232,7 +232,7 @@ describe('with a database', () => {
     lost.on('error', () => undefined);
     await lost.connect();
     await lost.query("begin; update lockstep_marks set position = 'lost'");
-    expect(await far.put(values(5), at, [])).toMatchObject({ kind: 'later' });
+    expect(await far.put(values(5), at, [])).toMatchObject({ kind: 'timeout' });
     await expect
       .poll(async () => {
         await far.open();
@@ -241,6 +241,153 @@ describe('with a database', () => {
       .toEqual({ kind: 'taken' });
     expect(await countIn(database)).toBe(5);
   });
+});
+
+/** Sends each payload alone to a new table. Returns the column `v` as text, or why the message was refused. */
+async function storing(url: string, type: string, source: string) {
+  const table = `t${(tables.count += 1)}`;
+  const far = farAt(url, { sql: { table, columns: { id: 'id', v: source }, marks: false } });
+  const client = new pg.Client({ connectionString: url });
+  client.on('error', () => undefined);
+  await client.connect();
+  await client.query(`set timezone = 'UTC'; create table ${table} (id text, v ${type})`);
+  await opened(far);
+  let count = 0;
+  return async (payload: string | Buffer): Promise<unknown> => {
+    const message = messageWith((count += 1), payload, { at: Date.UTC(2026, 11, 27) });
+    const answer = await far.put([message], null, []);
+    if ('why' in answer) return `${answer.kind}: ${answer.why}`;
+    return (await client.query(`select v::text from ${table} where id = $1`, [message.id])).rows[0]?.v;
+  };
+}
+const tables = { count: 0 };
+const refused = (text: string): string => expect.stringMatching(new RegExp(`^message: .*${text}`)) as string;
+
+test('values arrive as the device meant them, or are refused with the cause', async () => {
+  const database = await ownDatabase('postgres', ['-c', 'timezone=Europe/Berlin']);
+  await database.run('create domain moment as timestamptz');
+  const latin = (text: string): Buffer => Buffer.from(text, 'latin1');
+  const time = '2026-12-27 08:28:21';
+  const cases: [type: string, source: string, ...[payload: string | Buffer, stored: unknown][]][] = [
+    [
+      'moment',
+      'json.t',
+      ['{"t":1798360101}', `${time}+00`],
+      ['{"t":"1798360101250"}', `${time}.25+00`],
+      ['{"t":1798360101123456789}', `${time}.123457+00`],
+      ['{"t":"2026-12-27T09:28:21+01:00"}', `${time}+00`],
+      ['{"t":86400}', refused('neither a date nor a Unix time')],
+      ['{"t":2026122708}', refused('could be a Unix time, or')],
+    ],
+    ['timestamp', 'text', ['1798360101.5\0', `${time}.5`]],
+    ['date', 'json.t', ['{"t":20261227}', '2026-12-27'], ['{"t":1798360101}', '2026-12-27']],
+    ['timestamp[]', 'json', ['[1798360101, null]', `{"${time}",NULL}`]],
+    ['bigint', 'json.t', ['{"t":1798360101}', '1798360101']],
+    [
+      'float8',
+      'json.value',
+      ['\ufeff{"value":21.5}\0\0', '21.5'],
+      [latin('{"value":21.5,"unit":"\xb0C"}'), '21.5'],
+      ['{"a":"\\u0000\\ud800\0","value":21.5}', '21.5'],
+      ['{"value":null}', null],
+      ['21.5', refused('none of the values in sql.columns: json.value')],
+      ['[{"value":21.5}]', refused('a list that has none')],
+      ['{"Value":21.5}', refused('an object that has none')],
+      ['', refused('empty')],
+      ['['.repeat(600), refused('nested more than 512')],
+    ],
+    [
+      'text',
+      'json.a[0]',
+      ['{"a":["x\\ud83d\\ude00"]}', 'x😀'],
+      ['{"a":[1],"a[0]":2}', '2'],
+      [`{"a":["${'é'.repeat(200_000)}"]}`, 'é'.repeat(200_000)],
+      [latin('{"a":["\xb0C"]}'), refused('Latin-1')],
+      ['{"a":["\\u0000"]}', refused('NUL')],
+      ['{"a":["\\ud800"]}', refused('surrogate')],
+    ],
+    ['float8', 'text', ['\ufeff21.5\0', '21.5'], ['21\0.5', refused('NUL')]],
+    ['text', 'text', ['\ufeffa', '\ufeffa'], [`${'"é'.repeat(99_999)}\0`, '"é'.repeat(99_999)]],
+  ];
+  for (const [type, source, ...payloads] of cases) {
+    const stored = await storing(database.url, type, source);
+    for (const [payload, expected] of payloads)
+      expect(await stored(payload), `${type} ${String(payload).slice(0, 60)}`).toEqual(expected);
+  }
+  for (const [encoding, euro] of [
+    ['SQL_ASCII', '€'],
+    ['LATIN1', refused('no equivalent in encoding "LATIN1"')],
+  ] as const) {
+    await database.run(`create database "${encoding}" encoding '${encoding}' template template0`);
+    const stored = await storing(database.url.replace(/postgres$/, encoding), 'text', 'json.u');
+    expect(await stored('{"u":"\\u00b0C \\\\u00b0","other":"\\u20ac€"}')).toBe('°C \\u00b0');
+    expect(await stored('{"u":"\\u20ac"}')).toEqual(euro);
+  }
+});
+
+test('any table that takes an INSERT gets each row once, from a user who may only insert', async () => {
+  const database = await ownDatabase();
+  const long = 'c'.repeat(64);
+  await database.run(`${MARKS_TABLE}; create role other login; grant select, insert, update on lockstep_marks to other;
+    create schema closed; create domain closed.site as text not null default 'Ulm';
+    create domain closed.amount as int not null;
+    create table line (v int); create table point (v int); create table record (v int);
+    create table domains (gone int, site closed.site, v closed.amount); alter table domains drop gone;
+    create table ruled (v int); create table copies (v int);
+    create rule copy as on insert to ruled do also insert into copies values (new.v);
+    create table shown (v int); create view shows as select * from shown;
+    create table parts (v int) partition by range (v); create table part partition of parts default;
+    create table long (${long} int, at timestamp);
+    grant insert on all tables in schema public to other`);
+  const url = `${database.url.replace('lockstep@', 'other@')}/`;
+  for (const table of ['line', 'point', 'record', 'domains', 'ruled', 'shows', 'parts']) {
+    await database.run('delete from lockstep_marks');
+    const far = farAt(url, { sql: { table, columns: { v: 'json.value' } } });
+    const at = await opened(far);
+    expect(await far.put(values(3), at, []), table).toEqual({ kind: 'taken' });
+    expect(await far.put(values(3), at, []), table).toEqual({ kind: 'moved' });
+    expect(await database.run(`select sum(v)::int from ${table}`), table).toEqual([{ sum: 6 }]);
+  }
+  expect(await database.run('select sum(v)::int from copies')).toEqual([{ sum: 6 }]);
+  const far = farAt(url, { sql: { table: 'long', columns: { [long]: 'json.value', at: 'time' } } });
+  expect(await far.test()).toEqual({ kind: 'works', warnings: [containing('cuts'), containing('UTC')] });
+  await far.put([value(7)], await opened(far), []);
+  expect(await database.run(`select ${long} as v from long`)).toEqual([{ v: 7 }]);
+});
+
+test('a dry run stores nothing; errors of single rows and a changed type are told apart', async () => {
+  const database = await ownDatabase();
+  await database.run(`create table readings (value bigint unique deferrable initially deferred);
+    insert into readings values (1);
+    create function trouble() returns trigger language plpgsql as $$ begin
+      if new.value::text = '3' then raise exception 'slow' using errcode = '57014'; end if;
+      if new.value::text = '4' then raise exception 'locked' using errcode = '55P03'; end if;
+      if new.value::text = '5' then raise exception 'broken' using errcode = 'XX000'; end if;
+      if new.value::text = '6' then perform pg_terminate_backend(pg_backend_pid()); end if;
+      if new.value::text = '7' then insert into missing values (1); end if;
+      return new; end $$;
+    create trigger trouble before insert on readings for each row execute function trouble()`);
+  const far = farAt(database.url, { sql: { columns: { value: 'json.value' } } });
+  const at = await opened(far);
+  for (const [n, kind] of [
+    'message',
+    'taken',
+    'timeout',
+    'timeout',
+    'unclear',
+    'unclear',
+    'unclear',
+  ].entries()) {
+    expect(await far.dryRun?.(value(n + 1)), `${n + 1}`).toMatchObject({ kind });
+    expect(await opened(far)).toEqual(at);
+    if (kind !== 'taken') expect(await far.put([value(n + 1)], at, [])).toMatchObject({ kind });
+    await opened(far);
+  }
+  expect(await countIn(database)).toBe(1);
+  await database.run('alter table readings alter value type timestamptz using null');
+  expect(await far.put([value(1798360101)], at, [])).toEqual({ kind: 'moved' });
+  expect(await far.put([value(1798360101)], await opened(far), [])).toEqual({ kind: 'taken' });
+  expect(await database.run('select max(value) from readings')).toEqual([{ max: new Date(1798360101000) }]);
 });
 
 test('with TLS, the certificate must be valid, for this name, and from an accepted authority', async () => {
@@ -265,8 +412,17 @@ test('with TLS, the certificate must be valid, for this name, and from an accept
   const whyNot = async (): Promise<string> => ((await open()) as Trouble).why;
 
   expect(await open()).toMatchObject({ kind: 'setUp', why: containing('does not support SSL') });
+  const warned = vi.spyOn(process, 'emitWarning');
+  const preferring = (): FarSide =>
+    farAt(`${database.url}?sslmode=prefer`, { caFile: authority.certificateFile });
+  expect(await preferring().test()).toMatchObject({ kind: 'setUp', todo: containing('sslmode=disable') });
   await install(authority.issueLocal());
   await expect.poll(async () => open()).toMatchObject({ kind: 'open' });
+  expect(await preferring().test()).toEqual({ kind: 'works', warnings: [containing('sslmode=verify-full')] });
+  expect(await farAt(`${database.url}?sslmode=require`).open()).toMatchObject({
+    todo: containing('`caFile`'),
+  });
+  expect(warned).not.toHaveBeenCalled();
   expect(await open('')).toMatchObject({ kind: 'setUp', todo: containing('`caFile`') });
   await install(authority.issueLocal('old', { days: -1 }));
   await expect.poll(whyNot).toContain('has expired');

@@ -1,0 +1,22 @@
+/** Spreads the work on payloads over turns of the event loop, so that clients and the other server don't wait for it. */
+import { setImmediate as nextTurn } from 'node:timers/promises';
+
+/** Largest piece of work, in bytes. A multiple of 3, so that pieces of base64 can be joined. */
+export const SLICE = 96 * 1024;
+
+/** For all forwards together, because they share the event loop. It takes a few milliseconds. */
+const BYTES_PER_TURN = 2 * SLICE;
+/** The cost of a piece of work apart from its bytes. */
+const OVERHEAD = 512;
+
+const present: { spent: number; next: Promise<void> | null } = { spent: 0, next: null };
+
+/** Resolves when the caller may work on this many bytes. Callers take turns. */
+export async function turnFor(bytes: number): Promise<void> {
+  while (present.spent >= BYTES_PER_TURN)
+    await (present.next ??= nextTurn().then(() => {
+      present.spent = 0;
+      present.next = null;
+    }));
+  present.spent += bytes + OVERHEAD;
+}
