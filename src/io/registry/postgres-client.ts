@@ -89,12 +89,14 @@ function guardAnswers(connection: Inner): void {
   connection.attachListeners = () => {
     const { stream } = connection;
     let [received, sentBefore] = [0, 0];
+    const checkErrors = errorChecker();
     connection.on('readyForQuery', () => ([received, sentBefore] = [0, stream.bytesWritten]));
     const guarded = (listener: (bytes: Buffer) => void, bytes: Buffer): void => {
       try {
         received += bytes.length;
         if (received > ANSWER_EXTRA + ANSWER_FACTOR * (stream.bytesWritten - sentBefore))
           throw new Error('it is too long');
+        checkErrors(bytes);
         listener(bytes);
       } catch (error) {
         stream.destroy(new Error(`its answer can't be read: ${errorText(error)}`));
@@ -104,5 +106,27 @@ function guardAnswers(connection: Inner): void {
       on: (event, listener) =>
         stream.on(event, event === 'data' ? (bytes: Buffer) => guarded(listener, bytes) : listener),
     });
+  };
+}
+
+/**
+ * Returns a function that follows the messages in the received bytes. It throws if an error or a notice does not end
+ * with two NULs, because the library would search for them without end.
+ */
+function errorChecker(): (bytes: Buffer) => void {
+  // The type and the length of a message, which counts itself.
+  const header = Buffer.alloc(5);
+  let seen = 0;
+  return (bytes) => {
+    for (let at = 0; at < bytes.length; ) {
+      if (seen < header.length) header[seen] = bytes[at] ?? 0;
+      const size = seen < header.length - 1 ? Infinity : header.readUInt32BE(1) + 1;
+      const isError = header[0] === 0x45 || header[0] === 0x4e;
+      if (size < header.length || (isError && seen >= size - 2 && bytes[at] !== 0))
+        throw new Error('it is not in the protocol of PostgreSQL');
+      const step = seen < header.length ? 1 : Math.max(1, Math.min(size - 2 - seen, bytes.length - at));
+      at += step;
+      seen = (seen + step) % size;
+    }
   };
 }
