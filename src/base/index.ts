@@ -11,6 +11,7 @@ export { mountAbove, mountOption, mountsIn, type MountEntry } from './mount-tabl
 export { NumberTable } from './number-table.ts';
 export {
   oddCharacter,
+  placeholderIn,
   plainWord,
   splitCharacter,
   trimmedText,
@@ -42,9 +43,9 @@ export {
 export { hintsFor, unitOf } from './pair-hints.ts';
 export { type Random } from './random.ts';
 export { RareWarnings } from './rare-warnings.ts';
-export { savedLike, savedText, whyNotRead } from './saved-text.ts';
+export { pipedText, savedLike, savedText, whyNotRead } from './saved-text.ts';
 export { bytesText } from './size-text.ts';
-export { isTopicFilter } from './topic-filter.ts';
+export { filterWarning, isMqttText, isTopicFilter } from './topic-filter.ts';
 export { shellWord, shellWords } from './shell-word.ts';
 export { dateText, minuteText } from './date-text.ts';
 export { putText, textSize } from './utf8.ts';

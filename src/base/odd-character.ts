@@ -110,6 +110,10 @@ export function typedFault(text: string): string | null {
   return quote === null ? null : `found the typographic quote ${quote} around it: remove it`;
 }
 
+/** Returns the first field or variable in a text, for example `${HOST}` or `{topic}`; null if there is none. */
+export const placeholderIn = (text: string): string | null =>
+  /\$?\{{1,3} ?[a-z_][\w.:-]{0,30} ?\}{1,3}|\$\(\w+\)|<[a-z][\w -]*>/i.exec(text)?.[0] ?? null;
+
 /** Removes invisible characters and quotes at both ends of a text. */
 export const trimmedText = (text: string): string => text.replace(ENDS, '');
 

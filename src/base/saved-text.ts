@@ -22,6 +22,18 @@ export function whyNotRead(
   return stats.size > bytesMax ? `it has ${stats.size} bytes, but the maximum is ${bytesMax}` : null;
 }
 
+/** Reads a text from a pipe, and rejects as soon as it is longer than a file may be. */
+export async function pipedText(pipe: AsyncIterable<Uint8Array>): Promise<string> {
+  const chunks: Uint8Array[] = [];
+  let size = 0;
+  for await (const chunk of pipe) {
+    size += chunk.length;
+    if (size > SIZE_MAX) throw new Error(`it has more than the maximum of ${SIZE_MAX} bytes`);
+    chunks.push(chunk);
+  }
+  return savedText(Buffer.concat(chunks));
+}
+
 /**
  * Decodes a text. Bytes that are not UTF-8 have no certain meaning. Each becomes half a surrogate pair, from
  * U+DC80 for 0x80 on, which never occurs otherwise. So they do no harm in comments, and `oddCharacter` finds

@@ -1,9 +1,33 @@
+/** Checks topic filters that people have typed. */
+import { placeholderIn } from './odd-character.ts';
+import { textSize } from './utf8.ts';
+
+/** Returns true if MQTT can carry this topic, client ID or user name. Source: MQTT 5.0 §1.5.4. */
+export const isMqttText = (text: string): boolean => !text.includes('\0') && textSize(text) <= 65_535;
+
 /** Returns true if a subscription could have this filter. Source: MQTT 5.0 §4.7.1. */
 export const isTopicFilter = (text: string): boolean =>
   text !== '' &&
+  isMqttText(text) &&
   text
     .split('/')
     .every(
       (level, depth, levels) =>
-        level === '+' || (level === '#' && depth === levels.length - 1) || !/[+#\0]/.test(level),
+        level === '+' || (level === '#' && depth === levels.length - 1) || !/[+#]/.test(level),
     );
+
+/** Returns what to write instead of a valid filter that probably matches other topics than intended, or null. */
+export function filterWarning(filter: string): string | null {
+  if (!isTopicFilter(filter)) return null;
+  if (/[\r\n]/.test(filter))
+    return 'a topic filter without line ends. Write several as a list: [plant/#, hall/#]';
+  if (/[,;]/.test(filter))
+    return 'one topic filter, but the separator is read as part of it. Write several as a list: [plant/#, hall/#]';
+  if (/\*|[/.]>$/.test(filter))
+    return 'the wildcards of MQTT: + for one level, and # for all further levels. Other characters match only themselves';
+  if (placeholderIn(filter) !== null)
+    return '+ for a level with any value, because fields and variables are not replaced here';
+  return /(?:^|\/)\s|\s(?:\/|$)/.test(filter)
+    ? 'a topic filter without spaces around its levels, because they are part of the topic'
+    : null;
+}

@@ -1,7 +1,7 @@
 /** Runs one command of `lockstep` and sets the exit code. Errors are printed to stderr. */
 import { inspect } from 'node:util';
 import { CommanderError } from 'commander';
-import { errorCode, errorText } from '../base/index.ts';
+import { errorCode, errorText, trimmedText } from '../base/index.ts';
 import { nameSourcesOfUncaughtErrors, withSources } from '../io/system/index.ts';
 import { choosePair } from './chosen-pair.ts';
 import { exitCode } from './exit-codes.ts';
@@ -18,6 +18,9 @@ export async function runCommand(): Promise<void> {
     // A reader such as `head` may close the pipe early. Servers and `--watch` have handlers of their own.
     if (error.code !== 'EPIPE' && process.stdout.listenerCount('error') === 1) throw error;
   });
+  // `docker run --env-file` passes quotes and the line ends of Windows.
+  const { LOCKSTEP_SERVER: said } = process.env;
+  if (said !== undefined) process.env['LOCKSTEP_SERVER'] = trimmedText(said);
   try {
     const chosen = await choosePair(process.argv.slice(2), process.env);
     const own = process.env['LOCKSTEP_SERVER'];

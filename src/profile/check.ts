@@ -6,7 +6,7 @@
 import { isIP } from 'node:net';
 import type * as z from 'zod/mini';
 import type { OptionTree } from '../base/index.ts';
-import { checkForwards, type Forwards } from '../core/forwards/options.ts';
+import { checkForwards, forwardWarnings, type Forwards } from '../core/forwards/options.ts';
 import { checkPairOptions, type PairOptions } from '../core/pair/options.ts';
 import {
   checkRepositories,
@@ -24,13 +24,14 @@ import {
 } from '../core/services/options.ts';
 import { checkTriggers, type MailOptions, type Triggers } from '../core/triggers/options.ts';
 import { checkListeners, type ListenerSettings, type TlsOptions } from '../io/net/options.ts';
-import { checkQueues, type Queues } from '../runtime/queues/options.ts';
-import { profileFaults, type ProfileFault, type ProfileFaultCode } from './faults.ts';
+import { checkQueues, queueWarnings, type Queues } from '../runtime/queues/options.ts';
+import { meaningWarning, profileFaults, type ProfileFault, type ProfileFaultCode } from './faults.ts';
 import { addressFrom } from './host.ts';
 import { schemaOf } from './schema-of-options.ts';
 import { isOption, leaves, leavesOf, profileOptions, type Leaf, type Profile } from './keys.ts';
 import { type ProfileSource } from './source.ts';
 import { isRecord } from './yaml-text.ts';
+import { shownKey, withoutAccess } from './without-access.ts';
 import { nearest, wantedOf } from './words.ts';
 
 /**
@@ -90,6 +91,11 @@ function issueFaults(source: ProfileSource, issue: z.core.$ZodIssue): ProfileFau
   }
   const node = nodeAt(path);
   const found = valueAt(source.values, place);
+  if (node !== null && isOption(node) && node.kind === 'list' && issue.code === 'too_big') {
+    const count = Array.isArray(found) ? found.length : 0;
+    const text = profileFaults.LS_PROFILE_VALUE(key, `a list of ${count}`, `at most ${node.countMax}`);
+    return [fault(source.where(path, 'key'), 'LS_PROFILE_VALUE', text, key)];
+  }
   const wanted =
     node === null || !isOption(node)
       ? 'a section with keys'
@@ -363,7 +369,8 @@ function forwardFaults(source: ProfileSource): ProfileFault[] {
   if (!parsed.success) return [];
   // As above.
   const values = parsed.data as { forwards: Forwards };
-  return checkForwards(values.forwards).map((found) => valueFault(source, found));
+  const isSet = (path: readonly string[]): boolean => valueAt(source.values, path) !== undefined;
+  return withWarnings(source, checkForwards(values.forwards), forwardWarnings(values.forwards, isSet));
 }
 
 function queueFaults(source: ProfileSource): ProfileFault[] {
@@ -372,14 +379,28 @@ function queueFaults(source: ProfileSource): ProfileFault[] {
   if (!parsed.success) return [];
   // As above.
   const values = parsed.data as { queues: Queues };
-  return checkQueues(values.queues).map((found) => valueFault(source, found));
+  return withWarnings(source, checkQueues(values.queues), queueWarnings(values.queues));
 }
+
+/** Omits the warnings for keys that have an error. */
+const withWarnings = (
+  source: ProfileSource,
+  faults: readonly ValueFault[],
+  warnings: readonly ValueFault[],
+): ProfileFault[] => [
+  ...faults.map((found) => valueFault(source, found)),
+  ...warnings
+    .filter(({ path }) => !faults.some((other) => other.path.join('.') === path.join('.')))
+    .map(({ path, found = valueAt(source.values, path), wanted }) =>
+      meaningWarning(source.where(path, 'value'), path.join('.'), foundText(found), wanted),
+    ),
+];
 
 const fault = (where: string, code: ProfileFaultCode, text: string, key?: string): ProfileFault => ({
   where,
   code,
   text,
-  key,
+  key: key === undefined ? key : shownKey(key),
 });
 
 const isBelowNames = (path: readonly string[]): boolean =>
@@ -396,11 +417,17 @@ export function nodeAt(path: readonly string[]): Leaf['option'] | OptionTree | n
       node = node.of;
       continue;
     }
-    const below: Leaf['option'] | OptionTree | undefined = node[name];
+    const below: Leaf['option'] | OptionTree | undefined = Object.hasOwn(node, name) ? node[name] : undefined;
     if (below === undefined) return null;
     node = below;
   }
   return node;
+}
+
+/** Returns true if a profile has keys below this one. */
+export function isSection(path: readonly string[]): boolean {
+  const node = nodeAt(path);
+  return node !== null && (!isOption(node) || node.kind === 'named');
 }
 
 export function valueAt(values: unknown, path: readonly string[]): unknown {
@@ -411,12 +438,6 @@ export function valueAt(values: unknown, path: readonly string[]): unknown {
   }
   return value;
 }
-
-/** A URL with parts that may grant access: a login before the host, and everything after the host. */
-const ADDRESS = /([a-z][a-z\d+.-]*:\/+)(?:[^\s/?#]*@([^\s/?#]+)(?:[/?#]\S*)?|([^\s/?#]+)[/?#]\S*)/gi;
-
-/** Returns the text without the parts of URLs that may grant access. */
-export const withoutAccess = (text: string): string => text.replaceAll(ADDRESS, '$1$2$3/…');
 
 function foundText(value: unknown): string {
   if (value === null || value === undefined) return 'nothing';

@@ -8,8 +8,9 @@ import { examined, type Examined, type ProfileRequest } from './load.ts';
 import { sayingsIn } from './pair.ts';
 import { isSecret, type Sayings } from './relations.ts';
 import { leaves, leavesOf, type Leaf } from './keys.ts';
-import { whyFixed } from './settings.ts';
+import { optionAt, whyFixed } from './settings.ts';
 import { valueText } from './value-text.ts';
+import { withoutAccess } from './without-access.ts';
 import { changedText, type Change } from './write.ts';
 
 export type Draft = Readonly<{
@@ -18,7 +19,7 @@ export type Draft = Readonly<{
   /** The new file. */
   bytes: Uint8Array;
   faults: readonly ProfileFault[];
-  /** The values that the changes would replace. */
+  /** The values that the changes would replace. Empty for keys that can't be changed, which may grant access. */
   former: readonly Change[];
   /** For the comparison with the other profile. Without secrets. */
   sayings: Sayings;
@@ -46,12 +47,18 @@ export async function drafted(
   if (encoded === null && changes.length > 0)
     faults.push({ where: file, code: 'LS_PROFILE_ENCODING', text: profileFaults.LS_PROFILE_ENCODING(file) });
   const secrets = new Set(leaves().flatMap(({ key, option }) => (isSecret(option) ? [key] : [])));
-  const sayings = Object.entries(sayingsIn({ ...after, home })).filter(([key]) => !secrets.has(key));
+  const sayings = Object.entries(sayingsIn({ ...after, home }))
+    .filter(([key]) => !secrets.has(key))
+    .map(([key, value]): [string, unknown] => [
+      key,
+      typeof value === 'string' && optionAt(key)?.isChangeable !== true ? withoutAccess(value) : value,
+    ]);
+  const isFixed = (key: string): boolean => fixed.some((fault) => fault.key === key);
   return {
     hash: hashOf(bytes),
     bytes: encoded ?? bytes,
     faults: [...faults, ...after.faults],
-    former: changes.map(({ key }) => ({ key, value: valueIn(before, key) })),
+    former: changes.map(({ key }) => ({ key, value: isFixed(key) ? '' : valueIn(before, key) })),
     sayings: Object.fromEntries(sayings),
     store: resolve(home, valueIn(before, 'store.path')),
   };

@@ -3,13 +3,18 @@
  * docs/ERRORS.md.
  */
 
+import { shownKey, withoutAccess } from './without-access.ts';
+
+const valueText = (key: string, found: string, wanted: string): string =>
+  `${shownKey(key)}: found ${withoutAccess(found)}, expected ${wanted}`;
+
 export const profileFaults = {
   LS_PROFILE_FILE: (file: string, why: string) => `${file} can't be read (${why}). Nothing was started`,
-  LS_PROFILE_SYNTAX: (why: string) => `invalid YAML: ${why}`,
+  LS_PROFILE_SYNTAX: (why: string) => `invalid YAML: ${withoutAccess(why)}`,
   LS_PROFILE_SET: (found: string) =>
     `found ${found}, expected key=value, for example timing.pingInterval=250`,
   LS_PROFILE_UNKNOWN: (key: string, near: string | null) =>
-    `${key}: unknown key; ${
+    `${shownKey(key)}: unknown key; ${
       near === null
         ? '`lockstep options` lists all keys'
         : near === key
@@ -22,9 +27,9 @@ export const profileFaults = {
     `${key}: a member has no such section, because it has no broker and no other server. Its sections are ${sections}`,
   LS_PROFILE_LOCK_KIND: (key: string, owner: string, kind: string) =>
     `${key}: this key is only for lock.kind ${owner}, but lock.kind is ${kind}. Remove this line, or set lock.kind to ${owner}`,
-  LS_PROFILE_MISSING: (key: string, wanted: string) => `${key}: missing, expected ${wanted}`,
-  LS_PROFILE_VALUE: (key: string, found: string, wanted: string) =>
-    `${key}: found ${found}, expected ${wanted}`,
+  LS_PROFILE_MISSING: (key: string, wanted: string) => `${shownKey(key)}: missing, expected ${wanted}`,
+  LS_PROFILE_VALUE: valueText,
+  LS_PROFILE_MEANING: valueText,
   LS_PROFILE_PAIR: ({ key, found, wanted, other }: Record<'key' | 'found' | 'wanted' | 'other', string>) =>
     `${key}: found ${found}, expected ${wanted}, as ${other}`,
   LS_PROFILE_WEAK_SECRET: (key: string) =>
@@ -64,6 +69,15 @@ export type ProfileFault = Readonly<{
   /** The server starts anyway and logs a warning, because earlier releases accepted this silently. */
   isWarning?: boolean;
 }>;
+
+/** A warning about a value that works, but may not mean what was typed. `profiles check` still succeeds. */
+export const meaningWarning = (where: string, key: string, found: string, wanted: string): ProfileFault => ({
+  where,
+  code: 'LS_PROFILE_MEANING',
+  text: profileFaults.LS_PROFILE_MEANING(key, found, wanted),
+  key,
+  isWarning: true,
+});
 
 /** A profile that was refused, with everything that is wrong with it. Nothing was started. */
 export class ProfileRefused extends Error {

@@ -4,7 +4,7 @@
  * prints options for profiles, the manual and `lockstep options`.
  */
 export { endMsMax } from '../core/services/options.ts';
-export { isLoopback, SHIPPED_SECRET } from './check.ts';
+export { isLoopback, isSection, SHIPPED_SECRET } from './check.ts';
 export { openListeners } from '../io/net/options.ts';
 export { clashesOf } from './clashes.ts';
 export { drafted, hashOf, type Draft } from './draft.ts';
@@ -36,6 +36,7 @@ export { counterpartOf, optionAt, settingsIn, type Setting } from './settings.ts
 export { changedText, type Change } from './write.ts';
 export { isRecord, yamlIn } from './yaml-text.ts';
 export { meantBy } from './meaning.ts';
+export { withoutAccess } from './without-access.ts';
 export { nearest } from './words.ts';
 export { leaves, profileOptions, type Profile } from './keys.ts';
 export { version } from './version.ts';

@@ -26,8 +26,11 @@ export type Written = Readonly<{ value: unknown; typed: string; behind?: string 
 /** `at`: position in the typed text. */
 export type Wrong = Readonly<{ at: number; found: string; wanted: string }>;
 
-/** `doubt`: a warning, because earlier releases accepted the value although it may mean something else. */
-export type Meant = Readonly<{ value: unknown; doubt?: Wrong }> | Wrong;
+/**
+ * `doubt`: a warning, because earlier releases accepted the value although it may mean something else. `remark`: a
+ * warning with which `profiles check` still succeeds.
+ */
+export type Meant = Readonly<{ value: unknown; doubt?: Wrong; remark?: Wrong }> | Wrong;
 
 /** Returns values that are impossible for this option unchanged, so that the schema reports them. */
 export function meantBy(option: AnyOption, written: Written): Meant {
@@ -62,6 +65,16 @@ export const wordOf = ({ value, typed }: Written): unknown =>
 export function wordFault(written: Written): Wrong | null {
   const meant = textMeant(WORD, { ...written, value: String(written.value) });
   return 'value' in meant ? null : meant;
+}
+
+/** Returns a warning if YAML has taken the wildcard `#` of a topic filter for the start of a comment, or null. */
+export function cutFilter({ typed, behind = '' }: Written): Wrong | null {
+  if (/^["'|>]|#$/.test(typed) || !(typed.endsWith('/') ? /^\s+#/ : /^\s+#\s*$/).test(behind)) return null;
+  return {
+    at: typed.length,
+    found: `${JSON.stringify(typed)}, because a # after a space starts a comment in YAML`,
+    wanted: `${typed.replace(/\/?$/, '/#')} without the space or, if this is a comment, the filter in quotes`,
+  };
 }
 
 const WORD = text('', 'A word of a list.', { isEmptyAllowed: true });
@@ -106,6 +119,12 @@ function numberMeant(option: NumberOption, { value, typed }: Written): Meant {
     };
   // YAML has additional forms for numbers.
   const meant = typeof value === 'number' && amounts.length < 2 ? value : (first ?? value);
+  // For systemd and Grafana, M is a month.
+  const minutes = units === TIME_UNITS ? /^(.*\d) ?M$/.exec(plainWord(typed))?.[1] : undefined;
+  if (minutes !== undefined && first !== undefined) {
+    const wanted = `${minutes} min if that is right. For months, write days, for example 30 d`;
+    return { value: meant, remark: { at: 0, found: `${typed}, which is read as minutes`, wanted } };
+  }
   // The other reading is out of bounds but may still be what the author meant.
   if (unit !== 'bytes' || amounts.length < 2 || first === undefined || !/[a-z]/i.test(typed))
     return { value: meant };

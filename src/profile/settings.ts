@@ -1,13 +1,14 @@
 /** Lists all settings of one server, with the value in its file and the one in use. */
 import { isDeepStrictEqual } from 'node:util';
 import type { AnyOption } from '../base/index.ts';
-import { nodeAt, valueAt, withoutAccess } from './check.ts';
+import { nodeAt, valueAt } from './check.ts';
 import { isRefused, profileIn, type Examined } from './load.ts';
 import { foreignKind } from './lock.ts';
 import { isSecret } from './relations.ts';
 import { isOption, leaves, leavesOf, type Leaf, type Profile } from './keys.ts';
 import type { ProfileSource } from './source.ts';
 import { valueText } from './value-text.ts';
+import { withoutAccess } from './without-access.ts';
 import { defaultOf, wantedOf } from './words.ts';
 
 export type Setting = Readonly<{

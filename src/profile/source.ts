@@ -3,10 +3,11 @@
  * is converted to what its author means. It is validated elsewhere.
  */
 import { isMap, isScalar, isSeq, parse, type Document } from 'yaml';
-import { profileFaults, type ProfileFault } from './faults.ts';
-import { boundMeant, meantBy, wordFault, wordOf, type Written, type Wrong } from './meaning.ts';
+import { valueAt } from './check.ts';
+import { meaningWarning, profileFaults, type ProfileFault } from './faults.ts';
+import { boundMeant, cutFilter, meantBy, wordFault, wordOf, type Written, type Wrong } from './meaning.ts';
 import { leaves, leavesOf, type Leaf } from './keys.ts';
-import { isRecord, scalarAt, scalarsAt, yamlIn, type Scalar, type Yaml } from './yaml-text.ts';
+import { isRecord, otherKeysAt, scalarAt, scalarsAt, yamlIn, type Scalar, type Yaml } from './yaml-text.ts';
 
 export type ProfileSource = Readonly<{
   /** Plain values, including those from `--set`. */
@@ -40,6 +41,7 @@ export function readSource(file: string, text: string, sets: readonly string[]):
     const meant = meantBy(option, written);
     if ('value' in meant) {
       if (meant.doubt !== undefined) warn(key, placeOf(meant.doubt.at), meant.doubt);
+      if (meant.remark !== undefined) remark(key, placeOf(meant.remark.at), meant.remark);
       return put(values, path, meant.value);
     }
     const wrong = profileFaults.LS_PROFILE_VALUE(key, meant.found, meant.wanted);
@@ -56,6 +58,25 @@ export function readSource(file: string, text: string, sets: readonly string[]):
     const wrong = profileFaults.LS_PROFILE_VALUE(key, found, wanted);
     faults.push({ ...fault(where, 'LS_PROFILE_VALUE', wrong, key), isWarning: true });
   };
+  const remark = (key: string, where: string, { found, wanted }: Omit<Wrong, 'at'>): void =>
+    void faults.push(meaningWarning(where, key, found, wanted));
+  /** A name such as 0815 is a number in YAML, and becomes 815. */
+  const checkNames = ({ key, path }: Leaf): void => {
+    const reserved = [...path, '__proto__'];
+    if (valueAt(values, reserved) !== undefined)
+      remark(key, place(offsetOf(document, reserved, 'key')), {
+        found: 'the name __proto__, which is ignored',
+        wanted: 'another name',
+      });
+    for (const name of otherKeysAt(document, path)) {
+      const [{ typed }, read] = [writtenAs(name), String(name.value)];
+      if (typed === read || name.value === null) continue;
+      remark(key, place(name.range[0]), {
+        found: `the name ${typed}, which YAML reads as ${read}`,
+        wanted: `${read} if that is right. Otherwise put it in quotes: "${typed}"`,
+      });
+    }
+  };
   /** Reads lists and conditions for an event's field: each word as it was typed. */
   const takeWords = (leaf: Leaf): void => {
     const list = scalarsAt(document, leaf.path);
@@ -63,6 +84,9 @@ export function readSource(file: string, text: string, sets: readonly string[]):
     for (const word of list ?? (one === null || one.value === null ? [] : [one])) {
       const wrong = wordFault(writtenAs(word));
       if (wrong !== null) warn(leaf.key, place(word.range[0] + wrong.at), wrong);
+      const isFilter = leaf.option.kind === 'list' && leaf.option.of === 'a topic filter';
+      const cut = isFilter ? cutFilter(writtenAs(word)) : null;
+      if (cut !== null) remark(leaf.key, place(word.range[0] + cut.at), cut);
     }
     if (list !== null)
       put(
@@ -86,6 +110,7 @@ export function readSource(file: string, text: string, sets: readonly string[]):
   };
   for (const leaf of broken === null ? leavesOf(tree) : []) {
     if (leaf.option.kind === 'list' || leaf.option.kind === 'condition') takeWords(leaf);
+    if (leaf.option.kind === 'named') checkNames(leaf);
     const found = scalarAt(document, leaf.path);
     if (found !== null) take(leaf, writtenAs(found), (at) => place(found.range[0] + at));
   }

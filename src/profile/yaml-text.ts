@@ -164,6 +164,13 @@ export function scalarsAt(document: Document.Parsed, path: readonly string[]): S
   return found.every((one) => one !== null) ? found : null;
 }
 
+/** Returns the keys of a section that YAML does not read as text: numbers, flags and null. */
+export function otherKeysAt(document: Document.Parsed, path: readonly string[]): Scalar[] {
+  const section = nodeAt(document, path);
+  const keys = isMap(section) ? section.items.flatMap(({ key }) => scalarOf(document, key) ?? []) : [];
+  return keys.filter(({ value }) => typeof value !== 'string');
+}
+
 function nodeAt(document: Document.Parsed, path: readonly string[]): unknown {
   let node: unknown = document.contents;
   for (const name of path) {

@@ -9,9 +9,18 @@ import { dirname, join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { parse, stringify } from 'yaml';
 import * as z from 'zod';
-import { errorText, nullIfMissing } from '../base/index.ts';
+import { errorText, nullIfMissing, trimmedText } from '../base/index.ts';
 import { witnessKey } from '../io/witness-client/index.ts';
-import { addressFrom, addressText, hostFrom, isRecord, WITNESS_PORT, yamlIn } from '../profile/index.ts';
+import {
+  addressFrom,
+  addressText,
+  hostFrom,
+  isRecord,
+  isSection,
+  withoutAccess,
+  WITNESS_PORT,
+  yamlIn,
+} from '../profile/index.ts';
 import { setupFaults, SetupFault } from './faults.ts';
 import { writeOver } from './files.ts';
 import { otherOf, type PlannedFile, type ServerName } from './plan.ts';
@@ -57,15 +66,20 @@ export const hasProfileVariables = (environment: Environment): boolean =>
 
 /**
  * Writes the profiles of both servers. Keeps the keys that an operator has added since the last start, for
- * example in the web console. Rejects with `SetupFault`.
+ * example in the web console. Returns warnings. Rejects with `SetupFault`.
  */
-export async function writeProfilesFrom(environment: Environment, directory: string): Promise<void> {
-  const wanted = await profilesFrom(new Variables(environment));
+export async function writeProfilesFrom(
+  environment: Environment,
+  directory: string,
+): Promise<readonly string[]> {
+  const variables = new Variables(environment);
+  const wanted = await profilesFrom(variables);
   const files = await Promise.all(
     SERVERS.map((server) => updated(join(directory, server, 'peer.yaml'), wanted[server])),
   );
   for (const { path } of files) await mkdir(dirname(path), { recursive: true, mode: 0o750 });
   await writeOver(files);
+  return variables.warnings;
 }
 
 async function profilesFrom(variables: Variables): Promise<Record<ServerName, Tree>> {
@@ -81,10 +95,10 @@ async function profilesFrom(variables: Variables): Promise<Record<ServerName, Tr
     name: await variables.pairName(),
     secret: await variables.required('LOCKSTEP_SECRET', "a secret from the image's command `secrets`"),
   };
-  const shared = (await variables.optional('LOCKSTEP_SETTINGS', treeIn)) ?? {};
+  const shared = (await variables.optional('LOCKSTEP_SETTINGS', settingsIn)) ?? {};
   const own = {
-    primary: await variables.optional('LOCKSTEP_PRIMARY_SETTINGS', treeIn),
-    secondary: await variables.optional('LOCKSTEP_SECONDARY_SETTINGS', treeIn),
+    primary: await variables.optional('LOCKSTEP_PRIMARY_SETTINGS', settingsIn),
+    secondary: await variables.optional('LOCKSTEP_SECONDARY_SETTINGS', settingsIn),
   };
   const at =
     'lock' in shared && !variables.has('LOCKSTEP_WITNESS')
@@ -113,15 +127,45 @@ async function profilesFrom(variables: Variables): Promise<Record<ServerName, Tr
   return { primary: of('primary'), secondary: of('secondary') };
 }
 
+/** `docker run --env-file` passes the quotes around a value, and the line ends of Windows. */
+function settingsIn(typed: string): Tree {
+  const text = typed.replaceAll(/\r\n?/g, '\n');
+  const isQuoted = /^\s*["'“„‘]/.test(text) && yamlIn(text, '').broken !== null;
+  return treeIn(isQuoted ? unquoted(text.trim()) : text);
+}
+
+/** Also reads the escapes within double quotes, if they are those of JSON. */
+function unquoted(text: string): string {
+  try {
+    return String(JSON.parse(text));
+  } catch {
+    return trimmedText(text.slice(0, 1)) === '' && trimmedText(text.slice(-1)) === ''
+      ? text.slice(1, -1)
+      : text;
+  }
+}
+
 /** Keeps every value as the text that was typed, so that a password such as 007 is not taken for a number. */
 function treeIn(typed: string): Tree {
   const { text, broken, doubled, counter } = yamlIn(typed, '`log: { level: debug }`');
   const fault = broken ?? doubled[0];
-  if (fault !== undefined) throw new Error(`line ${counter.linePos(fault.at).line}: ${fault.why}`);
+  if (fault !== undefined)
+    throw new Error(`line ${counter.linePos(fault.at).line}: ${withoutAccess(fault.why)}`);
   // The parser's own errors and warnings would quote the text, which may contain passwords.
-  const tree: unknown = parse(text, { schema: 'failsafe', prettyErrors: false, logLevel: 'error' });
-  return isRecord(tree) ? tree : {};
+  const options = { schema: 'failsafe', prettyErrors: false, logLevel: 'error' } as const;
+  const tree: unknown = parse(text, { ...options, customTags: ['null'] });
+  return isRecord(tree) ? withoutNulls(tree, []) : {};
 }
+
+/** A key without a value is an empty section or an empty text. */
+const withoutNulls = (tree: Tree, above: Path): Tree =>
+  Object.fromEntries(
+    Object.entries(tree).map(([name, value]) => {
+      const path = [...above, name];
+      if (isRecord(value)) return [name, withoutNulls(value, path)];
+      return [name, (value ?? '') === '' && isSection(path) ? {} : (value ?? '')];
+    }),
+  );
 
 async function updated(path: string, wanted: Tree): Promise<PlannedFile> {
   let kept: Tree = {};
@@ -145,8 +189,6 @@ async function updated(path: string, wanted: Tree): Promise<PlannedFile> {
 function merged(under: Tree, over: Tree): Tree {
   const changed = Object.entries(over).map(([name, value]): [string, unknown] => {
     const before = under[name];
-    // A section without keys is an empty text here.
-    if (isRecord(before) && value === '') return [name, before];
     return [name, isRecord(before) && isRecord(value) ? merged(before, value) : value];
   });
   return { ...under, ...Object.fromEntries(changed) };

@@ -5,8 +5,16 @@ import { setupFaults, SetupFault } from './faults.ts';
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
+const EXTRAS = [
+  [/^LOCKSTEP_\w+=/, 'the name of a variable, as in the output of `secrets`'],
+  [/[\r\n]/, 'several lines'],
+  [/\s#/, 'a comment'],
+] as const;
+
 /** Collects the errors of all variables, so that a user sees them together. */
 export class Variables {
+  /** About values that are used although they contain more than was probably intended. They show no value. */
+  readonly warnings: string[] = [];
   readonly #environment: Environment;
   readonly #wrong: string[] = [];
 
@@ -38,11 +46,21 @@ export class Variables {
   /** The same for one line of text. `wanted`: what to set it to. Returns an empty text after an error. */
   async required(name: string, wanted: string, convert = (text: string): string => text): Promise<string> {
     if (!this.has(name)) this.#wrong.push(`${name}: missing. Set it to ${wanted}`);
-    return (await this.optional(name, (text) => convert(trimmedText(text)))) ?? '';
+    return (await this.optional(name, (text) => convert(this.#line(name, text)))) ?? '';
   }
 
   async pairName(): Promise<string> {
-    return (await this.optional('LOCKSTEP_NAME', trimmedText)) ?? 'lockstep';
+    return (await this.optional('LOCKSTEP_NAME', (text) => this.#line('LOCKSTEP_NAME', text))) ?? 'lockstep';
+  }
+
+  #line(name: string, text: string): string {
+    const line = trimmedText(text);
+    const extra = EXTRAS.find(([pattern]) => pattern.test(line))?.[1];
+    if (extra !== undefined)
+      this.warnings.push(
+        `${name} contains ${extra}, and all of that is used as its value. Keep only the value itself`,
+      );
+    return line;
   }
 
   /** Throws a `SetupFault` if any variable was missing or wrong. */

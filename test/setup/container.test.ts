@@ -56,6 +56,43 @@ test('settings may have an empty section, and spaces from a web page', async () 
   });
 });
 
+test.each([
+  '"log: { format: json }"',
+  "'log: { format: json }'\r",
+  '"log:\\n  format: json"',
+  '"log": { "format": "json" }',
+  'log:\r\n  format: json\r',
+])('the settings %j are read as the clean value', async (LOCKSTEP_SETTINGS) => {
+  expect((await started(await scratch('container'), { LOCKSTEP_SETTINGS })).log.format).toBe('json');
+});
+
+test('a key without a value is an empty section or an empty text, at every start', async () => {
+  const directory = await scratch('container');
+  const LOCKSTEP_SETTINGS = `timing:\nqueues:\n  orders:\n  0815:\nforwards:
+    {"x": {"from": "#", "to": "mqtt://b", "user": null, "topic": "null", "limits": null}}`;
+  for (const start of [1, 2])
+    expect(await started(directory, { LOCKSTEP_SETTINGS }), `start ${start}`).toMatchObject({
+      queues: { orders: { from: [] }, '0815': { from: [] } },
+      forwards: { x: { user: '', topic: 'null' } },
+    });
+});
+
+test.each([
+  [newSecrets().join('\n'), 'the name of a variable'],
+  [`${SECRET} # of the pair`, 'a comment'],
+  [`${SECRET}\n${SECRET}`, 'several lines'],
+])(
+  'a secret with more than its value is used as it is, with a warning (%#)',
+  async (LOCKSTEP_SECRET, what) => {
+    const directory = await scratch('container');
+    const warnings = await writeProfilesFrom({ ...USUAL, LOCKSTEP_SECRET }, directory);
+    expect(warnings).toEqual([expect.stringContaining(`LOCKSTEP_SECRET contains ${what}`)]);
+    expect(warnings.join()).not.toMatch(/[\da-f]{20}/);
+    expect((await started(directory, { LOCKSTEP_SECRET })).pair.secret).toBe(LOCKSTEP_SECRET);
+    expect(await writeProfilesFrom(USUAL, directory)).toEqual([]);
+  },
+);
+
 test('an error does not show a password that YAML takes for an alias', async () => {
   const more = { LOCKSTEP_SETTINGS: 'tls: { keyPassphrase: *Hunter2 }' };
   const error = await started(await scratch('container'), more).catch(String);

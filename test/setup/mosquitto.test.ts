@@ -44,9 +44,7 @@ test('listeners, certificates and limits have the meaning that they had, also fr
       'max_packet_size 2097152\nmax_queued_messages 0\npersistent_client_expiration 14d\nsys_interval 30\nretain_available false\nallow_zero_length_clientid false\n',
     'conf.d/limits.conf.bak': 'max_packet_size 1\n',
   });
-  expect(notes).toEqual([
-    expect.stringMatching(/^mosquitto\.conf:8: Mosquitto accepts WebSocket clients at any path/),
-  ]);
+  expect(notes).toEqual([]);
   expect(listeners).toEqual({
     mqtt: { enabled: false },
     mqtts: { enabled: true, host: '::', port: 8883 },
@@ -146,7 +144,7 @@ test('a comment ends a word, a number or a flag, and is a part of a path, as for
     'mosquitto.conf':
       'listener 9001 # browsers\nprotocol websockets # all\nallow_anonymous true # yes\nmax_qos 1 # no 2\nlistener 8883 10.0.0.1 # devices\ncertfile /a#1.crt\nkeyfile /a.key\ncafile /ca.crt\nrequire_certificate true # only\nmax_qos 1\n',
   });
-  expect(notes).toEqual([expect.stringContaining('WebSocket clients at any path') as string]);
+  expect(notes).toEqual([]);
   expect(listeners).toMatchObject({
     ws: { host: '::', port: 9001 },
     mqtts: { host: '10.0.0.1', port: 8883 },
@@ -363,4 +361,19 @@ test('of two bounds for one thing the smaller one counts', async () => {
     'mosquitto.conf': 'listener 1883\nmax_packet_size 20000\nmessage_size_limit 0\n',
   });
   expect(sections['mqtt']).toEqual({ packetSizeMax: 20_000 });
+});
+
+test('the notes name each user to whom a pattern with %u does not apply', async () => {
+  const notesFor = async (acl: string): Promise<string[]> => {
+    const users = ['press/a1', 'ann', 'b+b', '$root'].map((name) => `${name}:${HASH}\n`).join('');
+    const conf = 'listener 1883\npassword_file DIR/users\nacl_file DIR/acl\n';
+    return (await taken({ 'mosquitto.conf': conf, users, acl })).notes;
+  };
+  expect(await notesFor('pattern readwrite %u/#\n')).toEqual([
+    expect.stringMatching(
+      /: "press\/a1", "b\+b", "\$root"\. .*: lockstep rule add allow press\/a1 both 'press\/a1\/#'$/,
+    ),
+  ]);
+  expect(await notesFor('pattern read up/%u\n')).toEqual([expect.stringContaining(': "press/a1", "b+b". ')]);
+  expect(await notesFor('pattern read up/%c\n')).toEqual([]);
 });

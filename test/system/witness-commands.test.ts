@@ -55,6 +55,14 @@ test('a pair is added to a running witness, gets a new key, and is removed', asy
   expect(lockstep('witness remove a --yes')).toMatch(/^0: .*Removed/s);
   expect(await answerTo(other)).toBe('refused');
 
+  expect(lockstep('witness add -', '#'.repeat(2 * 1024 ** 2))).toMatch(
+    /more than the maximum of 1048576 bytes/,
+  );
+  const odd = 'a\u001b[31m\tb\nc';
+  const quoted = `pair: ${JSON.stringify(odd)}\nkey: "${'0'.repeat(64)}"`;
+  expect(lockstep('witness add -', quoted)).toMatch(/^0: Added the pair a \[31m b c\.\n/);
+  expect(lockstep(`witness remove ${odd} --yes`)).toMatch(/Removed the pair a \[31m b c\.\n/);
+
   witness.kill('SIGTERM');
   expect(await once(witness, 'exit')).toEqual([0, null]);
   const stopped = lockstep('witness --json');

@@ -172,8 +172,8 @@ listeners:
     # Port on which this server listens for WebSocket clients. It is open only while the server is
     # active. A port from 1 to 65535. Default: 8083.
     port: 8085
-    # Path for WebSocket connections, as in ws://host:port/mqtt. Text. Default: /mqtt. Must be the
-    # same on both servers.
+    # Path for WebSocket connections, as in ws://host:port/mqtt. With the default, any path is
+    # accepted. Text. Default: /mqtt. Must be the same on both servers.
     path: /mqtt
     # PROXY protocol header (version 1 or 2), with which a load balancer reports each client's
     # address. required: a connection without the header is closed. The server trusts the header, so
@@ -190,8 +190,8 @@ listeners:
     # Port on which this server listens for secure WebSocket clients. It is open only while the
     # server is active. A port from 1 to 65535. Default: 8084.
     port: 8086
-    # Path for WebSocket connections, as in ws://host:port/mqtt. Text. Default: /mqtt. Must be the
-    # same on both servers.
+    # Path for WebSocket connections, as in ws://host:port/mqtt. With the default, any path is
+    # accepted. Text. Default: /mqtt. Must be the same on both servers.
     path: /mqtt
     # PROXY protocol header (version 1 or 2), with which a load balancer reports each client's
     # address. required: a connection without the header is closed. The server trusts the header, so

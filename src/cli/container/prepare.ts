@@ -14,7 +14,9 @@ export async function prepareServer(): Promise<void> {
   await checkVolume(homeDirectory(env), constants.W_OK);
   if (hasProfileVariables(env)) {
     await checkVolume(directory, constants.W_OK);
-    return writeProfilesFrom(env, directory);
+    for (const warning of await writeProfilesFrom(env, directory))
+      console.error(`lockstep: warning: ${warning} [LS_PROFILE_MEANING]`);
+    return;
   }
   await checkVolume(directory, constants.R_OK);
   if (env['LOCKSTEP_SERVER'] === undefined)

@@ -62,7 +62,7 @@ async function check(fileOf: (server: ServerName) => string, home: string): Prom
       ? 'With these errors, the servers would not start or not form a pair:'
       : 'The servers start with these settings and log warnings, because the settings do not have their usual effect:';
     console.error(`${head}\n${new ProfileRefused(faults).message}`);
-    return false;
+    if (faults.some(({ code }) => code !== 'LS_PROFILE_MEANING')) return false;
   }
   const profiles = [await profileOf('primary'), await profileOf('secondary')] as const;
   const { tellCertificates } = await import('../../server/index.ts');

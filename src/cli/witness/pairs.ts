@@ -1,7 +1,6 @@
 /** Lists, adds and removes the pairs of the witness on this machine, and writes the file of a pair. */
 import { resolve } from 'node:path';
-import { buffer } from 'node:stream/consumers';
-import { errorText, savedText } from '../../base/index.ts';
+import { errorText, pipedText } from '../../base/index.ts';
 import { addPair, listPairs, removePair } from '../../io/witness/index.ts';
 import { isLoopback, textIn } from '../../profile/index.ts';
 import { setupFaults, SetupFault, witnessFile, witnessPairIn, writePrivate } from '../../setup/index.ts';
@@ -10,6 +9,7 @@ import { CliFault, cliFaults } from '../faults.ts';
 import { profileOf, type ServerName, type TargetOptions } from '../target.ts';
 import { learnMachine, pairPlaces } from '../this-machine.ts';
 import { asked } from '../terminal/asked.ts';
+import { seen } from '../terminal/client-word.ts';
 import { jsonText } from '../terminal/json-text.ts';
 import { refuseForeign } from '../terminal/output-file.ts';
 import { howToStartWitness, prepareForService, witnessDirectory } from './directory.ts';
@@ -45,14 +45,14 @@ export async function add(
     known: `The witness already has the pair ${pair.name}, with this key. Nothing was changed.`,
     rekeyed: `Replaced the key of the pair ${pair.name}. Its record stays.`,
   }[outcome];
-  console.log(file === '-' ? said : `${said} You can delete ${file} now.`);
+  console.log(seen(file === '-' ? said : `${said} You can delete ${file} now.`));
   const { isRunning } = await listPairs(directory);
   console.log(isRunning ? 'The witness is running, and needs no restart.' : notRunning(directory, options));
 }
 
 async function textOf(file: string): Promise<string> {
   try {
-    return file === '-' ? savedText(await buffer(process.stdin)) : await textIn(file);
+    return file === '-' ? await pipedText(process.stdin) : await textIn(file);
   } catch (error) {
     const why = `can't be read (${errorText(error)})`;
     throw new SetupFault('LS_SETUP_FILE', setupFaults.LS_SETUP_FILE(file, why));
@@ -87,11 +87,11 @@ export async function remove(
       'This deletes the key and the record of the pair. If its servers still use this witness,',
       'neither can take over afterwards, and a server that is active alone stops.',
     ];
-    await asked(question.join('\n'), `the removal of ${name}`, { flag: '--yes', isSaid: options.yes });
+    await asked(question.join('\n'), `the removal of ${seen(name)}`, { flag: '--yes', isSaid: options.yes });
   }
   if (!(await removePair(directory, name)))
     throw new CliFault('LS_CLI_WITNESS_PAIR', cliFaults.LS_CLI_WITNESS_PAIR(name), exitCode('refused'));
-  console.log(`Removed the pair ${name}.`);
+  console.log(`Removed the pair ${seen(name)}.`);
 }
 
 /** Works for a pair with a share too, so that its witness can be prepared before the pair moves. */

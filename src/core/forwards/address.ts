@@ -1,4 +1,7 @@
-/** The addresses of other systems, as people write them in a profile. */
+/**
+ * The addresses of other systems, as people write them in a profile. They are checked with `URL`, which also reads them
+ * when a forward connects.
+ */
 
 /** What a forward sends to. */
 export type Kind = 'mqtt' | 'sql' | 'http';
@@ -26,6 +29,11 @@ const KNOWN = 'mqtt://, mqtts://, postgres://, http:// or https://';
 
 const SCHEME = /^([a-z][a-z\d+.-]*):\/\//i;
 const PLACE = /^(\[[\da-f:.]+\]|[^\s:/?#@[\]]+)(?::(\d{1,5}))?(?=[/?#]|$)/i;
+/** What follows one of these in a host is part of a connection string, a query or a path. */
+const BEYOND_HOST = /[;=&\\].*/s;
+
+export const WITHOUT_PASSWORD =
+  'an address without a password. Write it to a file, and its path to passwordFile';
 
 /** Null if the address is of no known kind. */
 export const kindOf = (address: string): Kind | null => {
@@ -33,43 +41,91 @@ export const kindOf = (address: string): Kind | null => {
   return Object.hasOwn(KINDS, scheme) ? (KINDS[scheme] ?? null) : null;
 };
 
+/** An address as it was typed. `place`: host and port, or empty if there are none. `rest`: what follows them. */
+type Parts = Readonly<
+  Record<'start' | 'scheme' | 'place' | 'host' | 'port' | 'rest', string> & { login: string | null }
+>;
+
+export function partsOf(address: string): Parts {
+  const [start = '', scheme = ''] = SCHEME.exec(address) ?? [];
+  const all = address.slice(start.length);
+  const [, login = null, behind = all] = /^([^/?#]*)@(.*)$/s.exec(all) ?? [];
+  const [place = '', host = '', port = ''] = PLACE.exec(behind) ?? [];
+  return { start, scheme, login, place, host, port, rest: behind.slice(place.length) };
+}
+
 /** Returns the start of the address up to the port. The rest may contain passwords. */
 export function placeIn(address: string): string {
-  const [start = ''] = SCHEME.exec(address) ?? [];
-  const { host } = partsOf(address.slice(start.length));
-  return start + (PLACE.exec(host)?.[0] ?? '…');
+  const { start, place } = partsOf(address);
+  return start + (place === '' ? '…' : place.replace(BEYOND_HOST, '…'));
 }
+
+/**
+ * Returns true if host and port may be a user and the start of a password, because `/`, `?` or `#` in a password ends
+ * that part of a URL. An `@` in the value of a parameter is usual.
+ */
+export function mayHavePassword(address: string): boolean {
+  const { login, port, rest } = partsOf(address);
+  return (login !== null || port !== '') && rest.replace(/\?[^@]*=.*/s, '').includes('@');
+}
+
+/** Returns the part of an address that an error or a warning may show. */
+export const shownAddress = (address: string): string =>
+  mayHavePassword(address) ? `${partsOf(address).start}…` : placeIn(address);
+
+/** Null if `URL` refuses the text. Its error is not passed on, because it contains the text. */
+export const urlIn = (text: string): URL | null => (URL.canParse(text) ? new URL(text) : null);
 
 /** Returns null if a forward can use the address. */
 export function addressFault(address: string): Readonly<{ found: string; wanted: string }> | null {
-  const found = placeIn(address);
-  const [start = '', scheme = ''] = SCHEME.exec(address) ?? [];
-  const { login, host } = partsOf(address.slice(start.length));
+  if (/^jdbc:/i.test(address))
+    return {
+      found: `jdbc:${shownAddress(address.slice('jdbc:'.length))}`,
+      wanted: `an address such as ${example('sql', '')}: remove jdbc:`,
+    };
+  const wanted = wantedFor(address);
+  return wanted === null ? null : { found: shownAddress(address), wanted };
+}
+
+function wantedFor(address: string): string | null {
+  const { scheme, login, place, port, rest } = partsOf(address);
   const kind = kindOf(address);
-  if (/[\s,;]+[a-z]+:\/\//i.test(address))
-    return { found, wanted: 'one address. Write several as a list: [mqtt://a, mqtt://b]' };
+  if (/[\s,;][a-z]+:\/\//i.test(address)) return 'one address. Write several as a list: [mqtt://a, mqtt://b]';
+  if (/^[\w ]+=/.test(address))
+    return `an address such as ${example('sql', '')}, not a connection string. Write the password to a file, and its path to passwordFile`;
   if (kind === null) {
     const plain = scheme.toLowerCase();
-    const meant = Object.hasOwn(KINDS, plain) ? plain : ALIASES[plain];
-    return { found, wanted: `an address that starts with ${meant === undefined ? KNOWN : `${meant}://`}` };
+    const meant = Object.hasOwn(KINDS, plain) ? plain : Object.hasOwn(ALIASES, plain) ? ALIASES[plain] : null;
+    return `an address that starts with ${typeof meant === 'string' ? `${meant}://` : KNOWN}`;
   }
-  const [place, , port = '1'] = PLACE.exec(host) ?? [];
   // A password with a slash looks like a port and a path.
-  const isCut = place === undefined && host.includes('@');
-  if (isCut || login?.includes(':') === true || /[?&][a-z]*password=/i.test(host))
-    return {
-      found,
-      wanted: 'an address without a password. Write it to a file, and its path to passwordFile',
-    };
-  if (place === undefined || Number(port) < 1 || Number(port) > 65_535)
-    return { found, wanted: `${scheme}://, a host and perhaps a port, for example ${example(kind, scheme)}` };
-  if (login !== null && kind !== 'sql')
-    return { found, wanted: 'an address without a user name. Write it to the key user' };
-  const rest = host.slice(place.length);
-  if (kind === 'mqtt' && !/^\/?$/.test(rest)) return { found, wanted: 'an address without a path' };
-  if (kind === 'sql' && !/^\/[^/?#]+/.test(rest))
-    return { found, wanted: `the name of the database at the end, for example ${example(kind, scheme)}` };
-  return null;
+  const isCut = place === '' && rest.includes('@');
+  if (isCut || login?.includes(':') === true || /[?&][a-z]*password=/i.test(place + rest))
+    return WITHOUT_PASSWORD;
+  const url = urlIn(address);
+  if (place === '' || url === null || /^0+$/.test(port))
+    return `${scheme}://, a host and perhaps a port, for example ${example(kind, scheme)}`;
+  if (login !== null && kind !== 'sql') return 'an address without a user name. Write it to the key user';
+  if (kind === 'mqtt' && !/^\/?$/.test(rest))
+    return mayHavePassword(address) ? WITHOUT_PASSWORD : 'an address without a path';
+  if (kind !== 'sql') return null;
+  if (!/^\/[^/?#]+/.test(rest))
+    return `the name of the database at the end, for example ${example(kind, scheme)}`;
+  return isDecodable(url)
+    ? null
+    : 'an address in which each % starts a character in UTF-8. Write %25 for % itself';
+}
+
+/** Decodes user, host and database as the library pg-connection-string does, which can't be loaded here. */
+function isDecodable({ href }: URL): boolean {
+  const hasStrayPercent = /%[^a-f\d]|%[a-f\d][^a-f\d]/i.test(href);
+  try {
+    const url = new URL(hasStrayPercent ? encodeURI(href).replaceAll(/%25(?=\d\d)/g, '%') : href);
+    for (const part of [url.username, url.hostname, url.pathname]) decodeURIComponent(part);
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 const example = (kind: Kind, scheme: string): string =>
@@ -78,8 +134,3 @@ const example = (kind: Kind, scheme: string): string =>
     sql: 'postgres://lockstep@db.example.org/site',
     http: `${scheme}://api.example.org/messages`,
   })[kind];
-
-function partsOf(rest: string): Readonly<{ login: string | null; host: string }> {
-  const [, login = null, host = rest] = /^([^/?#]*)@(.*)$/s.exec(rest) ?? [];
-  return { login, host };
-}

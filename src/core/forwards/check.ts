@@ -2,9 +2,9 @@
  * Checks the keys of a forward against each other. Settings that the other system would refuse are found before
  * the server starts, because afterwards only the log would show them.
  */
-import { isTopicFilter, type AnyOption } from '../../base/index.ts';
+import { isMqttText, isTopicFilter, textSize, type AnyOption } from '../../base/index.ts';
 import { isOverlap, levelsOf } from '../access/index.ts';
-import { addressFault, kindOf, placeIn, type Kind } from './address.ts';
+import { addressFault, kindOf, shownAddress, type Kind } from './address.ts';
 import { columnSource } from './column.ts';
 import { DIALECTS } from './dialects.ts';
 import { forwardsOption, type Forward, type Forwards } from './forward-options.ts';
@@ -22,6 +22,9 @@ export type ForwardFault = Readonly<{
 const FIELDS = 'the fields {{topic}}, {{level.2}} and {{rest.3}}, with any numbers';
 const FILTER =
   'topic filters such as plant/# or plant/+/value, where + and # are alone in their level and # is the last one';
+
+/** Source: RFC 7301 §3.1. */
+const ALPN_BYTES_MAX = 255;
 
 const SYSTEMS: Readonly<Record<Kind, string>> = {
   mqtt: 'an MQTT broker',
@@ -71,8 +74,8 @@ function addressFaults({ to }: Forward): ForwardFault[] {
     : [
         {
           path,
-          found: placeIn(other),
-          wanted: `addresses of the same system as ${placeIn(first)}. Use one forward for each system`,
+          found: shownAddress(other),
+          wanted: `addresses of the same system as ${shownAddress(first)}. Use one forward for each system`,
         },
       ];
 }
@@ -124,7 +127,7 @@ function fileFaults({ to: [first = ''], certificateFile, keyFile, caFile }: Forw
   if (secured !== undefined)
     return files.map(([key]) => ({
       path: [key],
-      wanted: `no certificates, because ${placeIn(first)} is used without TLS. For TLS, write ${secured}://`,
+      wanted: `no certificates, because ${shownAddress(first)} is used without TLS. For TLS, write ${secured}://`,
     }));
   if ((certificateFile === '') === (keyFile === '')) return [];
   return [
@@ -134,11 +137,16 @@ function fileFaults({ to: [first = ''], certificateFile, keyFile, caFile }: Forw
   ];
 }
 
-function mqttFaults({ topic, user, passwordFile, mqtt, to }: Forward): ForwardFault[] {
+function mqttFaults({ topic, user, passwordFile, mqtt, back, to }: Forward): ForwardFault[] {
   const { login, clientId, status, alpn } = mqtt;
   const faults: ForwardFault[] = [];
   const wrong = (path: readonly string[], found: unknown, wanted: string): void =>
     void faults.push({ path, found, wanted });
+  const texts = { topic, user, 'mqtt.clientId': clientId, 'mqtt.status': status, 'back.topic': back.topic };
+  for (const [key, text] of Object.entries(texts))
+    if (!isMqttText(text))
+      wrong(key.split('.'), text, 'text that MQTT can carry: up to 65,535 bytes, without the character NUL');
+  if (textSize(alpn) > ALPN_BYTES_MAX) wrong(['mqtt', 'alpn'], alpn, `up to ${ALPN_BYTES_MAX} bytes`);
   if (/[+#]/.test(topic)) wrong(['topic'], topic, 'a topic without the wildcards + and #');
   if (/[+#]|\{\{/.test(status)) wrong(['mqtt', 'status'], status, 'a topic without wildcards and fields');
   if (login !== 'password' && passwordFile === '')
@@ -152,7 +160,7 @@ function mqttFaults({ topic, user, passwordFile, mqtt, to }: Forward): ForwardFa
   return faults;
 }
 
-const isOld = ({ version, dialect }: Forward['mqtt']): boolean =>
+export const isOld = ({ version, dialect }: Forward['mqtt']): boolean =>
   version === '3.1.1' || !DIALECTS[dialect].hasMqtt5;
 
 /** Finds what a cloud service would refuse, often without a reason. */
@@ -178,7 +186,7 @@ function cloudFaults({ to, topic, mqtt, back }: Forward): ForwardFault[] {
       wrong(['topic'], topic, `devices/${clientId || '<device>'}/messages/events/`);
   }
   if (dialect !== 'plain' && to.some((address) => !address.startsWith('mqtts:')))
-    wrong(['to'], placeIn(to[0] ?? ''), 'an address that starts with mqtts://', true);
+    wrong(['to'], shownAddress(to[0] ?? ''), 'an address that starts with mqtts://', true);
   return faults;
 }
 

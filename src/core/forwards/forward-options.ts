@@ -52,10 +52,14 @@ const forwardOption = {
     ['auto', 'drop', 'send'] as const,
     'Messages that expire in the queue. drop: they are not sent, so that no old command arrives. send: they are sent, because old readings are still useful. auto: drop for MQTT, otherwise send.',
   ),
-  inFlightMax: count(100, 'Maximum number of messages that the other system has not confirmed yet.', {
-    min: 1,
-    max: 10_000,
-  }),
+  inFlightMax: count(
+    100,
+    'Maximum number of messages that the other system has not confirmed yet. If the profile does not set it, HTTP and PostgreSQL get batches of up to 1,000, and MQTT 3.1.1 with QoS 2 has one message in flight. If it is set, MQTT 3.1.1 with QoS 2 has at most 20, because Mosquitto silently drops QoS 2 messages above its `max_inflight_messages`.',
+    {
+      min: 1,
+      max: 10_000,
+    },
+  ),
   ackTimeout: milliseconds(
     30_000,
     'Time after which the connection counts as lost if the other system does not confirm a message.',

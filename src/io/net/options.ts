@@ -14,9 +14,16 @@ const proxyProtocol = choice(
   { relation: 'same' },
 );
 
-const webSocketPath = text('/mqtt', 'Path for WebSocket connections, as in ws://host:port/mqtt.', {
-  relation: 'same',
-});
+const webSocketPath = text(
+  '/mqtt',
+  'Path for WebSocket connections, as in ws://host:port/mqtt. With the default, any path is accepted.',
+  {
+    relation: 'same',
+  },
+);
+
+/** Libraries differ in the path that they request if their user names none. */
+export const acceptsAnyPath = (path: string): boolean => path === webSocketPath.default;
 
 export const mqttListenerOptions = {
   enabled: flag(true, 'Listener for connections over TCP, without encryption.', { relation: 'same' }),

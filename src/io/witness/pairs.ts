@@ -51,7 +51,10 @@ export function addPair(
     const home = pairDirectory(directory, name);
     const [homes, before] = [await pairHomes(directory), await readEntry(home)];
     if (before !== null && before.key !== key && !replacesKey)
-      throw new WitnessFault('LS_WITNESS_PAIR_TAKEN', witnessFaults.LS_WITNESS_PAIR_TAKEN(name));
+      throw new WitnessFault(
+        'LS_WITNESS_PAIR_TAKEN',
+        witnessFaults.LS_WITNESS_PAIR_TAKEN(name.replaceAll(/\p{C}/gu, ' ')),
+      );
     const entry = { name, key, added: before?.added ?? randomUUID() };
     if (homes.includes(home)) await writeEntry(directory, home, entry);
     else if (homes.length < PAIRS_MAX) await create(directory, entry);

@@ -1,5 +1,15 @@
 /** Profile section `queues`: the queues whose messages clients share, and the rules for their names and topics. */
-import { choice, count, isTopicFilter, list, named, size, type ValuesOf } from '../../base/index.ts';
+import {
+  choice,
+  count,
+  filterWarning,
+  isTopicFilter,
+  list,
+  named,
+  size,
+  typedFault,
+  type ValuesOf,
+} from '../../base/index.ts';
 import type { DeclaredQueue } from '../../core/broker/index.ts';
 
 const GIB = 1024 ** 3;
@@ -75,4 +85,23 @@ export function checkQueues(queues: Queues): readonly Wrong[] {
       });
     return wrong;
   });
+}
+
+/** Finds names and filters that a server accepts, but that may not mean what was typed. */
+export const queueWarnings = (queues: Queues): readonly Wrong[] =>
+  Object.entries(queues).flatMap(([name, { from }]) =>
+    [
+      { path: ['queues', name], found: name, wanted: nameWarning(name) },
+      ...from.map((found) => ({ path: ['queues', name, 'from'], found, wanted: filterWarning(found) })),
+    ].flatMap(({ wanted, ...rest }) => (wanted === null ? [] : [{ ...rest, wanted }])),
+  );
+
+function nameWarning(name: string): string | null {
+  if (name.startsWith('DLQ.'))
+    return `a name that does not start with DLQ., because this queue also gets the dead letters of a queue ${name.slice('DLQ.'.length)}`;
+  if (name.startsWith('$queue/'))
+    return `a name without $queue/, because clients would have to use $queue/${name}`;
+  if (name !== name.trim()) return 'a name without spaces around it';
+  const odd = typedFault(name);
+  return odd === null ? null : `a name that clients can type, but ${odd}`;
 }

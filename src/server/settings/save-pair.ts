@@ -70,7 +70,10 @@ export async function savePair(
   ];
   if (isTrial) return { kind: 'done', faults, notes: [] };
   const touched = parts.filter((part) => part.changes.length > 0);
-  if (touched.some(({ on, found }) => found.hash !== hashes[on])) return conflict(touched, changes);
+  // A conflict shows the present values, and an older release includes those that can't be changed.
+  const isFixed = faults.some(({ fault }) => fault.code === 'LS_PROFILE_FIXED');
+  if (!isFixed && touched.some(({ on, found }) => found.hash !== hashes[on]))
+    return conflict(touched, changes);
   const wrong = wrongIn(faults.map(({ fault }) => fault));
   if (wrong !== null) return refusalOf(wrong);
   const failure = await saveAll(touched);

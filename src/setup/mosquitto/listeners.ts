@@ -108,11 +108,6 @@ export function takenListeners(
       port: Number(number),
       ...(isBehindProxy ? { proxyProtocol: 'required' as const } : {}),
     };
-    if (isWeb)
-      notes.push({
-        where: begin.where,
-        text: `Mosquitto accepts WebSocket clients at any path, but Lockstep only at /mqtt; see listeners.${kind}.path`,
-      });
     // The section `tls` applies to the standard listeners of both kinds.
     const isShared = own === null || Object.keys(tls).length === 0 || isSame(own, tls);
     if (listeners[kind] === undefined && prefix === '' && isShared) {

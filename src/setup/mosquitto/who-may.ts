@@ -3,7 +3,7 @@
  * listener has its own settings, but a pair has one for all listeners. Then the strictest is used, and a note
  * describes the differences. Source: mosquitto.conf(5).
  */
-import { errorText, yesOrNo } from '../../base/index.ts';
+import { errorText, shellWord, yesOrNo } from '../../base/index.ts';
 import { ruleWords, type Rule } from '../../core/access/index.ts';
 import { LARGE_FILE_BYTES_MAX, textIn } from '../../profile/index.ts';
 import type { AccessFile, NewUser } from '../access-file.ts';
@@ -81,11 +81,8 @@ export async function whoMay(conf: Conf, listeners: readonly Listener[]): Promis
       where: files[0]?.setting.where ?? '',
       text: 'Mosquitto did not check passwords, so the pair does not either: any client that sends a user name from this file gets the permissions of that user (access.passwordless)',
     });
-  if (users.some(({ name }) => /[/+#]/.test(name)) && rules.some(({ filter }) => filter.includes('%u')))
-    notes.push({
-      where: files[0]?.setting.where ?? '',
-      text: 'a pattern with %u grants nothing to users whose name contains /, + or #; add rules for them by name',
-    });
+  const left = withoutPatterns([...new Set(taken)], rules);
+  if (left !== null) notes.push({ where: files[0]?.setting.where ?? '', text: left });
   return {
     access: { users: [...users, ...byName.map((name) => ({ name, password: null }))], rules },
     options: {
@@ -96,6 +93,22 @@ export async function whoMay(conf: Conf, listeners: readonly Listener[]): Promis
     shut,
     notes,
   };
+}
+
+/** Names the users to whom an `allow` rule with `%u` does not apply; null if there are none. Source: docs/ACCESS.md. */
+function withoutPatterns(names: readonly string[], rules: readonly Rule[]): string | null {
+  const patterns = rules.filter(({ effect, filter }) => effect === 'allow' && filter.includes('%u'));
+  const [pattern] = patterns;
+  const isAtStart = patterns.some(({ filter }) => filter.startsWith('%u'));
+  const left = names.filter((name) => /[/+#]/.test(name) || (isAtStart && name.startsWith('$')));
+  if (pattern === undefined || left.length === 0) return null;
+  const who = left.find((name) => !/[+#\p{C}]/u.test(name));
+  const own =
+    who === undefined ? null : { ...pattern, who, filter: pattern.filter.replaceAll('%u', () => who) };
+  const example =
+    own === null ? '' : `, for example: lockstep rule add ${ruleWords(own).map(shellWord).join(' ')}`;
+  const listed = left.map((name) => JSON.stringify(name)).join(', ');
+  return `a pattern with %u grants nothing to these users, because of a /, +, # or $ in their names: ${listed}. Add rules for them by name${example}`;
 }
 
 const NOBODY = 'no client can connect to it, because it has no password file and refuses anonymous clients';

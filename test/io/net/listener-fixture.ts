@@ -174,6 +174,7 @@ type PortWish = Readonly<{
   tls?: Partial<TlsOptions>;
   /** The authority that has signed the certificate in `tls`. */
   authority?: TestAuthority;
+  path?: string;
   arrivalMs?: number;
   limits?: AcceptLimits;
 }>;
@@ -211,7 +212,7 @@ export async function portOf(kind: Kind, wish: PortWish = {}): Promise<PortUnder
     },
     certificates,
     webSocket: isWebSocket
-      ? { path: '/mqtt', subProtocols: ['mqtt', 'mqttv3.1'], messageBytesMax: MESSAGE_BYTES_MAX }
+      ? { path: wish.path ?? '/mqtt', subProtocols: ['mqtt', 'mqttv3.1'], messageBytesMax: MESSAGE_BYTES_MAX }
       : null,
     arrivalMs: wish.arrivalMs ?? 10_000,
     limits:

@@ -137,7 +137,6 @@ describe('what is refused has its answer, and costs its connection', () => {
       '400 Bad Request',
       'MQTT-6.0.0-3',
     ],
-    ['another path', upgrade({}, '/other'), '404 Not Found', 'the path is /mqtt, not "/other"'],
     [
       'MQTT itself',
       '\x10\x0c\x00\x04MQTT\x04\x02\x00\x3c\x00\x00',
@@ -184,17 +183,21 @@ describe('what is refused has its answer, and costs its connection', () => {
     expect(port.heard).toEqual([]);
   });
 
-  test('a path with a query is the path', async () => {
-    const port = await openPort(WS);
+  test('a listener with a path of its own accepts only that one, with any query', async () => {
+    const port = await openPort(WS, { path: '/plant' });
+    expect(await answerTo(await port.carrier(), upgrade())).toMatch(
+      /^HTTP\/1\.1 404 [^]*is \/plant, not "\/mqtt"/,
+    );
+    expect(warnings(port)).toEqual([expect.stringMatching(/^LS_WEBSOCKET /)]);
     const accepted = port.next();
-    await port.webSocket({ path: '/mqtt?token=1' });
+    await port.webSocket({ path: '/plant?token=1' });
     await accepted;
   });
 });
 
 test.each([
   ['headers without end', 'GET /mqtt HTTP/1.1\r\nX: ', '431'],
-  ['another path', upgrade({}, '/other'), '404'],
+  ['another sub-protocol', upgrade({ 'Sec-WebSocket-Protocol': 'chat' }), '400'],
   ['a long body', `POST / HTTP/1.1\r\nHost: localhost\r\nContent-Length: ${LONG}\r\n\r\n`, '426'],
   ['no HTTP', 'never heard of it\r\n', '400'],
 ])('the answer to %s comes whole, however much the client sends meanwhile', async (_, request, status) => {
@@ -205,6 +208,13 @@ test.each([
   socket.write(request, 'latin1');
   expect(await answerTo(socket, 'y'.repeat(LONG))).toMatch(new RegExp(`^HTTP/1\\.1 ${status} [^]*\n$`));
   expect(failure).toBe(null);
+});
+
+test.each(['/', '/ws', '/mqtt/?token=1'])('a listener with the default path accepts %s', async (path) => {
+  const port = await openPort(WS);
+  const accepted = port.next();
+  await port.webSocket({ path });
+  await accepted;
 });
 
 test('a request that never ends is cut off by its time, however it trickles', async () => {

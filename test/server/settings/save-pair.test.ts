@@ -120,6 +120,31 @@ test('two people save at once: the second is refused with the values of the firs
   expect(await pair.text('primary')).toMatch('level: info');
 });
 
+test('neither a draft nor a conflict shows a value that can only be changed in the file', async () => {
+  const pair = await newPair();
+  const forwards = 'forwards: { rest: { from: a/#, to: "http://127.0.0.1:9/s3cret" } }';
+  const text = (await pair.text('primary'))
+    .replace('forwards: {}', forwards)
+    .replace(/^(registry:\n[^]*? url:).*/m, '$1 postgres://ann:s3cret@127.0.0.1/site');
+  expect(text.match(/s3cret/g)).toHaveLength(2);
+  await writeFile(pair.path('primary'), text);
+  const changes = [change('forwards.rest.to', 'x'), change('registry.url', 'x')];
+  expect(JSON.stringify({ ...(await pair.sides.primary.draft(changes)), bytes: null })).not.toContain(
+    's3cret',
+  );
+  // Release 0.3.0 returns such values.
+  const { primary } = pair.sides;
+  const former = [{ key: 'forwards.rest.to', value: 's3cret' }];
+  const draft: ProfileSide['draft'] = async (some) => ({ ...(await primary.draft(some)), former });
+  pair.sides.primary = Object.assign(pair.file('primary'), { draft });
+  const outcome = await pair.save(changes, { hashes: { primary: 'old', secondary: 'old' } });
+  expect(outcome).toMatchObject({
+    kind: 'refused',
+    why: expect.stringContaining('only be changed in the file') as unknown,
+  });
+  expect(JSON.stringify(outcome)).not.toContain('s3cret');
+});
+
 test('a server changes its file in a thread, which also says why it did not', async () => {
   const pair = await newPair();
   const script = built('profile-main');

@@ -8,6 +8,7 @@ import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { WebSocketServer, type WebSocket } from 'ws';
 import { awaitEnd } from '../farewell.ts';
+import { acceptsAnyPath } from '../options.ts';
 import { beginsWithProxyHeader } from '../proxy/proxy-header.ts';
 
 /** The HTTP parser refuses longer headers (431). */
@@ -75,7 +76,7 @@ export class WebSocketGate {
     const events = this.#pending.get(duplex);
     const [path] = (request.url ?? '').split('?');
     const offered = (request.headers['sec-websocket-protocol'] ?? '').split(',').map((word) => word.trim());
-    if (path !== this.#path)
+    if (path !== this.#path && !acceptsAnyPath(this.#path))
       return this.#refuse(socket, '404 Not Found', `the path is ${this.#path}, not ${this.#shown(path)}`);
     if (!this.#subProtocols.some((name) => offered.includes(name)))
       return this.#refuse(

@@ -1,0 +1,163 @@
+/** Finds the settings of a forward that a server accepts, but that may not mean what was typed. */
+import { filterWarning, placeholderIn, textSize } from '../../base/index.ts';
+import {
+  addressFault,
+  kindOf,
+  mayHavePassword,
+  partsOf,
+  shownAddress,
+  urlIn,
+  WITHOUT_PASSWORD,
+} from './address.ts';
+import { isOld, type ForwardFault } from './check.ts';
+import type { Forward, Forwards } from './forward-options.ts';
+
+/** PostgreSQL cuts longer names. */
+const NAME_BYTES_MAX = 63;
+/** Mosquitto's default for `max_inflight_messages`. */
+const QOS_2_IN_FLIGHT_MAX = 20;
+
+/** `isSet`: returns true if the profile contains the key. */
+export const forwardWarnings = (
+  forwards: Forwards,
+  isSet: (path: readonly string[]) => boolean,
+): ForwardFault[] =>
+  Object.entries(forwards).flatMap(([name, forward]) =>
+    [
+      ...addressWarnings(forward),
+      ...filterWarnings(['from'], forward.from),
+      ...filterWarnings(['back', 'from'], forward.back.from),
+      ...textWarnings(forward),
+      ...columnWarnings(forward),
+      ...userWarnings(forward),
+      ...(isSet(['forwards', name, 'inFlightMax']) ? windowWarnings(forward) : []),
+    ].map((warning) => ({ ...warning, path: ['forwards', name, ...warning.path] })),
+  );
+
+const filterWarnings = (path: readonly string[], filters: readonly string[]): ForwardFault[] =>
+  filters.flatMap((found) => {
+    const wanted = filterWarning(found);
+    return wanted === null ? [] : [{ path, found, wanted }];
+  });
+
+const addressWarnings = (forward: Forward): ForwardFault[] =>
+  forward.to
+    .filter((address) => addressFault(address) === null)
+    .flatMap((address) => {
+      // The other warnings would show parts of the password.
+      const all = mayHavePassword(address)
+        ? [`${WITHOUT_PASSWORD}. If the @ is part of the path, write %40`]
+        : [
+            hostWanted(address),
+            restWanted(address),
+            ...(kindOf(address) === 'sql' ? databaseWanted(new URL(address), forward) : []),
+          ];
+      return all.flatMap((wanted) =>
+        wanted === null ? [] : [{ path: ['to'], found: shownAddress(address), wanted }],
+      );
+    });
+
+function hostWanted(address: string): string | null {
+  const { host } = partsOf(address);
+  const { hostname } = new URL(address);
+  // IPv6 has several forms for one address, and PostgreSQL takes the directory of its socket as a host.
+  if (host.startsWith('[') || (kindOf(address) === 'sql' && /^%2f/i.test(host))) return null;
+  // `URL` reads numbers as an IPv4 address only for HTTP. For the others, the system's resolver does the same.
+  const read = urlIn(`http://${host}`)?.hostname;
+  if (read === undefined || host.includes('\\') || !/^[\w.-]+$/.test(read))
+    return 'one host name or IP address, with a colon before the port';
+  if (/^[\d.]+$/.test(read) && read !== host)
+    return `an IP address with four decimal numbers and no leading zeros. This one is read as ${read}`;
+  return hostname.toLowerCase() === read ? null : `the name in the form that DNS uses: ${read}`;
+}
+
+function restWanted(address: string): string | null {
+  const { login, rest } = partsOf(address);
+  if (placeholderIn(`${login ?? ''}${rest}`) !== null)
+    return 'an address without fields or variables, because they are not replaced here';
+  if (rest.includes('#'))
+    return 'an address without #, because what follows it is not sent. Write %23 for # itself';
+  return /[\s\\]/.test(rest.trimEnd())
+    ? 'an address without spaces, line ends and backslashes. Write %20 for a space'
+    : null;
+}
+
+/** Source: the library pg-connection-string; PostgreSQL's manual, "SSL Support". */
+function databaseWanted(
+  { searchParams, pathname }: URL,
+  { caFile, certificateFile }: Forward,
+): (string | null)[] {
+  const last = (name: string): string => searchParams.getAll(name).at(-1) ?? '';
+  const mode = last('sslmode');
+  const isLikePsql = last('uselibpqcompat') === 'true';
+  const ignored = ['schema', 'currentSchema', 'search_path'].find((name) => searchParams.has(name));
+  return [
+    ['', 'disable', 'verify-full', 'no-verify'].includes(mode) || isLikePsql
+      ? null
+      : `sslmode=verify-full or sslmode=disable. Unlike in psql, ${['allow', 'prefer', 'require', 'verify-ca'].includes(mode) ? `sslmode=${mode}` : 'this mode'} always uses TLS, and verifies the certificate and its name`,
+    mode === '' && !['', '0', '1', 'true', 'no-verify'].includes(last('ssl'))
+      ? 'sslmode=verify-full or sslmode=disable, because this value of ssl turns TLS on'
+      : null,
+    mode === 'disable' && caFile + certificateFile !== ''
+      ? 'no sslmode=disable, because the connection is then not encrypted, despite the certificates'
+      : null,
+    ignored === undefined
+      ? null
+      : `no parameter ${ignored}, because it has no effect. Write the schema to sql.table, for example history.readings`,
+    /.\/./.test(pathname)
+      ? 'only the name of the database after the host. Write the schema and the table to sql.table'
+      : null,
+  ];
+}
+
+function textWarnings({ topic, user, back, mqtt, sql }: Forward): ForwardFault[] {
+  const templates = { topic, 'back.topic': back.topic };
+  const texts = { user, 'mqtt.clientId': mqtt.clientId, 'mqtt.status': mqtt.status, 'sql.table': sql.table };
+  return Object.entries({ ...templates, ...texts }).flatMap(([key, text]): ForwardFault[] => {
+    const path = key.split('.');
+    const isTemplate = key in templates;
+    const found = placeholderIn(isTemplate ? text.replaceAll(/(?<![${])\{\{.*?\}\}/g, '') : text);
+    if (found !== null) {
+      const wanted = isTemplate
+        ? 'a field in two braces without $, for example {{topic}}. Anything else is sent as it is'
+        : 'no field or variable, because they are not replaced here';
+      return [{ path, found, wanted }];
+    }
+    return /\p{Cc}/u.test(text)
+      ? [{ path, wanted: 'text without line ends and control characters, which other systems may refuse' }]
+      : [];
+  });
+}
+
+const columnWarnings = ({ sql }: Forward): ForwardFault[] =>
+  Object.keys(sql.columns)
+    .filter((column) => textSize(column) > NAME_BYTES_MAX)
+    .map((column) => ({
+      path: ['sql', 'columns', column],
+      found: column,
+      wanted: `a name of up to ${NAME_BYTES_MAX} characters, because PostgreSQL cuts longer ones`,
+    }));
+
+function userWarnings({ to, user, passwordFile }: Forward): ForwardFault[] {
+  const [first = ''] = to;
+  if (user === '') return [];
+  if (kindOf(first) === 'http' && passwordFile === '')
+    return [
+      { path: ['user'], wanted: 'passwordFile too, because without it no Authorization header is sent' },
+    ];
+  const isOverridden = (address: string): boolean =>
+    ![null, '', user, user.replaceAll('@', '%40')].includes(partsOf(address).login);
+  return kindOf(first) === 'sql' && to.every(isOverridden)
+    ? [{ path: ['user'], wanted: 'no such key, because the user in `to` takes precedence' }]
+    : [];
+}
+
+const windowWarnings = ({ inFlightMax, mqtt }: Forward): ForwardFault[] =>
+  isOld(mqtt) && mqtt.qos === '2' && inFlightMax > QOS_2_IN_FLIGHT_MAX
+    ? [
+        {
+          path: ['inFlightMax'],
+          wanted: `at most ${QOS_2_IN_FLIGHT_MAX}, which is used instead. With MQTT 3.1.1, Mosquitto silently drops QoS 2 messages above its max_inflight_messages`,
+        },
+      ]
+    : [];
