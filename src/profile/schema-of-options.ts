@@ -65,8 +65,17 @@ function leafSchema(option: AnyOption): z.ZodMiniType {
   }
 }
 
+/** The checks between keys need the schemas of sections again. */
+const schemas = new WeakMap<OptionTree, z.ZodMiniType>();
+
+export function schemaOf(tree: OptionTree): z.ZodMiniType {
+  const schema = schemas.get(tree) ?? newSchema(tree);
+  schemas.set(tree, schema);
+  return schema;
+}
+
 /** A section that is missing or empty (`timing:` with nothing below it) has its defaults. */
-export const schemaOf = (tree: OptionTree): z.ZodMiniType =>
+const newSchema = (tree: OptionTree): z.ZodMiniType =>
   preprocess(
     (value) => value ?? {},
     z.strictObject(

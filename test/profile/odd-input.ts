@@ -176,7 +176,6 @@ export const oddQueue = fc.tuple(
   keys({ whenFull: fc.constant('dropOldest') }, { from: filters }),
 );
 
-/** Only topics that a client may publish to. */
 export const oddMessage = fc.record({
   topic: fc.constantFrom(
     'plant/a/value',

@@ -123,6 +123,7 @@ test.each([
   [to('password=s3cret host=b'), /not a connection string/],
   [to('jdbc:postgresql://b:5432/site?password=s3cret'), /found "jdbc:postgresql:\/\/b:5432", .*remove jdbc:/],
   [to('constructor://b'), /starts with mqtt:\/\/, mqtts/],
+  [to('http://b', 'topic: "a\\ud800"'), /x\.topic: .*whole characters/],
   [broker('user: "a\\0"'), /x\.user: .*text that MQTT can carry/],
   [broker(`mqtt: { clientId: ${'ü'.repeat(32_768)} }`), /clientId: .*up to 65,535 bytes/],
   [`queues: { q: { from: ${'a'.repeat(65_536)} } }`, /q\.from: .*expected topic filters/],

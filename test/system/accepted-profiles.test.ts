@@ -23,6 +23,7 @@ import type { PairUnderTest } from './pair.ts';
 import { freshPair } from './traffic.ts';
 
 const SERVERS = ['primary', 'secondary'] as const;
+const PAGES = ['/status', '/pair', '/metrics', '/events', '/forwards', '/declared-queues', '/profile'];
 /** A profile may have 1 MiB. */
 const SECTION_SIZE_MAX = 400_000;
 
@@ -50,10 +51,11 @@ async function answersOf(pair: PairUnderTest, names: readonly string[]): Promise
   const changes = names.map((name) => ({ on: 'primary' as const, key: `forwards.${name}.to`, value: 'x' }));
   for (const server of SERVERS) {
     const client = pair.client(server);
-    const pages = ['/status', '/pair', '/events', '/forwards', '/declared-queues', '/profile'] as const;
-    for (const page of pages) answers.push(await client.get(page, undefined, { timeoutMs: 60_000 }));
+    for (const path of PAGES)
+      answers.push(await client.pass({ method: 'GET', path, query: {}, isText: true }, null));
     answers.push(await client.post('/profile-part', { step: 'draft', hash: '', changes }));
     answers.push(await client.post('/profile', { changes, hashes: {} }));
+    answers.push(await client.post('/doctor', { isQuick: true }));
     const tries = names.map((name) => client.post('/forwards', { type: 'try', name }));
     answers.push(await Promise.all(tries));
   }
@@ -100,7 +102,7 @@ for (const { count, tags } of forms(1, 12))
           ...sample(oddMessage, 30),
           { topic: 'plant/a/value', payload: '1' },
         ])
-          await publisher.publishAsync(topic, payload, { qos: 1, retain: true });
+          await publisher.publishAsync(topic, payload, { qos: 1, retain: true }).catch(() => 'refused');
         await pair.until('the messages of the plain forwards', async () => {
           const found = await pair.client(active).get('/forwards');
           const done = found.forwards.filter(
@@ -110,7 +112,10 @@ for (const { count, tags } of forms(1, 12))
         });
         return answersOf(pair, Object.keys(forwards));
       };
-      const answers = await Promise.race([work(), ended.then(() => expect.fail(pair.transcript()))]);
+      const answers = await Promise.race([
+        work(),
+        ended.then(() => expect.fail(pair.transcript().replaceAll(/^.*LS_PROFILE_.*\n/gm, ''))),
+      ]);
 
       expect(JSON.stringify(answers) + pair.transcript()).not.toContain(TOKEN);
       expect(Math.min(taken.mqtt, taken.http)).toBeGreaterThan(0);

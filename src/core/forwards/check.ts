@@ -104,6 +104,9 @@ function sourceFaults({ from, back, topic }: Forward): ForwardFault[] {
         isWarning: true,
       })),
     ...(strange === null ? [] : [{ path: ['topic'], found: strange, wanted: FIELDS }]),
+    ...(/\p{Cs}/u.test(topic)
+      ? [{ path: ['topic'], wanted: 'whole characters, without half a surrogate pair' }]
+      : []),
   ];
 }
 

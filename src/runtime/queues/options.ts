@@ -48,12 +48,15 @@ export const queuesOption = named(
 
 export type Queues = ValuesOf<typeof queuesOption>;
 
+/** Returns the text as the journal stores it. Otherwise a byte that is not UTF-8 would make a queue look changed for ever. */
+const asStored = (text: string): string => Buffer.from(text).toString();
+
 export const queuesFrom = (queues: Queues): readonly DeclaredQueue[] =>
   Object.entries(queues).map(([name, { from, messagesMax, sizeMax, whenFull, failuresMax }]) => ({
-    name,
+    name: asStored(name),
     terms: {
       readers: 'clients',
-      filters: from,
+      filters: from.map(asStored),
       // A message with QoS 2 would belong to the first client that gets it, even if that client never comes back.
       qos: 1,
       bounds: { messages: messagesMax, bytes: sizeMax, whenFull },

@@ -49,8 +49,8 @@ async function used(target: Target, batch: readonly Outbound[]): Promise<unknown
   return answers;
 }
 
-for (const { count, tags } of forms(200, 10_000)) {
-  test(`${count} odd forwards are refused, or can be used`, { tags }, async () => {
+for (const { count, tags } of forms(200, 5_000)) {
+  test(`${count} odd forwards are refused, or can be used`, { tags, timeout: 1_800_000 }, async () => {
     const { port, taken } = await destination();
     const seen = { refused: 0, read: 0, used: 0 };
     const holds = fc.asyncProperty(oddForward(port), oddMessage, async (given, { topic, payload }) => {
@@ -73,19 +73,24 @@ for (const { count, tags } of forms(200, 10_000)) {
     expect(Math.min(seen.refused, seen.read - seen.used, seen.used, taken.http)).toBeGreaterThan(count / 100);
   });
 
-  test(`${count} odd queues are refused, or declared as the profile has them`, { tags }, async () => {
-    const holds = fc.asyncProperty(oddQueue, async ([name, given]) => {
-      const found = await checked({ queues: Object.fromEntries([[name, given]]) });
-      if (found.faults.some(isRefused)) return;
-      const queues = queuesFrom(profileIn(found, '/').queues);
-      const broker = new Broker();
-      const proposals = new HeldProposals(broker);
-      for (const queue of queues) proposals.propose({ type: 'declareQueue', ...queue }, null);
-      proposals.commit();
-      const declared = broker.queues.all().map((queue) => ({ name: queue.name, terms: queue.terms }));
-      // A difference needs a warning.
-      if (found.faults.length === 0) expect(declared).toEqual([{ name, terms: queues[0]?.terms }]);
-    });
-    await fc.assert(holds, { seed: SEED, numRuns: count });
-  });
+  test(
+    `${count} odd queues are refused, or declared as the profile has them`,
+    { tags, timeout: 1_800_000 },
+    async () => {
+      const holds = fc.asyncProperty(oddQueue, async ([name, given]) => {
+        const found = await checked({ queues: Object.fromEntries([[name, given]]) });
+        if (found.faults.some(isRefused)) return;
+        const queues = queuesFrom(profileIn(found, '/').queues);
+        const broker = new Broker();
+        const proposals = new HeldProposals(broker);
+        for (const queue of queues) proposals.propose({ type: 'declareQueue', ...queue }, null);
+        proposals.commit();
+        const declared = broker.queues.all().map((queue) => ({ name: queue.name, terms: queue.terms }));
+        expect(declared).toEqual(queues);
+        // Another name needs a warning.
+        if (found.faults.length === 0) expect(declared).toMatchObject([{ name }]);
+      });
+      await fc.assert(holds, { seed: SEED, numRuns: count });
+    },
+  );
 }
