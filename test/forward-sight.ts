@@ -1,5 +1,6 @@
 /** A healthy forward and a healthy queue, for tests of what operators see. */
-import type { QueueBrief } from '../src/admin/index.ts';
+import { NO_DROPS, type Drops } from '../src/core/broker/index.ts';
+import type { DropReport, QueueReport } from '../src/core/verdict/index.ts';
 import type { ForwardSight } from '../src/runtime/forwards/index.ts';
 
 export const CONNECTED: ForwardSight = {
@@ -7,6 +8,8 @@ export const CONNECTED: ForwardSight = {
   state: 'runs',
   since: new Date(2026, 11, 18, 2, 10).getTime(),
   to: 'mqtts://a.example.com',
+  isConnected: true,
+  isCollecting: true,
   why: '',
   todo: '',
   waiting: 0,
@@ -20,7 +23,13 @@ export const CONNECTED: ForwardSight = {
   unreachable: null,
 };
 
-export const ORDERS: QueueBrief = {
+export const dropped = (drops: Partial<Drops>, at: number | null): DropReport => ({
+  ...NO_DROPS,
+  ...drops,
+  at,
+});
+
+export const ORDERS: QueueReport = {
   ...{ name: 'orders', state: 'ready', messages: 0, bytes: 0, fill: 0 },
   ...{ oldestAt: null, readers: 0, deadLetters: 0 },
 };

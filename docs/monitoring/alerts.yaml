@@ -42,7 +42,24 @@ groups:
         for: 10m
         labels: { severity: ticket }
         annotations:
-          summary: '{{ $labels.pair }}: forward {{ $labels.forward }} is not connected. Its messages are kept'
+          summary: '{{ $labels.pair }}: forward {{ $labels.forward }} is not sending. On either machine: lockstep forward list'
+      - alert: LockstepForwardDrops
+        expr: increase(lockstep_forward_drops_total{reason!~"age|expired"}[10m]) > 0
+        labels: { severity: ticket }
+        annotations:
+          summary: '{{ $labels.pair }}: forward {{ $labels.forward }} has dropped messages ({{ $labels.reason }})'
+      - alert: LockstepCollectsNothing
+        expr: lockstep_queue_collecting == 0 or lockstep_forward_collecting == 0
+        for: 1m
+        labels: { severity: page }
+        annotations:
+          summary: '{{ $labels.pair }}: {{ $labels.queue }}{{ $labels.forward }} collects no messages. On either machine: lockstep'
+      - alert: LockstepQueueFull
+        expr: lockstep_queue_fill_ratio >= 0.95
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: '{{ $labels.pair }}: queue {{ $labels.queue }} is full'
       - alert: LockstepForwardFills
         expr: lockstep_forward_room_seconds < 8 * 3600 and lockstep_forward_connected == 0
         for: 10m

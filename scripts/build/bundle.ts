@@ -43,6 +43,7 @@ export async function bundle(processes: readonly string[]): Promise<Output[]> {
   const web = {
     ...COMMON,
     minify: true,
+    plugins: [directImports],
     jsx: 'automatic',
     jsxImportSource: 'preact',
     outdir: 'dist/web',

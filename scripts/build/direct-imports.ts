@@ -37,8 +37,8 @@ function originOf({ file, name }: Origin): Origin {
 export const directImports: Plugin = {
   name: 'direct-imports',
   setup: (bundler) =>
-    bundler.onLoad({ filter: /\.ts$/ }, ({ path }) => ({
-      loader: 'ts',
+    bundler.onLoad({ filter: /\.tsx?$/ }, ({ path }) => ({
+      loader: path.endsWith('x') ? 'tsx' : 'ts',
       contents: readFileSync(path, 'utf8').replace(IMPORT, (_, list: string, from: string) =>
         valuesIn(list)
           .map(({ name, alias }) => {

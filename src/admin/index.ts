@@ -35,5 +35,5 @@ export { repositoryBrief } from './repositories.ts';
 export { ROLE_MEANINGS, ROLES, type Role, type Who } from './roles.ts';
 export { openOrderPort, reply, takesGzip, type OrderPort } from './order-port.ts';
 export { openAdmin, type AdminOptions } from './server.ts';
-export { isServing, FULL_FROM, type QueueBrief, type ServerStatus } from './status.ts';
+export { isServing, type ServerStatus } from './status.ts';
 export { lookToken } from './token.ts';

@@ -3,9 +3,10 @@
  * dashboard and the alerts are made from it. Labels never contain a client, a topic or a user, so that their number
  * does not grow with the plant.
  */
+import { DROP_REASONS } from '../core/broker/index.ts';
 import { serves } from '../core/pair/index.ts';
-import type { QueueBrief, ServerStatus } from './status.ts';
-import { verdict } from '../core/verdict/index.ts';
+import type { ServerStatus } from './status.ts';
+import { collectsNothing, verdict, type DropReport } from '../core/verdict/index.ts';
 
 /** Counts what clients have done since this process started, and what is stored for them now. */
 export type Counts = Readonly<{
@@ -69,22 +70,26 @@ const ofProcess = (name: string, type: Metric['type'], meaning: string, of: Metr
 const ageOf = (messages: number, oldestAt: number | null, now: number): number | null =>
   messages === 0 ? 0 : oldestAt === null ? null : Math.max(0, Math.round((now - oldestAt) / 1_000));
 
-/** Returns a sample for each row that has a value, with its name as `label`. Only the active server has them. */
+/**
+ * Returns a sample for each row that has a value, with its name as `label`, or one for each reason of its drops. Only
+ * the active server has them.
+ */
 const eachOf =
   <Row extends Readonly<{ name: string }>>(
     label: string,
     rowsOf: (status: ServerStatus) => readonly Row[] | undefined,
   ) =>
-  (value: (row: Row, now: number) => number | null): Metric['of'] =>
+  (value: (row: Row, now: number) => number | DropReport | null): Metric['of'] =>
   ({ status, now }) =>
     (serves(status.state) ? (rowsOf(status) ?? []) : []).flatMap((row): Sample[] => {
-      const found = value(row, now);
-      return found === null ? [] : [[{ [label]: row.name }, found]];
+      const [found, labels] = [value(row, now), { [label]: row.name }];
+      if (typeof found === 'number') return [[labels, found]];
+      return found === null ? [] : DROP_REASONS.map((reason) => [{ ...labels, reason }, found[reason]]);
     });
 
 /** Metrics of each queue that clients share. */
 function queueMetrics(): readonly Metric[] {
-  const each = eachOf<QueueBrief>('queue', ({ queues }) => queues);
+  const each = eachOf('queue', ({ queues }) => queues);
   return [
     gauge(
       'queue_messages',
@@ -116,6 +121,21 @@ function queueMetrics(): readonly Metric[] {
       'Dead letters of the queue.',
       each(({ deadLetters }) => deadLetters),
     ),
+    gauge(
+      'queue_collecting',
+      '1: the queue is declared and gets its messages.',
+      each(({ state }) => Number(state !== 'waits')),
+    ),
+    counter(
+      'queue_drops',
+      'Messages dropped since the queue was created, by reason.',
+      each(({ drops }) => drops ?? null),
+    ),
+    counter(
+      'queue_dead_letter_drops',
+      'Dead letters of the queue that were dropped, by reason.',
+      each(({ deadLetterDrops }) => deadLetterDrops ?? null),
+    ),
   ];
 }
 
@@ -125,7 +145,7 @@ function forwardMetrics(): readonly Metric[] {
   return [
     gauge(
       'forward_connected',
-      '1: the forward is connected to the other system.',
+      '1: the forward is connected, and its messages are leaving or none are queued.',
       each(({ state }) => Number(state === 'runs')),
     ),
     gauge(
@@ -160,8 +180,23 @@ function forwardMetrics(): readonly Metric[] {
     ),
     counter(
       'forward_dropped',
-      'Messages of the forward that were dropped because its queue had reached a limit.',
+      'Messages of the forward that were dropped for any reason since this server became active.',
       each(({ dropped }) => dropped),
+    ),
+    gauge(
+      'forward_collecting',
+      '1: the queue of the forward is declared and gets its messages.',
+      each((forward) => Number(!collectsNothing(forward))),
+    ),
+    counter(
+      'forward_drops',
+      'Messages dropped since the forward was created, by reason.',
+      each(({ drops }) => drops ?? null),
+    ),
+    counter(
+      'forward_dead_letter_drops',
+      'Messages that were set aside and then dropped, by reason.',
+      each(({ deadLetterDrops }) => deadLetterDrops ?? null),
     ),
   ];
 }
@@ -222,7 +257,7 @@ export const METRICS: readonly Metric[] = [
   counter('client_connects', 'Accepted client connections.', ({ counts }) => counts.connects),
   counter(
     'dropped',
-    'Messages dropped because a queue was full or they had expired.',
+    'Messages dropped because a queue was full or they had expired. Does not include the queues of forwards.',
     ({ counts }) => counts.droppedMessages,
   ),
   ...queueMetrics(),

@@ -1,24 +1,8 @@
 /** Defines the status that a server reports. */
 import { serves } from '../core/pair/index.ts';
-import type { Standing } from '../core/verdict/index.ts';
-import type { ForwardSight } from '../runtime/forwards/index.ts';
+import type { ForwardReport, QueueReport, Standing } from '../core/verdict/index.ts';
 import type { AddressStanding, HeldService } from '../runtime/services/index.ts';
 import type { RepositoryBrief } from './repositories.ts';
-
-/** A queue counts as full at this `fill` or above, because the next message may not fit. */
-export const FULL_FROM = 0.95;
-
-/** A queue that clients share. `fill`: from 0 to 1. */
-export type QueueBrief = Readonly<{
-  name: string;
-  state: 'ready' | 'waits' | 'leftOver';
-  messages: number;
-  bytes: number;
-  fill: number;
-  oldestAt: number | null;
-  readers: number;
-  deadLetters: number;
-}>;
 
 export type ServerStatus = Standing &
   Readonly<{
@@ -50,8 +34,10 @@ export type ServerStatus = Standing &
     services?: readonly HeldService[];
     addresses?: readonly AddressStanding[];
     /** Absent if there are none. */
-    forwards?: readonly ForwardSight[];
-    queues?: readonly QueueBrief[];
+    forwards?: readonly ForwardReport[];
+    queues?: readonly QueueReport[];
+    /** The time (ms) by which forwards and queues are dated. Absent without them, and in older releases. */
+    pairTime?: number;
     /** Absent if the profile has none. */
     repositories?: readonly RepositoryBrief[];
   }>;

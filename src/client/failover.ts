@@ -44,6 +44,7 @@ const TEMPORARY: readonly number[] = [
 const REMEDIES: Readonly<Record<number, string>> = {
   [REASON.badUserNameOrPassword]: '. Check --user and the password',
   [REASON.notAuthorized]: '. Check --user, and `lockstep rule list`',
+  [REASON.topicNameInvalid]: '. Check the topic; `lockstep queue list` shows all queues',
   [REASON.administrativeAction]: '. `lockstep log --orders` shows what an operator has done',
   [REASON.sessionTakenOver]: '. Give each client its own --client-id',
 };

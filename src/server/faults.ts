@@ -52,6 +52,11 @@ export const queueOrderFaults = {
     `the queue ${name} is in the profile. Remove it there on both servers and restart them, then run this command again`,
 } as const;
 
+export const dropFaults = {
+  LS_QUEUE_DROPPED: (queue: string, messages: string, why: string, todo: string) =>
+    `queue ${JSON.stringify(queue)} dropped ${messages} (${why}). ${todo}`,
+} as const;
+
 export const triggerOrderFaults = {
   LS_TRIGGER_UNKNOWN: (name: string) =>
     `the profile of this server has no trigger ${name}; \`lockstep trigger list\` shows all triggers`,

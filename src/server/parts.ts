@@ -17,6 +17,7 @@ import type { ServerServices } from './services/services.ts';
 import type { Chronicle } from './watch/chronicle.ts';
 import type { OwnStanding } from './watch/own-standing.ts';
 import type { PairEvents } from './watch/pair-events.ts';
+import type { DropWatch } from './watch/drop-watch.ts';
 import type { QueueWatch } from './watch/queue-watch.ts';
 import type { TakeoverWatch } from './watch/takeover-watch.ts';
 import type { Trends } from './watch/trends.ts';
@@ -39,6 +40,7 @@ export type ServerParts = Pick<
     changes: NoteChanges;
     chronicle: Chronicle;
     queues: Pick<QueueWatch, 'longest'>;
+    dropWatch: Pick<DropWatch, 'dropped' | 'flush'>;
     services: ServerServices;
     forwards: ForwardDesk;
     repositories: Repositories;

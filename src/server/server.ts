@@ -40,6 +40,7 @@ import { OwnStanding } from './watch/own-standing.ts';
 import { PairEvents } from './watch/pair-events.ts';
 import { peerReference } from './clients/peer-reference.ts';
 import { channelOf, portsOf, settingsOf } from './ports.ts';
+import { DropWatch } from './watch/drop-watch.ts';
 import { ForwardWatch } from './watch/forward-watch.ts';
 import { queuesOf } from './orders/declared-queues.ts';
 import { NamedQueueWatch } from './watch/named-queue-watch.ts';
@@ -228,9 +229,15 @@ class ServerProcess {
       clock,
     });
     this.#closeLater(() => queues.see(false));
-    const namedQueues = new NamedQueueWatch({ ...common, queues: () => queuesOf({ broker, profile }) });
+    const namedQueues = new NamedQueueWatch({
+      ...common,
+      queues: () => queuesOf({ broker, drops, declarations, profile }),
+    });
     this.#closeLater(() => namedQueues.see(false));
-    const forwardWatch = new ForwardWatch({ ...common, triggers: profile.triggers, forwards });
+    const declared = (): string[] => broker.queues.all().map(({ name }) => name);
+    const dropWatch = new DropWatch({ ...common, drops, queues: declared });
+    this.#closeLater(() => dropWatch.see(false));
+    const forwardWatch = new ForwardWatch({ ...common, triggers: profile.triggers, forwards, dropWatch });
     this.#closeLater(() => forwardWatch.see(false));
     this.#closeLater(askStandby({ ...common, forwards }));
     const triggers = openTriggers({ ...common, replication });
@@ -279,7 +286,7 @@ class ServerProcess {
     return {
       ...{ broker, replication, connections, declarations, drops, forwards, pair },
       ...{ profile, notes, changes, chronicle, services, queues, repositories, triggers, doctor },
-      ...{ takeovers, trends, batches, certificates, clock, log },
+      ...{ dropWatch, takeovers, trends, batches, certificates, clock, log },
       profileFile: new ProfileThread(this.#request.source),
       standing: new OwnStanding({
         ...{ profile, pair, replication, clock, log },
@@ -289,8 +296,7 @@ class ServerProcess {
           seeRole(repositories, pair);
           chronicle.see(standing);
           queues.see(pair.takesClients);
-          namedQueues.see(pair.takesClients);
-          forwardWatch.see(pair.takesClients);
+          for (const one of [namedQueues, dropWatch, forwardWatch]) one.see(pair.takesClients);
           takeovers.see(pair, clock.wall());
           watch.stepped(standing);
           passes.prepare(pair.takesClients);

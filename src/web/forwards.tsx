@@ -1,13 +1,12 @@
 /** The forwards of the pair, for the Now page. */
 import type { JSX } from 'preact';
+import { forwardNotes, forwardStateText } from '../core/verdict/index.ts';
 import { activeIn } from './active.ts';
 import { Is, Sheet, Table, type Column } from './parts/index.ts';
 import { isOld, otherOf, type Sight, type Status } from './state.ts';
-import { countText, dateText, spanText } from './words.ts';
+import { countText, spanText } from './words.ts';
 
-type Forward = NonNullable<Status['forwards']>[number];
-/** `blocked`: why the standby could not take it over; null if it can. */
-type Row = Omit<Forward, 'blocked'> & Readonly<{ blocked: string | null }>;
+type Row = NonNullable<Status['forwards']>[number];
 
 /** Null if there are none. */
 export function Forwards({ sight: found }: Readonly<{ sight: Sight }>): JSX.Element | null {
@@ -15,7 +14,7 @@ export function Forwards({ sight: found }: Readonly<{ sight: Sight }>): JSX.Elem
   const standby = otherOf(active);
   const rows = (found[active]?.forwards ?? []).map((forward): Row => ({
     ...forward,
-    blocked: found[standby]?.forwards?.find(({ name }) => name === forward.name)?.unreachable ?? null,
+    blocked: found[standby]?.forwards?.find(({ name }) => name === forward.name)?.unreachable ?? undefined,
   }));
   if (rows.length === 0) return null;
   return (
@@ -32,8 +31,12 @@ const columnsFor = (standby: string): readonly Column<Row>[] => [
     cell: (forward) => (
       <>
         <Is shape={SHAPES[forward.state]}>{stateText(forward)}</Is>
-        {forward.missing === undefined ? null : <p class="soft">{forward.missing}</p>}
-        {forward.blocked === null ? null : (
+        {forwardNotes(forward).map((note) => (
+          <p class="soft" key={note}>
+            {note}
+          </p>
+        ))}
+        {forward.blocked === undefined ? null : (
           <p class="soft">
             The {standby} could not take over: {forward.blocked}
           </p>
@@ -49,7 +52,7 @@ const columnsFor = (standby: string): readonly Column<Row>[] => [
   { name: 'queued', kind: 'n', cell: ({ waiting }) => countText(waiting) },
 ];
 
-const SHAPES: Readonly<Record<Forward['state'], 'on' | 'off' | 'wrong'>> = {
+const SHAPES: Readonly<Record<Row['state'], 'on' | 'off' | 'wrong'>> = {
   runs: 'on',
   waits: 'wrong',
   stopped: 'wrong',
@@ -58,17 +61,8 @@ const SHAPES: Readonly<Record<Forward['state'], 'on' | 'off' | 'wrong'>> = {
   'stands by': 'off',
 };
 
-function stateText({ state, since, why, todo }: Row): string {
-  switch (state) {
-    case 'runs':
-      return 'running';
-    case 'stands by':
-      return 'no server is active';
-    case 'paused':
-    case 'leftOver':
-      return why;
-    case 'waits':
-    case 'stopped':
-      return `${state === 'waits' ? 'not connected' : 'stopped'} since ${dateText(since)}: ${why}${todo === '' ? '' : `. ${todo}`}`;
-  }
+function stateText(row: Row): string {
+  if (row.state === 'stands by') return 'no server is active';
+  const state = forwardStateText(row, Date.now());
+  return row.todo === '' ? state : `${state}. ${row.todo}`;
 }

@@ -1,5 +1,6 @@
 /** The queues that clients share, for the Now page. */
 import type { JSX } from 'preact';
+import { notCollectedText, queueNotes } from '../core/verdict/index.ts';
 import { activeIn } from './active.ts';
 import { Sheet, Table, type Column } from './parts/index.ts';
 import { isOld, type Sight, type Status } from './state.ts';
@@ -20,7 +21,19 @@ export function NamedQueues({ sight: found }: Readonly<{ sight: Sight }>): JSX.E
 
 const COLUMNS: readonly Column<Row>[] = [
   { name: 'name', cell: ({ name }) => shortText(name) },
-  { name: 'state', cell: stateText },
+  {
+    name: 'state',
+    cell: (queue) => (
+      <>
+        {stateText(queue)}
+        {queueNotes(queue, queue.state !== 'waits').map((note) => (
+          <p class="soft" key={note}>
+            {note}
+          </p>
+        ))}
+      </>
+    ),
+  },
   { name: 'readers', kind: 'n', cell: ({ readers }) => countText(readers) },
   {
     name: 'dead letters',
@@ -30,8 +43,8 @@ const COLUMNS: readonly Column<Row>[] = [
   { name: 'queued', kind: 'n', cell: ({ messages }) => countText(messages) },
 ];
 
-function stateText({ state, fill, oldestAt }: Row): string {
-  if (state === 'waits') return 'not declared yet';
+function stateText({ state, fill, oldestAt, whyNot }: Row): string {
+  if (state === 'waits') return notCollectedText(whyNot);
   if (state === 'leftOver') return 'no longer in any profile';
   return oldestAt === null
     ? 'empty'

@@ -15,7 +15,7 @@ import {
 } from '../../src/admin/index.ts';
 import { projectDirectory } from '../../src/profile/index.ts';
 import { adminOptions, SECRET } from './admin-rig.ts';
-import { CONNECTED, ORDERS } from '../forward-sight.ts';
+import { CONNECTED, dropped, ORDERS } from '../forward-sight.ts';
 import { active, alone, look, passive } from '../core/verdict/standings.ts';
 
 const measured = (status: ServerStatus): Measured => ({
@@ -118,8 +118,20 @@ test('forwards have metrics on the active server', () => {
     'lockstep_forward_aside_messages{forward="cloud"} 0',
     'lockstep_forward_sent_total{forward="cloud"} 0',
     'lockstep_forward_dropped_total{forward="cloud"} 2',
+    'lockstep_forward_collecting{forward="cloud"} 1',
   ]);
   expect(metricsText(measured({ ...passive, forwards }))).not.toContain('lockstep_forward');
+});
+
+test('drops are counted by reason', () => {
+  const both = { drops: dropped({ expired: 2 }, 1), deadLetterDrops: dropped({ disk: 3 }, 1) };
+  const status = { ...active, forwards: [{ ...CONNECTED, ...both }], queues: [{ ...ORDERS, ...both }] };
+  expect(metricsText(measured(status)).match(/^.*reason=.* [1-9]$/gm)).toEqual([
+    'lockstep_queue_drops_total{queue="orders",reason="expired"} 2',
+    'lockstep_queue_dead_letter_drops_total{queue="orders",reason="disk"} 3',
+    'lockstep_forward_drops_total{forward="cloud",reason="expired"} 2',
+    'lockstep_forward_dead_letter_drops_total{forward="cloud",reason="disk"} 3',
+  ]);
 });
 
 test('queues have metrics on the active server', () => {
@@ -134,6 +146,7 @@ test('queues have metrics on the active server', () => {
     'lockstep_queue_fill_ratio{queue="orders"} 0.5',
     'lockstep_queue_readers{queue="orders"} 2',
     'lockstep_queue_dead_letters{queue="orders"} 1',
+    'lockstep_queue_collecting{queue="orders"} 1',
   ]);
   expect(metricsText(measured({ ...passive, queues }))).not.toContain('lockstep_queue_');
 });

@@ -3,12 +3,14 @@ import { h } from 'preact';
 import { renderToString } from 'preact-render-to-string';
 import { expect, test } from 'vitest';
 import { active, passive } from '../core/verdict/standings.ts';
-import { CONNECTED, ORDERS } from '../forward-sight.ts';
+import { CONNECTED, dropped, ORDERS } from '../forward-sight.ts';
 import { inBrowser } from './browser.ts';
 
 inBrowser();
 const { Forwards } = await import('../../src/web/forwards.tsx');
 const { NamedQueues } = await import('../../src/web/named-queues.tsx');
+
+const { PairVerdict } = await import('../../src/web/pages/now.tsx');
 
 const shown = (primary: object, secondary: object = {}, part = Forwards): string => {
   const sight = { primary: { ...active, ...primary }, secondary: { ...passive, ...secondary } };
@@ -21,6 +23,7 @@ test('a pair without forwards shows none, and others show what is wrong', () => 
     ...CONNECTED,
     name: 'office',
     state: 'waits',
+    isConnected: false,
     why: 'b is <silent>',
     waiting: 1_200,
     roomMs: 36e5,
@@ -29,6 +32,24 @@ test('a pair without forwards shows none, and others show what is wrong', () => 
   const text = shown({ forwards: [CONNECTED, away] }, { forwards: [blocked] });
   expect(text).toMatch(/cloud .*running .*The secondary could not take over: .*a refuses connections/);
   expect(text).toMatch(/office .*not connected since .*b is &lt;silent> .*1\u00a0h 0\u00a0min .*1,200/);
+});
+
+test('the banner and the tables show what was dropped, although the pair is protected', () => {
+  const drops = dropped({ expired: 2 }, 1.7e12);
+  const primary = { ...active, forwards: [{ ...CONNECTED, drops }], queues: [{ ...ORDERS, drops }] };
+  for (const part of [Forwards, NamedQueues])
+    expect(shown(primary, {}, part)).toContain('2 messages dropped (expired)');
+  const sight = {
+    primary,
+    secondary: passive,
+    at: 1.7e12,
+    verdict: { word: 'PROTECTED', todo: 'Nothing.', since: 0 },
+  };
+  Object.assign(globalThis, { document: { body: { dataset: {} } } });
+  expect(renderToString(h(PairVerdict, { sight: sight as never }))).toMatch(
+    // No other field is used.
+    /Forward cloud: .*Queue orders: .*Fix that, then check lockstep forward list and lockstep queue list/,
+  );
 });
 
 test('queues show how full they are, their readers and their dead letters', () => {

@@ -1,6 +1,7 @@
 /** Manages forwards, which send messages to other systems. Pauses and messages that were set aside survive a takeover. */
 import type { Command } from 'commander';
 import { dateText } from '../../base/index.ts';
+import { countOf } from '../../core/verdict/index.ts';
 import { byWhoServes, fromBoth, seenByWhoServes, tellRefusal } from '../access/access.ts';
 import { exitCode } from '../exit-codes.ts';
 import { CliFault, cliFaults } from '../faults.ts';
@@ -13,16 +14,18 @@ import {
   type TargetOptions,
 } from '../target.ts';
 import { asked } from '../terminal/asked.ts';
-import { clientWord } from '../terminal/client-word.ts';
+import { clientWord, seen } from '../terminal/client-word.ts';
 import { jsonText } from '../terminal/json-text.ts';
 import { sinceFrom } from '../terminal/since.ts';
-import { asideLine, countText, forwardLines, type ForwardRow } from './forward-lines.ts';
+import { asideLine, forwardLines, type ForwardRow } from './forward-lines.ts';
 
 type On = TargetOptions & Readonly<{ on: ServerName }>;
 type Json = On & Readonly<{ json: boolean }>;
 type Sure = On & Readonly<{ yes: boolean }>;
 
 const YES = ['--yes', 'do it without asking', false] as const;
+/** Timeout for a command that moves messages: a fixed part, and a part for each message. */
+const [MOVE_MS, MOVE_MS_EACH] = [120_000, 1] as const;
 
 export function addForward(program: Command): void {
   const group = program
@@ -41,7 +44,8 @@ export function addForward(program: Command): void {
     'connect from both servers, check the login and the permissions, and send nothing',
   ).action(async (name: string, { on, ...options }: On) => {
     const reports = await fromBoth(on, options, (client) => client.post('/forwards', { type: 'try', name }));
-    for (const [server, report] of Object.entries(reports)) console.log(`${server}: ${tryText(report)}`);
+    for (const [server, report] of Object.entries(reports))
+      for (const line of tryLines(report)) console.log(seen(`${server}: ${line}`));
     const isWell = Object.values(reports).every(
       (report) => report?.kind === 'done' && report.trouble === null,
     );
@@ -104,7 +108,7 @@ function addQueueCommands(group: Command): void {
         const many = Math.min(count ?? 0, waiting);
         const which =
           before === undefined
-            ? `the oldest ${many === 1 ? 'one' : countText(many)}`
+            ? `the oldest ${many === 1 ? 'one' : many.toLocaleString('en-US')}`
             : `those from before ${dateText(before)}`;
         await asked(
           `${name} has ${messagesText(waiting)} queued. This sets ${which} aside. \`lockstep forward aside ${name} --again\` sends them later.`,
@@ -112,7 +116,7 @@ function addQueueCommands(group: Command): void {
           { flag: '--yes', isSaid: yes },
         );
         const oldest = before === undefined ? { count: Math.floor(count ?? 0) } : { before };
-        await ordered(on, options, { type: 'skip', name, oldest }, 'set aside');
+        await ordered(on, options, { type: 'skip', name, oldest }, waiting);
       },
     );
   ownServer(group, 'aside <name>', 'list messages that the other system has refused, with the reasons')
@@ -132,33 +136,35 @@ function addQueueCommands(group: Command): void {
           ...options
         }: Json & Sure & Readonly<{ again: boolean; remove: boolean }>,
       ) => {
-        if (again) return ordered(on, options, { type: 'retry', name }, 'queued again');
         const { aside: count } = await rowOf(name, on, options);
+        if (again) return ordered(on, options, { type: 'retry', name }, count);
         if (count === 0 && !json) return console.log('nothing is set aside');
         if (remove) {
           await asked(`This removes ${messagesText(count)} set aside for ${name}.`, 'removing them', {
             flag: '--yes',
             isSaid: yes,
           });
-          return ordered(on, options, { type: 'remove', name }, 'removed');
+          return ordered(on, options, { type: 'remove', name }, count);
         }
         const { aside = [] } = await seenByWhoServes(await profileOf(on, options, 'look'), (client) =>
           client.get('/forwards', { aside: name }),
         );
         if (json) return console.log(jsonText(aside));
         for (const message of aside) console.log(asideLine(message));
-        if (count > aside.length) console.log(`These are the oldest of ${countText(count)}.`);
+        if (count > aside.length) console.log(`These are the oldest of ${count.toLocaleString('en-US')}.`);
       },
     );
-  ownServer(group, 'end <name>', 'remove the queue of a forward that is no longer in the profile')
+  ownServer(group, 'end <name>', 'remove all messages of a forward that is no longer in the profile')
     .option(...YES)
     .action(async (name: string, { on, yes, ...options }: Sure) => {
-      const { waiting } = await rowOf(name, on, options);
-      await asked(`This removes the queue of ${name} with ${messagesText(waiting)}.`, 'removing it', {
+      const { waiting, aside, drops } = await rowOf(name, on, options);
+      // Older releases keep them.
+      const more = aside === 0 || drops === undefined ? '' : `, and ${messagesText(aside)} set aside`;
+      await asked(`This removes the queue of ${name} with ${messagesText(waiting)}${more}.`, 'removing it', {
         flag: '--yes',
         isSaid: yes,
       });
-      await ordered(on, options, { type: 'end', name }, 'removed with the queue');
+      await ordered(on, options, { type: 'end', name }, waiting + aside);
     });
 }
 
@@ -172,26 +178,38 @@ async function rowOf(name: string, on: ServerName, options: TargetOptions): Prom
   throw new CliFault('LS_CLI_FORWARD', cliFaults.LS_CLI_FORWARD(clientWord(name)), exitCode('refused'));
 }
 
+const DONE = { skip: 'set aside', retry: 'queued again', remove: 'removed', end: 'removed with the queue' };
+
+/** `count`: the number of messages that the command may have to move. */
 async function ordered(
   on: ServerName,
   options: TargetOptions,
   order: BodyOf<'POST /forward-queue'>,
-  done: string,
+  count: number,
 ): Promise<void> {
   const report = await byWhoServes(await profileOf(on, options, 'look'), (client) =>
-    client.post('/forward-queue', order),
+    client.post('/forward-queue', order, { timeoutMs: MOVE_MS + count * MOVE_MS_EACH }),
   );
   if (report.kind !== 'done') return tellRefusal(report);
-  console.log(`${messagesText(report.messages)} ${report.messages === 1 ? 'was' : 'were'} ${done}`);
+  const { messages, aside = 0, isFull = false } = report;
+  const including = aside === 0 ? '' : `, including ${messagesText(aside)} set aside`;
+  console.log(`${messagesText(messages)} ${messages === 1 ? 'was' : 'were'} ${DONE[order.type]}${including}`);
+  if (!isFull) return;
+  console.error(
+    order.type === 'skip'
+      ? `There is no space to set more aside, so the other messages stay queued. To make space, run \`lockstep forward aside ${order.name}\` with --again or --remove.`
+      : 'The queue is full, so the other messages stay set aside. Run this command again later.',
+  );
+  process.exitCode = exitCode('refused');
 }
 
-const messagesText = (count: number): string => `${countText(count)} ${count === 1 ? 'message' : 'messages'}`;
+const messagesText = (count: number): string => countOf(count, 'message');
 
 /** Null: that server is not responding. */
-function tryText(report: AnswerTo<'POST /forwards'> | null): string {
-  if (report === null) return 'not responding';
-  if (report.kind !== 'done') return report.why;
-  if (report.trouble === null) return 'works';
+function tryLines(report: AnswerTo<'POST /forwards'> | null): string[] {
+  if (report === null) return ['not responding'];
+  if (report.kind !== 'done') return [report.why];
+  if (report.trouble === null) return ['works', ...(report.warnings ?? []).map((text) => `warning: ${text}`)];
   const { why, todo } = report.trouble;
-  return todo === '' ? why : `${why}. Do now: ${todo}`;
+  return [todo === '' ? why : `${why}. Do now: ${todo}`];
 }

@@ -1,7 +1,7 @@
 /** Lists the queues that clients share, sends dead letters back to them, and removes queues that no profile names. */
 import type { Command } from 'commander';
-import { FULL_FROM } from '../../admin/index.ts';
-import { bytesText, minuteText } from '../../base/index.ts';
+import { bytesText } from '../../base/index.ts';
+import { countOf, isFull, queueText } from '../../core/verdict/index.ts';
 import { byWhoServes, seenByWhoServes, tellRefusal } from '../access/access.ts';
 import { exitCode } from '../exit-codes.ts';
 import { asideLine } from '../forwards/forward-lines.ts';
@@ -14,7 +14,7 @@ import {
   type TargetOptions,
 } from '../target.ts';
 import { asked } from '../terminal/asked.ts';
-import { clientWord } from '../terminal/client-word.ts';
+import { clientWord, seen } from '../terminal/client-word.ts';
 import { jsonText } from '../terminal/json-text.ts';
 
 type On = TargetOptions & Readonly<{ on: ServerName }>;
@@ -50,7 +50,7 @@ export function addQueue(program: Command): void {
     async (name: string, { on, ...options }: On) => {
       const report = await ordered(on, options, { type: 'return', name });
       if (report === null) return;
-      console.log(`${countText(report.messages, 'dead letter')} returned to ${clientWord(name)}`);
+      console.log(`${countOf(report.messages, 'dead letter')} returned to ${clientWord(name)}`);
       if (!report.isFull) return;
       console.error('The queue is full, so the other dead letters stay. Run this command again later.');
       process.exitCode = exitCode('refused');
@@ -64,13 +64,13 @@ export function addQueue(program: Command): void {
       // Without messages, nothing is lost. The server refuses to remove a queue of the profile.
       if (row.state === 'leftOver' && row.messages + row.deadLetters > 0)
         await asked(
-          `This deletes the queue ${clientWord(name)} with ${countText(row.messages, 'message')} and ${countText(row.deadLetters, 'dead letter')}.`,
+          `This deletes the queue ${clientWord(name)} with ${countOf(row.messages, 'message')} and ${countOf(row.deadLetters, 'dead letter')}.`,
           'deleting it',
           { flag: '--yes', isSaid: yes },
         );
       const report = await ordered(on, options, { type: 'end', name });
       if (report !== null)
-        console.log(`removed ${clientWord(name)} with ${countText(report.messages, 'message')}`);
+        console.log(`removed ${clientWord(name)} with ${countOf(report.messages, 'message')}`);
     });
 }
 
@@ -100,30 +100,16 @@ async function ordered(
   return null;
 }
 
-const countText = (count: number, what: string): string =>
-  `${count.toLocaleString('en-US')} ${what}${count === 1 ? '' : 's'}`;
-
-/** For example `12 messages, the oldest since 2026-12-18 02:10; 2 readers; 1 dead letter`. */
-export function rowText(row: Row, whyNot: string | null): string {
-  if (row.state === 'waits') return `not declared yet${whyNot === null ? '' : `: ${whyNot}`}`;
-  const oldest = row.oldestAt === null ? '' : `, the oldest since ${minuteText(row.oldestAt)}`;
-  return [
-    `${countText(row.messages, 'message')}${oldest}`,
-    ...(row.fill >= FULL_FROM ? ['full'] : []),
-    countText(row.readers, 'reader'),
-    ...(row.deadLetters === 0 ? [] : [countText(row.deadLetters, 'dead letter')]),
-    ...(row.state === 'leftOver'
-      ? [`no longer in any profile; to remove it: lockstep queue end ${clientWord(row.name)}`]
-      : []),
-  ].join('; ');
-}
+/** Older releases give the reason only once for all queues. */
+const rowText = (row: Row, whyNot: string | null): string =>
+  seen(queueText(row.state === 'waits' && whyNot !== null ? { ...row, whyNot } : row));
 
 /** For example `2 queues with 12 messages and 1 dead letter; 1 full`. */
 export function queuesText(rows: readonly Row[]): string {
   const sum = (of: 'messages' | 'deadLetters'): number => rows.reduce((all, row) => all + row[of], 0);
-  const full = rows.filter(({ fill }) => fill >= FULL_FROM).length;
-  const letters = sum('deadLetters') === 0 ? '' : ` and ${countText(sum('deadLetters'), 'dead letter')}`;
-  return `${countText(rows.length, 'queue')} with ${countText(sum('messages'), 'message')}${letters}${full === 0 ? '' : `; ${full} full`}`;
+  const full = rows.filter(isFull).length;
+  const letters = sum('deadLetters') === 0 ? '' : ` and ${countOf(sum('deadLetters'), 'dead letter')}`;
+  return `${countOf(rows.length, 'queue')} with ${countOf(sum('messages'), 'message')}${letters}${full === 0 ? '' : `; ${full} full`}`;
 }
 
 function detailLines(details: Details, { deadLetters }: Row): string[] {
@@ -131,13 +117,13 @@ function detailLines(details: Details, { deadLetters }: Row): string[] {
   const more = deadLetters - details.deadLetters.length;
   return [
     ...from.map((filter) => `topics       ${clientWord(filter)}`),
-    `limits       ${countText(messagesMax, 'message')}, ${bytesText(sizeMax)}; when full: ${whenFull}`,
+    `limits       ${countOf(messagesMax, 'message')}, ${bytesText(sizeMax)}; when full: ${whenFull}`,
     `failures     ${failuresMax === 0 ? 'unlimited' : `${failuresMax}, then a message becomes a dead letter`}`,
     ...readers.map(
       ({ clientId, isConnected }) =>
         `reader       ${clientWord(clientId)}${isConnected ? '' : ', not connected'}`,
     ),
     ...details.deadLetters.map((letter) => `dead letter  ${asideLine(letter)}`),
-    ...(more > 0 ? [`             and ${countText(more, 'newer dead letter')}`] : []),
+    ...(more > 0 ? [`             and ${countOf(more, 'newer dead letter')}`] : []),
   ];
 }

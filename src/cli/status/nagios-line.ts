@@ -1,5 +1,6 @@
 /** Formats the status as one line with an exit code for Nagios. Source: the Monitoring Plugins' development guidelines. */
-import { pairVerdict, type PairWord } from '../../core/verdict/index.ts';
+import { adviceFor, pairVerdict, type PairWord } from '../../core/verdict/index.ts';
+import { seen } from '../terminal/client-word.ts';
 import type { PairStatus } from './status-screen.ts';
 
 export const NAGIOS_UNKNOWN = 3;
@@ -15,15 +16,18 @@ const CODES: Readonly<Record<PairWord, 0 | 1 | 2>> = {
 };
 const NAMES = ['OK', 'WARNING', 'CRITICAL'] as const;
 
-export function nagiosLine(pair: PairStatus): Readonly<{ line: string; code: number }> {
-  const { word, why, todo } = pairVerdict(pair);
-  const code = CODES[word];
+export function nagiosLine(pair: PairStatus, now = Date.now()): Readonly<{ line: string; code: number }> {
+  const verdict = pairVerdict(pair);
+  const { word, why } = verdict;
+  const { problems, todo, isWarning } = adviceFor({ ...pair, verdict, now });
+  const code = CODES[word] === 0 && isWarning ? 1 : CODES[word];
   const serving = [pair.primary, pair.secondary].find((one) => one?.lock.isHeld);
   const numbers = serving ? ` | clients=${serving.clients} waiting=${serving.queuedMessages}` : '';
-  const next = code === 0 ? '' : ` ${todo}`;
-  return { line: nagiosText(`${NAMES[code]} - ${word}: ${why}.${next}`) + numbers, code };
+  const next = code === 0 && problems.length === 0 ? [] : [`Do now: ${todo}`];
+  const words = [`${NAMES[code]} - ${word}: ${why}.`, ...problems, ...next].join(' ');
+  return { line: nagiosText(words) + numbers, code };
 }
 
 /** Replaces bars, which separate the performance data, and line ends. */
 export const nagiosText = (words: string): string =>
-  `LOCKSTEP ${words.replaceAll('|', '/').replaceAll(/\s+/g, ' ')}`;
+  `LOCKSTEP ${seen(words).replaceAll('|', '/').replaceAll(/\s+/g, ' ')}`;

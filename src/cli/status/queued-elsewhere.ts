@@ -1,8 +1,7 @@
 /** Lists the places where messages wait that belong to no client: queues and forwards. */
+import { forwardText, queueText } from '../../core/verdict/index.ts';
 import type { Profile } from '../../profile/index.ts';
 import { seenByWhoServes } from '../access/access.ts';
-import { forwardText } from '../forwards/forward-lines.ts';
-import { rowText } from '../queues/queue.ts';
 import { clientWord, seen } from '../terminal/client-word.ts';
 
 export async function queuedElsewhere(profile: Profile): Promise<string[]> {
@@ -12,7 +11,7 @@ export async function queuedElsewhere(profile: Profile): Promise<string[]> {
     return { ...status, isServing: /^(ACTIVE|STANDALONE)/.test(status.state) };
   });
   return [
-    ...queues.map((row) => `queue ${clientWord(row.name)}: ${rowText(row, null)}`),
+    ...queues.map((row) => seen(`queue ${clientWord(row.name)}: ${queueText(row)}`)),
     ...forwards.map((row) => seen(`forward ${row.name}: ${forwardText(row, Date.now())}`)),
   ];
 }

@@ -4,10 +4,9 @@
  */
 import type { ServerStatus } from '../../admin/index.ts';
 import { lockWords, type LockSite } from '../../core/pair/index.ts';
-import { obstacleOf, pairVerdict, timeOfDay } from '../../core/verdict/index.ts';
+import { adviceFor, obstacleOf, pairVerdict, timeOfDay } from '../../core/verdict/index.ts';
 import { sentenceOf, type PairEvent } from '../../core/events/index.ts';
 import type { PairStatus } from './status-screen.ts';
-import { forwardText } from '../forwards/forward-lines.ts';
 import { queuesText } from '../queues/queue.ts';
 import { otherServer, type ServerName } from '../target.ts';
 import { WIDTH, wrapped } from '../terminal/wrapped.ts';
@@ -32,8 +31,7 @@ export function shortScreen({ pair, pairName, hosts, site, events, now }: ShortS
   const isHidden = pair.stranger !== undefined && found.word === 'DOWN';
   const { word, means, why, todo } = isHidden ? pairVerdict({ primary: null, secondary: null }) : found;
   const isWell = word === 'PROTECTED';
-  const troubles = [pair.primary, pair.secondary].flatMap((one) => troublesOf(one, now));
-  const other = leftAside(events ?? [], now) ?? (troubles.length === 0 ? 'nothing.' : troublesTodo(troubles));
+  const advice = adviceFor({ ...pair, verdict: { word, todo }, now, forced: forcedIn(events ?? [], now) });
   return [
     `${word}   ${pairName}   ${dayText(now)} ${timeOfDay(now)}`,
     ...wrapped(means),
@@ -41,18 +39,12 @@ export function shortScreen({ pair, pairName, hosts, site, events, now }: ShortS
     '',
     ...factLines({ pair, hosts, site, now }),
     ...silentLines([pair.primary, pair.secondary]),
-    ...troubles.flatMap(({ text }) => wrapped(text)),
+    ...advice.problems.flatMap((text) => wrapped(text)),
     ...(events === null ? [] : happened(events, now)),
-    ...(pair.stranger === undefined
-      ? wrapped(`Do now: ${isWell ? other : todo}`)
-      : wrapped(`Do now: ${strangerWords(pair.stranger)}`)),
+    ...wrapped(`Do now: ${advice.todo}`),
     ...(word === 'DOWN' || word === 'NO ANSWER' ? ['If that does not help, see docs/EMERGENCY.md.'] : []),
   ].join('\n');
 }
-
-/** Explains what to do if a server has another secret than the profile. */
-export const strangerWords = (name: ServerName): string =>
-  `The ${name} has a different pair.secret from the profile here. Write the same secret to both profiles, on both machines. Then run systemctl restart lockstep on the machine whose server still uses the old one.`;
 
 function factLines({ pair, hosts, site, now }: Omit<ShortScreen, 'pairName' | 'events'>): string[] {
   const { primary, secondary, stranger } = pair;
@@ -127,43 +119,6 @@ function silentLines(both: readonly (ServerStatus | null)[]): string[] {
   });
 }
 
-type Trouble = Readonly<{ text: string; command: 'service' | 'repository' | 'forward' }>;
-
-/** Returns services, repositories and forwards that need an operator, even if the pair is protected. */
-function troublesOf(one: ServerStatus | null, now: number): readonly Trouble[] {
-  if (one === null) return [];
-  const { server, services = [], repositories = [], forwards = [] } = one;
-  return [
-    ...services
-      .filter(({ state }) => state === 'failed' || state === 'stuck')
-      .map(({ name, state, why }) => ({
-        text: `Service ${name} ${state === 'stuck' ? "can't be stopped" : 'failed'} on the ${server}: ${why}.`,
-        command: 'service' as const,
-      })),
-    ...repositories
-      .filter(({ state }) => state === 'stopped')
-      .map(({ name, text }) => ({
-        text: `Repository ${name} on the ${server} ${text}.`,
-        command: 'repository' as const,
-      })),
-    ...forwards
-      .filter(
-        ({ state, unreachable, missing }) =>
-          unreachable !== null || missing !== undefined || !/^(runs|stands by|paused)$/.test(state),
-      )
-      .map((forward) => ({
-        text:
-          forward.unreachable === null
-            ? `Forward ${forward.name}: ${forwardText(forward, now)}.`
-            : `The ${server} could not take over forward ${forward.name}: ${forward.unreachable}.`,
-        command: 'forward' as const,
-      })),
-  ];
-}
-
-const troublesTodo = (troubles: readonly Trouble[]): string =>
-  `fix that, then check ${[...new Set(troubles.map(({ command }) => `lockstep ${command} list`))].join(' and ')}.`;
-
 function countLine(both: readonly (ServerStatus | null)[]): string[] {
   const answering = both.filter((one) => one !== null);
   const serving = answering.find(({ state }) => /^(ACTIVE|ACTIVE_SYNC|STANDALONE)$/.test(state));
@@ -175,11 +130,11 @@ function countLine(both: readonly (ServerStatus | null)[]): string[] {
     ...(disks.length === 0 ? [] : [`disk: ${disks.map(({ value }) => value).join(', ')}`]),
   ];
   const { forwards = [], queues = [] } = serving ?? {};
-  const connected = forwards.filter(({ state }) => state === 'runs').length;
+  const running = forwards.filter(({ state }) => state === 'runs').length;
   return [
     ...(counts.length === 0 ? [] : [`  ${counts.join('    ')}`.slice(0, WIDTH)]),
     ...(queues.length === 0 ? [] : [`  ${queuesText(queues)}`]),
-    ...(forwards.length === 0 ? [] : [`  ${connected} of ${forwards.length} forwards connected`]),
+    ...(forwards.length === 0 ? [] : [`  ${running} of ${forwards.length} forwards running`]),
   ];
 }
 
@@ -199,8 +154,8 @@ function happened(events: readonly PairEvent[], now: number): string[] {
   return [`Last 24 hours${more}`, ...shown];
 }
 
-/** Explains where to find messages that the pair has been missing since a server was forced to be active; null if there are none. */
-function leftAside(events: readonly PairEvent[], now: number): string | null {
+/** Returns the server that was forced to be active today, unless an operator has run `salvage` since. */
+function forcedIn(events: readonly PairEvent[], now: number): ServerName | undefined {
   const late = events.filter(({ at }) => now - at < DAY_MS);
   const forced = late.findLastIndex(
     ({ type, fields }) =>
@@ -209,10 +164,7 @@ function leftAside(events: readonly PairEvent[], now: number): string | null {
   const isCaredFor = late
     .slice(forced + 1)
     .some(({ type, fields }) => type === 'order' && fields.order === 'salvage');
-  const event = late[forced];
-  if (event === undefined || isCaredFor) return null;
-  const other = otherServer(event.server);
-  return `check what the pair has been missing since the ${event.server} was forced to be active: run lockstep salvage list on the machine of the ${other}.`;
+  return isCaredFor ? undefined : late[forced]?.server;
 }
 
 const DAYS = ['Sun', 'Mon', 'Tue', 'Wed', 'Thu', 'Fri', 'Sat'] as const;

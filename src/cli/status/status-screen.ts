@@ -2,9 +2,7 @@
 import type { ServerStatus } from '../../admin/index.ts';
 import { bytesText } from '../../base/index.ts';
 import { lockWords, type LockSite } from '../../core/pair/index.ts';
-import { timeOfDay, verdict } from '../../core/verdict/index.ts';
-import { stateText } from '../forwards/forward-lines.ts';
-import { rowText } from '../queues/queue.ts';
+import { forwardText, queueText, timeOfDay, verdict } from '../../core/verdict/index.ts';
 import type { ServerName } from '../target.ts';
 import { clientWord } from '../terminal/client-word.ts';
 import { durationText } from '../terminal/duration.ts';
@@ -71,9 +69,9 @@ const NAMED_ROWS: readonly Row[] = [
   ],
   [
     'queues',
-    ({ queues = [] }) => queues.map((row) => `${clientWord(row.name)}: ${rowText(row, null)}`).join('. '),
+    ({ queues = [] }) => queues.map((row) => `${clientWord(row.name)}: ${queueText(row)}`).join('. '),
   ],
-  ['forwards', ({ forwards = [] }) => forwards.map(forwardWords).join('; ')],
+  ['forwards', ({ forwards = [] }) => forwards.map(forwardWords).join('. ')],
 ];
 
 export function statusScreen({ primary, secondary }: PairStatus): string {
@@ -108,8 +106,11 @@ function rowLines(label: string, left: string, right: string): string[] {
   );
 }
 
-const forwardWords = (forward: NonNullable<ServerStatus['forwards']>[number]): string =>
-  `${forward.name} ${forward.unreachable === null ? stateText(forward, Date.now()) : `could not take over: ${forward.unreachable}`}`;
+function forwardWords(forward: NonNullable<ServerStatus['forwards']>[number]): string {
+  const { name, state, unreachable } = forward;
+  if (unreachable !== null) return `${name} could not take over: ${unreachable}`;
+  return `${name} ${state === 'stands by' ? 'standby' : forwardText(forward, Date.now())}`;
+}
 
 const addressesText = (addresses: NonNullable<ServerStatus['addresses']>): string =>
   addresses

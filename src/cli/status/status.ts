@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Command } from 'commander';
 import { AdminFault, type ServerStatus } from '../../admin/index.ts';
 import { errorText } from '../../base/index.ts';
-import { outageOf, pairVerdict, verdict } from '../../core/verdict/index.ts';
+import { adviceFor, outageOf, pairVerdict, strangerWords, verdict } from '../../core/verdict/index.ts';
 import { forOwnPair } from '../../io/system/index.ts';
 import { lockSite, places, witnessAddress, type Profile } from '../../profile/index.ts';
 import { serversAfar, type AfarOptions } from './afar.ts';
@@ -15,7 +15,7 @@ import { exitCode, type Ending } from '../exit-codes.ts';
 import { jsonText } from '../terminal/json-text.ts';
 import { eventsOfBoth } from './kept-events.ts';
 import { NAGIOS_UNKNOWN, nagiosLine, nagiosText } from './nagios-line.ts';
-import { shortScreen, strangerWords } from './short-screen.ts';
+import { shortScreen } from './short-screen.ts';
 import { statusScreen, type PairStatus } from './status-screen.ts';
 import {
   clientsOf,
@@ -200,10 +200,17 @@ const known = (status: Promise<ServerStatus | null>): Promise<Answer> =>
     throw error;
   });
 
-const withVerdicts = ({ primary, secondary }: PairStatus) => ({
+const withVerdicts = ({ primary, secondary, stranger }: PairStatus) => ({
   primary: { verdict: verdict(primary, secondary), status: primary },
   secondary: { verdict: verdict(secondary, primary), status: secondary },
   pair: pairVerdict({ primary, secondary }),
+  advice: adviceFor({
+    primary,
+    secondary,
+    stranger,
+    verdict: pairVerdict({ primary, secondary }),
+    now: Date.now(),
+  }),
 });
 
 /** Evaluates a server that is not responding by what the other one reports about it. */

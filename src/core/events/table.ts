@@ -114,11 +114,12 @@ const SERVICE_WORDS: Readonly<Record<string, string>> = {
 /** `FORWARD_HOURS_MAX`: the queue does not fill, or it is not known when. */
 export const FORWARD_HOURS_MAX = 9_999;
 const FORWARD_WORDS: Readonly<Record<string, string>> = {
-  runs: 'is connected again',
-  waits: 'is not connected',
+  runs: 'is running again',
+  waits: "can't send",
   stopped: 'has stopped',
   paused: 'is not sending',
   full: 'has lost messages',
+  expired: 'has dropped old messages',
   'left over': 'has left messages behind',
 };
 
@@ -333,16 +334,29 @@ export const eventTable = {
     },
   ),
   dropped: momentary(
-    'Messages were dropped because a queue was full. This is reported at most every ten minutes.',
+    'Messages for clients, of a queue of the profile, or dead letters were dropped. This is reported at most every ten minutes: once for all clients, and once for each queue.',
     {
       messages: number('Number of messages since the last report.', 250),
       client: text(
-        'A client whose queue is full; empty if it was the common queue of clients without durable sessions, or of a shared subscription.',
+        'A client whose queue is full; empty if it was the common queue of clients without durable sessions, or of a shared subscription, or if `queue` is set.',
         'scanner-7',
       ),
+      queue: {
+        ...text(
+          'The queue of the profile. `DLQ.orders` and `DLQ.forward/cloud` are dead letters. Empty for clients.',
+          '',
+        ),
+        formerly: '',
+      },
+      why: {
+        ...text('The reasons if `queue` is set, for example "expired" or "the queue was full".', ''),
+        formerly: '',
+      },
     },
-    ({ messages, client }) =>
-      `dropped ${messages} messages, because ${client === '' ? 'too many were queued' : `the queue of client ${JSON.stringify(client)} is full`}`,
+    ({ messages, client, queue, why }) =>
+      queue !== ''
+        ? `dropped ${messages} messages from queue ${JSON.stringify(queue)}${because(why)}`
+        : `dropped ${messages} messages, because ${client === '' ? 'too many were queued' : `the queue of client ${JSON.stringify(client)} is full`}`,
   ),
   'named-queue': lasting(
     'A queue of the profile is half full or full, has its first dead letter, or is back to normal.',
@@ -360,11 +374,11 @@ export const eventTable = {
     },
   ),
   forward: lasting(
-    'A forward has not been connected for a minute, has stopped, or is connected again. Also reported when its queue has space for less than 24, 8 and 2 hours, when its messages were dropped, when the other system has lost messages, when the standby could not take it over, and when a number passes `above` or `below` in a trigger.',
+    'A forward has been unable to send for a minute, has stopped, or is running again. Also reported when its queue has space for less than 24, 8 and 2 hours, when its messages were dropped (at most once an hour), when the other system has lost messages, when the standby could not take it over, and when a number passes `above` or `below` in a trigger.',
     {
       forward: text("The forward's name in the profile.", 'cloud'),
       present: choice(
-        'runs; waits: it is not connected, and retries; stopped: it retries too, but an operator has to fix the cause; paused: by an operator; full: messages were dropped; left over: it is no longer in any profile.',
+        'runs; waits: it is not connected or no message leaves, and it retries; stopped: it retries too, but an operator has to fix the cause; paused: by an operator; full: messages were dropped at a limit of the queue or the disk; expired: it is running, but messages were dropped because of their expiry or `limits.ageMax`; left over: it is no longer in any profile.',
         'waits',
         Object.keys(FORWARD_WORDS),
       ),

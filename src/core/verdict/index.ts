@@ -2,7 +2,15 @@
  * Derives from the states of both servers whether the pair is in service, whether messages are safe, and what
  * to do. Screens, alerts, events and health checks use it.
  */
+export { adviceFor, strangerWords, type Advice } from './advice.ts';
 export { forceLoss, type ForceLoss } from './force-loss.ts';
+export {
+  collectsNothing,
+  forwardNotes,
+  forwardStateText,
+  forwardText,
+  type ForwardReport,
+} from './forward-report.ts';
 export { obstacleOf, type Obstacle } from './obstacle.ts';
 export { outageOf, publishersWait, type Outage } from './outage.ts';
 export {
@@ -12,6 +20,17 @@ export {
   type PairWord,
   type Standings,
 } from './pair-verdict.ts';
+export {
+  countOf,
+  dropReasonsText,
+  FULL_FROM,
+  isFull,
+  notCollectedText,
+  queueNotes,
+  queueText,
+  type DropReport,
+  type QueueReport,
+} from './queue-report.ts';
 export type { Standing, SyncProgress } from './standing.ts';
 export {
   costOfStop,

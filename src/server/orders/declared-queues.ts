@@ -9,23 +9,25 @@ import { queueOrderFaults } from '../faults.ts';
 import type { ServerParts } from '../parts.ts';
 import { deadLetter, LETTERS_MAX, lettersOf } from './dead-letters.ts';
 import { done, order, refused } from './order.ts';
+import { fill, queueFacts, queueFactsIn, type QueueParts } from './queue-facts.ts';
 
 /** Maximum number of readers in one answer. */
 const READERS_MAX = 100;
-
-type Server = Pick<ServerParts, 'broker' | 'profile'>;
 
 export const declaredQueue = z.object({
   name: z.string(),
   state: z
     .enum(['ready', 'waits', 'leftOver'])
-    .describe('waits: not declared yet, see `whyNot`. leftOver: it is no longer in any profile.'),
+    .describe(
+      'waits: not declared yet, so it gets no messages; see `whyNot`. leftOver: it is no longer in any profile.',
+    ),
   messages: z.number(),
   bytes: z.number(),
-  fill: z.number().describe('How full it is, from 0 to 1, measured against the nearer limit.'),
+  fill,
   oldestAt: time.nullable().describe('When the oldest message arrived.'),
   readers: z.number().describe('Number of connected clients that read the queue.'),
   deadLetters: z.number(),
+  ...queueFacts,
 });
 
 const details = z.object({
@@ -64,36 +66,34 @@ export const declaredQueuesPage = order({
   },
 });
 
-export function queuesOf(server: Server): z.infer<typeof declaredQueue>[] {
+type Row = z.infer<typeof declaredQueue>;
+
+export function queuesOf(server: QueueParts): Row[] {
   const declared = server.broker.queues.all().filter((queue) => isShared(queue));
   const names = new Set([...Object.keys(server.profile.queues), ...declared.map(({ name }) => name)]);
-  return [...names].sort().map((name) => rowOf(server, name));
+  const factsOf = queueFactsIn(server);
+  return [...names].sort().map((name) => ({ ...rowOf(server, name), ...factsOf(name) }));
 }
 
 /** Returns false for the queues of forwards, and for dead letters, which belong to another queue. */
 const isShared = ({ name, terms }: QueueSight): boolean =>
   terms.readers === 'clients' && !name.startsWith(deadLettersOf(''));
 
-function rowOf({ broker, profile }: Server, name: string): z.infer<typeof declaredQueue> {
-  const found = broker.queues.get(name);
-  const queue = found?.queue;
+function rowOf({ broker, profile }: QueueParts, name: string): Omit<Row, 'fill'> {
+  const queue = broker.queues.get(name)?.queue;
   const isInProfile = Object.hasOwn(profile.queues, name);
   return {
     name,
     state: queue === undefined ? 'waits' : isInProfile ? 'ready' : 'leftOver',
     messages: queue?.length ?? 0,
     bytes: queue?.bytes ?? 0,
-    fill: found === null ? 0 : fillOf(found),
     oldestAt: queue?.from(0)?.message.arrivedAt ?? null,
     readers: broker.queues.readersOf(name).filter(({ isAttached }) => isAttached).length,
     deadLetters: broker.queues.get(deadLettersOf(name))?.queue.length ?? 0,
   };
 }
 
-const fillOf = ({ queue, terms: { bounds } }: QueueSight): number =>
-  Math.min(1, Math.max(queue.length / bounds.messages, queue.bytes / bounds.bytes));
-
-function detailsOf({ broker }: Server, name: string): z.infer<typeof details> | null {
+function detailsOf({ broker }: QueueParts, name: string): z.infer<typeof details> | null {
   const found = broker.queues.get(name);
   if (found === null) return null;
   const { filters, bounds, failuresMax } = found.terms;
@@ -150,16 +150,19 @@ async function returned({ broker, replication, clock }: ServerParts, name: strin
 }
 
 async function ended(
-  { broker, profile, replication, clock }: ServerParts,
+  { broker, profile, replication, drops, dropWatch, clock }: ServerParts,
   { name, queue }: QueueSight,
 ): Answer {
   if (Object.hasOwn(profile.queues, name))
     return refused('LS_QUEUE_IN_PROFILE', queueOrderFaults.LS_QUEUE_IN_PROFILE(JSON.stringify(name)));
   const letters = deadLettersOf(name);
   const messages = queue.length + (broker.queues.get(letters)?.queue.length ?? 0);
+  dropWatch.flush(name);
   const work = new Promise<void>((resolve) => {
     replication.pipeline.propose({ type: 'endQueue', name: letters }, null);
     replication.pipeline.propose({ type: 'endQueue', name }, () => resolve());
   });
-  return (await inTime(clock, work)) === 'unconfirmed' ? unconfirmed() : done({ messages, isFull: false });
+  if ((await inTime(clock, work)) === 'unconfirmed') return unconfirmed();
+  for (const ended of [name, letters]) drops.forget(ended);
+  return done({ messages, isFull: false });
 }

@@ -1,14 +1,17 @@
 /** Lists and controls forwards, which send messages to other systems. */
 import * as z from 'zod';
 import { AdminFault, adminFaults, listOf, report, time } from '../../admin/index.ts';
+import { deadLettersOf } from '../../core/broker/index.ts';
 import { placeIn } from '../../core/forwards/index.ts';
 import { serves } from '../../core/pair/index.ts';
-import { queueOf, type ForwardSight } from '../../runtime/forwards/index.ts';
+import type { ForwardReport } from '../../core/verdict/index.ts';
+import { queueOf } from '../../runtime/forwards/index.ts';
 import { inTime, unconfirmed } from '../commits.ts';
 import { forwardOrderFaults } from '../faults.ts';
 import type { ServerParts } from '../parts.ts';
 import { deadLetter, LETTERS_MAX, lettersOf } from './dead-letters.ts';
 import { done, order, refused } from './order.ts';
+import { fill, queueFacts, queueFactsIn, type QueueParts } from './queue-facts.ts';
 
 /** A queue that takes longer than this to fill is treated as never filling. */
 const ROOM_MS_MAX = 365 * 86_400_000;
@@ -18,10 +21,15 @@ export const forward = z.object({
   state: z
     .enum(['runs', 'waits', 'stopped', 'paused', 'leftOver', 'stands by'])
     .describe(
-      'waits: it is not connected, and retries. stopped: it retries too, but an operator has to fix the cause. leftOver: it is no longer in any profile. stands by: the other server forwards.',
+      'runs: messages are leaving, or none are queued. waits: it is not connected or no message leaves, and it retries. stopped: it retries too, but an operator has to fix the cause. leftOver: it is no longer in any profile. stands by: the other server forwards.',
     ),
   since: time,
   to: z.string().nullable().describe('The address in use, without user, path and password.'),
+  isConnected: z.boolean().optional(),
+  isCollecting: z
+    .boolean()
+    .optional()
+    .describe('False: its queue is not declared yet, so it gets no messages.'),
   why: z.string(),
   todo: z.string(),
   waiting: z.number().describe('Number of queued messages.'),
@@ -29,7 +37,7 @@ export const forward = z.object({
   oldestAt: time.nullable().describe('When the oldest queued message arrived.'),
   rate: z.number().describe('Messages per second in the last minute.'),
   sent: z.number().describe('Messages sent since this server became active.'),
-  dropped: z.number().describe('Messages dropped since then, because the queue had reached a limit.'),
+  dropped: z.number().describe('Messages dropped since then, for any reason.'),
   aside: z.number().describe('Messages that the other system has refused, and that were set aside.'),
   roomMs: z
     .number()
@@ -49,14 +57,19 @@ export const forward = z.object({
     .string()
     .optional()
     .describe('Which messages the other system has lost, if a loss was detected in the last hour.'),
+  fill: fill.optional(),
+  ...queueFacts,
 });
 
-export const forwardsOf = ({ forwards }: Pick<ServerParts, 'forwards'>): ForwardSight[] =>
-  forwards.list().map((sight) => ({
+export function forwardsOf(server: QueueParts & Pick<ServerParts, 'forwards'>): ForwardReport[] {
+  const factsOf = queueFactsIn(server);
+  return server.forwards.list().map((sight) => ({
     ...sight,
     to: sight.to === null ? null : placeIn(sight.to),
     roomMs: sight.roomMs !== null && sight.roomMs < ROOM_MS_MAX ? sight.roomMs : null,
+    ...factsOf(queueOf(sight.name)),
   }));
+}
 
 export const forwardsPage = order({
   role: 'look',
@@ -91,6 +104,9 @@ export const forwardOrder = order({
       .object({ why: z.string(), todo: z.string() })
       .nullable()
       .describe('Why the connection test failed; null if it succeeded.'),
+    warnings: listOf(z.string())
+      .optional()
+      .describe('What the test found that works, but may not do what you expect.'),
   }),
   // Either server may have to connect after a takeover.
   needsActive: ({ type }) => type !== 'try',
@@ -99,8 +115,12 @@ export const forwardOrder = order({
   act: async ({ forwards, clock }, asked, { who }) => {
     const { type, name } = asked;
     if (type === 'try') {
-      const trouble = await forwards.try(name);
-      return done({ trouble: trouble === null ? null : { why: trouble.why, todo: trouble.todo } });
+      if (!forwards.list().some((one) => one.name === name))
+        return done({ trouble: { why: noSuchForward(name), todo: '' } });
+      const result = await forwards.try(name);
+      return result.kind === 'works'
+        ? done({ trouble: null, warnings: result.warnings })
+        : done({ trouble: { why: result.why, todo: result.todo } });
     }
     const word = await inTime(
       clock,
@@ -114,7 +134,7 @@ export const forwardOrder = order({
 export const forwardQueueOrder = order({
   role: 'decide',
   meaning:
-    'Sets queued messages of a forward aside (`skip`), sends those that were set aside again (`retry`) or removes them (`remove`), or removes the queue of a forward that is no longer in any profile (`end`).',
+    'Sets queued messages of a forward aside (`skip`), sends those that were set aside again (`retry`) or removes them (`remove`), or removes the queue of a forward that is no longer in any profile, with the messages that were set aside (`end`).',
   takes: z.discriminatedUnion('type', [
     z.strictObject({
       type: z.literal('skip'),
@@ -126,29 +146,58 @@ export const forwardQueueOrder = order({
     z.strictObject({ type: z.enum(['retry', 'remove', 'end']), name: z.string() }),
   ]),
   wanted: 'a command for the messages of a forward',
-  answers: report({ messages: z.number().describe('Number of messages affected.') }),
+  answers: report({
+    messages: z.number().describe('Number of messages affected.'),
+    aside: z.number().optional().describe('For `end`: how many of them had been set aside.'),
+    isFull: z
+      .boolean()
+      .optional()
+      .describe('True if the other messages stay where they were, because there is no space for them.'),
+  }),
   needsActive: () => true,
   event: ({ type, name }) => ({ order: 'forward', why: `${type} ${name}` }),
   act: async (server, asked) => {
     const { forwards, clock } = server;
     const { name } = asked;
     const sight = forwards.list().find((one) => one.name === name);
-    if (sight === undefined) return refusedBy(`there is no forward ${name}`);
+    if (sight === undefined) return refusedBy(noSuchForward(name));
     if (asked.type === 'end') {
+      server.dropWatch.flush(queueOf(name));
       const word = await inTime(clock, forwards.end(name));
       if (word === 'unconfirmed') return unconfirmed();
-      return word === null ? done({ messages: sight.waiting }) : refusedBy(word);
+      const { waiting, aside } = sight;
+      return word === null ? done({ messages: waiting + aside, aside }) : refusedBy(word);
     }
-    const messages = await inTime(
-      clock,
+    const moved = await whileMoving(
+      server,
+      name,
       asked.type === 'skip'
         ? forwards.skip(name, asked.oldest)
         : asked.type === 'retry'
           ? forwards.retryAside(name)
-          : forwards.removeAside(name),
+          : forwards.removeAside(name).then((messages) => ({ messages, isFull: false })),
     );
-    return messages === 'unconfirmed' ? unconfirmed() : done({ messages });
+    return moved === 'unconfirmed' ? unconfirmed() : done(moved);
   },
 });
+
+/** Waits as long as the dead letters of the forward change, because millions of messages take many commits. */
+async function whileMoving<T>(
+  { broker, pair, clock }: ServerParts,
+  name: string,
+  work: Promise<T>,
+): Promise<T | 'unconfirmed'> {
+  const progress = (): string => {
+    const letters = broker.queues.get(deadLettersOf(queueOf(name)))?.queue;
+    return `${letters?.next ?? 0} ${letters?.length ?? 0}`;
+  };
+  for (;;) {
+    const before = progress();
+    const result = await inTime(clock, work);
+    if (result !== 'unconfirmed' || !pair.takesClients || progress() === before) return result;
+  }
+}
+
+const noSuchForward = (name: string): string => `there is no forward ${name}`;
 
 const refusedBy = (why: string) => refused('LS_FORWARD_ORDER', forwardOrderFaults.LS_FORWARD_ORDER(why));

@@ -8,11 +8,13 @@ export const metricsPage = order({
   role: 'look',
   meaning: 'Returns the metrics for Prometheus; see MONITORING.md.',
   answers: 'text/plain; version=0.0.4; charset=utf-8',
-  act: async (server) =>
-    metricsText({
+  act: async (server) => {
+    const counts = server.connections.stats();
+    return metricsText({
       status: statusOf(server),
-      counts: server.connections.stats(),
+      counts: { ...counts, droppedMessages: counts.droppedMessages + server.dropWatch.dropped },
       process: await measuredProcess(),
       now: server.clock.wall(),
-    }),
+    });
+  },
 });

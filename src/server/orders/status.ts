@@ -103,6 +103,9 @@ export const statusPage = order({
     repositories: listOf(z.object(brief)).optional(),
     forwards: listOf(forward).optional(),
     queues: listOf(declaredQueue).optional(),
+    pairTime: time
+      .optional()
+      .describe('The current time on the clock by which forwards and queues are dated.'),
   }),
   act: statusOf,
 });
@@ -113,6 +116,7 @@ export function statusOf(server: ServerParts): ServerStatus {
   const { last } = server.takeovers;
   const forwards = forwardsOf(server);
   const queues = queuesOf(server);
+  const pairTime = forwards.length + queues.length === 0 ? null : connections.counted();
   const { lastAt } = server.chronicle;
   const notResponding = silentPlaces();
   const { clients, queuedMessages } = connections.stats();
@@ -133,6 +137,7 @@ export function statusOf(server: ServerParts): ServerStatus {
     ...(views.length === 0 ? {} : { repositories: views.map(repositoryBrief) }),
     ...(forwards.length === 0 ? {} : { forwards }),
     ...(queues.length === 0 ? {} : { queues }),
+    ...(pairTime === null ? {} : { pairTime }),
     ...(services.standings.length === 0 ? {} : { services: services.standings }),
     ...(services.addresses.length === 0 ? {} : { addresses: services.addresses }),
   };

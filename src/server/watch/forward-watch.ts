@@ -1,13 +1,16 @@
 /**
- * Reports forwards that are not connected, run out of space or drop messages, and those that have recovered. Both
+ * Reports forwards that can't send, run out of space or drop messages, and those that have recovered. Both
  * servers remember what was reported, so that a failover does not report it again.
  */
 import { minuteText, type Cancel, type Clock } from '../../base/index.ts';
+import { totalOf, type Drops } from '../../core/broker/index.ts';
 import { eventFrom, FORWARD_HOURS_MAX, type EventFields, type PairEvent } from '../../core/events/index.ts';
 import type { Triggers } from '../../core/triggers/options.ts';
+import { collectsNothing, dropReasonsText, notCollectedText } from '../../core/verdict/index.ts';
 import type { ForwardDesk, ForwardSight } from '../../runtime/forwards/index.ts';
 import type { SharedNotes } from '../../runtime/notes/index.ts';
 import type { Chronicle } from './chronicle.ts';
+import type { DropWatch } from './drop-watch.ts';
 
 const LOOK_MS = 10_000;
 /** Shorter interruptions are not reported. */
@@ -15,8 +18,7 @@ const AWAY_MS = 60_000;
 const HOUR_MS = 3_600_000;
 /** A forward is too slow if its queue is longer than this and has only grown for an hour. */
 const WAITING_USUAL = 10_000;
-/** Dropped messages are reported at most this often, and forwards that are no longer in any profile once a day. */
-const DROPPED_MS = HOUR_MS;
+/** Forwards that are no longer in any profile are reported once a day. */
 const LEFT_OVER_MS = 24 * HOUR_MS;
 /** Each of these is reported once. */
 const HOURS = [24, 8, 2];
@@ -30,18 +32,18 @@ type Told = Readonly<{ event: PairEvent & { type: 'forward' }; rank: number }>;
 
 /** What this server has seen of a forward since it became active. */
 type Seen = {
-  /** Time since which it has not been connected; null if it is. */
+  /** Time since which it has not been running; null if it is. */
   awayAt: number | null;
   /** Time since which it has been connected while the standby could not connect; otherwise null. */
   blockedAt: number | null;
   /** When the queue was last this short, and its length then. */
   shortest: Readonly<{ at: number; waiting: number }>;
-  dropped: Readonly<{ at: number; count: number }>;
 };
 
 export type ForwardWatchParts = Readonly<{
   triggers: Triggers;
   forwards: Pick<ForwardDesk, 'list'>;
+  dropWatch: Pick<DropWatch, 'takeOf'>;
   notes: Pick<SharedNotes, 'read' | 'write'>;
   chronicle: Pick<Chronicle, 'tell' | 'inherit'>;
   clock: Clock;
@@ -112,8 +114,9 @@ export class ForwardWatch {
     const former = told?.event.fields ?? null;
     const seen = this.#seenOf(sight, now);
     const isSlow = waiting > WAITING_USUAL && now - seen.shortest.at >= HOUR_MS;
-    const dropped = now - seen.dropped.at < DROPPED_MS ? 0 : sight.dropped - seen.dropped.count;
-    const present = dropped > 0 ? 'full' : presentOf(sight, former, now - (seen.awayAt ?? now));
+    const drops = this.#parts.dropWatch.takeOf(name);
+    const dropped = totalOf(drops);
+    const present = withDrops(presentOf(sight, former, now - (seen.awayAt ?? now)), drops);
     // A server that has just taken over doesn't know yet how fast the queue grows.
     const hours =
       roomMs === null
@@ -132,14 +135,17 @@ export class ForwardWatch {
     const isNew =
       present !== (former?.present ?? 'runs') || dropped > 0 || isDue(told, this.#parts.clock.wall());
     if (!isNew && rank <= (told?.rank ?? 0) && left >= (told?.rank ?? 0)) return false;
-    if (dropped > 0) seen.dropped = { at: now, count: sight.dropped };
     const event = this.#tell({
       forward: name,
       present,
       ...size,
-      since: minuteText(sight.since),
+      since: minuteText(sight.since > 0 ? sight.since : this.#parts.clock.wall()),
       dropped,
-      why: [whyOf(sight, { isSlow, isFull: present === 'full', isPassed: rank > notices.length }), ...notices]
+      why: [
+        dropped > 0 ? dropReasonsText(drops) : '',
+        whyOf(sight, { isSlow, isPassed: rank > notices.length }),
+        ...notices,
+      ]
         .filter((why) => why !== '')
         .join('; '),
       todo: sight.todo,
@@ -151,12 +157,7 @@ export class ForwardWatch {
 
   #seenOf({ name, state, waiting, blocked }: ForwardSight, now: number): Seen {
     const shortest = { at: now, waiting };
-    const seen = this.#seen.get(name) ?? {
-      awayAt: null,
-      blockedAt: null,
-      shortest,
-      dropped: { at: -Infinity, count: 0 },
-    };
+    const seen = this.#seen.get(name) ?? { awayAt: null, blockedAt: null, shortest };
     this.#seen.set(name, seen);
     if (state !== 'runs' || waiting <= seen.shortest.waiting) seen.shortest = shortest;
     seen.awayAt = state === 'runs' ? null : (seen.awayAt ?? now);
@@ -181,13 +182,20 @@ export class ForwardWatch {
   }
 }
 
-/** `awayMs`: how long it has not been connected. */
+/** `awayMs`: how long it has not been running. */
 function presentOf({ state }: ForwardSight, former: Fields | null, awayMs: number): string {
   if (state === 'runs') return 'runs';
-  // The reported state stays until the forward is connected again.
+  // The reported state stays until the forward is running again.
   if (former?.present === 'full') return 'full';
   if (state === 'waits') return awayMs >= AWAY_MS ? 'waits' : (former?.present ?? 'runs');
   return state === 'leftOver' ? 'left over' : state;
+}
+
+/** Messages that were only too old don't hide why the forward is not sending. */
+function withDrops(present: string, drops: Drops): string {
+  const old = drops.expired + drops.age;
+  if (totalOf(drops) > old) return 'full';
+  return old > 0 && present === 'runs' ? 'expired' : present;
 }
 
 /** True if a leftover forward must be reported again. */
@@ -196,10 +204,11 @@ const isDue = (told: Told | undefined, now: number): boolean =>
 
 /** Empty if nothing needs attention. */
 function whyOf(
-  { state, why, aside }: ForwardSight,
-  { isSlow, isFull, isPassed }: Readonly<Record<'isSlow' | 'isFull' | 'isPassed', boolean>>,
+  sight: ForwardSight,
+  { isSlow, isPassed }: Readonly<Record<'isSlow' | 'isPassed', boolean>>,
 ): string {
-  if (isFull) return `its queue has reached a limit${why === '' ? '' : `, and ${why}`}`;
+  const { state, why, aside } = sight;
+  if (collectsNothing(sight)) return notCollectedText(why);
   if (state !== 'runs') return why;
   if (isSlow) return 'messages arrive faster than it can send them';
   if (!isPassed) return '';

@@ -2,9 +2,9 @@
  * Reports queues of the profile that fill up or have dead letters, and those that have recovered. Both servers remember
  * what was reported, so that a failover does not report it again.
  */
-import { FULL_FROM, type QueueBrief } from '../../admin/index.ts';
 import type { Cancel, Clock } from '../../base/index.ts';
 import { eventLine, eventsIn, isEnd, type EventFields, type PairEvent } from '../../core/events/index.ts';
+import { FULL_FROM, type QueueReport } from '../../core/verdict/index.ts';
 import type { SharedNotes } from '../../runtime/notes/index.ts';
 import type { Chronicle } from './chronicle.ts';
 
@@ -21,7 +21,7 @@ type Fields = EventFields<'named-queue'>;
 type Told = PairEvent & Readonly<{ type: 'named-queue' }>;
 
 export type NamedQueueWatchParts = Readonly<{
-  queues: () => readonly QueueBrief[];
+  queues: () => readonly QueueReport[];
   notes: Pick<SharedNotes, 'read' | 'write'>;
   chronicle: Pick<Chronicle, 'tell' | 'inherit'>;
   clock: Clock;
@@ -69,7 +69,7 @@ export class NamedQueueWatch {
 const isTold = (event: PairEvent): event is Told => event.type === 'named-queue';
 
 /** `row`: absent if the queue was removed. `was`: the level that was reported last. */
-function fieldsOf(queue: string, row: QueueBrief | undefined, was: string): Fields {
+function fieldsOf(queue: string, row: QueueReport | undefined, was: string): Fields {
   const { fill = 0, messages = 0, readers = 0, deadLetters = 0 } = row ?? {};
   const highest = LEVELS.findIndex(({ present }) => present === was);
   const level = LEVELS.find(({ from, until }, n) => fill >= (highest >= 0 && n >= highest ? until : from));

@@ -189,7 +189,10 @@ export class QueueWatch {
     const messages = broker.droppedMessages - this.#dropped.before;
     if (messages <= 0 || clock.now() - this.#dropped.at < DROPPED_MS) return;
     this.#dropped = { before: broker.droppedMessages, at: clock.now() };
-    chronicle.tell({ type: 'dropped', fields: { messages, client: fullest?.client ?? '' } });
+    chronicle.tell({
+      type: 'dropped',
+      fields: { messages, client: fullest?.client ?? '', queue: '', why: '' },
+    });
   }
 
   /**

@@ -1,6 +1,7 @@
 /** The state of the pair, both servers, and what to do now. */
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
+import { adviceFor } from '../../core/verdict/index.ts';
 import { LastDay } from '../last-day.tsx';
 import { Traffic } from '../traffic.tsx';
 import { activeIn, isActive, stateIn } from '../active.ts';
@@ -69,13 +70,18 @@ export function PairVerdict({ sight: found }: Readonly<{ sight: Sight }>): JSX.E
       </Verdict>
     );
   const isWell = verdict.word === 'PROTECTED';
+  const { problems, todo } = adviceFor({ ...found, now: found.at });
   return (
     <Verdict verdict={verdict} active={active} age={isOld.value ? `${spanText(age)} ago` : undefined}>
       <Facts
         rows={[
           ['Result', isWell ? null : takeoverText(found[active], verdict.since)],
           ['Why', isWell ? null : sentence(verdict.why)],
-          ['Do now', hinted(verdict.todo)],
+          [
+            'Problems',
+            problems.length === 0 ? null : problems.map((text) => <p key={text}>{hinted(text)}</p>),
+          ],
+          ['Do now', hinted(sentence(todo))],
         ]}
       />
       <span class="soft">since {dateText(verdict.since)}</span>

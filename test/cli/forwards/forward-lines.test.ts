@@ -1,7 +1,7 @@
 /** What `lockstep forward list` and `aside` show: one line that a shift leader understands. */
 import { expect, test } from 'vitest';
 import { asideLine, forwardLines, type ForwardRow } from '../../../src/cli/forwards/forward-lines.ts';
-import { CONNECTED } from '../../forward-sight.ts';
+import { CONNECTED, dropped } from '../../forward-sight.ts';
 
 const at = (hour: number, minute: number): number => new Date(2026, 11, 18, hour, minute).getTime();
 const HOUR = 3_600_000;
@@ -11,7 +11,7 @@ const lines = (...forwards: readonly ForwardRow[]): string[] =>
   forwardLines({ primary: { isServing: true, forwards }, secondary: null }, at(9, 0));
 
 test('each forward has one line, with what is wrong and what to do', () => {
-  const away = { state: 'waits', why: 'a.example.com is not responding' } as const;
+  const away = { state: 'waits', isConnected: false, why: 'a.example.com is not responding' } as const;
   expect(
     lines(
       row({ ...away, waiting: 812_400, oldestAt: at(2, 10), roomMs: 31.5 * HOUR }),
@@ -38,6 +38,24 @@ test('each forward has one line, with what is wrong and what to do', () => {
     'office     stopped since 02:10: b refuses the password; nothing queued; do now: Check user',
     'old        it is in no profile any more; 7 queued',
     'rest       paused by ann: new disk (since 2026-12-17 00:05); nothing queued; 1,200 dropped, because the queue had reached a limit',
+  ]);
+});
+
+test('a line says whether there is a connection, whether messages are collected, and why some were dropped', () => {
+  const undeclared = { state: 'waits', since: 0, why: 'the other server is not connected' } as const;
+  expect(
+    lines(
+      row({ name: 'a', state: 'waits', why: 'b answers 503' }),
+      row({ name: 'b', ...undeclared, isCollecting: false }),
+      // As release 0.3.0 reports it.
+      row({ name: 'c', ...undeclared, isCollecting: undefined, isConnected: undefined }),
+      row({ name: 'd', dropped: 2, drops: dropped({ expired: 5 }, at(8, 0)) }),
+    ),
+  ).toEqual([
+    'a  connected, but stuck since 02:10: b answers 503; nothing queued',
+    'b  not declared yet, so no messages are collected: the other server is not connected; nothing queued',
+    'c  not declared yet, so no messages are collected: the other server is not connected; nothing queued',
+    'd  running; nothing queued; 5 messages dropped (expired), the last at 2026-12-18 08:00',
   ]);
 });
 

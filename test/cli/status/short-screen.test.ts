@@ -70,6 +70,7 @@ test('forwards have a line, and another one if something is wrong', () => {
     ...CONNECTED,
     name: 'office',
     state: 'waits',
+    isConnected: false,
     why: 'b is not responding',
     waiting: 7,
   } as const;
@@ -79,7 +80,7 @@ test('forwards have a line, and another one if something is wrong', () => {
     secondary: { ...passive, forwards: [blocked] },
   }).split('\n');
   expect(lines.slice(-5)).toEqual([
-    '  1 of 2 forwards connected',
+    '  1 of 2 forwards running',
     'Forward office: not connected since 02:10: b is not responding; 7 queued.',
     'The secondary could not take over forward cloud: a refuses connections.',
     'Last 24 hours: no events.',

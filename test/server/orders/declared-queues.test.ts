@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest';
 import { addressOf, Broker, NO_PROPERTIES, type Op } from '../../../src/core/broker/index.ts';
 import { queuesFrom, type Queues } from '../../../src/runtime/queues/index.ts';
+import { dropped } from '../../forward-sight.ts';
 import { Serving, subscribePacket } from '../../runtime/serving.ts';
 import { Ordered } from './given.ts';
 
@@ -10,15 +11,21 @@ const TERMS = { from: [], messagesMax: 3, sizeMax: 1e6, whenFull: 'refuse', fail
 class Operator {
   readonly server = new Serving({}, new Broker());
   readonly ordered: Ordered;
+  readonly declarations: { whyNot: string | null } = { whyNot: null };
+  readonly forgotten: string[] = [];
 
   /** `former`: declared, but no longer in the profile. */
   constructor(queues: Queues, former: Queues = {}) {
     const { broker, clock, proposals } = this.server;
     proposals.isImmediate = true;
     this.ordered = new Ordered({
-      ...{ broker, clock, profile: { queues } },
+      ...{ broker, clock, profile: { queues, forwards: {} } },
       replication: { pipeline: proposals },
-      declarations: { whyNot: null },
+      declarations: this.declarations,
+      drops: {
+        of: (name: string) => dropped({ full: name.length }, 1),
+        forget: (name: string) => this.forgotten.push(name),
+      },
     });
     for (const queue of queuesFrom({ ...queues, ...former })) this.commit({ type: 'declareQueue', ...queue });
   }
@@ -75,6 +82,15 @@ test('the list has each queue with its messages, readers and dead letters, and d
   });
 });
 
+test('each queue has its drops, and the reason if it is not declared as in the profile', async () => {
+  const operator = new Operator({ a: TERMS, b: TERMS, c: TERMS }, { b: { ...TERMS, messagesMax: 9 } });
+  operator.commit({ type: 'endQueue', name: 'c' });
+  operator.declarations.whyNot = 'alone';
+  const { queues } = await operator.ordered.gives('GET /declared-queues', {});
+  expect(queues.map(({ whyNot }) => whyNot)).toEqual([undefined, 'alone', 'alone']);
+  expect(queues[0]).toMatchObject({ drops: { full: 'a'.length }, deadLetterDrops: { full: 'DLQ.a'.length } });
+});
+
 test('dead letters return to their queue as far as it has room, and the others stay', async () => {
   const operator = new Operator({ q: TERMS });
   operator.publish('q', '1', '2', '3');
@@ -104,4 +120,5 @@ test('only a queue that no profile names is removed, with its dead letters', asy
     expect(await ends(name)).toMatchObject({ kind: 'refused', code: 'LS_QUEUE_UNKNOWN' });
   expect(await ends('old')).toEqual({ kind: 'done', messages: 2, isFull: false });
   expect(operator.server.broker.queues.all().map(({ name }) => name)).toEqual(['forward/f', 'q']);
+  expect(operator.forgotten).toEqual(['old', 'DLQ.old']);
 });

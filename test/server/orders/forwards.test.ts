@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import { NO_PROPERTIES } from '../../../src/core/broker/index.ts';
 import { asDeadLetter } from '../../../src/core/broker/operations/declared-queue.ts';
 import type { ForwardDesk, ForwardSight } from '../../../src/runtime/forwards/index.ts';
+import { COMMIT_MS_MAX } from '../../../src/server/commits.ts';
 import { SimClock } from '../../../src/simulator/time/sim-clock.ts';
 import { Ordered } from './given.ts';
 
@@ -71,11 +72,44 @@ test('either server can try a connection, and only the active one changes a queu
   });
 });
 
+test('a test reports its warnings, and knows only the names of forwards', async () => {
+  const given = server({ try: async () => ({ kind: 'works', warnings: ['the column has no time zone'] }) });
+  expect(await given.gives('POST /forwards', { type: 'try', name: 'cloud' })).toEqual({
+    kind: 'done',
+    trouble: null,
+    warnings: ['the column has no time zone'],
+  });
+  for (const name of ['constructor', '__proto__'])
+    expect(await given.gives('POST /forwards', { type: 'try', name })).toMatchObject({
+      trouble: { why: `there is no forward ${name}` },
+    });
+});
+
+test.each([
+  [10, 'done'],
+  [3, 'failed'],
+])('a long skip that moves messages in %i of 10 commit timeouts is %s', async (moving, kind) => {
+  const clock = new SimClock();
+  const queue = { next: 0, length: 0 };
+  const skip = async () => {
+    for (let n = 0; n < 10; n += 1) {
+      await new Promise<void>((resolve) => clock.after(COMMIT_MS_MAX - 1, resolve));
+      if (n < moving) queue.next += 1;
+    }
+    return { messages: 10, isFull: false };
+  };
+  const forwards = { list: () => [sight], skip };
+  const given = new Ordered({ forwards, broker: { queues: { get: () => ({ queue }) } }, clock });
+  const answer = given.gives('POST /forward-queue', { type: 'skip', name: 'cloud', oldest: { count: 10 } });
+  await clock.run(11 * COMMIT_MS_MAX);
+  expect(await answer).toMatchObject({ kind });
+});
+
 test('the messages of a forward are skipped, sent again, removed or ended with their queue', async () => {
   const said: unknown[] = [];
   const given = server({
-    skip: async (_, what) => (said.push(what), 5),
-    retryAside: async () => 1,
+    skip: async (_, what) => (said.push(what), { messages: 5, isFull: true }),
+    retryAside: async () => ({ messages: 1, isFull: false }),
     removeAside: async () => 2,
     end: async () => null,
   });
@@ -88,7 +122,8 @@ test('the messages of a forward are skipped, sent again, removed or ended with t
   ] as const;
   const counts = [];
   for (const order of orders) counts.push(await given.gives('POST /forward-queue', order));
-  expect(counts.map((one) => 'messages' in one && one.messages)).toEqual([5, 5, 1, 2, 12]);
+  expect(counts.map((one) => 'messages' in one && one.messages)).toEqual([5, 5, 1, 2, 13]);
+  expect([counts[0], counts[4]]).toMatchObject([{ isFull: true }, { aside: 1 }]);
   expect(said).toEqual([{ count: 5 }, { before: 9 }]);
   expect(await given.gives('POST /forward-queue', { type: 'end', name: 'other' })).toMatchObject({
     why: 'there is no forward other',

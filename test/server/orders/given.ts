@@ -5,6 +5,7 @@ import { serves, type StateName } from '../../../src/core/pair/index.ts';
 import type { AnswerTo, BodyOf } from '../../../src/cli/target.ts';
 import { orders, type Orders } from '../../../src/server/orders/orders.ts';
 import type { ServerParts } from '../../../src/server/parts.ts';
+import { dropped } from '../../forward-sight.ts';
 
 export class Ordered {
   readonly told: Happening[] = [];
@@ -16,6 +17,9 @@ export class Ordered {
       pair: { state, takesClients: serves(state) },
       standing: { until: async (isSo: () => boolean) => isSo() },
       chronicle: { tell: (happening: Happening) => void this.told.push(happening) },
+      declarations: { whyNot: null },
+      drops: { of: () => dropped({}, null), forget: () => undefined },
+      dropWatch: { flush: () => undefined },
       log: { say: () => undefined },
       ...parts,
     } as unknown as ServerParts; // A request that needs another part fails.

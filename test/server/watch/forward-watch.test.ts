@@ -2,13 +2,15 @@
  * Forwards that need attention are reported once, and again when they recover. Source: docs/ALARMS.md, event `forward`.
  */
 import { expect, test } from 'vitest';
+import type { Drops } from '../../../src/core/broker/index.ts';
 import type { PairEvent } from '../../../src/core/events/index.ts';
 import type { Triggers } from '../../../src/core/triggers/options.ts';
 import type { ForwardSight } from '../../../src/runtime/forwards/index.ts';
 import { Chronicle } from '../../../src/server/watch/chronicle.ts';
+import { DropWatch } from '../../../src/server/watch/drop-watch.ts';
 import { ForwardWatch } from '../../../src/server/watch/forward-watch.ts';
 import { SimClock } from '../../../src/simulator/time/sim-clock.ts';
-import { CONNECTED } from '../../forward-sight.ts';
+import { CONNECTED, dropped } from '../../forward-sight.ts';
 
 const MINUTE = 60_000;
 const HOUR = 60 * MINUTE;
@@ -22,6 +24,7 @@ function watched(triggers: Triggers = {}) {
   const clock = new SimClock();
   const notes = new Map<string, string>();
   let sights: readonly ForwardSight[] = [CONNECTED];
+  const drops: { total: Partial<Drops> } = { total: {} };
   const server = () => {
     const events: PairEvent[] = [];
     const chronicle = new Chronicle({
@@ -30,19 +33,18 @@ function watched(triggers: Triggers = {}) {
       told: (event) => void events.push(event),
       noticed: () => undefined,
     });
-    const watch = new ForwardWatch({
-      triggers,
-      forwards: { list: () => sights },
+    const common = {
+      ...{ chronicle, clock },
       notes: {
-        read: (name) => notes.get(name) ?? null,
-        write: (name, text, _, done) => {
-          notes.set(name, text);
-          done();
-        },
+        read: (name: string) => notes.get(name) ?? null,
+        write: (name: string, text: string) => void notes.set(name, text),
       },
-      chronicle,
-      clock,
+    };
+    const dropWatch = new DropWatch({
+      ...{ ...common, queues: () => [], log: { say: () => undefined } },
+      drops: { of: () => dropped(drops.total, null), sinceActive: () => 0 },
     });
+    const watch = new ForwardWatch({ ...common, triggers, dropWatch, forwards: { list: () => sights } });
     /** Returns a short form of the events since the last call. */
     const said = (): string[] =>
       events.splice(0).map(({ fields }) => {
@@ -54,7 +56,7 @@ function watched(triggers: Triggers = {}) {
   const is = (...changes: readonly Partial<ForwardSight>[]): void => {
     sights = changes.map((change) => ({ ...CONNECTED, ...change }));
   };
-  return { clock, server, is };
+  return { clock, server, is, drops };
 }
 
 test('an interruption of a minute is reported, and its end; a shorter one is not', async () => {
@@ -141,21 +143,40 @@ test('a failover reports nothing again, and the end is reported by the server th
   expect(second.said()).toEqual(['runs 9999']);
 });
 
-test('dropped messages are reported with their number, once an hour', async () => {
-  const { clock, server, is } = watched();
-  const { watch, said } = server();
-  watch.see(true);
+test('dropped messages are reported once an hour, and the rest after a failover', async () => {
+  const { clock, server, is, drops } = watched();
+  const [first, second] = [server(), server()];
+  first.watch.see(true);
+  is(AWAY);
   for (let minute = 1; minute <= 90; minute += 1) {
-    is({ ...AWAY, dropped: minute * 10 });
+    drops.total = { full: minute * 10 };
     await clock.run(MINUTE);
   }
-  expect(said()).toEqual([
-    'full 9999 -10: its queue has reached a limit, and a.example.com is not responding',
-    'full 9999 -600: its queue has reached a limit, and a.example.com is not responding',
+  expect(first.said()).toEqual([
+    'full 9999 -10: the queue was full; a.example.com is not responding',
+    'full 9999 -600: the queue was full; a.example.com is not responding',
   ]);
-  is({ dropped: 900 });
+  first.watch.see(false);
+  second.watch.see(true);
+  is({});
   await clock.run(MINUTE);
-  expect(said()).toEqual(['runs 9999']);
+  expect(second.said()).toEqual(['full 9999 -290: the queue was full', 'runs 9999']);
+});
+
+test('old messages are not reported as a full queue, and do not hide an interruption', async () => {
+  const { clock, server, is, drops } = watched();
+  const { watch, said } = server();
+  watch.see(true);
+  drops.total = { expired: 2 };
+  await clock.run(MINUTE);
+  expect(said()).toEqual(['expired 9999 -2: expired', 'runs 9999']);
+  is(AWAY);
+  drops.total = { expired: 2, age: 5 };
+  await clock.run(HOUR);
+  expect(said()).toEqual([
+    'waits 9999: a.example.com is not responding',
+    'waits 9999 -5: older than limits.ageMax; a.example.com is not responding',
+  ]);
 });
 
 test('a queue that only grows for an hour is reported, although its forward is connected', async () => {

@@ -1,6 +1,6 @@
 /** Queues that fill up or have dead letters are reported once. Source: docs/ALARMS.md, event `named-queue`. */
 import { expect, test } from 'vitest';
-import type { QueueBrief } from '../../../src/admin/index.ts';
+import type { QueueReport } from '../../../src/core/verdict/index.ts';
 import { sentenceOf } from '../../../src/core/events/index.ts';
 import { Chronicle } from '../../../src/server/watch/chronicle.ts';
 import { NamedQueueWatch } from '../../../src/server/watch/named-queue-watch.ts';
@@ -11,7 +11,7 @@ test('each change is reported once, also through a failover', async () => {
   const clock = new SimClock();
   const notes = new Map<string, string>();
   const said: string[] = [];
-  let rows: readonly QueueBrief[] = [];
+  let rows: readonly QueueReport[] = [];
   const chronicle = new Chronicle({
     ...{ server: 'primary', clock, noticed: () => undefined },
     told: (event) => void said.push(/"orders" (.*) \(/.exec(sentenceOf(event))?.[1] ?? ''),
@@ -24,7 +24,7 @@ test('each change is reported once, also through a failover', async () => {
     watch.see(true);
     return watch;
   };
-  const after = async (change: Partial<QueueBrief> | null): Promise<string[]> => {
+  const after = async (change: Partial<QueueReport> | null): Promise<string[]> => {
     rows = change === null ? [] : [{ ...ORDERS, ...change }];
     await clock.run(60_000);
     return said.splice(0);

@@ -1,0 +1,145 @@
+/**
+ * Decides what an operator should do now, for `lockstep`, the banner of the web console and `--nagios`. The verdict
+ * covers the two servers. The advice adds what runs on them: forwards, queues, services and repositories.
+ */
+import { shellWord } from '../../base/index.ts';
+import type { ServerName } from '../pair/index.ts';
+import { collectsNothing, forwardText, type ForwardReport } from './forward-report.ts';
+import type { PairVerdict } from './pair-verdict.ts';
+import { isFull, queueText, type QueueFacts, type QueueReport } from './queue-report.ts';
+
+/** A monitor warns of a forward that has been stuck for this long. */
+const STUCK_MS = 5 * 60_000;
+/** Dropped messages are a problem for this long. */
+const RECENT_MS = 3_600_000;
+const PROBLEMS_MAX = 10;
+
+type Listed<T> = readonly Readonly<T>[] | undefined;
+
+/** The part of a server's status that the advice needs. */
+type Status = Readonly<{
+  server: ServerName;
+  state: string;
+  pairTime?: number | undefined;
+  forwards?: Listed<ForwardReport>;
+  queues?: Listed<QueueReport>;
+  services?: Listed<{ name: string; state: string; why: string }>;
+  repositories?: Listed<{ name: string; state: string; text: string }>;
+}>;
+
+export type Situation = Readonly<Record<ServerName, Status | null>> &
+  Readonly<{
+    verdict: Pick<PairVerdict, 'word' | 'todo'>;
+    now: number;
+    /** The server that uses another `pair.secret` than the caller. */
+    stranger?: ServerName | undefined;
+    /** The server that was forced to be active, if the event log shows no `salvage` since. */
+    forced?: ServerName | undefined;
+  }>;
+
+export type Advice = Readonly<{
+  /** One sentence each. Those that cause the warning come first. */
+  problems: readonly string[];
+  todo: string;
+  /** A monitor should warn, even if the pair is protected. */
+  isWarning: boolean;
+}>;
+
+type Problem = Readonly<{
+  command: 'forward' | 'queue' | 'service' | 'repository';
+  text: string;
+  isWarning?: boolean;
+}>;
+
+export function adviceFor(situation: Situation): Advice {
+  const { primary, secondary, now } = situation;
+  const all = [primary, secondary]
+    .flatMap((status) => (status === null ? [] : problemsOf(status, now)))
+    .sort((a, b) => Number(b.isWarning === true) - Number(a.isWarning === true));
+  const isWarning = all[0]?.isWarning === true;
+  const more = all.length - PROBLEMS_MAX;
+  return {
+    problems: [
+      ...all.slice(0, PROBLEMS_MAX).map(({ text }) => text),
+      ...(more > 0 ? [`And ${more} more.`] : []),
+    ],
+    todo: todoOf(situation, all, isWarning),
+    isWarning,
+  };
+}
+
+function todoOf(
+  { verdict, stranger, forced }: Situation,
+  problems: readonly Problem[],
+  isWarning: boolean,
+): string {
+  if (stranger !== undefined) return strangerWords(stranger);
+  const lists = [...new Set(problems.map(({ command }) => `lockstep ${command} list`))].join(' and ');
+  if (verdict.word !== 'PROTECTED') {
+    const todo = isWarning ? verdict.todo.replace('This is not urgent. ', '') : verdict.todo;
+    return lists === '' ? todo : `${todo} Also check ${lists}.`;
+  }
+  if (forced !== undefined)
+    return `check what the pair has been missing since the ${forced} was forced to be active: run lockstep salvage list on the machine of the ${forced === 'primary' ? 'secondary' : 'primary'}.`;
+  return lists === '' ? 'nothing.' : `fix that, then check ${lists}.`;
+}
+
+/** Explains what to do if a server has another secret than the profile. */
+export const strangerWords = (name: ServerName): string =>
+  `The ${name} has a different pair.secret from the profile here. Write the same secret to both profiles, on both machines. Then run systemctl restart lockstep on the machine whose server still uses the old one.`;
+
+function problemsOf(status: Status, now: number): Problem[] {
+  const { server, services = [], repositories = [], forwards = [], queues = [] } = status;
+  // The caller's clock may differ from that of the pair.
+  const time = status.pairTime ?? now;
+  // The standby has the same queues, but no readers.
+  const isActive = /^(ACTIVE|ACTIVE_SYNC|STANDALONE)$/.test(status.state);
+  return [
+    ...services
+      .filter(({ state }) => state === 'failed' || state === 'stuck')
+      .map(({ name, state, why }): Problem => ({
+        command: 'service',
+        text: `Service ${name} ${state === 'stuck' ? "can't be stopped" : 'failed'} on the ${server}: ${why}.`,
+      })),
+    ...repositories
+      .filter(({ state }) => state === 'stopped')
+      .map(({ name, text }): Problem => ({
+        command: 'repository',
+        text: `Repository ${name} on the ${server} ${text}.`,
+      })),
+    ...forwards.flatMap(({ name, unreachable }): Problem[] =>
+      unreachable === null
+        ? []
+        : [
+            {
+              command: 'forward',
+              text: `The ${server} could not take over forward ${name}: ${unreachable}.`,
+            },
+          ],
+    ),
+    ...(isActive ? forwards.flatMap((forward) => forwardProblem(forward, time)) : []),
+    ...(isActive ? queues.flatMap((queue) => queueProblem(queue, time)) : []),
+  ];
+}
+
+function forwardProblem(forward: ForwardReport, now: number): Problem[] {
+  const { name, state, since, aside, missing } = forward;
+  const isStuck = state === 'waits' || state === 'stopped';
+  const isWarning = collectsNothing(forward) || isFull(forward) || (isStuck && now - since >= STUCK_MS);
+  const isProblem =
+    isStuck || state === 'leftOver' || aside > 0 || missing !== undefined || needsAttention(forward, now);
+  return isWarning || isProblem
+    ? [{ command: 'forward', text: `Forward ${name}: ${forwardText(forward, now)}.`, isWarning }]
+    : [];
+}
+
+function queueProblem(queue: QueueReport, now: number): Problem[] {
+  const { name, state, deadLetters } = queue;
+  const isWarning = state === 'waits' || isFull(queue);
+  return isWarning || state === 'leftOver' || deadLetters > 0 || needsAttention(queue, now)
+    ? [{ command: 'queue', text: `Queue ${shellWord(name)}: ${queueText(queue)}.`, isWarning }]
+    : [];
+}
+
+const needsAttention = ({ drops, deadLetterDrops, whyNot }: QueueFacts, now: number): boolean =>
+  whyNot !== undefined || [drops, deadLetterDrops].some((one) => now - (one?.at ?? -Infinity) < RECENT_MS);

@@ -1,0 +1,91 @@
+/** What a server reports about a forward, and the same in words. */
+import { dateText, minuteText } from '../../base/index.ts';
+import { isFull, notCollectedText, queueNotes, type QueueFacts } from './queue-report.ts';
+
+const HOUR_MS = 3_600_000;
+
+/** The fields are described at `GET /forwards` in docs/API.md. */
+export type ForwardReport = QueueFacts &
+  Readonly<{
+    name: string;
+    state: 'runs' | 'waits' | 'stopped' | 'paused' | 'leftOver' | 'stands by';
+    since: number;
+    to: string | null;
+    isConnected?: boolean | undefined;
+    isCollecting?: boolean | undefined;
+    why: string;
+    todo: string;
+    waiting: number;
+    waitingBytes: number;
+    oldestAt: number | null;
+    rate: number;
+    sent: number;
+    dropped: number;
+    aside: number;
+    roomMs: number | null;
+    unreachable: string | null;
+    blocked?: string | undefined;
+    missing?: string | undefined;
+  }>;
+
+/** True if the active server has not declared its queue. Older releases show this only by the missing time. */
+export const collectsNothing = ({ state, since, isCollecting }: ForwardReport): boolean =>
+  state !== 'stands by' && state !== 'leftOver' && !(isCollecting ?? since > 0);
+
+/** For example `not connected since 02:10: a.example.com is not responding; 812,400 queued, space for 31 h`. */
+export function forwardText(forward: ForwardReport, now: number): string {
+  const { waiting, oldestAt, roomMs, aside, name, todo } = forward;
+  const oldest = oldestAt === null ? '' : `, the oldest since ${sinceText(oldestAt, now)}`;
+  const space = roomMs === null || forward.state === 'runs' ? '' : `, space for ${spanText(roomMs)}`;
+  return [
+    forwardStateText(forward, now),
+    waiting === 0 ? 'nothing queued' : `${numberText(waiting)} queued${oldest}${space}`,
+    ...(aside === 0 ? [] : [`${numberText(aside)} set aside (lockstep forward aside ${name})`]),
+    ...forwardNotes(forward),
+    ...(todo === '' ? [] : [`do now: ${todo.replace(/\.$/, '')}`]),
+  ].join('; ');
+}
+
+/** Describes a full queue, lost messages, and settings that don't apply yet. */
+export function forwardNotes(forward: ForwardReport): string[] {
+  const { drops, dropped, missing } = forward;
+  return [
+    ...(isFull(forward) ? ['its queue is full'] : []),
+    // Older releases report no reasons.
+    ...(drops === undefined && dropped > 0
+      ? [`${numberText(dropped)} dropped, because the queue had reached a limit`]
+      : []),
+    ...queueNotes(forward, !collectsNothing(forward)),
+    ...(missing === undefined ? [] : [missing]),
+  ];
+}
+
+export function forwardStateText(forward: ForwardReport, now: number): string {
+  const { state, since, rate, why, isConnected = false } = forward;
+  if (collectsNothing(forward)) return notCollectedText(forward.whyNot ?? why);
+  const time = since > 0 ? ` since ${sinceText(since, now)}` : '';
+  switch (state) {
+    case 'runs':
+      return rate < 0.05 ? 'running' : `running, ${numberText(rate)}/s`;
+    case 'waits':
+      return `${isConnected ? 'connected, but stuck' : 'not connected'}${time}: ${why}`;
+    case 'stopped':
+      return `stopped${time}: ${why}`;
+    case 'paused':
+      return time === '' ? why : `${why} (${time.trim()})`;
+    case 'leftOver':
+      return why;
+    case 'stands by':
+      return 'standby';
+  }
+}
+
+/** Adds the day if the time is more than 12 hours ago. */
+const sinceText = (at: number, now: number): string =>
+  now - at < 12 * HOUR_MS ? dateText(at).slice(11, 16) : minuteText(at);
+
+const spanText = (ms: number): string =>
+  ms < 2 * HOUR_MS ? `${Math.floor(ms / 60_000)} min` : `${Math.floor(ms / HOUR_MS)} h`;
+
+const numberText = (value: number): string =>
+  value.toLocaleString('en-US', { maximumFractionDigits: value < 10 ? 1 : 0 });

@@ -1,0 +1,89 @@
+/** What a server reports about a queue of the profile, and the same in words. */
+import { minuteText, shellWord } from '../../base/index.ts';
+
+/** A queue counts as full at this `fill` or above, because the next message may not fit. */
+export const FULL_FROM = 0.95;
+
+const DROP_WORDS = {
+  full: 'the queue was full',
+  tooLarge: 'too large for the queue',
+  expired: 'expired',
+  age: 'older than limits.ageMax',
+  disk: 'a disk was nearly full',
+} as const;
+type DropReason = keyof typeof DROP_WORDS;
+type Drops = Readonly<Record<DropReason, number>>;
+/** Since the queue was created. `at`: pair time (ms) of the last drop; null if there was none. */
+export type DropReport = Drops & Readonly<{ at: number | null }>;
+
+/** What queues and forwards have in common. Absent in older releases. */
+export type QueueFacts = Readonly<{
+  /** From 0 to 1. */
+  fill?: number | undefined;
+  drops?: DropReport | undefined;
+  deadLetterDrops?: DropReport | undefined;
+  /** Why the queue is not declared yet, or still has its previous settings. */
+  whyNot?: string | undefined;
+}>;
+
+/** A queue that clients share. */
+export type QueueReport = QueueFacts &
+  Readonly<{
+    name: string;
+    state: 'ready' | 'waits' | 'leftOver';
+    messages: number;
+    bytes: number;
+    fill: number;
+    oldestAt: number | null;
+    readers: number;
+    deadLetters: number;
+  }>;
+
+export const isFull = ({ fill = 0 }: QueueFacts): boolean => fill >= FULL_FROM;
+
+export const countOf = (count: number, what: string): string =>
+  `${count.toLocaleString('en-US')} ${what}${count === 1 ? '' : 's'}`;
+
+/** For example `12 messages, the oldest since 2026-12-18 02:10; 2 readers; 1 dead letter`. */
+export function queueText(queue: QueueReport): string {
+  if (queue.state === 'waits') return notCollectedText(queue.whyNot);
+  const oldest = queue.oldestAt === null ? '' : `, the oldest since ${minuteText(queue.oldestAt)}`;
+  return [
+    `${countOf(queue.messages, 'message')}${oldest}`,
+    ...(isFull(queue) ? ['full'] : []),
+    countOf(queue.readers, 'reader'),
+    ...(queue.deadLetters === 0 ? [] : [countOf(queue.deadLetters, 'dead letter')]),
+    ...queueNotes(queue, true),
+    ...(queue.state === 'leftOver'
+      ? [`no longer in any profile; to remove it: lockstep queue end ${shellWord(queue.name)}`]
+      : []),
+  ].join('; ');
+}
+
+export const notCollectedText = (why = ''): string =>
+  `not declared yet, so no messages are collected${why === '' ? '' : `: ${why}`}`;
+
+/** Describes what a queue has dropped, and settings that don't apply yet. */
+export const queueNotes = ({ drops, deadLetterDrops, whyNot }: QueueFacts, isDeclared: boolean): string[] => [
+  ...droppedText(drops, 'message'),
+  ...droppedText(deadLetterDrops, 'dead letter'),
+  ...(isDeclared && whyNot !== undefined ? [`still has its previous settings: ${whyNot}`] : []),
+];
+
+/** For example `3 messages dropped (expired), the last at 2026-12-18 02:10`. Empty if there were none. */
+function droppedText(drops: DropReport | undefined, what: string): string[] {
+  if (drops === undefined || drops.at === null) return [];
+  const count = reasonsIn(drops).reduce((sum, reason) => sum + drops[reason], 0);
+  return [`${countOf(count, what)} dropped (${dropReasonsText(drops)}), the last at ${minuteText(drops.at)}`];
+}
+
+/** For example `expired`, or `the queue was full: 1,200, expired: 3`. */
+export const dropReasonsText = (drops: Drops): string =>
+  reasonsIn(drops)
+    .map((reason, _, { length }) =>
+      length === 1 ? DROP_WORDS[reason] : `${DROP_WORDS[reason]}: ${drops[reason].toLocaleString('en-US')}`,
+    )
+    .join(', ');
+
+const reasonsIn = (drops: Drops): DropReason[] =>
+  (Object.keys(DROP_WORDS) as DropReason[]).filter((reason) => drops[reason] > 0); // Its own keys.

@@ -1,0 +1,88 @@
+/** One advice for `lockstep`, the web console and `--nagios`. Source: docs/OPERATING.md. */
+import { expect, test } from 'vitest';
+import type { ServerStatus } from '../../../src/admin/index.ts';
+import { nagiosLine } from '../../../src/cli/status/nagios-line.ts';
+import { endingOf } from '../../../src/cli/status/status.ts';
+import {
+  adviceFor,
+  pairVerdict,
+  type ForwardReport,
+  type QueueReport,
+} from '../../../src/core/verdict/index.ts';
+import { CONNECTED, dropped, ORDERS } from '../../forward-sight.ts';
+import { active, alone, passive } from './standings.ts';
+
+const MINUTE = 60_000;
+const now = CONNECTED.since + 5 * MINUTE;
+const forward = (change: Partial<ForwardReport>) => ({ forwards: [{ ...CONNECTED, ...change }] });
+const queue = (change: Partial<QueueReport>) => ({ queues: [{ ...ORDERS, ...change }] });
+const adviceOf = (primary: ServerStatus, secondary: ServerStatus | null) =>
+  adviceFor({ primary, secondary, now, verdict: pairVerdict({ primary, secondary }) });
+
+test.each<readonly [string, Partial<ServerStatus>, number, RegExp | null]>([
+  ['a running forward and an empty queue', { ...forward({}), ...queue({}) }, 0, null],
+  ['a paused forward', forward({ state: 'paused', waiting: 9 }), 0, null],
+  ['a short interruption', forward({ state: 'waits', since: now - MINUTE }), 0, /stuck since 02:14/],
+  ['five minutes without progress', forward({ state: 'waits' }), 1, /connected, but stuck since 02:10/],
+  ['a monitor whose clock is ahead', { ...forward({ state: 'waits' }), pairTime: now - MINUTE }, 0, /stuck/],
+  ['a stopped forward', forward({ state: 'stopped', why: 'wrong password' }), 1, /wrong password/],
+  [
+    'a forward that is not declared',
+    forward({ state: 'paused', isCollecting: false, whyNot: 'old release' }),
+    1,
+    /no messages are collected: old release/,
+  ],
+  ['a full forward', forward({ fill: 1 }), 1, /its queue is full/],
+  ['a leftover forward', forward({ state: 'leftOver', why: 'in no profile' }), 0, /in no profile/],
+  ['messages set aside', forward({ aside: 2 }), 0, /2 set aside/],
+  [
+    'recent drops',
+    forward({ drops: dropped({ age: 3 }, now - 59 * MINUTE) }),
+    0,
+    /3 messages dropped \(older/,
+  ],
+  ['old drops', forward({ drops: dropped({ age: 3 }, now - 60 * MINUTE) }), 0, null],
+  ['a full queue', queue({ fill: 0.95 }), 1, /^Queue orders: .*full/],
+  ['a queue that is not declared', queue({ state: 'waits', whyNot: 'alone' }), 1, /collected: alone/],
+  ['old settings', queue({ whyNot: 'alone' }), 0, /previous settings: alone/],
+  ['dead letters', queue({ deadLetters: 1 }), 0, /1 dead letter/],
+  [
+    'dropped dead letters',
+    queue({ deadLetterDrops: dropped({ full: 1_200, disk: 1 }, now) }),
+    0,
+    /1,201 dead letters dropped \(the queue was full: 1,200, a disk was nearly full: 1\)/,
+  ],
+])('%s', (_, more, code, problem) => {
+  // The standby has the same queues, and must not repeat their problems.
+  const pair = { primary: { ...active, ...more }, secondary: { ...passive, queues: more.queues ?? [] } };
+  const { problems, todo } = adviceOf(pair.primary, pair.secondary);
+  expect(problems).toEqual(problem === null ? [] : [expect.stringMatching(problem)]);
+  expect(todo).toMatch(problem === null ? /^nothing\.$/ : /lockstep (forward|queue) list/);
+  const nagios = nagiosLine(pair, now);
+  expect(nagios.code).toBe(code);
+  expect(nagios.line).toContain(`${code === 0 ? 'OK' : 'WARNING'} - PROTECTED`);
+  expect(nagios.line).toContain(problems.join(''));
+  expect(endingOf(pair)).toBe('done');
+});
+
+test('a missing server is urgent if a queue collects nothing', () => {
+  expect(adviceOf(alone, null).todo).toMatch(/^This is not urgent/);
+  expect(adviceOf({ ...alone, ...queue({ state: 'waits' }) }, null).todo).toMatch(
+    /^Start the secondary.* Also check lockstep queue list\.$/,
+  );
+});
+
+test('many problems are cut short, and the cause of a warning comes first', () => {
+  const queues = Array.from({ length: 30 }, (_, n) => ({
+    ...ORDERS,
+    name: `q${n}`,
+    deadLetters: 1,
+    fill: n / 30,
+  }));
+  const { problems } = adviceOf({ ...active, queues }, passive);
+  expect([problems.length, problems[0], problems.at(-1)]).toEqual([
+    11,
+    expect.stringMatching(/^Queue q29: /),
+    'And 20 more.',
+  ]);
+});
