@@ -170,8 +170,8 @@ test('messages that were dropped are told every ten minutes at most, with the cl
   }
   const dropped = events.filter(({ type }) => type === 'dropped');
   expect(dropped.map(({ fields }) => fields)).toEqual([
-    { messages: 10, client: 'scanner-7' },
-    { messages: 100, client: 'scanner-7' },
+    { messages: 10, client: 'scanner-7', queue: '', why: '' },
+    { messages: 100, client: 'scanner-7', queue: '', why: '' },
   ]);
 });
 
