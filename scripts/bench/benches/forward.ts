@@ -4,7 +4,7 @@ import { writeFile } from 'node:fs/promises';
 import { constants, setPriority } from 'node:os';
 import { join } from 'node:path';
 import { otherServer, type ServerName } from '../../../src/core/pair/index.ts';
-import type { ForwardSight } from '../../../src/runtime/forwards/index.ts';
+import type { ForwardReport } from '../../../src/core/verdict/index.ts';
 import { freePort } from '../../../test/ports.ts';
 import type { PairUnderTest } from '../../../test/system/pair.ts';
 import type { Bench } from '../bench.ts';
@@ -134,7 +134,7 @@ class ForwardingPair {
     return this.#pair.client(this.#active).post('/forwards', { type, name: this.#name, why: 'a benchmark' });
   }
 
-  async sight(): Promise<ForwardSight> {
+  async sight(): Promise<ForwardReport> {
     const [found] = (await this.#pair.client(this.#active).status())?.forwards ?? [];
     if (found === undefined || found.state === 'stands by')
       throw new Error(`a failover\n${this.#pair.transcript()}`);
@@ -214,7 +214,7 @@ class ForwardingPair {
     return this.#clients;
   }
 
-  async #start(state: ForwardSight['state']): Promise<void> {
+  async #start(state: ForwardReport['state']): Promise<void> {
     this.#active = (await this.#pair.startBoth()).active;
     await this.#pair.until('the forward', async () =>
       (await this.sight().catch(() => null))?.state === state ? true : null,
@@ -226,7 +226,7 @@ class ForwardingPair {
     const { pid } = this.#pair.server(this.#active);
     let memory = 0;
     const timer = setInterval(() => (memory = Math.max(memory, memoryMiB(pid, 'RssAnon'))), 200);
-    const marks: Promise<ForwardSight & { at: number }>[] = [];
+    const marks: Promise<ForwardReport & { at: number }>[] = [];
     const mark = (): void =>
       void marks.push(this.sight().then((found) => ({ ...found, at: performance.now() })));
     const figures = await work(mark).finally(() => clearInterval(timer));

@@ -3,7 +3,7 @@ import { onTestFinished } from 'vitest';
 import { eventsIn, type EventFields } from '../../../src/core/events/index.ts';
 import { otherServer, type ServerName } from '../../../src/core/pair/index.ts';
 import { keptEvents } from '../../../src/io/events/index.ts';
-import type { ForwardSight } from '../../../src/runtime/forwards/index.ts';
+import type { ForwardReport } from '../../../src/core/verdict/index.ts';
 import { paced } from '../../pace.ts';
 import { connected, Publisher, type Inbox } from '../clients.ts';
 import type { PairUnderTest } from '../pair.ts';
@@ -30,7 +30,7 @@ export async function until(
 }
 
 /** The forwards as the active server shows them; none if no server is active. */
-export async function forwardsOf(pair: PairUnderTest): Promise<readonly ForwardSight[]> {
+export async function forwardsOf(pair: PairUnderTest): Promise<readonly ForwardReport[]> {
   const both = await Promise.all(SERVERS.map((name) => pair.status(name)));
   return both.flatMap((status) => status?.forwards ?? []).filter(({ state }) => state !== 'stands by');
 }
@@ -46,8 +46,8 @@ export const asideOf = (pair: PairUnderTest): Promise<number[]> =>
 export const shown = (
   pair: PairUnderTest,
   name: string,
-  isSo: (forward: ForwardSight) => boolean = () => true,
-): Promise<ForwardSight> =>
+  isSo: (forward: ForwardReport) => boolean = () => true,
+): Promise<ForwardReport> =>
   pair.until(
     `forward ${name} with ${String(isSo)}`,
     async () =>
