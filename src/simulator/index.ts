@@ -3,6 +3,7 @@
  * `hunt` does the same with a planted bug.
  */
 export { FAULT_NAMES, type FaultName } from './faults/index.ts';
+export { FORWARD_CHOICES, type ForwardChoice } from './forwards/sim-forwards.ts';
 export { LOCK_KINDS, type LockKind } from './pair/sim-pair.ts';
 export { hunt, type Hunt } from './runs/hunt.ts';
 export { PLANT_NAMES, PLANTED, type PlantName } from './planted/index.ts';

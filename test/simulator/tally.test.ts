@@ -15,6 +15,7 @@ const run = (seed: number, more: Partial<Run> = {}): Run => ({
   delivered: 20,
   faults: { crash: seed },
   states: { WAITING: 2 },
+  forwards: {},
   cpuMs: 500,
   ...more,
 });

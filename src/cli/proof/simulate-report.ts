@@ -60,10 +60,12 @@ export const failureText = (run: Run, wanted: Wanted): string =>
 export function summary(totals: Totals, seconds: number | null = null): string[] {
   const { runs, broken, hash, virtualHours, cpuSeconds, acknowledged, delivered, healedMsMax } = totals;
   const entered = Object.entries(totals.states).map(([state, count]) => `${state} ${count}`);
+  const forwards = Object.entries(totals.forwards).map(([what, count]) => `${what} ${count}`);
   return [
     ...histogram(totals.faults),
     `States entered: ${entered.join(', ')}`,
     `Runs with a share: ${totals.locks.share}; with a witness: ${totals.locks.witness}`,
+    ...(forwards.length === 0 ? [] : [`Forwards: ${forwards.join(', ')}`]),
     `${runs} runs, ${virtualHours.toFixed(2)} virtual hours, ${cpuSeconds.toFixed(1)} s of CPU time` +
       (seconds === null ? '' : `, ${seconds.toFixed(1)} s: ${speed(runs, virtualHours, seconds)}`),
     `${acknowledged} messages acknowledged, ${delivered} delivered; recovered within ${healedMsMax.toFixed(0)} ms (bound: ${LIVENESS_MS})`,
@@ -90,6 +92,7 @@ export const report = ({ broken, ...totals }: Totals, wanted: Wanted, seconds: n
   seconds: wanted.seconds,
   faultsWanted: wanted.faults ?? null,
   lockWanted: wanted.lock ?? null,
+  forwardsWanted: wanted.forwards ?? null,
   isKept: broken.length === 0,
   broken: broken.map((run) => ({ seed: run.seed, ...run.broken, repeat: repeat(run.seed, wanted) })),
   ...totals,

@@ -2,7 +2,13 @@
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { present } from '../../base/index.ts';
-import { simulate, type FaultName, type LockKind, type Run } from '../../simulator/index.ts';
+import {
+  simulate,
+  type FaultName,
+  type ForwardChoice,
+  type LockKind,
+  type Run,
+} from '../../simulator/index.ts';
 
 export type Wanted = Readonly<{
   from: number;
@@ -13,6 +19,8 @@ export type Wanted = Readonly<{
   faults?: readonly FaultName[];
   /** If absent, the seed selects it. */
   lock?: LockKind;
+  /** If absent, the seed selects them. */
+  forwards?: ForwardChoice;
 }>;
 
 /** Small enough that all processes end at about the same time, and large enough that their start does not matter. */
@@ -20,7 +28,7 @@ const SLICE_SEEDS = { min: 10, max: 250 };
 
 export async function runOf(
   seed: number,
-  { seconds, faults, lock }: Wanted,
+  { seconds, faults, lock, forwards }: Wanted,
   isVerbose: boolean,
 ): Promise<Readonly<{ run: Run; trace: readonly string[]; story: readonly string[] }>> {
   const before = process.cpuUsage();
@@ -28,6 +36,7 @@ export async function runOf(
     safetyMs: seconds * 1_000,
     faults: faults ?? null,
     lock: lock ?? null,
+    forwards: forwards ?? null,
     isVerbose,
   });
   const { user, system } = process.cpuUsage(before);
@@ -81,9 +90,10 @@ export function slicesOf(wanted: Wanted, jobs: number): Wanted[] {
 }
 
 /** Returns the arguments for what the seed does not select. */
-export const choicesOf = ({ faults, lock }: Wanted): string[] => [
+export const choicesOf = ({ faults, lock, forwards }: Wanted): string[] => [
   ...(faults === undefined ? [] : ['--faults', faults.join(',')]),
   ...(lock === undefined ? [] : ['--lock', lock]),
+  ...(forwards === undefined ? [] : ['--forwards', forwards]),
 ];
 
 function sliceInProcess(wanted: Wanted, ran: (run: Run) => void): Promise<void> {

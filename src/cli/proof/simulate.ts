@@ -1,6 +1,6 @@
 /** Simulates the whole pair in virtual time, with random faults from a seed. For a run that breaks a promise, prints the command that repeats it. */
 import { InvalidArgumentError, Option, type Command } from 'commander';
-import { FAULT_NAMES, LOCK_KINDS, totalsOf, type FaultName } from '../../simulator/index.ts';
+import { FAULT_NAMES, FORWARD_CHOICES, LOCK_KINDS, totalsOf, type FaultName } from '../../simulator/index.ts';
 import { exitCode } from '../exit-codes.ts';
 import { refuseForeign, writeOutput } from '../terminal/output-file.ts';
 import { huntPlanted, plantChoices } from './planted.ts';
@@ -32,6 +32,12 @@ export function addSimulate(program: Command): void {
         '--lock <kind>',
         'use only this kind of lock; otherwise one run in four has a witness',
       ).choices(LOCK_KINDS),
+    )
+    .addOption(
+      new Option(
+        '--forwards <kind>',
+        'give each run this kind of forward; otherwise one run in four has forwards',
+      ).choices(FORWARD_CHOICES),
     )
     .option('--jobs <number>', 'number of processes', whole, 1)
     .option('--json <file>', 'write the result, the range of seeds and all counts to a file')

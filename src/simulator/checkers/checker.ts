@@ -4,6 +4,7 @@ import type { Stamp } from '../../core/pair/index.ts';
 import type { Mortal } from '../clients/mortal.ts';
 import type { QueueLog, Reading } from '../clients/queue-log.ts';
 import type { Received, SentMessage, Traffic } from '../clients/traffic.ts';
+import type { SimForward } from '../forwards/sim-forward.ts';
 import type { SimPair } from '../pair/sim-pair.ts';
 import type { Server } from '../../runtime/server/index.ts';
 
@@ -13,6 +14,9 @@ export type Sight = Readonly<{
   mortals: readonly Pick<Mortal, 'wills'>[];
   /** The queues that the servers must have declared. */
   queues: readonly QueueLog[];
+  forwards: readonly SimForward[];
+  /** Returns true if a disk has been full or nearly full in this run. */
+  hasLackedSpace: () => boolean;
 }>;
 
 export type Fault = string | null;
@@ -31,6 +35,8 @@ export interface Checker {
   said?(line: LogLine): Fault;
   /** This message with QoS 1 was published while all other clients were silent, and there was time to deliver it. */
   wasSilent?(message: SentMessage): Fault;
+  /** The faults have stopped, the pair has recovered, and another second has passed for the forwards. */
+  waited?(faultsEndedAt: number): Fault;
   /** The faults have stopped, the pair has recovered and all queues are empty. */
   ended?(): Fault;
 }

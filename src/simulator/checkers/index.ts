@@ -4,6 +4,10 @@ import { atMostOnce } from './at-most-once.ts';
 import { committedEntries } from './committed-entries.ts';
 import { equalStores } from './equal-stores.ts';
 import { exactlyOnce } from './exactly-once.ts';
+import { forwardDeadLetters } from './forward-dead-letters.ts';
+import { forwardInFlight } from './forward-in-flight.ts';
+import { forwardOnce } from './forward-once.ts';
+import { forwardProgress } from './forward-progress.ts';
 import { leavesAtOnce } from './leaves-at-once.ts';
 import { namedHoldAll } from './named-hold-all.ts';
 import { noDivergence } from './no-divergence.ts';
@@ -40,5 +44,9 @@ export const allCheckers = (sight: Sight): readonly Checker[] => [
   queueKeepsAll(sight),
   queueOneReader(sight),
   queueDrains(sight),
+  forwardOnce(sight),
+  forwardDeadLetters(sight),
+  forwardInFlight(sight),
+  forwardProgress(sight),
   equalStores(sight),
 ];

@@ -1,30 +1,96 @@
 /**
- * Checks that a message that was acknowledged to its publisher leaves a declared queue only because a reader has
- * acknowledged it, or because it is a dead letter.
+ * Checks that each acknowledged message of a declared queue or a forward is still queued, was confirmed by a reader or
+ * the destination, is a dead letter, or is covered by the queue's count of dropped messages. Only a limit of the queue
+ * or a full disk may drop a message. Source: docs/QUEUES.md; docs/FORWARDING.md.
  */
-import { deadLettersOf } from '../../core/broker/index.ts';
-import { idIn } from '../clients/queue-log.ts';
-import type { Checker, Sight } from './checker.ts';
+import { deadLettersOf, DROP_REASONS, totalOf } from '../../core/broker/index.ts';
+import type { Server } from '../../runtime/server/index.ts';
+import { idsIn, type Account } from '../clients/queue-log.ts';
+import type { Checker, Fault, Sight } from './checker.ts';
 
-export function queueKeepsAll({ pair, queues }: Pick<Sight, 'pair' | 'queues'>): Checker {
-  const waitingIn = (name: string): string[] =>
-    [...(pair.active?.broker.queues.get(name)?.queue.since(0) ?? [])].map(({ message }) =>
-      idIn(Buffer.from(message.payload).toString()),
-    );
+/**
+ * A server saves its counts after 100 ms, and the commit takes time too. So a server that fails may lose the counts of
+ * its last second or of its last commits.
+ */
+const UNSAVED = { ms: 1_000, commits: 6 };
+
+/** A queue at one commit. `removed`: the number of messages that have left it in any way. */
+type Sample = Readonly<{ at: number; epoch: number; dropped: number; removed: number }>;
+
+export function queueKeepsAll({ pair, queues, forwards, hasLackedSpace }: Sight): Checker {
+  const audits = [...queues, ...forwards].map((account) => new Audit(account));
   return {
-    promise: 'a message leaves a queue only when a reader has acknowledged it, or as a dead letter',
-    ended: () => {
-      for (const queue of queues) {
-        const present = new Set([queue.name, deadLettersOf(queue.name)].flatMap(waitingIn));
-        const lost = queue
-          .messages()
-          .find(
-            ({ id, isAcknowledged }) => isAcknowledged && !queue.acknowledged.has(id) && !present.has(id),
-          );
-        if (lost !== undefined)
-          return `${lost.id} has left the queue ${queue.name}, but no reader has acknowledged it and it is not a dead letter`;
-      }
+    promise: 'each message of a queue or forward is queued, confirmed, a dead letter, or counted as dropped',
+    committed: (server, { epoch }) => {
+      for (const audit of audits) audit.committed(server, epoch, pair.clock.now());
       return null;
     },
+    ended: () => {
+      const { active } = pair;
+      const faults = audits.map((audit) => (active === null ? null : audit.fault(active, hasLackedSpace())));
+      return faults.find((fault) => fault !== null) ?? null;
+    },
   };
+}
+
+class Audit {
+  readonly #account: Account;
+  /** The commits whose counts may not be saved yet, and the one before them. */
+  #samples: Sample[] = [];
+  /** The number of drops whose counts may have been lost with a server. */
+  #uncounted = 0;
+
+  constructor(account: Account) {
+    this.#account = account;
+  }
+
+  committed({ broker, drops }: Server, epoch: number, at: number): void {
+    const { name, dropReasons } = this.#account;
+    const queue = broker.queues.get(name)?.queue;
+    if (queue === undefined || dropReasons.length === 0) return;
+    const sample = { at, epoch, dropped: totalOf(drops.of(name)), removed: queue.next - queue.length };
+    const [saved, last] = [this.#samples[0], this.#samples.at(-1)];
+    if (
+      saved !== undefined &&
+      last !== undefined &&
+      (epoch !== last.epoch || sample.dropped < last.dropped)
+    ) {
+      const unsaved = Math.max(0, last.dropped - Math.max(saved.dropped, sample.dropped));
+      // The next server has applied entries that the last one wrote but never counted.
+      this.#uncounted += unsaved + (sample.removed - last.removed) + this.#turnedAway(queue.length, last.at);
+      this.#samples = [];
+    }
+    this.#samples.push(sample);
+    while (this.#samples.length > UNSAVED.commits + 1 && (this.#samples[1]?.at ?? at) < at - UNSAVED.ms)
+      this.#samples.shift();
+  }
+
+  fault({ broker, drops }: Server, hasLackedSpace: boolean): Fault {
+    const account = this.#account;
+    const { name } = account;
+    const reasons = account.dropReasons.filter((reason) => reason !== 'disk' || hasLackedSpace);
+    const counts = drops.of(name);
+    const wrong = DROP_REASONS.find((reason) => counts[reason] > 0 && !reasons.includes(reason));
+    if (wrong !== undefined) return `${name} has dropped ${counts[wrong]} messages without cause: ${wrong}`;
+    const present = new Set([name, deadLettersOf(name)].flatMap((queue) => idsIn(broker, queue)));
+    const missing = account
+      .messages()
+      .filter(({ id, isAcknowledged }) => isAcknowledged && !account.isConfirmed(id) && !present.has(id));
+    const lost = missing.find(({ expirySeconds }) =>
+      reasons.every((reason) => reason === 'expired' && expirySeconds === undefined),
+    );
+    if (lost !== undefined)
+      return `${lost.id} is not in ${name}, was not confirmed and is not a dead letter; ${missing.length} messages are missing`;
+    if (missing.length <= totalOf(counts) + this.#uncounted) return null;
+    return `${missing.length} messages are missing from ${name}, but it counts ${totalOf(counts)} drops, and failures explain ${this.#uncounted} more`;
+  }
+
+  /** Returns the number of messages that a full queue may have dropped on arrival since the commit at `since`. */
+  #turnedAway(length: number, since: number): number {
+    if (length < this.#account.dropsNewestAt) return 0;
+    return this.#account
+      .messages()
+      .filter(({ sentAt, isAcknowledged }) => sentAt !== null && (!isAcknowledged || sentAt > since))
+      .filter(({ qos, isRefused }) => qos > 0 && !isRefused).length;
+  }
 }

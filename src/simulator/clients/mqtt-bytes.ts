@@ -95,6 +95,8 @@ export type Publishing = Readonly<{
   packetId: number;
   isRetained: boolean;
   isDup: boolean;
+  /** Only with MQTT 5. */
+  expirySeconds?: number | undefined;
 }>;
 
 /**
@@ -104,7 +106,7 @@ export type Publishing = Readonly<{
 export type Alias = Readonly<{ alias: number; isAliasKnown: boolean }>;
 
 export const publish = (
-  { topic, payload, qos, packetId, isRetained, isDup }: Publishing,
+  { topic, payload, qos, packetId, isRetained, isDup, expirySeconds }: Publishing,
   level: SimLevel = 4,
   alias: Alias | null = null,
 ): Buffer =>
@@ -112,7 +114,12 @@ export const publish = (
     0x30 | (isDup ? 8 : 0) | (qos << 1) | (isRetained ? 1 : 0),
     text(alias?.isAliasKnown === true ? '' : topic),
     qos === 0 ? NOTHING : u16(packetId),
-    level === 4 ? NOTHING : properties(...(alias === null ? [] : ([[PROPERTY.alias, alias.alias]] as const))),
+    level === 4
+      ? NOTHING
+      : properties(
+          ...(alias === null ? [] : ([[PROPERTY.alias, alias.alias]] as const)),
+          ...(expirySeconds === undefined ? [] : ([[PROPERTY.messageExpiry, expirySeconds]] as const)),
+        ),
     Buffer.from(payload),
   );
 

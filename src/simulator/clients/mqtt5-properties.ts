@@ -1,7 +1,13 @@
 /** Writes and reads the MQTT 5 properties that simulated clients use. Source: MQTT 5.0 §2.2.2. */
 
 /** The properties that a client uses. */
-export const PROPERTY = { sessionExpiry: 0x11, receiveMax: 0x21, aliasMax: 0x22, alias: 0x23 } as const;
+export const PROPERTY = {
+  messageExpiry: 0x02,
+  sessionExpiry: 0x11,
+  receiveMax: 0x21,
+  aliasMax: 0x22,
+  alias: 0x23,
+} as const;
 
 const LONG = new Set<number>([0x02, 0x11, 0x18, 0x27]);
 const SHORT = new Set<number>([0x13, 0x21, 0x22, 0x23]);

@@ -17,13 +17,15 @@ export const PUBLISHER_5 = 'p5';
 const UNACKNOWLEDGED_MAX = 20;
 const FILLER_BYTES = { usual: 120, rare: 3_000 };
 
+export type Label = Pick<SentMessage, 'topic' | 'expirySeconds'>;
+
 export class Publisher {
   readonly #client: SimClient;
   readonly #parts: SimClientParts;
   readonly #traffic: Traffic;
   readonly #random: SimRandom;
   readonly #intervalMs: number;
-  readonly #topic: string | null;
+  readonly #label: ((id: string) => Label) | null;
   /** Messages without a PUBACK or PUBREC. */
   readonly #waiting = new Map<number, SentMessage>();
   /** Messages with a PUBREC but no PUBCOMP. */
@@ -36,23 +38,36 @@ export class Publisher {
    */
   readonly #retainedQos: SimQos;
   #number = 0;
+  /** Messages of a burst that are still to be made. */
+  #owed = 0;
   #isMaking = false;
 
-  /** `topic`: the topic of all messages; null to use several. */
-  constructor(parts: SimClientParts, traffic: Traffic, intervalMs: number, topic: string | null = null) {
+  /** `label`: returns the topic and the expiry of a new message; null for the usual topics. */
+  constructor(
+    parts: SimClientParts,
+    traffic: Traffic,
+    intervalMs: number,
+    label: ((id: string) => Label) | null = null,
+  ) {
     this.#parts = parts;
     this.#traffic = traffic;
     this.#random = parts.random;
     this.#intervalMs = intervalMs;
-    this.#topic = topic;
+    this.#label = label;
     this.#retainedQos = this.#drawKeptQos();
     this.#client = new SimClient(parts, {
       connected: (isPresent) => this.#connected(isPresent),
       blamed: (what) => traffic.broken(`${parts.clientId} ${what}`),
-      acknowledged: (packetId) => this.#acknowledged(packetId, 'PUBACK'),
+      acknowledged: (packetId) => {
+        this.#acknowledged(packetId, 'PUBACK');
+        this.#fill();
+      },
       refused: (packetId) => this.#refused(packetId),
       taken: (packetId) => this.#taken(packetId),
-      completed: (packetId) => void this.#releasing.delete(packetId),
+      completed: (packetId) => {
+        this.#releasing.delete(packetId);
+        this.#fill();
+      },
     });
   }
 
@@ -65,6 +80,12 @@ export class Publisher {
   /** Publishes one more message, with QoS 1: its publisher sends nothing after it. */
   publishOne(): SentMessage {
     return this.#make(1);
+  }
+
+  /** Publishes this many messages as fast as they are acknowledged. */
+  burst(count: number): void {
+    this.#owed += count;
+    this.#fill();
   }
 
   /** Stops creating messages. Unacknowledged ones are still sent. */
@@ -85,10 +106,18 @@ export class Publisher {
     this.#client.drop();
   }
 
+  get #hasRoom(): boolean {
+    return this.#waiting.size + this.#releasing.size < UNACKNOWLEDGED_MAX;
+  }
+
+  #fill(): void {
+    for (; this.#owed > 0 && this.#hasRoom; this.#owed -= 1) this.#make();
+  }
+
   #later(): void {
     this.#parts.clock.after(this.#random.unit() * 2 * this.#intervalMs, () => {
       if (!this.#isMaking) return;
-      if (this.#waiting.size + this.#releasing.size < UNACKNOWLEDGED_MAX) this.#make();
+      if (this.#hasRoom) this.#make();
       this.#later();
     });
   }
@@ -100,12 +129,13 @@ export class Publisher {
     const { clientId } = this.#client;
     const isRetained = qos === undefined && this.#random.chance(0.1);
     const filler = this.#random.below(this.#random.chance(0.03) ? FILLER_BYTES.rare : FILLER_BYTES.usual);
+    const id = `${clientId}:${this.#number}`;
     const message: SentMessage = {
-      id: `${clientId}:${this.#number}`,
+      id,
       publisher: clientId,
       number: this.#number,
-      topic: this.#topic ?? `${isRetained ? 'kept' : 'plain'}/${clientId}`,
-      payload: `${clientId}:${this.#number}|${'x'.repeat(filler)}`,
+      ...(this.#label?.(id) ?? { topic: `${isRetained ? 'kept' : 'plain'}/${clientId}` }),
+      payload: `${id}|${'x'.repeat(filler)}`,
       qos: qos ?? this.#drawQos(isRetained),
       isRetained,
       sentAt: null,
@@ -134,8 +164,8 @@ export class Publisher {
     const isDup = message.sentAt !== null;
     message.isSentAgain = isDup;
     message.sentAt ??= this.#parts.clock.now();
-    const { topic, payload, qos, isRetained } = message;
-    this.#client.publish({ topic, payload, qos, packetId, isRetained, isDup });
+    const { topic, payload, qos, isRetained, expirySeconds } = message;
+    this.#client.publish({ topic, payload, qos, packetId, isRetained, isDup, expirySeconds });
   }
 
   #connected(isPresent: boolean): void {
@@ -162,6 +192,7 @@ export class Publisher {
     const message = this.#waiting.get(packetId);
     if (message !== undefined) this.#traffic.wasRefused(message);
     this.#waiting.delete(packetId);
+    this.#fill();
   }
 
   #taken(packetId: number): void {

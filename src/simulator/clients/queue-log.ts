@@ -1,7 +1,7 @@
 /**
  * What publishers and readers know of one declared queue. The checkers compare the servers with it.
  */
-import type { Broker, DeclaredQueue } from '../../core/broker/index.ts';
+import type { Broker, DeclaredQueue, DropReason } from '../../core/broker/index.ts';
 import type { ServerName } from '../../core/pair/index.ts';
 import type { SentMessage, Traffic } from './traffic.ts';
 
@@ -19,7 +19,22 @@ export interface Reader {
 /** A reader has received a message. */
 export type Reading = Readonly<{ queue: QueueLog; reader: Reader; message: SentMessage }>;
 
-export class QueueLog {
+/** A queue, declared or of a forward, whose messages must all be accounted for. */
+export interface Account {
+  readonly name: string;
+  /** The reasons for which it may drop messages in this run. */
+  readonly dropReasons: readonly DropReason[];
+  /** The length at which it drops messages on arrival. */
+  readonly dropsNewestAt: number;
+  /** The messages that publishers have sent to it. */
+  messages(): readonly SentMessage[];
+  /** True if a reader or the destination has taken the message. */
+  isConfirmed(id: string): boolean;
+}
+
+export class QueueLog implements Account {
+  readonly dropReasons: readonly DropReason[];
+  readonly dropsNewestAt = Infinity;
   readonly declared: DeclaredQueue;
   readonly readers: Reader[] = [];
   /** The messages that readers have acknowledged, by ID. */
@@ -30,7 +45,13 @@ export class QueueLog {
   readonly #isFor: (topic: string) => boolean;
 
   /** `isFor`: whether messages of this topic go to the queue. */
-  constructor(declared: DeclaredQueue, traffic: Traffic, isFor: (topic: string) => boolean) {
+  constructor(
+    declared: DeclaredQueue,
+    traffic: Traffic,
+    isFor: (topic: string) => boolean,
+    dropReasons: readonly DropReason[] = [],
+  ) {
+    this.dropReasons = dropReasons;
     this.declared = declared;
     this.#traffic = traffic;
     this.#isFor = isFor;
@@ -45,12 +66,15 @@ export class QueueLog {
     if (this.declaredAt === null && queues.get(this.name) !== null) this.declaredAt = now;
   }
 
-  /** Messages from before the queue are not in it, and were sent to all subscribers. */
+  /** A pair that can declare its queues does so before it accepts the first message. */
   has({ topic, sentAt }: SentMessage): boolean {
-    return sentAt !== null && this.declaredAt !== null && sentAt > this.declaredAt && this.#isFor(topic);
+    return sentAt !== null && this.declaredAt !== null && this.#isFor(topic);
   }
 
-  /** The messages that publishers have sent to the queue. */
+  isConfirmed(id: string): boolean {
+    return this.acknowledged.has(id);
+  }
+
   messages(): readonly SentMessage[] {
     return [...this.#traffic.messages.values()].filter((message) => this.has(message));
   }
@@ -61,6 +85,12 @@ export class QueueLog {
     return message?.payload === payload ? message : null;
   }
 }
+
+/** Returns the IDs of the messages in a queue of this broker. */
+export const idsIn = ({ queues }: Pick<Broker, 'queues'>, name: string): string[] =>
+  Array.from(queues.get(name)?.queue.since(0) ?? [], ({ message }) =>
+    idIn(Buffer.from(message.payload).toString()),
+  );
 
 /** Returns the ID of the message with this payload. */
 export const idIn = (payload: string): string => payload.slice(0, Math.max(0, payload.indexOf('|')));

@@ -2,6 +2,7 @@
  * Two declared queues and the clients that use them. Clients send to the first one by its address, and it refuses
  * messages when it is full. The second one also gets what the usual publishers send.
  */
+import { present } from '../../base/index.ts';
 import { addressOf } from '../../core/broker/index.ts';
 import { queuesFrom } from '../../runtime/queues/index.ts';
 import type { SimRandom } from '../time/sim-random.ts';
@@ -25,6 +26,7 @@ export const SIM_QUEUES = queuesFrom({
 });
 
 const READERS = 3;
+const FIRST_MESSAGES = 3;
 /** Average time between two messages to the first queue. */
 const INTERVAL_MS = { min: 150, factor: 20 };
 
@@ -58,10 +60,13 @@ export function queueUsers(
   );
   const [shared] = SIM_QUEUES;
   const intervalMs = INTERVAL_MS.min * INTERVAL_MS.factor ** random.unit();
-  const topic = shared === undefined ? null : addressOf(shared.name);
+  const topic = addressOf(present(shared, 'the first queue').name);
+  const publisher = new Publisher(drawn('sender'), queued, intervalMs, () => ({ topic }));
+  // These are sent as soon as the new pair accepts clients.
+  publisher.burst(FIRST_MESSAGES);
   return {
     queues,
-    publisher: new Publisher(drawn('sender'), queued, intervalMs, topic),
+    publisher,
     readers: queues.flatMap((queue) =>
       Array.from(
         { length: READERS },

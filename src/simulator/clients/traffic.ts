@@ -14,6 +14,8 @@ export type SentMessage = {
   readonly payload: string;
   readonly qos: SimQos;
   readonly isRetained: boolean;
+  /** Absent if it does not expire. */
+  readonly expirySeconds?: number;
   /** Virtual time of the first attempt to send; null before that. */
   sentAt: number | null;
   /**

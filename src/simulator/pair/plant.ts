@@ -4,9 +4,9 @@
  * in `planted/`.
  */
 import type { PairFact, PairSnapshot, PairStep, TimerFact } from '../../core/pair/index.ts';
-import type { Arbiter, Channel, StoreRoot } from '../../ports/index.ts';
+import type { Arbiter, Channel, Forwarding, StoreRoot } from '../../ports/index.ts';
 import type { KeeperActs, SimShare } from '../share/sim-share.ts';
-import type { Server } from '../../runtime/server/index.ts';
+import type { Server, ServerSettings } from '../../runtime/server/index.ts';
 import type { WitnessActs } from '../witness/sim-witness.ts';
 import type { Host } from './host.ts';
 
@@ -21,6 +21,8 @@ export type Plant = Readonly<{
   arbiter?: (arbiter: Arbiter, host: Host, share: SimShare) => Arbiter;
   channel?: (channel: Channel, host: Host) => Channel;
   step?: (step: Step, host: Host) => Step;
+  forwarding?: (forwarding: Forwarding) => Forwarding;
+  forwards?: (forwards: ServerSettings['forwards']) => ServerSettings['forwards'];
   /** Changes the parts of a server that has been opened and not yet started. */
   opened?: (server: Server) => void;
   share?: KeeperActs;

@@ -45,7 +45,7 @@ export type MachineParts = Readonly<{
   witness: SimWitness | null;
   network: SimNetwork;
   /** Returns the connections of one process to the systems that it forwards to. */
-  forwarding: (process: Clock) => Forwarding;
+  forwarding: (process: LocalClock) => Forwarding;
   log: Log;
   seed: number;
   plant: Plant;
@@ -148,7 +148,9 @@ export class SimMachine {
     const channel = release.channel(network.channel(this.name), this);
     this.#channel = channel;
     const program = { formats: release.formats, step: plant.step?.(stepPair, this) ?? stepPair };
-    const settings = simSettings({ ...request, newPair: how.newPair }, program, this.#random);
+    const forwards = plant.forwards?.(request.forwards) ?? request.forwards;
+    const forwarding = this.#parts.forwarding(process);
+    const settings = simSettings({ ...request, forwards, newPair: how.newPair }, program, this.#random);
     const ownLog: Log = { say: (line) => log.say({ ...line, text: `${this.name}: ${line.text}` }) };
     const late: { server: Server | null } = { server: null };
     const opened = Server.open(
@@ -162,7 +164,7 @@ export class SimMachine {
           const arbiter = release.arbiter(this.#arbiter(process, told));
           return plant.arbiter?.(arbiter, this, this.#parts.share) ?? arbiter;
         },
-        forwarding: this.#parts.forwarding(process),
+        forwarding: plant.forwarding?.(forwarding) ?? forwarding,
         gateway: this.gateway.port(process),
         channel: heardBy(process, plant.channel?.(channel, this) ?? channel),
         listeners: [this.port.listener(process)],

@@ -50,8 +50,13 @@ export type SimPairOptions = Readonly<{
   }>;
 }>;
 
-const defaultsOf = (set: Readonly<Record<string, Readonly<{ default: unknown }>>>): unknown =>
-  Object.fromEntries(Object.entries(set).map(([key, option]) => [key, option.default]));
+/** Returns the default of an option, or the defaults of a section of options. */
+export const defaultsOf = (options: object): unknown =>
+  'default' in options
+    ? options.default
+    : Object.fromEntries(
+        Object.entries(options).map(([key, one]: [string, object]) => [key, defaultsOf(one)]),
+      );
 
 // The same keys, each with its default.
 export const defaultTiming = defaultsOf(pairOptions) as PairOptions;

@@ -2,6 +2,7 @@
  * All planted bugs by name, each with a description and the setting in which it shows up. They can be switched on
  * only in the simulator, to prove that the checkers detect them. Source: PROTOCOL.md §1, §2; REASONS.md.
  */
+import type { ForwardChoice } from '../forwards/sim-forwards.ts';
 import type { Plant } from '../pair/plant.ts';
 import type { LockKind } from '../pair/sim-pair.ts';
 import {
@@ -23,6 +24,16 @@ import {
 } from './claiming.ts';
 import { appliedUntold } from './delivering.ts';
 import { qos2DuplicateLetThrough } from './exactly-once.ts';
+import {
+  batchNeverShrinks,
+  dropsUncounted,
+  inFlightMaxIgnored,
+  positionIgnored,
+  qos2WindowAssumed,
+  refusalIsTemporary,
+  unavailableBlames,
+  unclearConfirms,
+} from './forwarding.ts';
 import {
   appliedBeforeCommitted,
   grownBeforeLevel,
@@ -64,6 +75,8 @@ export type Planted = Readonly<{
   hasMqtt5?: boolean;
   /** True if the bug needs declared queues. The other bugs are planted without them. */
   hasQueues?: boolean;
+  /** The forwards that the bug needs; none if absent. */
+  forwards?: ForwardChoice;
   /** The kind of lock that the bug needs; the share if absent. */
   lock?: LockKind;
 }>;
@@ -216,6 +229,46 @@ export const PLANTED = {
     plant: refillUnasked,
     setting: takeoverForgotten,
     lock: 'witness',
+  },
+  unclearConfirms: {
+    wrong: 'an error that names no cause counts as a confirmation (core/forwards/trouble.ts)',
+    plant: unclearConfirms,
+    forwards: 'http-batch',
+  },
+  dropsUncounted: {
+    wrong: 'a queue drops messages without counting them (core/broker/queues/drops.ts)',
+    plant: dropsUncounted,
+    forwards: 'any',
+  },
+  qos2WindowAssumed: {
+    wrong: 'a broker with MQTT 3.1.1 gets 100 messages with QoS 2 at a time (docs/FORWARDING.md)',
+    plant: qos2WindowAssumed,
+    forwards: 'mqtt311-qos2',
+  },
+  positionIgnored: {
+    wrong: 'a forward ignores the position of the database (ports/forwarding.ts)',
+    plant: positionIgnored,
+    forwards: 'database',
+  },
+  refusalIsTemporary: {
+    wrong: 'a refused message is sent again for as long as it is refused (core/forwards/trouble.ts)',
+    plant: refusalIsTemporary,
+    forwards: 'kafka',
+  },
+  batchNeverShrinks: {
+    wrong: 'a batch keeps its size after a timeout (core/forwards/trouble.ts)',
+    plant: batchNeverShrinks,
+    forwards: 'http-batch',
+  },
+  unavailableBlames: {
+    wrong: 'a destination that is unavailable counts as refusing the message (core/forwards/trouble.ts)',
+    plant: unavailableBlames,
+    forwards: 'http-single',
+  },
+  inFlightMaxIgnored: {
+    wrong: 'batches ignore inFlightMax (docs/FORWARDING.md)',
+    plant: inFlightMaxIgnored,
+    forwards: 'database',
   },
 } as const satisfies Record<string, Planted>;
 

@@ -26,9 +26,17 @@ export function controlRun(name: PlantName, seed: number, safetyMs: number): Pro
   return simulate(seed, { ...surroundings(name), safetyMs });
 }
 
-function surroundings(name: PlantName): Pick<SimulateOptions, 'setting' | 'hasMqtt5' | 'hasQueues' | 'lock'> {
-  const { setting = plainSetting, hasMqtt5, hasQueues = false, lock = 'share' }: Planted = PLANTED[name];
-  return { setting, hasMqtt5: hasMqtt5 ?? null, hasQueues, lock };
+function surroundings(
+  name: PlantName,
+): Pick<SimulateOptions, 'setting' | 'hasMqtt5' | 'hasQueues' | 'forwards' | 'lock'> {
+  const {
+    setting = plainSetting,
+    hasMqtt5,
+    hasQueues = false,
+    forwards = 'none',
+    lock = 'share',
+  }: Planted = PLANTED[name];
+  return { setting, hasMqtt5: hasMqtt5 ?? null, hasQueues, forwards, lock };
 }
 
 export async function hunt(name: PlantName, { from, seeds, safetyMs }: HuntOptions): Promise<Hunt> {

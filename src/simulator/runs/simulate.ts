@@ -10,13 +10,22 @@ import { allCheckers, LATE, LATECOMER, type Checker } from '../checkers/index.ts
 import { Consumer } from '../clients/consumer.ts';
 import { Mortal } from '../clients/mortal.ts';
 import { Publisher, PUBLISHER_5, PUBLISHERS } from '../clients/publisher.ts';
-import type { QueueLog } from '../clients/queue-log.ts';
+import { QueueLog, type Reading } from '../clients/queue-log.ts';
 import { queueUsers, SIM_QUEUES } from '../clients/queue-users.ts';
-import type { QueueReader } from '../clients/queue-reader.ts';
+import { QueueReader } from '../clients/queue-reader.ts';
+import { Sensor } from '../clients/sensor.ts';
 import type { SimClientParts } from '../clients/sim-client.ts';
 import { Traffic } from '../clients/traffic.ts';
 import { DISK_FAILURES } from '../disk/failures.ts';
 import { lockNeededBy, Misfortune, type FaultName } from '../faults/index.ts';
+import { SimForward } from '../forwards/sim-forward.ts';
+import {
+  drawForwards,
+  forwardCounts,
+  forwardingTo,
+  type ForwardChoice,
+  type ForwardsPlan,
+} from '../forwards/sim-forwards.ts';
 import { nothingPlanted, type Plant } from '../pair/plant.ts';
 import { SERVERS, SimPair, type LockKind } from '../pair/sim-pair.ts';
 import { firstRelease, secondRelease, thirdRelease, TODAY, type SimRelease } from '../pair/sim-release.ts';
@@ -67,6 +76,12 @@ const SILENCE_MS = { before: 200, acknowledged: 800, delivered: 200 };
 /** Time for both servers to apply everything after the clients have left. */
 const REST_MS = 5_000;
 
+/** How often the checkers see the forwards while they work off their queues. */
+const LOOK_MS = 1_000;
+
+/** The faults after which a forward may drop messages to free space. */
+const FULL_DISKS: readonly FaultName[] = ['diskFull', 'diskRunsOut', 'bothDisksRunOut'];
+
 /**
  * Valid reasons for a process to stop: a disk that fails, or an operator. A disk that the pair itself has filled
  * is not a valid reason.
@@ -91,6 +106,8 @@ export type SimulateOptions = Readonly<{
   hasMqtt5: boolean | null;
   /** True to add declared queues; null to let the seed decide. */
   hasQueues: boolean | null;
+  /** Null to let the seed decide. Beside a release before 0.3.0, there are none. */
+  forwards: ForwardChoice | null;
   /** The server with an earlier release; null to let the seed decide. The seed also decides which release. */
   older: ServerName | null;
   /** Where the lock is; null to let the faults or the seed decide. Releases before 0.3.0 know only the share. */
@@ -117,6 +134,8 @@ export type Verdict = Readonly<{
   faults: Readonly<Partial<Record<FaultName, number>>>;
   /** How often either server entered each state. */
   states: Readonly<Record<string, number>>;
+  /** The number of forwards of each kind, and what became of their messages. */
+  forwards: Readonly<Record<string, number>>;
 }>;
 
 export function simulate(seed: number, options: Partial<SimulateOptions> = {}): Promise<Verdict> {
@@ -128,6 +147,7 @@ export function simulate(seed: number, options: Partial<SimulateOptions> = {}): 
     hasGroups: null,
     hasMqtt5: null,
     hasQueues: null,
+    forwards: null,
     older: null,
     lock: null,
     isVerbose: false,
@@ -188,6 +208,9 @@ class Simulation {
   readonly #mortals: Mortal[] = [];
   readonly #readers: QueueReader[] = [];
   readonly #queues: QueueLog[] = [];
+  readonly #forwards: SimForward[] = [];
+  /** Null if the run has no forwards. */
+  readonly #sensor: Sensor | null;
   /** Consumers that subscribe during the run. */
   readonly #latecomers: { consumer: Consumer; afterMs: number }[] = [];
   readonly #misfortune: Misfortune;
@@ -206,11 +229,14 @@ class Simulation {
     const older = drawOlder(seed, options.older);
     this.#older = this.#lock === 'share' || knowsQueuesAndWitness(older) ? older : null;
     const queueRandom = drawQueues(seed, options.hasQueues);
+    const forwards = knowsQueuesAndWitness(this.#older) ? drawForwards(seed, options.forwards) : null;
     this.#pair = new SimPair({
       seed: this.#random.below(2 ** 32),
       ...this.#settings,
       lock: this.#lock,
-      queues: queueRandom === null ? [] : SIM_QUEUES,
+      queues: [...(queueRandom === null ? [] : SIM_QUEUES), ...(forwards?.queues ?? [])],
+      forwards: forwards?.settings ?? {},
+      forwarding: (process) => forwardingTo(this.#forwards, process),
       releases: releasesWith(this.#older),
       plant: options.plant,
       events: {
@@ -235,12 +261,15 @@ class Simulation {
     });
     this.#addClients();
     if (queueRandom !== null) this.#addQueues(queueRandom);
+    this.#sensor = forwards === null ? null : this.#addForwards(forwards);
     this.#checkers = allCheckers({
       pair: this.#pair,
       traffic: this.#traffic,
       mortals: this.#mortals,
       // No server declares a queue beside a release before 0.3.0.
       queues: knowsQueuesAndWitness(this.#older) ? this.#queues : [],
+      forwards: this.#forwards,
+      hasLackedSpace: () => FULL_DISKS.some((name) => this.#misfortune.counts.has(name)),
     });
     this.#misfortune = new Misfortune(
       {
@@ -277,18 +306,22 @@ class Simulation {
       this.#trace.tell(`the ${this.#older.server} has a release with journal format ${this.#older.journal}`);
     if (this.#lock === 'witness') this.#trace.tell('the pair has a witness');
     this.#misfortune.start();
+    this.#sensor?.startBursts();
+    for (const forward of this.#forwards) forward.startFaults();
     await this.#pass(() => false, this.#options.safetyMs);
 
     this.#trace.tell('the faults end');
     this.#misfortune.stop();
     endOfSetting();
+    this.#sensor?.stopBursts();
+    for (const forward of this.#forwards) forward.stopFaults();
     for (const publisher of this.#publishers) publisher.finish();
     const since = pair.clock.now();
     const isHealed = await this.#pass(() => this.#isWhole(), LIVENESS_MS);
     const healedMs = pair.clock.now() - since;
     if (!isHealed)
       this.#breaks('the pair heals', `${LIVENESS_MS} ms after the last fault: ${this.#unhealed()}`);
-    await this.#finish();
+    await this.#finish(since);
     return {
       seed: this.#seed,
       lock: this.#lock,
@@ -302,13 +335,14 @@ class Simulation {
       delivered: this.#traffic.delivered,
       faults: Object.fromEntries(this.#misfortune.counts),
       states: this.#states,
+      forwards: forwardCounts(this.#forwards, pair.active),
     };
   }
 
   /**
    * A new client gets the retained messages. Then all clients leave, and the checkers examine what remains.
    */
-  async #finish(): Promise<void> {
+  async #finish(faultsEndedAt: number): Promise<void> {
     const late = new Consumer(this.#client(LATE, true), this.#traffic);
     late.start();
     await this.#pass(() => false, REST_MS);
@@ -317,9 +351,42 @@ class Simulation {
     await this.#pass(() => false, REST_MS);
     const latecomers = this.#latecomers.map(({ consumer }) => consumer);
     const clients = [...this.#publishers, ...this.#consumers, ...this.#readers, ...latecomers, late];
-    for (const client of clients) client.stop();
+    for (const client of clients) if (client !== this.#sensor?.publisher) client.stop();
+    if (this.#sensor !== null) await this.#finishForwards(this.#sensor, faultsEndedAt);
     await this.#pass(() => false, REST_MS);
+    // A forward keeps retrying the messages that are left, which takes entries.
+    if (this.#sensor !== null) await this.#pass(() => this.#haveAppliedAll(), REST_MS);
     this.#look((checker) => checker.ended?.());
+  }
+
+  /** The forwards deliver their backlogs. Then they get a run of bad messages, with no fault to explain a delay. */
+  async #finishForwards(sensor: Sensor, faultsEndedAt: number): Promise<void> {
+    const isWaiting = (): boolean => {
+      const broker = this.#pair.active?.broker;
+      if (broker === undefined) return true;
+      return this.#forwards.some((forward) => forward.backlogIn(broker).good.length > 0);
+    };
+    const deliver = async (): Promise<void> => {
+      do {
+        if (!(await this.#pass(() => this.#isWhole(), LIVENESS_MS)))
+          this.#breaks('the pair heals', `after it had recovered: ${this.#unhealed()}`);
+        await this.#pass(() => false, LOOK_MS);
+        this.#look((checker) => checker.waited?.(faultsEndedAt));
+      } while (this.#broken === null && isWaiting());
+    };
+    await deliver();
+    if (this.#broken !== null) return;
+    this.#trace.tell('the sensor publishes a run of bad messages');
+    sensor.publishBadRun();
+    await deliver();
+    sensor.publisher.stop();
+  }
+
+  #haveAppliedAll(): boolean {
+    const [one, other] = SERVERS.map(
+      (name) => this.#pair.machines[name].server?.replication.replica.appliedSeq,
+    );
+    return one === other;
   }
 
   /** Publishes one message while no client sends anything else. */
@@ -384,17 +451,58 @@ class Simulation {
       client: (clientId, isClean) => this.#client(clientId, isClean, random),
       expirySeconds: this.#expirySeconds,
       traffic: this.#traffic,
-      // The usual consumers get none of these messages.
-      queued: new Traffic({
-        note: (text) => this.#trace.note(text),
-        received: () => undefined,
-        broken: (what) => this.#breaks('readers see what MQTT promises', what),
-      }),
+      queued: this.#ownTraffic(),
       read: (reading) => this.#look((checker) => checker.read?.(reading)),
     });
     this.#queues.push(...queues);
     this.#publishers.push(publisher);
     this.#readers.push(...readers);
+  }
+
+  #addForwards({ random, isLimited, plans, queues }: ForwardsPlan): Sensor {
+    const client = (clientId: string, isClean: boolean): SimClientParts => ({
+      ...this.#client(clientId, isClean, random),
+      mqtt5: random.chance(0.7) ? { receiveMax: 5, expirySeconds: this.#expirySeconds } : null,
+    });
+    const traffic = this.#ownTraffic();
+    const sensor = new Sensor(client('sensor', random.chance(0.2)), traffic, isLimited);
+    this.#publishers.push(sensor.publisher);
+    for (const plan of plans)
+      this.#forwards.push(
+        new SimForward({
+          ...{ plan, sensor, clock: this.#pair.clock },
+          random: new SimRandom(random.below(2 ** 32)),
+          tell: (text) => this.#trace.tell(text),
+          note: (text) => {
+            this.#trace.note(text);
+            if (this.#options.isVerbose) this.#trace.keep(text);
+          },
+        }),
+      );
+    for (const declared of queues) {
+      const queue = new QueueLog(
+        declared,
+        traffic,
+        () => true,
+        sensor.hasExpiry ? ['full', 'expired'] : ['full'],
+      );
+      const read = (reading: Reading): void => this.#look((checker) => checker.read?.(reading));
+      this.#queues.push(queue);
+      for (let n = random.below(3); n > 0; n -= 1)
+        this.#readers.push(
+          new QueueReader(client(`${queue.name}-${n}`, random.chance(0.5)), queue, traffic, read),
+        );
+    }
+    return sensor;
+  }
+
+  /** Returns a record for messages that the usual consumers don't get. */
+  #ownTraffic(): Traffic {
+    return new Traffic({
+      note: (text) => this.#trace.note(text),
+      received: () => undefined,
+      broken: (what) => this.#breaks('readers see what MQTT promises', what),
+    });
   }
 
   /** Durable members, one for each QoS that is stored. */

@@ -34,6 +34,7 @@ export type Totals = Readonly<{
   healedMsMax: number;
   faults: Readonly<Partial<Record<FaultName, number>>>;
   states: Readonly<Partial<Record<string, number>>>;
+  forwards: Readonly<Partial<Record<string, number>>>;
 }>;
 
 export function totalsOf(unordered: readonly Run[]): Totals {
@@ -54,6 +55,7 @@ export function totalsOf(unordered: readonly Run[]): Totals {
     healedMsMax: Math.max(0, ...runs.map(({ healedMs }) => healedMs)),
     faults: counted(runs.map(({ faults }) => faults)),
     states: counted(runs.map(({ states }) => states)),
+    forwards: counted(runs.map(({ forwards }) => forwards)),
   };
 }
 

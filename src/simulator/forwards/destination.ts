@@ -1,0 +1,93 @@
+/** The behaviour of the system that a forward sends to, whatever its protocol, and the record of what it has stored. */
+import { idIn } from '../clients/queue-log.ts';
+
+/**
+ *     refuse   an answer that blames the message, as with 400
+ *     unclear  an error that names no cause, as with 500
+ *     close    the connection ends
+ */
+export type Refusal = 'refuse' | 'unclear' | 'close';
+
+/** `busy`: as with 429. `unavailable`: as with 503. */
+export type Response = 'accept' | 'busy' | 'unavailable' | 'silence' | Refusal;
+
+/** `unreachable`, `unauthorised`: it accepts no connection. Otherwise, the response to every message. */
+export type Outage = 'unreachable' | 'unauthorised' | Exclude<Response, 'accept'>;
+
+export type Arrival = Readonly<{ id: string; topic: string }>;
+
+export const arrivalOf = (topic: string, payload: Uint8Array): Arrival => ({
+  id: idIn(Buffer.from(payload).toString()),
+  topic,
+});
+
+export const isRefusal = (what: Response | Outage): what is Refusal =>
+  what === 'refuse' || what === 'unclear' || what === 'close';
+
+export class Destination {
+  /** How often it has stored each message, by ID. */
+  readonly stored = new Map<string, number>();
+  outage: Outage | null = null;
+  /** A topic whose messages it can't take at the moment. */
+  blocked: Readonly<{ topic: string; response: 'unavailable' | 'silence' }> | null = null;
+  /** The number of coming answers that get lost. */
+  answersToLose = 0;
+  /** Good messages that it has refused during an outage, and has not stored since. */
+  readonly #wronged = new Set<string>();
+  readonly #bad: ReadonlySet<string>;
+  readonly #refusal: Refusal;
+  readonly #note: (text: string) => void;
+
+  /** `bad`: the IDs of the messages that it never accepts. `refusal`: its response to them. */
+  constructor(bad: ReadonlySet<string>, refusal: Refusal, note: (text: string) => void) {
+    this.#bad = bad;
+    this.#refusal = refusal;
+    this.#note = note;
+  }
+
+  /**
+   * False while a good message that it has refused is still missing. If it refused that message again after accepting
+   * others, no forward could tell the message from a bad one.
+   */
+  get mayRefuseAll(): boolean {
+    return this.#wronged.size === 0;
+  }
+
+  isBad(id: string): boolean {
+    return this.#bad.has(id);
+  }
+
+  /** True if it accepts the message whenever it has no outage. */
+  accepts({ id, topic }: Arrival): boolean {
+    return !this.isBad(id) && topic !== this.blocked?.topic;
+  }
+
+  respond(arrival: Arrival): Response {
+    const response = this.#responseTo(arrival);
+    if (isRefusal(response) && !this.isBad(arrival.id)) this.#wronged.add(arrival.id);
+    if (response !== 'accept') this.#note(`${response} ${arrival.id}`);
+    return response;
+  }
+
+  store({ id }: Arrival): void {
+    this.#note(`stores ${id}`);
+    this.#wronged.delete(id);
+    this.stored.set(id, (this.stored.get(id) ?? 0) + 1);
+  }
+
+  /** Returns true if this answer gets lost. */
+  losesAnswer(): boolean {
+    if (this.answersToLose === 0) return false;
+    this.answersToLose -= 1;
+    this.#note('loses an answer');
+    return true;
+  }
+
+  #responseTo({ id, topic }: Arrival): Response {
+    if (this.outage === 'unreachable') return 'silence';
+    if (this.outage === 'unauthorised') return 'busy';
+    if (this.outage !== null) return this.outage;
+    if (topic === this.blocked?.topic) return this.blocked.response;
+    return this.isBad(id) ? this.#refusal : 'accept';
+  }
+}

@@ -1,0 +1,14 @@
+/** A destination behind its protocol. */
+import type { Forwarding } from '../../ports/index.ts';
+import type { LocalClock } from '../time/local-clock.ts';
+
+export interface Endpoint {
+  /** The largest number of unconfirmed messages that a connection has had. */
+  readonly inFlight: number;
+  /** Returns the connections of one server process. */
+  port(process: LocalClock): Partial<Pick<Forwarding, 'dial' | 'farSide'>>;
+  /** Closes all connections. */
+  hangUp(): void;
+  /** Call this when an outage has started or ended. */
+  changed?(): void;
+}
