@@ -3,6 +3,7 @@
  * planted bugs are found. Source: PROTOCOL.md §2 to §5.
  */
 import { expect, test } from 'vitest';
+import { FORWARD_KINDS } from '../../src/simulator/forwards/plan.ts';
 import { simulate, type Verdict } from '../../src/simulator/runs/simulate.ts';
 import { forms } from '../forms.ts';
 
@@ -56,6 +57,24 @@ for (const { count, tags } of forms(3, 10))
         expect(failureOf(await simulate(seed, { safetyMs, hasQueues: true }))).toBe(null);
     },
   );
+
+for (const forwards of FORWARD_KINDS)
+  for (const { count, tags } of forms(1, 10))
+    test(
+      `a forward of the kind ${forwards} accounts for every message and makes progress, whatever breaks, in ${count} seeds`,
+      { tags },
+      async () => {
+        for (const seed of SEEDS.slice(0, count))
+          expect(failureOf(await simulate(seed, { safetyMs, forwards }))).toBe(null);
+      },
+    );
+
+test('the same seed gives the same run with forwards', async () => {
+  const run = (): Promise<Verdict> => simulate(2, { safetyMs: 10_000, forwards: 'any' });
+  const [once, twice] = [await run(), await run()];
+  expect(once.forwards['messages stored']).toBeGreaterThan(0);
+  expect(twice.hash).toBe(once.hash);
+});
 
 test('the same seed gives the same run, another one another', async () => {
   const [once, twice, other] = [

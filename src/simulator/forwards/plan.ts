@@ -44,7 +44,7 @@ const BATCH_MAX = 1_000;
 /** `isLimited`: the queue may have a small limit or an `ageMax`. */
 export function drawPlan(random: SimRandom, kind: ForwardKind, isLimited: boolean): ForwardPlan {
   const protocol = KINDS[kind];
-  const setMax = random.oneOf([null, null, null, 1, 7, 50]);
+  const setMax = random.chance(0.5) ? null : random.oneOf([1, 7, 50]);
   const refusal = random.oneOf(['refuse', 'refuse', 'unclear', 'close'] as const);
   const common = {
     ...DEFAULTS,

@@ -83,7 +83,14 @@ export class Scene {
       received: (received) => this.#look((checker) => checker.received?.(received)),
       broken: (what) => this.breaks('clients see what MQTT promises', what),
     });
-    this.checkers = allCheckers({ pair: this.pair, traffic: this.traffic, mortals: [], queues: [] });
+    this.checkers = allCheckers({
+      pair: this.pair,
+      traffic: this.traffic,
+      mortals: [],
+      queues: [],
+      forwards: [],
+      hasLackedSpace: () => false,
+    });
     this.publisher = new ScenarioPublisher(
       clientParts(this.pair, { clientId: 'publisher', isClean: true, at: null }),
       this.traffic,
