@@ -43,7 +43,7 @@ export {
 export { hintsFor, unitOf } from './pair-hints.ts';
 export { type Random } from './random.ts';
 export { RareWarnings } from './rare-warnings.ts';
-export { pipedText, savedLike, savedText, whyNotRead } from './saved-text.ts';
+export { savedLike, savedText, TEXT_BYTES_MAX, whyNotRead } from './saved-text.ts';
 export { bytesText } from './size-text.ts';
 export { filterWarning, isMqttText, isTopicFilter } from './topic-filter.ts';
 export { shellWord, shellWords } from './shell-word.ts';

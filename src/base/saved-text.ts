@@ -5,7 +5,7 @@
  */
 
 /** Maximum size of files that people write, and of certificates. */
-const SIZE_MAX = 1024 * 1024;
+export const TEXT_BYTES_MAX = 1024 * 1024;
 
 /**
  * Returns why a file must not be opened, in words that follow its name; null if it is a file of a sensible
@@ -13,25 +13,13 @@ const SIZE_MAX = 1024 * 1024;
  */
 export function whyNotRead(
   stats: Readonly<{ size: number; isFile: () => boolean; isDirectory: () => boolean; isFIFO: () => boolean }>,
-  bytesMax = SIZE_MAX,
+  bytesMax = TEXT_BYTES_MAX,
 ): string | null {
   if (stats.isDirectory()) return 'it is a directory, not a file';
   // Opening it would block until another program writes to it.
   if (stats.isFIFO()) return 'it is a pipe, not a file';
   if (!stats.isFile()) return 'it is a device, not a file';
   return stats.size > bytesMax ? `it has ${stats.size} bytes, but the maximum is ${bytesMax}` : null;
-}
-
-/** Reads a text from a pipe, and rejects as soon as it is longer than a file may be. */
-export async function pipedText(pipe: AsyncIterable<Uint8Array>): Promise<string> {
-  const chunks: Uint8Array[] = [];
-  let size = 0;
-  for await (const chunk of pipe) {
-    size += chunk.length;
-    if (size > SIZE_MAX) throw new Error(`it has more than the maximum of ${SIZE_MAX} bytes`);
-    chunks.push(chunk);
-  }
-  return savedText(Buffer.concat(chunks));
 }
 
 /**

@@ -30,7 +30,7 @@ import { addressFrom } from './host.ts';
 import { schemaOf } from './schema-of-options.ts';
 import { isOption, leaves, leavesOf, profileOptions, type Leaf, type Profile } from './keys.ts';
 import { type ProfileSource } from './source.ts';
-import { isRecord } from './yaml-text.ts';
+import { isRecord, valueAt } from './yaml-text.ts';
 import { shownKey, withoutAccess } from './without-access.ts';
 import { nearest, wantedOf } from './words.ts';
 
@@ -428,15 +428,6 @@ export function nodeAt(path: readonly string[]): Leaf['option'] | OptionTree | n
 export function isSection(path: readonly string[]): boolean {
   const node = nodeAt(path);
   return node !== null && (!isOption(node) || node.kind === 'named');
-}
-
-export function valueAt(values: unknown, path: readonly string[]): unknown {
-  let value = values;
-  for (const name of path) {
-    if (typeof value !== 'object' || value === null || !Object.hasOwn(value, name)) return undefined;
-    value = Reflect.get(value, name);
-  }
-  return value;
 }
 
 function foundText(value: unknown): string {

@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import { resolve } from 'node:path';
 import { savedLike, savedText } from '../base/index.ts';
-import { valueAt } from './check.ts';
+import { valueAt } from './yaml-text.ts';
 import { profileFaults, type ProfileFault } from './faults.ts';
 import { examined, type Examined, type ProfileRequest } from './load.ts';
 import { sayingsIn } from './pair.ts';

@@ -6,12 +6,11 @@
  */
 import { mkdir, rename, rm, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import { valueAt } from './check.ts';
 import { profileFaults, type ProfileFault } from './faults.ts';
 import { leaves, type Profile } from './keys.ts';
 import { readSource, type ProfileSource } from './source.ts';
 import { textIn } from './text-file.ts';
-import { isRecord } from './yaml-text.ts';
+import { isRecord, valueAt } from './yaml-text.ts';
 
 /** The files from an enterprise server, most specific first. */
 export type Configuration = readonly Readonly<{ name: string; text: string }>[];

@@ -7,7 +7,7 @@ import { constants } from 'node:fs';
 import { access, readdir } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { errorText, present, shellWord, shellWords } from '../base/index.ts';
-import { checkSource, valueAt } from './check.ts';
+import { checkSource } from './check.ts';
 import { profileFaults, ProfileRefused, type ProfileFault } from './faults.ts';
 import { enterpriseOf, keptConfiguration, layered, type Configuration, type Enterprise } from './layers.ts';
 import { foreignKind, withLock } from './lock.ts';
@@ -16,7 +16,7 @@ import { places, type Places } from './places.ts';
 import { leavesOf, type Profile } from './keys.ts';
 import { textIn } from './text-file.ts';
 import { readSource, type ProfileSource } from './source.ts';
-import { isRecord } from './yaml-text.ts';
+import { isRecord, valueAt } from './yaml-text.ts';
 
 /** Timeout for the share's directory, so that a share that hangs doesn't block the check. */
 const SHARE_PATIENCE_MS = 5_000;

@@ -3,14 +3,13 @@
  * gateway, unless the profile names one.
  */
 import { errorText } from '../base/index.ts';
-import { valueAt } from './check.ts';
 import { profileFaults, type ProfileFault } from './faults.ts';
 import { addressFrom, addressText, type Address } from './host.ts';
 import type { Profile } from './keys.ts';
 import { gatewayOptions, lockOptions, WITNESS_PORT } from './options.ts';
 import type { ProfileSource } from './source.ts';
 import { wantedOf } from './words.ts';
-import { isRecord } from './yaml-text.ts';
+import { isRecord, valueAt } from './yaml-text.ts';
 
 type LockKind = Profile['lock']['kind'];
 type LockKey = keyof typeof lockOptions;

@@ -3,10 +3,9 @@
  * in here, so that the rest of the program can use one form of profile. They are rejected if the file
  * contains them.
  */
-import { valueAt } from './check.ts';
 import { profileFaults, type ProfileFault } from './faults.ts';
 import type { ProfileSource } from './source.ts';
-import { isRecord } from './yaml-text.ts';
+import { isRecord, valueAt } from './yaml-text.ts';
 
 const SECTIONS: readonly string[] = ['kind', 'registry', 'services', 'store', 'admin', 'log'];
 

@@ -1,5 +1,5 @@
 /** Reads the name and the ports of a profile, even if it has errors: its server may still be running. */
-import { valueAt } from './check.ts';
+import { valueAt } from './yaml-text.ts';
 import { ProfileRefused } from './faults.ts';
 import { leavesOf } from './keys.ts';
 import { examined, type ProfileRequest } from './load.ts';

@@ -5,7 +5,8 @@
 import { resolve } from 'node:path';
 import type { AnyOption } from '../base/index.ts';
 import { openListeners } from '../io/net/options.ts';
-import { isLoopback, valueAt } from './check.ts';
+import { isLoopback } from './check.ts';
+import { valueAt } from './yaml-text.ts';
 import { profileFaults, type ProfileFault } from './faults.ts';
 import { examined, type Examined, type ProfileRequest } from './load.ts';
 import { isManifold, isSecret, misfits, saying, type Misfit, type Sayings } from './relations.ts';

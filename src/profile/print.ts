@@ -6,7 +6,8 @@ import { parseDocument, stringify } from 'yaml';
 import { isOption, leaves, leavesBelow, profileOptions, sectionMeanings, type Leaf } from './keys.ts';
 import { defaultOf, wantedOf } from './words.ts';
 import type { AnyOption, OptionTree } from '../base/index.ts';
-import { nodeAt, valueAt } from './check.ts';
+import { nodeAt } from './check.ts';
+import { valueAt } from './yaml-text.ts';
 import { foreignKind } from './lock.ts';
 
 const WIDTH = 100;

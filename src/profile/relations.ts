@@ -5,11 +5,11 @@
 import { createHash } from 'node:crypto';
 import { isIP } from 'node:net';
 import type { AnyOption, OptionTree } from '../base/index.ts';
-import { isLoopback, valueAt } from './check.ts';
+import { isLoopback } from './check.ts';
 import { isOption, leaves, type Leaf, type Profile } from './keys.ts';
 import { foreignKind } from './lock.ts';
 import { counterpart } from './words.ts';
-import { isRecord } from './yaml-text.ts';
+import { isRecord, valueAt } from './yaml-text.ts';
 
 /**
  * Values as a server uses them: with defaults, sizes in bytes and absolute paths. Lists and named things are

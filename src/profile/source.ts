@@ -3,11 +3,19 @@
  * is converted to what its author means. It is validated elsewhere.
  */
 import { isMap, isScalar, isSeq, parse, type Document } from 'yaml';
-import { valueAt } from './check.ts';
 import { meaningWarning, profileFaults, type ProfileFault } from './faults.ts';
 import { boundMeant, cutFilter, meantBy, wordFault, wordOf, type Written, type Wrong } from './meaning.ts';
 import { leaves, leavesOf, type Leaf } from './keys.ts';
-import { isRecord, otherKeysAt, scalarAt, scalarsAt, yamlIn, type Scalar, type Yaml } from './yaml-text.ts';
+import {
+  isRecord,
+  otherKeysAt,
+  scalarAt,
+  scalarsAt,
+  yamlIn,
+  valueAt,
+  type Scalar,
+  type Yaml,
+} from './yaml-text.ts';
 
 export type ProfileSource = Readonly<{
   /** Plain values, including those from `--set`. */

@@ -5,12 +5,13 @@ import { savedText } from '../../base/index.ts';
 import { faultInPassword } from '../../io/passwords/index.ts';
 import { CliFault, cliFaults } from '../faults.ts';
 import { exitCode } from '../exit-codes.ts';
+import { pipedInput } from './piped.ts';
 
 const INPUT_BYTES_MAX = 4096;
 
 /** `isPiped`: reads all of standard input. Otherwise asks for the password twice, without showing it. */
 export async function typedPassword(name: string, isPiped: boolean): Promise<string> {
-  if (isPiped) return passwordIn(await wholeInput());
+  if (isPiped) return passwordIn(await pipedInput(INPUT_BYTES_MAX));
   if (!process.stdin.isTTY)
     throw fault('there is no terminal to type it in; use --password-stdin, or --generate to create one');
   const [password = '', again = ''] = await hidden([`Password for ${name}: `, 'Again: ']);
@@ -36,18 +37,6 @@ function checked(password: string): string {
 
 const fault = (why: string): CliFault =>
   new CliFault('LS_CLI_PASSWORD', cliFaults.LS_CLI_PASSWORD(why), exitCode('usage'));
-
-/** Stops reading when the input is certainly too long. */
-async function wholeInput(): Promise<Buffer> {
-  const chunks: Buffer[] = [];
-  let length = 0;
-  for await (const chunk of process.stdin as AsyncIterable<Buffer>) {
-    chunks.push(chunk);
-    length += chunk.length;
-    if (length > INPUT_BYTES_MAX) break;
-  }
-  return Buffer.concat(chunks);
-}
 
 /** Reads a line for each prompt. readline would show the characters, so its output is discarded. */
 async function hidden(prompts: readonly string[]): Promise<string[]> {

@@ -1,6 +1,6 @@
 /** Lists, adds and removes the pairs of the witness on this machine, and writes the file of a pair. */
 import { resolve } from 'node:path';
-import { errorText, pipedText } from '../../base/index.ts';
+import { errorText, savedText, TEXT_BYTES_MAX } from '../../base/index.ts';
 import { addPair, listPairs, removePair } from '../../io/witness/index.ts';
 import { isLoopback, textIn } from '../../profile/index.ts';
 import { setupFaults, SetupFault, witnessFile, witnessPairIn, writePrivate } from '../../setup/index.ts';
@@ -10,6 +10,7 @@ import { profileOf, type ServerName, type TargetOptions } from '../target.ts';
 import { learnMachine, pairPlaces } from '../this-machine.ts';
 import { asked } from '../terminal/asked.ts';
 import { seen } from '../terminal/client-word.ts';
+import { pipedInput } from '../terminal/piped.ts';
 import { jsonText } from '../terminal/json-text.ts';
 import { refuseForeign } from '../terminal/output-file.ts';
 import { howToStartWitness, prepareForService, witnessDirectory } from './directory.ts';
@@ -52,7 +53,11 @@ export async function add(
 
 async function textOf(file: string): Promise<string> {
   try {
-    return file === '-' ? await pipedText(process.stdin) : await textIn(file);
+    if (file !== '-') return await textIn(file);
+    const bytes = await pipedInput(TEXT_BYTES_MAX);
+    if (bytes.length > TEXT_BYTES_MAX)
+      throw new Error(`it has more than the maximum of ${TEXT_BYTES_MAX} bytes`);
+    return savedText(bytes);
   } catch (error) {
     const why = `can't be read (${errorText(error)})`;
     throw new SetupFault('LS_SETUP_FILE', setupFaults.LS_SETUP_FILE(file, why));

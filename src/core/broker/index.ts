@@ -40,7 +40,14 @@ export { type MessageQueue } from './queues/queue.ts';
 export { PAGING, type PagingSizes } from './checkpoint/paging.ts';
 export { isOf, type Recall } from './retained/recalls.ts';
 export { type RetainedBounds, type Retaining } from './retained/retained.ts';
-export { DROP_REASONS, NO_DROPS, totalOf, type DropReason, type Drops } from './queues/drops.ts';
+export {
+  DROP_REASONS,
+  NO_DROPS,
+  totalOf,
+  type DropReason,
+  type Drops,
+  type QueueRefusal,
+} from './queues/drops.ts';
 export { isFullFor } from './queues/room.ts';
 export { type StateReader, type StoredPair } from './checkpoint/state-reader.ts';
 export { storedMessages } from './stored-messages.ts';

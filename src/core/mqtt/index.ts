@@ -49,7 +49,6 @@ export {
   type Exchange,
   type Mechanisms,
   type Outgoing,
-  type QueueRefusal,
   type SessionLimits,
   type SessionParts,
   type Terms,

@@ -3,10 +3,9 @@ import type { OutgoingHttpHeaders } from 'node:http';
 import type { Forward } from '../../core/forwards/options.ts';
 import type { Outbound } from '../../ports/index.ts';
 import { Body } from './body.ts';
+import type { Content } from './http-client.ts';
 import { KAFKA_HEADERS } from './kafka.ts';
 import type { Format, Payloads } from './payload.ts';
-
-export type Content = Readonly<{ body: Body; headers: OutgoingHttpHeaders }>;
 
 const TYPES: Readonly<Record<Format, string>> = {
   json: 'application/json',

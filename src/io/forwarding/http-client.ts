@@ -1,14 +1,22 @@
 /** Posts to one address over a kept connection, with limits for the time and the size of each response. */
-import { Agent, request as requestHttp, type ClientRequest, type IncomingHttpHeaders } from 'node:http';
+import {
+  Agent,
+  request as requestHttp,
+  type ClientRequest,
+  type IncomingHttpHeaders,
+  type OutgoingHttpHeaders,
+} from 'node:http';
 import { Agent as SecureAgent, request as requestHttps, type RequestOptions } from 'node:https';
 import type { Duplex } from 'node:stream';
 import { errorCode } from '../../base/index.ts';
 import type { Trouble } from '../../core/forwards/index.ts';
 import type { TlsFiles } from '../registry/index.ts';
+import type { Body } from './body.ts';
 import { connected, placeOf, type Place } from './connecting.ts';
-import type { Content } from './http-body.ts';
 import { TimedOut } from './in-time.ts';
 import { connectionTrouble, troubleOf } from './trouble.ts';
+
+export type Content = Readonly<{ body: Body; headers: OutgoingHttpHeaders }>;
 
 /** `body`: its start, if it is longer than the limit. */
 export type Answer = Readonly<{ kind: 'answer'; status: number; headers: IncomingHttpHeaders; body: Buffer }>;

@@ -5,8 +5,8 @@ import {
   type Broker,
   type Content,
   type DeclaredQueue,
+  type QueueRefusal,
 } from '../../core/broker/index.ts';
-import type { QueueRefusal } from '../../core/mqtt/index.ts';
 
 const PREFIX = addressOf('');
 

@@ -322,7 +322,8 @@ test('operators are told of the lock in the words that they look for', async () 
 
 test('a lock that is not had in time because the keeper is still starting is not taken later either (REASONS B1)', async () => {
   const fixture = await setUp();
-  const primary = fixture.arbiter('primary', { ...quick, keeperTimeout: 100 });
+  const slowStart = ['sh', '-c', 'sleep 0.5; exec "$@"', 'sh'];
+  const primary = fixture.arbiter('primary', { ...quick, keeperTimeout: 100 }, slowStart);
   expect(await primary.lock(0)).toMatchObject({
     kind: 'unreachable',
     why: expect.stringContaining('is still starting') as string,

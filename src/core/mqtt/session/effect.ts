@@ -1,8 +1,7 @@
 /** What a conversation with a client requests from the code around it, and what it gets back. */
-import type { Content, Op, SharedFilter, Subscription } from '../../broker/index.ts';
+import type { Content, Op, QueueRefusal, SharedFilter, Subscription } from '../../broker/index.ts';
 import type { Level } from '../packet.ts';
 import type { Reason } from '../reasons.ts';
-import type { QueueRefusal } from './parts.ts';
 
 /** What to send to the client. */
 export type Answer = Readonly<

@@ -3,7 +3,7 @@
  * once that is committed. Source: MQTT 3.1.1 §3.3, §4.3; MQTT 5.0 §3.3, §4.3, §4.9.
  */
 import { NumberTable, unreachable } from '../../../base/index.ts';
-import type { Content, Outcome } from '../../broker/index.ts';
+import type { Content, Outcome, QueueRefusal } from '../../broker/index.ts';
 import { mqttFaults, MqttViolation, unexpected } from '../faults.ts';
 import type { Ack, Publish } from '../packet.ts';
 import type { Permissions } from '../permissions.ts';
@@ -14,7 +14,7 @@ import { InboundAliases } from './aliases.ts';
 import { answerTo, type Client, type ClientSession } from './client.ts';
 import type { Answer, Ask, Effect, Verdict } from './effect.ts';
 import { cappedExpiry } from './expiry.ts';
-import type { QueueRefusal, SessionParts } from './parts.ts';
+import type { SessionParts } from './parts.ts';
 import { notOffered } from './offers.ts';
 import { retainedFault } from './retaining.ts';
 

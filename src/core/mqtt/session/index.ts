@@ -9,7 +9,6 @@ export {
   type AuthAnswer,
   type Exchange,
   type Mechanisms,
-  type QueueRefusal,
   type SessionLimits,
   type SessionParts,
 } from './parts.ts';

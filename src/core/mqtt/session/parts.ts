@@ -2,7 +2,7 @@
  * What a conversation needs from outside: this server's limits, and the ways for clients to prove their
  * identity.
  */
-import type { Content, QueueBounds, RetainedBounds, Retaining } from '../../broker/index.ts';
+import type { Content, QueueBounds, QueueRefusal, RetainedBounds, Retaining } from '../../broker/index.ts';
 import type { Permissions } from '../permissions.ts';
 import type { PublishCopies } from '../publish-copies.ts';
 import type { Reason } from '../reasons.ts';
@@ -68,9 +68,6 @@ export interface Mechanisms {
    */
   begin(method: string, client: ClientOfExchange): Exchange | null;
 }
-
-/** `unknown`: the topic names a queue that does not exist. `tooLarge`: the message is larger than a queue's limit. */
-export type QueueRefusal = 'unknown' | 'tooLarge';
 
 export type SessionParts = Readonly<{
   /** The client ID to assign if the client sends none. */
