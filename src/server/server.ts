@@ -13,6 +13,7 @@ import { isStartedAgain } from '../io/arbitration/index.ts';
 import { HttpQuestions, type WsChannel } from '../io/channel/index.ts';
 import { openEventFile } from '../io/events/index.ts';
 import { openForwarding } from '../io/forwarding/index.ts';
+import { openListeners, plainAddress, sendTickleAcks } from '../io/net/index.ts';
 import { NodeScrypt } from '../io/passwords/index.ts';
 import { stopWaiting } from '../io/side/index.ts';
 import { askForStopTime, SystemClock, SystemRandom, warmsUp, withSources } from '../io/system/index.ts';
@@ -32,7 +33,8 @@ import { otherServerClient } from './other-server.ts';
 import type { ServerParts } from './parts.ts';
 import { Chronicle } from './watch/chronicle.ts';
 import { easeCollector } from './collector.ts';
-import { clientSide } from './clients/listeners.ts';
+import { DeadConnections } from './clients/dead-connections.ts';
+import { clientSide, type ClientSide } from './clients/listeners.ts';
 import { openDoctor } from './doctor/index.ts';
 import { dryRunsOf } from './dry-runs.ts';
 import { watchOpenFiles } from './watch/open-files.ts';
@@ -150,7 +152,8 @@ class ServerProcess {
     const { profile, log } = this.#request;
     const [clock, random] = [this.#clock, this.#random];
     this.#closeLater(easeCollector(clock));
-    const { listeners, limits, certificates } = await clientSide({ profile, clock, log });
+    const clients = await clientSide({ profile, clock, log });
+    const { listeners, limits } = clients;
     const dryRuns = warmsUp() ? dryRunsOf(() => this.#parts?.pair ?? null, log) : null;
     const opened = await Server.open(
       settingsOf(profile, {
@@ -179,7 +182,7 @@ class ServerProcess {
       },
     );
     const { pair } = opened;
-    const parts = this.#assembled(opened, certificates);
+    const parts = this.#assembled(opened, clients);
     this.#parts = parts;
     const { chronicle } = parts;
     this.#closeLater(await beginLife({ directory: profile.store.path, version, clock, chronicle }));
@@ -196,7 +199,7 @@ class ServerProcess {
   }
 
   /** Creates the parts around the opened server. They are closed in reverse order. */
-  #assembled(opened: Server, certificates: ServerParts['certificates']): ServerParts {
+  #assembled(opened: Server, { certificates, connections: own }: ClientSide): ServerParts {
     const { profile, log } = this.#request;
     const [clock, random, questions] = [this.#clock, this.#random, this.#questions];
     const { broker, replication, connections, declarations, drops, forwards, notes, pair } = opened;
@@ -252,6 +255,20 @@ class ServerProcess {
     const services = new ServerServices({ ...common, publish: publishing(replication), repositories });
     this.#closeLater(() => services.close());
     this.#closeLater(() => doctor.close());
+    const floating = Object.entries(profile.addresses).map(
+      ([name, { address }]) => [name, plainAddress(address)] as const,
+    );
+    const deadConnections = new DeadConnections({
+      ...{ own, questions, clock, log, send: sendTickleAcks },
+      addresses: floating.map(([, address]) => address),
+      isHeld: (held) =>
+        floating.some(
+          ([name, address]) =>
+            address === held && services.addresses.some((one) => one.name === name && one.is === 'here'),
+        ),
+      ports: openListeners(profile.listeners).map(({ port }) => port),
+    });
+    this.#closeLater(() => deadConnections.see('neither'));
     const takeovers = new TakeoverWatch();
     const trends = new Trends({ counts: () => (pair.takesClients ? connections.stats() : null), clock });
     this.#closeLater(() => trends.close());
@@ -297,6 +314,7 @@ class ServerProcess {
           chronicle.see(standing);
           queues.see(pair.takesClients);
           for (const one of [namedQueues, dropWatch, forwardWatch]) one.see(pair.takesClients);
+          deadConnections.see(pair.takesClients ? 'active' : pair.peerServes ? 'standby' : 'neither');
           takeovers.see(pair, clock.wall());
           watch.stepped(standing);
           passes.prepare(pair.takesClients);

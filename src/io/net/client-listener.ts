@@ -17,6 +17,7 @@ import {
   type AcceptFaultCode,
   type ArrivalFaultCode,
 } from './faults.ts';
+import type { OpenConnections } from './open-connections.ts';
 import { clash, listeningPorts } from './port-table.ts';
 import { tryPort } from './port-trial.ts';
 import { readThroughProxy } from './proxy/proxy-gate.ts';
@@ -53,6 +54,7 @@ export type ClientListenerParts = Readonly<{
   arrivalMs: number;
   /** Shared by all ports. */
   limits: AcceptLimits;
+  connections?: Pick<OpenConnections, 'opened' | 'closed'>;
   clock: Clock;
   log: Log;
 }>;
@@ -245,14 +247,16 @@ export class ClientListener implements Listener {
   }
 
   #accept(socket: Socket, events: ListenerEvents): void {
-    const { limits, place } = this.#parts;
+    const { limits, place, connections } = this.#parts;
     // `close` follows and contains everything that matters.
     socket.on('error', () => undefined);
     const refusal = limits.enter();
     if (refusal !== null) return this.#turnAway(socket, refusal.code, refusal.max);
     this.#sockets.add(socket);
+    connections?.opened(socket);
     socket.on('close', () => {
       this.#sockets.delete(socket);
+      connections?.closed(socket);
       limits.leave();
     });
     // Behind a load balancer, the address in its header counts instead.

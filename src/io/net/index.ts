@@ -35,3 +35,5 @@ export {
   type Endpoint,
   type ProxyHeader,
 } from './proxy/proxy-header.ts';
+export { CONNECTIONS_MAX, OpenConnections, plainAddress } from './open-connections.ts';
+export { sendTickleAcks, whyNoTickleAcks } from './tickle-ack.ts';

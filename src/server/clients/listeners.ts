@@ -7,8 +7,10 @@ import {
   ClientListener,
   isSecured,
   isWebSocket,
+  OpenConnections,
   openListeners,
   ownTls,
+  plainAddress,
   type ListenerPlace,
 } from '../../io/net/index.ts';
 import type { Profile } from '../../profile/index.ts';
@@ -25,6 +27,7 @@ const SUB_PROTOCOLS = ['mqtt', 'mqttv3.1'];
 export type ClientSide = Readonly<{
   listeners: readonly ClientListener[];
   limits: AcceptLimits;
+  connections: OpenConnections;
   /** Empty if no listener uses TLS. */
   certificates: readonly Certificates[];
 }>;
@@ -67,6 +70,9 @@ export async function clientSide({ profile, clock, log }: ClientSideParts): Prom
     rushMs: connectionRushTime,
     clock,
   });
+  const connections = new OpenConnections(
+    Object.values(profile.addresses).map(({ address }) => plainAddress(address)),
+  );
   const messageBytesMax = packetSizeMax + FRAMING_BYTES;
   const listenerAt = (place: ListenerPlace): ClientListener => {
     const { name, topicPrefix, path } = place;
@@ -79,11 +85,12 @@ export async function clientSide({ profile, clock, log }: ClientSideParts): Prom
       webSocket: isWebSocket(place) ? { path, subProtocols: SUB_PROTOCOLS, messageBytesMax } : null,
       arrivalMs: connectTimeout,
       limits,
+      connections,
       clock,
       log,
     });
   };
   const listeners = openListeners(profile.listeners).map(listenerAt);
   for (const listener of listeners) await listener.tryOut();
-  return { listeners, limits, certificates: [...new Set(certificates.values())] };
+  return { listeners, limits, connections, certificates: [...new Set(certificates.values())] };
 }

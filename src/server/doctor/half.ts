@@ -20,6 +20,7 @@ import {
   sentence,
   shareMount,
   shareSpeedFinding,
+  think,
   type CertificateEnd,
   type Finding,
   type LeaseFacts,
@@ -28,7 +29,7 @@ import {
 } from '../../core/doctor/index.ts';
 import type { Look } from '../../core/pair/index.ts';
 import { addressesOf, Trial } from '../../io/arbitration/index.ts';
-import { NetFault, tryPort } from '../../io/net/index.ts';
+import { NetFault, tryPort, whyNoTickleAcks } from '../../io/net/index.ts';
 import { readFile } from '../../io/side/index.ts';
 import { openFiles, SystemClock } from '../../io/system/index.ts';
 import { isLoopback, type Profile } from '../../profile/index.ts';
@@ -83,10 +84,26 @@ export async function examinedHere(request: HalfRequest): Promise<Half> {
       ? []
       : [filesFinding((await openFiles())?.max ?? null, profile.mqtt.connectionsMax)]),
     ...(running?.certificates ?? []).map((end) => certificateFinding(end, Date.now())),
+    // Only the server's own process has its capabilities.
+    ...(running === null || Object.keys(profile.addresses).length === 0 ? [] : [await resetFinding()]),
     ...(await forwardFiles(profile.forwards)),
     ...(isQuick ? [] : await forwardReach(profile.forwards)),
   ];
   return { ...third, findings };
+}
+
+async function resetFinding(): Promise<Finding> {
+  const why = await whyNoTickleAcks();
+  if (why === null)
+    return fine(
+      'clients',
+      'After a takeover, this server resets the dead connections to the floating addresses.',
+    );
+  return think(
+    'clients',
+    "After a power cut, this server can't reset the dead connections, so connected clients wait until their keep-alive ends.",
+    sentence(why),
+  );
 }
 
 async function examinedShare({ profile, isQuick, user = null }: HalfRequest): Promise<Half> {

@@ -1,0 +1,133 @@
+/**
+ * A dead machine closes no connections, so its clients would wait until their keep-alive ends. The standby therefore
+ * keeps a list of the connections to the floating addresses, and resets them after a takeover. The list is no part of
+ * the replicated state: a client that it misses only notices the failure later.
+ */
+import { isIP } from 'node:net';
+import type { Cancel, Clock, Log } from '../../base/index.ts';
+import { CONNECTIONS_MAX, type OpenConnections, type sendTickleAcks } from '../../io/net/index.ts';
+import type { Bytes, PeerQuestions } from '../../ports/index.ts';
+
+const SUBJECT = 'connections';
+const ASK_AGAIN_MS = 1_000;
+const ADDRESS_CHECK_MS = 20;
+/** The list is dropped if the address has not arrived by then. */
+const ADDRESS_MS_MAX = 60_000;
+/** The pauses before each round. A packet can be lost, or arrive before the neighbours know of the move. */
+const PAUSES_MS = [0, 200, 500, 2_000, 4_000];
+const LINE_MAX = 128;
+
+export type DeadConnectionsParts = Readonly<{
+  /** The floating addresses of the profile. */
+  addresses: readonly string[];
+  /** Returns true if this machine has that address now. */
+  isHeld: (address: string) => boolean;
+  /** The ports of this server's listeners. */
+  ports: readonly number[];
+  own: Pick<OpenConnections, 'changes'>;
+  questions: Pick<PeerQuestions, 'answer' | 'fetch'>;
+  send: typeof sendTickleAcks;
+  clock: Clock;
+  log: Log;
+}>;
+
+/** `active`: its listeners are open. `standby`: the other server is active and connected. */
+export type Role = 'active' | 'standby' | 'neither';
+
+export class DeadConnections {
+  readonly #parts: DeadConnectionsParts;
+  #role: Role = 'neither';
+  /** Aborted when the role changes. */
+  #turn = new AbortController();
+  /** As in `OpenConnections`. */
+  #list = new Set<string>();
+
+  /** Must be called before the pair starts. */
+  constructor(parts: DeadConnectionsParts) {
+    this.#parts = parts;
+    parts.questions.answer(SUBJECT, async () => {
+      if (this.#role !== 'active') throw new Error('this server is not active');
+      const { signal } = this.#turn;
+      return parts.own.changes(() => !signal.aborted);
+    });
+  }
+
+  /** Must be called after every step of the pair, and with `neither` at the end. */
+  see(role: Role): void {
+    if (role === this.#role || this.#parts.addresses.length === 0) return;
+    this.#role = role;
+    this.#turn.abort();
+    const { signal } = (this.#turn = new AbortController());
+    if (role === 'standby') void this.#follow(signal);
+    if (role !== 'active') return;
+    const list = this.#list;
+    this.#list = new Set();
+    for (const address of this.#parts.addresses) void this.#reset(address, list, signal);
+  }
+
+  async #follow(signal: AbortSignal): Promise<void> {
+    do {
+      const answer = await this.#parts.questions.fetch(SUBJECT, {});
+      // The list stays if the transfer breaks off, because that is what a power cut looks like.
+      if (answer.kind === 'answered') await this.#read(answer.value, signal).catch(() => undefined);
+    } while (await this.#pause(ASK_AGAIN_MS, signal));
+  }
+
+  async #read(bytes: Bytes, signal: AbortSignal): Promise<void> {
+    const list = new Set<string>();
+    let rest = '';
+    for await (const piece of bytes) {
+      const lines = (rest + Buffer.from(piece).toString('latin1')).split('\n');
+      rest = lines.pop() ?? '';
+      if (signal.aborted || rest.length > LINE_MAX) return;
+      for (const line of lines)
+        if (line === '=') this.#list = list;
+        else if (line.startsWith('-')) list.delete(line.slice(1));
+        else if (line.startsWith('+') && list.size < CONNECTIONS_MAX && this.#isOwn(line.slice(1)))
+          list.add(line.slice(1));
+    }
+  }
+
+  /** True if the text is a connection to a floating address and a listener of this server. */
+  #isOwn(text: string): boolean {
+    const [, local = '', port, remote = ''] = /^(\S+) (\d{1,5}) ([\da-f.:]+) \d{1,5}$/.exec(text) ?? [];
+    const { addresses, ports } = this.#parts;
+    return ports.includes(Number(port)) && addresses.includes(local) && isIP(remote) === isIP(local);
+  }
+
+  async #reset(address: string, list: ReadonlySet<string>, signal: AbortSignal): Promise<void> {
+    const { isHeld, send, clock, log } = this.#parts;
+    const end = clock.now() + ADDRESS_MS_MAX;
+    if (list.size === 0) return;
+    while (!isHeld(address)) if (clock.now() >= end || !(await this.#pause(ADDRESS_CHECK_MS, signal))) return;
+    const start = `${address} `;
+    const connections = [...list].flatMap((text) => (text.startsWith(start) ? text.slice(start.length) : []));
+    if (connections.length === 0) return;
+    const what = `${connections.length} ${connections.length === 1 ? 'connection' : 'connections'} that the other server had at ${address}`;
+    for (const [round, ms] of PAUSES_MS.entries()) {
+      if (!(await this.#pause(ms, signal)) || !isHeld(address)) return;
+      const why = await send(address, connections, signal);
+      if (why !== null)
+        return log.say({
+          level: 'warn',
+          code: 'LS_CONNECTION_RESET',
+          text: `Can't reset ${what}, so clients notice the takeover only when their keep-alive ends: ${why}`,
+        });
+      if (round === 0) log.say({ level: 'info', text: `Reset ${what}` });
+    }
+  }
+
+  /** Returns false if the role has changed. */
+  #pause(ms: number, signal: AbortSignal): Promise<boolean> {
+    if (signal.aborted) return Promise.resolve(false);
+    return new Promise((resolve) => {
+      const end = (): void => {
+        cancel();
+        signal.removeEventListener('abort', end);
+        resolve(!signal.aborted);
+      };
+      const cancel: Cancel = this.#parts.clock.after(ms, end);
+      signal.addEventListener('abort', end);
+    });
+  }
+}

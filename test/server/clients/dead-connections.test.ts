@@ -1,0 +1,97 @@
+/** Which connections the standby resets after a takeover, and when. Source: docs/SERVICES.md. */
+import { once } from 'node:events';
+import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
+import { expect, onTestFinished, test } from 'vitest';
+import type { LogLine } from '../../../src/base/index.ts';
+import { OpenConnections } from '../../../src/io/net/index.ts';
+import type { Bytes } from '../../../src/ports/index.ts';
+import { DeadConnections } from '../../../src/server/clients/dead-connections.ts';
+import { SimClock } from '../../../src/simulator/time/sim-clock.ts';
+
+/** A standby that has read these lines, and then takes over. */
+async function afterTakeover(lines: string, whyNot: string | null = null) {
+  const clock = new SimClock();
+  const it = { clock, isHeld: false, sent: [] as string[][], lines: [] as LogLine[] };
+  async function* cutOff(): Bytes {
+    for (const piece of lines.match(/.{1,7}/gs) ?? []) yield Buffer.from(piece);
+    throw new Error('the other server has not responded');
+  }
+  const dead = new DeadConnections({
+    ...{ addresses: ['10.0.0.10'], ports: [1883], isHeld: () => it.isHeld, clock },
+    own: new OpenConnections([]),
+    questions: { answer: () => undefined, fetch: async () => ({ kind: 'answered', value: cutOff() }) },
+    send: async (address, connections) => (it.sent.push([address, ...connections]), whyNot),
+    log: { say: (line) => void it.lines.push(line) },
+  });
+  dead.see('standby');
+  await clock.run(500);
+  dead.see('neither');
+  dead.see('active');
+  return Object.assign(it, { dead });
+}
+
+const ONE = '+10.0.0.10 1883 10.0.0.7 40001\n';
+
+test('only open connections to a floating address and a listener are reset, once the address is here', async () => {
+  const others = [
+    '+10.0.0.10 1883 10.0.0.8 40002',
+    '+10.0.0.10 22 10.0.0.7 40003',
+    '+10.0.0.2 1883 10.0.0.7 40004',
+    '+10.0.0.10 1883 ::1 40005',
+    '+10.0.0.10 1883 example.org 40006',
+    '=',
+    '-10.0.0.10 1883 10.0.0.8 40002',
+  ];
+  const it = await afterTakeover(`${ONE}${others.join('\n')}\n`);
+  await it.clock.run(1_000);
+  expect(it.sent).toEqual([]);
+  it.isHeld = true;
+  await it.clock.run(60_000);
+  expect(it.sent).toEqual(Array(5).fill(['10.0.0.10', '1883 10.0.0.7 40001']));
+});
+
+test('a server that is no longer active sends nothing more', async () => {
+  const it = await afterTakeover(`${ONE}=\n`);
+  it.isHeld = true;
+  await it.clock.run(100);
+  it.dead.see('neither');
+  await it.clock.run(60_000);
+  expect(it.sent).toHaveLength(1);
+});
+
+test('a server that may not send says so once', async () => {
+  const it = await afterTakeover(`${ONE}=\n`, 'Perl is missing');
+  it.isHeld = true;
+  await it.clock.run(60_000);
+  expect(it.lines).toMatchObject([{ code: 'LS_CONNECTION_RESET' }]);
+});
+
+test('the active server lists its connections, and then their changes', async () => {
+  const own = new OpenConnections(['127.0.0.1']);
+  const server = createServer((socket) => {
+    own.opened(socket);
+    socket.on('close', () => own.closed(socket)).resume();
+  }).listen(0, '127.0.0.1');
+  onTestFinished(() => void server.close());
+  await once(server, 'listening');
+  const { port } = server.address() as AddressInfo;
+  const client = async (): Promise<readonly [Socket, string]> => {
+    const socket = connect(port, '127.0.0.1');
+    onTestFinished(() => void socket.destroy());
+    await Promise.all([once(server, 'connection'), once(socket, 'connect')]);
+    return [socket, `127.0.0.1 ${port} 127.0.0.1 ${socket.localPort}\n`];
+  };
+  const next = async (changes: AsyncGenerator<Uint8Array>): Promise<string> => {
+    const text = String((await changes.next()).value);
+    return text === '\n' ? next(changes) : text;
+  };
+  const [first, firstText] = await client();
+  const changes = own.changes(() => true);
+  expect(await next(changes)).toBe(`+${firstText}=\n`);
+  const [, secondText] = await client();
+  expect(await next(changes)).toBe(`+${secondText}`);
+  first.end();
+  expect(await next(changes)).toBe(`-${firstText}`);
+  const again = own.changes(() => true);
+  expect([await next(again), await next(again)]).toEqual([`+${secondText}`, '=\n']);
+});
