@@ -43,7 +43,7 @@ for (const { count, tags } of forms(100, 10_000))
         'addresses={ four: { address: 10.77.0.10/24, interface: eth0 }, six: { address: "FD77:0::10/64", interface: eth0 } }',
         ...[
           'gateway.host=10.77.0.1',
-          'listeners.mqtt.host="::"',
+          'listeners.mqtt.host=::',
           'listeners.mqtt.port=1883',
           'peer.clientPort=1883',
         ],
@@ -66,7 +66,7 @@ for (const { count, tags } of forms(100, 10_000))
         String(count),
         ...FLOATING,
       ]);
-      await clients.line(/all connected/);
+      await clients.says('all connected');
       // The standby learns of connections a moment later, and nothing shows when.
       await new Promise((resolve) => setTimeout(resolve, 1_500));
       const processes = [active.pid, await active.keeperPid(), await active.wardenPid()].flatMap(
@@ -75,7 +75,8 @@ for (const { count, tags } of forms(100, 10_000))
       client.run('ip', 'link', 'set', 'port1', 'down');
       onTestFinished(() => void client.run('ip', 'link', 'set', 'port1', 'up'));
       for (const pid of processes) process.kill(pid, 'SIGKILL');
-      console.log(await clients.line(/all closed/));
+      await clients.says('all closed');
+      console.log(clients.lines.at(-1));
       for (const address of FLOATING)
         expect(await standby.line(new RegExp(`Reset \\d+ connections .* at ${address}`))).toContain(
           ` ${count / 2} `,
