@@ -71,7 +71,7 @@ export {
   type CopyReading,
   versionOf,
 } from './record.ts';
-export { checkPairOptions, pairOptions, type PairOptions } from './options.ts';
+export { checkPairOptions, pairOptions, SHORT_TIMEOUTS, type PairOptions } from './options.ts';
 export {
   firstStep,
   followingOf,

@@ -79,6 +79,17 @@ export const pairOptions = {
 
 export type PairOptions = Options<typeof pairOptions>;
 
+/** For a pair with a witness, on machines that don't pause. The other keys keep their defaults. */
+export const SHORT_TIMEOUTS = {
+  pingInterval: 200,
+  peerTimeout: 1_000,
+  ackTimeout: 2_000,
+  activeLockReacquisitionInterval: 300,
+  passiveLockAcquisitionInterval: 700,
+  keeperTimeout: 800,
+  gatewayTimeout: 400,
+} as const satisfies Partial<PairOptions>;
+
 /**
  * Returns the contradictions between options that are each within their range. Source: PROTOCOL.md §4.3,
  * product keys.
