@@ -48,6 +48,9 @@ async function pairAt(place: PairPlace): Promise<LocalPair> {
     name,
     server,
     requestFor: (one) => request(one, fileOf(one, kinds[0] ?? 'peer')),
-    outline: first === null ? null : { name, ports: found.flatMap((one) => one?.ports ?? []) },
+    outline:
+      first === null
+        ? null
+        : { name, ports: found.flatMap((one) => one?.ports ?? []), floating: first.floating ?? [] },
   };
 }

@@ -40,3 +40,4 @@ export { withoutAccess } from './without-access.ts';
 export { nearest } from './words.ts';
 export { leaves, profileOptions, type Profile } from './keys.ts';
 export { version } from './version.ts';
+export { SHORT_TIMEOUTS } from '../core/pair/options.ts';

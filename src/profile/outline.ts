@@ -1,11 +1,12 @@
-/** Reads the name and the ports of a profile, even if it has errors: its server may still be running. */
+/** Reads the name, the ports and the floating addresses of a profile, even if it has errors: its server may still be running. */
 import { valueAt } from './yaml-text.ts';
 import { ProfileRefused } from './faults.ts';
+import { hostFrom } from './host.ts';
 import { leavesOf } from './keys.ts';
 import { examined, type ProfileRequest } from './load.ts';
 
 /** `ports`: those of both servers, including disabled listeners. */
-export type Outline = Readonly<{ name: string; ports: readonly number[] }>;
+export type Outline = Readonly<{ name: string; ports: readonly number[]; floating?: readonly string[] }>;
 
 const PORT = /^(?:(?:listeners\..+|backchannel|admin|web|peer)\.port|peer\.\w+Port)$/;
 
@@ -24,5 +25,17 @@ export async function outlineOf(request: ProfileRequest): Promise<Outline | null
       .filter(({ key }) => PORT.test(key))
       .map(({ path, option }) => Number(valueAt(values, path) ?? option.default))
       .filter((port) => port > 0),
+    floating: leavesOf(values)
+      .filter(({ key }) => /^addresses\..+\.address$/.test(key))
+      .flatMap(({ path }) => hostsIn(valueAt(values, path))),
   };
+}
+
+/** Returns an address without its prefix length, in its usual form; nothing if it is invalid. */
+function hostsIn(address: unknown): string[] {
+  try {
+    return [hostFrom(String(address).replace(/\/.*/, ''))];
+  } catch {
+    return [];
+  }
 }

@@ -43,6 +43,8 @@ export function alike(own: Profile, other: Profile): Alike {
         return listeners.mqtts.enabled || listeners.wss.enabled ? 'yes' : 'no';
       case 'name':
       case 'witness':
+      case 'floating':
+      case 'timeouts':
         return undefined;
     }
   };

@@ -3,13 +3,16 @@
  * reported at once.
  */
 import { errorText, trimmedText, typedFault } from '../base/index.ts';
+import type { Outline } from '../profile/index.ts';
 import type { Alike } from './alike.ts';
 import { setupFaults, SetupFault } from './faults.ts';
+import { floatingHere, floatingIn } from './floating.ts';
 import { isHere, type Machine } from './machine.ts';
 import type { Foundation } from './plan.ts';
 import {
   FLAGS,
   HOW_TO_OPEN,
+  OPTIONAL_FLAGS,
   questionsFor,
   serverFrom,
   witnessFrom,
@@ -37,18 +40,21 @@ export type AnswersRequest = Readonly<{
 export async function answersFor({ given, machine, person, alike }: AnswersRequest): Promise<Answers> {
   if (given.share !== undefined && given.witness !== undefined)
     throw refusal(['--share, --witness: a pair has a share or a witness. Use only one of the two']);
-  const empty = FLAGS.filter((flag) => flag !== 'witness').map((flag) => [flag, '']);
+  const empty = FLAGS.filter((flag) => !OPTIONAL_FLAGS.some((one) => one === flag)).map((flag) => [flag, '']);
   const answers = Object.fromEntries(empty) as { -readonly [F in keyof Answers]: Answers[F] };
   const wrong = new Map<Flag, string>();
+  let hasAsked = false;
   for (const question of questionsFor(given)) {
-    const { flag, isAlwaysAsked } = question;
+    const { flag, isExtra = false } = question;
+    const isAlwaysAsked: boolean = question.isAlwaysAsked && (hasAsked || !isExtra);
     const isGiven = given[flag] !== undefined;
     // Later defaults depend on the missing answer, so errors in them would only repeat it.
     if (wrong.size > 0 && !isAlwaysAsked && !isGiven) continue;
     const inherited = alike?.(flag, answers, given);
     const usual = inherited ?? (await question.usual(answers, machine));
-    let said = given[flag] ?? (isAlwaysAsked ? null : usual);
+    let said: string | null = given[flag] ?? (isAlwaysAsked ? null : usual);
     for (;;) {
+      hasAsked ||= said === null;
       said ??= person === null ? '' : await person.asked(question, usual);
       try {
         const typed = trimmedText(said) || (inherited ?? '');
@@ -70,6 +76,7 @@ export async function answersFor({ given, machine, person, alike }: AnswersReque
         said = null;
       }
     }
+    if (isExtra && answers[flag] === usual) Reflect.deleteProperty(answers, flag);
   }
   if (wrong.size === 0) return answers;
   throw refusal([...wrong].map(([flag, sentence]) => `--${flag}: ${sentence}`));
@@ -79,9 +86,13 @@ const refusal = (wrong: readonly string[]): SetupFault =>
   new SetupFault('LS_SETUP_ANSWERS', setupFaults.LS_SETUP_ANSWERS(wrong));
 
 /**
- * Checks that the answers given on the other machine are valid on this one too. Rejects with `SetupFault`.
+ * Checks that the answers given on the other machine are valid on this one too. Returns the floating addresses with
+ * this machine's interfaces. Rejects with `SetupFault`.
  */
-export async function checkCarried({ server, answers }: Foundation, machine: Machine): Promise<void> {
+export async function checkCarried(
+  { server, answers }: Foundation,
+  machine: Machine,
+): Promise<string | undefined> {
   const wrong: string[] = [];
   const host = answers[server];
   const why = await serverFrom(host, machine).then(() => null, errorText);
@@ -99,6 +110,21 @@ export async function checkCarried({ server, answers }: Foundation, machine: Mac
         );
   if (place !== null) wrong.push(place);
   if (wrong.length > 0) throw refusal(wrong);
+  if (answers.floating === undefined) return undefined;
+  return floatingHere({ ...answers, on: server }, machine).catch((error: unknown) => {
+    throw refusal([`the floating address: ${errorText(error)}`]);
+  });
+}
+
+/** Throws a `SetupFault` if another pair of this machine has one of the floating addresses. */
+export function checkFloatingFree({ floating }: Answers, pairs: readonly Outline[]): void {
+  for (const { address } of floatingIn(floating)) {
+    const owner = pairs.find((pair) => pair.floating?.includes(address));
+    if (owner !== undefined)
+      throw refusal([
+        `--floating: ${address} belongs to the pair ${owner.name}. Each pair needs its own floating address`,
+      ]);
+  }
 }
 
 async function whyNoShare(share: string, machine: Machine): Promise<string | null> {

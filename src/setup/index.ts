@@ -4,9 +4,10 @@
  */
 export { accessIn, checkRoom, accessText, starFault, unknownNames, type NewUser } from './access-file.ts';
 export { alike, type Alike } from './alike.ts';
-export { answersFor, checkCarried, type Person } from './answers.ts';
+export { answersFor, checkCarried, checkFloatingFree, type Person } from './answers.ts';
 export { setupFaults, SetupFault } from './faults.ts';
 export { refuseThere, writeNew, writeOver, writePrivate } from './files.ts';
+export { floatingIn } from './floating.ts';
 export { thisMachine } from './machine.ts';
 export {
   carriedFrom,

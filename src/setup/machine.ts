@@ -10,9 +10,14 @@ import { serviceUser } from './service-user.ts';
 
 const PATIENCE_MS = 5_000;
 
+/** An address on an interface, with the prefix length of its network. */
+export type Network = Readonly<{ address: string; prefix: number; interface: string }>;
+
 export interface Machine {
   /** Addresses of the machine, without loopback. */
   readonly addresses: readonly string[];
+  /** The same with their networks. */
+  readonly networks: readonly Network[];
   /** Resolves a host name; null if that fails. */
   addressOf(host: string): Promise<string | null>;
   /** Returns null if the directory exists; otherwise the reason, in words that follow its name. */
@@ -27,11 +32,20 @@ export interface Machine {
   gatewayOf(directory: string): Gateway | null;
 }
 
-export const thisMachine: Machine = {
-  addresses: Object.values(networkInterfaces())
-    .flatMap((found) => found ?? [])
+const networks = Object.entries(networkInterfaces()).flatMap(([label, found = []]) =>
+  found
     .filter(({ internal, address }) => !internal && !address.startsWith('fe80:'))
-    .map(({ address }) => address),
+    // A label such as eth0:1 is not an interface.
+    .map(({ address, cidr }) => ({
+      address,
+      prefix: Number(cidr?.split('/')[1]),
+      interface: label.replace(/:.*/, ''),
+    })),
+);
+
+export const thisMachine: Machine = {
+  addresses: networks.map(({ address }) => address),
+  networks,
   addressOf: async (host) =>
     isIP(host) === 0
       ? lookup(host).then(

@@ -8,9 +8,10 @@ import { isIP } from 'node:net';
 import { join } from 'node:path';
 import { parse, stringify } from 'yaml';
 import * as z from 'zod';
-import { isLoopback, shortProfileText, type Profile } from '../profile/index.ts';
+import { isLoopback, SHORT_TIMEOUTS, shortProfileText, type Profile } from '../profile/index.ts';
 import { newAuthority, serverCertificate, type Issued } from '../io/certificates/index.ts';
 import { setupFaults, SetupFault } from './faults.ts';
+import { floatingIn } from './floating.ts';
 import { PORT_OFFSET_MAX, portsAt } from './ports.ts';
 import { FLAGS, lockFileIn, PAIR_NAME, type Answers } from './questions.ts';
 
@@ -24,8 +25,12 @@ const foundation = z.strictObject({
   server: z.enum(SERVERS),
   answers: z.strictObject({
     ...(Object.fromEntries(FLAGS.map((flag) => [flag, z.string()])) as Record<keyof Answers, z.ZodString>),
-    // Absent for a share, so that earlier releases can read the file too.
     witness: z.string().optional(),
+    floating: z.string().optional(),
+    timeouts: z
+      .string()
+      .regex(/^short$/)
+      .optional(),
   }),
   secret: z.string(),
   /** Added to each default port. Absent if it is 0, so that earlier releases can read the file too. */
@@ -44,7 +49,8 @@ export function newPair(
   portOffset = 0,
 ): Readonly<{ for: Record<ServerName, Foundation>; authority: Issued | null }> {
   const { name, clients, primary, secondary } = answers;
-  const hosts = certificateHosts(clients.split(' '), [primary, secondary]);
+  const floating = floatingIn(answers.floating).map(({ address }) => address);
+  const hosts = certificateHosts(clients.split(' '), [primary, secondary, ...floating]);
   const secret = randomBytes(24).toString('base64url');
   const authority = answers.tls === 'yes' ? newAuthority(`${name} servers`) : null;
   const of = (server: ServerName): Foundation => ({
@@ -80,15 +86,20 @@ const OPEN = 0o644;
 
 /**
  * Returns all files for one machine. server.env is the last, because it makes the machine a member of the
- * pair.
+ * pair. `floating`: the floating addresses with this machine's interfaces.
  */
-export function filesFor(ground: Foundation, { directory, home }: Folders): PlannedFile[] {
+export function filesFor(
+  ground: Foundation,
+  { directory, home }: Folders,
+  floating = ground.answers.floating,
+): PlannedFile[] {
   const { server, answers, tls } = ground;
+  const here = { ...ground, answers: { ...answers, floating } };
   const profiles = SERVERS.map((name) => ({
     path: join(directory, name, 'peer.yaml'),
     text: shortProfileText(
       `Profile of the ${name} in the pair ${answers.name}. Both machines have the profiles of both servers, so that every command works on either machine.`,
-      merged(profileOf(name, ground, directory), portValues(ground.portOffset ?? 0)),
+      merged(profileOf(name, name === server ? here : ground, directory), portValues(ground.portOffset ?? 0)),
     ),
     mode: SECRET,
   }));
@@ -138,7 +149,18 @@ function profileOf(
   const [clients, others] = clientHosts(server, answers);
   const [, gatewayHost = '', gatewayPort = ''] = /^\[?(.+?)\]?:(\d+)$/.exec(answers.gateway) ?? [];
   const other = answers[otherOf(server)];
-  const host = listeningHost(clients);
+  const floating = floatingIn(answers.floating);
+  const host = listeningHost(
+    clients,
+    floating.map(({ address }) => address),
+  );
+  const addresses = floating.map(
+    (one, n) =>
+      [
+        n === 0 ? 'site' : `site-${n + 1}`,
+        { address: `${one.address}/${one.prefix}`, interface: one.interface },
+      ] as const,
+  );
   return {
     server,
     pair: { name: answers.name, secret },
@@ -150,6 +172,8 @@ function profileOf(
         ? { file: lockFileIn(answers.share, answers.name) }
         : { kind: 'witness', at: answers.witness },
     ...(answers.gateway === '' ? {} : { gateway: { host: gatewayHost, port: Number(gatewayPort) } }),
+    ...(answers.timeouts === 'short' ? { timing: SHORT_TIMEOUTS } : {}),
+    ...(addresses.length === 0 ? {} : { addresses: Object.fromEntries(addresses) }),
     store: { path: `${server}/store` },
     listeners:
       tls === null ? { mqtt: { host } } : { mqtt: { enabled: false }, mqtts: { enabled: true, host } },
@@ -205,8 +229,8 @@ export function clientHosts(server: ServerName, { clients }: Answers): [string, 
  * Listens on all addresses, because clients may use several networks. Only a pair on a single machine has to
  * share its ports.
  */
-const listeningHost = (client: string): string =>
-  isLoopback(client) ? client : isIP(client) === 6 ? '::' : '0.0.0.0';
+const listeningHost = (client: string, floating: readonly string[]): string =>
+  isLoopback(client) ? client : [client, ...floating].some((host) => isIP(host) === 6) ? '::' : '0.0.0.0';
 
 /** Returns the text of the file to copy to the other machine. */
 export const carriedText = (ground: Foundation): string =>

@@ -7,6 +7,7 @@ import { isIP } from 'node:net';
 import { resolve } from 'node:path';
 import { yesOrNo } from '../base/index.ts';
 import { addressFrom, addressText, hostFrom, isLoopback, WITNESS_PORT } from '../profile/index.ts';
+import { floatingFrom } from './floating.ts';
 import { isHere, type Machine } from './machine.ts';
 
 export const FLAGS = [
@@ -19,14 +20,22 @@ export const FLAGS = [
   'witness',
   'gateway',
   'tls',
+  'floating',
+  'timeouts',
 ] as const;
 export type Flag = (typeof FLAGS)[number];
+
+/** Their answers are absent unless they are used, so that earlier releases can read the file for the other machine. */
+export const OPTIONAL_FLAGS = ['witness', 'floating', 'timeouts'] as const satisfies readonly Flag[];
+type OptionalFlag = (typeof OPTIONAL_FLAGS)[number];
 
 /** Such a name is safe as that of a file and of a systemd unit. */
 export const PAIR_NAME = /^[A-Za-z0-9][\w.-]{0,39}$/;
 
 /** The answers by flag, each in its usual form. With a witness, `share` is empty, and `gateway` may be. */
-export type Answers = Readonly<Record<Exclude<Flag, 'witness'>, string> & { witness?: string | undefined }>;
+export type Answers = Readonly<
+  Record<Exclude<Flag, OptionalFlag>, string> & Partial<Record<OptionalFlag, string | undefined>>
+>;
 /** The answers to earlier questions. The others are empty. */
 type Before = Answers;
 
@@ -40,6 +49,8 @@ export type Question = Readonly<{
   usual: (before: Before, machine: Machine) => string | null | Promise<string | null>;
   /** If false, the question is asked only if there is no default. */
   isAlwaysAsked: boolean;
+  /** If true, the question is asked only after others, so a complete command line never waits for it. */
+  isExtra?: boolean;
   /** Converts the answer to its usual form. Throws one sentence if it is wrong. */
   read: (typed: string, before: Before, machine: Machine) => string | Promise<string>;
 }>;
@@ -182,6 +193,22 @@ export const questions: readonly Question[] = [
       const said = yesOrNo(typed);
       return said === null ? wordFrom(typed, ['yes', 'no']) : said ? 'yes' : 'no';
     },
+  },
+  {
+    flag: 'floating',
+    text: "Floating IP address (recommended): a free IPv4 or IPv6 address in the clients' network, for example 192.168.1.10, or none. The active server always has it, so clients need only this address and are back in seconds after a power cut. Prefix length and interface are optional: 192.168.1.10/24 dev eth0.",
+    usual: () => 'none',
+    isAlwaysAsked: true,
+    isExtra: true,
+    read: floatingFrom,
+  },
+  {
+    flag: 'timeouts',
+    text: "Timeouts: default or short. With a witness, the short ones replace a dead machine in about 1.3 s instead of 3.5 s; with a share, in about 2 s instead of 5 s. Choose them only if the machines don't pause, as virtual machines do for snapshots: a pause of 0.8 s can cause a failover. You can change this later.",
+    usual: () => 'default',
+    isAlwaysAsked: true,
+    isExtra: true,
+    read: (typed) => wordFrom(typed, ['default', 'short']),
   },
 ];
 

@@ -12,6 +12,10 @@ import type { Flag } from '../../src/setup/questions.ts';
 
 const MACHINE: Machine = {
   addresses: ['10.0.0.2', '192.168.1.12'],
+  networks: [
+    { address: '10.0.0.2', prefix: 24, interface: 'eth0' },
+    { address: '192.168.1.12', prefix: 24, interface: 'eth1' },
+  ],
   addressOf: (host) => Promise.resolve({ 'srv-a': '10.0.0.1', 'srv-b': '127.0.1.1' }[host] ?? host),
   whyNoDirectory: (directory) => Promise.resolve(directory.startsWith('/mnt/lock') ? null : 'is missing'),
   whyNotWritable: (directory) => Promise.resolve(directory === '/mnt/lock-closed' ? "can't be used" : null),
@@ -133,6 +137,8 @@ test('at a terminal a wrong answer is asked for again, and Enter takes what is u
     'name',
     'share',
     'tls',
+    'floating',
+    'timeouts',
   ]);
   expect(answers).toMatchObject({
     secondary: 'srv-c',

@@ -2,7 +2,14 @@
 import { basename, join } from 'node:path';
 import { hintsFor } from '../../base/index.ts';
 import { witnessAddress, WITNESS_PORT } from '../../profile/index.ts';
-import { clientHosts, otherOf, WITNESS_FILE, portsAt, type Foundation } from '../../setup/index.ts';
+import {
+  clientHosts,
+  floatingIn,
+  otherOf,
+  WITNESS_FILE,
+  portsAt,
+  type Foundation,
+} from '../../setup/index.ts';
 import type { NewPlace } from './beside.ts';
 
 /** The lines of one step. */
@@ -28,13 +35,30 @@ export function afterInit(ground: Foundation, place: NewPlace, carried: string, 
   ];
 }
 
-export function afterJoining(ground: Foundation, place: NewPlace, carried: string, start: string): string[] {
+/** `floating`: the floating addresses with this machine's interfaces. */
+type Joined = Readonly<{ carried: string; floating: string | undefined }>;
+
+export function afterJoining(
+  ground: Foundation,
+  place: NewPlace,
+  { carried, floating }: Joined,
+  start: string,
+): string[] {
   const { witness } = ground.answers;
   return numbered(ground, place, [
     [`Delete ${carried} here and on the other machine, because it contains the pair's secret.`],
     ...(witness === undefined
       ? []
       : [[`Set up the witness at ${witness}, following the steps printed on the other machine.`]]),
+    ...(floating === ground.answers.floating
+      ? []
+      : [
+          [
+            `This machine's interface has another name: ${floating}.`,
+            `On the other machine, correct "interface" in ${join(place.directory, ground.server, 'peer.yaml')},`,
+            "which is its copy of this server's profile.",
+          ],
+        ]),
     ...whatFollows(ground, place, start),
   ]);
 }
@@ -51,6 +75,29 @@ function witnessStep(file: string, at: string, isNew: boolean): Step {
     '  systemctl enable --now lockstep-witness',
     `Without a package, start it with: lockstep witness serve${isUsual ? '' : ` --port ${port}`}`,
     `Both servers must reach its port ${port}. Then delete the file on both machines.`,
+  ];
+}
+
+/** `isPackage`: the server runs as the package's service. */
+function permissionStep(instance: string | undefined, isPackage: boolean): Step {
+  const tools = '  apt-get install -y iproute2 iputils-arping';
+  const line = 'AmbientCapabilities=CAP_NET_ADMIN CAP_NET_RAW';
+  if (!isPackage)
+    return [
+      'On both machines, install ip and arping for the floating address. On Debian:',
+      tools,
+      'The server needs permission to set the address. Run it as root, or add this',
+      'to the section [Service] of its systemd unit:',
+      `  ${line}`,
+    ];
+  const directory = `/etc/systemd/system/lockstep${instance === undefined ? '' : `@${instance}`}.service.d`;
+  return [
+    'On both machines, let the server set the floating address. Run as root:',
+    `  mkdir -p ${directory}`,
+    `  printf '[Service]\\n${line}\\n' >${directory}/floating.conf`,
+    '  systemctl daemon-reload',
+    tools,
+    'With RPM packages, the last command is: dnf install -y iproute iputils',
   ];
 }
 
@@ -83,12 +130,14 @@ function amongOthers({ answers, portOffset = 0, tls }: Foundation, instance: str
 function whatFollows(ground: Foundation, { directory, instance }: NewPlace, start: string): Step[] {
   const { server, answers, tls, portOffset = 0 } = ground;
   const { mqtt, mqtts } = portsAt(portOffset);
-  const [client] = clientHosts(server, answers);
+  const floating = floatingIn(answers.floating).map(({ address }) => address);
+  const client = floating[0] ?? clientHosts(server, answers)[0];
   const how =
     tls === null
       ? `-h ${client}${portOffset === 0 ? '' : ` -p ${mqtt}`}`
       : `-h ${client} -p ${mqtts} --cafile ca.crt`;
   return [
+    ...(floating.length === 0 ? [] : [permissionStep(instance, start.startsWith('systemctl'))]),
     portOffset === 0 && instance === undefined
       ? [`Start both servers, in any order:   ${start}`]
       : [
@@ -102,6 +151,9 @@ function whatFollows(ground: Foundation, { directory, instance }: NewPlace, star
       `  mosquitto_sub ${how} -u ann -P <password> -t 'try/#'`,
       ...(tls === null ? [] : [`Clients need ${directory}/ca.crt to check the servers. It is not secret.`]),
     ],
+    ...(answers.timeouts === undefined
+      ? []
+      : [['After a week, check that the short timeouts suit these machines:   lockstep doctor']]),
     ['See both servers in a browser, with the link from:   lockstep web'],
   ];
 }

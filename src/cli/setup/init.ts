@@ -5,6 +5,7 @@ import { errorText } from '../../base/index.ts';
 import {
   answersFor,
   checkCarried,
+  checkFloatingFree,
   checkPorts,
   carriedFrom,
   carriedText,
@@ -87,6 +88,7 @@ async function create(answers: Answers, portOffset: number | undefined, beside: 
   const other = otherOf(server);
   const place = beside.placeFor(answers.name);
   const pairs = beside.outlines();
+  checkFloatingFree(answers, pairs);
   const neighbours = { pairs, isListening: listeningAt(answers[server]) };
   const offset = portOffset ?? (pairs.length === 0 ? 0 : await freeOffset(neighbours));
   await checkPorts({ offset, hasTls: answers.tls === 'yes', isCarried: false }, neighbours);
@@ -120,12 +122,15 @@ async function take(file: string, beside: Beside): Promise<void> {
   const ground = carriedFrom(file, text);
   const { server, answers, portOffset: offset = 0, tls } = ground;
   beside.checkName(answers.name);
-  await checkCarried(ground, thisMachine);
+  const floating = await checkCarried(ground, thisMachine);
   await beside.exclusively(async (now) => {
     const place = now.placeFor(answers.name);
+    checkFloatingFree(answers, now.outlines());
     const neighbours = { pairs: now.outlines(), isListening: listeningAt(answers[server]) };
     await checkPorts({ offset, hasTls: tls !== null, isCarried: true }, neighbours);
-    await writeNew(filesFor(ground, place), place);
-    console.log(afterJoining(ground, place, file, howToStart(now.first.directory)).join('\n'));
+    await writeNew(filesFor(ground, place, floating), place);
+    console.log(
+      afterJoining(ground, place, { carried: file, floating }, howToStart(now.first.directory)).join('\n'),
+    );
   });
 }

@@ -1,4 +1,7 @@
-/** Asks questions in a terminal. Rejects on Ctrl-C or at the end of the input. */
+/**
+ * Asks questions in a terminal. Rejects on Ctrl-C or at the end of the input. If the input ends at the extra
+ * questions, they get their defaults, so that a script that types only the other answers works.
+ */
 import { createInterface } from 'node:readline';
 import { hostname } from 'node:os';
 import { setupFaults, SetupFault, type Person, type Question } from '../../setup/index.ts';
@@ -12,12 +15,23 @@ export function atTerminal(addresses: readonly string[]): Person & Readonly<{ le
     ),
   );
   let before: Question | null = null;
+  let [isClosed, isInterrupted] = [false, false];
+  lines.once('close', () => (isClosed = true));
+  lines.once('SIGINT', () => {
+    isInterrupted = true;
+    lines.close();
+  });
   return {
     asked: (question, usual) =>
       new Promise((resolve, reject) => {
-        const text = question === before ? '' : `\n${filled(question.text)}\n`;
+        const isFirstTry = question !== before;
+        const text = isFirstTry ? `\n${filled(question.text)}\n` : '';
         before = question;
-        const ended = (): void => reject(new SetupFault('LS_SETUP_ENDED', setupFaults.LS_SETUP_ENDED()));
+        const ended = (): void =>
+          question.isExtra === true && isFirstTry && !isInterrupted
+            ? resolve('')
+            : reject(new SetupFault('LS_SETUP_ENDED', setupFaults.LS_SETUP_ENDED()));
+        if (isClosed) return ended();
         lines.once('close', ended);
         lines.question(
           `${text}${question.either?.prompt ?? question.flag}${usual === null ? '' : ` [${usual}]`}: `,
