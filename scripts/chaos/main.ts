@@ -4,9 +4,11 @@
  * never acknowledged at the same time, and that both stores are equal. Ctrl-C stops after the current round.
  *
  *     npm run chaos -- [--rounds 20] [--minutes 60] [--seed 1] [--faults kill,freeze] [--only 7] [--quick] [--here] [--out run/chaos]
+ *                      [--timeouts short] [--witness]
  *
  * `--only`: runs only this round. `--quick`: short faults that need nothing special from the machine.
- * `--here`: runs on the loopback interface, without its own namespaces. Exit code 1: a guarantee was broken.
+ * `--here`: runs on the loopback interface, without its own namespaces. `--timeouts`: `short` or `default`, in place
+ * of those of the tests. `--witness`: a witness in place of the share. Exit code 1: a guarantee was broken.
  */
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
@@ -25,6 +27,8 @@ const { values } = parseArgs({
     faults: { type: 'string', default: KIND_NAMES.join(',') },
     only: { type: 'string' },
     out: { type: 'string', default: 'run/chaos' },
+    timeouts: { type: 'string' },
+    witness: { type: 'boolean', default: false },
     quick: { type: 'boolean', default: false },
     here: { type: 'boolean', default: false },
     [INSIDE.slice(2)]: { type: 'boolean', default: false },
@@ -34,6 +38,9 @@ const isInside = process.argv.includes(INSIDE);
 process.exitCode = !isInside && !values.here && mayIsolate() ? await isolated() : await run();
 
 async function run(): Promise<number> {
+  const { timeouts, witness: hasWitness } = values;
+  if (timeouts !== undefined && timeouts !== 'short' && timeouts !== 'default')
+    throw new Error(`no such timeouts: ${timeouts} (short, default)`);
   const able = abilities(isInside);
   const asked = values.faults.split(',');
   const strange = asked.filter((name) => !KIND_NAMES.some((known) => known === name));
@@ -50,6 +57,8 @@ async function run(): Promise<number> {
   const repeat = [
     `--seed ${seed}`,
     ...(values.faults === KIND_NAMES.join(',') ? [] : [`--faults ${values.faults}`]),
+    ...(timeouts === undefined ? [] : [`--timeouts ${timeouts}`]),
+    ...(hasWitness ? ['--witness'] : []),
     ...(values.quick ? ['--quick'] : []),
     ...(values.here ? ['--here'] : []),
   ].join(' ');
@@ -67,7 +76,7 @@ async function run(): Promise<number> {
     if (interrupted.signal.aborted || performance.now() > last) break;
     const plan = planRound(seed, round, choice);
     console.log(`${round}  ${planText(plan)}`);
-    const result = await playRound(plan, able, out);
+    const result = await playRound(plan, able, out, { timeouts, hasWitness });
     results.push(result);
     console.log(`   ${told(result, repeat)}`);
     const written: Run = { seed, results, missing: able.missing, repeat };

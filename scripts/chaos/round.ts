@@ -11,7 +11,7 @@ import type { Abilities } from './isolate.ts';
 import { KINDS, serversOf } from './kinds.ts';
 import { Load, type QueueVerdict } from './load.ts';
 import { needsOf, planText, type Plan, type Step } from './plan.ts';
-import { BOTH, Stage } from './stage.ts';
+import { BOTH, Stage, type PairSetup } from './stage.ts';
 import { readStore, type StoreContents } from './stores.ts';
 
 export type Strike = Readonly<{
@@ -46,10 +46,15 @@ const QUIET_MS = 60_000;
 const RATE = { perSecond: 150, bytes: 64 };
 const HEAVY = { perSecond: 200, bytes: 4_096 };
 
-export async function playRound(plan: Plan, abilities: Abilities, keepIn: string): Promise<RoundResult> {
+export async function playRound(
+  plan: Plan,
+  abilities: Abilities,
+  keepIn: string,
+  setup: PairSetup = {},
+): Promise<RoundResult> {
   const began = performance.now();
   const needs = needsOf(plan);
-  const stage = await Stage.open(abilities, needs);
+  const stage = await Stage.open(abilities, needs, setup);
   const load = new Load(stage.pair, needs.disks ? HEAVY : RATE);
   const strikes: Omit<Strike, 'gapMs'>[] = [];
   const broken: string[] = [];

@@ -7,8 +7,10 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdir, rm, statfs, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { ServerName } from '../../src/core/pair/index.ts';
+import { freePorts } from '../../test/ports.ts';
 import { Backchannel } from '../../test/system/network.ts';
-import { PairUnderTest, type ServerUnderTest } from '../../test/system/pair.ts';
+import { PairUnderTest, shippedTimeouts, type ServerUnderTest } from '../../test/system/pair.ts';
+import { witnessSettings, WitnessUnderTest } from '../../test/system/witness-process.ts';
 import { GATEWAY } from './hosts.ts';
 import type { Abilities } from './isolate.ts';
 import { Watch } from './watch.ts';
@@ -23,6 +25,9 @@ export type ClockKind = 'wall' | 'whole';
 
 export type StageNeeds = Readonly<{ disks: boolean; clock: ClockKind | null }>;
 
+/** Without these, the pair has the timeouts of the tests, and a directory as its share. */
+export type PairSetup = Readonly<{ timeouts?: 'default' | 'short' | undefined; hasWitness?: boolean }>;
+
 export class Stage {
   readonly pair: PairUnderTest;
   readonly backchannel: Backchannel;
@@ -36,6 +41,7 @@ export class Stage {
   readonly #mayEnd = new WeakSet<ServerUnderTest>();
   readonly #frozenKeepers = new Set<number>();
   readonly #jumped: Record<ServerName, number> = { primary: 0, secondary: 0 };
+  #witness: WitnessUnderTest | null = null;
 
   private constructor(
     pair: PairUnderTest,
@@ -50,16 +56,28 @@ export class Stage {
     this.watch = new Watch(pair);
   }
 
-  static async open(abilities: Abilities, needs: StageNeeds): Promise<Stage> {
-    const pair = await PairUnderTest.create(['journal.segmentSize=1 MiB']);
+  static async open(
+    abilities: Abilities,
+    needs: StageNeeds,
+    { timeouts, hasWitness = false }: PairSetup,
+  ): Promise<Stage> {
     const { hosts } = abilities;
+    const gateway = hosts === null ? '127.0.0.1' : GATEWAY;
+    const port = hasWitness ? await freePorts(1) : null;
+    const pair = await PairUnderTest.create([
+      'journal.segmentSize=1 MiB',
+      ...(timeouts === undefined ? [] : shippedTimeouts(timeouts)),
+      ...(port === null ? [] : witnessSettings(port, gateway)),
+    ]);
     if (hosts !== null)
       for (const name of BOTH) {
         pair.places[name] = { ...pair.places[name], ...hosts.place(name) };
         pair.own[name].push(`gateway.host=${GATEWAY}`);
       }
-    const backchannel = await Backchannel.between(pair, hosts === null ? '127.0.0.1' : GATEWAY);
+    const backchannel = await Backchannel.between(pair, gateway);
     const stage = new Stage(pair, backchannel, abilities, needs);
+    if (port !== null) stage.#witness = new WitnessUnderTest(pair, port, gateway);
+    await stage.#witness?.startEmpty();
     for (const name of BOTH) {
       if (needs.disks) await stage.#mount(name);
       if (needs.clock !== null) await stage.#loadClock(name, needs.clock);
@@ -186,6 +204,7 @@ export class Stage {
     await this.watch.end();
     await this.backchannel.close();
     await this.pair.end();
+    await this.#witness?.end('SIGKILL');
     if (this.#needs.disks)
       for (const name of BOTH) execFileSync('umount', ['--lazy', this.pair.storePath(name)]);
     await this.pair.close();

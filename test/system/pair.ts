@@ -10,7 +10,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join, relative } from 'node:path';
 import { AdminClient, type ServerStatus } from '../../src/admin/index.ts';
 import type { Orders, ServerClient } from '../../src/server/index.ts';
-import type { ServerName, StateName } from '../../src/core/pair/index.ts';
+import { pairOptions, SHORT_TIMEOUTS, type ServerName, type StateName } from '../../src/core/pair/index.ts';
 import { paced } from '../pace.ts';
 import { freePorts } from '../ports.ts';
 
@@ -33,6 +33,13 @@ export const TIMING_MS = {
   keeperTimeout: 1_000,
   gatewayTimeout: 300,
 };
+
+/** Returns the settings for the timeouts that users have, in place of those of the tests. */
+export const shippedTimeouts = (set: 'default' | 'short'): string[] =>
+  Object.entries({
+    ...Object.fromEntries(Object.entries(pairOptions).map(([key, option]) => [key, option.default])),
+    ...(set === 'short' ? SHORT_TIMEOUTS : {}),
+  }).map(([key, value]) => `timing.${key}=${value}`);
 
 type Ports = Readonly<Record<'mqtt' | 'mqtts' | 'ws' | 'wss' | 'backchannel' | 'admin' | 'web', number>>;
 

@@ -1,70 +1,12 @@
-/** A real pair with a real witness, which is the shipped program in a process of its own, and traffic. */
-import { spawn, type ChildProcess } from 'node:child_process';
-import { once } from 'node:events';
-import { rm } from 'node:fs/promises';
-import { join } from 'node:path';
+/** A real pair with a real witness, and traffic. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect, onTestFinished } from 'vitest';
 import { serves, type ServerName } from '../../src/core/pair/index.ts';
 import { verdict, type Verdict } from '../../src/core/verdict/index.ts';
-import { addPair, askWitness, witnessKey } from '../../src/io/witness/index.ts';
 import { freePorts } from '../ports.ts';
-import { SECRET, type PairUnderTest } from './pair.ts';
+import type { PairUnderTest } from './pair.ts';
 import { freshPair, Traffic } from './traffic.ts';
-
-const PAIR = { name: 'witnessed', key: witnessKey(SECRET) };
-
-export class WitnessUnderTest {
-  readonly directory: string;
-  readonly port: number;
-  readonly #pair: PairUnderTest;
-  #process: ChildProcess | null = null;
-
-  constructor(pair: PairUnderTest, port: number) {
-    this.directory = join(pair.home, 'witness');
-    this.port = port;
-    this.#pair = pair;
-  }
-
-  /** Starts with a directory that has the pair and nothing else. */
-  async startEmpty(): Promise<void> {
-    await rm(this.directory, { recursive: true, force: true });
-    await addPair(this.directory, PAIR);
-    await this.start();
-  }
-
-  async start(): Promise<void> {
-    const { main } = this.#pair.places.primary;
-    const place = ['--directory', this.directory, '--host', '127.0.0.1', '--port', String(this.port)];
-    this.#process = spawn(process.execPath, [main, 'witness', 'serve', ...place], {
-      stdio: ['ignore', 'ignore', 'inherit'],
-    });
-    await this.#pair.until('the witness', () => this.#summary());
-  }
-
-  async end(signal: NodeJS.Signals): Promise<void> {
-    const child = this.#process;
-    this.#process = null;
-    if (child?.kill(signal) === true) await once(child, 'exit');
-  }
-
-  /** Resolves when this server has the lock, and the record names it as the holder and both stores as in sync. */
-  async names(active: ServerName): Promise<void> {
-    await this.#pair.until(`a record of the ${active} at the witness`, async () => {
-      const { holder, reading } = (await this.#summary()) ?? {};
-      const record = reading?.kind === 'record' ? reading.record : null;
-      const { epoch } = (await this.#pair.status(active))?.stamp ?? {};
-      const isCurrent = record?.holder === active && record.epoch === epoch;
-      return holder === active && isCurrent && Object.keys(record.inSync).length === 2 ? true : null;
-    });
-  }
-
-  async #summary() {
-    const access = { host: '127.0.0.1', port: this.port, pair: PAIR.name, key: PAIR.key };
-    const asked = await askWitness(access, { timeoutMs: 5_000, measures: false });
-    return asked.kind === 'answered' ? asked.pair : null;
-  }
-}
+import { witnessSettings, WitnessUnderTest } from './witness-process.ts';
 
 export class Witnessed {
   readonly pair: PairUnderTest;
@@ -84,8 +26,7 @@ export class Witnessed {
 
   static async start(perSecond = 100, sets: readonly string[] = []): Promise<Witnessed> {
     const port = await freePorts(1);
-    const lock = ['lock.kind=witness', `lock.at=127.0.0.1:${port}`, 'lock.file=', `gateway.port=${port}`];
-    const site = new Witnessed(await freshPair([`pair.name=${PAIR.name}`, ...lock, ...sets]), port);
+    const site = new Witnessed(await freshPair([...witnessSettings(port), ...sets]), port);
     onTestFinished(() => {
       site.#isOver = true;
       return site.witness.end('SIGKILL');
