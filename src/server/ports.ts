@@ -14,6 +14,7 @@ import { isSetIn, lockSite, version, witnessAddress, type Profile } from '../pro
 import { queuesFrom } from '../runtime/queues/index.ts';
 import { ROOM_BOUNDS } from '../runtime/replication/index.ts';
 import type { ServerPorts, ServerSettings } from '../runtime/server/index.ts';
+import type { PauseWatch } from './doctor/index.ts';
 import { clientAddressesOf, clientNetworkOf, gatewayAt } from './clients/client-network.ts';
 
 /** Maximum time and number of applied bytes between two checkpoints. */
@@ -37,14 +38,20 @@ export function channelOf({
   });
 }
 
+/** `pauses`: measures the response times of these ports. */
 export function portsOf({
   profile,
+  pauses,
   ...parts
-}: Surroundings & Pick<ServerPorts, 'channel' | 'listeners' | 'forwarding'>): ServerPorts {
+}: Surroundings &
+  Pick<ServerPorts, 'channel' | 'listeners' | 'forwarding'> &
+  Readonly<{ pauses?: PauseWatch }>): ServerPorts {
   const { server, store, journal, timing, gateway } = profile;
   const { random, log } = parts;
   return {
     ...parts,
+    channel: pauses?.watched(parts.channel) ?? parts.channel,
+    appended: (ms) => pauses?.note('disk', ms),
     root: openStoreRoot(store.path, {
       random,
       log,
@@ -59,6 +66,7 @@ export function portsOf({
         timing,
         program: keeperProgram(),
         events,
+        paused: (kind, ms) => pauses?.note(kind, ms),
         log,
       }),
     gateway: gatewayAt(gateway, timing),

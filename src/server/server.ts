@@ -35,7 +35,7 @@ import { Chronicle } from './watch/chronicle.ts';
 import { easeCollector } from './collector.ts';
 import { DeadConnections } from './clients/dead-connections.ts';
 import { clientSide, type ClientSide } from './clients/listeners.ts';
-import { openDoctor } from './doctor/index.ts';
+import { openDoctor, PauseWatch } from './doctor/index.ts';
 import { dryRunsOf } from './dry-runs.ts';
 import { watchOpenFiles } from './watch/open-files.ts';
 import { OwnStanding } from './watch/own-standing.ts';
@@ -155,6 +155,8 @@ class ServerProcess {
     const clients = await clientSide({ profile, clock, log });
     const { listeners, limits } = clients;
     const dryRuns = warmsUp() ? dryRunsOf(() => this.#parts?.pair ?? null, log) : null;
+    const pauses = new PauseWatch({ profile, clock, state: () => this.#parts?.pair.state ?? 'STOPPED' });
+    this.#closeLater(() => pauses.close());
     const opened = await Server.open(
       settingsOf(profile, {
         incarnation: this.#incarnation,
@@ -164,7 +166,7 @@ class ServerProcess {
         clients: { peerReference: (client) => peerReference(profile, client), self: this.#self() },
       }),
       portsOf({
-        ...{ profile, clock, random, log, channel: this.#channel, listeners },
+        ...{ profile, clock, random, log, channel: this.#channel, listeners, pauses },
         forwarding: openForwarding({
           pairId: () => this.#parts?.replication.replica.store.identity.pairId ?? '',
         }),
@@ -182,7 +184,7 @@ class ServerProcess {
       },
     );
     const { pair } = opened;
-    const parts = this.#assembled(opened, clients);
+    const parts = this.#assembled(opened, clients, pauses);
     this.#parts = parts;
     const { chronicle } = parts;
     this.#closeLater(await beginLife({ directory: profile.store.path, version, clock, chronicle }));
@@ -199,7 +201,11 @@ class ServerProcess {
   }
 
   /** Creates the parts around the opened server. They are closed in reverse order. */
-  #assembled(opened: Server, { certificates, connections: own }: ClientSide): ServerParts {
+  #assembled(
+    opened: Server,
+    { certificates, connections: own }: ClientSide,
+    pauses: PauseWatch,
+  ): ServerParts {
     const { profile, log } = this.#request;
     const [clock, random, questions] = [this.#clock, this.#random, this.#questions];
     const { broker, replication, connections, declarations, drops, forwards, notes, pair } = opened;
@@ -249,6 +255,7 @@ class ServerProcess {
       ...common,
       version,
       looks: () => pair.looks.all(),
+      pauses: () => pauses.longest(),
       certificates: () => certificates.flatMap(({ current }) => current.ends),
       tell,
     });

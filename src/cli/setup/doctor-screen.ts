@@ -35,6 +35,10 @@ export function doctorScreen(
     ...thoughts.flatMap((one) => paragraph('THINK', one)),
     ...(isAll ? fine.flatMap((one) => paragraph('OK', one)) : []),
     ...(repairs.length + thoughts.length > 0 || isAll ? [''] : []),
+    // This answers a question, so it is shown even if it is in order.
+    ...(isAll
+      ? []
+      : fine.filter(({ check }) => check === 'timeouts').flatMap(({ text }) => [...wrapped(text), ''])),
     ...waitLines(waits),
   ].join('\n');
 }

@@ -19,6 +19,7 @@ export type Check =
   | 'peer'
   | 'profiles'
   | 'clocks'
+  | 'timeouts'
   | 'forwards'
   | 'server';
 

@@ -32,5 +32,14 @@ export {
   type LockTrial,
   type ServerFinding,
 } from './together.ts';
+export {
+  PAUSE_KINDS,
+  pausesIn,
+  timeoutsFinding,
+  toleratedPauses,
+  type PauseKind,
+  type Pauses,
+  type Timeouts,
+} from './pauses.ts';
 export { waitsOf, type Wait } from './waits.ts';
 export { sameWitnessFinding, witnessFindings } from './witness.ts';

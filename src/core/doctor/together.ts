@@ -1,6 +1,7 @@
 /** Evaluates checks that need both servers, and combines the findings of both. */
 import type { ServerName } from '../pair/index.ts';
 import { fine, repair, think, timeText, type Finding } from './finding.ts';
+import type { Pauses } from './pauses.ts';
 import type { Wait } from './waits.ts';
 
 /**
@@ -81,6 +82,8 @@ export type Examination = Readonly<{
   isQuick: boolean;
   findings: readonly ServerFinding[];
   waits: readonly Wait[];
+  /** The longest pauses of each server that has reported them. Absent in older releases. */
+  pauses?: Readonly<Partial<Record<ServerName, Pauses>>>;
 }>;
 
 /** Both servers see the same lease of the file server. */

@@ -79,7 +79,7 @@ export const pairOptions = {
 
 export type PairOptions = Options<typeof pairOptions>;
 
-/** For a pair with a witness, on machines that don't pause. The other keys keep their defaults. */
+/** For machines that don't pause. The other keys keep their defaults. Source: docs/OPERATING.md, "Timeouts". */
 export const SHORT_TIMEOUTS = {
   pingInterval: 200,
   peerTimeout: 1_000,

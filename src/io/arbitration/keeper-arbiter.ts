@@ -46,6 +46,8 @@ export type KeeperArbiterSettings = Readonly<{
   /** The command line of the keeper's process, a Node program. */
   program: readonly string[];
   events: ArbiterEvents;
+  /** Gets the pauses of the keeper, and the response times of the share or the witness. */
+  paused?: (kind: 'keeper' | 'lock', ms: number) => void;
   log: Log;
 }>;
 
@@ -211,6 +213,9 @@ export class KeeperArbiter implements Arbiter {
         return;
       case 'remark':
         this.#settings.log.say({ level: 'warn', code: message.code, text: message.text });
+        return;
+      case 'paused':
+        this.#settings.paused?.(message.kind, message.ms);
         return;
       case 'moved':
         if (this.#hold === null) return;

@@ -56,6 +56,8 @@ export type FromKeeper = Readonly<
   | { type: 'answer'; id: number; answer: KeeperAnswer }
   /** A line for the console, sent once. */
   | { type: 'remark'; code: ArbitrationFault; text: string }
+  /** The keeper's own event loop was late, or the share or the witness has taken this long for a request. */
+  | { type: 'paused'; kind: 'keeper' | 'lock'; ms: number }
   /** The hold has moved from a relief file to the lock file. */
   | { type: 'moved' }
   /** Any lock that the keeper held is lost, and the keeper exits. */

@@ -40,6 +40,8 @@ export type KeeperSurroundings = Readonly<{
  */
 const POLL_MIN_MS = 2;
 const POLL_MAX_MS = 25;
+/** Shorter pauses don't matter for any timeout, and are not reported. */
+const PAUSE_MIN_MS = 10;
 
 export class Keeper {
   readonly #settings: KeeperSettings;
@@ -72,12 +74,19 @@ export class Keeper {
       committed: () => this.#committed,
       lose: (why) => this.#lose(why),
       remark: (code, text) => this.#tell({ type: 'remark', code, text }),
+      took: (ms) => this.#paused('lock', ms),
       moved: () => this.#tell({ type: 'moved' }),
     });
     this.#shareMs = settings.keeperTimeout * 0.5;
     this.#storeMs = settings.keeperTimeout * 0.3;
     this.#nextHold = settings.firstHold;
-    this.#watch = setInterval(() => this.#checkBeats(), Math.max(1, settings.keeperTimeout / 8));
+    const watchMs = Math.max(1, settings.keeperTimeout / 8);
+    let watchedAt = performance.now();
+    this.#watch = setInterval(() => {
+      this.#paused('keeper', performance.now() - watchedAt - watchMs);
+      watchedAt = performance.now();
+      this.#checkBeats();
+    }, watchMs);
     this.#enqueue(() => this.#prepare());
     this.#tell({ type: 'beat' });
   }
@@ -127,6 +136,10 @@ export class Keeper {
     await this.#work;
     await this.#letGo();
     await this.#store.release();
+  }
+
+  #paused(kind: 'keeper' | 'lock', ms: number): void {
+    if (ms >= PAUSE_MIN_MS && !this.#hasEnded) this.#tell({ type: 'paused', kind, ms });
   }
 
   /** Runs one piece of work at a time. An unexpected failure ends the process, and with it the lock. */
@@ -290,12 +303,15 @@ export class Keeper {
    */
   async #bounded<T>(work: Promise<T>, ms: number = this.#shareMs): Promise<T> {
     const silence = new AbortController();
+    const began = performance.now();
     const bound = pause(ms, null, { signal: silence.signal }).then(() => {
       throw new ShareSilence(this.#place.silence(ms));
     });
     try {
       return await Promise.race([work, bound]);
     } finally {
+      // A witness's requests are timed one by one, without the wait for a witness that is restarting.
+      if (this.#settings.lock.kind === 'share') this.#paused('lock', performance.now() - began);
       silence.abort();
       bound.catch(() => undefined);
       work.catch(() => undefined);

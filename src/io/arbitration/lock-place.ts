@@ -19,6 +19,8 @@ export type PlaceKeeper = Readonly<{
   lose: (why: string) => void;
   /** Puts a line on the server's console. */
   remark: (code: ArbitrationFault, text: string) => void;
+  /** Reports how long a request has taken. */
+  took: (ms: number) => void;
   /** The hold has moved from a relief file to the lock file. */
   moved: () => void;
 }>;

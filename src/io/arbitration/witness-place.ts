@@ -175,6 +175,7 @@ export class WitnessPlace implements LockPlace {
       throw new Error('the lock was released');
     const askedAt = performance.now();
     const answer = await connection.ask(question, readAnswer);
+    this.#keeper.took(performance.now() - askedAt);
     const before = this.#holding;
     this.#hold(holdingAfter(before, { question, askedAt, answer }));
     if (before !== null && this.#holding === null) this.#keeper.lose(whyNot(answer));

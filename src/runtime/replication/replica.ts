@@ -34,6 +34,8 @@ const TURN_MS_MAX = 10;
 export type ReplicaEvents = Readonly<{
   /** An entry was applied; `outcomes` holds one for each of its operations. Called in order, within the turn that applies. */
   applied: (entry: Entry, outcomes: readonly Outcome[]) => void;
+  /** An append to the journal is durable, and has taken this long. */
+  appended?: ((ms: number) => void) | undefined;
   /** The disk failed, so this store must not be used for clients any more. */
   diskFailed: (why: string) => void;
 }>;
@@ -136,9 +138,11 @@ export class Replica {
     for (const entry of entries) this.cache.push(entry);
     const newest = entries.at(-1);
     if (newest !== undefined) this.#lastSeq = newest.seq;
+    const began = this.#clock.now();
     const append = this.#store.journal.append(bytes, mayBlock);
     this.#appending = append.then(
       () => {
+        this.#events.appended?.(this.#clock.now() - began);
         if (newest !== undefined) this.#durable = { epoch: newest.epoch, seq: newest.seq };
       },
       (failure: unknown) => this.fail(failure),

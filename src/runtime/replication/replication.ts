@@ -39,6 +39,8 @@ export type ReplicationParts = Readonly<{
   clock: Clock;
   log: Log;
   formats: FormatTable;
+  /** Gets the time that each append to the journal has taken. */
+  appended?: ((ms: number) => void) | undefined;
   times: ClaimTimes & Readonly<{ checkpoint: CheckpointTimes }>;
   hooks: Readonly<{
     tell: (fact: PairFact) => void;
@@ -151,6 +153,7 @@ export class Replication {
         applied: (entry, outcomes) => {
           whole.replication?.applied(entry, outcomes);
         },
+        appended: parts.appended,
         diskFailed: (why) => hooks.tell({ type: 'diskFailed', why }),
       },
     });

@@ -44,6 +44,8 @@ export type ServerPorts = Readonly<{
   listeners: readonly Listener[];
   clientNetwork: ClientNetwork;
   forwarding: Forwarding;
+  /** Gets the time that each append to the journal has taken. */
+  appended?: (ms: number) => void;
 }>;
 
 const nothing = (): never => {
@@ -127,6 +129,7 @@ export class Server {
       clock,
       log,
       formats,
+      appended: ports.appended,
       times: { ackTimeoutMs: timing.ackTimeout, diskTimeoutMs: timing.diskTimeout, checkpoint },
       hooks: {
         tell,

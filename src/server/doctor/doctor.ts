@@ -9,14 +9,17 @@ import {
   fine,
   lockFinding,
   merged,
+  pausesIn,
   repair,
   sameWitnessFinding,
   think,
+  timeoutsFinding,
   waitsOf,
   type CertificateEnd,
   type Examination,
   type Finding,
   type LockTrial,
+  type Pauses,
   type ServerFinding,
 } from '../../core/doctor/index.ts';
 import { otherServer, type Look, type ServerName } from '../../core/pair/index.ts';
@@ -38,6 +41,7 @@ export type DoctorParts = Readonly<{
   questions: PeerQuestions;
   looks: () => readonly Look[];
   certificates: () => readonly CertificateEnd[];
+  pauses: () => Pauses;
   clock: Clock;
 }>;
 
@@ -57,13 +61,19 @@ export class Doctor {
   }
 
   async #answer(question: Question): Promise<unknown> {
-    const { profile, version, clock } = this.#parts;
+    const { profile, version, clock, pauses } = this.#parts;
     switch (question.about) {
       case 'clock':
         return { at: clock.wall() };
       case 'half': {
         const { findings, witness } = await this.#half(false);
-        return { version, says: sayingsOf(profile), findings: [...findings, await this.#orders()], witness };
+        return {
+          version,
+          says: sayingsOf(profile),
+          findings: [...findings, await this.#orders()],
+          witness,
+          pauses: pauses(),
+        };
       }
       case 'hold':
         if (profile.lock.kind !== 'share') throw new Error('the other server has no share');
@@ -85,7 +95,8 @@ export class Doctor {
 
   async examine(isQuick: boolean): Promise<Examination> {
     const { server } = this.#parts.profile;
-    if (isQuick) return examination(this.#parts.profile, { half: await this.#half(true), isQuick });
+    const pauses = { [server]: this.#parts.pauses() };
+    if (isQuick) return examination(this.#parts.profile, { half: await this.#half(true), isQuick, pauses });
     const clock = await this.#clocks();
     const [half, answer] = await Promise.all([
       this.#half(false),
@@ -98,6 +109,7 @@ export class Doctor {
     const { lock } = this.#parts.profile;
     const trial = lock.kind === 'share' ? await this.#locks() : null;
     const other = answer.kind === 'answered' ? fieldOf(answer.value, 'witness') : null;
+    const theirPauses = answer.kind === 'answered' ? pausesIn(fieldOf(answer.value, 'pauses')) : null;
     const together = [
       clock,
       trial === null
@@ -112,6 +124,7 @@ export class Doctor {
       isQuick,
       peer: theirs.findings.map((one) => ({ ...one, on: otherServer(server) })),
       together: together.filter((one) => one !== null),
+      pauses: theirPauses === null ? pauses : { ...pauses, [this.#peer]: theirPauses },
       isWhole: answer.kind === 'answered',
       freeMs: trial?.kind === 'free' ? trial.ms : null,
     });
@@ -236,21 +249,27 @@ type Parts = Readonly<{
   together?: readonly Finding[];
   isWhole?: boolean;
   freeMs?: number | null;
+  pauses?: Examination['pauses'];
 }>;
 
 function examination(
-  { server, pair, timing }: Profile,
-  { half, isQuick, peer = [], together = [], isWhole = false, freeMs = null }: Parts,
+  { server, pair, timing, lock }: Profile,
+  { half, isQuick, peer = [], together = [], isWhole = false, freeMs = null, pauses }: Parts,
 ): Examination {
   const own = half.findings.map((one) => ({ ...one, on: server }));
   const { share, shareMs } = half;
+  const timeouts = pauses === undefined ? [] : [timeoutsFinding({ timing, lock: lock.kind, pauses })];
   return {
     pair: pair.name,
     server,
     isWhole,
     isQuick,
-    findings: [...merged(own, peer), ...together.map((one) => ({ ...one, on: 'pair' as const }))],
+    findings: [
+      ...merged(own, peer),
+      ...[...together, ...timeouts].map((one) => ({ ...one, on: 'pair' as const })),
+    ],
     waits: waitsOf({ timing, share, shareMs, freeMs }),
+    ...(pauses === undefined ? {} : { pauses }),
   };
 }
 

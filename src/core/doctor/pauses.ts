@@ -1,0 +1,119 @@
+/**
+ * Compares the longest pauses that the servers have seen with the pair's timeouts, and with the short ones. Source:
+ * docs/DOCTOR.md, "Timeouts"; PROTOCOL.md §2 Shrink, Keeper.
+ */
+import { SHORT_TIMEOUTS, type PairOptions, type ServerName } from '../pair/index.ts';
+import { fine, think, timeText, type Finding } from './finding.ts';
+
+/** If two pauses are equally serious, the earlier kind is named, because it also causes the later ones. */
+export const PAUSE_KINDS = ['process', 'keeper', 'heartbeat', 'disk', 'lock'] as const;
+export type PauseKind = (typeof PAUSE_KINDS)[number];
+
+/** The longest pause of each kind within the last `watchedMs`. */
+export type Pauses = Readonly<{ watchedMs: number; longestMs: Readonly<Record<PauseKind, number>> }>;
+
+export type Timeouts = Pick<PairOptions, keyof typeof SHORT_TIMEOUTS>;
+type LockKind = 'share' | 'witness';
+
+export type PauseFacts = Readonly<{
+  timing: Timeouts;
+  lock: LockKind;
+  /** Without a server that has not reported them. */
+  pauses: Readonly<Partial<Record<ServerName, Pauses>>>;
+}>;
+
+/** The next pause may be longer. These are the parts of the limit up to which timeouts are safe, and not too short. */
+const [SAFE, TOO_SHORT] = [0.5, 0.75];
+const DAY_MS = 86_400_000;
+const MANUAL = 'docs/OPERATING.md, "Timeouts"';
+
+/** Returns the longest pause of each kind that certainly has no consequences. */
+export function toleratedPauses(timing: Timeouts, lock: LockKind): Record<PauseKind, number> {
+  // The last heartbeat may be one interval old when the pause starts.
+  const silence = timing.peerTimeout - timing.pingInterval;
+  return {
+    process: silence,
+    keeper: Math.min(timing.keeperTimeout * 0.75, lock === 'witness' ? silence * 0.75 : Infinity),
+    heartbeat: silence,
+    disk: timing.ackTimeout,
+    lock:
+      lock === 'witness' ? Math.min(timing.keeperTimeout * 0.45, silence * 0.75) : timing.keeperTimeout / 2,
+  };
+}
+
+/** Reads the pauses that the other server has sent; null if its release sends none. */
+export function pausesIn(value: unknown): Pauses | null {
+  const { watchedMs, longestMs } = Object(value) as Partial<Pauses>; // Checked below.
+  if (typeof watchedMs !== 'number' || longestMs === undefined) return null;
+  return PAUSE_KINDS.every((kind) => Number.isFinite(longestMs[kind])) ? { watchedMs, longestMs } : null;
+}
+
+const WORDS: Readonly<
+  Record<PauseKind, Readonly<{ what: (server: string, lock: string) => string; harm: string; key: string }>>
+> = {
+  process: { what: (server) => `the ${server}'s process`, harm: 'a needless failover', key: 'peerTimeout' },
+  keeper: { what: (server) => `the ${server}'s lock keeper`, harm: 'a lost lock', key: 'keeperTimeout' },
+  heartbeat: {
+    what: (server) => `the heartbeats to the ${server}`,
+    harm: 'a needless failover',
+    key: 'peerTimeout',
+  },
+  disk: { what: (server) => `the ${server}'s disk`, harm: 'the removal of the standby', key: 'ackTimeout' },
+  lock: {
+    what: (server, lock) => `the ${lock}'s answers to the ${server}`,
+    harm: 'a lost lock or a late failover',
+    key: 'keeperTimeout',
+  },
+};
+
+export function timeoutsFinding(facts: PauseFacts): Finding {
+  const { timing, pauses } = facts;
+  const [now, short] = [worst(facts, timing), worst(facts, SHORT_TIMEOUTS)];
+  const watchedMs = Math.min(...Object.values(pauses).map((one) => one.watchedMs));
+  const seen = ({ what, ms }: Worst): string =>
+    `In the last ${spanText(Math.max(...Object.values(pauses).map((one) => one.watchedMs)))}, the most serious pause was ${timeText(ms)}, in ${what}.`;
+  if (now.part > TOO_SHORT)
+    return think(
+      'timeouts',
+      `The timeouts are too short for these machines. ${seen(now)} From ${timeText(now.limitMs)} on, such a pause can cause ${WORDS[now.kind].harm}.`,
+      `Remove the cause of the pause, for example a snapshot, a backup or swapping. Otherwise, raise timing.${WORDS[now.kind].key} in both profiles (${MANUAL}).`,
+    );
+  const isShort = timing.peerTimeout <= SHORT_TIMEOUTS.peerTimeout;
+  const shown = isShort ? now : short;
+  const verdict = isShort
+    ? now.part > SAFE
+      ? 'The timeouts leave little margin.'
+      : 'The timeouts are safe from needless failovers so far.'
+    : short.part > TOO_SHORT
+      ? 'The timeouts suit these machines, but the short ones would be too short.'
+      : short.part > SAFE
+        ? 'The timeouts suit these machines, but the short ones would leave little margin.'
+        : `The timeouts suit these machines, and the short ones would be safe from needless failovers so far (${MANUAL}).`;
+  const missing = (['primary', 'secondary'] as const).find((server) => pauses[server] === undefined);
+  const doubts = [
+    ...(missing === undefined ? [] : [`The pauses of the ${missing} are not included.`]),
+    ...(watchedMs < 7 * DAY_MS ? ['Check again when both servers have run for a week.'] : []),
+  ];
+  const limit = `The ${isShort ? '' : 'short '}timeouts allow ${timeText(shown.limitMs)}.`;
+  return fine('timeouts', [verdict, seen(shown), limit, ...(shown.part > SAFE ? [] : doubts)].join(' '));
+}
+
+type Worst = Readonly<{ kind: PauseKind; what: string; ms: number; limitMs: number; part: number }>;
+
+/** Returns the pause that comes closest to its limit. */
+function worst({ lock, pauses }: PauseFacts, timing: Timeouts): Worst {
+  const limits = toleratedPauses(timing, lock);
+  const all = Object.entries(pauses).flatMap(([server, { longestMs }]) =>
+    PAUSE_KINDS.map((kind): Worst => {
+      const [ms, limitMs] = [longestMs[kind], limits[kind]];
+      return { kind, what: WORDS[kind].what(server, lock), ms, limitMs, part: ms / limitMs };
+    }),
+  );
+  return all.reduce((one, other) => (other.part > one.part ? other : one));
+}
+
+function spanText(ms: number): string {
+  if (ms < 120_000) return `${Math.round(ms / 1_000)} s`;
+  if (ms < 7_200_000) return `${Math.round(ms / 60_000)} minutes`;
+  return ms < 2 * DAY_MS ? `${Math.round(ms / 3_600_000)} hours` : `${Math.round(ms / DAY_MS)} days`;
+}

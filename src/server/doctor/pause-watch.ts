@@ -1,0 +1,134 @@
+/**
+ * Keeps the longest pauses that this server has seen in the last week: of its event loop, its lock keeper, the other
+ * server's heartbeats, its disk, and the share or the witness. Source: docs/DOCTOR.md, "Timeouts".
+ */
+import type { Cancel, Clock } from '../../base/index.ts';
+import {
+  PAUSE_KINDS,
+  toleratedPauses,
+  type PauseKind,
+  type Pauses,
+  type Timeouts,
+} from '../../core/doctor/index.ts';
+import type { Frame, Hello, StateName } from '../../core/pair/index.ts';
+import type { Channel } from '../../ports/index.ts';
+
+export type PauseWatchParts = Readonly<{
+  profile: Readonly<{ timing: Timeouts; lock: Readonly<{ kind: 'share' | 'witness' }> }>;
+  clock: Clock;
+  state: () => StateName;
+}>;
+
+/** A pause of the event loop is measured too short by up to this time. */
+const TICK_MS = 50;
+const DAY_MS = 86_400_000;
+/** Number of whole days that are kept besides the current one. */
+const DAYS = 7;
+/** A longer interruption is a failure, for which a failover is right, unless the timeouts are nearly as long. */
+const FAILURE_MS = 10_000;
+
+type Longest = Record<PauseKind, number>;
+type Beat = Readonly<{ at: number; sentAt: number | undefined }>;
+
+const none = (): Longest => ({ process: 0, keeper: 0, heartbeat: 0, disk: 0, lock: 0 });
+
+export class PauseWatch {
+  readonly #parts: PauseWatchParts;
+  readonly #tolerated: Longest;
+  readonly #began: number;
+  #today = none();
+  /** The days before, oldest first. */
+  #days: Longest[] = [];
+  #day = 0;
+  #timer: Cancel = () => undefined;
+  #beat: Beat | null = null;
+  /** When the last heartbeat of a lost connection arrived; null once the next connection has a hello. */
+  #lostAt: number | null = null;
+  #peer: Hello['incarnation'] | null = null;
+
+  constructor(parts: PauseWatchParts) {
+    this.#parts = parts;
+    this.#tolerated = toleratedPauses(parts.profile.timing, parts.profile.lock.kind);
+    this.#began = parts.clock.now();
+    this.#tick();
+  }
+
+  close(): void {
+    this.#timer();
+  }
+
+  /** Ignores pauses while the server starts or waits, because they can't cause a failover. */
+  note(kind: PauseKind, ms: number): void {
+    if (ms <= this.#today[kind]) return;
+    const state = this.#parts.state();
+    if (state !== 'STOPPED' && state !== 'WAITING') this.#keep(kind, ms);
+  }
+
+  longest(): Pauses {
+    const longestMs = none();
+    for (const kind of PAUSE_KINDS)
+      longestMs[kind] = Math.round(Math.max(...[...this.#days, this.#today].map((day) => day[kind])));
+    const forgottenMs = (this.#day - this.#days.length) * DAY_MS;
+    return { watchedMs: Math.round(this.#parts.clock.now() - this.#began - forgottenMs), longestMs };
+  }
+
+  /** Returns the same channel, with the arrival of its heartbeats measured. */
+  watched(channel: Channel): Channel {
+    return {
+      open: (events) =>
+        channel.open({
+          ...events,
+          frame: (frame) => {
+            this.#heard(frame);
+            events.frame(frame);
+          },
+          lost: (why) => {
+            this.#lostAt ??= this.#beat?.at ?? null;
+            this.#beat = null;
+            events.lost(why);
+          },
+        }),
+      send: (frame) => channel.send(frame),
+      backlog: () => channel.backlog(),
+      drop: (why) => channel.drop(why),
+      close: () => channel.close(),
+    };
+  }
+
+  #heard(frame: Frame): void {
+    if (frame.type !== 'beat' && frame.type !== 'hello') return;
+    const [at, { pingInterval }] = [this.#parts.clock.now(), this.#parts.profile.timing];
+    if (frame.type === 'hello') {
+      // The same process is back, so it had not failed. This server may be waiting because of that pause.
+      if (this.#lostAt !== null && frame.hello.incarnation === this.#peer)
+        this.#keep('heartbeat', at - this.#lostAt - pingInterval);
+      this.#lostAt = null;
+      this.#peer = frame.hello.incarnation;
+      return;
+    }
+    const [last, sentAt] = [this.#beat, frame.time?.wall];
+    this.#beat = { at, sentAt };
+    if (last === null) return;
+    // The other server has a longer interval while the timeouts are being changed. It measures its own pauses.
+    const sentAfter = sentAt === undefined || last.sentAt === undefined ? 0 : sentAt - last.sentAt;
+    this.note('heartbeat', at - last.at - Math.max(pingInterval, sentAfter));
+  }
+
+  #keep(kind: PauseKind, ms: number): void {
+    if (ms <= Math.max(FAILURE_MS, 2 * this.#tolerated[kind]))
+      this.#today[kind] = Math.max(this.#today[kind], ms);
+  }
+
+  #tick(): void {
+    const { clock } = this.#parts;
+    const now = clock.now();
+    for (; now - this.#began >= (this.#day + 1) * DAY_MS; this.#day += 1) {
+      this.#days = [...this.#days, this.#today].slice(-DAYS);
+      this.#today = none();
+    }
+    this.#timer = clock.after(TICK_MS, () => {
+      this.note('process', clock.now() - now - TICK_MS);
+      this.#tick();
+    });
+  }
+}

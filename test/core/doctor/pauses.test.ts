@@ -1,0 +1,61 @@
+/** What `doctor` says about the timeouts after pauses of each kind. Source: docs/DOCTOR.md, "Timeouts". */
+import { expect, test } from 'vitest';
+import { pausesIn, timeoutsFinding, type PauseKind, type Pauses } from '../../../src/core/doctor/index.ts';
+import { SHORT_TIMEOUTS } from '../../../src/core/pair/index.ts';
+
+const SETS = {
+  default: {
+    ...SHORT_TIMEOUTS,
+    pingInterval: 500,
+    peerTimeout: 3_000,
+    ackTimeout: 5_000,
+    keeperTimeout: 2_000,
+  },
+  short: SHORT_TIMEOUTS,
+};
+const WEEK_MS = 7 * 86_400_000;
+const pausesOf = (longest: Partial<Pauses['longestMs']>, watchedMs = WEEK_MS): Pauses => ({
+  watchedMs,
+  longestMs: { process: 20, keeper: 0, heartbeat: 5, disk: 30, lock: 0, ...longest },
+});
+
+test.each<[keyof typeof SETS, PauseKind, number, string, RegExp]>([
+  [
+    'default',
+    'process',
+    300,
+    'fine',
+    /short ones would be safe.* 300 ms, in the secondary's process.* allow 800 ms\.$/,
+  ],
+  ['default', 'process', 500, 'fine', /short ones would leave little margin/],
+  ['default', 'process', 1_200, 'fine', /short ones would be too short/],
+  ['default', 'process', 2_000, 'think', /too short for these machines.*From 2\.5 s on.*timing\.peerTimeout/],
+  ['default', 'heartbeat', 900, 'fine', /would be too short.*heartbeats to the secondary/],
+  ['default', 'disk', 900, 'fine', /would be safe/],
+  ['default', 'disk', 1_900, 'fine', /would be too short.*secondary's disk/],
+  ['default', 'lock', 400, 'fine', /would be too short.*witness's answers/],
+  ['short', 'process', 100, 'fine', /^The timeouts are safe/],
+  ['short', 'process', 500, 'fine', /^The timeouts leave little margin/],
+  ['short', 'process', 700, 'think', /too short for these machines/],
+  ['short', 'keeper', 700, 'think', /lock keeper.*timing\.keeperTimeout/],
+  ['short', 'disk', 2_500, 'think', /removal of the standby.*timing\.ackTimeout/],
+])('%s timeouts, and a pause of the %s of %d ms: %s', (set, kind, ms, gravity, words) => {
+  const pauses = { primary: pausesOf({}), secondary: pausesOf({ [kind]: ms }) };
+  const found = timeoutsFinding({ timing: SETS[set], lock: 'witness', pauses });
+  expect(`${found.text} ${found.remedy}`.trim()).toMatch(words);
+  expect(found.gravity).toBe(gravity);
+});
+
+test('a short observation and a server without measurements are named', () => {
+  const { text } = timeoutsFinding({
+    timing: SETS.default,
+    lock: 'share',
+    pauses: { primary: pausesOf({}, 300_000) },
+  });
+  expect(text).toMatch(/last 5 minutes.*secondary are not included.*Check again/);
+  expect([undefined, { watchedMs: 1, longestMs: {} }, pausesOf({})].map(pausesIn)).toEqual([
+    null,
+    null,
+    pausesOf({}),
+  ]);
+});
