@@ -204,7 +204,7 @@ export const questions: readonly Question[] = [
   },
   {
     flag: 'timeouts',
-    text: "Timeouts: default or short. With a witness, the short ones replace a dead machine in about 1.3 s instead of 3.5 s; with a share, in about 2 s instead of 5 s. Choose them only if the machines don't pause, as virtual machines do for snapshots: a pause of 0.8 s can cause a failover. You can change this later.",
+    text: 'Timeouts: default or short. The short ones replace a dead machine in about 1.3 s with a witness, instead of 3.5 s (with a share: 2 s instead of 5.5 s). But then a pause of 0.8 s, for example for a snapshot of a virtual machine, can cause a failover. You can change this later.',
     usual: () => 'default',
     isAlwaysAsked: true,
     isExtra: true,

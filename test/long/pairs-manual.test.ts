@@ -102,6 +102,7 @@ describe.runIf(mayBoot)('by the manual alone', () => {
     await follow(a, 'Set up', 2, FIRST);
     await carry(a, 'plant-a', 'for-secondary.yaml', b);
     await carry(a, 'plant-a', 'for-witness.yaml', witness);
+    await both.each((machine) => follow(machine, 'Set up', 3, FIRST));
     await follow(witness, 'Set up', 4, FIRST);
     await follow(b, 'Set up', 5, FIRST);
     await follow(a, 'Set up', 6, FIRST);

@@ -53,7 +53,10 @@ describe.runIf(mayBoot)('by the manual alone', () => {
   test('a new pair is protected', async () => {
     const { primary, secondary } = both;
     expect(await follow(witness, 'Set up', 1)).toContain('lockstep witness add');
-    expect(await follow(primary, 'Set up', 2)).toContain('systemctl enable --now lockstep-witness');
+    const printed = await follow(primary, 'Set up', 2);
+    for (const command of ['systemctl enable --now lockstep-witness', ...PAGE.code('Set up', 3)])
+      expect(printed).toContain(command);
+    await both.each((machine) => follow(machine, 'Set up', 3));
     await carry(primary, 'etc/lockstep/for-secondary.yaml', secondary);
     await carry(primary, 'etc/lockstep/for-witness.yaml', witness);
     const here = await primary.run('lockstep witness add /etc/lockstep/for-witness.yaml');
@@ -71,7 +74,28 @@ describe.runIf(mayBoot)('by the manual alone', () => {
     await primary.does('lockstep user add ann --generate');
     const all = await primary.does('lockstep; lockstep status; lockstep doctor --all; lockstep log');
     expect(all).toContain('Both servers use the same witness');
+    expect(all.replaceAll(/\s+/g, ' ')).toContain('On both servers: After a takeover, this server resets');
+    await both[await both.active()].until('ip address show eth0', /10\.77\.0\.10\/32/);
     expect(all).not.toMatch(/\bshare\b|lock file/);
+  });
+
+  test('the pair changes to the short timeouts, and back', async () => {
+    const [page, heading] = [new ManualPage('OPERATING.md'), 'Change to the short timeouts'];
+    for (const [[change = ''], wait] of [
+      [page.code(heading, 2), /a machine loses power +1\.\d s/],
+      [
+        page.block(heading, 'peerTimeout=3000').map((line) => line.trim()),
+        /a machine loses power +[34](\.\d)? s/,
+      ],
+    ] as const) {
+      await both.primary.does(change);
+      const active = await both.active();
+      for (const name of [active === 'primary' ? 'secondary' : 'primary', active] as const)
+        await both[name].does(page.code(heading, 3).join());
+      const { output } = await both.primary.run('lockstep doctor');
+      expect(output).toContain('0 things to repair');
+      expect(output).toMatch(wait);
+    }
   });
 
   test('the service is valid, and its files belong to its own user', async () => {

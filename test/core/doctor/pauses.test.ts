@@ -1,7 +1,8 @@
 /** What `doctor` says about the timeouts after pauses of each kind. Source: docs/DOCTOR.md, "Timeouts". */
+import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { pausesIn, timeoutsFinding, type PauseKind, type Pauses } from '../../../src/core/doctor/index.ts';
-import { SHORT_TIMEOUTS } from '../../../src/core/pair/index.ts';
+import { pairOptions, SHORT_TIMEOUTS } from '../../../src/core/pair/index.ts';
 
 const SETS = {
   default: {
@@ -58,4 +59,11 @@ test('a short observation and a server without measurements are named', () => {
     null,
     pausesOf({}),
   ]);
+});
+
+test('the manual has the values of both sets', () => {
+  const manual = readFileSync(new URL('../../../docs/OPERATING.md', import.meta.url), 'utf8');
+  for (const [key, ms] of Object.entries(SHORT_TIMEOUTS))
+    for (const value of [ms, pairOptions[key as keyof typeof SHORT_TIMEOUTS].default])
+      expect(manual).toMatch(new RegExp(`profiles set.* timing\\.${key}=${value}\\b`));
 });
