@@ -21,6 +21,9 @@ export function atTerminal(addresses: readonly string[]): Person & Readonly<{ le
     isInterrupted = true;
     lines.close();
   });
+  // Answers that were pasted or typed before their question.
+  const ahead: string[] = [];
+  lines.on('line', (typed) => ahead.push(typed));
   return {
     asked: (question, usual) =>
       new Promise((resolve, reject) => {
@@ -31,15 +34,18 @@ export function atTerminal(addresses: readonly string[]): Person & Readonly<{ le
           question.isExtra === true && isFirstTry && !isInterrupted
             ? resolve('')
             : reject(new SetupFault('LS_SETUP_ENDED', setupFaults.LS_SETUP_ENDED()));
+        const prompt = `${text}${question.either?.prompt ?? question.flag}${usual === null ? '' : ` [${usual}]`}: `;
+        const early = isInterrupted ? undefined : ahead.shift();
+        if (early !== undefined) {
+          console.log(`${prompt}${early}`);
+          return resolve(early);
+        }
         if (isClosed) return ended();
         lines.once('close', ended);
-        lines.question(
-          `${text}${question.either?.prompt ?? question.flag}${usual === null ? '' : ` [${usual}]`}: `,
-          (typed) => {
-            lines.off('close', ended);
-            resolve(typed);
-          },
-        );
+        lines.question(prompt, (typed) => {
+          lines.off('close', ended);
+          resolve(typed);
+        });
       }),
     told: (sentence) => console.log(filled(`Not accepted: ${sentence}.`)),
     leave: () => lines.close(),
