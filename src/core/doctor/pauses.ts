@@ -5,7 +5,7 @@
 import { SHORT_TIMEOUTS, type PairOptions, type ServerName } from '../pair/index.ts';
 import { fine, think, timeText, type Finding } from './finding.ts';
 
-/** If two pauses are equally serious, the earlier kind is named, because it also causes the later ones. */
+/** Causes come before their effects: a process that pauses also measures the later kinds too long. */
 export const PAUSE_KINDS = ['process', 'keeper', 'heartbeat', 'disk', 'lock'] as const;
 export type PauseKind = (typeof PAUSE_KINDS)[number];
 
@@ -68,15 +68,19 @@ const WORDS: Readonly<
 
 export function timeoutsFinding(facts: PauseFacts): Finding {
   const { timing, pauses } = facts;
-  const [now, short] = [worst(facts, timing), worst(facts, SHORT_TIMEOUTS)];
+  const all = compared(facts, timing);
+  const [now, short] = [worst(all), worst(compared(facts, SHORT_TIMEOUTS))];
+  const keys = new Set(
+    all.filter(({ part }) => part > TOO_SHORT).map(({ kind }) => `timing.${WORDS[kind].key}`),
+  );
   const watchedMs = Math.min(...Object.values(pauses).map((one) => one.watchedMs));
-  const seen = ({ what, ms }: Worst): string =>
+  const seen = ({ what, ms }: Compared): string =>
     `In the last ${spanText(Math.max(...Object.values(pauses).map((one) => one.watchedMs)))}, the most serious pause was ${timeText(ms)}, in ${what}.`;
   if (now.part > TOO_SHORT)
     return think(
       'timeouts',
       `The timeouts are too short for these machines. ${seen(now)} From ${timeText(now.limitMs)} on, such a pause can cause ${WORDS[now.kind].harm}.`,
-      `Remove the cause of the pause, for example a snapshot, a backup or swapping. Otherwise, raise timing.${WORDS[now.kind].key} in both profiles (${MANUAL}).`,
+      `Remove the cause of the pause, for example a snapshot, a backup or swapping. Otherwise, raise ${[...keys].join(' and ')} in both profiles (${MANUAL}).`,
     );
   const isShort = timing.peerTimeout <= SHORT_TIMEOUTS.peerTimeout;
   const shown = isShort ? now : short;
@@ -98,18 +102,24 @@ export function timeoutsFinding(facts: PauseFacts): Finding {
   return fine('timeouts', [verdict, seen(shown), limit, ...(shown.part > SAFE ? [] : doubts)].join(' '));
 }
 
-type Worst = Readonly<{ kind: PauseKind; what: string; ms: number; limitMs: number; part: number }>;
+type Compared = Readonly<{ kind: PauseKind; what: string; ms: number; limitMs: number; part: number }>;
 
-/** Returns the pause that comes closest to its limit. */
-function worst({ lock, pauses }: PauseFacts, timing: Timeouts): Worst {
+function compared({ lock, pauses }: PauseFacts, timing: Timeouts): Compared[] {
   const limits = toleratedPauses(timing, lock);
-  const all = Object.entries(pauses).flatMap(([server, { longestMs }]) =>
-    PAUSE_KINDS.map((kind): Worst => {
+  return Object.entries(pauses).flatMap(([server, { longestMs }]) =>
+    PAUSE_KINDS.map((kind): Compared => {
       const [ms, limitMs] = [longestMs[kind], limits[kind]];
       return { kind, what: WORDS[kind].what(server, lock), ms, limitMs, part: ms / limitMs };
     }),
   );
-  return all.reduce((one, other) => (other.part > one.part ? other : one));
+}
+
+/** Returns the pause that comes closest to its limit. Of several that are too long, it returns the likely cause. */
+function worst(all: readonly Compared[]): Compared {
+  const cause = PAUSE_KINDS.find((kind) => all.some((one) => one.kind === kind && one.part > TOO_SHORT));
+  return all
+    .filter(({ kind }) => kind === (cause ?? kind))
+    .reduce((one, other) => (other.part > one.part ? other : one));
 }
 
 function spanText(ms: number): string {

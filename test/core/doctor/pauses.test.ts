@@ -47,6 +47,17 @@ test.each<[keyof typeof SETS, PauseKind, number, string, RegExp]>([
   expect(found.gravity).toBe(gravity);
 });
 
+test('a pause of a whole machine is named as that of its process, with every timeout that it exceeds', () => {
+  const pauses = {
+    primary: pausesOf({ process: 1_200, keeper: 1_200, lock: 1_200 }),
+    secondary: pausesOf({ heartbeat: 1_500 }),
+  };
+  expect(timeoutsFinding({ timing: SETS.short, lock: 'witness', pauses })).toMatchObject({
+    text: expect.stringContaining("1.2 s, in the primary's process"),
+    remedy: expect.stringContaining('timing.peerTimeout and timing.keeperTimeout'),
+  });
+});
+
 test('a short observation and a server without measurements are named', () => {
   const { text } = timeoutsFinding({
     timing: SETS.default,
