@@ -6,8 +6,12 @@ import { BlockList, isIP } from 'node:net';
 import { yesOrNo } from '../base/index.ts';
 import { addressFrom, hostFrom, isLoopback } from '../profile/index.ts';
 import type { Machine, Network } from './machine.ts';
-import type { Answers } from './questions.ts';
 
+/** The answers of `lockstep init` that a floating address depends on. */
+type Answers = Readonly<
+  Record<'primary' | 'secondary' | 'on' | 'clients' | 'gateway', string> &
+    Partial<Record<'witness' | 'floating', string | undefined>>
+>;
 type Typed = { address: string; prefix?: number; interface?: string };
 
 /** Words of `ip address add` and `ifconfig`, and words that join two addresses. */
