@@ -211,7 +211,10 @@ describe.runIf(mayBoot)('by the manual alone', () => {
     expect(stop).toBe('systemctl stop lockstep lockstep@line-3.service lockstep@line-4.service');
     await b.does(stop);
     expect(await b.does('dpkg -P lockstep')).toContain('still in /var/lib/lockstep/pairs/line-3');
-    expect(await b.does("find /etc/systemd/system -name 'lockstep*'")).toBe('');
+    // The permission for the floating address is the operator's own file.
+    expect(await b.does("find /etc/systemd/system -name 'lockstep*'")).toBe(
+      '/etc/systemd/system/lockstep.service.d\n',
+    );
     await b.does('test -e /var/lib/lockstep/pairs/line-3/primary/store/current -a ! -e /etc/lockstep');
   });
 });

@@ -1,7 +1,10 @@
 /** Runs the doctor. */
 import * as z from 'zod';
 import { listOf, serverName } from '../../admin/index.ts';
+import { PAUSE_KINDS } from '../../core/doctor/index.ts';
 import { order } from './order.ts';
+
+const pauses = z.object({ watchedMs: z.number(), longestMs: z.record(z.enum(PAUSE_KINDS), z.number()) });
 
 export const doctorOrder = order({
   role: 'run',
@@ -24,6 +27,10 @@ export const doctorOrder = order({
       }),
     ),
     waits: listOf(z.object({ what: z.string(), ms: z.number().nullable() })),
+    pauses: z
+      .partialRecord(serverName, pauses)
+      .optional()
+      .describe('The longest pauses of each server within the last `watchedMs`. Absent in older releases.'),
   }),
   act: ({ doctor }, { isQuick }) => doctor.examine(isQuick),
 });
