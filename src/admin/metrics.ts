@@ -33,8 +33,14 @@ export type Process = Readonly<{
   files: Readonly<{ open: number; max: number }> | null;
 }>;
 
-/** `now`: ms since 1970. */
-export type Measured = Readonly<{ status: ServerStatus; counts: Counts; process: Process; now: number }>;
+/** `takeovers`: since this process started, by kind. `now`: ms since 1970. */
+export type Measured = Readonly<{
+  status: ServerStatus;
+  counts: Counts;
+  takeovers: Readonly<Record<string, number>>;
+  process: Process;
+  now: number;
+}>;
 
 type Sample = readonly [labels: Readonly<Record<string, string>>, value: number];
 
@@ -213,6 +219,11 @@ export const METRICS: readonly Metric[] = [
     'protected',
     '1: either server can fail without the loss of any acknowledged message. Both servers report it.',
     ({ status }) => Number(verdict(status, null).word === 'protected'),
+  ),
+  counter(
+    'takeovers',
+    'Takeovers by this server since it started, by `kind`: failover or switchover.',
+    ({ takeovers }) => Object.entries(takeovers).map(([kind, count]) => [{ kind }, count]),
   ),
   gauge('lock_held', '1: this server holds the lock.', ({ status }) => Number(status.lock.isHeld)),
   gauge('share_reachable', '1: this server can reach the share or the witness.', ({ status }) =>

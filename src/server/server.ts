@@ -17,7 +17,7 @@ import { openListeners, plainAddress, sendTickleAcks } from '../io/net/index.ts'
 import { NodeScrypt } from '../io/passwords/index.ts';
 import { stopWaiting } from '../io/side/index.ts';
 import { askForStopTime, SystemClock, SystemRandom, warmsUp, withSources } from '../io/system/index.ts';
-import { endMsMax, version, type Profile, type ProfileRequest } from '../profile/index.ts';
+import { endMsMax, lockSite, version, type Profile, type ProfileRequest } from '../profile/index.ts';
 import { AccessGate, HashPlaces, PasswordChecks } from '../runtime/access/index.ts';
 import type { SelfKnowledge } from '../runtime/connections/index.ts';
 import { Server } from '../runtime/server/index.ts';
@@ -276,7 +276,12 @@ class ServerProcess {
       ports: openListeners(profile.listeners).map(({ port }) => port),
     });
     this.#closeLater(() => deadConnections.see('neither'));
-    const takeovers = new TakeoverWatch();
+    const takeovers = new TakeoverWatch({
+      server: profile.server,
+      site: lockSite(profile.lock),
+      events: async () => (await this.#parts?.events.latest())?.events ?? [],
+      tell: (happening, at) => void chronicle.tell(happening, at),
+    });
     const trends = new Trends({ counts: () => (pair.takesClients ? connections.stats() : null), clock });
     this.#closeLater(() => trends.close());
     const batches = new AccessBatches({ clock, tell });

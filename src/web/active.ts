@@ -12,7 +12,8 @@ export const isActive = (state: string | null | undefined): boolean => ACTIVE.in
  * while the server's status is missing.
  */
 export function stateIn(pair: Pick<Pair, 'primary' | 'secondary'>, server: Pair['from']): string | null {
-  const state = pair[server]?.state ?? pair[server === 'primary' ? 'secondary' : 'primary']?.peer.state;
+  const seen = pair[server === 'primary' ? 'secondary' : 'primary']?.peer;
+  const state = pair[server]?.state ?? (seen?.missedHeartbeats === undefined ? seen?.state : undefined);
   return state === undefined || state === 'DEAD' ? null : state;
 }
 

@@ -35,6 +35,7 @@ const measured = (status: ServerStatus): Measured => ({
     connects: 40,
     droppedMessages: 3,
   },
+  takeovers: { failover: 1, switchover: 2 },
   process: { cpuSeconds: 1.5, residentBytes: 1e8, startedAt: 1.7e9, files: null },
   now: 1.7e12,
 });

@@ -1,5 +1,5 @@
 /** Formats the report as Markdown. Texts from operators and servers are escaped. */
-import { lengthOf, type History, type PairEvent } from '../../core/events/index.ts';
+import { CAUSE_WORDS, kindOf, lengthOf, type History, type PairEvent } from '../../core/events/index.ts';
 import { dateText } from '../../base/index.ts';
 
 /** The JSON form of a report. Later releases may add fields, but never remove any. */
@@ -34,12 +34,8 @@ export function reportPage({ pair, madeAt, history, drills, orders, missing }: R
     ),
     table(
       'Takeovers',
-      ['time', 'new active server', 'cause'],
-      history.takeovers.map(({ at, to, isOrdered }) => [
-        dateText(at),
-        to,
-        isOrdered ? 'switchover' : 'failover',
-      ]),
+      ['time', 'new active server', 'cause', 'reason'],
+      history.takeovers.map(({ at, to, cause }) => [dateText(at), to, kindOf(cause), CAUSE_WORDS[cause]]),
     ),
     table(
       'Drills',
@@ -68,7 +64,7 @@ function summary(history: History, drills: readonly PairEvent[], orders: readonl
     [
       'in service',
       percent(servedMs, known),
-      `${interruptions.length} interruptions, ${lengthText(lengthOf(interruptions))} in total, longest ${lengthText(longest)}`,
+      `${counted(interruptions.length, 'interruption')}, ${lengthText(lengthOf(interruptions))} in total, longest ${lengthText(longest)}`,
     ],
     [
       'protected',
@@ -78,7 +74,7 @@ function summary(history: History, drills: readonly PairEvent[], orders: readonl
     [
       'takeovers',
       String(takeovers.length),
-      `${takeovers.length - ordered} failovers, ${ordered} switchovers`,
+      `${counted(takeovers.length - ordered, 'failover')}, ${counted(ordered, 'switchover')}`,
     ],
     ['drills', String(drills.length), `${passed} passed`],
     ['commands', String(orders.length), ''],
@@ -86,6 +82,8 @@ function summary(history: History, drills: readonly PairEvent[], orders: readonl
   ];
   return ['| | | |', '|---|--:|---|', ...rows.map(line)].join('\n');
 }
+
+const counted = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? '' : 's'}`;
 
 function table(title: string, heads: readonly string[], rows: readonly (readonly string[])[]): string {
   if (rows.length === 0) return '';

@@ -3,7 +3,7 @@
  * interruption, takeover, drill and command. Uses the event logs of both servers.
  */
 import type { Command } from 'commander';
-import { historyOf, type PairEvent } from '../../core/events/index.ts';
+import { historyOf, statesSeen, type PairEvent } from '../../core/events/index.ts';
 import { exitCode } from '../exit-codes.ts';
 import { jsonText } from '../terminal/json-text.ts';
 import { eventsOfBoth } from './kept-events.ts';
@@ -48,10 +48,16 @@ export function reportOf(
 ): Report {
   const of = (type: PairEvent['type']): PairEvent[] =>
     events.filter((event) => event.type === type && event.at >= from && event.at < to);
+  const seen = (['primary', 'secondary'] as const)
+    .filter((name) => !events.some(({ server }) => server === name))
+    .flatMap((name) => statesSeen(events, name));
   return {
     pair,
     madeAt: new Date(to).toISOString(),
-    history: historyOf(events, { from, to }),
+    history: historyOf(
+      [...events, ...seen].sort((a, b) => a.at - b.at),
+      { from, to },
+    ),
     drills: of('drill'),
     orders: of('order'),
     missing,

@@ -5,7 +5,7 @@
 import type { ServerStatus } from '../../admin/index.ts';
 import { lockWords, type LockSite } from '../../core/pair/index.ts';
 import { adviceFor, obstacleOf, pairVerdict, timeOfDay } from '../../core/verdict/index.ts';
-import { sentenceOf, type PairEvent } from '../../core/events/index.ts';
+import { sentenceOf, withoutRepeats, type PairEvent } from '../../core/events/index.ts';
 import type { PairStatus } from './status-screen.ts';
 import { queuesText } from '../queues/queue.ts';
 import { otherServer, type ServerName } from '../target.ts';
@@ -74,16 +74,21 @@ function serverWords(
 ): readonly [does: string, more: string] {
   const since = (at: number): string => `since ${sinceText(at, now)}`;
   if (own === null) {
-    const isSeen = other !== null && other.peer.state !== 'DEAD';
-    if (isSeen) return ['running', `the ${otherServer(name)} reaches it, but this machine does not`];
-    return ['not responding', other === null ? '' : since(other.peer.since)];
+    if (other === null) return ['not responding', ''];
+    const { state, isStopped, missedHeartbeats } = other.peer;
+    if (isStopped === true) return ['stopped', since(other.peer.since)];
+    if (state === 'DEAD') return ['not responding', since(other.peer.since)];
+    return missedHeartbeats === undefined
+      ? ['running', `the ${otherServer(name)} reaches it, but this machine does not`]
+      : ['not responding', `${missedHeartbeats} heartbeats missed`];
   }
+  const { activeSince = own.since } = own;
   switch (own.state) {
     case 'ACTIVE':
-      return ['active', since(own.since)];
+      return ['active', since(activeSince)];
     case 'ACTIVE_SYNC':
     case 'STANDALONE':
-      return ['active, alone', since(own.since)];
+      return ['active, alone', `${activeSince === own.since ? '' : 'active '}${since(activeSince)}`];
     case 'PASSIVE':
       return ['standby', own.isNamed ? 'in sync' : obstacleOf(own).why];
     case 'PASSIVE_SYNC':
@@ -138,11 +143,11 @@ function countLine(both: readonly (ServerStatus | null)[]): string[] {
   ];
 }
 
-/** Types of events to show: changes of the verdict, commands, and alerts that could not be sent. */
-const SHOWN: readonly PairEvent['type'][] = ['verdict', 'order', 'trigger'];
+/** Types of events to show: changes of the verdict, takeovers, commands, and alerts that could not be sent. */
+const SHOWN: readonly PairEvent['type'][] = ['verdict', 'takeover', 'order', 'trigger'];
 
 function happened(events: readonly PairEvent[], now: number): string[] {
-  const late = events.filter(({ at, type }) => now - at < DAY_MS && SHOWN.includes(type));
+  const late = withoutRepeats(events).filter(({ at, type }) => now - at < DAY_MS && SHOWN.includes(type));
   if (late.length === 0) return ['Last 24 hours: no events.'];
   const shown = late.slice(-EVENTS_MAX).flatMap((event) => {
     const who = event.type !== 'verdict' ? `the ${event.server} ` : '';

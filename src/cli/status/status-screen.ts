@@ -22,9 +22,9 @@ type Row = readonly [label: string, of: (status: ServerStatus) => string];
 
 const rowsFor = (site: LockSite | undefined): readonly Row[] => [
   ['state', (s) => s.state],
-  ['since', (s) => `${timeOfDay(s.since)} (${durationText(Date.now() - s.since)})`],
+  ['since', sinceText],
   ['why', (s) => s.why],
-  ['peer', (s) => `${s.peer.state} since ${timeOfDay(s.peer.since)}`],
+  ['peer', peerText],
   [
     'lock',
     ({ lock }) => {
@@ -104,6 +104,17 @@ function rowLines(label: string, left: string, right: string): string[] {
       .join('')
       .trimEnd(),
   );
+}
+
+/** For the active server, this is the time at which it became active. */
+function sinceText({ state, since, activeSince = since }: ServerStatus): string {
+  const alone = state === 'ACTIVE' || activeSince === since ? '' : `; ${state} since ${timeOfDay(since)}`;
+  return `${timeOfDay(activeSince)} (${durationText(Date.now() - activeSince)})${alone}`;
+}
+
+function peerText({ peer: { state, since, missedHeartbeats, isStopped } }: ServerStatus): string {
+  if (missedHeartbeats !== undefined) return `${missedHeartbeats} heartbeats missed; last seen as ${state}`;
+  return `${state} since ${timeOfDay(since)}${state === 'DEAD' && isStopped === true ? ', after a clean stop' : ''}`;
 }
 
 function forwardWords(forward: NonNullable<ServerStatus['forwards']>[number]): string {

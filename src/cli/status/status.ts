@@ -31,6 +31,8 @@ import { watching } from '../terminal/watching.ts';
 
 /** Timeout for an answer within two seconds. The rest is for starting this process. */
 const PATIENCE_MS = 1_000;
+/** Timeout for a second answer from a server that has just answered. */
+const AGAIN_MS = 300;
 /** Timeout before both servers count as not responding. A machine that is only overloaded must not wake anyone. */
 const SILENCE_MS = 3_000;
 /** A few hundred events of each server. */
@@ -142,7 +144,7 @@ async function nagios(server: ServerName, options: TargetOptions & Form): Promis
 }
 
 export const pairStatus = (server: ServerName, own: ServerClient, peer: ServerClient): Promise<PairStatus> =>
-  answers(server, [known(own.status()), known(peer.status())]);
+  answers(server, [own, peer], [known(own.status()), known(peer.status())]);
 
 /** Waits at most one more second for the other server once one has answered, because its status covers both. */
 export function soonPairStatus(
@@ -165,7 +167,7 @@ export function soonPairStatus(
         () => one,
       ),
     ]);
-  return answers(server, [soon(asked[0]), soon(asked[1])]);
+  return answers(server, [own, peer], [soon(asked[0]), soon(asked[1])]);
 }
 
 /** The status of a server, null if it is not responding, or an error if it has another secret. */
@@ -174,9 +176,12 @@ type Answer = ServerStatus | AdminFault | null;
 /** Combines both answers. Rejects if there is no status and a server has another secret. */
 async function answers(
   server: ServerName,
+  [own, peer]: readonly [ServerClient, ServerClient],
   asked: readonly [Promise<Answer>, Promise<Answer>],
 ): Promise<PairStatus> {
-  const [mine, other] = await Promise.all(asked);
+  const early = await Promise.all(asked);
+  const mine = early[1] === null ? await renewed(early[0], own) : early[0];
+  const other = early[0] === null ? await renewed(early[1], peer) : early[1];
   const isOf = (answer: Answer): ServerName | undefined =>
     answer instanceof AdminFault ? undefined : answer?.server;
   const others = isOf(other);
@@ -192,6 +197,15 @@ async function answers(
   const pair = { primary: given['primary'] ?? null, secondary: given['secondary'] ?? null };
   if (fault !== undefined && pair.primary === null && pair.secondary === null) throw fault;
   return stranger === null ? pair : { ...pair, stranger };
+}
+
+/**
+ * Asks a server again after the wait for the other one. If that one has just lost power, the first answer does not
+ * show the missed heartbeats yet.
+ */
+async function renewed(answer: Answer, client: ServerClient): Promise<Answer> {
+  if (answer === null || answer instanceof AdminFault || answer.peer.state === 'DEAD') return answer;
+  return (await known(client.status(AGAIN_MS))) ?? answer;
 }
 
 const known = (status: Promise<ServerStatus | null>): Promise<Answer> =>

@@ -5,12 +5,15 @@
  * there is none, that period is unknown.
  */
 import type { PairEvent } from './event.ts';
+import { isCause, type Cause } from './table.ts';
 
 type ServerName = PairEvent['server'];
 export type Stretch = Readonly<{ from: number; to: number }>;
-export type Reign = Stretch & Readonly<{ server: ServerName; why: string }>;
+/** `cause`: that of the takeover with which it began, if an event has it. */
+export type Reign = Stretch & Readonly<{ server: ServerName; why: string; cause?: Cause }>;
 
-export type Takeover = Readonly<{ at: number; to: ServerName; isOrdered: boolean }>;
+/** `isOrdered`: it is a switchover. */
+export type Takeover = Readonly<{ at: number; to: ServerName; isOrdered: boolean; cause: Cause }>;
 export type Interruption = Stretch & Readonly<{ next: ServerName; why: string }>;
 
 export type History = Stretch &
@@ -24,9 +27,8 @@ export type History = Stretch &
   }>;
 
 const SERVING: readonly string[] = ['ACTIVE', 'ACTIVE_SYNC', 'STANDALONE'];
-/** Commands that move the service. They are recorded when they are done. */
-const MOVING: readonly string[] = ['switchover', 'stop', 'restart', 'force-active'];
-const ORDER_MS_MAX = 15_000;
+/** The servers warn if their clocks differ by more than this. */
+const CLOCKS_MS_MAX = 5_000;
 /** Maximum age of a sign of life. */
 export const LIFE_SIGN_MS = 10_000;
 
@@ -116,11 +118,16 @@ export function reignsIn(events: readonly PairEvent[], end: number): { reigns: R
         now.reign = { server, from: at, why: event.fields.why };
       } else if (!serves && reign?.server === server) close(at);
     }
+    const cause = causeIn(event);
+    if (cause !== null && reign?.server === server) now.reign = { ...reign, cause };
     heard.set(server, at);
   }
   close(end);
   return { reigns, unknown };
 }
+
+const causeIn = ({ type, fields }: PairEvent): Cause | null =>
+  type === 'takeover' && isCause(fields.cause) ? fields.cause : null;
 
 const otherOf = (server: ServerName): ServerName => (server === 'primary' ? 'secondary' : 'primary');
 
@@ -159,16 +166,54 @@ function lacksIn(events: readonly PairEvent[], end: number): Stretch[] {
   return found;
 }
 
+export const kindOf = (cause: Cause): 'failover' | 'switchover' =>
+  cause === 'failure' ? 'failover' : 'switchover';
+
+/** Returns the reason for a switchover, from the state of the server that handed over; null if it did not. */
+export const switchoverReason = (why: string): string | null => /^switchover: (.*)$/s.exec(why)?.[1] ?? null;
+
 function takeoversIn(events: readonly PairEvent[], reigns: readonly Reign[]): Takeover[] {
-  const orders = events.filter(
-    ({ type, fields }) => type === 'order' && 'order' in fields && MOVING.includes(fields.order),
-  );
-  const isOrderedAt = (time: number): boolean => orders.some(({ at }) => Math.abs(at - time) < ORDER_MS_MAX);
-  return reigns.slice(1).flatMap(({ server, from }, n) => {
-    const former = reigns[n];
-    if (former === undefined || former.server === server) return [];
-    return [{ at: from, to: server, isOrdered: isOrderedAt(from) || isOrderedAt(former.to) }];
+  return reigns.flatMap((reign, n) => {
+    const former = reigns[n - 1];
+    const isOther = former !== undefined && former.server !== reign.server;
+    const cause = reign.cause ?? (isOther ? causeByStates(events, former, reign) : null);
+    if (cause === null) return [];
+    return [{ at: reign.from, to: reign.server, isOrdered: kindOf(cause) === 'switchover', cause }];
   });
+}
+
+/** Returns why `server`, which has just become active, took over. For a server that did not see the other one leave. */
+export function lastCause(events: readonly PairEvent[], server: ServerName): Cause {
+  const { reigns } = reignsIn(events, Infinity);
+  const [last] = takeoversIn(events, reigns).filter(({ at }) => at === reigns.at(-1)?.from);
+  return last?.to === server ? last.cause : 'failure';
+}
+
+/** Derives the cause from the way in which `former` ended. Releases up to 0.3.0 record no event `takeover`. */
+function causeByStates(events: readonly PairEvent[], former: Reign, next: Reign): Cause {
+  const isForced = events.some(
+    ({ at, server, type, fields }) =>
+      type === 'order' &&
+      fields.order === 'force-active' &&
+      fields.outcome.startsWith('done') &&
+      server === next.server &&
+      at >= next.from &&
+      at <= next.to,
+  );
+  if (isForced) return 'force-active';
+  if (next.why === 'switchover') return 'switchover';
+  const end = events.find(
+    ({ at, server, type, fields }) =>
+      server === former.server &&
+      at > former.from &&
+      (type === 'state' ? !SERVING.includes(fields.present) : type === 'server' && fields.what === 'started'),
+  );
+  // A frozen server can wake up and stop long after the failover.
+  if (end?.type !== 'state' || end.at > next.from + CLOCKS_MS_MAX) return 'failure';
+  if (end.fields.present === 'STOPPED') return 'stop';
+  // If `next` began without the other server, that one failed in the middle of the switchover.
+  const isLost = /^channel lost|no peer$/.test(next.why);
+  return switchoverReason(end.fields.why) === null || isLost ? 'failure' : 'switchover';
 }
 
 /** Removes the periods in `others` from these. */

@@ -86,6 +86,16 @@ const ORDERS = [
 
 const because = (why: string): string => (why === '' ? '' : `: ${why}`);
 
+/** The causes of a takeover. */
+export const CAUSE_WORDS = {
+  failure: 'the other server failed or was cut off',
+  switchover: 'the other server handed over',
+  stop: 'the other server was stopped',
+  'force-active': 'an operator forced it',
+} as const;
+export type Cause = keyof typeof CAUSE_WORDS;
+export const isCause = (word: string): word is Cause => Object.hasOwn(CAUSE_WORDS, word);
+
 const ADDRESS_WORDS: Readonly<Record<string, string>> = {
   here: 'is assigned there',
   gone: 'was removed there',
@@ -160,6 +170,20 @@ export const eventTable = {
       previous: choice('The previous state.', 'ACTIVE', [...STATES, 'DEAD']),
     },
     ({ present, previous }) => `now sees the other server as ${present}, previously ${previous}`,
+  ),
+  takeover: momentary(
+    'This server has become active in place of the other one, and accepts clients.',
+    {
+      kind: choice('failover, or switchover if it was planned.', 'failover', ['failover', 'switchover']),
+      cause: choice(
+        'failure (the only cause of a failover), switchover (by a command, or automatic), stop (a clean stop or restart, also by SIGTERM) or force-active.',
+        'failure',
+        Object.keys(CAUSE_WORDS),
+      ),
+      why: text('The reason that the other server or the operator gave; empty if there is none.', ''),
+    },
+    ({ kind, cause, why }) =>
+      `took over (${kind}), because ${isCause(cause) ? CAUSE_WORDS[cause] : cause}${because(why)}`,
   ),
   lock: lasting(
     'This server has taken or lost the lock.',

@@ -3,7 +3,7 @@
  * covers the two servers. The advice adds what runs on them: forwards, queues, services and repositories.
  */
 import { shellWord } from '../../base/index.ts';
-import type { ServerName } from '../pair/index.ts';
+import { otherServer, type ServerName } from '../pair/index.ts';
 import { collectsNothing, forwardText, type ForwardReport } from './forward-report.ts';
 import type { PairVerdict } from './pair-verdict.ts';
 import { isFull, queueText, type QueueFacts, type QueueReport } from './queue-report.ts';
@@ -20,6 +20,7 @@ type Listed<T> = readonly Readonly<T>[] | undefined;
 type Status = Readonly<{
   server: ServerName;
   state: string;
+  peer?: Readonly<{ state: string; missedHeartbeats?: number | undefined; isStopped?: boolean | undefined }>;
   pairTime?: number | undefined;
   forwards?: Listed<ForwardReport>;
   queues?: Listed<QueueReport>;
@@ -38,7 +39,7 @@ export type Situation = Readonly<Record<ServerName, Status | null>> &
   }>;
 
 export type Advice = Readonly<{
-  /** One sentence each. Those that cause the warning come first. */
+  /** One sentence each. A loss of contact comes first, then those that cause the warning. */
   problems: readonly string[];
   todo: string;
   /** A monitor should warn, even if the pair is protected. */
@@ -58,14 +59,35 @@ export function adviceFor(situation: Situation): Advice {
     .sort((a, b) => Number(b.isWarning === true) - Number(a.isWarning === true));
   const isWarning = all[0]?.isWarning === true;
   const more = all.length - PROBLEMS_MAX;
+  const silences = [primary, secondary].flatMap((status) => silenceOf(status, situation.verdict.word));
   return {
     problems: [
+      ...silences,
       ...all.slice(0, PROBLEMS_MAX).map(({ text }) => text),
       ...(more > 0 ? [`And ${more} more.`] : []),
     ],
-    todo: todoOf(situation, all, isWarning),
+    todo: silences.length > 0 ? 'check again in a few seconds.' : todoOf(situation, all, isWarning),
     isWarning,
   };
+}
+
+/**
+ * Describes a loss of contact that the verdict does not show yet. It is no warning, because the other server may
+ * answer before `peerTimeout`.
+ */
+function silenceOf(status: Status | null, word: PairVerdict['word']): string[] {
+  if (status?.peer === undefined) return [];
+  const { server, peer } = status;
+  const other = otherServer(server);
+  if (peer.missedHeartbeats !== undefined)
+    return [`The ${server} has missed ${peer.missedHeartbeats} heartbeats of the ${other}.`];
+  // The web console shows a new verdict only after a second.
+  if (word !== 'PROTECTED' || peer.state !== 'DEAD') return [];
+  return [
+    peer.isStopped === true
+      ? `The ${other} was stopped.`
+      : `The ${server} has lost contact with the ${other}.`,
+  ];
 }
 
 function todoOf(

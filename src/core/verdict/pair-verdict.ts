@@ -70,17 +70,18 @@ function served(own: Standing, peer: Standing | null): PairVerdict {
   if (peer?.state === 'PASSIVE_SYNC') return catchingUp(own.server, progress(peer));
   if (found.kind === 'protected') return own.lock.isHeld ? PROTECTED : withoutLock(own);
   if (own.state === 'ACTIVE_SYNC') return catchingUp(own.server, progress(own));
-  const isPeerThere = peer !== null || own.peer.state !== 'DEAD';
+  const isStopped = own.peer.isStopped === true;
+  const isPeerThere = peer !== null || (own.peer.state !== 'DEAD' && !isStopped);
   const obstacle = peer === null || serves(peer.state) ? null : obstacleOf(peer);
   return {
     word: 'ALONE',
     means: aloneMeans(own.server, own),
     why: isPeerThere
       ? `the ${name} is running, but could not take over${obstacle === null ? '' : `: ${obstacle.why}`}`
-      : `the ${name} is not responding`,
+      : `the ${name} ${isStopped ? 'was stopped' : 'is not responding'}`,
     todo: isPeerThere
       ? `This is not urgent. Check the console of the ${name}, which shows why it is not joining.`
-      : `This is not urgent. Start the ${name}, or check its network. It then catches up automatically.`,
+      : `This is not urgent. Start the ${name}${isStopped ? ', unless it is restarting' : ', or check its network'}. It then catches up automatically.`,
   };
 }
 
@@ -183,7 +184,9 @@ function down(own: Standing, peer: Standing | null): PairVerdict {
     server: one.server,
     ...obstacleOf(one),
   }));
-  const silent = peer === null ? [`${name}: not responding`] : [];
+  const seen =
+    own.peer.isStopped === true ? 'stopped' : own.peer.state === 'DEAD' ? 'not responding' : 'running';
+  const silent = peer === null ? [`${name}: ${seen}`] : [];
   return {
     word: 'DOWN',
     means,

@@ -9,6 +9,11 @@ export type Standing = Readonly<{
   state: StateName;
   /** Time of the last change of state (wall clock in milliseconds). */
   since: number;
+  /**
+   * When this server became active. Unlike `since`, it stays when the standby leaves or joins. Absent if it is
+   * not active, and in older releases.
+   */
+  activeSince?: number;
   /** Reason for the last change of state, as on the console. */
   why: string;
   /** The state of the peer as seen by this server, and since when (wall clock in milliseconds). */
@@ -25,6 +30,13 @@ export type Standing = Readonly<{
      * Absent in older releases.
      */
     heardAt?: number | null;
+    /**
+     * Number of heartbeats in a row that are missing, while the peer is not DEAD yet. Absent if fewer than two,
+     * and in older releases.
+     */
+    missedHeartbeats?: number;
+    /** The peer's last report was a clean stop. Absent otherwise, and in older releases. */
+    isStopped?: boolean;
   }>;
   lock: LockSite &
     Readonly<{

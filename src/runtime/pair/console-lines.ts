@@ -46,7 +46,9 @@ export class ConsoleLines {
     const before = this.#knownPeer;
     this.#knownPeer = now;
     const why = now === 'DEAD' ? whyDead(lastReport) : (lastReport?.why ?? '');
-    this.#log.say(peerLine(otherServer(this.#me), now, before, inOwnWords(this.#site, why)));
+    const line = peerLine(otherServer(this.#me), now, before, inOwnWords(this.#site, why));
+    const hasFailed = now === 'DEAD' && lastReport?.present !== 'STOPPED';
+    this.#log.say({ ...line, level: hasFailed ? 'warn' : 'info' });
   }
 
   /** `seen`: the newest record in this server's store. */
@@ -138,8 +140,7 @@ const peerLine = (
   now: StateName | 'DEAD',
   before: StateName | 'DEAD',
   why: string,
-): LogLine => ({
-  level: now === 'DEAD' ? 'warn' : 'info',
+): Omit<LogLine, 'level'> => ({
   text:
     now === 'DEAD'
       ? `${called(server)} Server is DEAD: ${why}`

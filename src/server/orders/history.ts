@@ -6,6 +6,7 @@ import {
   lengthOf,
   partsOf,
   sentenceOf,
+  withoutRepeats,
   WORDS,
   type PairEvent,
   type Stretch,
@@ -103,18 +104,6 @@ export function summary(
     parts: partsOf(events, { from, to }).slice(-PARTS_MAX),
     events: rows.sort((a, b) => b.at - a.at).slice(0, EVENTS_MAX),
   };
-}
-
-/** Both servers can report the same verdict. */
-function withoutRepeats(events: readonly PairEvent[]): readonly PairEvent[] {
-  let last = '';
-  return events.filter((event) => {
-    if (event.type !== 'verdict') return true;
-    // A server that has just started reports its first verdict.
-    const isNew = event.fields.word !== last || event.fields.former === 'NO ANSWER';
-    last = event.fields.word;
-    return isNew;
-  });
 }
 
 function rowOf(event: PairEvent): Row {

@@ -13,6 +13,7 @@ export const metricsPage = order({
     return metricsText({
       status: statusOf(server),
       counts: { ...counts, droppedMessages: counts.droppedMessages + server.dropWatch.dropped },
+      takeovers: server.takeovers.counts,
       process: await measuredProcess(),
       now: server.clock.wall(),
     });

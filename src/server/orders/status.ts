@@ -23,13 +23,19 @@ export const statusPage = order({
   answers: z.object({
     server: serverName,
     state,
-    since: time,
+    since: time.describe('When the state last changed.'),
+    activeSince: time.optional().describe('When this server became active, if it is.'),
     why: z.string(),
     peer: z.object({
       state: z.string().describe('As above, or DEAD.'),
       since: time,
       stamp: stamp.nullable().optional(),
       heardAt: time.nullable().optional().describe('When this server last heard from the other one.'),
+      missedHeartbeats: z
+        .number()
+        .optional()
+        .describe('Heartbeats that are missing, if at least two are and the other server is not DEAD yet.'),
+      isStopped: z.boolean().optional().describe('The other server was stopped cleanly.'),
     }),
     lock: z.object({
       isHeld: z.boolean(),

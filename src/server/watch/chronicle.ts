@@ -91,17 +91,23 @@ export class Chronicle {
         type: 'state',
         fields: { present: now.state, previous: former?.state ?? 'STOPPED', why: now.why },
       });
-    const formerPeer = former?.peer.state ?? 'DEAD';
-    if (formerPeer !== now.peer.state)
-      this.tell(
-        { type: 'peer', fields: { present: now.peer.state, previous: formerPeer } },
-        // A failed server stopped responding before this one noticed.
-        now.peer.state === 'DEAD' ? (now.peer.heardAt ?? undefined) : undefined,
-      );
+    this.#seePeer(former?.peer.state ?? 'DEAD', now.peer);
     if ((former?.lock.isHeld ?? false) !== now.lock.isHeld)
       this.tell({ type: 'lock', fields: { held: now.lock.isHeld ? 'yes' : 'no', file: now.lock.path } });
     this.#seeNeeds(now);
     this.#seeVerdict(now);
+  }
+
+  #seePeer(previous: Standing['peer']['state'], peer: Standing['peer']): void {
+    const { state: present, heardAt, isStopped = false } = peer;
+    if (present === previous) return;
+    if (present !== 'DEAD') return void this.tell({ type: 'peer', fields: { present, previous } });
+    // A failed server stopped responding before this one noticed.
+    const at = heardAt ?? undefined;
+    // A standby drops the connection in the same step in which it learns that the active server has stopped.
+    if (isStopped && previous !== 'STOPPED')
+      this.tell({ type: 'peer', fields: { present: 'STOPPED', previous } }, at);
+    this.tell({ type: 'peer', fields: { present, previous: isStopped ? 'STOPPED' : previous } }, at);
   }
 
   #seeNeeds({ looks = [], lock: { kind: lock = 'share' } }: Standing): void {

@@ -1,6 +1,6 @@
 /** Collects what this server knows about itself and the pair, for verdicts, and reacts to each step of the pair. */
 import type { Clock, Log } from '../../base/index.ts';
-import { inOwnWords, type ArbitrationRecord } from '../../core/pair/index.ts';
+import { inOwnWords, serves, type ArbitrationRecord } from '../../core/pair/index.ts';
 import { dependsOn, verdict, type Standing } from '../../core/verdict/index.ts';
 import { lockSite, type Profile } from '../../profile/index.ts';
 import type { Server } from '../../runtime/server/index.ts';
@@ -17,12 +17,16 @@ export type OwnStandingParts = Pick<Server, 'pair' | 'replication'> &
     seen: (standing: Standing) => void;
   }>;
 
+/** A single heartbeat is often a little late. */
+const MISSED_MIN = 2;
+
 export class OwnStanding {
   readonly #parts: OwnStandingParts;
   readonly #watchers = new Set<() => void>();
   readonly #riskLines: RiskLines;
   readonly #unheard = new UnheardPeer();
   #peer: { state: string; since: number };
+  #activeSince: number | null = null;
 
   constructor(parts: OwnStandingParts) {
     this.#parts = parts;
@@ -34,6 +38,7 @@ export class OwnStanding {
   stepped(): void {
     const { pair, clock, seen } = this.#parts;
     if (pair.peerState !== this.#peer.state) this.#peer = { state: pair.peerState, since: clock.wall() };
+    this.#activeSince = serves(pair.state) ? (this.#activeSince ?? pair.since) : null;
     const standing = this.now();
     this.#riskLines.see(verdict(standing, null));
     seen(standing);
@@ -66,11 +71,16 @@ export class OwnStanding {
     const record = newest(share.kind === 'record' ? share.record : null, store.recordSeen);
     const { sync } = replication;
     const { state } = pair;
+    const heardAt = pair.peerHeardAt;
+    const silentMs = pair.peerState === 'DEAD' || heardAt === null ? 0 : clock.wall() - heardAt;
+    const missedHeartbeats = Math.floor(silentMs / profile.timing.pingInterval);
     const peer = {
       state: pair.peerState,
       since: this.#peer.since,
       stamp: pair.memory.lastReport?.stamp ?? null,
-      heardAt: pair.peerHeardAt,
+      heardAt,
+      ...(missedHeartbeats < MISSED_MIN ? {} : { missedHeartbeats }),
+      ...(pair.memory.lastReport?.present === 'STOPPED' ? { isStopped: true } : {}),
     };
     const isNamed = record?.inSync[server] === store.storeId || pair.arbitration.isLetIn;
     const { mark } = pair.arbitration;
@@ -78,6 +88,7 @@ export class OwnStanding {
       server,
       state,
       since: pair.since,
+      ...(serves(state) ? { activeSince: this.#activeSince ?? pair.since } : {}),
       why: inOwnWords(site, pair.memory.why),
       peer,
       lock: {

@@ -1,6 +1,6 @@
 /** Reads the latest events of both servers. Every open page asks for them after each event, and all share one answer. */
 import { AdminFault } from '../../admin/index.ts';
-import { eventsIn, type PairEvent } from '../../core/events/index.ts';
+import { eventsIn, statesSeen, type PairEvent } from '../../core/events/index.ts';
 import { otherServer } from '../../core/pair/index.ts';
 
 /**
@@ -48,17 +48,11 @@ export class PairEvents {
     this.#others = others ?? this.#others;
     const knownUntil = this.#others.at(-1)?.at ?? -Infinity;
     const seen = others === null ? statesSeen(own, other).filter(({ at }) => at > knownUntil) : [];
+    const isStopped = own.findLast((event) => event.type === 'peer')?.fields.previous === 'STOPPED';
+    const why = isStopped ? 'was stopped' : 'is not responding';
     return {
       events: [...own, ...this.#others, ...seen].sort((a, b) => a.at - b.at),
-      missing: others === null ? `The ${other} is not responding, so some of its events are missing.` : null,
+      missing: others === null ? `The ${other} ${why}, so some of its events are missing.` : null,
     };
   }
 }
-
-/** The states of the other server as this one saw them. They show when that server was active. */
-export const statesSeen = (events: readonly PairEvent[], server: PairEvent['server']): PairEvent[] =>
-  events.flatMap((event) =>
-    event.type === 'peer' && event.fields.present !== 'DEAD'
-      ? [{ at: event.at, server, type: 'state', fields: { ...event.fields, why: '' } }]
-      : [],
-  );

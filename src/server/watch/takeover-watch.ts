@@ -1,15 +1,43 @@
-/** Measures how long no server was active before this one took over, and remembers how many clients there were. */
+/**
+ * Records each takeover by this server with its cause. It also measures how long no server was active, and remembers
+ * how many clients there were.
+ */
 import type { ServerStatus } from '../../admin/index.ts';
-import { serves } from '../../core/pair/index.ts';
+import {
+  kindOf,
+  lastCause,
+  switchoverReason,
+  type Cause,
+  type Happening,
+  type PairEvent,
+} from '../../core/events/index.ts';
+import { inOwnWords, serves, type LockSite, type ServerName } from '../../core/pair/index.ts';
 import type { PairDriver } from '../../runtime/pair/index.ts';
 
 type LastTakeover = NonNullable<ServerStatus['lastTakeover']>;
 type Pair = Pick<
   PairDriver,
-  'takesClients' | 'peerState' | 'peerTakesClients' | 'peerHeardAt' | 'peerClients'
->;
+  'state' | 'takesClients' | 'peerState' | 'peerTakesClients' | 'peerHeardAt' | 'peerClients'
+> &
+  Readonly<{
+    memory: Pick<PairDriver['memory'], 'lastReport' | 'claim' | 'confirmed'>;
+    arbitration: Pick<PairDriver['arbitration'], 'shareView' | 'isLetIn'>;
+  }>;
+type Reason = Readonly<{ cause: Cause; why: string }>;
+
+export type TakeoverParts = Readonly<{
+  server: ServerName;
+  site?: LockSite;
+  /** Reads the latest events of both servers. */
+  events: () => Promise<readonly PairEvent[]>;
+  tell: (happening: Happening, at: number) => void;
+}>;
+
+const FAILURE: Reason = { cause: 'failure', why: '' };
 
 export class TakeoverWatch {
+  readonly #parts: TakeoverParts;
+  readonly #counts = { failover: 0, switchover: 0 };
   #wasPeerActive = false;
   /**
    * When the other server was last known to be active (wall clock); null if this server has taken over since, or
@@ -17,14 +45,74 @@ export class TakeoverWatch {
    */
   #leftAt: number | null = null;
   #last: LastTakeover | null = null;
+  /**
+   * Why the other server is no longer active. `active`: it still is. `unseen`: the record names it as the holder,
+   * but this process has not seen it active. Null if it was not the last active server.
+   */
+  #reason: Reason | 'active' | 'unseen' | null = null;
+
+  constructor(parts: TakeoverParts) {
+    this.#parts = parts;
+  }
 
   /** Null if this server is not active, or if it did not take over from the other one. */
   get last(): LastTakeover | null {
     return this.#last;
   }
 
+  /** The takeovers since this process started. */
+  get counts(): Readonly<Record<'failover' | 'switchover', number>> {
+    return this.#counts;
+  }
+
   /** Must be called after each step of the pair. */
   see(pair: Pair, now: number): void {
+    this.#measure(pair, now);
+    if (!pair.takesClients) return this.#seePeer(pair);
+    const reason = this.#reason;
+    this.#reason = null;
+    if (reason === null) return;
+    const { claim, confirmed } = pair.memory;
+    const forced = confirmed?.forced.find(({ epoch }) => epoch === claim?.epoch);
+    if (forced !== undefined) this.#record({ cause: 'force-active', why: forced.why }, now);
+    else if (reason === 'unseen') void this.#recordFromLog(pair, now);
+    else this.#record(reason === 'active' ? FAILURE : reason, now);
+  }
+
+  #seePeer({ state, peerState, memory: { lastReport }, arbitration }: Pair): void {
+    const { shareView: share, isLetIn } = arbitration;
+    const isStopped = lastReport?.present === 'STOPPED';
+    const reason = this.#reason;
+    if (peerState !== 'DEAD' && serves(peerState)) this.#reason = 'active';
+    else if (reason === 'active') {
+      const why = inOwnWords(this.#parts.site, lastReport?.why ?? '');
+      const requested = switchoverReason(why);
+      if (isStopped) this.#reason = { cause: 'stop', why };
+      else if (peerState === 'DEAD') this.#reason = FAILURE;
+      else this.#reason = requested === null ? { ...FAILURE, why } : { cause: 'switchover', why: requested };
+    } else if (reason === null) {
+      if (!serves(state) && share.kind === 'record' && share.record.holder !== this.#parts.server)
+        this.#reason = 'unseen';
+    } else if (reason !== 'unseen' && reason.cause === 'switchover' && peerState === 'DEAD' && !isStopped)
+      this.#reason = FAILURE;
+    // The other server has continued alone, and has left its note on the share when it stopped (rule Stop).
+    if (isLetIn && !serves(state) && (this.#reason === 'unseen' || this.#reason === FAILURE))
+      this.#reason = { cause: 'stop', why: '' };
+  }
+
+  async #recordFromLog(pair: Pair, at: number): Promise<void> {
+    const events = await this.#parts.events().catch(() => []);
+    // The event file may be closed by now.
+    if (pair.state !== 'STOPPED') this.#record({ cause: lastCause(events, this.#parts.server), why: '' }, at);
+  }
+
+  #record({ cause, why }: Reason, at: number): void {
+    const kind = kindOf(cause);
+    this.#counts[kind] += 1;
+    this.#parts.tell({ type: 'takeover', fields: { kind, cause, why } }, at);
+  }
+
+  #measure(pair: Pair, now: number): void {
     const { peerState, takesClients } = pair;
     const isPeerActive = peerState !== 'DEAD' && (pair.peerTakesClients ?? serves(peerState));
     if (isPeerActive) this.#leftAt = null;

@@ -155,8 +155,9 @@ export class PairWatch {
     const status = own();
     // Heartbeats show first that the other server has a new state, or is not responding. Otherwise, a server could
     // be PROTECTED beside one that seems to be stopped.
-    const { state } = status.peer;
-    const other = state === 'DEAD' || this.#other === null ? null : { ...this.#other, state };
+    const { state, missedHeartbeats } = status.peer;
+    const isSilent = state === 'DEAD' || missedHeartbeats !== undefined;
+    const other = isSilent || this.#other === null ? null : { ...this.#other, state };
     this.#steady = other?.state === 'PASSIVE' ? (this.#steady ?? 0) : null;
     const both = { primary: null, secondary: null, [server]: status, [otherServer(server)]: other };
     return {

@@ -162,7 +162,8 @@ function whyNoSwitchover(found: Sight, to: ServerName): string | null {
   if (role !== null) return role;
   const state = stateIn(found, to);
   if (isOld.value) return 'Unavailable while the servers are not responding';
-  if (state === null) return `Unavailable while the ${to} is not responding`;
+  const absent = found[otherOf(to)]?.peer.isStopped === true ? 'stopped' : 'not responding';
+  if (state === null) return `Unavailable while the ${to} is ${absent}`;
   return state === 'PASSIVE' ? null : `Unavailable until the ${to} is ready`;
 }
 
@@ -170,6 +171,7 @@ function Server({ name, sight: found }: Readonly<{ name: ServerName; sight: Sigh
   const status = found[name];
   const other = found[otherOf(name)];
   const state = stateIn(found, name);
+  const absent = other?.peer.isStopped === true ? 'Stopped' : 'Not responding';
   const look = state === null ? 'silent' : isActive(state) ? 'serves' : '';
   return (
     <section class={`server ${look}`} aria-label={name}>
@@ -177,7 +179,7 @@ function Server({ name, sight: found }: Readonly<{ name: ServerName; sight: Sigh
         {name}
         <span class="soft">{status?.host}</span>
       </h2>
-      <p class="does">{state === null ? 'Not responding' : (DOING[state] ?? state)}</p>
+      <p class="does">{state === null ? absent : (DOING[state] ?? state)}</p>
       <Facts rows={status === null ? silentRows(other) : rowsOf(status)} />
     </section>
   );
@@ -194,13 +196,18 @@ const DOING: Readonly<Record<string, string>> = {
 };
 
 function rowsOf(status: Status): readonly (readonly [string, string | null])[] {
-  const { state, clients, queuedMessages, lag, sync } = status;
+  const { state, activeSince, clients, queuedMessages, lag, sync } = status;
   const disk = [
     'disk',
     status.disk === undefined ? null : `${sizeText(status.disk.free)} free of ${sizeText(status.disk.size)}`,
   ] as const;
   if (isActive(state))
-    return [['clients', countText(clients)], ['messages', `${countText(queuedMessages)} queued`], disk];
+    return [
+      ['since', activeSince === undefined ? null : dateText(activeSince)],
+      ['clients', countText(clients)],
+      ['messages', `${countText(queuedMessages)} queued`],
+      disk,
+    ];
   const missing = lag === null || lag.bytes === 0 ? null : `${sizeText(lag.bytes)} behind`;
   const percent = sync === null ? null : `${Math.floor(sync.percent)}\u00a0% copied`;
   return [
@@ -213,7 +220,9 @@ function rowsOf(status: Status): readonly (readonly [string, string | null])[] {
 /** For a server whose status is missing. */
 function silentRows(other: Status | null): readonly (readonly [string, string])[] {
   if (other === null) return [];
-  const { state, since } = other.peer;
+  const { state, since, missedHeartbeats, isStopped } = other.peer;
+  if (isStopped === true) return [['since', dateText(since)]];
+  if (missedHeartbeats !== undefined) return [['heartbeats', `${missedHeartbeats} missed`]];
   return [state === 'DEAD' ? ['silent', `since ${dateText(since)}`] : ['details', 'not received yet']];
 }
 
@@ -254,5 +263,6 @@ function shareText(found: Sight): string {
         ? 'No server reaches'
         : `The ${reached[0]} reaches`;
   const kind = (found.primary ?? found.secondary)?.lock.kind ?? 'share';
-  return `${who} the ${kind}. ${holder === undefined ? 'No server holds the lock.' : `The ${holder} holds the lock.`}`;
+  const none = SERVERS.some((server) => found[server] === null) ? 'No responding server' : 'No server';
+  return `${who} the ${kind}. ${holder === undefined ? none : `The ${holder}`} holds the lock.`;
 }

@@ -66,6 +66,24 @@ test('a server that was killed has served until the other one missed it; alone, 
   });
 });
 
+test('a frozen server that is stopped after it wakes up has failed all the same', () => {
+  const events = [
+    ...began,
+    dead(HOUR, 'secondary'),
+    state(HOUR + 3_200, 'secondary', 'STANDALONE'),
+    state(HOUR + 60_000, 'primary', 'STOPPED', 'SIGTERM received'),
+  ];
+  expect(historyOf(events, { from: 0, to: 2 * HOUR })?.takeovers).toMatchObject([{ cause: 'failure' }]);
+});
+
+test('a recorded takeover counts even without the events of the other server', () => {
+  const fields = { kind: 'switchover', cause: 'stop', why: '' };
+  const took: PairEvent = { at: HOUR + 5, server: 'secondary', type: 'takeover', fields };
+  expect(
+    historyOf([state(HOUR, 'secondary', 'STANDALONE'), took], { from: 0, to: 2 * HOUR })?.takeovers,
+  ).toEqual([{ at: HOUR, to: 'secondary', isOrdered: true, cause: 'stop' }]);
+});
+
 test('where both have ended without a word, the time since the last sign of life is not known, and what follows is an interruption', () => {
   const events = (sign: readonly PairEvent[]): PairEvent[] => [
     state(1_000, 'primary', 'STANDALONE'),

@@ -1,17 +1,16 @@
 /** The data of the History page, as the API returns it. Source: src/server/orders/history.ts. */
 import { expect, test } from 'vitest';
-import type { PairEvent } from '../../../src/core/events/index.ts';
+import { statesSeen, type PairEvent } from '../../../src/core/events/index.ts';
 import { summary } from '../../../src/server/orders/history.ts';
-import { statesSeen } from '../../../src/server/watch/pair-events.ts';
 import { Ordered } from './given.ts';
 
 const HOUR = 3_600_000;
 const all = { search: '', hasDetails: false };
-const state = (at: number, server: PairEvent['server'], present: string): PairEvent => ({
+const state = (at: number, server: PairEvent['server'], present: string, why = ''): PairEvent => ({
   at,
   server,
   type: 'state',
-  fields: { present, previous: '', why: '' },
+  fields: { present, previous: '', why },
 });
 const ordered = (at: number, why: string): PairEvent => ({
   at,
@@ -21,7 +20,7 @@ const ordered = (at: number, why: string): PairEvent => ({
 });
 const events = [
   state(0, 'primary', 'ACTIVE'),
-  state(HOUR, 'primary', 'WAITING'),
+  state(HOUR, 'primary', 'WAITING', 'switchover: day shift'),
   state(HOUR + 100, 'secondary', 'ACTIVE'),
   ordered(HOUR + 120, 'day shift'),
 ];
@@ -90,6 +89,20 @@ test('a verdict that both servers report is listed once', () => {
   ];
   const { events: rows } = summary([...events, ...told], { from: 0, to: 2 * HOUR }, all);
   expect(rows.flatMap(({ word }) => word ?? [])).toEqual(['ALONE', 'DOWN']);
+});
+
+test('the first verdict of a former standby is not listed again, but the first one after a start of both is', () => {
+  const first = (at: number, server: PairEvent['server']): PairEvent => ({
+    at,
+    server,
+    type: 'verdict',
+    fields: { word: 'PROTECTED', former: 'NO ANSWER', means: '', why: '', todo: '' },
+  });
+  const fields = { what: 'started', version: '', why: '' };
+  const started: PairEvent = { at: HOUR, server: 'primary', type: 'server', fields };
+  const told = [first(10, 'primary'), first(12, 'secondary'), started, first(HOUR + 10, 'primary')];
+  const { events: rows } = summary(told, { from: 0, to: 2 * HOUR }, all);
+  expect(rows.filter(({ word }) => word !== null).map(({ at }) => at)).toEqual([HOUR + 10, 10]);
 });
 
 test('a search finds any text, and no answer is longer than a page', () => {

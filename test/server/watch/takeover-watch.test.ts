@@ -2,7 +2,13 @@
 import { expect, test } from 'vitest';
 import { TakeoverWatch } from '../../../src/server/watch/takeover-watch.ts';
 
+const newWatch = (): TakeoverWatch =>
+  new TakeoverWatch({ server: 'secondary', events: async () => [], tell: () => undefined });
+
 const standby = {
+  state: 'PASSIVE',
+  memory: { lastReport: null, claim: null, confirmed: null },
+  arbitration: { shareView: { kind: 'none' }, isLetIn: false },
   takesClients: false,
   peerState: 'ACTIVE',
   peerTakesClients: true,
@@ -12,7 +18,7 @@ const standby = {
 const failed = { ...standby, peerState: 'DEAD', peerTakesClients: null } as const;
 
 test('after a failure, the time counts from when the other server was last heard', () => {
-  const watch = new TakeoverWatch();
+  const watch = newWatch();
   watch.see(standby, 1_000);
   watch.see(failed, 4_000);
   expect(watch.last).toBeNull();
@@ -25,7 +31,7 @@ test('after a failure, the time counts from when the other server was last heard
 });
 
 test('after a switchover, it counts from when the other server stopped accepting clients', () => {
-  const watch = new TakeoverWatch();
+  const watch = newWatch();
   watch.see(standby, 1_000);
   watch.see({ ...standby, peerTakesClients: false, peerState: 'WAITING' }, 2_000);
   watch.see({ ...standby, peerTakesClients: false, peerState: 'PASSIVE', takesClients: true }, 2_046);
@@ -33,7 +39,7 @@ test('after a switchover, it counts from when the other server stopped accepting
 });
 
 test('a server that has taken over from nobody says nothing, nor does one whose peer came back in time', () => {
-  const watch = new TakeoverWatch();
+  const watch = newWatch();
   watch.see({ ...failed, takesClients: true }, 1_000);
   expect(watch.last).toBeNull();
   watch.see(standby, 2_000);
