@@ -32,7 +32,7 @@ import { watching } from '../terminal/watching.ts';
 /** Timeout for an answer within two seconds. The rest is for starting this process. */
 const PATIENCE_MS = 1_000;
 /** Timeout for a second answer from a server that has just answered. */
-const AGAIN_MS = 300;
+const AGAIN_MS = 500;
 /** Timeout before both servers count as not responding. A machine that is only overloaded must not wake anyone. */
 const SILENCE_MS = 3_000;
 /** A few hundred events of each server. */

@@ -231,3 +231,22 @@ test('after force-active the screen names what the pair went on without, until s
   );
   expect(screen(pair, { events: [forced, order('salvage')] })).toMatch(/Do now: nothing\.$/);
 });
+
+test('missed heartbeats are shown, but change neither the word nor the code for Nagios', () => {
+  const pair = { primary: null, secondary: { ...passive, peer: { ...passive.peer, missedHeartbeats: 3 } } };
+  const text = screen(pair);
+  expect(text).toMatch(/^PROTECTED/);
+  expect(text).toMatch(/primary .* not responding +3 heartbeats missed/);
+  expect(text).toContain('The secondary has missed 3 heartbeats of the primary.');
+  expect(text).toContain('Do now: check again in a few seconds.');
+  expect(nagiosLine(pair).code).toBe(0);
+});
+
+test('a server that was stopped is called stopped, and the other one is still active since the same time', () => {
+  const peer = { state: 'DEAD', since: now, isStopped: true } as const;
+  const text = screen({ primary: { ...alone, since: now, activeSince: silent, peer }, secondary: null });
+  expect(text).toContain('Why: the secondary was stopped.');
+  expect(text).toMatch(/active, alone +active since 02:37\n.* stopped +since 07:58/);
+  const joined = { ...active, since: now, activeSince: silent };
+  expect(screen({ primary: joined, secondary: passive })).toMatch(/active +since 02:37/);
+});

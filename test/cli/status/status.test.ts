@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { AdminFault, type AdminClient, type ServerStatus } from '../../../src/admin/index.ts';
 import { bytesText } from '../../../src/base/index.ts';
 import { costOfStop, timeOfDay, verdict } from '../../../src/core/verdict/index.ts';
-import { endingOf, soonPairStatus } from '../../../src/cli/status/status.ts';
+import { endingOf, pairStatus, soonPairStatus } from '../../../src/cli/status/status.ts';
 import { statusScreen } from '../../../src/cli/status/status-screen.ts';
 import { epoch, seq } from '../../../src/core/pair/index.ts';
 import { active, alone, look, passive, since } from '../../core/verdict/standings.ts';
@@ -163,4 +163,19 @@ test('a busy server that answers late is no silent pair, and one that answers wa
     { primary: alone, secondary: null },
     { primary: alone, secondary: null, stranger: 'secondary' },
   ]);
+});
+
+test('after the wait for a silent server, the other one is asked again and shows the missed heartbeats', async () => {
+  const later = { ...passive, peer: { ...passive.peer, missedHeartbeats: 4 } };
+  const answers = [passive, later];
+  const standby = { status: async () => answers.shift() ?? null } as unknown as AdminClient;
+  const off = { status: async () => null } as unknown as AdminClient;
+  const pair = await pairStatus('primary', off, standby);
+  expect(statusScreen(pair)).toContain('4 heartbeats missed; last seen as ACTIVE');
+  expect(endingOf(pair)).toBe('done');
+});
+
+test('the row "since" of the active server shows when it became active', () => {
+  const joined = { ...active, since: since + 600_000, activeSince: since };
+  expect(statusScreen({ primary: joined, secondary: null })).toMatch(/^since +03:12 /m);
 });
