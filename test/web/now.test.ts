@@ -9,8 +9,8 @@ inBrowser();
 const { Servers } = await import('../../src/web/pages/now.tsx');
 
 /** Returns the text of the page if only the primary has answered. */
-function shown(peerState: string): string {
-  const peer = { ...active.peer, state: peerState };
+function shown(peerState: string, more = {}): string {
+  const peer = { ...active.peer, state: peerState, ...more };
   const sight = { primary: { ...active, clients: 0, queuedMessages: 0, peer }, secondary: null };
   return renderToString(h(Servers, { sight: sight as never })).replaceAll(/<[^>]*>/g, ' '); // No other field is used.
 }
@@ -18,4 +18,11 @@ function shown(peerState: string): string {
 test('a server without a status is shown in the state that its heartbeats report', () => {
   expect(shown('PASSIVE')).toMatch(/secondary +Standby +details +not received yet/);
   expect(shown('DEAD')).toMatch(/secondary +Not responding +silent +since/);
+});
+
+test('missed heartbeats and a clean stop are shown as such', () => {
+  expect(shown('PASSIVE', { missedHeartbeats: 3 })).toMatch(
+    /secondary +Not responding +heartbeats +3 missed/,
+  );
+  expect(shown('DEAD', { isStopped: true })).toMatch(/secondary +Stopped +since/);
 });
