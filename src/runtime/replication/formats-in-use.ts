@@ -7,6 +7,7 @@ import { assert } from '../../base/index.ts';
 import {
   covers,
   higherOf,
+  isVirgin,
   type FormatTable,
   type Release,
   type StoreFormats,
@@ -16,11 +17,13 @@ import type { Replica } from './replica.ts';
 export type FormatParts = Readonly<{
   table: FormatTable;
   replica: Replica;
+  /** The formats that a new store starts with, because the profile needs them. */
+  initial: StoreFormats | null;
   /** What the other server has announced, including its last heartbeat; null if it is not connected. */
   peer: () => Release | null;
 }>;
 
-type Raising = Readonly<{ to: StoreFormats; from: StoreFormats; done: () => void }>;
+type Raising = Readonly<{ to: StoreFormats; from: StoreFormats; agreed: Promise<void>; done: () => void }>;
 
 export class FormatsInUse {
   readonly #parts: FormatParts;
@@ -50,7 +53,8 @@ export class FormatsInUse {
   whyNotRaise(wanted: StoreFormats, isAtFounding = false): string | null {
     const { replica } = this.#parts;
     if (covers(this.current, wanted)) return null;
-    if (this.#raising !== null) return 'another change of formats is in progress';
+    if (this.#raising !== null)
+      return covers(this.#raising.to, wanted) ? null : 'another change of formats is in progress';
     const isFounding = isAtFounding && replica.store.journal.last.epoch === 1;
     const peer = this.#parts.peer() ?? (isFounding ? this.#lastPeer : null);
     if (peer === null) return isFounding ? null : 'the other server is not connected. Start it';
@@ -64,18 +68,40 @@ export class FormatsInUse {
    * this pair. Resolves with null when they may be written, otherwise as `whyNotRaise`.
    */
   async raise(wanted: StoreFormats, isAtFounding = false): Promise<string | null> {
-    const { table, replica } = this.#parts;
-    assert(covers(table.knows, wanted), 'a server raises to what it knows');
+    assert(covers(this.#parts.table.knows, wanted), 'a server raises to what it knows');
     const whyNot = this.whyNotRaise(wanted, isAtFounding);
     if (whyNot !== null || covers(this.current, wanted)) return whyNot;
+    if (this.#raising === null) await this.#beginRaise(wanted);
+    await this.#raising?.agreed;
+    return null;
+  }
+
+  /**
+   * Called before each claim. A new pair then has its initial formats even if this server
+   * fails at once.
+   */
+  async found(): Promise<void> {
+    const initial = this.#initial();
+    if (initial !== null && this.#raising === null) await this.#beginRaise(initial);
+  }
+
+  /** Returns the formats that a virgin store starts with, or null if the other server is known to be too old. */
+  #initial(): StoreFormats | null {
+    const { initial, replica } = this.#parts;
+    const peer = this.#parts.peer() ?? this.#lastPeer;
+    if (initial === null || !isVirgin(replica.view())) return null;
+    return peer === null || covers(peer.knows, initial) ? initial : null;
+  }
+
+  /** Resolves when this store has recorded the formats. */
+  async #beginRaise(wanted: StoreFormats): Promise<void> {
+    const { replica } = this.#parts;
     const to = higherOf(replica.store.uses, wanted);
-    const agreed = new Promise<void>((done) => {
-      this.#raising = { to, from: this.current, done };
-    });
+    let done = (): void => undefined;
+    const agreed = new Promise<void>((resolve) => (done = resolve));
+    this.#raising = { to, from: this.current, agreed, done };
     await replica.uses(to);
     this.peerChanged();
-    await agreed;
-    return null;
   }
 
   /**
@@ -92,9 +118,12 @@ export class FormatsInUse {
     raising.done();
   }
 
-  /** The active server's store uses these formats, or is about to, so this store uses them from now on. */
+  /**
+   * The active server's store uses these formats, or is about to, so this store uses them from now on. A virgin
+   * store takes its initial formats too, because the active server may fail before it has announced them.
+   */
   async follow(uses: StoreFormats): Promise<void> {
     const { replica, table } = this.#parts;
-    if (covers(table.knows, uses)) await replica.uses(uses);
+    if (covers(table.knows, uses)) await replica.uses(higherOf(uses, this.#initial() ?? uses));
   }
 }

@@ -16,6 +16,7 @@ import {
   type ReplicationSession,
   type ShareSight,
   type Stamp,
+  type StoreFormats,
 } from '../../core/pair/index.ts';
 import { assert, type Clock, type Log } from '../../base/index.ts';
 import type { Broker, Outcome } from '../../core/broker/index.ts';
@@ -39,6 +40,8 @@ export type ReplicationParts = Readonly<{
   clock: Clock;
   log: Log;
   formats: FormatTable;
+  /** As `initial` of `FormatsInUse`. */
+  initialFormats?: StoreFormats | undefined;
   /** Gets the time that each append to the journal has taken. */
   appended?: ((ms: number) => void) | undefined;
   times: ClaimTimes & Readonly<{ checkpoint: CheckpointTimes }>;
@@ -86,7 +89,12 @@ export class Replication {
     this.#parts = parts;
     this.replica = replica;
     this.#checkpointer = new Checkpointer(replica, clock, times.checkpoint, () => this.#tellApplied());
-    this.formats = new FormatsInUse({ table: parts.formats, replica, peer: () => hooks.peer() });
+    this.formats = new FormatsInUse({
+      table: parts.formats,
+      replica,
+      initial: parts.initialFormats ?? null,
+      peer: () => hooks.peer(),
+    });
     this.#claimParts = {
       replica,
       clock,
@@ -206,6 +214,7 @@ export class Replication {
   async restForClaim(): Promise<void> {
     await this.rest();
     await this.#reserveClaim();
+    await this.formats.found();
   }
 
   async #reserveClaim(): Promise<void> {

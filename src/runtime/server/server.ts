@@ -7,7 +7,14 @@ import { present, type Clock, type Log, type Random } from '../../base/index.ts'
 import { Broker, type DeclaredQueue, type PagingSizes } from '../../core/broker/index.ts';
 import { pairLabel } from '../../core/forwards/index.ts';
 import type { Forwards as ForwardOptions } from '../../core/forwards/options.ts';
-import { QUEUE_FORMATS, seq, type PairFact, type ServerName, type Stamp } from '../../core/pair/index.ts';
+import {
+  covers,
+  QUEUE_FORMATS,
+  seq,
+  type PairFact,
+  type ServerName,
+  type Stamp,
+} from '../../core/pair/index.ts';
 import { epochAt } from '../../core/replication/index.ts';
 import type {
   Arbiter,
@@ -123,12 +130,14 @@ export class Server {
       lockMoved: () => late.server?.pair.arbitration.lockMoved(),
     });
     const broker = new Broker(paging, mqtt.localQueuesSizeMax);
+    const hasQueues = settings.queues.length + Object.keys(settings.forwards).length > 0;
     const replication = await Replication.open({
       root,
       broker,
       clock,
       log,
       formats,
+      initialFormats: hasQueues && covers(formats.knows, QUEUE_FORMATS) ? QUEUE_FORMATS : undefined,
       appended: ports.appended,
       times: { ackTimeoutMs: timing.ackTimeout, diskTimeoutMs: timing.diskTimeout, checkpoint },
       hooks: {

@@ -4,6 +4,7 @@
  * or a full disk may drop a message. Source: docs/QUEUES.md; docs/FORWARDING.md.
  */
 import { deadLettersOf, DROP_REASONS, totalOf } from '../../core/broker/index.ts';
+import { epochAt } from '../../core/replication/index.ts';
 import type { Server } from '../../runtime/server/index.ts';
 import { idsIn, type Account } from '../clients/queue-log.ts';
 import type { Checker, Fault, Sight } from './checker.ts';
@@ -22,6 +23,9 @@ export function queueKeepsAll({ pair, queues, forwards, hasLackedSpace }: Sight)
   return {
     promise: 'each message of a queue or forward is queued, confirmed, a dead letter, or counted as dropped',
     committed: (server, { epoch }) => {
+      // A server that has just taken over may still be applying the entries of earlier epochs.
+      const { appliedSeq, store } = server.replication.replica;
+      if (epochAt(store.journal.epochs, appliedSeq) < epoch) return null;
       for (const audit of audits) audit.committed(server, epoch, pair.clock.now());
       return null;
     },

@@ -1,5 +1,6 @@
 /** The queues of the profile are declared once both servers know such queues. Source: PROTOCOL.md §2 Formats. */
 import { expect, test } from 'vitest';
+import { QUEUE_FORMATS } from '../../../src/core/pair/index.ts';
 import { SIM_QUEUES } from '../../../src/simulator/clients/queue-users.ts';
 import { secondRelease, TODAY } from '../../../src/simulator/pair/sim-release.ts';
 import { LONG_MS, TwoServers } from '../two-servers.ts';
@@ -36,6 +37,25 @@ test.each([false, true])(
     expect(pair.codes).not.toContain('primary: LS_QUEUES_WAIT');
   },
 );
+
+test('the standby of a new pair collects its first message if the active server fails at once', async () => {
+  const pair = new TwoServers({ queues: SIM_QUEUES });
+  pair.primary.start();
+  pair.secondary.start();
+  await pair.until(() => pair.secondary.server?.pair.state === 'PASSIVE', LONG_MS);
+  pair.primary.crash();
+  const client = await pair.client().connects();
+  const packetId = client.publish('first', 'plain/a');
+  expect(await pair.until(() => client.acknowledged.has(packetId), LONG_MS)).toBe(true);
+  expect(pair.secondary.server?.broker.queues.get('filled')?.queue.length).toBe(1);
+});
+
+test('a new pair has the format of queues before it writes its first record', async () => {
+  const pair = new TwoServers({ queues: SIM_QUEUES });
+  pair.primary.start({ newPair: true });
+  await pair.until(() => pair.primary.server?.pair.step === 'WAITING.writing', LONG_MS);
+  expect(pair.primary.server?.replication.replica.store.uses).toEqual(QUEUE_FORMATS);
+});
 
 test('an older store without the other server serves clients, and says that nothing is collected', async () => {
   const releases = { primary: secondRelease(), secondary: secondRelease() };
