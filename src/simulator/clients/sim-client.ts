@@ -49,6 +49,8 @@ export type ClientHandlers = Readonly<{
 }>;
 
 export type SimClientParts = Readonly<{
+  /** No queue is declared beside an early release, so a message to a queue may be refused. */
+  mayLackQueues?: boolean;
   /** Null for MQTT 3.1.1. */
   mqtt5?: Mqtt5 | null;
   clientId: string;
@@ -69,6 +71,7 @@ const AGAIN_MS = { min: 20, max: 300 };
 /** Reason codes from here on are failures. Source: MQTT 5.0 §2.4. */
 const FAILURE = 0x80;
 const QUOTA_EXCEEDED = 0x97;
+const TOPIC_NAME_INVALID = 0x90;
 /**
  * For a packet identifier that was released before a failover, if the answer was lost. This is not an error.
  * Source: MQTT 5.0 §3.6.2.1, §3.7.2.1.
@@ -214,11 +217,11 @@ export class SimClient {
         this.#count(packet);
         return this.#handlers.delivered?.(packet);
       case 'puback':
-        if (packet.reason === QUOTA_EXCEEDED) return this.#handlers.refused?.(packet.packetId);
+        if (this.#isRefusal(packet.reason)) return this.#handlers.refused?.(packet.packetId);
         this.#hear(packet);
         return this.#handlers.acknowledged?.(packet.packetId);
       case 'pubrec':
-        if (packet.reason === QUOTA_EXCEEDED) return this.#handlers.refused?.(packet.packetId);
+        if (this.#isRefusal(packet.reason)) return this.#handlers.refused?.(packet.packetId);
         this.#hear(packet);
         return this.#handlers.taken?.(packet.packetId);
       case 'pubrel':
@@ -244,6 +247,10 @@ export class SimClient {
     const { receiveMax } = this.#mqtt5;
     if (this.#open.size > receiveMax)
       this.#handlers.blamed?.(`is sent more than ${receiveMax} messages at once`);
+  }
+
+  #isRefusal(reason: number): boolean {
+    return reason === QUOTA_EXCEEDED || (reason === TOPIC_NAME_INVALID && this.#parts.mayLackQueues === true);
   }
 
   #hear({ type, reason }: Readonly<{ type: string; reason: number }>): void {

@@ -447,8 +447,9 @@ class Simulation {
   }
 
   #addQueues(random: SimRandom): void {
+    const mayLackQueues = !knowsQueuesAndWitness(this.#older);
     const { queues, publisher, readers } = queueUsers(random, {
-      client: (clientId, isClean) => this.#client(clientId, isClean, random),
+      client: (clientId, isClean) => ({ ...this.#client(clientId, isClean, random), mayLackQueues }),
       expirySeconds: this.#expirySeconds,
       traffic: this.#traffic,
       queued: this.#ownTraffic(),
