@@ -5,5 +5,6 @@ export { DIALECTS, topicFor, whyNotTaken, type Dialect } from './dialects.ts';
 export { pairLabel } from './pair-label.ts';
 export { comparePositions, positionIn, positionText, type Position } from './position.ts';
 export { RoomForecast } from './room.ts';
+export { hiding } from './secrets.ts';
 export { fixedStart, mappedTopic, strangeField } from './topic.ts';
 export { unexpectedError, type Trouble } from './trouble.ts';

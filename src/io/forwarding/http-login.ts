@@ -1,10 +1,10 @@
 /** The headers that an HTTP forward takes from its files, and the secrets in them and in its address. */
 import { unescape } from 'node:querystring';
 import { errorText, savedText, whyNotRead } from '../../base/index.ts';
+import { hiding } from '../../core/forwards/index.ts';
 import type { Target } from '../../ports/index.ts';
 import { passwordFile as passwordIn } from '../credentials/index.ts';
 import { readFile, stat } from '../side/index.ts';
-import { hiding } from './secrets.ts';
 
 export type Login = Readonly<{
   headers: Readonly<Record<string, string>>;

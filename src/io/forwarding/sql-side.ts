@@ -6,6 +6,7 @@
 import { errorCode } from '../../base/index.ts';
 import {
   comparePositions,
+  hiding,
   positionIn,
   positionText,
   type Position,
@@ -17,7 +18,6 @@ import type { Body } from './body.ts';
 import { connected, placeOf, tlsFiles } from './connecting.ts';
 import { inTime, requestMs } from './in-time.ts';
 import type { Payloads } from './payload.ts';
-import { hiding } from './secrets.ts';
 import { runPipeline, type Outcome, type Statement } from './sql-pipeline.ts';
 import { BadMessage, Rows } from './sql-rows.ts';
 import {
@@ -210,7 +210,8 @@ export class SqlSide implements FarSide {
       return fileTrouble(error);
     }
     const { client } = opened;
-    this.#database = { ...this.#database, shown: hiding([client.password ?? '']) };
+    // The library reads a password from ~/.pgpass only when the database asks for it.
+    this.#database = { ...this.#database, shown: (text) => hiding([client.password ?? ''])(text) };
     client.on('error', () => this.#drop(opened));
     // A host that starts with a slash is the directory of a socket.
     if (!client.host.startsWith('/'))

@@ -30,9 +30,6 @@ const REFUSED: readonly number[] = [
   REASON.payloadFormatInvalid,
 ];
 
-/** The other broker's text is cut to this length. */
-const TEXT_MAX = 300;
-
 /** Return codes of MQTT 3.1.1 as reasons of MQTT 5. Source: MQTT 3.1.1 table 3.1. */
 const RETURN_CODES = [
   REASON.success,
@@ -61,9 +58,7 @@ const ADVICE: Readonly<Record<number, string>> = {
 
 const said = (packet: 'connack' | 'puback' | 'disconnect', code: number, reasonString: string): string => {
   const name = REASONS[packet].get(code) ?? `reason 0x${code.toString(16)}`;
-  return reasonString === ''
-    ? name
-    : `${name}, ${reasonString.slice(0, TEXT_MAX).replaceAll(/\p{C}+/gu, ' ')}`;
+  return reasonString === '' ? name : `${name}, ${reasonString.replaceAll(/\p{C}+/gu, ' ')}`;
 };
 
 /** Returns why the forward can't use the connection; null if it can. */

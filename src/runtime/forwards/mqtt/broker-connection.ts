@@ -3,7 +3,7 @@
  * into packets.
  */
 import { errorText, type Clock } from '../../../base/index.ts';
-import { DIALECTS, type Trouble } from '../../../core/forwards/index.ts';
+import { DIALECTS, hiding, type Trouble } from '../../../core/forwards/index.ts';
 import {
   connectPacket,
   DISCONNECT,
@@ -44,6 +44,7 @@ export type BrokerConnectionParts = Readonly<{
 }>;
 
 export type BrokerEvents = Readonly<{
+  /** Its reason string is short, and does not contain the password. */
   packet: (packet: ServerPacket) => void;
   /** Everything that had arrived was passed on, or the network accepts more. */
   quiet: () => void;
@@ -62,6 +63,8 @@ export class BrokerConnection {
   readonly #decoder: ServerDecoder;
   readonly #where: string;
   #stream: ByteStream | null = null;
+  /** Hides the password in a text of the broker. */
+  #shown = hiding([]);
   #isOver = false;
   /** Time of the last packet from here. */
   wroteAt = 0;
@@ -116,6 +119,10 @@ export class BrokerConnection {
     const { target, forwarding, beforeConnect } = this.#parts;
     const credentials = await forwarding.credentials(target);
     if ('kind' in credentials) return this.#ends(credentials);
+    const { password } = credentials;
+    // A password is binary data in MQTT, so a broker may print it in any of these forms.
+    if (password !== null)
+      this.#shown = hiding((['utf8', 'base64', 'hex'] as const).map((form) => password.toString(form)));
     const { failed } = this.#events;
     const closed = guarded(() => this.#closed(), failed);
     const stream = await forwarding.dial(target, {
@@ -151,7 +158,8 @@ export class BrokerConnection {
     try {
       for (let packet = this.#decoder.next(); packet !== null; packet = this.#decoder.next()) {
         if (this.#isOver) return;
-        this.#events.packet(packet);
+        const hasText = 'reasonString' in packet && packet.reasonString !== '';
+        this.#events.packet(hasText ? { ...packet, reasonString: this.#shown(packet.reasonString) } : packet);
       }
     } catch (failure) {
       if (!(failure instanceof MqttViolation)) throw failure;
