@@ -1,7 +1,7 @@
 /** Hides the parts of addresses that may grant access, because operators of every role read errors and settings. */
 
 /** A URL, which may be in quotes. Its login, and everything after its host, may grant access. */
-const ADDRESS = /([a-z][a-z\d+.-]{1,30}:\/+)((?:\\.|[^\s"])+)/gi;
+const ADDRESS = /([a-z][a-z\d+.-]{1,30}:\/+(?!\/))((?:\\.|[^\s"])+)/gi;
 /** A value in a connection string or a query. */
 const SECRET = /((?:password|pwd|secret|token|key|code|sig)=)(?:\\.|[^"])*/gi;
 
