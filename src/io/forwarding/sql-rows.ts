@@ -6,6 +6,7 @@ import { bomLength, NESTING_MAX } from './json-scan.ts';
 import { bytesOf, type Payloads } from './payload.ts';
 import type { Column, Table } from './sql-table.ts';
 import { timeIn } from './sql-time.ts';
+import { zonedTimeIn, type TimeType } from './sql-zone.ts';
 import { SLICE, turnFor } from './turns.ts';
 
 /** A message that can't become a row. */
@@ -107,7 +108,9 @@ export class Rows {
     // A database with the encoding SQL_ASCII stores any character, but can't convert its escape.
     if (!this.#table.isUtf8 && bytes.includes('\\u'))
       return this.#payloads.encoded(message, 'unescaped', part).then((pieces) => [pieces]);
-    return bytes.length <= (isTime(column) ? SLICE : SHORT) ? bytes.toString() : Promise.resolve([[bytes]]);
+    return bytes.length <= (isTime(column.type) ? SLICE : SHORT)
+      ? bytes.toString()
+      : Promise.resolve([[bytes]]);
   }
 
   async #textOf(column: Column, message: Outbound): Promise<Value> {
@@ -128,15 +131,17 @@ export class Rows {
   }
 }
 
-const isTime = ({ type }: Column): boolean => type !== 'text' && type !== 'other';
+const isTime = (type: Column['type']): type is TimeType => type !== 'text' && type !== 'other';
 
-/** Replaces Unix times in the value for a column of times. */
+/** Replaces Unix times and times with an offset in the value for a column of times. */
 function withTimes(json: string, column: Column, { at }: Outbound): string {
-  if (!isTime(column) || column.source.kind === 'time') return json;
+  const { type, source } = column;
+  if (!isTime(type) || source.kind === 'time') return json;
   return json.replaceAll(SCALARS, (scalar) => {
-    const reading = timeIn(scalar.startsWith('"') ? (JSON.parse(scalar) as string) : scalar, at);
+    const text = scalar.startsWith('"') ? (JSON.parse(scalar) as string) : scalar;
+    const reading = timeIn(text, at) ?? zonedTimeIn(text, type);
     if (reading === null) return scalar;
-    if ('time' in reading) return `"${reading.time}"`;
+    if ('time' in reading) return JSON.stringify(reading.time);
     throw new BadMessage(`${scalar.slice(0, 40)} in ${column.value} ${reading.why}`);
   });
 }

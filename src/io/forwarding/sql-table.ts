@@ -92,5 +92,7 @@ export const columnWarnings = ({ columns }: Table): string[] =>
           `the column ${name} has no time zone, so it gets times in UTC. Use the type timestamptz to see local times`,
         ]
       : []),
-    ...(type === 'date' ? [`the column ${name} is a date, so it gets the day in UTC for a time`] : []),
+    ...(type === 'date'
+      ? [`the column ${name} is a date, so it gets the day in UTC for \`time\` and Unix times`]
+      : []),
   ]);

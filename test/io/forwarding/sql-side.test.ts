@@ -429,3 +429,65 @@ test('with TLS, the certificate must be valid, for this name, and from an accept
   await install(authority.issue('elsewhere', { names: ['DNS:elsewhere.example.com'] }));
   await expect.poll(whyNot).toContain('is for another name');
 });
+
+test('a time with a zone is the same instant in both types of column, or is refused with the cause', async () => {
+  const database = await ownDatabase('postgres', ['-c', 'timezone=Asia/Tokyo', '-c', 'datestyle=iso,mdy']);
+  const plain = await storing(database.url, 'timestamp', 'text');
+  const zoned = await storing(database.url, 'timestamptz', 'text');
+  const day = await storing(database.url, 'date', 'text');
+  const time = '2026-12-27 23:30:00';
+  for (const text of [
+    ...[
+      '2026-12-28T01:30:00+02:00',
+      '2026-12-28 01:30+02',
+      '2026-12-27t18:00:00-0530',
+      '2026-12-27T23:30:00Z',
+    ],
+    ...[
+      '20261228T013000+0200',
+      '20261228T0130+02:00',
+      '2026/12/28 1:30:00 AM +02:00',
+      '2026-12-27 11:30 pm UTC',
+    ],
+    ...['2026-12-28T00:30:00 GMT+1', '2026-12-27 20:30:00 UTC-3', '2026-12-28 05:00:00 UTC+5:30'],
+    ...[
+      'Mon Dec 28 2026 00:30:00 GMT+0100',
+      'Mon Dec 28 2026 00:30:00 GMT+0100 (Mitteleuropäische Normalzeit)',
+    ],
+    ...[
+      'Mon, 28 Dec 2026 00:30:00 +0100',
+      'Sun, 27 Dec 2026 23:30:00 GMT',
+      'Mon Dec 28 00:30:00 GMT+01:00 2026',
+    ],
+    ...[
+      '2026-12-28 00:30:00 +0100 CET',
+      '2026-12-28T00:30+01:00[Europe/Berlin]',
+      '28/Dec/2026:00:30:00 +0100',
+    ],
+    ...['12/27/2026 23:30:00 +00:00', 'Sun Dec 27 23:30:00 UTC 2026', ' 2026-12-28T01:30:00+02:00\r\n'],
+  ])
+    expect([await plain(text), await zoned(text)], text).toEqual([time, `${time}+00`]);
+  expect(await plain('2026-12-28T01:30:00.123456+02:00')).toBe(`${time}.123456`);
+  for (const text of ['2026-12-28 00:30 CET', '2026-12-28 00:30 Europe/Berlin', '12/28/2026 00:30 GMT+0100'])
+    expect([await plain(text), await zoned(text)], text).toEqual([refused('would ignore'), `${time}+00`]);
+  for (const text of [
+    ...[
+      '2026-12-28 00:30 CET+1',
+      'Dec 28 2026 GMT+0100',
+      '00:30 GMT+1 Dec 28 2026',
+      '2026-12-28 00:30 GMT+99',
+    ],
+    ...['2026-02-30T00:30:00+01:00', '2026-12-28T25:30:00+01:00'],
+  ])
+    expect([await plain(text), await zoned(text)], text).toEqual([refused(''), refused('')]);
+  for (const text of [
+    time,
+    '20261227T233000',
+    '23:30 Dec 27 2026',
+    '27-Dec-2026 23:30',
+    'Sunday, December 27, 2026 11:30 PM',
+  ])
+    expect([await plain(text), await zoned(text)], text).toEqual([time, '2026-12-27 14:30:00+00']);
+  for (const text of ['2026-12-28T01:30:00+02:00', 'Mon Dec 28 2026 00:30:00 GMT+0100 (CET)'])
+    expect(await day(text), text).toBe('2026-12-28');
+});
