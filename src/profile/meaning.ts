@@ -6,6 +6,7 @@
 import { homedir } from 'node:os';
 import {
   amountsIn,
+  filterWarning,
   oddCharacter,
   plainWord,
   SIZE_UNITS,
@@ -77,6 +78,20 @@ export function cutFilter({ typed, behind = '' }: Written): Wrong | null {
   };
 }
 
+/** Returns a warning if YAML has joined what looks like several topic filters, or null. Quotes show that it is one. */
+export function joinedFilters({ value, typed }: Written): Wrong | null {
+  const filter = String(value);
+  const words = filter.split(/ +/);
+  // Separators, line ends and spaces around a level have warnings of their own.
+  if (words.length < 2 || /^["']/.test(typed) || filterWarning(filter) !== null) return null;
+  if (!typed.includes('\n') && !words.every((word) => word.includes('/'))) return null;
+  return {
+    at: 0,
+    found: `${JSON.stringify(filter)}, which is read as one topic filter`,
+    wanted: `a list: [${words.join(', ')}]. If the space is part of the topic, put the filter in quotes`,
+  };
+}
+
 const WORD = text('', 'A word of a list.', { isEmptyAllowed: true });
 
 /** Reads the number with which an event's field is compared. */
@@ -92,6 +107,8 @@ export function boundMeant({ value, typed }: Written): Meant {
   if (typeof value === 'number') return { value };
   return first === undefined ? { at: 0, found: JSON.stringify(typed), wanted: 'a number' } : { value: first };
 }
+
+const YEAR_MS = 365 * 86_400_000;
 
 type NumberOption = Extract<AnyOption, { kind: 'number' }>;
 type TextOption = Extract<AnyOption, { kind: 'text' }>;
@@ -124,6 +141,15 @@ function numberMeant(option: NumberOption, { value, typed }: Written): Meant {
   if (minutes !== undefined && first !== undefined) {
     const wanted = `${minutes} min if that is right. For months, write days, for example 30 d`;
     return { value: meant, remark: { at: 0, found: `${typed}, which is read as minutes`, wanted } };
+  }
+  // Other programs take such long times in seconds. Whole minutes are probably meant as milliseconds.
+  const isLongTime = unit === 'ms' && max >= YEAR_MS;
+  if (isLongTime && first !== undefined && first % 60_000 !== 0 && !/[a-z]/i.test(typed)) {
+    const found = `${typed}, which is read as milliseconds (${first / 1_000} s)`;
+    return {
+      value: meant,
+      remark: { at: 0, found, wanted: `a unit: ${first} s, or ${first} ms if that is right` },
+    };
   }
   // The other reading is out of bounds but may still be what the author meant.
   if (unit !== 'bytes' || amounts.length < 2 || first === undefined || !/[a-z]/i.test(typed))

@@ -4,7 +4,16 @@
  */
 import { isMap, isScalar, isSeq, parse, type Document } from 'yaml';
 import { meaningWarning, profileFaults, type ProfileFault } from './faults.ts';
-import { boundMeant, cutFilter, meantBy, wordFault, wordOf, type Written, type Wrong } from './meaning.ts';
+import {
+  boundMeant,
+  cutFilter,
+  joinedFilters,
+  meantBy,
+  wordFault,
+  wordOf,
+  type Written,
+  type Wrong,
+} from './meaning.ts';
 import { leaves, leavesOf, type Leaf } from './keys.ts';
 import {
   isRecord,
@@ -93,7 +102,7 @@ export function readSource(file: string, text: string, sets: readonly string[]):
       const wrong = wordFault(writtenAs(word));
       if (wrong !== null) warn(leaf.key, place(word.range[0] + wrong.at), wrong);
       const isFilter = leaf.option.kind === 'list' && leaf.option.of === 'a topic filter';
-      const cut = isFilter ? cutFilter(writtenAs(word)) : null;
+      const cut = isFilter ? (cutFilter(writtenAs(word)) ?? joinedFilters(writtenAs(word))) : null;
       if (cut !== null) remark(leaf.key, place(word.range[0] + cut.at), cut);
     }
     if (list !== null)

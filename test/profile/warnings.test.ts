@@ -78,6 +78,26 @@ test.each([
     /found "plant\/", because a # after a space .* expected plant\/# without/,
   ],
   ['forwards:\n  x:\n    to: mqtt://b\n    from:\n      - plant #', /expected plant\/# without/],
+  [
+    broker('limits: { ageMax: 3600 }'),
+    /ageMax: found 3600, .* milliseconds \(3\.6 s\), expected a unit: 3600 s/,
+  ],
+  [broker('limits: { ageMax: "2592000" }'), /a unit: 2592000 s/],
+  [broker('mqtt: { keepAlive: 1200 }'), /keepAlive: found 1200, .* gets 1 s$/],
+  ['forwards:\n  x:\n    to: mqtt://b\n    from:\n      a/x\n      b', /expected a list: \[a\/x, b\]/],
+  [broker('back: { from: c/x d/y }'), /back\.from: found "c\/x d\/y", which is read as one topic filter/],
+  ['queues: { q: { from: [a/x b/+/y] } }', /a list: \[a\/x, b\/\+\/y\]/],
+  [
+    `forwards: { x: { from: [a, a/+], to: "postgres://b/site", sql: { table: t, columns: { m: level.3 } } } }`,
+    /columns\.m: found "level\.3", expected a level up to 2/,
+  ],
+  ['forwards: { x: { from: a/+, to: "http://b", topic: "s/{{level.5}}" } }', /found "\{\{level\.5\}\}"/],
+  [broker('back: { from: c/+, topic: "s/{{rest.3}}" }'), /back\.topic: .*the topics in back\.from/],
+  [broker('topic: site7/'), /x\.topic: found "site7\/", expected "site7\/\{\{topic\}\}" for a prefix/],
+  [broker('back: { from: c/#, topic: office/ }'), /back\.topic: .*for a prefix/],
+  [to('mqtt://b:8883'), /expected mqtts:\/\/ or another port, because port 8883 is usually for TLS/],
+  [to('mqtts://b:1883'), /expected mqtt:\/\/ or another port/],
+  [to('http://b:443/s3cret'), /expected https:\/\/ or another port/],
 ])('%s gets a warning', async (text, warning) => {
   const { faults } = await read(text);
   expect(faults).toMatchObject([
@@ -99,6 +119,10 @@ test.each([
   database('table: t, columns: { a: "json.values[0]" }'),
   'queues: { 815: {}, "0815 ä": {} }',
   'queues:\n  q:\n    from:\n      - hall 1/# # all\n      - a/b # one',
+  broker('topic: all, limits: { ageMax: 3600000 }, back: { from: [c, c/+/+], topic: "s/{{level.3}}" }'),
+  broker('topic: "s/{{level.9}}/", limits: { ageMax: 3600 ms }'),
+  to('mqtts://b:8883', 'topic: devices/d/messages/events/, mqtt: { dialect: azure-iot-hub, clientId: d }'),
+  'queues: { q: { from: ["home/living room/lamp", plant/line 1] } }',
 ])('%s gets none', async (text) => {
   expect((await read(text)).faults).toEqual([]);
 });

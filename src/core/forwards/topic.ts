@@ -29,3 +29,9 @@ export const strangeField = (template: string): string | null =>
 
 /** Returns the fixed start of a template, up to its first field. */
 export const fixedStart = (template: string): string => template.split('{{', 1)[0] ?? '';
+
+/** Returns the fields of a template that take levels, each with the first level that it takes. */
+export const levelFields = (template: string): (readonly [field: string, level: number])[] =>
+  [...template.matchAll(FIELD)].flatMap(([field, , , level]) =>
+    level === undefined ? [] : [[field, Number(level)] as const],
+  );

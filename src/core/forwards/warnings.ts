@@ -10,7 +10,9 @@ import {
   WITHOUT_PASSWORD,
 } from './address.ts';
 import { isOld, type ForwardFault } from './check.ts';
+import { columnSource } from './column.ts';
 import type { Forward, Forwards } from './forward-options.ts';
+import { levelFields } from './topic.ts';
 
 /** PostgreSQL cuts longer names. */
 const NAME_BYTES_MAX = 63;
@@ -28,6 +30,9 @@ export const forwardWarnings = (
       ...filterWarnings(['from'], forward.from),
       ...filterWarnings(['back', 'from'], forward.back.from),
       ...textWarnings(forward),
+      ...prefixWarnings(forward),
+      ...levelWarnings(forward),
+      ...keepAliveWarnings(forward),
       ...columnWarnings(forward),
       ...userWarnings(forward),
       ...(isSet(['forwards', name, 'inFlightMax']) ? windowWarnings(forward) : []),
@@ -49,6 +54,7 @@ const addressWarnings = (forward: Forward): ForwardFault[] =>
         ? [`${WITHOUT_PASSWORD}. If the @ is part of the path, write %40`]
         : [
             hostWanted(address),
+            portWanted(address),
             restWanted(address),
             ...(kindOf(address) === 'sql' ? databaseWanted(new URL(address), forward) : []),
           ];
@@ -69,6 +75,15 @@ function hostWanted(address: string): string | null {
   if (/^[\d.]+$/.test(read) && read !== host)
     return `an IP address with four decimal numbers and no leading zeros. This one is read as ${read}`;
   return hostname.toLowerCase() === read ? null : `the name in the form that DNS uses: ${read}`;
+}
+
+function portWanted(address: string): string | null {
+  const { scheme, port } = partsOf(address);
+  const other = { 'mqtt:8883': 'mqtts', 'mqtts:1883': 'mqtt', 'http:443': 'https', 'https:80': 'http' }[
+    `${scheme}:${port}`
+  ];
+  if (other === undefined) return null;
+  return `${other}:// or another port, because port ${port} is usually ${other.endsWith('s') ? 'for TLS' : 'without TLS'}`;
 }
 
 function restWanted(address: string): string | null {
@@ -128,6 +143,49 @@ function textWarnings({ topic, user, back, mqtt, sql }: Forward): ForwardFault[]
       : [];
   });
 }
+
+/** Mosquitto's bridges take a prefix in this place. The topic of Azure IoT Hub always ends with a slash. */
+const prefixWarnings = ({ topic, back, mqtt }: Forward): ForwardFault[] =>
+  Object.entries({ ...(mqtt.dialect === 'azure-iot-hub' ? {} : { topic }), 'back.topic': back.topic })
+    .filter(([, text]) => text.endsWith('/') && !text.includes('{'))
+    .map(([key, text]) => ({
+      path: key.split('.'),
+      wanted: `"${text}{{topic}}" for a prefix. Without a field, all messages get the same topic`,
+    }));
+
+/** Finds levels that none of the forwarded topics can have. */
+function levelWarnings({ from, topic, back, sql }: Forward): ForwardFault[] {
+  const beyond = (
+    filters: readonly string[],
+    path: string[],
+    found: string,
+    level: number,
+  ): ForwardFault[] => {
+    const most = Math.max(...filters.map((one) => (one.endsWith('#') ? Infinity : one.split('/').length)));
+    if (filters.length === 0 || level <= most) return [];
+    const key = path[0] === 'back' ? 'back.from' : 'from';
+    const wanted = `a level up to ${most}, because the topics in ${key} have no more. This one is always empty`;
+    return [{ path, found, wanted }];
+  };
+  return [
+    ...levelFields(topic).flatMap((field) => beyond(from, ['topic'], ...field)),
+    ...levelFields(back.topic).flatMap((field) => beyond(back.from, ['back', 'topic'], ...field)),
+    ...Object.entries(sql.columns).flatMap(([column, value]) => {
+      const source = columnSource(value);
+      return source?.kind === 'level' ? beyond(from, ['sql', 'columns', column], value, source.level) : [];
+    }),
+  ];
+}
+
+const keepAliveWarnings = ({ mqtt: { keepAlive } }: Forward): ForwardFault[] =>
+  keepAlive % 1000 === 0
+    ? []
+    : [
+        {
+          path: ['mqtt', 'keepAlive'],
+          wanted: `whole seconds with their unit, for example 60 s. A number without a unit means milliseconds, so the broker gets ${Math.floor(keepAlive / 1000)} s`,
+        },
+      ];
 
 const columnWarnings = ({ sql }: Forward): ForwardFault[] =>
   Object.keys(sql.columns)
