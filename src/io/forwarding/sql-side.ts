@@ -18,6 +18,7 @@ import type { Body } from './body.ts';
 import { connected, placeOf, tlsFiles } from './connecting.ts';
 import { inTime, requestMs } from './in-time.ts';
 import type { Payloads } from './payload.ts';
+import { misfitsOf } from './sql-misfits.ts';
 import { runPipeline, type Outcome, type Statement } from './sql-pipeline.ts';
 import { BadMessage, Rows } from './sql-rows.ts';
 import {
@@ -138,12 +139,19 @@ export class SqlSide implements FarSide {
     // The forward itself may be in the middle of a large message.
     const result = await this.#open({ endsLost: false });
     if (result.kind !== 'open') return result;
-    const table = this.#ready?.table;
-    const warnings = [
-      ...sslWarnings(this.#target.address),
-      ...(table === undefined ? [] : columnWarnings(table)),
-    ];
-    return { kind: 'works', warnings };
+    if (this.#ready === null) return later(`${this.#database.name} closed the connection`);
+    const { opened, table } = this.#ready;
+    const { address, forward } = this.#target;
+    try {
+      const misfits = await inTime(forward.ackTimeout, misfitsOf(table, askingOf(opened)));
+      const certain = misfits.find(({ isCertain }) => isCertain);
+      if (certain !== undefined) return setUp(`${this.#database.name}: ${certain.why}`, certain.todo);
+      const doubts = misfits.map(({ why, todo }) => `${why}. ${todo}`);
+      return { kind: 'works', warnings: [...sslWarnings(address), ...columnWarnings(table), ...doubts] };
+    } catch (error) {
+      this.#drop(opened);
+      return openingTrouble(this.#database, error);
+    }
   }
 
   async close(): Promise<void> {
@@ -164,8 +172,7 @@ export class SqlSide implements FarSide {
     const open = async (): Promise<FarPosition | Trouble> => {
       const opened = this.#opened ?? (await this.#connect());
       if ('kind' in opened) return opened;
-      const ask: Ask = async (text, values) =>
-        (await opened.client.query<Record<string, unknown>>(text, [...values])).rows;
+      const ask = askingOf(opened);
       if (this.#hasMarks && endsLost)
         await ask(END_LOST, [`lockstep ${name}`.slice(0, NAME_MAX), forward.ackTimeout]);
       const position = this.#hasMarks ? await this.#readMark(ask) : NO_POSITION;
@@ -311,6 +318,11 @@ export class SqlSide implements FarSide {
     this.#ready = null;
   }
 }
+
+const askingOf =
+  ({ client }: PostgresClient): Ask =>
+  async (text, values) =>
+    (await client.query<Record<string, unknown>>(text, [...values])).rows;
 
 function throwIfFailed({ error }: Outcome): void {
   if (error !== null) throw error;

@@ -67,11 +67,15 @@ export async function describe({ table, columns }: Forward['sql'], ask: Ask): Pr
  * `$1` is a JSON list of rows, and the database converts each value to the type of its column. It starts each row from
  * one of NULLs. With NULL in place of that row, it would check the domains of unused columns.
  */
-export function insertStatement({ name, columns }: Table, condition: string): string {
-  const names = columns.map((column) => quoted(column.name));
-  return `insert into ${name} (${names.join(', ')})
+export const rowsIn = ({ name }: Table): string =>
+  `json_populate_recordset(row((null::${name}).*)::${name}, $1::json)`;
+
+/** `$1`: as in `rowsIn`. */
+export function insertStatement(table: Table, condition: string): string {
+  const names = table.columns.map((column) => quoted(column.name));
+  return `insert into ${table.name} (${names.join(', ')})
 select ${names.map((one) => `r.${one}`).join(', ')}
-from json_populate_recordset(row((null::${name}).*)::${name}, $1::json) as r
+from ${rowsIn(table)} as r
 where ${condition}`;
 }
 

@@ -491,3 +491,37 @@ test('a time with a zone is the same instant in both types of column, or is refu
   for (const text of ['2026-12-28T01:30:00+02:00', 'Mon Dec 28 2026 00:30:00 GMT+0100 (CET)'])
     expect(await day(text), text).toBe('2026-12-28');
 });
+
+test('try finds a table that can take no row, and stores nothing', async () => {
+  const database = await ownDatabase();
+  await database.run(`create domain needed as int not null; create domain given as int not null default 1;
+    create function fill() returns trigger language plpgsql as $$ begin new.w = 1; return new; end $$;
+    create table filled (v text, w int not null);
+    create trigger fill before insert on filled for each row execute function fill()`);
+  const tried = (table: string, v: string): ReturnType<FarSide['test']> =>
+    farAt(database.url, { sql: { table, columns: { v } } }).test();
+  const fails = (why: string): object => ({ kind: 'setUp', why: containing(why) });
+  const works = { kind: 'works', warnings: [] };
+  const cases: [columns: string, source: string, result: object][] = [
+    ['v text, w int not null', 'text', fails('the column w is NOT NULL')],
+    ['v text, w needed', 'text', fails('the column w is NOT NULL')],
+    ['v bigint', 'time', fails("the column v can't take `time`")],
+    ['v varchar(10)', 'time', fails('`time`')],
+    ['v uuid', 'id', fails('`id`')],
+    ['v float8', 'payload', fails('`payload`')],
+    [
+      'v text not null, a serial, b int generated always as identity, c given, d int not null default 1',
+      'time',
+      works,
+    ],
+    ['v jsonb, w int not null generated always as (1) stored', 'id', works],
+    ['v bytea check (length(v) > 5)', 'payload', works],
+    ['v int not null', 'level.2', works],
+  ];
+  for (const [n, [columns, source, result]] of cases.entries()) {
+    await database.run(`create table t${n} (${columns})`);
+    expect(await tried(`t${n}`, source), columns).toMatchObject(result);
+    expect(await database.run(`select * from t${n}`)).toEqual([]);
+  }
+  expect(await tried('filled', 'text')).toEqual({ kind: 'works', warnings: [containing('a trigger')] });
+});
