@@ -145,9 +145,12 @@ function problemsOf(status: Status, now: number): Problem[] {
 }
 
 function forwardProblem(forward: ForwardReport, now: number): Problem[] {
-  const { name, state, since, aside, missing } = forward;
+  const { name, state, since, aside, missing, todo } = forward;
   const isStuck = state === 'waits' || state === 'stopped';
-  const isWarning = collectsNothing(forward) || isFull(forward) || (isStuck && now - since >= STUCK_MS);
+  // For example, it sends, but a subscription was refused.
+  const runsInPart = state === 'runs' && todo !== '';
+  const isWarning =
+    collectsNothing(forward) || isFull(forward) || runsInPart || (isStuck && now - since >= STUCK_MS);
   const isProblem =
     isStuck || state === 'leftOver' || aside > 0 || missing !== undefined || needsAttention(forward, now);
   return isWarning || isProblem

@@ -40,7 +40,7 @@ export type ForwardSight = Readonly<{
   unreachable: string | null;
   /** The same as reported by the standby, if this server is active. */
   blocked?: string;
-  /** Which messages the other system has lost, if that was found in the last hour. */
+  /** Which messages the other system has lost, if that was found in the last hour, and which subscriptions it refuses. */
   missing?: string;
 }>;
 

@@ -196,7 +196,7 @@ export class Desk implements ForwardDesk {
       isConnected: forwarder?.standing.isConnected ?? false,
       isCollecting: queue !== null,
       why,
-      todo: todo === '' ? (trouble?.todo ?? '') : todo,
+      todo: todo === '' ? ((trouble ?? forwarder?.standing.refusal)?.todo ?? '') : todo,
       waiting: queue?.length ?? 0,
       waitingBytes: queue?.bytes ?? 0,
       oldestAt: oldest?.arrivedAt ?? null,

@@ -201,6 +201,7 @@ export class Forwarder {
         if (hasLostSession && this.#hasSession) this.#warnOfLostSession();
         this.#hasSession = !startsClean;
       },
+      subscribed: (refusal) => this.standing.subscribed(refusal),
       lost: (what) => this.standing.misses('LS_FORWARD_LOST', what),
       took: (count) => {
         this.sent += count;

@@ -47,6 +47,8 @@ export type LinkParts = Readonly<{
   startsClean: boolean;
   /** The connection works. `hasLostSession`: the other system has no session with this pair any more. */
   connected: (hasLostSession: boolean) => void;
+  /** The other broker has answered all filters of `back.from`. `refusal`: null if it has granted them. */
+  subscribed: (refusal: Trouble | null) => void;
   /** The other system no longer has messages that it has confirmed. */
   lost: (what: string) => void;
   /** The other system has taken this many messages. */

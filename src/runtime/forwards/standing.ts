@@ -28,6 +28,7 @@ export class Standing {
   /** When a message last left the queue. */
   #progressAt: number;
   #isLogged = false;
+  #refusal: Trouble | null = null;
   #missing: Readonly<{ what: string; at: number }> | null = null;
 
   constructor(parts: StandingParts) {
@@ -58,10 +59,27 @@ export class Standing {
       : Math.min(stalledSince, this.#isWell ? Infinity : this.#since);
   }
 
-  /** Which messages may be missing, if that was found a short time ago. */
+  /** Which messages don't arrive here, or may be missing if that was found a short time ago. */
   get missing(): string | null {
     const missing = this.#missing;
-    return missing !== null && this.#parts.now() - missing.at < MISSING_MS ? missing.what : null;
+    const isRecent = missing !== null && this.#parts.now() - missing.at < MISSING_MS;
+    const all = [this.#refusal?.why, isRecent ? missing.what : undefined].filter((one) => one !== undefined);
+    return all.length === 0 ? null : all.join('; ');
+  }
+
+  /** Which subscriptions the other broker refuses while the forward continues; null if none. */
+  get refusal(): Trouble | null {
+    return this.#refusal;
+  }
+
+  subscribed(refusal: Trouble | null): void {
+    const { name, log } = this.#parts;
+    if (refusal?.why === this.#refusal?.why) return;
+    this.#refusal = refusal;
+    if (refusal === null)
+      return log.say({ level: 'info', text: `Forward ${name} has all its subscriptions now` });
+    const text = `Forward ${name}: ${refusal.why}, so those messages don't arrive here. To do: ${refusal.todo}`;
+    log.say({ level: 'warn', code: 'LS_FORWARD_SUBSCRIPTION', text });
   }
 
   /** The other system has lost messages. */

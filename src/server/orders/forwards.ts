@@ -56,7 +56,9 @@ export const forward = z.object({
   missing: z
     .string()
     .optional()
-    .describe('Which messages the other system has lost, if a loss was detected in the last hour.'),
+    .describe(
+      'Which messages the other system has lost, if a loss was detected in the last hour, and which subscriptions it refuses.',
+    ),
   fill: fill.optional(),
   ...queueFacts,
 });

@@ -67,6 +67,8 @@ export class FarBroker {
   isFrozen = false;
   /** What happens to a message: a reason for the answer, no answer, or the end of the connection, with a reason or without. */
   judge: (message: Publish) => Reason | 'silence' | 'close' | 'disconnect' = () => REASON.success;
+  /** Filters whose subscription is not authorised. */
+  refusedFilters: readonly string[] = [];
   /** The connection ends instead of a PUBREL. */
   breaksAtRelease = false;
   /** Called for each packet in either direction. If it returns true, the connection ends instead. */
@@ -237,7 +239,9 @@ class Line {
         this.write(
           this.#writer.suback(
             packet.packetId,
-            packet.subscriptions.map(() => REASON.grantedQos2),
+            packet.subscriptions.map(({ filter }) =>
+              this.#far.refusedFilters.includes(filter) ? REASON.notAuthorized : REASON.grantedQos2,
+            ),
           ),
         );
         return packet.subscriptions.forEach(({ filter }) => this.#subscribe(filter));
@@ -291,6 +295,7 @@ class Line {
 
   /** Before MQTT 5, retained messages come with each SUBSCRIBE. */
   #subscribe(filter: string): void {
+    if (this.#far.refusedFilters.includes(filter)) return;
     const { filters } = this.#session;
     const isNew = !filters.includes(filter);
     filters.push(filter);

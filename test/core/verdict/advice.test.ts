@@ -32,6 +32,7 @@ test.each<readonly [string, Partial<ServerStatus>, number, RegExp | null]>([
     1,
     /no messages are collected: old release/,
   ],
+  ['a refused subscription', forward({ missing: 'b refuses it', todo: 'Check' }), 1, /running.*b refuses it/],
   ['a full forward', forward({ fill: 1 }), 1, /its queue is full/],
   ['a leftover forward', forward({ state: 'leftOver', why: 'in no profile' }), 0, /in no profile/],
   ['messages set aside', forward({ aside: 2 }), 0, /2 set aside/],

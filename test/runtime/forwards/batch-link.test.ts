@@ -159,6 +159,7 @@ function pair({ hasMarks = true, address = 'postgres://db/site', ...forward }: S
           published: () => it.published,
           startsClean: false,
           connected: () => undefined,
+          subscribed: () => undefined,
           lost: (what) => void lines.push(what),
           took: (count) => void (it.taken += count),
           refused: (numbers, why) => {

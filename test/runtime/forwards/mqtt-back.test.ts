@@ -183,3 +183,45 @@ test('the broker starts a new session, and its CONNACK is lost: the forward subs
   await clock.run(1_000);
   expect(pair.published).toEqual(commands(1));
 });
+
+test.each(['5', '3.1.1'] as const)(
+  'with MQTT %s, a refused filter holds up nothing else, is reported, and is requested again',
+  async (version) => {
+    const back = { from: ['secret/#', 'cmd/#'], topic: 'far/{{topic}}' };
+    const { clock, far, pair } = await forwarding({ back, mqtt: { version } }, (it) => {
+      it.refusedFilters = ['secret/#'];
+      it.retained.set('cmd/x', '0');
+    });
+    publishAll(pair, numbered(3));
+    await clock.run(1_000);
+    expect(far.heard).toEqual(numbered(3));
+    const { length: connects } = far.connects;
+    await clock.run(90 * MINUTE_MS);
+    expect(pair.desk.list()).toMatchObject([
+      {
+        state: 'runs',
+        missing: 'far refuses the subscription to secret/#',
+        todo: expect.stringContaining('back.from') as string,
+      },
+    ]);
+    far.refusedFilters = [];
+    await clock.run(2 * MINUTE_MS);
+    far.publish('secret/y', '1');
+    await clock.run(1_000);
+    expect(pair.published.filter((one) => one.startsWith('far/'))).toEqual(['far/cmd/x=0', 'far/secret/y=1']);
+    expect([far.connects.length, pair.desk.list()[0]?.missing, pair.desk.list()[0]?.todo]).toEqual([
+      connects,
+      undefined,
+      '',
+    ]);
+    expect(pair.log).toEqual(['LS_FORWARD_SUBSCRIPTION', 'Forward far has all its subscriptions now']);
+  },
+);
+
+test('a forward that only receives stops if all its filters are refused', async () => {
+  const { clock, pair } = await forwarding({ ...BACK, from: [] }, (it) => (it.refusedFilters = ['cmd/#']));
+  await clock.run(MINUTE_MS);
+  expect(pair.desk.list()).toMatchObject([
+    { state: 'stopped', why: 'far refuses the subscription to cmd/#' },
+  ]);
+});

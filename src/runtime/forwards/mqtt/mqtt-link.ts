@@ -30,6 +30,8 @@ const RENEWED_PART = 0.8;
 const PING_PART = 0.7;
 /** Distance of the packet identifier of a SUBSCRIBE from those of messages. */
 const FAR = 32_768;
+/** Pause before filters that the broker has refused are requested again. */
+const RESUBSCRIBE_MS = 60_000;
 /** Mosquitto's default for `max_inflight_messages`. */
 const MOSQUITTO_IN_FLIGHT = 20;
 
@@ -65,6 +67,8 @@ class MqttLink implements Link {
   #receiver: Receiver | null = null;
   /** Null unless a SUBACK is expected. */
   #subscriptions: Subscriptions | null = null;
+  /** The filters that the broker has refused, and when they are requested again. */
+  #refused: Readonly<{ filters: readonly string[]; againAt: number }> | null = null;
   /** What the session had subscribed to before this connection; null if that is not known. */
   #subscribed: string | null = null;
   /** Null until messages may be sent. */
@@ -198,26 +202,36 @@ class MqttLink implements Link {
     // Before MQTT 5, each SUBSCRIBE brings all retained messages again.
     if (back.from.length === 0 || (connack.isPresent && this.#subscribed === this.#wanted))
       return this.#begin();
-    this.#subscriptions = new Subscriptions(target, level);
-    this.#subscribe(this.#subscriptions);
+    this.#subscribe(new Subscriptions(target, level));
   }
 
+  /** A refused filter holds up neither the other filters nor outgoing messages. */
   #granted(reasons: readonly number[]): void {
-    if (this.#subscriptions === null) return;
-    const trouble = this.#subscriptions.answered(reasons);
-    if (trouble === null) this.#subscribe(this.#subscriptions);
-    else this.#end(trouble);
+    const { target, clock, memory, subscribed } = this.#parts;
+    const { from, back } = target.forward;
+    const subscriptions = this.#subscriptions;
+    if (subscriptions === null) return;
+    const trouble = subscriptions.answered(reasons);
+    if (this.#subscribe(subscriptions)) return;
+    const filters = subscriptions.refused;
+    if (from.length === 0 && filters.length === back.from.length) return this.#end(trouble);
+    const isFirst = this.#refused === null;
+    this.#refused = trouble === null ? null : { filters, againAt: clock.now() + RESUBSCRIBE_MS };
+    subscribed(trouble);
+    if (trouble === null) void memory.change({ subscribed: this.#wanted });
+    if (isFirst) this.#begin();
   }
 
-  #subscribe(subscriptions: Subscriptions): void {
-    const { reader, clock, memory } = this.#parts;
+  /** Sends the next SUBSCRIBE. Returns false if there is none. */
+  #subscribe(subscriptions: Subscriptions): boolean {
+    const { reader, clock } = this.#parts;
     const first = reader.queue.from(0)?.number ?? reader.queue.next;
     const packet = subscriptions.packet(((first + FAR) % 0xffff) + 1);
+    this.#subscriptions = packet === null ? null : subscriptions;
+    if (packet === null) return false;
     this.#askedAt = clock.now();
-    if (packet !== null) return this.#connection.write(packet);
-    this.#subscriptions = null;
-    void memory.change({ subscribed: this.#wanted });
-    this.#begin();
+    this.#connection.write(packet);
+    return true;
   }
 
   /**
@@ -286,9 +300,9 @@ class MqttLink implements Link {
       this.#connection.write(this.#publications.status(status, payload));
   }
 
-  /** Once a second. Pings, renews the token, and ends the connection if an answer is missing for too long. */
+  /** Once a second. Pings, renews the token, repeats refused filters, and ends the connection if an answer is missing for too long. */
   #look(): void {
-    const { clock } = this.#parts;
+    const { clock, target } = this.#parts;
     this.#timer = clock.after(LOOK_MS, () => {
       // An answer to a ping comes after those to messages, which may take long on a slow line.
       const trouble = this.#sender?.isBusy === true ? this.#sender.whyStuck() : this.#whySilent();
@@ -297,6 +311,8 @@ class MqttLink implements Link {
         this.#renewAt = Infinity;
         void this.#sender?.drain().then(() => this.#end(null));
       }
+      if (this.#refused !== null && this.#subscriptions === null && clock.now() >= this.#refused.againAt)
+        this.#subscribe(new Subscriptions(target, this.#writer.level, this.#refused.filters));
       if (this.#askedAt === null && clock.now() - this.#connection.wroteAt >= this.#pingMs) {
         this.#askedAt = clock.now();
         this.#connection.write(PINGREQ);
