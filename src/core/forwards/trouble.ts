@@ -17,6 +17,8 @@ export type Trouble = Readonly<{
   why: string;
   /** What to do about it; empty if nothing. */
   todo: string;
+  /** With `later`: the destination is reachable, and has asked to wait. */
+  isPause?: true;
 }>;
 
 /** For an error that the code of forwards does not expect. Its message may contain secrets, so it is left out. */

@@ -9,7 +9,7 @@ import { pauseIn, statusTrouble } from './http-status.ts';
 import { inTime, requestMs, TimedOut } from './in-time.ts';
 import { isRetriable, kafkaResult } from './kafka.ts';
 import type { Payloads } from './payload.ts';
-import { connectionTrouble, fileTrouble, later, refusal } from './trouble.ts';
+import { connectionTrouble, fileTrouble, later, pause, refusal } from './trouble.ts';
 
 /** How much of a response is read. A Kafka bridge lists every record in it. */
 const [READ_MAX, READ_PER_MESSAGE] = [256 * 1024, 1024];
@@ -77,7 +77,7 @@ export class HttpSide implements FarSide {
     const place = this.#place;
     const until = this.#pauses.get(address) ?? 0;
     if (until > Date.now())
-      return later(`${place.name} has asked for a pause until ${new Date(until).toISOString()}`);
+      return pause(`${place.name} has asked for a pause until ${new Date(until).toISOString()}`);
     const reading = Promise.all([place.isSecured ? tlsFiles(forward) : null, loginFor(this.#target)]);
     const files = await inTime(forward.ackTimeout, reading).catch((error: unknown) =>
       error instanceof TimedOut

@@ -1,14 +1,14 @@
 /** What the status of a response means for a forward. Source: RFC 9110 §5.6.7 (dates), §10.2.3 (Retry-After), §15. */
 import type { Trouble } from '../../core/forwards/index.ts';
 import { isSuccess, type Answer } from './http-client.ts';
-import { later, setUp, troubleOf } from './trouble.ts';
+import { pause, setUp, troubleOf } from './trouble.ts';
 
 /** The service, for display. `shown`: see `Login`. */
 export type Service = Readonly<{ name: string; shown: (text: string) => string }>;
 
 /** Longest pause that a service can ask for. */
 const PAUSE_MAX_MS = 3_600_000;
-const MULTI_STATUS = 207;
+const [MULTI_STATUS, TOO_MANY_REQUESTS] = [207, 429];
 const TEXT_MAX = 4_096;
 
 const KINDS: Readonly<Record<number, Trouble['kind']>> = {
@@ -16,7 +16,6 @@ const KINDS: Readonly<Record<number, Trouble['kind']>> = {
   ...{ 408: 'timeout', 504: 'timeout' },
   // 409: an earlier attempt is still being processed.
   ...{ 409: 'unavailable', 425: 'unavailable', 503: 'unavailable' },
-  429: 'later',
 };
 
 /** Returns null if the status confirms the request. */
@@ -24,7 +23,7 @@ export function statusTrouble({ status, headers, body }: Answer, { name, shown }
   if (isSuccess(status) && status !== MULTI_STATUS) return null;
   const said = shown(body.toString('utf8', 0, TEXT_MAX)).trim();
   const why = `${name} responded with ${status}${said === '' ? '' : `: ${said}`}`;
-  if (pauseIn(headers['retry-after'], Date.now()) !== null) return later(why);
+  if (status === TOO_MANY_REQUESTS || pauseIn(headers['retry-after'], Date.now()) !== null) return pause(why);
   if (status === MULTI_STATUS)
     return troubleOf('unclear', why, 'Let the service respond with 200 if it has stored all messages');
   const kind = KINDS[status] ?? (status >= 500 ? 'unclear' : null);

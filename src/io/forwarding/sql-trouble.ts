@@ -2,7 +2,7 @@
 import { errorCode, errorText } from '../../base/index.ts';
 import type { Trouble } from '../../core/forwards/index.ts';
 import { TimedOut } from './in-time.ts';
-import { connectionTrouble, later, refusal, setUp, troubleOf } from './trouble.ts';
+import { connectionTrouble, later, pause, refusal, setUp, troubleOf } from './trouble.ts';
 
 /** The database, for display. `shown`: returns the start of a text without the password. */
 export type Database = Readonly<{ name: string; shown: (text: string) => string }>;
@@ -63,7 +63,8 @@ export function insertTrouble(database: Database, error: unknown): Trouble {
   const trouble = openingTrouble(database, error);
   // A trigger can fail with any code, and perhaps only for some rows.
   const isOfTable = code === READ_ONLY || (/^(42|3F)/.test(code) && error.where === undefined);
-  return isOfTable ? trouble : { ...trouble, kind: kind ?? 'unclear' };
+  if (isOfTable) return trouble;
+  return kind === 'later' ? pause(trouble.why) : { ...trouble, kind: kind ?? 'unclear' };
 }
 
 /** Errors of the library that persist until an operator fixes the cause. */

@@ -20,6 +20,7 @@ export const troubleOf = (kind: Trouble['kind'], why: string, todo = ''): Troubl
 });
 export const setUp = (why: string, todo: string): Trouble => troubleOf('setUp', why, todo);
 export const later = (why: string, todo = ''): Trouble => troubleOf('later', why, todo);
+export const pause = (why: string): Trouble => ({ ...later(why), isPause: true });
 export const refusal = (why: string): Trouble => troubleOf('message', why);
 
 /** For a file of the forward that can't be used. The error names the file. */

@@ -16,7 +16,7 @@ export type ForwardSight = Readonly<{
   since: number;
   /** The address in use, without a password; null if there is none. */
   to: string | null;
-  /** False if there is no connection to the other system, or if this server is not active. */
+  /** False if the other system accepts no connection, or if this server is not active. */
   isConnected: boolean;
   /** False if its queue is not declared yet, so that published messages don't reach it. */
   isCollecting: boolean;

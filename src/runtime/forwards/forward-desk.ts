@@ -193,7 +193,7 @@ export class Desk implements ForwardDesk {
       state,
       since: state === 'paused' ? (pause?.at ?? 0) : (forwarder?.standing.since ?? this.#forwards.since),
       to: forwarder?.address ?? null,
-      isConnected: forwarder?.standing.isConnected ?? false,
+      isConnected: forwarder?.standing.isReached ?? false,
       isCollecting: queue !== null,
       why,
       todo: todo === '' ? ((trouble ?? forwarder?.standing.refusal)?.todo ?? '') : todo,

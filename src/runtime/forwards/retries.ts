@@ -326,7 +326,7 @@ export class Retries {
     return {
       kind: 'setUp',
       why: `the other system refused ${what} because: ${last.why}`,
-      todo: 'Compare this forward with what the other system accepts. No message was set aside',
+      todo: 'Compare this forward with what the other system accepts. The queued messages are kept',
     };
   }
 }

@@ -41,6 +41,14 @@ export class Standing {
     return this.#isConnected;
   }
 
+  /** True if it is connected, or between two attempts at a system that accepts connections but not the messages. */
+  get isReached(): boolean {
+    const trouble = this.#trouble;
+    if (this.#isConnected || trouble === null) return this.#isConnected;
+    if (trouble.kind === 'later') return trouble.isPause === true;
+    return this.#isStubborn && this.#parts.queue.length > 0;
+  }
+
   /** True if messages are leaving, or if it is connected and none wait. */
   get runs(): boolean {
     return this.#isWell && this.#stalledSince === null;

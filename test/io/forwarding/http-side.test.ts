@@ -140,7 +140,7 @@ test('each status tells whether to wait, to change something, or to set the mess
   }))
     for (const status of statuses) expect(await answerTo(status), String(status)).toMatchObject({ kind });
   for (const status of [413, 500, 503])
-    expect(await answerTo(status, { 'retry-after': '0' })).toMatchObject({ kind: 'later' });
+    expect(await answerTo(status, { 'retry-after': '0' })).toMatchObject({ kind: 'later', isPause: true });
   expect(await answerTo(307, { location: 'https://elsewhere.example.com/in?key=1' })).toEqual({
     kind: 'setUp',
     why: `${place} redirects to an address at https://elsewhere.example.com`,

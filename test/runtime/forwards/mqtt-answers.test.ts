@@ -97,3 +97,11 @@ test('the text of a SUBACK is not shown', async () => {
   expect(shown).toContain('refuses the subscription');
   expect(shown).not.toContain('SeKrEt');
 });
+
+test('a packet that breaks the protocol or is too large is described in one sentence', async () => {
+  const sending = (bytes: number[]): Promise<string> => shownAfter((heard) => (isBad(heard) ? bytes : null));
+  expect(await sending([0x30, 0xff, 0xff, 0xff, 0x7f, 0])).toContain(
+    `"far announced a packet of more than 32 MiB, which a forward can't receive"`,
+  );
+  expect(await sending([0x10, 0])).toContain('"far violated MQTT 5: packet type 1');
+});

@@ -226,3 +226,28 @@ test('an unexpected error stops only its forward, and its text reaches neither t
   await clock.run(2 * MINUTE_MS);
   expect([service.heard, state()]).toEqual([numbered(3), 'runs']);
 });
+
+test('a forward that stops after it has set messages aside does not deny that', async () => {
+  const { clock, pair } = await byService('message', isBad);
+  publishAll(pair, ['plant/bad=0', ...numbered(1), 'plant/bad=1']);
+  await clock.run(MINUTE_MS);
+  expect(pair.desk.list()).toMatchObject([
+    { state: 'stopped', aside: 1, todo: expect.stringMatching(/The queued messages are kept$/) as string },
+  ]);
+});
+
+test.each<[Trouble, boolean]>([
+  [failure('unavailable'), true],
+  [failure('unclear'), true],
+  [{ ...failure('later'), isPause: true }, true],
+  [failure('later'), false],
+])('between two attempts after %j, the forward counts as connected: %s', async (trouble, isConnected) => {
+  const { clock, pair, service } = await toService();
+  service.judge = () => trouble;
+  publishAll(pair, numbered(1));
+  await clock.run(MINUTE_MS);
+  for (let second = 0; second < 20; second += 1) {
+    await clock.run(1_001);
+    expect(pair.desk.list()).toMatchObject([{ state: 'waits', isConnected }]);
+  }
+});

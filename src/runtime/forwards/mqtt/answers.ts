@@ -97,5 +97,6 @@ export function whyNotConfirmed(where: string, { reason, reasonString }: ServerA
   if (REFUSED.includes(reason)) return { kind: 'message', why, todo: '' };
   // A quota may apply to one topic only.
   const kind = reason === REASON.quotaExceeded ? 'unavailable' : LATER.includes(reason) ? 'later' : 'unclear';
-  return { kind, why: `${where} refuses a message (${why})`, todo: '' };
+  const trouble = { kind, why: `${where} refuses a message (${why})`, todo: '' } as const;
+  return kind === 'later' ? { ...trouble, isPause: true } : trouble;
 }

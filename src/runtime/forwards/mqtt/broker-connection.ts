@@ -163,8 +163,12 @@ export class BrokerConnection {
       }
     } catch (failure) {
       if (!(failure instanceof MqttViolation)) throw failure;
-      const why = `${this.#where} violates the MQTT protocol: it sent ${errorText(failure)}`;
-      return this.#ends({ kind: 'later', why, todo: '' });
+      // The decoder's text about sizes names the limit for clients.
+      const what =
+        failure.code === 'LS_MQTT_PACKET_SIZE'
+          ? `announced a packet of more than ${PACKET_MAX / 1024 ** 2} MiB, which a forward can't receive`
+          : errorText(failure);
+      return this.#ends({ kind: 'later', why: `${this.#where} ${what}`, todo: '' });
     }
     this.#tellQuiet();
   }
