@@ -133,6 +133,16 @@ test('PostgreSQL: an answer that is not one, or has no end, fails the connection
   );
 });
 
+test('PostgreSQL: an error that repeats the password is shown without it', async () => {
+  const fields = Buffer.from(`SFATAL\0C28P01\0Mwrong password ${SECRET}\0\0`);
+  const place = await answering((socket) =>
+    socket.end(Buffer.from([0x45, 0, 0, 0, fields.length + 4, ...fields])),
+  );
+  const sql = { table: 't', columns: { v: 'text' } };
+  const far = forwarding().farSide(targetAt(`postgres://ann:${SECRET}@${place}/site`, { sql }));
+  expect(await far.test()).toMatchObject({ kind: 'setUp', why: `${place}: wrong password …` });
+});
+
 test('an address that is no URL is a trouble of every call, and is not shown', async () => {
   const ports = forwarding();
   for (const start of ['http://127.0.0.1.8080', 'https://<host>', 'postgres://[', 'mqtt://<broker>']) {
