@@ -33,6 +33,8 @@ const STALLS_MAX = 3;
 /** Topics to try in a round if none of them is accepted, and the time until those that were passed are tried again. */
 const TOPICS_MAX = { timeout: 2, unavailable: 16 } as const;
 const DELAY_MS = 30_000;
+/** Topics to try after such a round has found none while the same message is the oldest. A timeout takes too long. */
+const MORE_TOPICS_MAX = { timeout: 2, unavailable: 256 } as const;
 
 /** `from`: the number in the queue at which to continue. `isAlone`: send one message, and wait for its answer. */
 export type Plan = Readonly<
@@ -91,7 +93,7 @@ export class Retries {
   #lastRound: 'complete' | 'partial' | null = null;
   /** Where the search for an accepted message continues after the oldest one has failed. */
   #searchFrom = 0;
-  #stalls = { number: -1, count: 0 };
+  #stalls = { number: -1, count: 0, hasSearched: false };
   #deadLetterAt = -Infinity;
 
   constructor(parts: RetriesParts) {
@@ -213,7 +215,7 @@ export class Retries {
     round.isAlone = true;
     round.next = number + 1;
     if (kind === 'later' || kind === 'setUp') round.stop = trouble;
-    else if (kind === 'timeout' || kind === 'unavailable') this.#stalled(queued, trouble, TOPICS_MAX[kind]);
+    else if (kind === 'timeout' || kind === 'unavailable') this.#stalled(queued, trouble, kind);
     else if (number < round.acceptedThrough && this.#suspects.get(number)?.acceptance !== this.#acceptances)
       return this.#failedAgain(number, trouble);
     else this.#failedWithoutProof(number, trouble);
@@ -302,15 +304,16 @@ export class Retries {
     return round.failures;
   }
 
-  #stalled({ number, message }: Queued, trouble: Trouble, topicsMax: number): void {
+  #stalled({ number, message }: Queued, trouble: Trouble, kind: keyof typeof TOPICS_MAX): void {
     const round = this.#round;
     if (round.delay === null) {
-      const count = this.#stalls.number === number ? this.#stalls.count + 1 : 1;
-      this.#stalls = { number, count };
+      if (this.#stalls.number !== number) this.#stalls = { number, count: 0, hasSearched: false };
+      this.#stalls.count += 1;
     }
+    const topicsMax = (this.#stalls.hasSearched ? MORE_TOPICS_MAX : TOPICS_MAX)[kind];
     round.delayedTopics.add(message.address);
     const isHopeless = round.delay?.until === null && round.delayedTopics.size >= topicsMax;
-    if (isHopeless) this.#stalls.count = 0;
+    if (isHopeless) this.#stalls = { ...this.#stalls, count: 0, hasSearched: true };
     if (this.#parts.mayOvertake && this.#stalls.count >= STALLS_MAX) round.delay ??= { trouble, until: null };
     else round.stop = trouble;
   }

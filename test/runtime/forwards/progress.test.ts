@@ -251,3 +251,11 @@ test.each<[Trouble, boolean]>([
     expect(pair.desk.list()).toMatchObject([{ state: 'waits', isConnected }]);
   }
 });
+
+test('a hundred topics always get 503: the others pass them in the end', async () => {
+  const { clock, pair, service } = await toService();
+  service.judge = (texts) => (texts.some(isBad) ? failure('unavailable') : null);
+  publishAll(pair, [...Array.from({ length: 100 }, (_, n) => `plant/bad/${n}=x`), ...numbered(5)]);
+  await clock.run(6 * MINUTE_MS);
+  expect([service.heard, pair.aside(), pair.waiting()]).toEqual([numbered(5), [], 100]);
+});
