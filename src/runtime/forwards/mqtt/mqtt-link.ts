@@ -174,7 +174,7 @@ class MqttLink implements Link {
 
   #accepted(connack: Connack): void {
     const { target, clock, reader, propose, lost } = this.#parts;
-    const { mqtt, back } = target.forward;
+    const { mqtt } = target.forward;
     const { endsAt, keepAliveSeconds } = this.#connection;
     const { level } = this.#writer;
     this.#renewAt = clock.wall() + (endsAt - clock.wall()) * RENEWED_PART;
@@ -200,9 +200,10 @@ class MqttLink implements Link {
         );
     }
     // Before MQTT 5, each SUBSCRIBE brings all retained messages again.
-    if (back.from.length === 0 || (connack.isPresent && this.#subscribed === this.#wanted))
-      return this.#begin();
-    this.#subscribe(new Subscriptions(target, level));
+    const isSubscribed = connack.isPresent && this.#subscribed === this.#wanted;
+    if (!isSubscribed && this.#subscribe(new Subscriptions(target, level))) return;
+    this.#parts.subscribed(null);
+    this.#begin();
   }
 
   /** A refused filter holds up neither the other filters nor outgoing messages. */
