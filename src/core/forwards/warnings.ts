@@ -19,6 +19,14 @@ const NAME_BYTES_MAX = 63;
 /** Mosquitto's default for `max_inflight_messages`. */
 const QOS_2_IN_FLIGHT_MAX = 20;
 
+/** The scheme that usually belongs to a port, by the other scheme with that port. */
+const USUAL_SCHEMES: Readonly<Record<string, string>> = {
+  'mqtt:8883': 'mqtts',
+  'mqtts:1883': 'mqtt',
+  'http:443': 'https',
+  'https:80': 'http',
+};
+
 /** `isSet`: returns true if the profile contains the key. */
 export const forwardWarnings = (
   forwards: Forwards,
@@ -79,9 +87,7 @@ function hostWanted(address: string): string | null {
 
 function portWanted(address: string): string | null {
   const { scheme, port } = partsOf(address);
-  const other = { 'mqtt:8883': 'mqtts', 'mqtts:1883': 'mqtt', 'http:443': 'https', 'https:80': 'http' }[
-    `${scheme}:${port}`
-  ];
+  const other = USUAL_SCHEMES[`${scheme}:${port}`];
   if (other === undefined) return null;
   return `${other}:// or another port, because port ${port} is usually ${other.endsWith('s') ? 'for TLS' : 'without TLS'}`;
 }

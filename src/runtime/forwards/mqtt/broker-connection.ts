@@ -158,8 +158,11 @@ export class BrokerConnection {
     try {
       for (let packet = this.#decoder.next(); packet !== null; packet = this.#decoder.next()) {
         if (this.#isOver) return;
-        const hasText = 'reasonString' in packet && packet.reasonString !== '';
-        this.#events.packet(hasText ? { ...packet, reasonString: this.#shown(packet.reasonString) } : packet);
+        this.#events.packet(
+          'reasonString' in packet && packet.reasonString !== ''
+            ? { ...packet, reasonString: this.#shown(packet.reasonString) }
+            : packet,
+        );
       }
     } catch (failure) {
       if (!(failure instanceof MqttViolation)) throw failure;
