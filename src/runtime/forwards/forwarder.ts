@@ -188,7 +188,8 @@ export class Forwarder {
       clock: {
         now: () => clock.now(),
         wall: () => clock.wall(),
-        after: (ms, act) => clock.after(ms, guarded(act, failed)),
+        // A fraction that is left from rounding would be waited for again and again.
+        after: (ms, act) => clock.after(Math.ceil(ms), guarded(act, failed)),
         soon: (act) => clock.soon(guarded(act, failed)),
       },
       propose: (op, done) => propose(op, done && guarded(done, failed)),

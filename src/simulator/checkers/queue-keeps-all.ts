@@ -3,7 +3,7 @@
  * the destination, is a dead letter, or is covered by the queue's count of dropped messages. Only a limit of the queue
  * or a full disk may drop a message. Source: docs/QUEUES.md; docs/FORWARDING.md.
  */
-import { deadLettersOf, DROP_REASONS, totalOf } from '../../core/broker/index.ts';
+import { deadLettersOf, DROP_REASONS, totalOf, type DropReason } from '../../core/broker/index.ts';
 import { epochAt } from '../../core/replication/index.ts';
 import type { Server } from '../../runtime/server/index.ts';
 import { idsIn, type Account } from '../clients/queue-log.ts';
@@ -37,6 +37,16 @@ export function queueKeepsAll({ pair, queues, forwards, hasLackedSpace }: Sight)
   };
 }
 
+/** Includes the dead letters of the queue. */
+const droppedFrom = (name: string, drops: Server['drops']): number =>
+  totalOf(drops.of(name)) + totalOf(drops.of(deadLettersOf(name)));
+
+function wrongDrops(name: string, drops: Server['drops'], reasons: readonly DropReason[]): Fault {
+  const counts = drops.of(name);
+  const wrong = DROP_REASONS.find((reason) => counts[reason] > 0 && !reasons.includes(reason));
+  return wrong === undefined ? null : `${name} has dropped ${counts[wrong]} messages without cause: ${wrong}`;
+}
+
 class Audit {
   readonly #account: Account;
   /** The commits whose counts may not be saved yet, and the one before them. */
@@ -52,7 +62,7 @@ class Audit {
     const { name, dropReasons } = this.#account;
     const queue = broker.queues.get(name)?.queue;
     if (queue === undefined || dropReasons.length === 0) return;
-    const sample = { at, epoch, dropped: totalOf(drops.of(name)), removed: queue.next - queue.length };
+    const sample = { at, epoch, dropped: droppedFrom(name, drops), removed: queue.next - queue.length };
     const [saved, last] = [this.#samples[0], this.#samples.at(-1)];
     if (
       saved !== undefined &&
@@ -73,9 +83,12 @@ class Audit {
     const account = this.#account;
     const { name } = account;
     const reasons = account.dropReasons.filter((reason) => reason !== 'disk' || hasLackedSpace);
-    const counts = drops.of(name);
-    const wrong = DROP_REASONS.find((reason) => counts[reason] > 0 && !reasons.includes(reason));
-    if (wrong !== undefined) return `${name} has dropped ${counts[wrong]} messages without cause: ${wrong}`;
+    const dropped = droppedFrom(name, drops);
+    const wrong =
+      // A full queue that refuses messages still drops those with QoS 0, which nobody acknowledges.
+      wrongDrops(name, drops, account.isRefusing === true ? [...reasons, 'full'] : reasons) ??
+      wrongDrops(deadLettersOf(name), drops, reasons.includes('disk') ? ['disk'] : []);
+    if (wrong !== null) return wrong;
     const present = new Set([name, deadLettersOf(name)].flatMap((queue) => idsIn(broker, queue)));
     const missing = account
       .messages()
@@ -85,8 +98,8 @@ class Audit {
     );
     if (lost !== undefined)
       return `${lost.id} is not in ${name}, was not confirmed and is not a dead letter; ${missing.length} messages are missing`;
-    if (missing.length <= totalOf(counts) + this.#uncounted) return null;
-    return `${missing.length} messages are missing from ${name}, but it counts ${totalOf(counts)} drops, and failures explain ${this.#uncounted} more`;
+    if (missing.length <= dropped + this.#uncounted) return null;
+    return `${missing.length} messages are missing from ${name}, but it counts ${dropped} drops, and failures explain ${this.#uncounted} more`;
   }
 
   /** Returns the number of messages that a full queue may have dropped on arrival since the commit at `since`. */

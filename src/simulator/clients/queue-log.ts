@@ -24,6 +24,8 @@ export interface Account {
   readonly name: string;
   /** The reasons for which it may drop messages in this run. */
   readonly dropReasons: readonly DropReason[];
+  /** True if it refuses messages when it is full. */
+  readonly isRefusing?: boolean;
   /** The length at which it drops messages on arrival. */
   readonly dropsNewestAt: number;
   /** The messages that publishers have sent to it. */
@@ -59,6 +61,10 @@ export class QueueLog implements Account {
 
   get name(): string {
     return this.declared.name;
+  }
+
+  get isRefusing(): boolean {
+    return this.declared.terms.bounds.whenFull === 'refuse';
   }
 
   /** Call this when the active server has committed something. */
