@@ -53,7 +53,7 @@ export {
   type SessionParts,
   type Terms,
 } from './session/index.ts';
-export { Window, type Sending, type WindowSession, type WindowTerms } from './window.ts';
+export { packetIdOf, Window, type Sending, type WindowSession, type WindowTerms } from './window.ts';
 export { checkTopicFilter, checkTopicName, excessOf, sharedFilter, type TopicLimits } from './topics.ts';
 export { isUtf8 } from './utf8.ts';
 export { packetWriter } from './writer.ts';

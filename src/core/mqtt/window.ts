@@ -18,7 +18,7 @@ import type { Level } from './packet.ts';
 /** Packet identifiers are 1 to 65535. Source: MQTT-2.3.1-1. */
 const PACKET_IDS = 0xffff;
 
-const packetIdOf = (number: number): number => (number % PACKET_IDS) + 1;
+export const packetIdOf = (number: number): number => (number % PACKET_IDS) + 1;
 
 /**
  * Maximum reserved at a time. Reserved numbers that are not used shorten the time until packet identifiers

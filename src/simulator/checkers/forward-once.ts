@@ -9,7 +9,7 @@ export function forwardOnce({ forwards }: Pick<Sight, 'forwards'>): Checker {
         for (const { id, qos, isSentAgain } of forward.messages()) {
           const count = forward.destination.stored.get(id) ?? 0;
           // To the pair, a repeat with QoS 1 is another message.
-          if (count > 1 && !(qos === 1 && isSentAgain))
+          if (count > 1 && !(qos === 1 && isSentAgain) && !forward.destination.mayRepeat.has(id))
             return `${forward.name} has delivered ${id} ${count} times`;
         }
       return null;

@@ -27,6 +27,8 @@ export const isRefusal = (what: Response | Outage): what is Refusal =>
 export class Destination {
   /** How often it has stored each message, by ID. */
   readonly stored = new Map<string, number>();
+  /** With MQTT 3.1.1, a message that was stored, and then passed over because its answer was lost, arrives again. */
+  readonly mayRepeat = new Set<string>();
   outage: Outage | null = null;
   /** A topic whose messages it can't take at the moment. */
   blocked: Readonly<{ topic: string; response: 'unavailable' | 'silence' }> | null = null;

@@ -20,8 +20,8 @@ import { End } from './wire.ts';
 type Sent = { readonly topic: string; readonly payload: string; readonly qos: 1 | 2; isReceived: boolean };
 
 class Session {
-  /** Packet identifiers of messages with QoS 2 from the client. */
-  readonly received = new Set<number>();
+  /** Messages with QoS 2 from the client, by packet identifier. */
+  readonly received = new Map<number, Publish>();
   readonly filters: string[] = [];
   readonly sent = new Map<number, Sent>();
   #lastId = 0;
@@ -82,6 +82,8 @@ export class FarBroker {
   receivedMax = Infinity;
   /** Called for each message that is published here. */
   stored: (message: Publish) => void = () => undefined;
+  /** Called for a message with QoS 2 that is released without having been published on that connection. */
+  releasedLater: (message: Publish) => void = () => undefined;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -232,8 +234,7 @@ class Line {
         return this.#publish(packet);
       case 'pubrel':
         if (this.#far.breaksAtRelease) return this.stream.destroy();
-        this.#session.received.delete(packet.packetId);
-        this.#open.delete(packet.packetId);
+        this.#release(packet.packetId);
         return this.#answer(this.#writer.pubcomp(packet.packetId, REASON.success));
       case 'subscribe':
         this.write(
@@ -337,10 +338,16 @@ class Line {
     else this.#clock.after(this.#far.answersAfterMs, answer);
   }
 
+  #release(packetId: number): void {
+    const message = this.#session.received.get(packetId);
+    if (!this.#open.delete(packetId) && message !== undefined) this.#far.releasedLater(message);
+    this.#session.received.delete(packetId);
+  }
+
   #keep(packet: Publish): void {
     const { topic, qos, packetId, isRetained } = packet;
     if (qos === 2 && this.#session.received.has(packetId)) return;
-    if (qos === 2) this.#session.received.add(packetId);
+    if (qos === 2) this.#session.received.set(packetId, packet);
     this.#far.stored(packet);
     const payload = packet.payload.toString();
     this.#far.heard.push(`${topic}=${payload}`);

@@ -21,6 +21,7 @@ import { KnownBroker } from './known-broker.ts';
 import { Publications } from './publications.ts';
 import { Receiver } from './receiver.ts';
 import { Sender } from './sender.ts';
+import { Unreleased } from './unreleased.ts';
 import { Subscriptions } from './subscriptions.ts';
 
 const LOOK_MS = 1_000;
@@ -45,13 +46,15 @@ export type MqttLinkParts = Readonly<{
 /** Returns the opener for the links of one forward. */
 export function mqttLinks(mqttParts: MqttLinkParts): OpenLink {
   const broker = new KnownBroker(mqttParts.forward);
-  return (parts) => new MqttLink(parts, mqttParts, broker);
+  let unreleased: Unreleased | undefined;
+  return (parts) => new MqttLink(parts, mqttParts, broker, (unreleased ??= new Unreleased(parts.reader)));
 }
 
 class MqttLink implements Link {
   readonly #parts: LinkParts;
   readonly #mqttParts: MqttLinkParts;
   readonly #broker: KnownBroker;
+  readonly #unreleased: Unreleased;
   /** The other broker, for people. */
   readonly #where: string;
   readonly #writer: PacketWriter;
@@ -75,12 +78,13 @@ class MqttLink implements Link {
   #sender: Sender | null = null;
   #isOver = false;
 
-  constructor(parts: LinkParts, mqttParts: MqttLinkParts, broker: KnownBroker) {
+  constructor(parts: LinkParts, mqttParts: MqttLinkParts, broker: KnownBroker, unreleased: Unreleased) {
     const { target, clock, pair, startsClean, failed } = parts;
     const { level, isBridge } = broker;
     this.#parts = parts;
     this.#mqttParts = mqttParts;
     this.#broker = broker;
+    this.#unreleased = unreleased;
     this.#where = hostOf(target.address);
     const plain = { isV31: false, packetSizeMax: null, wantsProblemInformation: false, copies: null };
     this.#writer = packetWriter({ level, ...plain });
@@ -265,6 +269,7 @@ class MqttLink implements Link {
           dialect.inFlightMax,
           this.#unannouncedMax,
         ),
+        unreleased: this.#unannouncedMax === Infinity ? null : this.#unreleased,
         rateMax: rates.length === 0 ? 0 : Math.min(...rates),
         dialect,
         write: (bytes) => this.#connection.write(bytes),

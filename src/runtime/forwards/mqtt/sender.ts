@@ -13,6 +13,7 @@ import { whyNotConfirmed } from './answers.ts';
 import { loweredSession } from './lowered-session.ts';
 import type { Publications } from './publications.ts';
 import { Unanswered, type Sent } from './unanswered.ts';
+import type { Unreleased } from './unreleased.ts';
 
 /** Maximum number of bytes that wait for the network. */
 const BACKLOG_MAX = 1024 * 1024;
@@ -35,6 +36,8 @@ export type SenderParts = Readonly<{
   publications: Publications;
   writer: PacketWriter;
   inFlightMax: number;
+  /** Null if the broker can report that it has too many messages, or if they are sent with QoS 1. */
+  unreleased: Unreleased | null;
   /** Messages per second; 0: no limit. */
   rateMax: number;
   dialect: Pick<Dialect, 'rateSizeMax' | 'inFlightSizeMax'>;
@@ -97,10 +100,7 @@ export class Sender {
         return !link.retries.isDelayed(queued) && publications.whyNot(queued) === null;
       },
     });
-    for (const packetId of this.#window.releasing()) {
-      this.#sent.set(packetId, { queued: null, at: link.clock.now(), bytes: 0 });
-      this.#release(packetId);
-    }
+    this.#releaseAll(this.#window.releasing());
   }
 
   /** True if the broker must answer messages. */
@@ -140,6 +140,7 @@ export class Sender {
     ) {
       this.#ready ??= this.#next(now);
       if (this.#ready === null || !this.#isInSize(this.#ready.packet.length)) break;
+      if (this.#releasePassed(this.#ready.queued.number)) break;
       this.#send(this.#ready);
       this.#ready = null;
       sent += 1;
@@ -200,6 +201,7 @@ export class Sender {
     if (type === 'pubcomp') {
       const number = this.#window.complete(packetId);
       if (number !== null) this.#completed.push(number);
+      this.#parts.unreleased?.completed(packetId);
       return this.#forget(packetId);
     }
     const trouble = whyNotConfirmed(this.#parts.where, ack);
@@ -319,6 +321,25 @@ export class Sender {
     if (this.#expired.length > 0) expired(this.#expired.splice(0));
   }
 
+  /**
+   * Releases messages that were dropped or are passed over, before the message `next` is sent. If the broker had one
+   * of them, it may get it twice. Returns true if there were any.
+   */
+  #releasePassed(next: number): boolean {
+    const { unreleased, inFlightMax } = this.#parts;
+    const passed = unreleased?.except(next, inFlightMax).filter((id) => this.#sent.get(id) === undefined);
+    if (passed === undefined) return false;
+    this.#releaseAll(passed);
+    return passed.length > 0;
+  }
+
+  #releaseAll(packetIds: Iterable<number>): void {
+    for (const packetId of packetIds) {
+      this.#sent.set(packetId, { queued: null, at: this.#parts.link.clock.now(), bytes: 0 });
+      this.#release(packetId);
+    }
+  }
+
   #release(packetId: number): void {
     const { write, writer } = this.#parts;
     if (!this.#isOver) write(writer.pubrel(packetId, REASON.success));
@@ -340,6 +361,7 @@ export class Sender {
     const { link, write } = this.#parts;
     const now = link.clock.now();
     this.#sent.set(packetId, { queued, at: now, bytes: packet.length });
+    this.#parts.unreleased?.sent(packetId);
     this.#catchUp.sent(1);
     this.#rate.sent(now, 1);
     this.#sizeRate.sent(now, packet.length);

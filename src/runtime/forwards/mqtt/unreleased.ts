@@ -1,0 +1,43 @@
+/**
+ * The packet identifiers that the other broker may still hold for messages with QoS 2, also from earlier connections.
+ * They count towards its limit, and with MQTT 3.1.1, a broker confirms and then drops messages above that limit.
+ */
+import type { Session } from '../../../core/broker/index.ts';
+import { packetIdOf } from '../../../core/mqtt/index.ts';
+
+type Reader = Pick<Session, 'queue' | 'handshakes' | 'unsentFrom'>;
+
+export class Unreleased {
+  readonly #queue: Reader['queue'];
+  readonly #packetIds = new Set<number>();
+
+  /** Starts with all messages that an earlier active server may have sent. */
+  constructor({ queue, handshakes, unsentFrom }: Reader) {
+    this.#queue = queue;
+    const through = Math.min(unsentFrom, handshakes.assignedThrough);
+    for (const { number } of queue.since(0)) {
+      if (number >= through) break;
+      this.#packetIds.add(packetIdOf(number));
+    }
+  }
+
+  sent(packetId: number): void {
+    this.#packetIds.add(packetId);
+  }
+
+  completed(packetId: number): void {
+    this.#packetIds.delete(packetId);
+  }
+
+  /** Returns all except those of the next `count` messages, from the number `first` on. */
+  except(first: number, count: number): number[] {
+    const others = new Set(this.#packetIds);
+    let left = count;
+    for (const { number } of this.#queue.since(first)) {
+      if (left === 0 || others.size === 0) break;
+      others.delete(packetIdOf(number));
+      left -= 1;
+    }
+    return [...others];
+  }
+}
