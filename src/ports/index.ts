@@ -18,6 +18,7 @@ export {
   type Listener,
   type ListenerEvents,
   type StreamEvents,
+  type StreamRoute,
   type Transport,
 } from './listener.ts';
 export {

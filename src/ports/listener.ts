@@ -5,6 +5,16 @@ import type { Sight } from '../core/pair/index.ts';
 /** The transport of a stream: TCP, TLS, WebSocket, WebSocket over TLS. */
 export type Transport = 'tcp' | 'tls' | 'ws' | 'wss';
 
+/** How a connection reached this server. */
+export type StreamRoute = Readonly<{
+  /** The address of this server to which the client or its load balancer connected. */
+  localAddress: string;
+  /** The connection started with a PROXY header. */
+  isProxied: boolean;
+  /** The client or its load balancer runs on this machine. */
+  isLocal: boolean;
+}>;
+
 export interface ByteStream {
   readonly transport: Transport;
   /**
@@ -17,6 +27,8 @@ export interface ByteStream {
    * exactly one CN.
    */
   readonly certificateName: string | null;
+  /** Absent unless a listener accepted the stream from a network. */
+  readonly route?: StreamRoute | undefined;
   /** Queues bytes. Don't change them afterwards. */
   write(bytes: Uint8Array): void;
   /** Number of queued bytes that the network has not accepted yet. */

@@ -7,6 +7,7 @@ import type { SharedNotes } from '../runtime/notes/index.ts';
 import type { Repositories } from '../runtime/repositories/index.ts';
 import type { Server } from '../runtime/server/index.ts';
 import type { TriggerDesk } from '../runtime/triggers/index.ts';
+import type { ClientWaits } from './clients/client-waits.ts';
 import type { UserRemoval } from './clients/user-removal.ts';
 import type { OpenDoctor } from './doctor/index.ts';
 import type { NoteChanges } from './note-changes.ts';
@@ -48,6 +49,7 @@ export type ServerParts = Pick<
     operators: OperatorDesk;
     passes: Passes;
     watch: PairWatch;
+    clientWaits: Pick<ClientWaits, 'ofEach' | 'summary'>;
     removal: UserRemoval;
     batches: AccessBatches;
     doctor: OpenDoctor;

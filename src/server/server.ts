@@ -13,7 +13,7 @@ import { isStartedAgain } from '../io/arbitration/index.ts';
 import { HttpQuestions, type WsChannel } from '../io/channel/index.ts';
 import { openEventFile } from '../io/events/index.ts';
 import { openForwarding } from '../io/forwarding/index.ts';
-import { openListeners, plainAddress, sendTickleAcks } from '../io/net/index.ts';
+import { openListeners, plainAddress, sendTickleAcks, whyNoTickleAcks } from '../io/net/index.ts';
 import { NodeScrypt } from '../io/passwords/index.ts';
 import { stopWaiting } from '../io/side/index.ts';
 import { askForStopTime, SystemClock, SystemRandom, warmsUp, withSources } from '../io/system/index.ts';
@@ -22,6 +22,7 @@ import { AccessGate, HashPlaces, PasswordChecks } from '../runtime/access/index.
 import type { SelfKnowledge } from '../runtime/connections/index.ts';
 import { Server } from '../runtime/server/index.ts';
 import { openServerPorts } from './admin.ts';
+import { ClientWaits } from './clients/client-waits.ts';
 import { UserRemoval } from './clients/user-removal.ts';
 import { NoteChanges } from './note-changes.ts';
 import { AccessBatches } from './operators/access-batches.ts';
@@ -335,6 +336,7 @@ class ServerProcess {
       operators,
       passes,
       watch,
+      clientWaits: new ClientWaits({ ...common, connections, whyNoTickleAcks }),
       removal: new UserRemoval({ broker, connections, options: profile.access, clock }),
       events: new PairEvents({
         server: profile.server,

@@ -1,6 +1,6 @@
 /** Lists clients and their sessions, disconnects clients, and ends sessions that are no longer used. */
 import { Option, type Command } from 'commander';
-import { LIST_MS_MAX } from '../../admin/index.ts';
+import { AdminFault, adminFaults, LIST_MS_MAX } from '../../admin/index.ts';
 import { minuteText } from '../../base/index.ts';
 import type { Profile } from '../../profile/index.ts';
 import { byWhoServes, seenByWhoServes, tellRefusal } from './access.ts';
@@ -20,13 +20,25 @@ import {
 type ClientsPage = AnswerTo<'GET /clients'>;
 type Row = ClientsPage['clients'][number];
 type Query = Readonly<
-  Partial<Record<'after' | 'unusedForMs' | 'clientId' | 'search' | 'sort' | 'all', string | number | null>>
+  Partial<
+    Record<
+      'after' | 'unusedForMs' | 'clientId' | 'search' | 'sort' | 'all' | 'slowFailover',
+      string | number | null
+    >
+  >
 >;
 type Details = NonNullable<ClientsPage['details']>;
 
 type ShowOptions = TargetOptions & Readonly<{ json: boolean }>;
 type ListOptions = ShowOptions &
-  Readonly<{ unusedFor?: number; after?: string; search?: string; sort?: string; all: boolean }>;
+  Readonly<{
+    unusedFor?: number;
+    after?: string;
+    search?: string;
+    sort?: string;
+    all: boolean;
+    slowFailover: boolean;
+  }>;
 type PurgeOptions = TargetOptions & Readonly<{ unusedFor: number; yes: boolean }>;
 
 /** `otherLines`: returns lines for the end of the list, about queued messages that belong to no client. */
@@ -41,6 +53,11 @@ export function addClients(program: Command, otherLines: (profile: Profile) => P
       ).choices(['longest', 'away', 'name']),
     )
     .option('--all', 'include clients whose sessions end with their connections', false)
+    .addOption(
+      new Option('--slow-failover', 'show only connected clients that would notice a power cut late')
+        .default(false)
+        .conflicts('unusedFor'),
+    )
     .option(
       '--unused-for <time>',
       'show only sessions that were not used for this long, for example 12h or 90d',
@@ -49,16 +66,25 @@ export function addClients(program: Command, otherLines: (profile: Profile) => P
     .option('--after <mark>', 'show the next page; the previous page shows the mark')
     .option('--json', 'print JSON', false)
     .action(async (server: ServerName, { json, ...options }: ListOptions) => {
-      const { unusedFor = 0, after = null, search = null, sort = null, all } = options;
+      const { unusedFor = 0, after = null, search = null, sort = null, all, slowFailover } = options;
       const query = { after, unusedForMs: unusedFor, search, sort, all: all ? 'yes' : null };
-      const page = await asked(server, options, query);
+      const page = await asked(server, options, { ...query, slowFailover: slowFailover ? 'yes' : null });
+      // An older release ignores the filter.
+      if (slowFailover && page.waits === undefined)
+        throw new AdminFault(
+          'LS_ADMIN_OLD',
+          adminFaults.LS_ADMIN_OLD(
+            `the ${page.isServing ? 'active ' : ''}server`,
+            'upgrade it, or omit --slow-failover',
+          ),
+        );
       if (json) return console.log(jsonText(page));
-      if (page.clients.length === 0) console.log('no sessions found');
+      if (page.clients.length === 0) console.log(slowFailover ? noneSlow(page) : 'no sessions found');
       for (const row of page.clients) console.log(lineOf(row));
       if (page.isPartial === true)
         console.log('There are too many clients to search all of them. These are the first matches.');
       if (page.next !== null) console.log(`For more, add --after ${clientWord(page.next)}`);
-      else if (search === null && unusedFor === 0)
+      else if (search === null && unusedFor === 0 && !slowFailover)
         for (const line of await otherLines(await profileOf(server, options, 'look'))) console.log(line);
     });
   onServer(clients, 'show', 'show a client, its topic filters and why it last disconnected')
@@ -104,6 +130,11 @@ export function addClients(program: Command, otherLines: (profile: Profile) => P
     });
 }
 
+const noneSlow = ({ isServing }: ClientsPage): string =>
+  isServing
+    ? 'no slow clients found'
+    : 'no clients found: no server is active, or the active one is unreachable';
+
 const waited = (messages: number): string => `${messages} queued messages were deleted`;
 
 const asked = async (server: ServerName, options: TargetOptions, query: Query): Promise<ClientsPage> =>
@@ -126,7 +157,7 @@ async function ordered(
 }
 
 const lineOf = (row: Row): string =>
-  `${clientWord(row.clientId)}  ${useOf(row)}, ${row.subscriptions} subscriptions, ${row.queuedMessages} queued messages`;
+  `${clientWord(row.clientId)}  ${useOf(row)}, ${row.subscriptions} subscriptions, ${row.queuedMessages} queued messages${row.powerCut === undefined ? '' : `, after a power cut: ${row.powerCut.text}`}`;
 
 const linesOf = (row: Row): string[] => [
   `client         ${clientWord(row.clientId)}`,
@@ -135,6 +166,7 @@ const linesOf = (row: Row): string[] => [
   `expires        ${endOf(row)}`,
   `subscriptions  ${row.subscriptions}`,
   `queued         ${row.queuedMessages} messages, ${row.queuedBytes} bytes`,
+  ...(row.powerCut === undefined ? [] : [`power cut      ${row.powerCut.text}`]),
 ];
 
 function detailLines({ connection, left, filters }: Details): string[] {

@@ -4,6 +4,7 @@ import { AdminFault } from '../../admin/index.ts';
 import { errorText } from '../../base/index.ts';
 import { think, type Examination, type ServerFinding } from '../../core/doctor/index.ts';
 import { homeDirectory, storeWeakness, weaknessesOf, type Profile } from '../../profile/index.ts';
+import { waitFindings } from './doctor-clients.ts';
 import { clashFindings } from './doctor-pairs.ts';
 import { doctorScreen, doctorVerdict, type DoctorVerdict } from './doctor-screen.ts';
 import { exitCode, type Ending } from '../exit-codes.ts';
@@ -40,8 +41,10 @@ export function addDoctor(program: Command): void {
         return profileOf(on, options, 'run').then(() => null, errorText);
       });
       const findings = [...found.findings, ...clashes];
-      const whole = { ...found, findings: [...findings, ...weak] };
-      // Weak secrets don't change the verdict, so that scripts that check the exit code continue to work.
+      const isAlone = findings.some(({ check }) => check === 'server');
+      const waits = quick || isAlone ? [] : await waitFindings(profile);
+      const whole = { ...found, findings: [...findings, ...weak, ...waits] };
+      // Weak secrets and slow clients don't change the verdict, so that scripts that check the exit code continue to work.
       const verdict = doctorVerdict({ ...found, findings });
       const text = json ? jsonText({ verdict, ...whole }) : doctorScreen(whole, all, verdict);
       process.stdout.write(`${text}\n`, () => {

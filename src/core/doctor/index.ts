@@ -1,5 +1,14 @@
 /** Evaluates measurements of the machines and the share, and returns findings with a remedy. Measures nothing itself. */
 export {
+  clientWait,
+  WAIT_CAUSES,
+  WaitCounts,
+  waitText,
+  type ClientWait,
+  type WaitingPair,
+  type WaitSummary,
+} from './client-waits.ts';
+export {
   bytesText,
   fine,
   repair,
@@ -41,5 +50,5 @@ export {
   type Pauses,
   type Timeouts,
 } from './pauses.ts';
-export { waitsOf, type Wait } from './waits.ts';
+export { powerCutMs, waitsOf, type Wait } from './waits.ts';
 export { sameWitnessFinding, witnessFindings } from './witness.ts';

@@ -24,19 +24,10 @@ const STEPS_MS = 30;
 const USUAL = { shareMs: 5, freeMs: 100 } as const;
 
 export function waitsOf({ timing, share, shareMs, freeMs }: WaitFacts): Wait[] {
-  const claim = 4 * (shareMs ?? USUAL.shareMs) + STEPS_MS;
+  const claim = claimMs(shareMs);
   const free = freeMs ?? USUAL.freeMs;
   const { peerTimeout, keeperTimeout, ackTimeout, diskTimeout } = timing;
-  const powerCut: Wait = {
-    what: 'a machine loses power',
-    // The last heartbeat, the first attempt to take the lock, and the wait of rule Relief.
-    ms:
-      peerTimeout +
-      timing.pingInterval +
-      timing.activeLockReacquisitionInterval / 2 +
-      reliefWait(timing) +
-      claim,
-  };
+  const powerCut = powerCutMs({ timing, isWitness: share === 'witness', shareMs });
   return [
     { what: 'you switch over', ms: claim },
     { what: 'a server process dies', ms: free + claim },
@@ -48,8 +39,20 @@ export function waitsOf({ timing, share, shareMs, freeMs }: WaitFacts): Wait[] {
     { what: 'the disk of the standby hangs', ms: ackTimeout + claim },
     { what: 'the disk of the active server hangs', ms: diskTimeout + free + claim },
     // If both servers are on one machine, neither survives a power failure.
-    ...(share === 'local' || share === 'witness' ? [] : [powerCut]),
-    // A witness frees the lock before the other server counts as dead.
-    ...(share === 'witness' ? [{ ...powerCut, ms: peerTimeout + timing.pingInterval + claim }] : []),
+    ...(share === 'local' ? [] : [{ what: 'a machine loses power', ms: powerCut }]),
   ];
+}
+
+const claimMs = (shareMs: number | null): number => 4 * (shareMs ?? USUAL.shareMs) + STEPS_MS;
+
+/** Returns the time from a power cut until the standby accepts clients. */
+export function powerCutMs({
+  timing,
+  isWitness,
+  shareMs = null,
+}: Readonly<{ timing: PairOptions; isWitness: boolean; shareMs?: number | null }>): number {
+  // A witness frees the lock before the other server counts as dead. With a share, the first attempt to take the lock
+  // and the wait of rule Relief follow.
+  const relief = isWitness ? 0 : timing.activeLockReacquisitionInterval / 2 + reliefWait(timing);
+  return timing.peerTimeout + timing.pingInterval + relief + claimMs(shareMs);
 }

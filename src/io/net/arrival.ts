@@ -3,17 +3,20 @@
  * out about the client. There is a time limit, and an error closes only this connection.
  */
 import { isIPv6, type Socket } from 'node:net';
+import type { StreamRoute } from '../../ports/index.ts';
 import type { ArrivalFaultCode } from './faults.ts';
 import { shortAddress, type Endpoint } from './proxy/proxy-header.ts';
 
 export type ArrivalFault = Readonly<{ code: ArrivalFaultCode; text: string }>;
 
-export class Arrival {
+export class Arrival implements StreamRoute {
   /** The connection at the port itself. Closing it closes every layer above. */
   readonly socket: Socket;
   /** The client as far as it is known: the other end, or the client that the load balancer names. */
   remote: string;
   certificateName: string | null = null;
+  isProxied = false;
+  #localAddress: string | undefined;
   readonly #blamed: (fault: ArrivalFault) => void;
   #isUnderWay = true;
   #isBlamed = false;
@@ -25,6 +28,15 @@ export class Arrival {
     const { remoteAddress = 'an unknown address', remotePort = 0 } = socket;
     this.remote = endpointText({ address: remoteAddress, port: remotePort });
     this.#blamed = blamed;
+  }
+
+  /** Read only when it is needed, because that takes a system call. */
+  get localAddress(): string {
+    return (this.#localAddress ??= shortAddress(this.socket.localAddress ?? ''));
+  }
+
+  get isLocal(): boolean {
+    return this.localAddress.startsWith('127.') || this.socket.remoteAddress === this.socket.localAddress;
   }
 
   /** Starts the time limit. A plain TCP connection needs none, because it becomes a stream at once. */

@@ -275,6 +275,7 @@ export class ClientListener implements Listener {
 
   #passProxy(arrival: Arrival, passed: () => void): void {
     if (this.#parts.place.proxyProtocol === 'off') return passed();
+    arrival.isProxied = true;
     readThroughProxy(arrival.socket, {
       passed: (source) => {
         if (source !== null) {
@@ -305,7 +306,7 @@ export class ClientListener implements Listener {
 
   #passWebSocket(arrival: Arrival, carrier: Socket, events: ListenerEvents): void {
     const { remote, certificateName } = arrival;
-    const client = { transport: this.#transport, remote, certificateName };
+    const client = { transport: this.#transport, remote, certificateName, route: arrival };
     if (this.#webSockets === null) {
       // A socket that was paused before may hold the first bytes. They arrive after this turn.
       carrier.resume();

@@ -9,19 +9,21 @@ import { Outgoing } from './outgoing.ts';
 import { pause, readDirectly, writeDirectly } from './shortcuts.ts';
 
 /** Everything known about the client when its stream starts. */
-export type Client = Readonly<{ transport: Transport; remote: string; certificateName: string | null }>;
+export type Client = Pick<ByteStream, 'transport' | 'remote' | 'certificateName' | 'route'>;
 
 export class SocketStream implements ByteStream {
   readonly transport: Transport;
   readonly remote: string;
   readonly certificateName: string | null;
+  readonly route: ByteStream['route'];
   readonly #socket: Socket;
   readonly #outgoing: Outgoing;
 
-  constructor(socket: Socket, { transport, remote, certificateName }: Client) {
+  constructor(socket: Socket, { transport, remote, certificateName, route }: Client) {
     this.transport = transport;
     this.remote = remote;
     this.certificateName = certificateName;
+    this.route = route;
     this.#socket = socket;
     this.#outgoing = new Outgoing((pieces) => {
       const [first] = pieces;

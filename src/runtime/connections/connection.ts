@@ -1,6 +1,6 @@
 /** A client's connection, as seen by its protocol and the server. */
 import type { Session } from '../../core/broker/index.ts';
-import type { Listener, Transport } from '../../ports/index.ts';
+import type { ByteStream, Listener, Transport } from '../../ports/index.ts';
 import type { Identity } from '../access/index.ts';
 import type { Ending, Parting } from './ending.ts';
 import type { Login } from './login.ts';
@@ -16,6 +16,7 @@ export interface Connection {
   /** The listener that accepted the connection. */
   readonly listener: Pick<Listener, 'name' | 'topicPrefix'>;
   readonly remote: string;
+  readonly route: ByteStream['route'];
   /** Null if the client has no name yet. */
   readonly clientId: string | null;
   readonly identity: Identity | null;

@@ -347,6 +347,16 @@ export class Connections {
     for (const session of this.#bySession.keys()) if (!session.isDurable) yield session;
   }
 
+  /** Returns the connections that have a session. They can open and close during the iteration. */
+  connected(): Iterable<Connection> {
+    return this.#bySession.values();
+  }
+
+  /** Returns their sessions. */
+  connectedSessions(): Iterable<Session> {
+    return this.#bySession.keys();
+  }
+
   stats(): ConnectionsStats {
     const { broker } = this.#parts;
     const { messagesIn, messagesOut, bytesIn, bytesOut, connects } = this.#traffic;

@@ -99,6 +99,10 @@ export class StreamConnection implements Connection {
     return this.#stream.remote;
   }
 
+  get route(): Connection['route'] {
+    return this.#stream.route;
+  }
+
   get clientId(): string | null {
     return this.#clientId;
   }

@@ -5,12 +5,14 @@
 import * as z from 'zod';
 import { AdminFault, adminFaults, CLIENT_BYTES_MAX, listOf, report, time } from '../../admin/index.ts';
 import type { Session } from '../../core/broker/index.ts';
+import { waitText, type ClientWait } from '../../core/doctor/index.ts';
 import { serves } from '../../core/pair/index.ts';
 import { whoText } from '../../runtime/access/index.ts';
 import { searchClients, SORTS } from '../clients/client-search.ts';
 import { inTime, unconfirmed } from '../commits.ts';
 import { clientOrderFaults } from '../faults.ts';
 import type { ServerParts } from '../parts.ts';
+import { powerCutWait, waitSummary } from './client-waits.ts';
 import { order, refused } from './order.ts';
 
 /** Maximum number of sessions in one answer, and of filters for one session. */
@@ -40,7 +42,14 @@ export const clientRow = z.object({
     .describe(
       'The session outlives its connection. Absent in older releases, which list only such sessions.',
     ),
+  powerCut: powerCutWait
+    .optional()
+    .describe(
+      "The wait if the active server's machine lost power. Only for connected clients in `GET /clients`; absent in older releases.",
+    ),
 });
+
+type Row = z.infer<typeof clientRow>;
 
 const details = z.object({
   filters: listOf(z.object({ filter: z.string(), qos: z.number() })).describe(
@@ -72,6 +81,8 @@ export const clientsPage = order({
     search: 'only clients with this text in their client ID, user or address; ignores case',
     sort: '`longest`: most queued messages first. `away`: longest disconnected first. `name`: by client ID; default with `search` or `all`. Otherwise, the oldest session comes first',
     all: '`yes`: include clients whose sessions end with their connections',
+    slowFailover:
+      '`yes`: only connected clients that would notice a power cut late. An older release ignores this, and its answer has no `waits`',
   },
   answers: z.object({
     isServing: z.boolean(),
@@ -90,35 +101,53 @@ export const clientsPage = order({
       .optional()
       .describe('True if the search stopped early: these are the first matches.'),
     details: details.optional(),
+    waits: waitSummary.optional().describe('With `slowFailover`: as in `GET /client-waits`.'),
   }),
   act: async (server, _, { query }) => {
     const { broker, connections } = server;
     const after = query.get('after');
     const unusedForMs = Number(query.get('unusedForMs') ?? 0);
     const [search, all] = [query.get('search') ?? '', query.get('all') === 'yes'];
-    const order = query.get('sort') ?? (search === '' && !all ? null : 'name');
+    const slowFailover = query.get('slowFailover');
+    const isSlowOnly = slowFailover === 'yes';
+    const order = query.get('sort') ?? (search === '' && !all && !isSlowOnly ? null : 'name');
     const sort = SORTS.find((each) => each === order) ?? null;
     const mark = sort === null ? /^\d+\.\d+$/ : /^-?\d+\./;
-    if (!(unusedForMs >= 0) || sort !== order || (after !== null && !mark.test(after)))
+    const isFlag = slowFailover === null || isSlowOnly;
+    if (!(unusedForMs >= 0) || sort !== order || !isFlag || (after !== null && !mark.test(after)))
       throw new AdminFault('LS_ADMIN_BODY', adminFaults.LS_ADMIN_BODY('a valid query for clients'));
     const { clients: connected, detachedSessions: away } = connections.stats();
     const common = { isServing: serves(server.pair.state), counts: { connected, away } };
+    const waitOfEach = await server.clientWaits.ofEach();
+    const waitOf = ({ clientId }: Session): ClientWait | null =>
+      waitOfEach(connections.connectionOf(clientId));
+    const row = (session: Session): Row => {
+      const wait = waitOf(session);
+      return { ...rowOf(server, session), ...(wait && { powerCut: { ...wait, text: waitText(wait) } }) };
+    };
     const clientId = query.get('clientId');
     if (clientId !== null) {
       const local = all ? (connections.connectionOf(clientId)?.session ?? null) : null;
       const session = broker.sessionOf(clientId) ?? local;
-      const clients = session === null ? [] : [rowOf(server, session)];
+      const clients = session === null ? [] : [row(session)];
       return { ...common, clients, next: null, details: detailsOf(server, clientId, session) };
     }
-    if (sort === null) return { ...common, ...(await pageOf(server, unused(server, unusedForMs, after))) };
+    if (sort === null) return { ...common, ...(await pageOf(row, unused(server, unusedForMs, after))) };
+    // The summary comes first, because it reads the addresses without the time limit of a search.
+    const waits = isSlowOnly ? { waits: await server.clientWaits.summary() } : {};
     const { found, ...more } = await searchClients(server, {
-      sessions: all ? connections.sessions() : broker.sessions(),
-      isWanted: (session) => isUnused(server, session, unusedForMs),
+      sessions: isSlowOnly
+        ? connections.connectedSessions()
+        : all
+          ? connections.sessions()
+          : broker.sessions(),
+      isWanted: (session) =>
+        isUnused(server, session, unusedForMs) && (!isSlowOnly || waitOf(session)?.isSlow === true),
       ...{ search, sort, after },
       // One more than fits on a page, to find out whether there is another page.
       countMax: CLIENTS_MAX + 1,
     });
-    return { ...common, ...more, ...(await pageOf(server, found)) };
+    return { ...common, ...more, ...waits, ...(await pageOf(row, found)) };
   },
 });
 
@@ -126,14 +155,14 @@ export const clientsPage = order({
 type Marked = Readonly<{ session: Session; mark: string }>;
 
 async function pageOf(
-  server: Server,
+  row: (session: Session) => Row,
   found: AsyncIterable<Marked> | Iterable<Marked>,
-): Promise<{ clients: z.infer<typeof clientRow>[]; next: string | null }> {
-  const clients: z.infer<typeof clientRow>[] = [];
+): Promise<{ clients: Row[]; next: string | null }> {
+  const clients: Row[] = [];
   let [bytes, last] = [0, ''];
   for await (const { session, mark } of found) {
     if (clients.length === CLIENTS_MAX || bytes > NAMES_BYTES_MAX) return { clients, next: last };
-    clients.push(rowOf(server, session));
+    clients.push(row(session));
     bytes += session.clientId.length;
     last = mark;
   }
@@ -262,7 +291,7 @@ async function areEnded({ clock, connections }: Server, clientIds: readonly stri
 export function rowOf(
   { connections }: Pick<Server, 'connections'>,
   { clientId, user, detachedAt, endsAt, subscriptions, queue, isDurable }: Session,
-): z.infer<typeof clientRow> {
+): Row {
   const connection = connections.connectionOf(clientId);
   return {
     clientId,

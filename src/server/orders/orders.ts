@@ -10,6 +10,7 @@ import {
 import type { ServerParts } from '../parts.ts';
 import { accessChange, accessPage } from './access.ts';
 import { backupOrder } from './backup.ts';
+import { clientWaitsPage } from './client-waits.ts';
 import { clientsPage, endSessions } from './clients.ts';
 import { declaredQueueOrder, declaredQueuesPage } from './declared-queues.ts';
 import { doctorOrder } from './doctor.ts';
@@ -43,6 +44,7 @@ export const orders = {
   'GET /history': historyPage,
   'GET /trends': trendsPage,
   'GET /clients': clientsPage,
+  'GET /client-waits': clientWaitsPage,
   'GET /queues': queuesPage,
   'GET /declared-queues': declaredQueuesPage,
   'GET /access': accessPage,

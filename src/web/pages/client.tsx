@@ -139,6 +139,7 @@ function sessionFacts(row: Row | null): readonly Fact[] {
   const { address, user, queuedMessages, queuedBytes } = row;
   return [
     ['address', address],
+    ['power cut', row.powerCut?.text ?? null],
     ['user', user ?? 'none: an anonymous client'],
     [
       'queued',

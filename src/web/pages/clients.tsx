@@ -4,6 +4,7 @@ import type { JSX } from 'preact';
 import { useEffect } from 'preact/hooks';
 import type { AnswerTo } from '../answers.ts';
 import { get } from '../api.ts';
+import { ClientWaits, SLOW_CLIENTS } from '../client-waits.tsx';
 import { Button, Is, Search, Select, Sheet, Table, Top, type Column } from '../parts/index.ts';
 import { route } from '../state.ts';
 import { SELDOM_MS, useAnswer } from '../use-answer.ts';
@@ -11,20 +12,29 @@ import { countText, dateText, shortText } from '../words.ts';
 import { Client } from './client.tsx';
 import { changesBetween, keptOf } from '../sorted-list.ts';
 
-type Answer = AnswerTo<'GET /clients'> & Readonly<{ from: number }>;
+type Answer = AnswerTo<'GET /clients'> & Readonly<{ from: number; isSlowOnly: boolean }>;
 type Row = Answer['clients'][number];
 
 const ORDERS = { longest: 'longest queue first', away: 'longest away first', name: 'by name' } as const;
+/** By their routes. */
+const FILTERS = { clients: 'all clients', [SLOW_CLIENTS]: 'slow after a power cut' } as const;
 
 /** These are kept while the user views a single client. `from`: number of clients on the previous pages. */
 const search = signal('');
 const sort = signal<keyof typeof ORDERS>('longest');
 const FIRST = { after: null, from: 0 } as const;
+const isSlowOnly = signal(false);
 const part = signal<Readonly<{ after: string | null; from: number }>>(FIRST);
 
 export function Clients(): JSX.Element {
   const [, clientId] = /^clients\/(.+)$/.exec(route.value) ?? [];
-  return clientId === undefined ? <List /> : <Client key={clientId} clientId={decoded(clientId)} />;
+  if (clientId !== undefined && route.value !== SLOW_CLIENTS)
+    return <Client key={clientId} clientId={decoded(clientId)} />;
+  if (isSlowOnly.peek() !== (route.value === SLOW_CLIENTS)) {
+    isSlowOnly.value = route.value === SLOW_CLIENTS;
+    part.value = FIRST;
+  }
+  return <List />;
 }
 
 /** The URL may have been typed by hand, with a `%` that is part of the client ID. */
@@ -37,9 +47,21 @@ function decoded(text: string): string {
 }
 
 function List(): JSX.Element {
-  const query = { search: search.value, sort: sort.value, after: part.value.after, all: 'yes', on: 'active' };
+  const slowFailover = isSlowOnly.value ? 'yes' : null;
+  const query = {
+    slowFailover,
+    search: search.value,
+    sort: sort.value,
+    after: part.value.after,
+    all: 'yes',
+    on: 'active',
+  };
   const { from } = part.value;
-  const ask = async (): Promise<Answer> => ({ ...(await get('/clients', query)), from });
+  const ask = async (): Promise<Answer> => ({
+    ...(await get('/clients', query)),
+    from,
+    isSlowOnly: slowFailover !== null,
+  });
   const { answer, question, isOld } = useAnswer(JSON.stringify(query), ask, SELDOM_MS);
   const { counts } = answer ?? {};
   return (
@@ -61,6 +83,12 @@ function List(): JSX.Element {
           }}
         />
         <Select
+          name="Filter"
+          value={isSlowOnly.value ? SLOW_CLIENTS : 'clients'}
+          choices={FILTERS}
+          set={(filter) => (location.hash = filter)}
+        />
+        <Select
           name="Order"
           value={sort.value}
           choices={ORDERS}
@@ -70,6 +98,7 @@ function List(): JSX.Element {
           }}
         />
       </Top>
+      <ClientWaits />
       {answer === null ? null : <Found key={question} answer={answer} isOld={isOld} />}
     </>
   );
@@ -84,6 +113,13 @@ export function Found({ answer, isOld }: Readonly<{ answer: Answer; isOld: boole
   const rows = places.value.map(
     (row) => clients.find(({ clientId }) => clientId === row.clientId) ?? { ...row, isGone: true },
   );
+  // An older release ignores the filter.
+  if (answer.isSlowOnly && answer.waits === undefined)
+    return (
+      <Sheet isOld={isOld}>
+        <p>The active server runs an older release that can't find these clients. Upgrade it.</p>
+      </Sheet>
+    );
   const isWhole = from === 0 && next === null;
   const shown = isWhole
     ? countText(clients.length)
@@ -110,7 +146,7 @@ export function Found({ answer, isOld }: Readonly<{ answer: Answer; isOld: boole
         </p>
       ) : null}
       {rows.length === 0 ? (
-        <p>{search.value === '' ? 'There are no clients.' : 'No client matches.'}</p>
+        <p>{search.value === '' && !answer.isSlowOnly ? 'There are no clients.' : 'No client matches.'}</p>
       ) : null}
       {rows.length === 0 ? null : <Table columns={COLUMNS} rows={rows} keyOf={nameOf} />}
       {isWhole ? null : (
@@ -140,6 +176,7 @@ const COLUMNS: readonly Column<Shown>[] = [
     cell: ({ user }) => (user === null ? <span class="soft">anonymous</span> : <Marked text={user} />),
   },
   { name: 'connection', cell: (row) => <Connected row={row} /> },
+  { name: 'after a power cut', kind: 'named', cell: ({ powerCut }) => powerCut?.text },
   { name: 'subscriptions', kind: 'n', cell: ({ subscriptions }) => countText(subscriptions) },
   { name: 'queued', kind: 'n', cell: ({ queuedMessages }) => countText(queuedMessages) },
 ];

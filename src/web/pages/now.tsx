@@ -6,6 +6,7 @@ import { LastDay } from '../last-day.tsx';
 import { Traffic } from '../traffic.tsx';
 import { activeIn, isActive, stateIn } from '../active.ts';
 import { post } from '../api.ts';
+import { ClientWaits } from '../client-waits.tsx';
 import { Forwards } from '../forwards.tsx';
 import { LongestQueues } from '../longest-queues.tsx';
 import { NamedQueues } from '../named-queues.tsx';
@@ -36,6 +37,7 @@ export function Now(): JSX.Element {
       <PairVerdict sight={found} />
       <Servers sight={found} />
       <Traffic />
+      <ClientWaits isBrief />
       <NamedQueues sight={found} />
       <Forwards sight={found} />
       <Two>

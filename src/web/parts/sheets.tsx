@@ -71,8 +71,8 @@ export const Events = ({
   </ol>
 );
 
-/** `kind`: numbers and buttons are aligned right. */
-export type Column<T> = Readonly<{ name: string; kind?: 'n' | 'act'; cell: (row: T) => Some }>;
+/** `kind`: numbers and buttons are aligned right; a `named` cell keeps its heading on a phone. */
+export type Column<T> = Readonly<{ name: string; kind?: 'n' | 'act' | 'named'; cell: (row: T) => Some }>;
 
 /** On a phone, each row becomes a paragraph with its first and last column on top. */
 export function Table<T>({

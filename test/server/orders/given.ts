@@ -20,6 +20,7 @@ export class Ordered {
       declarations: { whyNot: null },
       drops: { of: () => dropped({}, null), forget: () => undefined },
       dropWatch: { flush: () => undefined },
+      clientWaits: { ofEach: async () => () => null },
       log: { say: () => undefined },
       ...parts,
     } as unknown as ServerParts; // A request that needs another part fails.

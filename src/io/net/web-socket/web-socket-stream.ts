@@ -17,6 +17,7 @@ export class WebSocketStream implements ByteStream {
   readonly transport: Transport;
   readonly remote: string;
   readonly certificateName: string | null;
+  readonly route: ByteStream['route'];
   readonly #webSocket: WebSocket;
   readonly #socket: Socket;
   readonly #outgoing: Outgoing;
@@ -30,6 +31,7 @@ export class WebSocketStream implements ByteStream {
     this.transport = client.transport;
     this.remote = client.remote;
     this.certificateName = client.certificateName;
+    this.route = client.route;
     this.#webSocket = webSocket;
     this.#socket = socket;
     this.#violated = violated;

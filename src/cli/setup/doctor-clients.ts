@@ -1,0 +1,22 @@
+/** Asks the active server how long its clients would wait after a power cut, for `lockstep doctor`. */
+import { AdminFault, LIST_MS_MAX } from '../../admin/index.ts';
+import { think, type ServerFinding } from '../../core/doctor/index.ts';
+import type { Profile } from '../../profile/index.ts';
+import { seenByWhoServes } from '../access/access.ts';
+
+const UNKNOWN = think(
+  'clients',
+  "Can't determine how long the connected clients would wait after a power cut: no server is active, or the active one is unreachable or runs an older release.",
+  'Run lockstep doctor on the machine of the active server. If its release is older, upgrade it first.',
+);
+
+export async function waitFindings(profile: Profile): Promise<ServerFinding[]> {
+  const found = await seenByWhoServes(profile, (client) =>
+    client.get('/client-waits', {}, { timeoutMs: LIST_MS_MAX }),
+  ).catch((error: unknown) => {
+    if (error instanceof AdminFault) return null;
+    throw error;
+  });
+  const findings = found?.isServing === true ? found.findings : [UNKNOWN];
+  return findings.map((one) => ({ ...one, check: 'clients', on: 'pair' }));
+}

@@ -1,0 +1,179 @@
+/**
+ * Calculates how long connected clients would wait if the active server's machine lost power, which closes no
+ * connections. Source: docs/CLIENTS.md, "Wait after a power cut".
+ */
+import { fine, think, timeText, type Finding } from './finding.ts';
+
+export type WaitingClient = Readonly<{
+  /** As agreed, so `mqtt.keepAliveMax` is applied. 0: none. */
+  keepAliveSeconds: number;
+  /** The address of this server to which the client or its load balancer connected. */
+  localAddress: string;
+  /** The connection started with a PROXY header. */
+  isProxied: boolean;
+  /** The client or its load balancer runs on the active server's machine. */
+  isLocal: boolean;
+}>;
+
+export type WaitingPair = Readonly<{
+  /** Time from the power cut until the standby accepts clients. */
+  takeoverMs: number;
+  hasStandby: boolean;
+  floatingAddresses: readonly string[];
+  /** Null if the standby would reset the connections to these addresses. Otherwise the reason and the remedy. */
+  whyNoReset: string | null;
+  /** Time to reset all of them. */
+  resetMs: number;
+  /** Both servers run on one machine. Its clients then count as if they ran on another one. */
+  isTrial: boolean;
+}>;
+
+export const WAIT_CAUSES = ['ownAddress', 'notReset', 'balancer', 'localBalancer', 'reset', 'local'] as const;
+type Cause = (typeof WAIT_CAUSES)[number];
+
+export type ClientWait = Readonly<{
+  cause: Cause;
+  minMs: number;
+  /** Null: no limit. */
+  maxMs: number | null;
+  /** The keep-alive can make the client wait longer than the takeover, and longer than `SLOW_MS`. */
+  isSlow: boolean;
+}>;
+
+const SLOW_MS = 10_000;
+
+/** The client's own connect timeout and its pause between attempts come on top. The server does not know them. */
+export function clientWait(client: WaitingClient, pair: WaitingPair): ClientWait {
+  const { takeoverMs } = pair;
+  const cause = causeOf(client, pair);
+  if (cause === 'local') return { cause, minMs: 0, maxMs: null, isSlow: false };
+  if (cause === 'reset') return { cause, minMs: takeoverMs, maxMs: takeoverMs + pair.resetMs, isSlow: false };
+  const keepAliveMs = client.keepAliveSeconds * 1_000;
+  // At a floating address, the new server resets the connection when the next ping arrives. Elsewhere, the client
+  // also waits for the answer to that ping: Paho and Mosquitto for another keep-alive, MQTT.js for half of one.
+  const maxMs = keepAliveMs === 0 ? null : Math.max(takeoverMs, keepAliveMs * (cause === 'notReset' ? 1 : 2));
+  const canBeClosedEarly = cause === 'notReset' || cause === 'balancer';
+  const minMs = Math.max(takeoverMs, canBeClosedEarly ? 0 : keepAliveMs);
+  return { cause, minMs, maxMs, isSlow: maxMs === null || maxMs > Math.max(takeoverMs, SLOW_MS) };
+}
+
+function causeOf({ localAddress, isProxied, isLocal }: WaitingClient, pair: WaitingPair): Cause {
+  if (isLocal && !pair.isTrial) return isProxied ? 'localBalancer' : 'local';
+  const isFloating = pair.floatingAddresses.includes(localAddress);
+  if (isFloating && pair.whyNoReset === null) return 'reset';
+  if (isFloating) return 'notReset';
+  return isProxied ? 'balancer' : 'ownAddress';
+}
+
+/** For example `3.6 s`, `60 to 120 s` or `no limit`. */
+export function waitText({ cause, minMs, maxMs }: ClientWait): string {
+  if (cause === 'local') return 'loses power too';
+  if (maxMs === null) return 'no limit';
+  const [min, max] = [timeText(minMs), timeText(maxMs)];
+  return min === max ? max : `${min.replace(/ s$/, '')} to ${max}`;
+}
+
+type Group = { -readonly [K in keyof ClientWait]: ClientWait[K] } & { clients: number; mqtt5: number };
+
+export type WaitSummary = Readonly<{ clients: number; slow: number; findings: readonly Finding[] }>;
+
+const SHORT_KEEP_ALIVE = `a keep-alive of at most ${SLOW_MS / 2_000} s`;
+const WHERE_TO_LOOK =
+  'See docs/DEVICES.md, "Connect your devices". To list the clients, run lockstep clients list --slow-failover';
+
+/** Counts clients in a few groups, whatever their number. */
+export class WaitCounts {
+  readonly #groups: Group[] = [];
+
+  add(wait: ClientWait, isMqtt5: boolean): void {
+    const { cause, minMs, maxMs, isSlow } = wait;
+    // All clients that return soon are one group.
+    const isSame = (one: Group): boolean =>
+      one.isSlow === isSlow && (one.maxMs === null) === (maxMs === null) && (!isSlow || one.cause === cause);
+    let group = this.#groups.find(isSame);
+    if (group === undefined) this.#groups.push((group = { ...wait, clients: 0, mqtt5: 0 }));
+    group.clients += 1;
+    if (isMqtt5) group.mqtt5 += 1;
+    group.minMs = Math.min(group.minMs, minMs);
+    if (group.maxMs !== null && maxMs !== null) group.maxMs = Math.max(group.maxMs, maxMs);
+  }
+
+  /** The slow clients come first, and of those the largest group. */
+  summary(pair: WaitingPair): WaitSummary {
+    const total = (groups: readonly Group[]): number => groups.reduce((sum, { clients }) => sum + clients, 0);
+    const groups = this.#groups.toSorted((a, b) => b.clients - a.clients);
+    const [clients, slow] = [total(groups), groups.filter(({ isSlow }) => isSlow)];
+    const who = (group: Group): string =>
+      `${countText(group.clients)} of ${countText(clients)} ${clients === 1 ? 'client' : 'clients'}`;
+    const problems = slow.map((group, n) => {
+      const remedy = [
+        remedyFor(group, pair),
+        ...limitHint(group),
+        ...(n === slow.length - 1 ? [WHERE_TO_LOOK] : []),
+      ];
+      return think('clients', `${who(group)} ${slowText(group)}`, remedy.join(' '));
+    });
+    const others = groups
+      .filter(({ isSlow }) => !isSlow)
+      .map((group) =>
+        fine(
+          'clients',
+          group.cause === 'local'
+            ? `${who(group)} would lose power with the active server's machine.`
+            : `${who(group)} could reconnect ${waitText(group)} after a power cut.`,
+        ),
+      );
+    const findings = pair.hasStandby ? [...problems, ...others] : [NO_STANDBY, ...problems];
+    return { clients, slow: total(slow), findings: clients === 0 ? [NO_CLIENTS] : findings };
+  }
+}
+
+const NO_CLIENTS = fine('clients', 'No client is connected, so the wait after a power cut is not known.');
+const NO_STANDBY = think(
+  'clients',
+  'No standby is ready, so after a power cut all clients would wait until the active server is back.',
+  'Run lockstep status to see why.',
+);
+
+const countText = (count: number): string => String(count).replaceAll(/\B(?=(\d{3})+$)/g, ',');
+
+function slowText(group: Group): string {
+  const { cause, maxMs } = group;
+  const upTo = `up to ${timeText(maxMs ?? 0)}`;
+  const notice =
+    maxMs === null
+      ? 'would never notice a power cut while idle (no keep-alive)'
+      : `would notice a power cut only after ${cause === 'notReset' || cause === 'balancer' ? upTo : waitText(group)}`;
+  switch (cause) {
+    case 'notReset':
+      return `${notice}, because the standby can't reset connections to the floating address.`;
+    case 'balancer':
+      return `${notice}, unless the load balancer closes its connections to a failed server.`;
+    case 'localBalancer':
+      return `${notice}, because the load balancer would lose power too.`;
+    default:
+      return `${notice}, because the connections go to the active server's own address.`;
+  }
+}
+
+function remedyFor({ cause }: Group, { floatingAddresses, whyNoReset }: WaitingPair): string {
+  const floating =
+    floatingAddresses.length === 0
+      ? 'a floating address (section addresses of the profile)'
+      : `the floating address ${floatingAddresses.join(' or ')}`;
+  switch (cause) {
+    case 'notReset':
+      return whyNoReset ?? '';
+    case 'balancer':
+      return `HAProxy closes them if it is set up as in docs/PROGRAMS.md. Point other load balancers to ${floating}, or give the clients ${SHORT_KEEP_ALIVE}.`;
+    case 'localBalancer':
+      return `Move the load balancer to another machine, or give the clients ${SHORT_KEEP_ALIVE}.`;
+    default:
+      return `Connect the clients to ${floating}, or give them ${SHORT_KEEP_ALIVE}.`;
+  }
+}
+
+const limitHint = ({ cause, mqtt5 }: Group): string[] =>
+  mqtt5 === 0 || cause === 'notReset'
+    ? []
+    : [`For those with MQTT 5 (${countText(mqtt5)}), mqtt.keepAliveMax can limit the keep-alive.`];
