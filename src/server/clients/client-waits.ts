@@ -102,7 +102,9 @@ export class ClientWaits {
     const answer = await this.#parts.questions.ask(SUBJECT, null, ANSWER_MS_MAX);
     if (answer.kind === 'unknown') return `The ${this.#standby} runs an older release. Upgrade it.`;
     if (answer.kind === 'answered')
-      return typeof answer.value === 'string' ? sentence(`on the ${this.#standby}, ${answer.value}`) : null;
+      return typeof answer.value === 'string'
+        ? sentence(`the ${this.#standby} reports: ${answer.value}`)
+        : null;
     this.#kept = null;
     return `The ${this.#standby} did not report whether it can: ${answer.why}. Check its console.`;
   }

@@ -42,6 +42,8 @@ describe.each(KINDS.map((kind) => [kindText(kind), kind] as const))('%s', (_, ki
     const port = await openPort(kind);
     const { client, one } = await port.met();
     expect(one.stream.remote).toBe(kind.isProxied ? PROXIED_REMOTE : client.address);
+    const { localAddress, isProxied, isLocal } = one.stream.route ?? {};
+    expect([localAddress, isProxied, isLocal]).toEqual(['127.0.0.1', kind.isProxied, true]);
   });
 
   test.runIf(existsSync('/proc/net/tcp'))(
