@@ -35,13 +35,14 @@ export function doctorScreen(
     ...thoughts.flatMap((one) => paragraph('THINK', one)),
     ...(isAll ? fine.flatMap((one) => paragraph('OK', one)) : []),
     ...(repairs.length + thoughts.length > 0 || isAll ? [''] : []),
-    // This answers a question, so it is shown even if it is in order.
-    ...(isAll
-      ? []
-      : fine.filter(({ check }) => check === 'timeouts').flatMap(({ text }) => [...wrapped(text), ''])),
+    ...(isAll ? [] : fine.filter(isAlwaysShown).flatMap(({ text }) => [...wrapped(text), ''])),
     ...waitLines(waits),
   ].join('\n');
 }
+
+/** The timeouts and the wait of connected clients answer a question, so they are shown even if they are in order. */
+const isAlwaysShown = ({ check, on }: ServerFinding): boolean =>
+  check === 'timeouts' || (check === 'clients' && on === 'pair');
 
 const countOf = (count: number): string => `${count} ${count === 1 ? 'thing' : 'things'}`;
 
