@@ -7,7 +7,7 @@
 import { spawn } from 'node:child_process';
 import { cp, mkdir, readdir, readFile, watch, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { describe, expect, onTestFinished, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { ServerStatus } from '../../src/admin/index.ts';
 import type { Verdict } from '../../src/core/verdict/index.ts';
 import type { ServerName } from '../../src/core/pair/index.ts';
@@ -79,6 +79,20 @@ describe('lockstep status', () => {
 });
 
 describe('lockstep restart', () => {
+  test("checks the TLS files only of this machine's server, even if the other machine has the same name", async () => {
+    const { pair, active, passive } = await protectedPair();
+    onTestFinished(() => void vi.unstubAllEnvs());
+    const sets = ['listeners.mqtts.enabled=true', 'tls.certificateFile=no.crt', 'tls.keyFile=no.key'];
+    const restartedFrom = async (machine: ServerName): Promise<string> => {
+      vi.stubEnv('LOCKSTEP_SERVER', machine);
+      const flags = sets.flatMap((set) => ['--set', set]);
+      return (await pair.run('restart', passive, flags)).output;
+    };
+    expect(await restartedFrom(passive)).toContain('[LS_TLS_FILE]');
+    // The request reaches the server.
+    expect(await restartedFrom(active)).toContain('started by hand');
+  });
+
   test(
     'of a server that was started by hand is refused, and so is one that clients would wait for',
     { tags: ['long'] },

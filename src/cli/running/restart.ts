@@ -42,7 +42,9 @@ export function addRestart(program: Command): void {
       const cost = before === null ? null : costOfStop(before, other);
       if (cost !== null && !options.anyway)
         throw new CliFault('LS_CLI_RESTART', cliFaults.LS_CLI_RESTART(cost), exitCode('refused'));
-      const isHere = before?.host === hostname();
+      // Two machines can have the same name, and each has only the key of its own server.
+      const { LOCKSTEP_SERVER: here = server } = process.env;
+      const isHere = before?.host === hostname() && here === server;
       if (isHere && !options.anyway) await refuseWrongProfile(before, options);
       const began = performance.now();
       const { pid } = await own.post(
