@@ -61,6 +61,7 @@ test("doctor and the console of the standby show slow clients, and doctor's verd
 
 test.skipIf(older === null)(
   'an active server of release 0.3.0 does not silently ignore the filter',
+  { tags: ['long'] },
   async () => {
     const pair = await freshPair();
     pair.places.primary = { ...pair.places.primary, main: older ?? '' };
@@ -90,6 +91,7 @@ const CLIENTS = `for (const [id, host, port] of process.argv.slice(1).map((word)
 
 test.runIf(process.getuid?.() === 0)(
   'the wait depends on the address that a client used, and on whether the standby can reset connections',
+  { tags: ['long'] },
   async () => {
     const { first, second, client } = await ownNetwork();
     const pair = await freshPair([

@@ -73,3 +73,13 @@ test('every line fits on 80 columns, also with all that is in order, and what is
     doctorVerdict({ ...well, findings: well.findings.filter(({ gravity }) => gravity === 'fine') }),
   ).toBe('READY');
 });
+
+test('a short wait of the connected clients is shown without --all, unlike their network', () => {
+  const findings = [
+    { ...fine('clients', 'The interface has a link.'), on: 'each' },
+    { ...fine('clients', '3 of 3 clients could reconnect.'), on: 'pair' },
+  ] as const;
+  const screen = doctorScreen({ ...examined('vers=4.2'), findings }, false);
+  expect(screen).toContain('\n3 of 3 clients could reconnect.\n');
+  expect(screen).not.toContain('has a link');
+});
