@@ -52,10 +52,11 @@ export function clientWait(client: WaitingClient, pair: WaitingPair): ClientWait
   // At a floating address, the new server resets the connection when the next ping arrives. Elsewhere, the client
   // also waits for the answer to that ping: Paho and Mosquitto for another keep-alive, MQTT.js for half of one.
   const maxMs = keepAliveMs === 0 ? null : Math.max(takeoverMs, keepAliveMs * (cause === 'notReset' ? 1 : 2));
-  const canBeClosedEarly = cause === 'notReset' || cause === 'balancer';
-  const minMs = Math.max(takeoverMs, canBeClosedEarly ? 0 : keepAliveMs);
+  const minMs = Math.max(takeoverMs, canBeClosedEarly(cause) ? 0 : keepAliveMs);
   return { cause, minMs, maxMs, isSlow: maxMs === null || maxMs > Math.max(takeoverMs, SLOW_MS) };
 }
+
+const canBeClosedEarly = (cause: Cause): boolean => cause === 'notReset' || cause === 'balancer';
 
 function causeOf({ localAddress, isProxied, isLocal }: WaitingClient, pair: WaitingPair): Cause {
   if (isLocal && !pair.isTrial) return isProxied ? 'localBalancer' : 'local';
@@ -139,11 +140,12 @@ const countText = (count: number): string => String(count).replaceAll(/\B(?=(\d{
 
 function slowText(group: Group): string {
   const { cause, maxMs } = group;
-  const upTo = `up to ${timeText(maxMs ?? 0)}`;
   const notice =
     maxMs === null
       ? 'would never notice a power cut while idle (no keep-alive)'
-      : `would notice a power cut only after ${cause === 'notReset' || cause === 'balancer' ? upTo : waitText(group)}`;
+      : canBeClosedEarly(cause)
+        ? `would take up to ${timeText(maxMs)} to notice a power cut`
+        : `would notice a power cut only after ${waitText(group)}`;
   switch (cause) {
     case 'notReset':
       return `${notice}, because the standby can't reset connections to the floating address.`;

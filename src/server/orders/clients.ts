@@ -121,9 +121,13 @@ export const clientsPage = order({
     const waitOfEach = await server.clientWaits.ofEach();
     const waitOf = ({ clientId }: Session): ClientWait | null =>
       waitOfEach(connections.connectionOf(clientId));
+    const proviso = server.pair.peerState === 'PASSIVE' ? '' : ' (no standby is ready now)';
     const row = (session: Session): Row => {
       const wait = waitOf(session);
-      return { ...rowOf(server, session), ...(wait && { powerCut: { ...wait, text: waitText(wait) } }) };
+      return {
+        ...rowOf(server, session),
+        ...(wait && { powerCut: { ...wait, text: waitText(wait) + proviso } }),
+      };
     };
     const clientId = query.get('clientId');
     if (clientId !== null) {

@@ -63,6 +63,14 @@ test('the summary has one sentence for each group, the slow ones first and with 
   expect(findings[1]?.remedy).toMatch(/5 s\. See docs\/DEVICES\.md.*--slow-failover/);
 });
 
+test('connections that may be closed early have only an upper limit', () => {
+  const { findings } = summaryOf({ ...PAIR, ...NO_RESET }, [2, FLOATING], [1, { isProxied: true }]);
+  expect(findings.map(({ text }) => text.split(',')[0])).toEqual([
+    '2 of 3 clients would take up to 60 s to notice a power cut',
+    '1 of 3 clients would take up to 120 s to notice a power cut',
+  ]);
+});
+
 test('without a standby, no client is promised a short wait', () => {
   const { findings } = summaryOf({ ...PAIR, hasStandby: false }, [1, { keepAliveSeconds: 2 }]);
   expect(findings).toMatchObject([{ gravity: 'think', text: expect.stringMatching(/^No standby is ready/) }]);

@@ -74,7 +74,8 @@ test('the list shows the wait that follows from the agreed keep-alive, and finds
   server.client().send('10 0e 00044d515454 05 02 0000 00 0001 35');
   proposals.commit();
   const clientWaits = new ClientWaits({ ...(active(0).parts as unknown as ClientWaitsParts), connections }); // As above.
-  const ordered = new Ordered({ broker, connections, clock, clientWaits });
+  const pair = { state: 'ACTIVE', peerState: 'PASSIVE' };
+  const ordered = new Ordered({ broker, connections, clock, clientWaits, pair });
   const listed = async (query: Record<string, string>): Promise<unknown> =>
     (await ordered.gives('GET /clients', query)).clients.map(({ clientId, powerCut }) => [
       clientId,
@@ -98,4 +99,6 @@ test('the list shows the wait that follows from the agreed keep-alive, and finds
     clients: 4,
     slow: 2,
   });
+  pair.peerState = 'DEAD';
+  expect(await listed({ clientId: 'late' })).toEqual([['late', '60 to 120 s (no standby is ready now)']]);
 });
