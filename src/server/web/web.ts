@@ -139,7 +139,7 @@ export class Front {
       'referrer-policy': 'no-referrer',
       ...(isPacked ? { 'content-encoding': 'gzip' } : {}),
     });
-    response.end(isPacked ? gzipSync(text, { level: 1 }) : text);
+    response.end(isPacked ? gzipSync(text) : text);
     return true;
   }
 

@@ -37,7 +37,7 @@ export function Now(): JSX.Element {
       <PairVerdict sight={found} />
       <Servers sight={found} />
       <Traffic />
-      <ClientWaits isBrief />
+      {(found[activeIn(found)]?.clients ?? 0) === 0 ? null : <ClientWaits isBrief />}
       <NamedQueues sight={found} />
       <Forwards sight={found} />
       <Two>
