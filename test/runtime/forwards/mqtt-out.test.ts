@@ -106,18 +106,32 @@ test.each([false, true])(
   },
 );
 
-test('fifty cuts, a third of them with a takeover: each message with QoS 2 arrives once and in order', async () => {
-  const { clock, far, pair } = await forwarding({ mqtt: { qos: '2' } });
-  for (let round = 0; round < 50; round += 1) {
-    publishAll(pair, numbered(40, round * 40));
-    await clock.run(7 + (round % 11) * 3);
-    far.hangUp();
-    if (round % 3 === 0) await pair.failOver(round % 2 === 0);
-    await clock.run(400);
-  }
-  await clock.run(MINUTE_MS);
-  expect(far.heard).toEqual(numbered(2_000));
+test('with MQTT 3.1.1, a message whose answers are lost does not make a broker with a limit drop later ones', async () => {
+  const { clock, far, pair } = await forwarding({ mqtt: { qos: '2', version: '3.1.1' } });
+  far.receivedMax = 1;
+  let answersToLose = 5;
+  far.losesAnswer = () => (answersToLose -= 1) >= 0;
+  publishAll(pair, numbered(5));
+  await clock.run(2 * MINUTE_MS);
+  expect([...new Set(far.heard)].sort()).toEqual(numbered(5));
+  expect(pair.waiting()).toBe(0);
 });
+
+test.each(['5', '3.1.1'] as const)(
+  'fifty cuts, a third of them with a takeover: each message with QoS 2 arrives once and in order (MQTT %s)',
+  async (version) => {
+    const { clock, far, pair } = await forwarding({ mqtt: { qos: '2', version } });
+    for (let round = 0; round < 50; round += 1) {
+      publishAll(pair, numbered(40, round * 40));
+      await clock.run(7 + (round % 11) * 3);
+      far.hangUp();
+      if (round % 3 === 0) await pair.failOver(round % 2 === 0);
+      await clock.run(400);
+    }
+    await clock.run(MINUTE_MS);
+    expect(far.heard).toEqual(numbered(2_000));
+  },
+);
 
 test('fifty cuts: a message with QoS 1 is repeated only if its answer was lost', async () => {
   const { clock, far, pair } = await forwarding();
