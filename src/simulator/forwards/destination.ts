@@ -27,7 +27,7 @@ export const isRefusal = (what: Response | Outage): what is Refusal =>
 export class Destination {
   /** How often it has stored each message, by ID. */
   readonly stored = new Map<string, number>();
-  /** With MQTT 3.1.1, a message that was stored, and then passed over because its answer was lost, arrives again. */
+  /** A message with QoS 2 that was stored, and then passed over because its answers were lost, may arrive again. */
   readonly mayRepeat = new Set<string>();
   outage: Outage | null = null;
   /** A topic whose messages it can't take at the moment. */

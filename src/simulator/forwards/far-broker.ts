@@ -23,6 +23,7 @@ class Session {
   /** Messages with QoS 2 from the client, by packet identifier. */
   readonly received = new Map<number, Publish>();
   readonly filters: string[] = [];
+  wasOverQuota = false;
   readonly sent = new Map<number, Sent>();
   #lastId = 0;
 
@@ -82,7 +83,10 @@ export class FarBroker {
   receivedMax = Infinity;
   /** Called for each message that is published here. */
   stored: (message: Publish) => void = () => undefined;
-  /** Called for a message with QoS 2 that is released without having been published on that connection. */
+  /**
+   * Called for a message with QoS 2 that is released without having been published on that connection. With MQTT 5,
+   * only after the broker has said that its quota is exceeded.
+   */
   releasedLater: (message: Publish) => void = () => undefined;
 
   constructor(clock: Clock) {
@@ -321,6 +325,7 @@ class Line {
     const isTooMany = qos === 2 && !received.has(packetId) && received.size >= this.#far.receivedMax;
     const ifTooMany = this.connect.level === 5 ? REASON.quotaExceeded : REASON.success;
     const verdict = isTooMany ? ifTooMany : this.#far.judge(packet);
+    if (verdict === REASON.quotaExceeded) this.#session.wasOverQuota = true;
     if (verdict === 'disconnect')
       this.write(this.#writer.disconnect(REASON.notAuthorized) ?? Buffer.alloc(0));
     if (verdict === 'disconnect') return this.stream.end();
@@ -340,7 +345,8 @@ class Line {
 
   #release(packetId: number): void {
     const message = this.#session.received.get(packetId);
-    if (!this.#open.delete(packetId) && message !== undefined) this.#far.releasedLater(message);
+    const isExcused = this.connect.level < 5 || this.#session.wasOverQuota;
+    if (!this.#open.delete(packetId) && message !== undefined && isExcused) this.#far.releasedLater(message);
     this.#session.received.delete(packetId);
   }
 

@@ -53,8 +53,7 @@ export class MqttEndpoint implements Endpoint {
     broker.receivedMax = terms.receiveMax;
     broker.judge = ({ topic, payload }) => verdicts[destination.respond(arrivalOf(topic, payload))];
     broker.stored = ({ topic, payload }) => destination.store(arrivalOf(topic, payload));
-    if (terms.level < 5)
-      broker.releasedLater = ({ topic, payload }) => destination.mayRepeat.add(arrivalOf(topic, payload).id);
+    broker.releasedLater = ({ topic, payload }) => destination.mayRepeat.add(arrivalOf(topic, payload).id);
     broker.losesAnswer = () => destination.losesAnswer();
     this.changed();
   }

@@ -106,16 +106,19 @@ test.each([false, true])(
   },
 );
 
-test('with MQTT 3.1.1, a message whose answers are lost does not make a broker with a limit drop later ones', async () => {
-  const { clock, far, pair } = await forwarding({ mqtt: { qos: '2', version: '3.1.1' } });
-  far.receivedMax = 1;
-  let answersToLose = 5;
-  far.losesAnswer = () => (answersToLose -= 1) >= 0;
-  publishAll(pair, numbered(5));
-  await clock.run(2 * MINUTE_MS);
-  expect([...new Set(far.heard)].sort()).toEqual(numbered(5));
-  expect(pair.waiting()).toBe(0);
-});
+test.each(['5', '3.1.1'] as const)(
+  'a message whose answers are lost does not use up the limit of the other broker (MQTT %s)',
+  async (version) => {
+    const { clock, far, pair } = await forwarding({ mqtt: { qos: '2', version } });
+    far.receivedMax = 1;
+    let answersToLose = 5;
+    far.losesAnswer = () => (answersToLose -= 1) >= 0;
+    publishAll(pair, numbered(5));
+    await clock.run(2 * MINUTE_MS);
+    expect([...new Set(far.heard)].sort()).toEqual(numbered(5));
+    expect(pair.waiting()).toBe(0);
+  },
+);
 
 test.each(['5', '3.1.1'] as const)(
   'fifty cuts, a third of them with a takeover: each message with QoS 2 arrives once and in order (MQTT %s)',

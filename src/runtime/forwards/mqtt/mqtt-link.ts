@@ -269,7 +269,7 @@ class MqttLink implements Link {
           dialect.inFlightMax,
           this.#unannouncedMax,
         ),
-        unreleased: this.#unannouncedMax === Infinity ? null : this.#unreleased,
+        unreleased: forward.mqtt.qos === '2' ? this.#unreleased : null,
         rateMax: rates.length === 0 ? 0 : Math.min(...rates),
         dialect,
         write: (bytes) => this.#connection.write(bytes),

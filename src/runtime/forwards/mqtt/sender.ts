@@ -36,7 +36,7 @@ export type SenderParts = Readonly<{
   publications: Publications;
   writer: PacketWriter;
   inFlightMax: number;
-  /** Null if the broker can report that it has too many messages, or if they are sent with QoS 1. */
+  /** Null if messages are sent with QoS 1. */
   unreleased: Unreleased | null;
   /** Messages per second; 0: no limit. */
   rateMax: number;
@@ -204,7 +204,9 @@ export class Sender {
       this.#parts.unreleased?.completed(packetId);
       return this.#forget(packetId);
     }
-    const trouble = whyNotConfirmed(this.#parts.where, ack);
+    const { where, unreleased } = this.#parts;
+    const trouble = whyNotConfirmed(where, ack);
+    if (unreleased !== null) unreleased.isOverQuota = ack.reason === REASON.quotaExceeded;
     if (trouble === null) this.#taken(type, packetId);
     else this.#refused(type, packetId, trouble);
   }
@@ -283,6 +285,7 @@ export class Sender {
     if (queued === undefined || queued === null) return;
     if (type === 'puback') this.#window.settle(packetId);
     else this.#window.refuse(packetId);
+    this.#parts.unreleased?.completed(packetId);
     this.#forget(packetId);
     if (this.#parts.link.retries.failed(queued, trouble)) this.#setAside([queued.number], trouble.why);
     else if (trouble.kind === 'unclear') this.#unclear.push(queued.number);
@@ -323,12 +326,12 @@ export class Sender {
 
   /**
    * Releases messages that were dropped or are passed over, before the message `next` is sent. If the broker had one
-   * of them, it may get it twice. Returns true if there were any.
+   * of them, it may get it twice, so with MQTT 5 this waits until the broker refuses messages. Returns true if there were any.
    */
   #releasePassed(next: number): boolean {
-    const { unreleased, inFlightMax } = this.#parts;
-    const passed = unreleased?.except(next, inFlightMax).filter((id) => this.#sent.get(id) === undefined);
-    if (passed === undefined) return false;
+    const { unreleased, inFlightMax, writer } = this.#parts;
+    if (unreleased === null || (writer.level === 5 && !unreleased.isOverQuota)) return false;
+    const passed = unreleased.except(next, inFlightMax).filter((id) => this.#sent.get(id) === undefined);
     this.#releaseAll(passed);
     return passed.length > 0;
   }

@@ -1,6 +1,6 @@
 /**
  * The packet identifiers that the other broker may still hold for messages with QoS 2, also from earlier connections.
- * They count towards its limit, and with MQTT 3.1.1, a broker confirms and then drops messages above that limit.
+ * They count towards its limit. Above that limit, a broker refuses messages, or with MQTT 3.1.1 confirms and drops them.
  */
 import type { Session } from '../../../core/broker/index.ts';
 import { packetIdOf } from '../../../core/mqtt/index.ts';
@@ -10,6 +10,8 @@ type Reader = Pick<Session, 'queue' | 'handshakes' | 'unsentFrom'>;
 export class Unreleased {
   readonly #queue: Reader['queue'];
   readonly #packetIds = new Set<number>();
+  /** True if the broker's last answer was that its quota is exceeded. */
+  isOverQuota = false;
 
   /** Starts with all messages that an earlier active server may have sent. */
   constructor({ queue, handshakes, unsentFrom }: Reader) {
