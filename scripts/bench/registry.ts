@@ -13,6 +13,7 @@ import { journal } from './benches/journal.ts';
 import { latency } from './benches/latency.ts';
 import { limits } from './benches/limits.ts';
 import { matching } from './benches/matching.ts';
+import { powerCut } from './benches/power-cut.ts';
 import { profile } from './benches/profile.ts';
 import { program } from './benches/program.ts';
 import { questions } from './benches/questions.ts';
@@ -30,6 +31,7 @@ export const BENCHES: readonly Bench[] = [
   gap,
   steps,
   takeover,
+  powerCut,
   sync,
   folder,
   program,

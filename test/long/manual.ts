@@ -1,7 +1,7 @@
 /** Reads the numbered steps of a page of the manual, so that tests type what users type. */
+import assert from 'node:assert';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect } from 'vitest';
 import { projectDirectory } from '../../src/profile/index.ts';
 
 export class ManualPage {
@@ -25,14 +25,14 @@ export class ManualPage {
   block(heading: string, words: string): string[] {
     const blocks = this.#section(heading).match(/(^ {4}.+\n)+/gm) ?? [];
     const lines = blocks.find((block) => block.includes(words))?.match(/(?<=^ {4}).+/gm) ?? [];
-    expect(lines, `${heading}, ${words}`).not.toEqual([]);
+    assert(lines.length > 0, `no code with "${words}" below "${heading}"`);
     return lines;
   }
 
   /** Returns the lines of code in a step: commands, their output, or lines for a file. */
   code(heading: string, number: number): string[] {
     const lines = this.step(heading, number).match(/(?<=^ {7}).+/gm) ?? [];
-    expect(lines, `${heading}, step ${number}`).not.toEqual([]);
+    assert(lines.length > 0, `no code in step ${number} of "${heading}"`);
     return lines;
   }
 

@@ -7,6 +7,9 @@ import { once } from 'node:events';
 import { createInterface, type Interface } from 'node:readline';
 import { onTestFinished } from 'vitest';
 
+/** Registers a function that cleans up at the end of a test or benchmark. */
+export type Later = (end: () => Promise<void> | void) => unknown;
+
 export class Program {
   readonly lines: string[] = [];
   /** Its output on standard error. */
@@ -16,12 +19,17 @@ export class Program {
   readonly #process: ChildProcessWithoutNullStreams;
   readonly #printed: Interface;
 
-  constructor([program = '', ...words]: readonly string[], environment: NodeJS.ProcessEnv = {}) {
+  /** `later`: for callers that are not tests. */
+  constructor(
+    [program = '', ...words]: readonly string[],
+    environment: NodeJS.ProcessEnv = {},
+    later: Later = onTestFinished,
+  ) {
     // With line buffering, because most programs write to a pipe only when their buffer is full.
     this.#process = spawn('stdbuf', ['-oL', program, ...words], {
       env: { ...process.env, ...environment },
     });
-    onTestFinished(() => void this.#process.kill('SIGKILL'));
+    later(() => void this.#process.kill('SIGKILL'));
     this.ended = once(this.#process, 'close').then(([code]) => code as number | null);
     // A program that has ended reads nothing more. Its exit code is what counts.
     this.#process.stdin.on('error', () => undefined);
