@@ -10,7 +10,7 @@ export class ManualPage {
   /** The addresses in the examples become those of `TwoMachines`. */
   constructor(name: string) {
     this.#text = readFileSync(join(projectDirectory, 'docs', name), 'utf8').replace(
-      /\b10\.0\.0\.(\d+)/g,
+      /\b(?:10\.0\.0|192\.168\.1)\.(\d+)/g,
       (_, last: string) => `10.77.0.${{ 1: 2, 2: 3 }[last] ?? last}`,
     );
   }
@@ -23,10 +23,15 @@ export class ManualPage {
 
   /** Returns the block of code that contains these words, below a heading that has no numbered steps. */
   block(heading: string, words: string): string[] {
-    const blocks = this.#section(heading).match(/(^ {4}.+\n)+/gm) ?? [];
-    const lines = blocks.find((block) => block.includes(words))?.match(/(?<=^ {4}).+/gm) ?? [];
+    const lines = this.blocks(heading).find((block) => block.includes(words))?.split('\n') ?? [];
     assert(lines.length > 0, `no code with "${words}" below "${heading}"`);
     return lines;
+  }
+
+  /** Returns the blocks of code below a heading, or those of the whole page. */
+  blocks(heading?: string): string[] {
+    const text = heading === undefined ? this.#text : this.#section(heading);
+    return (text.match(/(^ {4}.+\n)+/gm) ?? []).map((block) => block.replace(/^ {4}/gm, '').replace(/\n$/, ''));
   }
 
   /** Returns the lines of code in a step: commands, their output, or lines for a file. */

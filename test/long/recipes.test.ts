@@ -4,7 +4,6 @@
  * @module-tag long
  */
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdtempSync, renameSync } from 'node:fs';
 import { readFile, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
@@ -14,20 +13,15 @@ import type { DebianMachine } from '../system/debian.ts';
 import { Program } from '../system/program.ts';
 import { mayBoot } from '../system/two-machines.ts';
 import { attachFencedDisk } from './fenced-disk.ts';
+import { installedByNpm } from './npm-program.ts';
 import { PASSWORD, put, Recipe, SERVICES } from './recipe.ts';
 
 const SITE = '10.77.0.10';
 const SLOWLY = { interval: 1_000, timeout: 120_000 };
 
-/** Runs `npm install -g` here, once for each checkout, and copies the result to where Debian's npm puts it. */
+/** Copies the result of `npm install -g` to where Debian's npm puts it. */
 function installFromNpm(machine: DebianMachine, command: string): void {
-  const [, ...words] = command.split(' ');
-  const prefix = join(projectDirectory, 'node_modules/.cache/lockstep', words.at(-1) ?? '');
-  if (!existsSync(prefix)) {
-    const making = mkdtempSync(`${prefix}-`);
-    execFileSync('npm', [...words, '--prefix', making]);
-    renameSync(making, prefix);
-  }
+  const prefix = installedByNpm(command);
   execFileSync('cp', ['-a', join(prefix, 'bin'), join(prefix, 'lib'), join(machine.root, 'usr/local')]);
 }
 
@@ -293,7 +287,7 @@ describe.runIf(mayBoot)('by the manual alone', () => {
     await sendsMore();
 
     const acknowledged = telegraf.lines.map((number) => `telegraf/press-3 ${number}`);
-    const queued = await recipe.client(`${recipe.code(4).join('')} -W 10 || [ $? = 27 ]`);
+    const queued = await recipe.client(`${recipe.code(4).join('')} || [ $? = 27 ]`);
     expect(queued.split('\n')).toEqual(expect.arrayContaining(acknowledged));
   });
 });

@@ -9,15 +9,19 @@ import { pythonWithPaho } from './tools.ts';
 export type Addresses = 'floating address' | 'two addresses';
 
 export const BOTH_ROLES: readonly Role[] = ['subscriber', 'publisher'];
-export const PAGE = new ManualPage('DEVICES.md');
+const PAGE = new ManualPage('DEVICES.md');
+/** The blocks of the page that have been read. */
+export const usedBlocks = new Set<string>();
 
 /** Returns the block of code that contains these words, with this client ID and its topics. */
-export const snippet = (heading: string, words: string, id: string): string =>
-  PAGE.block(heading, words)
-    .join('\n')
+export function snippet(heading: string, words: string, id: string): string {
+  const block = PAGE.block(heading, words).join('\n');
+  usedBlocks.add(block);
+  return block
     .replace(/pump-7|(?<=-i |connection )plant/g, id)
     .replaceAll('plant/pump', `up/${id}`)
     .replace('plant/#', 'down/#');
+}
 
 /** Replaces the line that starts with the same word as `lines`. */
 export function withLine(text: string, lines: string): string {

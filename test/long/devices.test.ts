@@ -1,0 +1,95 @@
+/**
+ * Runs each client snippet of the manual through a power cut of the active server's machine, with the timing of a new
+ * profile. Source: docs/DEVICES.md.
+ *
+ * @module-tag long
+ */
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { describe, expect, test } from 'vitest';
+import { newAuthority, serverCertificate } from '../../src/io/certificates/index.ts';
+import { paced } from '../pace.ts';
+import { scratch } from '../scratch.ts';
+import { ConnectedClients, type Device } from '../system/client-waits.ts';
+import { BOTH_ROLES, mosquitto, mqttJs, paho, usedBlocks } from '../system/devices.ts';
+import { lastingSubscribers } from '../system/manual-clients.ts';
+import { FLOATING, PowerCutSite } from '../system/power-cut.ts';
+import { freshPair } from '../system/traffic.ts';
+import { ManualPage } from './manual.ts';
+import { balanced, bridge, browser, collectd, nodeRed, oneMessage, ownCommands, pahoC } from './more-devices.ts';
+import { shippedTimes } from './shipped.ts';
+
+const PASSWORD = 'a-password-of-the-tests';
+const authority = newAuthority('tests');
+const { certificate, key } = serverCertificate(authority, 'both', [FLOATING.four]);
+
+/**
+ * How much longer than a new connection a client may wait. The limits separate the manual's settings from the clients'
+ * defaults, with which they would wait for most of a minute.
+ */
+const AFTER_RESET_MS = 3_000 + paced(500);
+const AFTER_KEEP_ALIVE_MS = 20_000 + paced(500);
+
+const ELSEWHERE = lastingSubscribers().map(
+  ({ page, line }): Device => ({
+    name: `${page}: ${line}`,
+    roles: ['subscriber'],
+    files: () => ({
+      ...{ 'ca.crt': authority.certificate, 'pump-7.crt': certificate, 'pump-7.key': key },
+      'run.sh': `PASSWORD=${PASSWORD}\n${line.replace(/-t '[^']+'/, "-t 'down/#'")}`,
+    }),
+  }),
+);
+const WITH_BOTH = [mqttJs, paho, pahoC, mosquitto, oneMessage, bridge, nodeRed];
+const GROUPS = [
+  {
+    name: 'a floating address',
+    devices: [...WITH_BOTH.map((device) => device('floating address')), browser, collectd, ...ELSEWHERE],
+    msMax: AFTER_RESET_MS,
+  },
+  {
+    name: 'two addresses',
+    devices: [
+      ...WITH_BOTH.map((device) => device('two addresses')),
+      ...[ownCommands, balanced('HAProxy'), balanced('nginx')],
+    ],
+    msMax: AFTER_KEEP_ALIVE_MS,
+  },
+];
+
+/** With TLS on the manual's ports, and the manual's user. */
+async function startedSite(): Promise<PowerCutSite> {
+  const directory = await scratch('devices');
+  await writeFile(join(directory, 'crt'), certificate);
+  await writeFile(join(directory, 'key'), key, { mode: 0o600 });
+  const pair = await freshPair([
+    ...shippedTimes,
+    ...[`tls.certificateFile=${directory}/crt`, `tls.keyFile=${directory}/key`],
+    ...['mqtts', 'wss'].flatMap((name) => [`listeners.${name}.enabled=true`, `listeners.${name}.host=::`]),
+    ...['listeners.mqtts.port=8883', 'peer.clientMqttsPort=8883'],
+    ...['listeners.wss.port=8084', 'peer.clientWssPort=8084'],
+  ]);
+  const site = await PowerCutSite.start(pair, 'witness');
+  const words = pair.arguments('user add', 'primary', ['ann', '--password-stdin']);
+  const add = site.run(site.machines.primary, [process.execPath, ...words], pair.environment);
+  add.tell(PASSWORD);
+  add.hush();
+  expect(await add.ended, add.complaints).toBe(0);
+  return site;
+}
+
+describe.runIf(process.getuid?.() === 0)('after a power cut', () => {
+  test.for(GROUPS)('clients with $name are back in seconds', async ({ devices, msMax }) => {
+    const connected = new ConnectedClients(await startedSite(), devices);
+    const { newConnection, clients } = await connected.throughPowerCut();
+    const all = [{ name: 'new connection', role: 'probe', ms: newConnection }, ...clients];
+    console.log(all.map(({ name, role, ms }) => `${(ms / 1_000).toFixed(1)} s  ${name} (${role})`).join('\n'));
+    expect(clients.filter(({ ms }) => ms - newConnection > msMax)).toEqual([]);
+  });
+});
+
+test('each snippet of the page is part of a client above', () => {
+  for (const { files } of GROUPS.flatMap(({ devices }) => devices))
+    for (const role of BOTH_ROLES) files(role, 'device0');
+  expect(new ManualPage('DEVICES.md').blocks().filter((block) => !usedBlocks.has(block))).toEqual([]);
+});
