@@ -16,7 +16,16 @@ import { lastingSubscribers } from '../system/manual-clients.ts';
 import { FLOATING, PowerCutSite } from '../system/power-cut.ts';
 import { freshPair } from '../system/traffic.ts';
 import { ManualPage } from './manual.ts';
-import { balanced, bridge, browser, collectd, nodeRed, oneMessage, ownCommands, pahoC } from './more-devices.ts';
+import {
+  balanced,
+  bridge,
+  browser,
+  collectd,
+  nodeRed,
+  oneMessage,
+  ownCommands,
+  pahoC,
+} from './more-devices.ts';
 import { shippedTimes } from './shipped.ts';
 
 const PASSWORD = 'a-password-of-the-tests';
@@ -30,21 +39,24 @@ const { certificate, key } = serverCertificate(authority, 'both', [FLOATING.four
 const AFTER_RESET_MS = 3_000 + paced(500);
 const AFTER_KEEP_ALIVE_MS = 20_000 + paced(500);
 
-const ELSEWHERE = lastingSubscribers().map(
-  ({ page, line }): Device => ({
-    name: `${page}: ${line}`,
-    roles: ['subscriber'],
-    files: () => ({
-      ...{ 'ca.crt': authority.certificate, 'pump-7.crt': certificate, 'pump-7.key': key },
-      'run.sh': `PASSWORD=${PASSWORD}\n${line.replace(/-t '[^']+'/, "-t 'down/#'")}`,
-    }),
+const ELSEWHERE = lastingSubscribers().map(({ page, line }): Device => ({
+  name: `${page}: ${line}`,
+  roles: ['subscriber'],
+  files: () => ({
+    ...{ 'ca.crt': authority.certificate, 'pump-7.crt': certificate, 'pump-7.key': key },
+    'run.sh': `PASSWORD=${PASSWORD}\n${line.replace(/-t '[^']+'/, "-t 'down/#'")}`,
   }),
-);
-const WITH_BOTH = [mqttJs, paho, pahoC, mosquitto, oneMessage, bridge, nodeRed];
+}));
+const WITH_BOTH = [mqttJs, paho, pahoC, oneMessage, bridge, nodeRed];
 const GROUPS = [
   {
     name: 'a floating address',
-    devices: [...WITH_BOTH.map((device) => device('floating address')), browser, collectd, ...ELSEWHERE],
+    devices: [
+      ...[...WITH_BOTH, mosquitto].map((device) => device('floating address')),
+      browser,
+      collectd,
+      ...ELSEWHERE,
+    ],
     msMax: AFTER_RESET_MS,
   },
   {
@@ -53,6 +65,12 @@ const GROUPS = [
       ...WITH_BOTH.map((device) => device('two addresses')),
       ...[ownCommands, balanced('HAProxy'), balanced('nginx')],
     ],
+    msMax: AFTER_KEEP_ALIVE_MS,
+  },
+  // Alone, because its setting of the kernel would hide a missing connect timeout in other clients.
+  {
+    name: 'two addresses and no connect timeout',
+    devices: [mosquitto('two addresses')],
     msMax: AFTER_KEEP_ALIVE_MS,
   },
 ];
@@ -83,7 +101,9 @@ describe.runIf(process.getuid?.() === 0)('after a power cut', () => {
     const connected = new ConnectedClients(await startedSite(), devices);
     const { newConnection, clients } = await connected.throughPowerCut();
     const all = [{ name: 'new connection', role: 'probe', ms: newConnection }, ...clients];
-    console.log(all.map(({ name, role, ms }) => `${(ms / 1_000).toFixed(1)} s  ${name} (${role})`).join('\n'));
+    console.log(
+      all.map(({ name, role, ms }) => `${(ms / 1_000).toFixed(1)} s  ${name} (${role})`).join('\n'),
+    );
     expect(clients.filter(({ ms }) => ms - newConnection > msMax)).toEqual([]);
   });
 });

@@ -23,7 +23,10 @@ export class ManualPage {
 
   /** Returns the block of code that contains these words, below a heading that has no numbered steps. */
   block(heading: string, words: string): string[] {
-    const lines = this.blocks(heading).find((block) => block.includes(words))?.split('\n') ?? [];
+    const lines =
+      this.blocks(heading)
+        .find((block) => block.includes(words))
+        ?.split('\n') ?? [];
     assert(lines.length > 0, `no code with "${words}" below "${heading}"`);
     return lines;
   }
@@ -31,7 +34,9 @@ export class ManualPage {
   /** Returns the blocks of code below a heading, or those of the whole page. */
   blocks(heading?: string): string[] {
     const text = heading === undefined ? this.#text : this.#section(heading);
-    return (text.match(/(^ {4}.+\n)+/gm) ?? []).map((block) => block.replace(/^ {4}/gm, '').replace(/\n$/, ''));
+    return (text.match(/(^ {4}.+\n)+/gm) ?? []).map((block) =>
+      block.replace(/^ {4}/gm, '').replace(/\n$/, ''),
+    );
   }
 
   /** Returns the lines of code in a step: commands, their output, or lines for a file. */

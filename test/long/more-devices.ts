@@ -20,7 +20,9 @@ export const oneMessage = (addresses: Addresses): Device => ({
   roles: ['publisher'],
   files(_, id) {
     const start = `until timeout 2 mosquitto_pub -h 10.77.0.${addresses === 'two addresses' ? 2 : 10} `;
-    return { 'run.sh': `while sleep 0.5; do\n${snippet('mosquitto_sub and mosquitto_pub', start, id)}\ndone` };
+    return {
+      'run.sh': `while sleep 0.5; do\n${snippet('mosquitto_sub and mosquitto_pub', start, id)}\ndone`,
+    };
   },
 });
 

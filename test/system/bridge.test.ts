@@ -17,7 +17,7 @@ import { protectedPair } from './traffic.ts';
 
 const isInstalled = spawnSync('mosquitto', ['-h']).error === undefined;
 
-/** As in docs/MQTT.md. */
+/** As in docs/DEVICES.md. */
 async function bridgedBroker(pair: PairUnderTest): Promise<number> {
   const port = await freePort();
   const directory = mkdtempSync(join(tmpdir(), 'lockstep-bridge-'));
@@ -30,7 +30,8 @@ async function bridgedBroker(pair: PairUnderTest): Promise<number> {
     `addresses ${addresses.join(' ')}`,
     'topic # both 1',
     'cleansession false',
-    'round_robin false',
+    'round_robin true',
+    'keepalive_interval 5',
     'restart_timeout 1 2',
   ];
   writeFileSync(file, `${lines.join('\n')}\n`);

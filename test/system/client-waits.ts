@@ -112,7 +112,8 @@ export class ConnectedClients {
   #failure(missing: readonly Client[]): Error {
     const names = missing.map(({ name, role }) => `${name} (${role})`).join('; ');
     const output = missing.map(
-      ({ name, program }) => `--- ${name}\n${program.lines.slice(-10).join('\n')}\n${program.complaints.slice(-1_000)}`,
+      ({ name, program }) =>
+        `--- ${name}\n${program.lines.slice(-10).join('\n')}\n${program.complaints.slice(-1_000)}`,
     );
     const all = [...output, this.#probe.complaints, this.#site.pair.transcript()];
     return new Error(`no message within ${WAIT_MS_MAX} ms: ${names}\n${all.join('\n')}`);
@@ -133,7 +134,8 @@ export class ConnectedClients {
     const alone = ['unshare', '--pid', '--mount-proc', '--kill-child', `--wd=${directory}`];
     const script = ['sh', '-c', 'mount --bind hosts /etc/hosts && . ./run.sh'];
     const program = this.#site.run(this.#site.machines.clients, [...alone, ...script], ENVIRONMENT);
-    if (role === 'subscriber') program.each((line) => this.#see(`${/round-\d+/.exec(line)?.[0] ?? ''} ${id}`));
+    if (role === 'subscriber')
+      program.each((line) => this.#see(`${/round-\d+/.exec(line)?.[0] ?? ''} ${id}`));
     this.#clients.push({ name, role, id, program });
   }
 }
@@ -141,5 +143,7 @@ export class ConnectedClients {
 /** Scripts find the project's packages, and start Node as `$NODE`. */
 const ENVIRONMENT = {
   NODE: process.execPath,
-  NODE_PATH: createRequire(import.meta.url).resolve('mqtt/package.json').replace(/\/mqtt\/package.json$/, ''),
+  NODE_PATH: createRequire(import.meta.url)
+    .resolve('mqtt/package.json')
+    .replace(/\/mqtt\/package.json$/, ''),
 };

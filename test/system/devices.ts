@@ -47,7 +47,12 @@ export const mqttJs = (addresses: Addresses, change = (text: string): string => 
         ? `client.subscribe('down/#', { qos: 1 }).on('message', (_, payload) => console.log(String(payload)));`
         : `require('node:readline').createInterface({ input: process.stdin })
              .on('line', (line) => client.publish('up/${id}', line, { qos: 1 }));`;
-    const lines = [`const mqtt = require('mqtt');`, change(connect), `client.on('error', console.error);`, work];
+    const lines = [
+      `const mqtt = require('mqtt');`,
+      change(connect),
+      `client.on('error', console.error);`,
+      work,
+    ];
     return { 'client.cjs': lines.join('\n'), 'run.sh': '"$NODE" client.cjs' };
   },
 });
@@ -78,8 +83,10 @@ export const mosquitto = (addresses: Addresses): Device => ({
   name: `mosquitto_sub and mosquitto_pub, ${addresses}`,
   roles: BOTH_ROLES,
   files(role, id) {
-    const lines = snippet('mosquitto_sub and mosquitto_pub', 'readings', id).split('\n');
+    const heading = 'mosquitto_sub and mosquitto_pub';
+    const lines = snippet(heading, 'readings', id).split('\n');
     const line = lines[role === 'subscriber' ? 0 : 1] ?? '';
-    return { 'run.sh': hostFor(addresses, line.replace('< readings', '')) };
+    const before = addresses === 'two addresses' ? snippet(heading, 'sysctl', id) : '';
+    return { 'run.sh': `${before}\n${hostFor(addresses, line.replace('< readings', ''))}` };
   },
 });

@@ -38,15 +38,21 @@ for (const { count, tags } of forms(100, 10_000))
       const pair = await freshPair(['mqtt.connectionsMax=20000', 'mqtt.connectionRateMax=0']);
       const site = await PowerCutSite.start(pair, 'witness');
       const addresses = Object.values(FLOATING);
-      const clients = site.run(site.machines.clients, [process.execPath, '-e', CLIENTS, String(count), ...addresses]);
+      const clients = site.run(site.machines.clients, [
+        process.execPath,
+        '-e',
+        CLIENTS,
+        String(count),
+        ...addresses,
+      ]);
       await clients.says('all connected');
       await pause(LIST_MS);
       await site.cut();
       await clients.says('all closed');
       console.log(clients.lines.at(-1));
       for (const address of addresses)
-        expect(await pair.server(site.active).line(new RegExp(`Reset \\d+ connections .* at ${address}`))).toContain(
-          ` ${count / 2} `,
-        );
+        expect(
+          await pair.server(site.active).line(new RegExp(`Reset \\d+ connections .* at ${address}`)),
+        ).toContain(` ${count / 2} `);
     },
   );

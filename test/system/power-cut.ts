@@ -51,7 +51,12 @@ export class PowerCutSite {
     ];
     for (const name of ['primary', 'secondary'] as const) {
       const host = HOSTS[name];
-      pair.places[name] = { ...pair.places[name], host, adminHost: host, command: site.machines[name].inside };
+      pair.places[name] = {
+        ...pair.places[name],
+        host,
+        adminHost: host,
+        command: site.machines[name].inside,
+      };
       pair.own[name].push(...sets);
     }
     pair.start('primary');
@@ -69,7 +74,9 @@ export class PowerCutSite {
    */
   async cut(): Promise<number> {
     const server = this.pair.server(this.active);
-    this.#frozen = [server.pid, await server.keeperPid(), await server.wardenPid()].filter((pid) => pid !== null);
+    this.#frozen = [server.pid, await server.keeperPid(), await server.wardenPid()].filter(
+      (pid) => pid !== null,
+    );
     const at = performance.now();
     for (const pid of this.#frozen) process.kill(pid, 'SIGSTOP');
     this.machines.switch.run('ip', 'link', 'set', PORTS[this.active], 'down');

@@ -38,7 +38,9 @@ export const powerCut: Bench = {
   runs: 10,
   aims: SET_UPS.flatMap(({ name, floating, secondsMax: max }) =>
     floating.flatMap((device) =>
-      max === undefined ? [] : BOTH_ROLES.map((figure) => ({ point: `${name}: ${device.name}`, figure, max })),
+      max === undefined
+        ? []
+        : BOTH_ROLES.map((figure) => ({ point: `${name}: ${device.name}`, figure, max })),
     ),
   ),
   async run(session) {
