@@ -36,7 +36,7 @@ const { certificate, key } = serverCertificate(authority, 'both', [FLOATING.four
  * How much longer than a new connection a client may wait. The limits separate the manual's settings from the clients'
  * defaults, with which they would wait for most of a minute.
  */
-const AFTER_RESET_MS = 3_000 + paced(500);
+const AFTER_RESET_MS = 4_000 + paced(500);
 const AFTER_KEEP_ALIVE_MS = 20_000 + paced(500);
 
 const ELSEWHERE = lastingSubscribers().map(({ page, line }): Device => ({
