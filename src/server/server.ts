@@ -1,7 +1,6 @@
 /**
- * Runs one server from its profile: store, replication, pair, listeners for clients, admin API. Only this file
- * combines `io` and `runtime`. Everything that was opened is closed in reverse order, even if the start fails
- * halfway.
+ * Runs one server from its profile: store, replication, pair, listeners for clients, admin API. Everything that
+ * was opened is closed in reverse order, even if the start fails halfway.
  */
 import { createHmac } from 'node:crypto';
 import { getHeapStatistics } from 'node:v8';
