@@ -118,7 +118,7 @@ function errorChecker(): (bytes: Buffer) => void {
   const header = Buffer.alloc(5);
   let seen = 0;
   return (bytes) => {
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       if (seen < header.length) header[seen] = bytes[at] ?? 0;
       const size = seen < header.length - 1 ? Infinity : header.readUInt32BE(1) + 1;
       const isError = header[0] === 0x45 || header[0] === 0x4e;
