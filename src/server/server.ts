@@ -255,6 +255,7 @@ class ServerProcess {
       ...common,
       version,
       looks: () => pair.looks.all(),
+      addresses: () => services.addresses,
       pauses: () => pauses.longest(),
       certificates: () => certificates.flatMap(({ current }) => current.ends),
       tell,

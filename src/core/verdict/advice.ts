@@ -1,6 +1,6 @@
 /**
  * Decides what an operator should do now, for `lockstep`, the banner of the web console and `--nagios`. The verdict
- * covers the two servers. The advice adds what runs on them: forwards, queues, services and repositories.
+ * covers the two servers. The advice adds what runs on them: forwards, queues, services, addresses and repositories.
  */
 import { shellWord } from '../../base/index.ts';
 import { otherServer, type ServerName } from '../pair/index.ts';
@@ -25,6 +25,7 @@ type Status = Readonly<{
   forwards?: Listed<ForwardReport>;
   queues?: Listed<QueueReport>;
   services?: Listed<{ name: string; state: string; why: string }>;
+  addresses?: Listed<{ address: string; is: string; why: string }>;
   repositories?: Listed<{ name: string; state: string; text: string }>;
 }>;
 
@@ -47,7 +48,8 @@ export type Advice = Readonly<{
 }>;
 
 type Problem = Readonly<{
-  command: 'forward' | 'queue' | 'service' | 'repository';
+  /** The command that shows more. */
+  command: `${'forward' | 'queue' | 'service' | 'repository'} list` | 'doctor';
   text: string;
   isWarning?: boolean;
 }>;
@@ -96,7 +98,7 @@ function todoOf(
   isWarning: boolean,
 ): string {
   if (stranger !== undefined) return strangerWords(stranger);
-  const lists = [...new Set(problems.map(({ command }) => `lockstep ${command} list`))].join(' and ');
+  const lists = [...new Set(problems.map(({ command }) => `lockstep ${command}`))].join(' and ');
   if (verdict.word !== 'PROTECTED') {
     const todo = isWarning ? verdict.todo.replace('This is not urgent. ', '') : verdict.todo;
     return lists === '' ? todo : `${todo} Also check ${lists}.`;
@@ -111,7 +113,7 @@ export const strangerWords = (name: ServerName): string =>
   `The ${name} has a different pair.secret from the profile here. Write the same secret to both profiles, on both machines. Then run systemctl restart lockstep on the machine whose server still uses the old one.`;
 
 function problemsOf(status: Status, now: number): Problem[] {
-  const { server, services = [], repositories = [], forwards = [], queues = [] } = status;
+  const { server, services = [], addresses = [], repositories = [], forwards = [], queues = [] } = status;
   // The caller's clock may differ from that of the pair.
   const time = status.pairTime ?? now;
   // The standby has the same queues, but no readers.
@@ -120,13 +122,20 @@ function problemsOf(status: Status, now: number): Problem[] {
     ...services
       .filter(({ state }) => state === 'failed' || state === 'stuck')
       .map(({ name, state, why }): Problem => ({
-        command: 'service',
+        command: 'service list',
         text: `Service ${name} ${state === 'stuck' ? "can't be stopped" : 'failed'} on the ${server}: ${why}.`,
+      })),
+    ...addresses
+      .filter(({ why }) => why !== '')
+      .map(({ address, is, why }): Problem => ({
+        command: 'doctor',
+        text: `Address ${address} on the ${server}: ${why}.`,
+        isWarning: is !== 'here',
       })),
     ...repositories
       .filter(({ state }) => state === 'stopped')
       .map(({ name, text }): Problem => ({
-        command: 'repository',
+        command: 'repository list',
         text: `Repository ${name} on the ${server} ${text}.`,
       })),
     ...forwards.flatMap(({ name, unreachable }): Problem[] =>
@@ -134,7 +143,7 @@ function problemsOf(status: Status, now: number): Problem[] {
         ? []
         : [
             {
-              command: 'forward',
+              command: 'forward list',
               text: `The ${server} could not take over forward ${name}: ${unreachable}.`,
             },
           ],
@@ -154,7 +163,7 @@ function forwardProblem(forward: ForwardReport, now: number): Problem[] {
   const isProblem =
     isStuck || state === 'leftOver' || aside > 0 || missing !== undefined || needsAttention(forward, now);
   return isWarning || isProblem
-    ? [{ command: 'forward', text: `Forward ${name}: ${forwardText(forward, now)}.`, isWarning }]
+    ? [{ command: 'forward list', text: `Forward ${name}: ${forwardText(forward, now)}.`, isWarning }]
     : [];
 }
 
@@ -162,7 +171,7 @@ function queueProblem(queue: QueueReport, now: number): Problem[] {
   const { name, state, deadLetters } = queue;
   const isWarning = state === 'waits' || isFull(queue);
   return isWarning || state === 'leftOver' || deadLetters > 0 || needsAttention(queue, now)
-    ? [{ command: 'queue', text: `Queue ${shellWord(name)}: ${queueText(queue)}.`, isWarning }]
+    ? [{ command: 'queue list', text: `Queue ${shellWord(name)}: ${queueText(queue)}.`, isWarning }]
     : [];
 }
 

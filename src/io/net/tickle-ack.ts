@@ -4,7 +4,7 @@
  * that works ignores the ACK. Source: RFC 9293 §3.5.1, §3.10.7.
  */
 import { execFile } from 'node:child_process';
-import { errorCode } from '../../base/index.ts';
+import { errorCode, errorText } from '../../base/index.ts';
 
 /**
  * Node has no raw sockets, and every Debian and Ubuntu has Perl. A stateful firewall passes only numbers in the right
@@ -45,7 +45,7 @@ export function sendTickleAcks(
   connections: readonly string[],
   signal?: AbortSignal,
 ): Promise<string | null> {
-  return new Promise((settle) => {
+  return new Promise<string | null>((settle) => {
     const child = execFile('perl', [IMPORTS, '-e', SCRIPT, address], { signal }, (error, _, said) => {
       if (error === null || signal?.aborted === true) return settle(null);
       if (errorCode(error) === 'ENOENT')
@@ -57,7 +57,7 @@ export function sendTickleAcks(
       );
     });
     child.stdin?.on('error', () => undefined).end(connections.join('\n'));
-  });
+  }).catch((error: unknown) => `Perl can't be started: ${errorText(error)}`);
 }
 
 /** Returns null if this process could send them, otherwise as `sendTickleAcks`. */

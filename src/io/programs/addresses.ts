@@ -5,6 +5,7 @@
  */
 import { execFile } from 'node:child_process';
 import { networkInterfaces } from 'node:os';
+import { errorText } from '../../base/index.ts';
 import type { HeldAddress } from '../../ports/index.ts';
 import { formOf, type AddressForm } from './address-form.ts';
 import { announcements, arpingAt } from './announcement.ts';
@@ -144,19 +145,21 @@ export class KeptAddress {
 
 /** Runs a program. Null if it exits with 0, otherwise all of its output. */
 function ran([program = '', ...words]: readonly string[]): Promise<string | null> {
-  return new Promise((settle) => {
+  // `execFile` throws some errors, for example if the program's file has a capability that this process may not get.
+  return new Promise<string | null>((settle) => {
     execFile(program, words, { timeout: COMMAND_MS_MAX }, (error, output, said) =>
       settle(error === null ? null : `${said}${output}`.trim() || error.message),
     );
-  });
+  }).catch((error: unknown) => `${program}: ${errorText(error)}`);
 }
 
 /** Adds a remedy to the output of `ip` and `arping`. */
 function withRemedy(why: string): string {
-  if (/not permitted/i.test(why))
+  if (/not permitted|EPERM/i.test(why))
     return `this server has no permission to set addresses (${why}). Add the permission with systemctl edit lockstep, as described in docs/SERVICES.md, and restart the server`;
   if (/address family not supported/i.test(why))
     return `${why}: allow AF_PACKET in RestrictAddressFamilies= of its service`;
+  if (why.includes('perl ENOENT')) return `${why}: apt-get install -y perl-base`;
   if (why.includes('ENOENT')) return `${why}: apt-get install -y iproute2 iputils-arping`;
   return why;
 }

@@ -27,6 +27,7 @@ import { stat } from '../../io/side/index.ts';
 import type { Answer, PeerQuestions } from '../../ports/index.ts';
 import { isManifold, misfits, sayingsOf, type Profile, type Sayings } from '../../profile/index.ts';
 import { otherAddress } from '../other-address.ts';
+import type { AddressState } from './floating-addresses.ts';
 import { forwardReach } from './forwards.ts';
 import { examinedHere, type Half } from './half.ts';
 import { Holder, triedLock } from './lock-trial.ts';
@@ -41,6 +42,7 @@ export type DoctorParts = Readonly<{
   questions: PeerQuestions;
   looks: () => readonly Look[];
   certificates: () => readonly CertificateEnd[];
+  addresses: () => readonly AddressState[];
   pauses: () => Pauses;
   clock: Clock;
 }>;
@@ -88,7 +90,7 @@ export class Doctor {
   /** Checks this machine, without the checks that the server repeats all the time. */
   async look(): Promise<readonly Finding[]> {
     const { profile } = this.#parts;
-    const running = { looks: [], certificates: [] };
+    const running = { looks: [], certificates: [], addresses: [] };
     const { findings } = await examinedHere({ profile, running, isQuick: true });
     return [...findings, ...(await forwardReach(profile.forwards))];
   }
@@ -131,8 +133,9 @@ export class Doctor {
   }
 
   #half(isQuick: boolean): Promise<Half> {
-    const { profile, looks, certificates } = this.#parts;
-    return examinedHere({ profile, running: { looks: looks(), certificates: certificates() }, isQuick });
+    const { profile, looks, certificates, addresses } = this.#parts;
+    const running = { looks: looks(), certificates: certificates(), addresses: addresses() };
+    return examinedHere({ profile, running, isQuick });
   }
 
   #peerStatus(): Promise<ServerStatus | null> {

@@ -29,19 +29,24 @@ import {
 } from '../../core/doctor/index.ts';
 import type { Look } from '../../core/pair/index.ts';
 import { addressesOf, Trial } from '../../io/arbitration/index.ts';
-import { NetFault, tryPort, whyNoTickleAcks } from '../../io/net/index.ts';
+import { NetFault, tryPort } from '../../io/net/index.ts';
 import { readFile } from '../../io/side/index.ts';
 import { openFiles, SystemClock } from '../../io/system/index.ts';
 import { isLoopback, type Profile } from '../../profile/index.ts';
 import { gatewayAt } from '../clients/client-network.ts';
 import { clientSide } from '../clients/listeners.ts';
+import { floatingAddressFindings, type AddressState } from './floating-addresses.ts';
 import { forwardFiles, forwardReach } from './forwards.ts';
 import { witnessSeen } from './witness.ts';
 
 export type HalfRequest = Readonly<{
   profile: Profile;
   /** Data of the server that is running here; null if there is none. */
-  running: Readonly<{ looks: readonly Look[]; certificates: readonly CertificateEnd[] }> | null;
+  running: Readonly<{
+    looks: readonly Look[];
+    certificates: readonly CertificateEnd[];
+    addresses: readonly AddressState[];
+  }> | null;
   /** Checks without writing anything, in less than a second. */
   isQuick: boolean;
   /** User and group that write the test files, for example `997:997`; null for those of this process. */
@@ -84,26 +89,13 @@ export async function examinedHere(request: HalfRequest): Promise<Half> {
       ? []
       : [filesFinding((await openFiles())?.max ?? null, profile.mqtt.connectionsMax)]),
     ...(running?.certificates ?? []).map((end) => certificateFinding(end, Date.now())),
-    // Only the server's own process has its capabilities.
-    ...(running === null || Object.keys(profile.addresses).length === 0 ? [] : [await resetFinding()]),
+    ...(running === null || Object.keys(profile.addresses).length === 0
+      ? []
+      : await floatingAddressFindings(running.addresses)),
     ...(await forwardFiles(profile.forwards)),
     ...(isQuick ? [] : await forwardReach(profile.forwards)),
   ];
   return { ...third, findings };
-}
-
-async function resetFinding(): Promise<Finding> {
-  const why = await whyNoTickleAcks();
-  if (why === null)
-    return fine(
-      'clients',
-      'After a takeover, this server resets the dead connections to the floating addresses.',
-    );
-  return think(
-    'clients',
-    "After a power cut, this server can't reset the dead connections, so connected clients wait until their keep-alive ends.",
-    sentence(why),
-  );
 }
 
 async function examinedShare({ profile, isQuick, user = null }: HalfRequest): Promise<Half> {

@@ -87,3 +87,13 @@ test('many problems are cut short, and the cause of a warning comes first', () =
     'And 20 more.',
   ]);
 });
+
+test('a floating address that a server cannot take is a warning, also on the standby', () => {
+  const address = { name: 'site', address: '10.0.0.10/24', interface: 'eth0' };
+  const addresses = [{ ...address, is: 'failed', why: 'no permission' }];
+  expect(adviceOf(active, { ...passive, addresses })).toEqual({
+    problems: ['Address 10.0.0.10/24 on the secondary: no permission.'],
+    todo: 'fix that, then check lockstep doctor.',
+    isWarning: true,
+  });
+});

@@ -146,6 +146,16 @@ test.runIf(isRoot).each([
   );
 });
 
+test.runIf(isRoot)('the address stays if arping may not be started at all', async () => {
+  const { first } = await ownNetwork();
+  const inside = [...first.inside, 'setpriv', '--bounding-set=-net_raw'];
+  const { programs, says } = await server({ ...first, inside }, SITES[0].site);
+  programs.hold(programs.now() + 600_000);
+  await says(
+    'here its neighbours were not notified, and may send to the other server for up to a minute: this server has no permission',
+  );
+});
+
 test.runIf(isRoot)('a standby that could not have the address says so at its start', async () => {
   const { first } = await ownNetwork();
   const { says } = await server(first, SITES[0].site, 'ip');
