@@ -3,6 +3,7 @@
  *
  * @module-tag integration
  */
+import { writeFileSync } from 'node:fs';
 import { chmod, mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
@@ -129,12 +130,12 @@ test('a service begins again once when all new files of a repository are there: 
   );
   await chmod(program, 0o755);
   const folder = join(pair.home, 'scripts');
-  const save = async (server: string, text: string): Promise<void> => {
-    for (const name of ['a', 'b']) await writeFile(join(`${folder}-${server}`, name), text);
+  const save = (server: string, text: string): void => {
+    for (const name of ['a', 'b']) writeFileSync(join(`${folder}-${server}`, name), text);
   };
   for (const server of ['primary', 'secondary'] as const) {
     await mkdir(`${folder}-${server}`);
-    await save(server, 'one');
+    save(server, 'one');
     const service = `command: [${program}, ${folder}], needs: [scripts], whenChanged: restart, autostart: false`;
     pair.own[server].push(
       `repositories={ scripts: { path: ${folder}-${server} } }`,
@@ -160,17 +161,19 @@ test('a service begins again once when all new files of a repository are there: 
     });
   };
   // A service that has just started may get these files with a restart for the first generation.
-  await save(active, 'two');
+  save(active, 'two');
   await read('two');
-  await save(active, 'three');
+  save(active, 'three');
   await pair.server(active).line(/Service report .*scripts 3/);
   await pair.server(passive).line(/Service scan .*scripts 3/);
   await read('three');
-  // Once, and never with half of the files.
-  expect((await seen()).filter((line) => line.includes('three')).sort()).toEqual([
-    `report ${active} three three`,
-    `scan ${passive} three three`,
-  ]);
+  // Once, and never with half of the files. A late restart for the second generation may have read them too.
+  expect(new Set((await seen()).filter((line) => line.includes('three')))).toEqual(
+    new Set([`report ${active} three three`, `scan ${passive} three three`]),
+  );
+  const restarts = (server: typeof active): number =>
+    pair.server(server).lines.filter((line) => /Service \w+ .*scripts 3/.test(line)).length;
+  expect([restarts(active), restarts(passive)]).toEqual([1, 1]);
 });
 
 test('every file of a folder is published, whole and under its name, also those that come while the server is killed', async () => {

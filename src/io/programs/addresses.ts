@@ -156,7 +156,7 @@ function ran([program = '', ...words]: readonly string[]): Promise<string | null
 /** Adds a remedy to the output of `ip` and `arping`. */
 function withRemedy(why: string): string {
   if (/not permitted|EPERM/i.test(why))
-    return `this server has no permission to set addresses (${why}). Add the permission with systemctl edit lockstep, as described in docs/SERVICES.md, and restart the server`;
+    return `this server has no permission to set or announce addresses (${why}). Add the permission with systemctl edit lockstep, as described in docs/SERVICES.md, and restart the server`;
   if (/address family not supported/i.test(why))
     return `${why}: allow AF_PACKET in RestrictAddressFamilies= of its service`;
   if (why.includes('perl ENOENT')) return `${why}: apt-get install -y perl-base`;

@@ -20,7 +20,6 @@ import {
   sentence,
   shareMount,
   shareSpeedFinding,
-  think,
   type CertificateEnd,
   type Finding,
   type LeaseFacts,
