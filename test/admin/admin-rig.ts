@@ -2,8 +2,9 @@
  * The other parts that the admin API needs in tests: access only with the secret, and its own certificate.
  */
 import { newAuthority, serverCertificate } from '../../src/io/certificates/index.ts';
-import type { AdminOptions, Route, Routes } from '../../src/admin/index.ts';
-import { orders } from '../../src/server/orders/orders.ts';
+import type { AdminOptions, From, Routes } from '../../src/admin/index.ts';
+import type { BodyOf } from '../../src/cli/target.ts';
+import { orders, type Orders } from '../../src/server/orders/orders.ts';
 import type { ServerParts } from '../../src/server/parts.ts';
 import { passive } from '../core/verdict/standings.ts';
 
@@ -12,7 +13,7 @@ export const authority = newAuthority('tests');
 const { certificate, key } = serverCertificate(authority, 'server', ['127.0.0.1']);
 
 /** Keyed by request, for example `POST /stop`. */
-export type Acts = Partial<Record<keyof typeof orders, Route['act']>>;
+export type Acts = { [K in keyof Orders]?: (body: BodyOf<K>, from: From) => unknown };
 
 export const adminOptions = (acts: Acts, more: Partial<AdminOptions> = {}): AdminOptions => ({
   host: '127.0.0.1',

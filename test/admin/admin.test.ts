@@ -8,11 +8,12 @@ import { expect, onTestFinished, test } from 'vitest';
 import { AdminClient, openAdmin, type OrderPort } from '../../src/admin/index.ts';
 import type { LogLine } from '../../src/base/index.ts';
 import type { AccessChange } from '../../src/cli/access/access.ts';
+import type { Orders, ServerClient } from '../../src/server/orders/orders.ts';
 import { adminOptions, SECRET, type Acts } from './admin-rig.ts';
 
 type Rig = Readonly<{
   admin: OrderPort;
-  client: AdminClient;
+  client: ServerClient;
   asked: string[];
   changes: AccessChange[];
   lines: LogLine[];
@@ -54,7 +55,7 @@ async function rig(more: Acts = {}): Promise<Rig> {
   const admin = await openAdmin(adminOptions(acts, { log }));
   onTestFinished(() => admin.close());
   const { adminToken } = await import('../../src/admin/token.ts');
-  const client = new AdminClient({ host: '127.0.0.1', port: admin.port, secret: SECRET, by: 'ann' });
+  const client = new AdminClient<Orders>({ host: '127.0.0.1', port: admin.port, secret: SECRET, by: 'ann' });
   return { admin, client, asked, changes, lines, token: adminToken(SECRET) };
 }
 
@@ -73,7 +74,9 @@ test('orders reach the server, and its report comes back', async () => {
     clientsWaitedMs: 12,
     nowServing: 'secondary',
   });
-  expect(await client.post('/force-active', { by: 'eve', why: 'fire' })).toMatchObject({
+  // The server ignores a name in the body.
+  const asEve = { by: 'eve', why: 'fire' };
+  expect(await client.post('/force-active', asEve)).toMatchObject({
     kind: 'refused',
     code: 'LS_TEST',
   });
@@ -83,7 +86,7 @@ test('orders reach the server, and its report comes back', async () => {
 
 test('a request without the secret is refused and has no effect', async () => {
   const made = await rig();
-  const stranger = new AdminClient({ host: '127.0.0.1', port: made.admin.port, secret: 'another' });
+  const stranger = new AdminClient<Orders>({ host: '127.0.0.1', port: made.admin.port, secret: 'another' });
   await expect(stranger.post('/switchover', { why: 'mischief' })).rejects.toMatchObject({
     code: 'LS_ADMIN_TOKEN',
   });
@@ -171,7 +174,7 @@ test('those who come at once are all heard, however many have asked before and k
   const asking = (count: number) =>
     Promise.all(
       Array.from({ length: count }, () =>
-        new AdminClient({ host: '127.0.0.1', port: admin.port, secret: SECRET }).get('/access'),
+        new AdminClient<Orders>({ host: '127.0.0.1', port: admin.port, secret: SECRET }).get('/access'),
       ),
     );
   for (let n = 0; n < 10; n += 1) await asking(10);
@@ -183,7 +186,7 @@ test('a connection that is closed without an answer ends in a sentence that says
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   onTestFinished(() => void server.close());
   const { port } = server.address() as AddressInfo; // It listens on a port.
-  const client = new AdminClient({ host: '127.0.0.1', port, secret: SECRET });
+  const client = new AdminClient<Orders>({ host: '127.0.0.1', port, secret: SECRET });
   await expect(client.post('/reload', { why: 'x' })).rejects.toMatchObject({
     code: 'LS_ADMIN_SILENT',
     message: expect.stringMatching(/127.0.0.1:\d+ is not responding \(.+\): .+try again/) as string,

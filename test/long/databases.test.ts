@@ -108,6 +108,7 @@ test.each(DATABASE_KINDS)(
           kind,
           url,
           passwordFile: '',
+          caFile: '',
           name: `m${number}`,
           run: 'one',
           place: { host: '127.0.0.1', port: 8301, pair: 'test' },

@@ -10,13 +10,22 @@ import { expect, onTestFinished, test } from 'vitest';
 import { SimRandom } from '../../src/simulator/time/sim-random.ts';
 import { killedInBuilds } from '../system/builds.ts';
 import type { PairUnderTest } from '../system/pair.ts';
-import { becomes, contents, folderOf, pairWith, save, savedAsByVim } from '../system/folders.ts';
+import {
+  becomes,
+  contents,
+  filesAsideOn,
+  folderOf,
+  pairWith,
+  repositoriesOn,
+  save,
+  savedAsByVim,
+} from '../system/folders.ts';
 import { paced } from '../pace.ts';
 
 const MIB = 1024 * 1024;
 
 const generationOf = async (pair: PairUnderTest): Promise<number> =>
-  (await pair.client('primary').get('/repositories')).repositories[0]?.generation ?? 0;
+  (await repositoriesOn(pair, 'primary'))[0]?.generation ?? 0;
 
 /** Returns the time of the last change of each file and directory, including the program's own. */
 async function traces(top: string): Promise<Record<string, string>> {
@@ -52,7 +61,7 @@ test('after two switchovers with an edit between them nobody writes a file for t
     secondary: await traces(folderOf(pair, 'secondary')),
   });
   const before = await now();
-  const checkedAt = async () => (await pair.client(active).get('/repositories')).repositories[0]?.checkedAt;
+  const checkedAt = async () => (await repositoriesOn(pair, active))[0]?.checkedAt;
   const [looked, end] = [new Set<number | undefined>(), performance.now() + IDLE_MS];
   while (performance.now() < end) {
     await new Promise((resolve) => setTimeout(resolve, 1_000));
@@ -91,9 +100,7 @@ test('whatever is edited on the server that stands by is set aside and put back 
     if (path === '') continue;
     for (const server of [active, passive])
       await pair.server(server).line(new RegExp(`${path} had been changed on the ${passive}`), from[server]);
-    const kept = (await pair.client(passive).get('/repositories', { aside: 'scripts' })).files.find(
-      (file) => file.path === path,
-    );
+    const kept = (await filesAsideOn(pair, passive)).find((file) => file.path === path);
     expect(kept).toMatchObject({ former: 'foreign', size: text.length });
   }
   console.log(`put back after ${longest.toFixed(0)} ms at most, ${SETTLE_MS} ms of which an edit must rest`);

@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import type { ServerName } from '../../src/core/pair/index.ts';
 import { judge } from '../system/clients.ts';
-import { folderOf, pairWith, save } from '../system/folders.ts';
+import { folderOf, pairWith, repositoriesOn, save } from '../system/folders.ts';
 import type { PairUnderTest } from '../system/pair.ts';
 import { freshPair } from '../system/traffic.ts';
 import { FeltLoad } from './felt.ts';
@@ -91,7 +91,7 @@ test('100,000 files in more folders than the system tells of are copied, their c
   const from = BOTH.map((name) => pair.server(name).lines.length);
   const load = await FeltLoad.start(pair, PER_SECOND);
   const active = pair.server('primary');
-  const view = async () => (await pair.client('primary').get('/repositories')).repositories[0];
+  const view = async () => (await repositoriesOn(pair, 'primary'))[0];
   await felt('while it is copied', pair, load, () =>
     active.line(/is on both servers \(100000 files/, 0, COPY_MS_MAX),
   );

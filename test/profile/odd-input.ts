@@ -6,7 +6,8 @@ import fc from 'fast-check';
 import { generate, parser } from 'mqtt-packet';
 import pg from 'pg';
 import { onTestFinished } from 'vitest';
-import { examined, type Examined } from '../../src/profile/index.ts';
+import { examined } from '../../src/profile/index.ts';
+import type { Examined } from '../../src/profile/load.ts';
 
 /** Stands for a password or a token in an address. Nothing may show it. */
 export const TOKEN = 't0ken';

@@ -1,6 +1,7 @@
 /** Values that work keep their meaning, and get a warning if they may not mean what was typed. No message shows a secret. */
 import { expect, test } from 'vitest';
-import { examined, profileIn, type Examined } from '../../src/profile/index.ts';
+import { examined, profileIn } from '../../src/profile/index.ts';
+import type { Examined } from '../../src/profile/load.ts';
 
 const HEAD = `server: primary
 pair: { name: test, secret: not-for-anybody-else }

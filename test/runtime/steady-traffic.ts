@@ -31,7 +31,14 @@ export class SteadyTraffic {
       broken: (what) => this.#note(what),
     });
     this.#checkers = [
-      nothingLost({ pair, traffic: this.#traffic, mortals: [], queues: [] }),
+      nothingLost({
+        pair,
+        traffic: this.#traffic,
+        mortals: [],
+        queues: [],
+        forwards: [],
+        hasLackedSpace: () => false,
+      }),
       nothingUnexpected(),
       publisherOrder(),
     ];

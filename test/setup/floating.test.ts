@@ -105,7 +105,7 @@ test('a complete command line asks nothing, even at a terminal', async () => {
   await answersFor({
     given,
     machine: FIRST,
-    person: { asked: expect.unreachable, told: expect.unreachable },
+    person: { asked: ({ flag }) => expect.unreachable(`it asks for --${flag}`), told: expect.unreachable },
   });
 });
 

@@ -34,7 +34,13 @@ function saidOf(end: WillLog['end'], received: readonly string[]): string | null
   consumer.subscribedAt = 20;
   for (const id of received) consumer.received.add(id);
   const wills = [{ message: message('mortal:1'), endedAt: 50, end, hanging: ['mortal:0'] }];
-  return willsPublished({ pair: new SimPair({ seed: 1 }), traffic, mortals: [{ wills }] }).ended?.();
+  const noQueues = { queues: [], forwards: [], hasLackedSpace: () => false };
+  return willsPublished({
+    pair: new SimPair({ seed: 1 }),
+    traffic,
+    mortals: [{ wills }],
+    ...noQueues,
+  }).ended?.();
 }
 
 test('a will that is not published after a death is missed, and one that is after a farewell is seen (MQTT-3.1.2-8, MQTT-3.14.4-3)', () => {

@@ -15,7 +15,10 @@ function bench() {
   const share = new SimShare({ clock, keeperTimeoutMs: 100, latencyMs: 1, probeIntervalMs: 50 });
   const lost: string[] = [];
   const arbiter = (server: ServerName): Arbiter =>
-    beginArbiter(share, server, { lockLost: (why) => void lost.push(`${server}: ${why}`) });
+    beginArbiter(share, server, {
+      lockLost: (why) => void lost.push(`${server}: ${why}`),
+      lockMoved: () => undefined,
+    });
   const settled = async <T>(work: Promise<T>): Promise<T> => {
     let isSettled = false;
     void work.finally(() => void (isSettled = true));
@@ -49,7 +52,7 @@ test('after a power cut the lock stays taken for the lease, and no longer, also 
     const { clock, share, kind, one, two } = bench();
     await kind(one.lock(0));
     share.powerLoss('primary', 1_000);
-    const anew = beginArbiter(share, 'primary', { lockLost: () => undefined });
+    const anew = beginArbiter(share, 'primary', { lockLost: () => undefined, lockMoved: () => undefined });
     expect(await kind(two.lock(0))).toBe('refused');
     if (takesAnew) expect(await kind(anew.lock(0))).toBe('held');
     await clock.run(1_000);

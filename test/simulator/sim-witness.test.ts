@@ -14,7 +14,10 @@ arbiterContract(
     const witness = new SimWitness({ clock, timing, latencyMs: 1 });
     const lost: { primary: string[]; secondary: string[] } = { primary: [], secondary: [] };
     const arbiter = (server: keyof typeof lost) =>
-      beginWitnessArbiter(witness, server, { lockLost: (why) => void lost[server].push(why) });
+      beginWitnessArbiter(witness, server, {
+        lockLost: (why) => void lost[server].push(why),
+        lockMoved: () => undefined,
+      });
     const [primary, secondary] = [arbiter('primary'), arbiter('secondary')];
     /** Lets both keepers notice that the witness has restarted. */
     const noticed = async (): Promise<void> => void (await Promise.all([primary.read(), secondary.read()]));

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { expect } from 'vitest';
 import { otherServer, type ServerName } from '../../src/core/pair/index.ts';
-import { contents, folderOf, pairWith } from './folders.ts';
+import { contents, folderOf, pairWith, repositoriesOn } from './folders.ts';
 import type { PairUnderTest } from './pair.ts';
 
 export type Builds = Readonly<{
@@ -86,7 +86,7 @@ export async function killedInBuilds({
     active = otherServer(dead);
     await pair.reaches(active, 'STANDALONE');
     await pair.until('a folder that waits for the other server', async () => {
-      const [view] = (await pair.client(active).get('/repositories')).repositories;
+      const [view] = await repositoriesOn(pair, active);
       return view !== undefined && /which is not connected/.test(view.text) && view.different.count === 0
         ? true
         : null;
@@ -102,7 +102,7 @@ export async function killedInBuilds({
     pair.start(dead);
     await pair.protected();
     await pair.until('the same on the one that was killed', async () =>
-      (await pair.client(dead).get('/repositories')).repositories[0]?.state === 'alike' ? true : null,
+      (await repositoriesOn(pair, dead))[0]?.state === 'alike' ? true : null,
     );
     expect(await contents(folderOf(pair, dead))).toEqual(found);
     if (isOneBuild && !isLatest) expect(await setAside(pair, dead, `${build}`)).toEqual(new Set(names));

@@ -15,6 +15,20 @@ export async function pairWith(more = '', sets: readonly string[] = []): Promise
   return pair;
 }
 
+/** Returns the repositories as this server lists them. */
+export async function repositoriesOn(pair: PairUnderTest, server: ServerName) {
+  const answer = await pair.client(server).get('/repositories');
+  if (!('repositories' in answer)) throw new Error(`the ${server} did not list its repositories`);
+  return answer.repositories;
+}
+
+/** Returns the files of `scripts` that this server has set aside. */
+export async function filesAsideOn(pair: PairUnderTest, server: ServerName) {
+  const answer = await pair.client(server).get('/repositories', { aside: 'scripts' });
+  if (!('files' in answer)) throw new Error(`the ${server} did not list the files that it has set aside`);
+  return answer.files;
+}
+
 export async function save(
   pair: PairUnderTest,
   server: ServerName,

@@ -83,7 +83,7 @@ describe.runIf(mayBoot)('on Debian alone', () => {
   });
 
   test("root is told of a program, a password file and a certificate that the service can't use, and no restart ends a server that could not start again", async () => {
-    const refused = (text: string): unknown => ({ code: 3, output: expect.stringContaining(text) as string });
+    const refused = (text: string): object => ({ code: 3, output: expect.stringContaining(text) as string });
     const each = 'for each in /etc/lockstep/*/peer.yaml; do';
     await machine.does('install -m 600 /dev/null /etc/lockstep/hidden');
     const more = 'services: { job: { command: /opt/job } }\\nmail: { passwordFile: /etc/lockstep/hidden }\\n';

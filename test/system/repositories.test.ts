@@ -6,7 +6,7 @@
 import { chmod, mkdir, open, rename, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { becomes, contents, folderOf, pairWith, save } from './folders.ts';
+import { becomes, contents, filesAsideOn, folderOf, pairWith, repositoriesOn, save } from './folders.ts';
 
 test('a folder is the same on both servers, follows the role, and loses nothing that anybody wrote', async () => {
   const pair = await pairWith();
@@ -48,7 +48,7 @@ test('a folder is the same on both servers, follows the role, and loses nothing 
   expect(await pair.run('repository sync', active, ['scripts'])).toMatchObject({ code: 0 });
 
   // An operator who may restore files can't read any others, and none with other permissions.
-  const [listed] = (await pair.client(passive).get('/repositories', { aside: 'scripts' })).files;
+  const [listed] = await filesAsideOn(pair, passive);
   const place = { path: listed?.path ?? '', batch: listed?.batch ?? '', rights: listed?.rights ?? '' };
   for (const from of ['primary', 'secondary'] as const)
     for (const wrong of [
@@ -129,8 +129,7 @@ test('each server finds its own address in the same file; a damaged copy is foun
   expect((await contents(folderOf(pair, 'secondary')))['notes.txt']).toBe('10.0.0.1');
 
   // On the way back nothing differs, and a change of the secondary arrives in the primary's form.
-  const generation = async () =>
-    (await pair.client('secondary').get('/repositories')).repositories[0]?.generation;
+  const generation = async () => (await repositoriesOn(pair, 'secondary'))[0]?.generation;
   const before = await generation();
   expect((await pair.run('switchover', 'primary')).code).toBe(0);
   await pair.protected();

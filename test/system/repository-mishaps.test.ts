@@ -167,7 +167,7 @@ test('names and contents as people have them arrive as they are, and what does n
   await symlink('/etc/hostname', join(here, 'outside'));
   await writeFile(Buffer.concat([Buffer.from(`${here}/latin-`), Buffer.from([0xfc])]), 'x');
   await pair.until('everything on the other server', async () => {
-    const found = await readdir(folderOf(pair, passive)).catch(() => []);
+    const found = await readdir(folderOf(pair, passive)).catch((): string[] => []);
     return [...names, 'empty', 'large', 'link', 'broken'].every((name) => found.includes(name)) ? true : null;
   });
   expect(await pair.run('repository sync', active, ['scripts'])).toMatchObject({ code: 0 });

@@ -49,9 +49,10 @@ export class TwoMachines {
     const share = await mkdtemp(join(tmpdir(), 'lockstep-share-'));
     const work = workplace();
     const [primary, secondary, third] = await Promise.all([
-      ...NAMES.map((name) => DebianMachine.boot({ name, share, packages })),
+      DebianMachine.boot({ name: 'primary', share, packages }),
+      DebianMachine.boot({ name: 'secondary', share, packages }),
       lastingMachine(LASTS_S),
-    ] as const);
+    ]);
     const both = new TwoMachines({ primary, secondary }, third, share);
     putSwitch(third, plugged(primary.pid), plugged(secondary.pid));
     const file = makeDeb(stagedTree(work), work, work, 'none');

@@ -1,7 +1,7 @@
 /** A real pair with a real witness, and traffic. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect, onTestFinished } from 'vitest';
-import { serves, type ServerName } from '../../src/core/pair/index.ts';
+import { serves, type ServerName, type StateName } from '../../src/core/pair/index.ts';
 import { verdict, type Verdict } from '../../src/core/verdict/index.ts';
 import { freePorts } from '../ports.ts';
 import type { PairUnderTest } from './pair.ts';
@@ -120,7 +120,7 @@ export class Witnessed {
   /** The primary is asked before and after the secondary, so a takeover between two requests does not count. */
   async #watch(): Promise<void> {
     while (!this.#isOver) {
-      const states = [];
+      const states: (StateName | null)[] = [];
       for (const name of ['primary', 'secondary', 'primary'] as const)
         states.push(await this.pair.state(name));
       const isExcused = this.isWaking && states.includes('ACTIVE');

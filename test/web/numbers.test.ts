@@ -39,7 +39,7 @@ test('the clients of an older release are not "1 of 0", because it does not coun
     ...{ subscriptions: 0, queuedMessages: 0, queuedBytes: 0 },
   };
   const title = (next: string | null, more = {}): string | undefined => {
-    const answer = { isServing: true, clients: [client], next, from: 0, ...more };
+    const answer = { isServing: true, clients: [client], next, from: 0, isSlowOnly: false, ...more };
     return /<h2>(.*?)<\/h2>/.exec(renderToString(h(Found, { answer, isOld: false })))?.[1];
   };
   expect([title(null), title('7.0')]).toEqual(['1', '1 to 1']);

@@ -4,20 +4,31 @@ import { errorText, type Clock } from '../../base/index.ts';
 import type { Row, Word } from '../../core/services/index.ts';
 import type { Registry } from '../../ports/index.ts';
 import type { RegistryQuestion } from '../../runtime/services/index.ts';
-import type { Orders, ServerClient } from '../orders/orders.ts';
+import type { Orders } from '../orders/orders.ts';
 
 /** Number of heartbeats to wait. A process that has just died counts as stopped after 2.5. */
 const RIVAL_BEATS = 3;
 
+type Report = Answer<Orders['POST /registry']['answers']>;
+
+/** The part of a `ServerClient` that the registry uses. */
+type RegistryServer = Readonly<{
+  post: (
+    path: '/registry',
+    question: RegistryQuestion,
+    way: Readonly<{ timeoutMs: number }>,
+  ) => Promise<Report>;
+}>;
+
 export type MemberRegistryParts = Readonly<{
   /** See `memberId`. */
   me: string;
-  servers: readonly Pick<ServerClient, 'post'>[];
+  servers: readonly RegistryServer[];
   heartbeatMs: number;
   clock: Clock;
 }>;
 
-type Done = Extract<Answer<Orders['POST /registry']['answers']>, { kind: 'done' }>;
+type Done = Extract<Report, { kind: 'done' }>;
 
 export class MemberRegistry implements Registry {
   readonly #parts: MemberRegistryParts;

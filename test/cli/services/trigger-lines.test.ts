@@ -1,7 +1,6 @@
 /** The list of triggers on a screen of 80 columns. */
 import { expect, test } from 'vitest';
-import type { TriggersListing } from '../../../src/admin/index.ts';
-import { triggerLines } from '../../../src/cli/services/trigger-lines.ts';
+import { triggerLines, type TriggersListing } from '../../../src/cli/services/trigger-lines.ts';
 
 const at = (hour: number, minute = 0): number => new Date(2026, 11, 18, hour, minute).getTime();
 const listing = (

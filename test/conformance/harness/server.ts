@@ -8,13 +8,12 @@ import { Bounds } from './bounds.ts';
 import { hex, type PropertyName, type PropertyValue } from './fields.ts';
 import { judge, valueIn, words, type Heard } from './judge.ts';
 import type { ConnectFields, Packets } from './packets.ts';
+import type { MqttOptions } from '../../../src/runtime/connections/index.ts';
 
-/** Settings of the section `mqtt`. */
-type Options = Readonly<Record<string, number | string>>;
 type Stream = ReturnType<Serving['client']>;
 
 /** Returns an active server. */
-export async function serve(options: Options = {}): Promise<TestServer> {
+export async function serve(options: Partial<MqttOptions> = {}): Promise<TestServer> {
   const serving = new Serving(options);
   await serving.connections.open();
   return new TestServer(serving);

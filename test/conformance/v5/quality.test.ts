@@ -145,7 +145,7 @@ describe.each([
 });
 
 test('QoS 2, receiving: after a PUBREC that refuses, the identifier is new [MQTT5-4.3.3-9]', async () => {
-  const server = await serve({ payloadCheck: 'on' });
+  const server = await serve();
   const reader = await server.subscribes(v5, { clientId: 'reader' }, ['t', 0]);
   const writer = await server.connects(v5, { clientId: 'writer' });
   const wrong = v5.publish({

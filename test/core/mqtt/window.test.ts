@@ -3,6 +3,7 @@ import { Lent, Message, type QueuedQos } from '../../../src/core/broker/index.ts
 import { Group, type GroupSurroundings } from '../../../src/core/broker/groups/group.ts';
 import { Handshakes } from '../../../src/core/broker/sessions/handshakes.ts';
 import { Ledger } from '../../../src/core/broker/checkpoint/ledger.ts';
+import { DropCounter } from '../../../src/core/broker/queues/drops.ts';
 import { LocalQueues } from '../../../src/core/broker/queues/local-queues.ts';
 import { Membership } from '../../../src/core/broker/queues/taker.ts';
 import { PAGING } from '../../../src/core/broker/checkpoint/paging.ts';
@@ -29,6 +30,7 @@ const fitsOne: WindowTerms['fits'] = ({ message }) => message.payload.length <= 
 const NOTHING_AROUND: GroupSurroundings = {
   ledger: new Ledger(EMPTY_STATE, PAGING),
   locals: new LocalQueues(Infinity),
+  drops: new DropCounter(),
   began: () => undefined,
   ended: () => undefined,
   ready: () => undefined,

@@ -15,6 +15,7 @@ import {
   swapping,
   whyNoLink,
   whyNoPath,
+  type FileList,
 } from '../../../src/core/repositories/index.ts';
 import { checkRepositories, checkSwaps } from '../../../src/core/repositories/options.ts';
 
@@ -30,7 +31,7 @@ const sightOf = (files: Record<string, string>) => ({
   leftOut: new Map<string, string>(),
   links: new Map<string, string>(),
 });
-const changesOf = (list: ReturnType<typeof listOf>, files: Record<string, string>) =>
+const changesOf = (list: FileList, files: Record<string, string>) =>
   done(differences(list, sightOf(files), (print) => print));
 
 test('who may read a folder is in the list behind its first file, where an earlier release does not look', () => {
@@ -59,7 +60,7 @@ test('a folder is told with its files, and gets its rights before they come', ()
     folders: new Map(Object.entries({ '/': '755', 'a/': '700' })),
   };
   const changes = done(differences(listOf(), sight, (print) => print));
-  const next = done(nextList('full', listOf(), changes)) ?? new Map();
+  const next = done(nextList('full', listOf(), changes)) ?? listOf();
   expect([...next.keys()].sort()).toEqual(['/', 'a/', 'a/b']);
   // A directory whose only file is still changing waits for it.
   expect(

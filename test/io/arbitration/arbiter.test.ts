@@ -7,8 +7,14 @@ import { realClock as clock, ShareFixture } from './share-fixture.ts';
 arbiterContract('simulated share', async () => {
   const share = new SimShare({ clock, keeperTimeoutMs: 1_000, latencyMs: 1 });
   const lost: { primary: string[]; secondary: string[] } = { primary: [], secondary: [] };
-  const primary = beginArbiter(share, 'primary', { lockLost: (why) => void lost.primary.push(why) });
-  const secondary = beginArbiter(share, 'secondary', { lockLost: (why) => void lost.secondary.push(why) });
+  const primary = beginArbiter(share, 'primary', {
+    lockLost: (why) => void lost.primary.push(why),
+    lockMoved: () => undefined,
+  });
+  const secondary = beginArbiter(share, 'secondary', {
+    lockLost: (why) => void lost.secondary.push(why),
+    lockMoved: () => undefined,
+  });
   return {
     primary,
     secondary,

@@ -16,7 +16,7 @@ const arbiter = new KeeperArbiter({
   lock: { kind: 'share', file: settings.lockFile },
   server: 'primary',
   program: builtKeeper(),
-  events: { lockLost: () => say('lost') },
+  events: { lockLost: () => say('lost'), lockMoved: () => undefined },
   log: { say: () => undefined },
 });
 say((await arbiter.lock(10_000)).kind);

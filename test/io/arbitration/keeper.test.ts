@@ -341,7 +341,7 @@ test('a keeper that cannot be started is a sentence, and its lock unreachable (Â
     storeDirectory: fixture.storeDirectory('primary'),
     timing: defaultTiming,
     program: [join(fixture.directory, 'no-such-program')],
-    events: { lockLost: () => undefined },
+    events: { lockLost: () => undefined, lockMoved: () => undefined },
     log: { say: () => undefined },
   });
   onTestFinished(() => arbiter.close());

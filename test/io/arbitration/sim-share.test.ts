@@ -25,7 +25,7 @@ function setUp(keeperTimeoutMs = 100): Told {
   const share = new SimShare({ clock, keeperTimeoutMs, latencyMs: 1 });
   const lost: ServerName[] = [];
   const arbiter = (server: ServerName): Arbiter =>
-    beginArbiter(share, server, { lockLost: () => void lost.push(server) });
+    beginArbiter(share, server, { lockLost: () => void lost.push(server), lockMoved: () => undefined });
   const passes = async <T>(work: Promise<T>): Promise<T> => {
     let isSettled = false;
     const settle = (): void => void (isSettled = true);
@@ -93,7 +93,7 @@ test('a server that crashes frees the lock and is told nothing; its next process
   expect((await passes(held(secondary))).reading).toMatchObject({ record: { version: 1 } });
   expect(lost).toEqual([]);
   await passes(secondary.release());
-  const again = beginArbiter(share, 'primary', { lockLost: () => undefined });
+  const again = beginArbiter(share, 'primary', { lockLost: () => undefined, lockMoved: () => undefined });
   expect(await passes(lockAndWrite(again))).toMatchObject({ kind: 'written', record: { version: 3 } });
 });
 

@@ -36,7 +36,7 @@ const working =
     if (packet.cmd === 'pingreq') send({ cmd: 'pingresp' });
     if (packet.cmd !== 'publish') return;
     got.push(String(packet.payload));
-    send({ cmd: 'puback', messageId: packet.messageId });
+    send({ cmd: 'puback', messageId: packet.messageId ?? 0 });
   };
 
 function clientOf(
@@ -83,7 +83,7 @@ test('a lost session is reported and subscribed again, and a second client with 
   const lost: boolean[] = [];
   const forgetful = await server((packet, send, socket) => {
     if (packet.cmd !== 'subscribe') return working()(packet, send, socket);
-    send({ cmd: 'suback', messageId: packet.messageId, granted: [1] });
+    send({ cmd: 'suback', messageId: packet.messageId ?? 0, granted: [1] });
     send({ cmd: 'disconnect', reasonCode: lost.length === 1 ? 0x8b : 0x8e });
   });
   const client = clientOf([forgetful], Infinity, { connected: (_, isLost) => lost.push(isLost) });

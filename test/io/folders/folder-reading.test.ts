@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { ReadingThread, Reads } from '../../../src/io/folders/index.ts';
+import type { Entries } from '../../../src/io/folders/reads.ts';
 import { built } from '../../built.ts';
 
 const SCRIPT = built('reading-main');
@@ -23,14 +24,15 @@ test.each(Object.entries(readers))('a folder is read %s', async (_, open) => {
 
   const found = [];
   for (let isAll = false; !isAll;) {
-    const entries = await reader.entries(folder, found.length);
+    const entries: Entries = await reader.entries(folder, found.length);
     found.push(...entries.some);
     isAll = entries.isAll;
   }
   expect(new Set(found.map(({ name }) => name)).size).toBe(MANY + 1);
   expect(found.find(({ name }) => name === 'link')).toMatchObject({ kind: 'link', target: 'file-1' });
 
-  const seen = found.find(({ name }) => name === 'file-7')?.seen;
+  const seen =
+    found.find(({ name }) => name === 'file-7')?.seen ?? expect.unreachable('file-7 was not listed');
   const file = join(folder, 'file-7');
   expect(await reader.digest(file, seen)).toBe(createHash('sha256').update('7').digest('hex'));
   writeFileSync(file, 'changed since');

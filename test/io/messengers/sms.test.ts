@@ -12,6 +12,7 @@ const messenger = new RealMessenger({
   tls: 'none',
   user: '',
   passwordFile: '',
+  caFile: '',
   from: '',
   perHourMax: 1,
 });

@@ -37,7 +37,7 @@ test('scrypt is that of RFC 7914 §12', async () => {
 test('both records are of the password, with salts of their own, as dear as the kind of password asks for', async () => {
   const chosen = await made('secret', false);
   expect(faultInCredential(chosen)).toBeNull();
-  expect(chosen.password?.cost).toEqual(USUAL_COST);
+  expect(chosen.password).toHaveProperty('cost', USUAL_COST);
   expect(chosen.scram?.iterations).toBe(USUAL_ITERATIONS);
   expect(chosen.password?.salt).not.toEqual(chosen.scram?.salt);
   const { salt = new Uint8Array(0), hash } = chosen.password ?? {};
@@ -45,7 +45,7 @@ test('both records are of the password, with salts of their own, as dear as the 
   expect(serverKey('secret', chosen)).toEqual(chosen.scram?.serverKey);
 
   const generated = await made(generatedPassword());
-  expect(generated.password?.cost).toEqual(GENERATED_COST);
+  expect(generated.password).toHaveProperty('cost', GENERATED_COST);
   expect(generated.scram?.iterations).toBe(ITERATIONS_MIN);
   expect((await made('x', true, 5000)).scram?.iterations).toBe(5000);
   expect((await made('same')).password?.salt).not.toEqual((await made('same')).password?.salt);

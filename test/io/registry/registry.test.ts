@@ -9,6 +9,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import type { AnswerTo } from '../../../src/cli/target.ts';
 import { DatabaseRegistry } from '../../../src/io/registry/index.ts';
 import type { Row } from '../../../src/core/services/index.ts';
 import type { Answerer, Registry } from '../../../src/ports/index.ts';
@@ -303,7 +304,7 @@ function overPair(): Opened {
   ) as [PairRegistry, PairRegistry];
   // A server that is not responding is treated like one that is off.
   const asked = (registry: PairRegistry) => ({
-    post: async (_: string, question: RegistryQuestion) => ({
+    post: async (_: string, question: RegistryQuestion): Promise<AnswerTo<'POST /registry'>> => ({
       kind: 'done',
       ...(await registry.ask(question)),
       words: {},
@@ -366,7 +367,10 @@ test.each([
 test('a process that takes the place of another of its name waits until programs of that one are over', () =>
   overEach(async (database) => {
     const leaseMs = paced(4_000);
-    const [frozen, next] = ['one', 'another'].map((run) => registryOf(database, 'a', run, leaseMs));
+    const [frozen, next] = [
+      registryOf(database, 'a', 'one', leaseMs),
+      registryOf(database, 'a', 'another', leaseMs),
+    ];
     onTestFinished(() => Promise.all([frozen.close(), next.close()]).then(() => undefined));
     await frozen.join(['scan']);
     const row = (await frozen.read()).get('scan');
@@ -386,7 +390,7 @@ test('a process that takes the place of another of its name waits until programs
 
 test('a server that a restored database does not know writes itself down again, and is not taken for another one', () =>
   overEach(async (database) => {
-    const [early, late] = ['early', 'late'].map((name) => registryOf(database, name));
+    const [early, late] = [registryOf(database, 'early'), registryOf(database, 'late')];
     onTestFinished(() => Promise.all([early.close(), late.close()]).then(() => undefined));
     await early.join(['scan']);
     // This was recorded before there were servers, so the next one gets the number of the first.
@@ -494,7 +498,7 @@ test('what a site has set for all programs of its MariaDB does not count, nor do
     '--collation-server=latin1_swedish_ci',
     '--transaction-isolation=SERIALIZABLE',
   ]);
-  const [lower, upper] = ['plant', 'Plant'].map((name) => registryOf(database, name));
+  const [lower, upper] = [registryOf(database, 'plant'), registryOf(database, 'Plant')];
   onTestFinished(() => Promise.all([lower.close(), upper.close()]).then(() => undefined));
   const names = ['scan', 'Scan', 'scän'];
   for (const one of [lower, upper]) expect(await one.join(names)).toBe(null);
@@ -526,7 +530,7 @@ const DEADLOCKS: Readonly<Record<DatabaseKind, string>> = {
 
 test('what the database gives up for a deadlock is asked again: nobody takes a service for taken, or for lost', () =>
   overEach(async (database) => {
-    const [one, other] = ['one', 'other'].map((name) => registryOf(database, name));
+    const [one, other] = [registryOf(database, 'one'), registryOf(database, 'other')];
     onTestFinished(() => Promise.all([one.close(), other.close()]).then(() => undefined));
     for (const registry of [one, other]) await registry.join(['scan']);
     await database.run(DEADLOCKS[database.kind]);

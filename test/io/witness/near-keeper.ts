@@ -39,7 +39,8 @@ export class NearKeeper implements Arbiter {
   }
 
   async close(end?: JournalEnd): Promise<void> {
-    if (this.#keeper !== null) await this.#ask({ type: 'close', end });
+    if (this.#keeper !== null)
+      await this.#ask(end === undefined ? { type: 'close' } : { type: 'close', end });
     clearInterval(this.#beats);
     await this.#gone;
   }

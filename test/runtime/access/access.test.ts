@@ -339,6 +339,7 @@ test('a generated password does not wait behind those that take long, and is rem
   const slow: PasswordHashing = {
     scrypt: (password, salt, cost) =>
       cost.logN === USUAL_COST.logN ? new Promise(() => undefined) : Promise.resolve(quick(password, salt)),
+    pbkdf2: () => expect.unreachable('no password here is from Mosquitto'),
   };
   const gate = new AccessGate({
     state: () => rig.state,
@@ -396,10 +397,11 @@ test('a flood is refused beyond a bound, and a hash that fails is no verdict', a
   rig.hashing.isImmediate = false;
   const flood = Array.from({ length: 20_010 }, (_, n) => rig.login('ann', `guess ${n}`));
   expect(said(await (flood.at(-1) as Promise<Admission>))).toBe('busy LS_ACCESS_BUSY');
+  const noMemory = (): Promise<never> => Promise.reject(new Error('no memory'));
   const failing = new AccessGate({
     state: () => rig.state,
     options: { anonymous: 'deny', anonymousName: '', passwordless: 'deny', certificateNames: 'ignore' },
-    hashing: { scrypt: () => Promise.reject(new Error('no memory')) },
+    hashing: { scrypt: noMemory, pbkdf2: noMemory },
     key: Buffer.alloc(16),
     decoyKey: Buffer.alloc(16),
     nonce: () => 'n',

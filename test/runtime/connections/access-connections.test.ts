@@ -32,6 +32,10 @@ class Hashing implements PasswordHashing {
     return quick(password);
   }
 
+  pbkdf2(): Promise<Uint8Array> {
+    return Promise.reject(new Error('no password here is from Mosquitto'));
+  }
+
   release(): Promise<void> {
     this.isHeld = false;
     for (const resolve of this.#held.splice(0)) resolve();

@@ -74,7 +74,17 @@ class EchoServer {
       broker,
       proposals: this.proposals,
       access: accessTo(broker, { anonymous }),
-      listeners: [{ protocol: 'echo', look: async () => met('free'), bind: none, open, close: none }],
+      listeners: [
+        {
+          name: 'echo',
+          protocol: 'echo',
+          topicPrefix: '',
+          look: async () => met('free'),
+          bind: none,
+          open,
+          close: none,
+        },
+      ],
       clock: new SimClock(),
       random: new SimRandom(1),
       log: { say: () => undefined },

@@ -10,6 +10,8 @@ import { SimRandom } from '../../../src/simulator/time/sim-random.ts';
 import { forwarding, MINUTE_MS, numbered, publishAll } from './forwarding.ts';
 import type { PairParts } from './pair.ts';
 
+type Failure = Exclude<PutResult, { kind: 'taken' | 'moved' }>;
+
 const textOf = ({ topic, payload }: Outbound): string => `${topic}=${Buffer.from(payload).toString()}`;
 const failure = (kind: Trouble['kind']): Trouble => ({ kind, why: `it says ${kind}`, todo: '' });
 const isBad = (text: string): boolean => text.startsWith('plant/bad');
@@ -21,19 +23,19 @@ async function toService(options: PairParts['forwards'][string] = {}) {
     requests: [] as number[],
     requestMs: 20,
     messageMs: 0,
-    judge: (_: readonly string[]): Exclude<PutResult, { kind: 'taken' | 'moved' }> | null => null,
+    judge: (_: readonly string[]): Failure | null => null,
   };
   const side: FarSide = {
     open: async () => ({ kind: 'open', through: null, refused: [] }),
     put: async (batch) => {
       const texts = batch.map(textOf);
       const ms = service.requestMs + texts.length * service.messageMs;
-      const trouble = ms > 30_000 ? failure('timeout') : service.judge(texts);
+      const trouble: Failure | null = ms > 30_000 ? failure('timeout') : service.judge(texts);
       service.requests.push(texts.length);
       await new Promise<void>((resolve) =>
         it.clock.after(trouble?.kind === 'timeout' ? 30_000 : ms, resolve),
       );
-      const stored = trouble !== null && 'stored' in trouble ? (trouble.stored ?? []) : [];
+      const stored = trouble?.stored ?? [];
       service.heard.push(...texts.filter((_, n) => trouble === null || stored.includes(n)));
       return trouble ?? { kind: 'taken' };
     },

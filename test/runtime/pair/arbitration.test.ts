@@ -35,6 +35,8 @@ function arbitration(): {
     looks: new Looks(new SimClock(), () => undefined),
     clock: new SimClock(),
     log: { say: () => undefined },
+    takeOver: async () => false,
+    follows: () => undefined,
     tell: (fact) => told.push(fact),
   });
   return { arbitration: view, told, locks, writes };

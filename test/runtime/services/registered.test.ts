@@ -73,7 +73,7 @@ class World {
 
   #start(name: string, leaseMs: number): void {
     const local = new LocalClock(this.clock);
-    const services = new RegisteredServices({
+    const services: RegisteredServices = new RegisteredServices({
       me: name,
       services: SERVICES,
       registry: this.#registry(name, local),

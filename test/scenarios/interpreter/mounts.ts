@@ -79,5 +79,5 @@ const hearing = (inner: Channel, arriving: (frame: Frame) => Frame): Channel => 
   send: (frame) => inner.send(frame),
   backlog: () => inner.backlog(),
   drop: (why) => inner.drop(why),
-  close: (end) => inner.close(end),
+  close: () => inner.close(),
 });

@@ -60,7 +60,9 @@ listeners:
   });
   onTestFinished(() => Promise.all(listeners.map((listener) => listener.close())).then(() => undefined));
   const signedBy = async (n: number, authority: TestAuthority): Promise<unknown> => {
-    await listeners[n]?.open({ connected: () => ({ data: () => 0, drained: () => 0, closed: () => 0 }) });
+    await listeners[n]?.open({
+      connected: () => ({ data: () => 0, drained: () => 0, ended: () => 0, closed: () => 0 }),
+    });
     const port = listeners[n]?.port ?? 0;
     const socket = connect({ host: '127.0.0.1', port, servername: 'localhost', ca: authority.certificate });
     onTestFinished(() => void socket.destroy());

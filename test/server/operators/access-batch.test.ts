@@ -9,6 +9,7 @@ import { lockstep } from '../../../src/cli/program.ts';
 import { eventsIn, historyOf, type Happening, type PairEvent } from '../../../src/core/events/index.ts';
 import { keptEvents, openEventFile } from '../../../src/io/events/index.ts';
 import { AccessBatches } from '../../../src/server/operators/access-batches.ts';
+import type { Orders } from '../../../src/server/orders/orders.ts';
 import { SimClock } from '../../../src/simulator/time/sim-clock.ts';
 import { adminOptions, SECRET, type Acts } from '../../admin/admin-rig.ts';
 import { passive } from '../../core/verdict/standings.ts';
@@ -74,7 +75,7 @@ async function counted() {
 
 test('two hundred changes of a file go by one connection, and others by one each', async () => {
   const { port, batches, seen } = await counted();
-  const client = new AdminClient({ host: '127.0.0.1', port, secret: SECRET });
+  const client = new AdminClient<Orders>({ host: '127.0.0.1', port, secret: SECRET });
   for (let n = 1; n <= 200; n += 1)
     await client.post('/access', user(`u${n}`), { batch: { id: ID, isLast: n === 200 } });
   expect(seen.connections).toBe(1);

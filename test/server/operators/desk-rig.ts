@@ -1,6 +1,7 @@
 /** An operator desk in memory, with passwords that are hashed at once. */
 import { createHash } from 'node:crypto';
 import { expect } from 'vitest';
+import type { Clock } from '../../../src/base/index.ts';
 import { GENERATED_COST } from '../../../src/core/access/index.ts';
 import type { PasswordHashing } from '../../../src/ports/index.ts';
 import { PasswordChecks } from '../../../src/runtime/access/index.ts';
@@ -26,7 +27,12 @@ export async function deskWith(...names: readonly string[]) {
   const time = { now: 0, pair: 1_000_000 };
   const kept: { homes: Homes } = { homes: {} };
   const hashing: PasswordHashing = { scrypt: hashed, pbkdf2: hashed };
-  const clock = { now: () => time.now, wall: () => time.now, after: () => () => undefined };
+  const clock: Clock = {
+    now: () => time.now,
+    wall: () => time.now,
+    after: () => () => undefined,
+    soon: (act) => void setImmediate(act),
+  };
   const read = (name: string): string | null => notes.get(name) ?? null;
   const write: SharedNotes['write'] = (name, text, _, done) => {
     notes.set(name, text);

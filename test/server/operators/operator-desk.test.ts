@@ -3,7 +3,8 @@
  * docs/ACCESS.md.
  */
 import { once } from 'node:events';
-import { request, type ClientRequest } from 'node:https';
+import type { ClientRequest } from 'node:http';
+import { request } from 'node:https';
 import { expect, onTestFinished, test } from 'vitest';
 import { newToken, openAdmin, tokenHash } from '../../../src/admin/index.ts';
 import { Guesses } from '../../../src/server/operators/guesses.ts';

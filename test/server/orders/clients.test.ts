@@ -1,6 +1,7 @@
 /** How operators see and end the sessions of clients. */
 import { expect, test } from 'vitest';
 import { Broker, NEVER_EXPIRES } from '../../../src/core/broker/index.ts';
+import type { StateName } from '../../../src/core/pair/index.ts';
 import {
   connectPacket,
   disconnectPacket,
@@ -19,7 +20,7 @@ class Operator {
   readonly server = new Serving({}, new Broker(), { access: { certificateNames: 'any' } });
   readonly ordered: Ordered;
 
-  constructor(state = 'ACTIVE') {
+  constructor(state: StateName = 'ACTIVE') {
     const { broker, connections, clock } = this.server;
     this.ordered = new Ordered({ broker, connections, clock }, state);
   }
@@ -88,7 +89,9 @@ test('ten thousand sessions come in pages of a hundred, each once, in the order 
   let after: string | null = null;
   let pages = 0;
   do {
-    const page = await operator.done(operator.ordered.gives('GET /clients', { ...ALL, after }));
+    const page: AnswerTo<'GET /clients'> = await operator.done(
+      operator.ordered.gives('GET /clients', { ...ALL, after }),
+    );
     expect(page.clients.length).toBeLessThanOrEqual(100);
     seen.push(...page.clients.map(({ clientId }) => clientId));
     after = page.next;

@@ -41,7 +41,10 @@ test('messages that were set aside come with the reason', async () => {
 test('a pause has the name of the operator and the reason, and is in the event log', async () => {
   const said: unknown[] = [];
   const given = server({
-    pause: async (...words) => void said.push(words) ?? null,
+    pause: async (...words) => {
+      said.push(words);
+      return null;
+    },
     resume: async () => 'this server is not active',
   });
   expect(await given.gives('POST /forwards', { type: 'pause', name: 'cloud', why: 'new disk' })).toEqual({

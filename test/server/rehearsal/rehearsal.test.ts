@@ -13,7 +13,7 @@ const partsAt = (path: string, anonymous: 'allow' | 'deny', log: LogList) => ({
     mqtt: { ...defaultOptions, sysInterval: 10_000 },
     access: { anonymous, anonymousName: '', passwordless: 'deny', certificateNames: 'ignore' },
     store: { path },
-    timing: defaultTiming,
+    timing: { ...defaultTiming, serviceLease: 0 },
   } as const,
   goesOn: () => true,
   clock: new SystemClock(),

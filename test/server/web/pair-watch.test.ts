@@ -45,7 +45,7 @@ test('however many people open the page at once, the other server is asked once'
 });
 
 test('nobody waits for a server that is known to be dead', async () => {
-  const alone = { ...active, peer: { state: 'DEAD', since: 0 } };
+  const alone: ServerStatus = { ...active, peer: { state: 'DEAD', since: 0 } };
   const { watch } = watchWith(alone, new Promise(() => undefined));
   expect(await watch.now()).toMatchObject({ primary: alone, secondary: null });
 });

@@ -252,7 +252,12 @@ export class FolderWorld {
       const other = this.processes[otherOf(name)];
       await new Promise<void>((settle) => void this.clock.after(this.random.below(4), settle));
       const answerer = other?.answerers.get(subject);
-      if (answerer === undefined || other !== this.processes[otherOf(name)] || asker !== this.processes[name])
+      if (
+        other === null ||
+        answerer === undefined ||
+        other !== this.processes[otherOf(name)] ||
+        asker !== this.processes[name]
+      )
         return { kind: 'silent', why: 'nobody is there' };
       try {
         const value = await Promise.race([answerer(question), other.broken]);

@@ -81,7 +81,7 @@ const RETRY_AFTER_S = 2;
 const MISHAPS: Readonly<Record<string, (response: ServerResponse) => void>> = {
   late: () => undefined,
   '500': (response) => void response.writeHead(500).end(),
-  '429': (response) => void response.writeHead(429, { 'retry-after': RETRY_AFTER_S }).end(),
+  '429': (response) => void response.writeHead(429, { 'retry-after': String(RETRY_AFTER_S) }).end(),
   'half a response': ({ socket }) => void socket?.end('HTTP/1.1 200 OK\r\nContent-Le'),
   redirect: (response) => void response.writeHead(307, { location: '/elsewhere' }).end(),
 };

@@ -137,7 +137,7 @@ export async function fill(pair: PairUnderTest, name: ServerName, journal: 1 | 2
   for (const payload of JOBS) await publisher.publishAsync('jobs/new', payload, { qos: 1 });
   if (journal >= 3) {
     await order('rule add', QUEUE.rule.split(' '));
-    await fillQueue(pair, name, publisher);
+    await fillQueue(publisher);
   }
   if ((await pair.status(name))?.forwards?.length === 1)
     for (const payload of FORWARD.gets) await publisher.publishAsync(FORWARD.topic, payload, { qos: 1 });
@@ -159,7 +159,7 @@ export async function formatsOf(pair: PairUnderTest, name: ServerName): Promise<
 }
 
 /** Adds the messages of `QUEUE`. The first one is refused by its reader. */
-async function fillQueue(pair: PairUnderTest, name: ServerName, publisher: MqttClient): Promise<void> {
+async function fillQueue(publisher: MqttClient): Promise<void> {
   const refused = new Promise<void>((resolve) => {
     publisher.options.customHandleAcks = (_topic, _message, _packet, done) => {
       done(UNSPECIFIED_ERROR);
