@@ -116,7 +116,7 @@ describe.skipIf(released === null)('beside an older release', () => {
     expect(await pair.startBoth()).toMatchObject({ active: 'primary' });
     const primary = pair.server('primary');
     expect(await primary.line(/LS_QUEUES_WAIT/)).toMatch(
-      /prints, forward\/office: .* release 0\.2\.0.* Upgrade it/,
+      /forward\/office, prints: .* release 0\.2\.0.* Upgrade it/,
     );
     const client = connect(pair);
     onTestFinished(() => client.endAsync(true));
