@@ -8,6 +8,7 @@ import { ledger } from '../test/conformance/ledger.ts';
 import { bannedNames } from './tidy/banned.ts';
 import { bannedIdioms } from './tidy/idioms.ts';
 import { importDirections, starExports, unusedFiles } from './tidy/imports.ts';
+import { brokenLinks } from './tidy/links.ts';
 import { errorCodes, lockfileAddresses, madeTexts, profilesLoad } from './tidy/manual.ts';
 import { openProject } from './tidy/project.ts';
 import { proofNames } from './tidy/proof.ts';
@@ -31,6 +32,7 @@ const findings = [
   ...proofNames(project),
   ...statementLedger(project, ledger),
   ...errorCodes(project),
+  ...brokenLinks(project),
   ...lockfileAddresses(project),
   ...madeTexts(project),
   ...(await profilesLoad(project)),

@@ -8,6 +8,7 @@ import { expect, test } from 'vitest';
 import { bannedNames } from '../../scripts/tidy/banned.ts';
 import { bannedIdioms } from '../../scripts/tidy/idioms.ts';
 import { importDirections, starExports, unusedFiles } from '../../scripts/tidy/imports.ts';
+import { brokenLinks } from '../../scripts/tidy/links.ts';
 import { errorCodes, lockfileAddresses, madeTexts, profilesLoad } from '../../scripts/tidy/manual.ts';
 import { openProject, type Finding, type Project } from '../../scripts/tidy/project.ts';
 import { proofNames, SCENARIOS } from '../../scripts/tidy/proof.ts';
@@ -62,6 +63,7 @@ test('a clean project has no faults', async () => {
     bannedIdioms,
     citedRules,
     errorCodes,
+    brokenLinks,
     lockfileAddresses,
     takenThreads,
   ])
@@ -307,6 +309,34 @@ test('an error code without an explanation, and an explanation without a code, a
   expect(words(errorCodes(faulty))).toEqual([
     'src/cli/main.ts:3: LS_TEST_ONE is not in docs/ERRORS.md; add what it means and what to do',
     'docs/ERRORS.md:2: LS_TEST_TWO is used nowhere in src/; take it out',
+  ]);
+});
+
+test('a link to a missing file or heading is found in pages, error texts and profiles', async () => {
+  const faulty = await project({
+    'docs/A.md':
+      '# A\n## The `$SYS` topics\n## Twice\n## Twice\n```\n# Comment\n[a](none.md)\n```\n[a](#none)\n',
+    'README.md': [
+      '[a](docs/A.md#the-sys-topics) [a](docs/A.md#twice-1) [a](https://example.org/b.md) `[a](none.md)`',
+      '![a](docs/none.png)',
+      '[a](docs/A.md#comment)',
+    ].join('\n'),
+    'src/cli/faults.ts': [
+      `export const a = 'see docs/A.md, "Twice", "Twice" in docs/A.md, or ERRORS.md';`,
+      `export const b = 'see docs/A.md, "Once"';`,
+      `export const c = 'see "Once" in docs/A.md, or NONE.md';`,
+    ].join('\n'),
+    'profiles/x/primary/peer.yaml': '# docs/A.md ("Once")\n# docs/B.md\n',
+  });
+  expect(words(brokenLinks(faulty)).map((line) => line.replace(/;.*/, ''))).toEqual([
+    'README.md:2: docs/none.png does not exist',
+    'README.md:3: docs/A.md has no heading #comment',
+    'docs/A.md:9: docs/A.md has no heading #none',
+    'src/cli/faults.ts:2: docs/A.md has no heading #once',
+    'src/cli/faults.ts:3: docs/A.md has no heading #once',
+    'src/cli/faults.ts:3: NONE.md does not exist',
+    'profiles/x/primary/peer.yaml:1: docs/A.md has no heading #once',
+    'profiles/x/primary/peer.yaml:2: docs/B.md does not exist',
   ]);
 });
 
