@@ -38,14 +38,13 @@ function linkFaults(project: Project, file: string): Finding[] {
 /** A name without a directory stands for the page of that name, wherever it is. */
 function mentionFaults(project: Project, file: string, pages: readonly string[]): Finding[] {
   const text = project.read(file) ?? '';
-  return [...text.matchAll(MENTION)].flatMap(
-    ({ groups: { before, page = '', anchor, after } = {}, index }) => {
-      const heading = after ?? before;
-      const target = pages.find((one) => basename(one) === page) ?? page;
-      const fault = faultOf(project, target, heading === undefined ? anchor : anchorOf(heading));
-      return fault === null ? [] : [{ file, line: lineOf(text, index), text: fault }];
-    },
-  );
+  return [...text.matchAll(MENTION)].flatMap(({ groups, index }) => {
+    const { before, page = '', anchor, after } = groups ?? {};
+    const heading = after ?? before;
+    const target = pages.find((one) => basename(one) === page) ?? page;
+    const fault = faultOf(project, target, heading === undefined ? anchor : anchorOf(heading));
+    return fault === null ? [] : [{ file, line: lineOf(text, index), text: fault }];
+  });
 }
 
 function faultOf({ root, read }: Project, target: string, anchor: string | undefined): string | null {
