@@ -21,6 +21,7 @@ test(
     const server = pair.server(active);
     for (const pid of [server.pid, witness.pid]) {
       process.kill(pid, 'SIGSTOP');
+      // This is the pause that doctor must report.
       await pause(1_300);
       process.kill(pid, 'SIGCONT');
     }

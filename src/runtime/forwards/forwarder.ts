@@ -188,7 +188,7 @@ export class Forwarder {
       clock: {
         now: () => clock.now(),
         wall: () => clock.wall(),
-        // A fraction that is left from rounding would be waited for again and again.
+        // A tiny delay can round to no time at all, and the link would then set it again without end.
         after: (ms, act) => clock.after(Math.ceil(ms), guarded(act, failed)),
         soon: (act) => clock.soon(guarded(act, failed)),
       },

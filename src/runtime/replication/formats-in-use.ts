@@ -76,11 +76,8 @@ export class FormatsInUse {
     return null;
   }
 
-  /**
-   * Called before each claim. A new pair then has its initial formats even if this server
-   * fails at once.
-   */
-  async found(): Promise<void> {
+  /** Called before each claim, so that a new pair has its initial formats even if this server fails at once. */
+  async raiseToInitial(): Promise<void> {
     const initial = this.#initial();
     if (initial !== null && this.#raising === null) await this.#beginRaise(initial);
   }

@@ -214,7 +214,7 @@ export class Replication {
   async restForClaim(): Promise<void> {
     await this.rest();
     await this.#reserveClaim();
-    await this.formats.found();
+    await this.formats.raiseToInitial();
   }
 
   async #reserveClaim(): Promise<void> {

@@ -140,7 +140,7 @@ export class Sender {
     ) {
       this.#ready ??= this.#next(now);
       if (this.#ready === null || !this.#isInSize(this.#ready.packet.length)) break;
-      if (this.#releasePassed(this.#ready.queued.number)) break;
+      if (this.#releaseSkipped(this.#ready.queued.number)) break;
       this.#send(this.#ready);
       this.#ready = null;
       sent += 1;
@@ -325,15 +325,15 @@ export class Sender {
   }
 
   /**
-   * Releases messages that were dropped or are passed over, before the message `next` is sent. If the broker had one
-   * of them, it may get it twice, so with MQTT 5 this waits until the broker refuses messages. Returns true if there were any.
+   * Releases the messages that were dropped or skipped before the message `next`. Returns true if there were any.
+   * A skipped message may then arrive twice. So with MQTT 5, they are released only if the broker is over its quota.
    */
-  #releasePassed(next: number): boolean {
+  #releaseSkipped(next: number): boolean {
     const { unreleased, inFlightMax, writer } = this.#parts;
     if (unreleased === null || (writer.level === 5 && !unreleased.isOverQuota)) return false;
-    const passed = unreleased.except(next, inFlightMax).filter((id) => this.#sent.get(id) === undefined);
-    this.#releaseAll(passed);
-    return passed.length > 0;
+    const skipped = unreleased.except(next, inFlightMax).filter((id) => this.#sent.get(id) === undefined);
+    this.#releaseAll(skipped);
+    return skipped.length > 0;
   }
 
   #releaseAll(packetIds: Iterable<number>): void {
