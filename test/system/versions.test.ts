@@ -135,7 +135,7 @@ describe.skipIf(released === null)('beside an older release', () => {
     pair.places.secondary = today;
     pair.own.secondary.push(...settings);
     pair.start('secondary');
-    await primary.line(/Messages are now collected for prints/);
+    await primary.line(/Messages are now collected for forward\/office, prints/);
     await pair.protected();
     expect(await formatsOf(pair, 'secondary')).toEqual({ journal: 3, store: 3 });
     await client.publishAsync(QUEUE.topic, 'a print', { qos: 1 });
