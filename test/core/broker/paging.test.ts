@@ -439,6 +439,20 @@ test('a session with a long queue ends at once, and what is stored of it goes in
   expect(queueOf(b)).toEqual(published(1000).map((_, n) => `${n}:m${n}`));
 });
 
+test('a queue that ends while another one is being deleted leaves nothing stored after a crash', () => {
+  const paged = new PagedServer({ pageMessages: 1, pageBytes: 1, memoryBytes: 0, tidyMax: 1 });
+  paged.commit(['a', 'b'].flatMap((clientId) => [open(clientId), subscribe(clientId, '#')]));
+  paged.commit(published(10));
+  paged.checkpoint();
+  for (const clientId of ['a', 'b']) {
+    paged.commit([{ type: 'closeSession', clientId, at: 0, expirySeconds: 0 }]);
+    paged.checkpoint();
+  }
+  paged.crash();
+  paged.tidy();
+  expect(paged.store.entries().filter(({ key }) => key[0] !== KINDS.time)).toEqual([]);
+});
+
 test('what a group had for its last durable member stays stored, and is read page by page as others take it', () => {
   const { broker, store } = pagedBroker({ ...TINY_PAGES, memoryBytes: 5000 });
   const committer = new Committer(broker);

@@ -51,13 +51,14 @@ export class Leftovers {
     let cost = 0;
     for (const leftover of this.#queues) {
       const { place, first, isStored, after } = leftover;
+      // Whatever the cost: this checkpoint deletes the queue's counter, and nothing else would name its pages.
       if (!isStored) {
         leftover.isStored = true;
         leftover.after = next;
         yield { key: keyOf('ended', place), value: endedValue(first) };
         continue;
       }
-      if (after > durable) continue;
+      if (after > durable || cost >= this.#costMax) continue;
       for (const { key, value } of this.#reader.range(
         pageKey(place, 0),
         pageKey(place, Number.MAX_SAFE_INTEGER),
@@ -67,7 +68,7 @@ export class Leftovers {
         yield { key, value: null };
       }
       leftover.after = next;
-      if (cost >= this.#costMax) return;
+      if (cost >= this.#costMax) continue;
       yield { key: keyOf('ended', place), value: null };
       this.#queues.delete(leftover);
     }
