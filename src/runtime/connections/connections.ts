@@ -16,6 +16,7 @@ import { Clients } from './clients.ts';
 import type { Connection } from './connection.ts';
 import type { Companion, Protocol } from './conversation.ts';
 import { whyLeft, type Ending, type Fault } from './ending.ts';
+import { Drain } from './drain.ts';
 import { Entrance } from './entrance.ts';
 import { connectionFaults } from './faults.ts';
 import { LastEndings, type LastEnding } from './last-endings.ts';
@@ -66,8 +67,6 @@ export type ConnectionsStats = BrokerStats &
 
 /** Maximum number of broker steps, mostly queued messages, that may be ahead of delivery. */
 const LAG_STEPS_MAX = 250_000;
-/** Maximum time for companions to finish before a switchover. */
-const FINISH_MS_MAX = 1_000;
 /** Maximum number of sessions that an operator ends at the same time. The others follow. */
 const ENDED_TOGETHER = 200;
 
@@ -85,6 +84,7 @@ export class Connections {
   readonly #pairClock: PairClock;
   readonly #review: AccessReview;
   readonly #sweep: RetainedSweep;
+  readonly #drain: Drain;
   readonly #traffic = new Traffic();
   readonly #left = { bytes: 0 };
   readonly #reading: Line<() => void>;
@@ -101,14 +101,12 @@ export class Connections {
   readonly #bySession = new Map<Session, Connection>();
   readonly #lastEndings = new LastEndings();
   #isServing = false;
-  #isDraining = false;
   /**
    * Changes when the server starts or stops accepting clients. Results of operations from an earlier term are
    * ignored.
    */
   #term = 0;
   #pending = 0;
-  #drains: (() => void)[] = [];
   #wasHoldingBack = false;
   #lackedRoom = false;
   #droppedWarned = 0;
@@ -119,7 +117,16 @@ export class Connections {
     this.#ports = new Ports(parts.listeners);
     this.#warnings = new RareWarnings(clock, log);
     this.#pairClock = new PairClock(clock);
-    this.#reading = new Line({ clock, act: (read) => read(), emptied: () => this.#settleDrains() });
+    this.#drain = new Drain({
+      clock,
+      drainCompanions: () => this.#companions.flatMap((companion) => companion.drain?.() ?? []),
+      stopAccepting: () => {
+        for (const connection of [...this.#connections]) connection.read();
+        parts.proposals.hurry();
+      },
+      isSettled: () => this.#isSettled(),
+    });
+    this.#reading = new Line({ clock, act: (read) => read(), emptied: () => this.#drain.check() });
     const byTaker: ReadonlyMap<Taker, Connection> = this.#bySession;
     const readers: ReadonlyMap<Taker, () => void> = this.#readers;
     this.#delivering = new Line({
@@ -132,7 +139,7 @@ export class Connections {
       emptied: () => {
         this.#deliverReady();
         this.released();
-        this.#settleDrains();
+        this.#drain.check();
       },
     });
     this.#review = new AccessReview({
@@ -141,7 +148,7 @@ export class Connections {
       clock,
       connections: () => [...this.#connections],
       bySession: this.#bySession,
-      isDraining: () => this.#isDraining,
+      isDraining: () => this.#drain.isDraining,
       propose: (op, done) => this.#propose(op, done),
       warn: (code, text) => this.#warnings.warn(code, `A client ${text}`),
     });
@@ -229,7 +236,7 @@ export class Connections {
     this.#sweep.clear();
     this.#review.clear();
     this.#pending = 0;
-    this.#endDrain();
+    this.#drain.end();
     if (clients > 0)
       this.#parts.log.say({ level: 'info', text: `${clients} clients were disconnected: ${why}` });
     return this.#ports.close();
@@ -293,28 +300,14 @@ export class Connections {
    * Accepts nothing more from clients. Resolves when everything that was accepted is committed and answered,
    * or when this server is no longer active.
    */
-  async drain(): Promise<void> {
-    const term = this.#term;
-    const finishing = this.#companions.flatMap((companion) => companion.drain?.() ?? []);
-    const late = new Promise<void>((resolve) => this.#parts.clock.after(FINISH_MS_MAX, resolve));
-    if (finishing.length > 0) await Promise.race([Promise.all(finishing), late]);
-    if (this.#isServing && term === this.#term) await this.#drained();
-  }
-
-  #drained(): Promise<void> {
-    this.#isDraining = true;
-    for (const connection of [...this.#connections]) connection.read();
-    this.#parts.proposals.hurry();
-    return new Promise((resolve) => {
-      this.#drains.push(resolve);
-      this.#settleDrains();
-    });
+  drain(): Promise<void> {
+    return this.#isServing ? this.#drain.begin() : Promise.resolve();
   }
 
   /** Serves clients again after a drain that led to no switchover. */
   undrain(): void {
-    if (!this.#isDraining) return;
-    this.#endDrain();
+    if (!this.#drain.hasBegun) return;
+    this.#drain.end();
     // Handle the clients that left during the drain first, because `#release` may read their new CONNECT.
     this.#tellCompanions((companion) => companion.undrained?.());
     this.#release();
@@ -403,7 +396,7 @@ export class Connections {
       proposeInCrowd: (op, done) => this.#propose(op, done, 'proposeInCrowd'),
       proposeLater: (op, done) => this.#propose(op, done, 'proposeLater'),
       isHoldingBack: () => this.#isHoldingBack(),
-      isDraining: () => this.#isDraining,
+      isDraining: () => this.#drain.isDraining,
       lacksRoom: () => this.#lacksRoom(),
       attached: (session, connection) => {
         this.#bySession.set(session, connection);
@@ -453,14 +446,14 @@ export class Connections {
       if (term !== this.#term) return;
       this.#pending -= 1;
       done?.(outcome);
-      this.#settleDrains();
+      this.#drain.check();
     };
   }
 
   #isHoldingBack(): boolean {
     const { proposals, options } = this.#parts;
     const isHoldingBack =
-      this.#isDraining ||
+      this.#drain.isDraining ||
       proposals.pendingBytes() >= options.pendingSizeMax ||
       proposals.isBehind() ||
       this.#isLagging() ||
@@ -514,7 +507,7 @@ export class Connections {
     const { broker } = this.#parts;
     for (;;) {
       // Propose nothing new during a drain.
-      if (!this.#isDraining) {
+      if (!this.#drain.isDraining) {
         broker.lending.deal(this.#pairClock.now());
         this.#proposeTaken();
       }
@@ -529,18 +522,12 @@ export class Connections {
     for (const op of this.#parts.broker.lending.takeOps()) this.#propose(op, null);
   }
 
-  #settleDrains(): void {
-    if (!this.#isDraining || this.#pending > 0 || !this.#reading.isEmpty || !this.#delivering.isEmpty) return;
+  #isSettled(): boolean {
+    if (this.#pending > 0 || !this.#reading.isEmpty || !this.#delivering.isEmpty) return false;
     // Messages that a group gave to a client that has left are in no replicated queue until they are
     // returned.
     this.#proposeTaken();
-    if (this.#pending > 0) return;
-    for (const resolve of this.#drains.splice(0)) resolve();
-  }
-
-  #endDrain(): void {
-    this.#isDraining = false;
-    for (const resolve of this.#drains.splice(0)) resolve();
+    return this.#pending === 0;
   }
 
   #warnOfDropped(): void {

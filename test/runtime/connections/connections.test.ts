@@ -265,6 +265,28 @@ test('drain takes nothing new, answers what it took, and undrain goes on where i
   expect(other.packets()).toEqual(['20020000']);
 });
 
+test('a drain that is cancelled while a companion finishes resumes the companion, and never stops the clients', async () => {
+  const calls: string[] = [];
+  let finish = (): void => undefined;
+  const companion = {
+    drain: () => new Promise<void>((resolve) => (finish = resolve)),
+    undrained: () => void calls.push('undrained'),
+  };
+  const server = new Serving({}, undefined, { companions: [() => companion] });
+  await server.connections.open();
+  const client = server.connected('c');
+  const drained = server.connections.drain();
+  server.connections.undrain();
+  expect(calls).toEqual(['undrained']);
+  await drained;
+  finish();
+  await turn();
+  client.send(publishPacket('t', 'm1', 1));
+  await turn();
+  server.proposals.commit();
+  expect(client.packets()).toEqual(['40020001']);
+});
+
 test('a will of a client lost during a drain is not proposed, and is published after an undrain', async () => {
   const server = await serving();
   const client = server.connected('c', { will: 'w', keepAlive: 2 });

@@ -1,0 +1,77 @@
+/**
+ * Drains the connections before a switchover, in two phases. First the companions finish what they have sent, while
+ * clients are still served. Then nothing more is accepted, and everything that was accepted is committed and answered.
+ * A drain can be ended in either phase. Source: PROTOCOL.md, REASONS.md E5.
+ */
+import type { Clock } from '../../base/index.ts';
+
+/** Maximum time for companions to finish. */
+const FINISH_MS_MAX = 1_000;
+
+export type DrainParts = Readonly<{
+  clock: Clock;
+  drainCompanions(): readonly Promise<void>[];
+  /** Called when the second phase begins. */
+  stopAccepting(): void;
+  /** Returns true if everything that was accepted is committed and answered. */
+  isSettled(): boolean;
+}>;
+
+export class Drain {
+  readonly #parts: DrainParts;
+  #phase: 'none' | 'companions' | 'clients' = 'none';
+  /** Counts the drains that have ended, so that one that was ended never begins its second phase. */
+  #ended = 0;
+  #waiting: (() => void)[] = [];
+
+  constructor(parts: DrainParts) {
+    this.#parts = parts;
+  }
+
+  /** True in both phases, and until `end`. */
+  get hasBegun(): boolean {
+    return this.#phase !== 'none';
+  }
+
+  /** True from the second phase on, when nothing may be accepted or proposed. */
+  get isDraining(): boolean {
+    return this.#phase === 'clients';
+  }
+
+  /** Resolves when the connections are drained, or at `end`. */
+  begin(): Promise<void> {
+    const done = new Promise<void>((resolve) => this.#waiting.push(resolve));
+    if (this.hasBegun) this.check();
+    else void this.#run();
+    return done;
+  }
+
+  /** Call this whenever `isSettled` may have become true. */
+  check(): void {
+    if (this.isDraining && this.#parts.isSettled()) this.#resolve();
+  }
+
+  end(): void {
+    this.#phase = 'none';
+    this.#ended += 1;
+    this.#resolve();
+  }
+
+  async #run(): Promise<void> {
+    const ended = this.#ended;
+    this.#phase = 'companions';
+    const finishing = this.#parts.drainCompanions();
+    if (finishing.length > 0) {
+      const late = new Promise<void>((resolve) => this.#parts.clock.after(FINISH_MS_MAX, resolve));
+      await Promise.race([Promise.allSettled(finishing), late]);
+      if (ended !== this.#ended) return;
+    }
+    this.#phase = 'clients';
+    this.#parts.stopAccepting();
+    this.check();
+  }
+
+  #resolve(): void {
+    for (const resolve of this.#waiting.splice(0)) resolve();
+  }
+}
