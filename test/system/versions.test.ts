@@ -116,7 +116,7 @@ describe.skipIf(released === null)('beside an older release', () => {
     expect(await pair.startBoth()).toMatchObject({ active: 'primary' });
     const primary = pair.server('primary');
     expect(await primary.line(/LS_QUEUES_WAIT/)).toMatch(
-      /forward\/office, prints: .* release 0\.2\.0.* Upgrade it/,
+      /prints, forward\/office: .* release 0\.2\.0.* Upgrade it/,
     );
     const client = connect(pair);
     onTestFinished(() => client.endAsync(true));
@@ -135,7 +135,7 @@ describe.skipIf(released === null)('beside an older release', () => {
     pair.places.secondary = today;
     pair.own.secondary.push(...settings);
     pair.start('secondary');
-    await primary.line(/Messages are now collected for forward\/office, prints/);
+    await primary.line(/Messages are now collected for prints, forward\/office/);
     await pair.protected();
     expect(await formatsOf(pair, 'secondary')).toEqual({ journal: 3, store: 3 });
     await client.publishAsync(QUEUE.topic, 'a print', { qos: 1 });

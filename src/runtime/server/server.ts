@@ -182,9 +182,10 @@ export class Server {
     this.declarations = new Declarations({
       // A queue of the profile replaces the queue for dead letters of the same name.
       queues: [
-        ...new Map(
-          [...queuesOf(settings.forwards), ...settings.queues].map((one) => [one.name, one]),
-        ).values(),
+        ...settings.queues,
+        ...queuesOf(settings.forwards).filter(
+          ({ name }) => !settings.queues.some((own) => own.name === name),
+        ),
       ],
       broker,
       clock,
