@@ -12,7 +12,7 @@ import { isStartedAgain } from '../io/arbitration/index.ts';
 import { HttpQuestions, type WsChannel } from '../io/channel/index.ts';
 import { openEventFile } from '../io/events/index.ts';
 import { openForwarding } from '../io/forwarding/index.ts';
-import { openListeners, plainAddress, sendTickleAcks, whyNoTickleAcks } from '../io/net/index.ts';
+import { openListeners, plainAddress, sendTickleAcks } from '../io/net/index.ts';
 import { NodeScrypt } from '../io/passwords/index.ts';
 import { stopWaiting } from '../io/side/index.ts';
 import { askForStopTime, SystemClock, SystemRandom, warmsUp, withSources } from '../io/system/index.ts';
@@ -35,7 +35,7 @@ import { Chronicle } from './watch/chronicle.ts';
 import { easeCollector } from './collector.ts';
 import { DeadConnections } from './clients/dead-connections.ts';
 import { clientSide, type ClientSide } from './clients/listeners.ts';
-import { openDoctor, PauseWatch } from './doctor/index.ts';
+import { openDoctor, PauseWatch, whyNoResets } from './doctor/index.ts';
 import { dryRunsOf } from './dry-runs.ts';
 import { watchOpenFiles } from './watch/open-files.ts';
 import { OwnStanding } from './watch/own-standing.ts';
@@ -336,7 +336,11 @@ class ServerProcess {
       operators,
       passes,
       watch,
-      clientWaits: new ClientWaits({ ...common, connections, whyNoTickleAcks }),
+      clientWaits: new ClientWaits({
+        ...common,
+        connections,
+        whyNoResets: () => whyNoResets(services.addresses),
+      }),
       removal: new UserRemoval({ broker, connections, options: profile.access, clock }),
       events: new PairEvents({
         server: profile.server,

@@ -34,7 +34,7 @@ export type ClientWaitsParts = Readonly<{
   connections: Pick<Connections, 'connected' | 'stats'>;
   questions: Pick<PeerQuestions, 'answer' | 'ask'>;
   /** Returns null if this server can reset connections, otherwise the reason and the remedy. */
-  whyNoTickleAcks: () => Promise<string | null>;
+  whyNoResets: () => Promise<string | null>;
   clock: Pick<Clock, 'now' | 'soon'>;
 }>;
 
@@ -47,7 +47,7 @@ export class ClientWaits {
   /** Must be called before the pair starts. */
   constructor(parts: ClientWaitsParts) {
     this.#parts = parts;
-    parts.questions.answer(SUBJECT, parts.whyNoTickleAcks);
+    parts.questions.answer(SUBJECT, parts.whyNoResets);
   }
 
   /** Returns a function that gives the wait of a client, or null if it is not connected. */

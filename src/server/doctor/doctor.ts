@@ -27,7 +27,7 @@ import { stat } from '../../io/side/index.ts';
 import type { Answer, PeerQuestions } from '../../ports/index.ts';
 import { isManifold, misfits, sayingsOf, type Profile, type Sayings } from '../../profile/index.ts';
 import { otherAddress } from '../other-address.ts';
-import type { AddressState } from './floating-addresses.ts';
+import type { AddressStanding } from '../../runtime/services/index.ts';
 import { forwardReach } from './forwards.ts';
 import { examinedHere, type Half } from './half.ts';
 import { Holder, triedLock } from './lock-trial.ts';
@@ -42,7 +42,7 @@ export type DoctorParts = Readonly<{
   questions: PeerQuestions;
   looks: () => readonly Look[];
   certificates: () => readonly CertificateEnd[];
-  addresses: () => readonly AddressState[];
+  addresses: () => readonly AddressStanding[];
   pauses: () => Pauses;
   clock: Clock;
 }>;

@@ -2,18 +2,40 @@
 import { fine, repair, sentence, think, type Finding } from '../../core/doctor/index.ts';
 import { whyNoTickleAcks } from '../../io/net/index.ts';
 import { readFile } from '../../io/side/index.ts';
-
-export type AddressState = Readonly<{ address: string; is: string; why: string }>;
+import type { AddressStanding } from '../../runtime/services/index.ts';
 
 const TCP_LOOSE = '/proc/sys/net/netfilter/nf_conntrack_tcp_loose';
+const LOOSEN = 'Run sysctl net.netfilter.nf_conntrack_tcp_loose=1, and make the setting permanent.';
 const WAITS = 'connected clients wait until their keep-alive ends';
 
+/** What a test can replace. */
+const SYSTEM = {
+  whyNoTickleAcks,
+  isConntrackStrict: async (): Promise<boolean> =>
+    (await readFile(TCP_LOOSE, 'utf8').catch(() => '')).trim() === '0',
+};
+
 /** Must be called in the server's own process, because only that has its capabilities. */
-export async function floatingAddressFindings(states: readonly AddressState[]): Promise<Finding[]> {
-  return [...states.flatMap(stateFinding), await resetFinding()];
+export async function floatingAddressFindings(
+  states: readonly AddressStanding[],
+  system = SYSTEM,
+): Promise<Finding[]> {
+  return [...states.flatMap(stateFinding), await resetFinding(system)];
 }
 
-function stateFinding({ address, is, why }: AddressState): Finding[] {
+/** Returns null if this server would reset the dead connections after a takeover, otherwise the reason and the remedy. */
+export async function whyNoResets(
+  states: readonly AddressStanding[],
+  system = SYSTEM,
+): Promise<string | null> {
+  const failed = states.find(({ is }) => is === 'failed');
+  if (failed !== undefined) return `it can't take the floating address ${failed.address}: ${failed.why}`;
+  const why = await system.whyNoTickleAcks();
+  if (why !== null || !(await system.isConntrackStrict())) return why;
+  return `its firewall may drop the resets as invalid. ${LOOSEN}`;
+}
+
+function stateFinding({ address, is, why }: AddressStanding): Finding[] {
   if (is === 'failed')
     return [repair('clients', `This server can't take the floating address ${address}.`, sentence(why))];
   return why === ''
@@ -21,19 +43,19 @@ function stateFinding({ address, is, why }: AddressState): Finding[] {
     : [think('clients', `Clients may not reach this server at ${address}.`, sentence(why))];
 }
 
-async function resetFinding(): Promise<Finding> {
-  const why = await whyNoTickleAcks();
+async function resetFinding(system: typeof SYSTEM): Promise<Finding> {
+  const why = await system.whyNoTickleAcks();
   if (why !== null)
     return think(
       'clients',
       `After a power cut, this server can't reset the dead connections, so ${WAITS}.`,
       sentence(why),
     );
-  if ((await readFile(TCP_LOOSE, 'utf8').catch(() => '')).trim() === '0')
+  if (await system.isConntrackStrict())
     return think(
       'clients',
       `If this machine's firewall drops invalid packets, it also drops the resets after a power cut. Then ${WAITS}.`,
-      'Run sysctl net.netfilter.nf_conntrack_tcp_loose=1, and make the setting permanent.',
+      LOOSEN,
     );
   return fine(
     'clients',

@@ -34,7 +34,8 @@ import { openFiles, SystemClock } from '../../io/system/index.ts';
 import { isLoopback, type Profile } from '../../profile/index.ts';
 import { gatewayAt } from '../clients/client-network.ts';
 import { clientSide } from '../clients/listeners.ts';
-import { floatingAddressFindings, type AddressState } from './floating-addresses.ts';
+import type { AddressStanding } from '../../runtime/services/index.ts';
+import { floatingAddressFindings } from './floating-addresses.ts';
 import { forwardFiles, forwardReach } from './forwards.ts';
 import { witnessSeen } from './witness.ts';
 
@@ -44,7 +45,7 @@ export type HalfRequest = Readonly<{
   running: Readonly<{
     looks: readonly Look[];
     certificates: readonly CertificateEnd[];
-    addresses: readonly AddressState[];
+    addresses: readonly AddressStanding[];
   }> | null;
   /** Checks without writing anything, in less than a second. */
   isQuick: boolean;

@@ -6,6 +6,7 @@ import { Doctor, type DoctorParts } from './doctor.ts';
 import { Rounds } from './rounds.ts';
 
 export { examinedAlone } from './doctor.ts';
+export { whyNoResets } from './floating-addresses.ts';
 export { PauseWatch } from './pause-watch.ts';
 
 export type OpenDoctor = Pick<Doctor, 'examine'> & Readonly<{ close: () => void }>;
