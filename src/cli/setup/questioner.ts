@@ -5,7 +5,7 @@
 import { createInterface } from 'node:readline';
 import { hostname } from 'node:os';
 import { setupFaults, SetupFault, type Person, type Question } from '../../setup/index.ts';
-import { filled } from '../terminal/filled.ts';
+import { filled } from '../terminal/wrapped.ts';
 
 export function atTerminal(addresses: readonly string[]): Person & Readonly<{ leave: () => void }> {
   const lines = createInterface({ input: process.stdin, output: process.stdout, historySize: 0 });

@@ -5,11 +5,21 @@ export const WIDTH = 80;
 
 /** Splits words that are longer than a line. Replaces control characters, which a reason may contain, by spaces. */
 export function wrapped(text: string, width = WIDTH): string[] {
-  const lines = [''];
   const words = forOwnPair(text)
     .replaceAll(/[\u0000-\u001f\u007f-\u009f]+/g, ' ')
     .split(' ');
-  for (const word of words.flatMap((one) => one.match(new RegExp(`.{1,${width}}`, 'gu')) ?? [])) {
+  return fillLines(
+    words.flatMap((word) => word.match(new RegExp(`.{1,${width}}`, 'gu')) ?? []),
+    width,
+  );
+}
+
+/** Never splits or changes a word. */
+export const filled = (text: string): string => fillLines(text.split(' '), WIDTH).join('\n');
+
+function fillLines(words: readonly string[], width: number): string[] {
+  const lines = [''];
+  for (const word of words) {
     const line = lines.at(-1) ?? '';
     if (line === '') lines[lines.length - 1] = word;
     else if (line.length + 1 + word.length <= width) lines[lines.length - 1] = `${line} ${word}`;
