@@ -1,7 +1,7 @@
 /** Defines the arguments that nearly every command takes: the server and the profile. */
 import { hostname, userInfo } from 'node:os';
 import { join, resolve } from 'node:path';
-import { Argument, Command, InvalidArgumentError } from 'commander';
+import { Argument, Command, InvalidArgumentError, type CommandOptions } from 'commander';
 import { AdminClient, type Answer, type Body } from '../admin/index.ts';
 import {
   endMsMax,
@@ -28,8 +28,13 @@ export type TargetOptions = Readonly<{ profile: string; kind: string; set: reado
  * Adds a command for one server: `<command> [primary|secondary] [--profile …] [--kind …] [--set …]`.
  * completed.ts adds a server that was left out.
  */
-export const onServer = (program: Command, name: string, description: string): Command =>
-  withProfile(program.command(name).description(description))
+export const onServer = (
+  program: Command,
+  name: string,
+  description: string,
+  options?: CommandOptions,
+): Command =>
+  withProfile(program.command(name, options).description(description))
     .addArgument(
       new Argument('[server]', 'primary or secondary; default: the server on this machine').argParser(
         serverNamed,

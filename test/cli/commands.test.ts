@@ -72,6 +72,20 @@ test('a server may stand first, and in capital letters', () => {
   expect(serverNamed('Secondary')).toBe('secondary');
 });
 
+test('the help leaves out `tails`, which still works', async () => {
+  const program = await lockstep();
+  expect(program.helpInformation()).toMatch(/^ +salvage /m);
+  expect(program.helpInformation()).not.toMatch(/^ +tails /m);
+  const store = await scratch('tails');
+  const log = vi.spyOn(console, 'log').mockImplementation(() => undefined);
+  try {
+    await program.parseAsync(['tails', 'primary', '--store', store], { from: 'user' });
+    expect(log.mock.calls).toEqual([[`nothing is set aside in ${store}`]]);
+  } finally {
+    log.mockRestore();
+  }
+});
+
 test('the tables of the registry are those of the database that the profile names', async () => {
   const directory = await scratch('registry');
   await mkdir(join(directory, 'primary'));

@@ -17,7 +17,9 @@ export type KeptThing = Readonly<{
 }>;
 
 export function addTails(program: Command): void {
-  onServer(program, 'tails', 'list the journal ends and stores that a server has set aside, with their paths')
+  const description = 'list the journal ends and stores that a server has set aside, with their paths';
+  // The help leaves it out, because `salvage list` covers it. Scripts may still use it.
+  onServer(program, 'tails', description, { hidden: true })
     .option('--store <directory>', 'store directory; default: from the profile')
     .action(async (server: ServerName, options: TargetOptions & { store?: string }) => {
       const root = options.store ?? (await profileOf(server, options, 'look')).store.path;
