@@ -1,7 +1,4 @@
-/**
- * Defines the parts of answers that several orders share. They are schemas, so the compiler checks what each order
- * returns.
- */
+/** Defines the schemas that several endpoints share. With them, the compiler checks what each endpoint returns. */
 import * as z from 'zod';
 
 export const listOf = <T extends z.ZodType>(item: T) => z.array(item).readonly();

@@ -1,6 +1,6 @@
 /**
- * Marks changes of users and rules that belong together, for example those of a file, so that they get one event.
- * Older releases record each change.
+ * Defines the header that marks a batch of changes to users and rules, for example those of a file. A batch gets one
+ * event. Older releases record each change.
  */
 import type { IncomingMessage } from 'node:http';
 

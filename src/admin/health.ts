@@ -1,5 +1,5 @@
 /**
- * Defines the health checks for load balancers and monitors. They need no token, and reveal no more than the client
+ * Defines the health endpoints for load balancers and monitors. They need no token, and reveal no more than the client
  * ports.
  */
 import { serves } from '../core/pair/index.ts';

@@ -1,4 +1,6 @@
-/** Reuses the connection for the next request, because a new TLS connection costs the server more than the request. */
+/**
+ * Keeps the connection alive for the next request, because a new TLS connection costs the server more than the request.
+ */
 import { Agent } from 'node:http';
 import type { TLSSocket } from 'node:tls';
 

@@ -1,4 +1,6 @@
-/** Describes the admin API for other programs. Source: OpenAPI 3.1.0; its schemas are JSON Schema 2020-12. */
+/**
+ * Describes the admin API in OpenAPI, for other programs. Source: OpenAPI 3.1.0; its schemas are JSON Schema 2020-12.
+ */
 import { setImmediate as breath } from 'node:timers/promises';
 import * as z from 'zod';
 import { fault } from './answers.ts';
@@ -43,7 +45,7 @@ const operationOf = ({ meaning, role, query, takes, status, answers }: OrderShap
   },
 });
 
-/** Pauses after each order, because describing all of them at once would delay clients of the broker. */
+/** Pauses after each endpoint, because describing all of them at once would delay clients of the broker. */
 export async function openApi(orders: OrderShapes, version: string): Promise<unknown> {
   const paths: Record<string, Record<string, unknown>> = {};
   for (const [name, order] of Object.entries(orders)) {

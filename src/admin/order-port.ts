@@ -1,5 +1,5 @@
 /**
- * Opens an HTTP port for orders, with or without TLS, and limits its idle connections. The orders come from the
+ * Opens an HTTP port for the API, with or without TLS, and limits its idle connections. The endpoints come from the
  * server's table. Errors are `{ code, why }` with a status of 4xx or 5xx. `front` answers all other requests.
  */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
@@ -34,7 +34,7 @@ export type OrderPortOptions = Readonly<{
    * reason.
    */
   whoAsks: (request: IncomingMessage) => Who | null | Promise<Who | null>;
-  /** Answers a request that is not an order, and returns true. Returns false for orders. */
+  /** Handles a request that is not for an endpoint, and returns true. Returns false for all others. */
   front: (path: string, request: IncomingMessage, response: ServerResponse) => boolean | Promise<boolean>;
   /** Allows clients to log in with a name and a password. */
   takesPasswords: boolean;

@@ -1,6 +1,6 @@
 /**
- * Defines what the admin API needs to know about an order: the role, the query, the body and the answer. The server's
- * table of orders gives the HTTP server its routes, the client its types, and `/openapi.json` and the manual their
+ * Defines the schema of an endpoint of the admin API: the role, the query, the body and the response. The server's
+ * table of endpoints gives the HTTP server its routes, the client its types, and `/openapi.json` and the manual their
  * text.
  */
 import type * as z from 'zod';
@@ -28,7 +28,7 @@ export type From = Readonly<{
   batch: Batch | null;
   /** True if nobody else could read the request: it came over TLS, or from this machine. */
   isPrivate: boolean;
-  /** Runs it once the answer has been sent. */
+  /** Runs it once the response has been sent. */
   afterwards: (act: () => Promise<void>) => void;
 }>;
 
@@ -43,7 +43,7 @@ export type Route = OrderShape &
 export type Routes = Readonly<Record<string, Route>>;
 export type OrderShapes = Readonly<Record<string, OrderShape>>;
 
-/** An answer that is streamed. `close` is called if the client disconnects. */
+/** `close` is called if the client disconnects. */
 export type Streamed = Readonly<{ bytes: AsyncIterable<Uint8Array>; close: () => void }>;
 
 export type Body<T extends z.ZodType | null> = T extends z.ZodType ? z.infer<T> : null;

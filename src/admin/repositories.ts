@@ -1,4 +1,4 @@
-/** Selects the fields of a repository that the status of a server includes. */
+/** Defines the summary of a repository in a server's status. */
 import type { RepositoryView } from '../runtime/repositories/index.ts';
 
 export type RepositoryBrief = Pick<RepositoryView, 'name' | 'state' | 'text' | 'generation'>;

@@ -1,6 +1,6 @@
 /**
- * Opens the admin API: JSON over HTTPS or HTTP, for `lockstep`, monitoring and other programs. The orders come from
- * the server's table. The port also has health checks for load balancers (health.ts), `/openapi.json`, and the
+ * Opens the admin API: JSON over HTTPS or HTTP, for `lockstep`, monitoring and other programs. The endpoints come from
+ * the server's table. The port also has health endpoints for load balancers (health.ts), `/openapi.json`, and the
  * configurations of peer servers (configuration.ts).
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';

@@ -1,4 +1,5 @@
-/** Returns the text of a TLS error in the words of Node and OpenSSL. The functions below recognise servers by it. */
+/** Classifies TLS errors by the texts of Node and OpenSSL, which show what kind of server has responded. */
+
 const wordsOf = (error: unknown): string =>
   error instanceof Error ? `${String(Reflect.get(error, 'code'))} ${error.message}` : '';
 

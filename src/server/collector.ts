@@ -1,11 +1,8 @@
 /**
- * Tunes V8's garbage collector for a server. A server allocates mostly short-lived objects, and its old space
- * hardly grows. V8 concludes that collecting the old space is cheap, and starts at a few MiB more than
- * before: several times a second under load, with its own threads on the cores that messages need. So a small
- * heap may grow further between two collections. A large heap is left to V8, because the same share of it
- * would be much memory.
- * Tried: a larger space for young objects (`--max-semi-space-size=64`) and collection on one thread
- * (`--single-threaded-gc`), no gain.
+ * Tunes V8's garbage collector for a server. A server allocates mostly short-lived objects, and its old space hardly
+ * grows. V8 concludes that collecting the old space is cheap, and starts at a few MiB more than before: several times a
+ * second under load, with its own threads on the cores that messages need. So a small heap may grow further between two
+ * collections. A large heap is left to V8, because the same share of it would be much memory.
  */
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import type { Cancel, Clock } from '../base/index.ts';

@@ -1,5 +1,5 @@
 /**
- * Limits how long an order waits until both servers have stored its change, and provides the answer if that takes
+ * Limits how long a request waits until both servers have committed its change, and provides the response if that takes
  * longer.
  */
 import type { Refusal } from '../admin/index.ts';

@@ -1,4 +1,4 @@
-/** Simulates takeovers on the standby, so that the first real one does not run code for the first time. */
+/** Warms up the code of a takeover with dry runs on the standby, so that the first real one is fast. */
 import type { Log } from '../base/index.ts';
 import type { PairDriver } from '../runtime/pair/index.ts';
 

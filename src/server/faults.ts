@@ -1,4 +1,4 @@
-/** Defines the errors of a server's orders and resources. */
+/** Defines the errors of a server's endpoints and resources. */
 import { CodedFault } from '../base/index.ts';
 import type { ServerName, StateName } from '../core/pair/index.ts';
 

@@ -1,7 +1,4 @@
-/**
- * Adds an item to a sorted list that keeps only its first `max` items. An item that comes after all of them costs one
- * comparison.
- */
+/** Keeps the top `max` items in a sorted list. An item that comes after all of them costs one comparison. */
 export function addInOrder<T>(list: T[], item: T, isBefore: (a: T, b: T) => boolean, max: number): void {
   const place = list.findLastIndex((other) => !isBefore(item, other)) + 1;
   if (place >= max) return;

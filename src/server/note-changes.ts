@@ -1,6 +1,6 @@
 /**
- * Changes notes that both servers store. Changes of one note run one after the other, so that two operators at the
- * same time don't undo each other's changes.
+ * Updates the metadata that both servers store. Updates of one key run one after the other, so that two operators at
+ * the same time don't undo each other's changes.
  */
 import type { Refusal } from '../admin/index.ts';
 import type { Clock } from '../base/index.ts';
@@ -17,7 +17,7 @@ export class NoteChanges {
     this.#clock = clock;
   }
 
-  /** Runs `change`, which reads and writes the note, after every earlier one of that note. */
+  /** Runs `change`, which reads and writes the value, after every earlier one for that key. */
   inTurn<T>(note: string, change: () => Promise<T>): Promise<T> {
     const changed = (this.#last.get(note) ?? Promise.resolve()).then(change);
     this.#last.set(

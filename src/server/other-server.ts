@@ -1,9 +1,17 @@
 /** Creates a client for the other server's admin API, which uses the pair's secret. */
-import { AdminClient } from '../admin/index.ts';
-import type { Profile } from '../profile/index.ts';
-import type { ServerClient } from './orders/orders.ts';
-import { otherAddress } from './other-address.ts';
+import { AdminClient, type OrderShapes } from '../admin/index.ts';
+import { endMsMax, type Profile } from '../profile/index.ts';
 
-/** `by`: the operator, for the console and the log of that server. */
-export const otherServerClient = (profile: Profile, by = ''): ServerClient =>
-  new AdminClient(otherAddress(profile, by));
+/** `by`: the operator, for the log and the event log of that server. */
+export const otherServerClient = <O extends OrderShapes = OrderShapes>(
+  { admin, pair, peer, services }: Profile,
+  by = '',
+): AdminClient<O> =>
+  new AdminClient({
+    host: peer.host,
+    port: peer.adminPort,
+    secret: pair.secret,
+    tls: admin.tls,
+    endMs: endMsMax(services),
+    by,
+  });

@@ -1,7 +1,6 @@
 /**
- * A certificate that the server issues to itself, if its profile has none. Browsers ask once whether to trust
- * it, so it is kept in the store and used again. `lockstep` doesn't need it, because it recognises the server
- * by the pair's secret.
+ * Provides a self-signed certificate if the profile has none. Browsers ask once whether to trust it, so it is kept in
+ * the store and used again. `lockstep` doesn't need it, because it recognises the server by the pair's secret.
  */
 import { X509Certificate } from 'node:crypto';
 import { hostname } from 'node:os';

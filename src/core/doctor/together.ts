@@ -1,4 +1,4 @@
-/** Evaluates checks that need both servers, and combines the findings of both. */
+/** Evaluates the checks that need both servers of the pair, and combines the findings of both. */
 import type { ServerName } from '../pair/index.ts';
 import { fine, repair, think, timeText, type Finding } from './finding.ts';
 import type { Pauses } from './pauses.ts';

@@ -1,4 +1,4 @@
-/** Combines the events of both servers: replaces those that can't be read, and removes those that both report. */
+/** Merges the events of both servers: replaces those that can't be read, and removes those that both report. */
 import type { PairEvent } from './event.ts';
 
 /** The states of `server` as the other one saw them. They show when it was active if its own events are missing. */

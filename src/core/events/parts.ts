@@ -1,6 +1,6 @@
 /**
- * Divides a period into parts in which the verdict and the active server stayed the same, for charts. Uses the
- * events of both servers, like the history.
+ * Builds the timeline of a period, for charts: segments in which the verdict and the active server stayed the same.
+ * Uses the events of both servers, like the history.
  */
 import type { PairEvent } from './event.ts';
 import { reignsIn, type Stretch } from './history.ts';

@@ -1,6 +1,6 @@
 /**
- * The table of events: everything that a server records about its pair, with the names of the fields. The
- * event log, `lockstep log`, the triggers of a profile with their checks, and the manual all use it.
+ * Defines the event types: everything that a server records about its pair, with the names of the fields. The event
+ * log, `lockstep log`, the triggers of a profile with their checks, and the manual all use this table.
  */
 
 export type Field = Readonly<{

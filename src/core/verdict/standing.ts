@@ -1,4 +1,4 @@
-/** What a server reports about itself and the pair, for people and for programs that evaluate it. */
+/** The status that a server reports about itself and the pair, for people and for programs that evaluate it. */
 import type { Lack, LockSite, Look, Mark, ServerName, Stamp, StateName } from '../pair/index.ts';
 
 export type SyncProgress = Readonly<{ percent: number; megabytesPerSecond: number; entriesToGo: number }>;
@@ -14,7 +14,7 @@ export type Standing = Readonly<{
    * not active, and in older releases.
    */
   activeSince?: number;
-  /** Reason for the last change of state, as on the console. */
+  /** Reason for the last change of state, as in the log. */
   why: string;
   /** The state of the peer as seen by this server, and since when (wall clock in milliseconds). */
   peer: Readonly<{
@@ -68,7 +68,7 @@ export type Standing = Readonly<{
   stamp: Stamp;
   /** The stamp below which this store must not claim; null if the record has none for it. */
   floor: Stamp | null;
-  /** What the passive has not stored yet; null if there is none. */
+  /** What the standby has not stored yet; null if there is none. */
   lag: Readonly<{ entries: number; bytes: number }> | null;
   /** The synchronisation in progress; null if there is none. */
   sync: SyncProgress | null;

@@ -22,8 +22,8 @@ export type Risk = Readonly<{ server: ServerName }> & Lack;
 
 export type Verdict = Readonly<{
   /**
-   * What each server could do for the other. `atRisk` has no kind of its own: the active server is `alone`,
-   * and the passive is `standby`.
+   * What each server could do for the other. `atRisk` has no kind of its own: the active server is `alone`, and the
+   * standby is `standby`.
    */
   kind: VerdictKind;
   /** The same as `kind`, or a more specific word. */

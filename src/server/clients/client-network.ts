@@ -5,7 +5,7 @@ import { Interfaces, openListeners } from '../../io/net/index.ts';
 import type { ClientNetwork } from '../../ports/index.ts';
 import type { Profile } from '../../profile/index.ts';
 
-/** `place`: the gateway of the pair or of the clients' network. */
+/** Takes the gateway of the pair or of the clients' network. */
 export const gatewayAt = (
   { host, port }: Profile['gateway' | 'clientNetwork'],
   { gatewayProbes, gatewayTimeout }: Profile['timing'],

@@ -33,13 +33,13 @@ export type ClientSearch = Readonly<{
   /** Empty to find all clients. */
   search: string;
   sort: Sort;
-  /** The mark of a client. Only clients after it are returned. */
+  /** The cursor of a client. Only clients after it are returned. */
   after: string | null;
   countMax: number;
 }>;
 
 export type FoundClients = Readonly<{
-  /** The first `countMax`, each with its mark. */
+  /** The first `countMax`, each with its cursor. */
   found: readonly Readonly<{ session: Session; mark: string }>[];
   /** Number of clients that match, on all pages. */
   matches: number;

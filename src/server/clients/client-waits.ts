@@ -1,6 +1,6 @@
 /**
  * Collects what determines the wait of the connected clients after a power cut; core/doctor calculates it. There may be
- * a million clients, so a summary looks at only some in each turn of the event loop.
+ * a million clients, so a summary checks only some in each turn of the event loop.
  */
 import type { Clock } from '../../base/index.ts';
 import {
@@ -25,7 +25,7 @@ const ANSWER_MS_MAX = 3_000;
 const KEPT_MS = 60_000;
 /** The rate of `sendTickleAcks`. */
 const RESETS_PER_MS = 10;
-/** The first look at a connection takes a system call. */
+/** The first check of a connection takes a system call. */
 const TURN_MAX = 500;
 
 export type ClientWaitsParts = Readonly<{

@@ -1,7 +1,7 @@
 /**
- * A dead machine closes no connections, so its clients would wait until their keep-alive ends. The standby therefore
- * keeps a list of the connections to the floating addresses, and resets them after a takeover. The list is no part of
- * the replicated state: a client that it misses only notices the failure later.
+ * Resets the dead connections of clients after a takeover. A dead machine closes no connections, so its clients would
+ * wait until their keep-alive ends. The standby therefore keeps a list of the connections to the floating addresses.
+ * The list is no part of the replicated state: a client that it misses only notices the failure later.
  */
 import { isIP } from 'node:net';
 import type { Cancel, Clock, Log } from '../../base/index.ts';

@@ -2,7 +2,7 @@
  * Checks the whole pair: each server checks its own machine, and together they test the lock. Source: docs/DOCTOR.md.
  */
 import { dirname } from 'node:path';
-import { AdminClient, AdminFault, type ServerStatus } from '../../admin/index.ts';
+import { AdminFault, type ServerStatus } from '../../admin/index.ts';
 import type { Clock } from '../../base/index.ts';
 import {
   clockFinding,
@@ -26,7 +26,7 @@ import { otherServer, type Look, type ServerName } from '../../core/pair/index.t
 import { stat } from '../../io/side/index.ts';
 import type { Answer, PeerQuestions } from '../../ports/index.ts';
 import { isManifold, misfits, sayingsOf, type Profile, type Sayings } from '../../profile/index.ts';
-import { otherAddress } from '../other-address.ts';
+import { otherServerClient } from '../other-server.ts';
 import type { AddressStanding } from '../../runtime/services/index.ts';
 import { forwardReach } from './forwards.ts';
 import { examinedHere, type Half } from './half.ts';
@@ -139,7 +139,7 @@ export class Doctor {
   }
 
   #peerStatus(): Promise<ServerStatus | null> {
-    return new AdminClient(otherAddress(this.#parts.profile)).status();
+    return otherServerClient(this.#parts.profile).status();
   }
 
   /** Returns true if the other server is running with another secret. */

@@ -1,6 +1,6 @@
 /**
- * Checks this machine at the start and once a day, and the expiry of certificates every hour. Reports each finding
- * once. Writes nothing to the share. Other checks that run all the time have their own reports.
+ * Schedules the checks of this machine: at the start and once a day, and the expiry of certificates every hour. Reports
+ * each finding once. Writes nothing to the share. Other checks that run all the time have their own reports.
  */
 import type { Cancel, Clock, Log } from '../../base/index.ts';
 import {
@@ -27,7 +27,7 @@ export type RoundsParts = Readonly<{
 const FIRST_MS = 10_000;
 const HOUR_MS = 3_600_000;
 const HOURS = 24;
-/** Checks that have their own console lines and events. */
+/** Checks that have their own log lines and events. */
 const TOLD_ELSEWHERE: readonly Check[] = ['files', 'certificates'];
 /** Days before the expiry on which a certificate is reported; 0 is the expiry itself. */
 const STAGES = [0, 3, 14, 30] as const;

@@ -1,4 +1,4 @@
-/** Requests the status of the witness, connecting in the same way as this server's lock keeper. */
+/** Checks the witness by requesting its status, connecting in the same way as this server's lock keeper. */
 import { witnessFindings, type Finding } from '../../core/doctor/index.ts';
 import { askWitness, machineId, witnessKey } from '../../io/witness-client/index.ts';
 import { isLoopback, version, witnessAddress, type Profile } from '../../profile/index.ts';

@@ -1,7 +1,8 @@
 /**
- * Limits the number of wrong passwords for a name. Repeating the same password does not count, so a script with an old
- * password, or a page that sends ten requests at the same time, locks nobody out. Addresses from which an operator
- * has logged in are counted separately, so strangers can't lock the operator out either.
+ * Limits the rate of failed logins for an operator's name, at the admin port and the web console. Repeating the same
+ * password does not count, so a script with an old password, or a page that sends ten requests at the same time, locks
+ * nobody out. Addresses from which an operator has logged in are counted separately, so strangers can't lock the
+ * operator out either.
  */
 import { createHmac, randomBytes } from 'node:crypto';
 
@@ -17,7 +18,7 @@ export type Guess<R> = Readonly<{
   password: string;
   address: string;
   /**
-   * The stored record of the password. If it has changed, the same password counts as a new guess. Null for unknown
+   * The stored record of the password. If it has changed, the same password counts as a new attempt. Null for unknown
    * names.
    */
   record: R | null;
@@ -59,7 +60,7 @@ export class Guesses<R> {
   }
 
   /**
-   * Counts the guess before its result is known, because otherwise many could be tried at the same time. `wrong`: the
+   * Counts the attempt before its result is known, because otherwise many could be tried at the same time. `wrong`: the
    * same password was wrong before, and the stored one has not changed.
    */
   begin(guess: Guess<R>): 'try' | 'wrong' | 'wait' {

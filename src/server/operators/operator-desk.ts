@@ -1,6 +1,6 @@
 /**
- * Manages operators. Both servers store them in one note, so that each knows them even while no server is active.
- * Only the active server changes the note. Source: src/runtime/notes/shared-notes.ts.
+ * Manages the accounts of operators. Both servers store them under one metadata key, so that each knows them even while
+ * no server is active. Only the active server changes them. Source: src/runtime/notes/shared-notes.ts.
  */
 import {
   base64,
@@ -21,11 +21,11 @@ import type { KeptHomes } from './operator-homes.ts';
 import type { NoteChanges } from '../note-changes.ts';
 
 const NOTE = 'operators';
-/** Limits the length of the note. Each operator takes about 200 bytes. */
+/** Limits the length of the stored value. Each operator takes about 200 bytes. */
 const OPERATORS_MAX = 300;
 const MARK_LENGTH = 16;
 
-/** An operator in the note. */
+/** An operator in the metadata. */
 type Kept = Readonly<
   { role: Role } & (
     | { password: Readonly<{ cost: ScryptCost; salt: string; hash: string }> }
@@ -54,7 +54,7 @@ export type OperatorDeskParts = Readonly<{
 
 export class OperatorDesk implements Doorkeeper {
   readonly #parts: OperatorDeskParts;
-  /** The note as last read. `checks` remembers passwords for these user objects. */
+  /** The accounts as last read. The password verifier remembers passwords for these user objects. */
   #known: Known = { text: '', operators: {}, users: new Map() };
   readonly #guesses: Guesses<User>;
 
@@ -96,8 +96,8 @@ export class OperatorDesk implements Doorkeeper {
   }
 
   /**
-   * Returns the role of an operator, and a mark that changes with the password or token. Null if there is no such
-   * operator, or if the token has expired.
+   * Returns the role of an operator, and a fingerprint that changes with the password or token. Null if there is no
+   * such operator, or if the token has expired.
    */
   markOf(name: string): Readonly<{ role: Role; mark: string }> | null {
     const { operators } = this.#read();
@@ -143,7 +143,7 @@ export class OperatorDesk implements Doorkeeper {
       change.type === 'person' ? faultInCredential({ password: change.password, scram: null }) : null;
     if (fault !== null) return refused('LS_ACCESS_CHANGE', accessOrderFaults.LS_ACCESS_CHANGE(fault));
     const next = change.type === 'remove' ? others : { ...others, [name]: keptOf(change) };
-    // An empty text would remove the note.
+    // An empty text would remove the key.
     const refusal = await this.#parts.changes.write(NOTE, JSON.stringify(next));
     // Forgets a removed operator now, because a new one with the same name could be added before the next read.
     this.#read();

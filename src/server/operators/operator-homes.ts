@@ -1,6 +1,6 @@
 /**
- * Stores the addresses from which operators have logged in, so that they are still known after a restart. The file is
- * beside the stores.
+ * Stores the trusted addresses, from which operators have logged in, so that they are still known after a restart. The
+ * file is beside the stores.
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';

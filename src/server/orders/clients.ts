@@ -155,7 +155,7 @@ export const clientsPage = order({
   },
 });
 
-/** `mark`: identifies the page that starts after this session. */
+/** `cursor`: identifies the page that starts after this session. */
 type Marked = Readonly<{ session: Session; mark: string }>;
 
 async function pageOf(

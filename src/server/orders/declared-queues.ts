@@ -9,7 +9,7 @@ import { queueOrderFaults } from '../faults.ts';
 import type { ServerParts } from '../parts.ts';
 import { deadLetter, LETTERS_MAX, lettersOf } from './dead-letters.ts';
 import { done, order, refused } from './order.ts';
-import { fill, queueFacts, queueFactsIn, type QueueParts } from './queue-facts.ts';
+import { fillSchema, queueFacts, queueFactsIn, type QueueParts } from './queue-facts.ts';
 
 /** Maximum number of readers in one answer. */
 const READERS_MAX = 100;
@@ -23,7 +23,7 @@ export const declaredQueue = z.object({
     ),
   messages: z.number(),
   bytes: z.number(),
-  fill,
+  fill: fillSchema,
   oldestAt: time.nullable().describe('When the oldest message arrived.'),
   readers: z.number().describe('Number of connected clients that read the queue.'),
   deadLetters: z.number(),

@@ -1,4 +1,4 @@
-/** Lists and controls forwards, which send messages to other systems. */
+/** Defines the endpoints that list and control forwards, which send messages to other systems. */
 import * as z from 'zod';
 import { AdminFault, adminFaults, listOf, report, time } from '../../admin/index.ts';
 import { deadLettersOf } from '../../core/broker/index.ts';
@@ -11,7 +11,7 @@ import { forwardOrderFaults } from '../faults.ts';
 import type { ServerParts } from '../parts.ts';
 import { deadLetter, LETTERS_MAX, lettersOf } from './dead-letters.ts';
 import { done, order, refused } from './order.ts';
-import { fill, queueFacts, queueFactsIn, type QueueParts } from './queue-facts.ts';
+import { fillSchema, queueFacts, queueFactsIn, type QueueParts } from './queue-facts.ts';
 
 /** A queue that takes longer than this to fill is treated as never filling. */
 const ROOM_MS_MAX = 365 * 86_400_000;
@@ -59,7 +59,7 @@ export const forward = z.object({
     .describe(
       'Which messages the other system has lost, if a loss was detected in the last hour, and which subscriptions it refuses.',
     ),
-  fill: fill.optional(),
+  fill: fillSchema.optional(),
   ...queueFacts,
 });
 

@@ -1,4 +1,4 @@
-/** Returns the metrics for Prometheus. */
+/** Serves the endpoint `/metrics` for Prometheus. src/admin/metrics.ts defines the metrics. */
 import { metricsText } from '../../admin/index.ts';
 import { measuredProcess } from '../watch/measured-process.ts';
 import { order } from './order.ts';

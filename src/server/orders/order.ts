@@ -1,4 +1,7 @@
-/** Provides what all orders share: the check whether this server may carry them out, and the event in the log. */
+/**
+ * Defines an admin endpoint, with what all share: the check whether this server may handle the request, and the entry
+ * in the event log.
+ */
 import * as z from 'zod';
 import {
   BODY_BYTES_MAX,
@@ -32,9 +35,7 @@ type Given<T extends z.ZodType | null, A extends z.ZodType | string, Q extends s
   bodyBytesMax?: (server: ServerParts) => number;
   status?: 202;
   answers: A;
-  /**
-   * Only the active server carries out the order. The other one refuses it, and `lockstep` then asks the active one.
-   */
+  /** Only the active server handles the request. The other one refuses it, and `lockstep` then asks the active one. */
   needsActive?: (body: Body<T>) => boolean;
   /** Returns null if there is nothing to record. */
   event?: (body: Body<T>, from: From) => Told | null;
@@ -81,7 +82,8 @@ async function obeyed<T extends z.ZodType | null, A extends z.ZodType | string, 
   if (refusal !== null) return refusal;
   const answer = await act(server, body, from);
   const told = event?.(body, from) ?? null;
-  if (told !== null) record(server, told, from.who.name, answer as Outcome); // Orders with an event answer with a report.
+  // An endpoint with an event returns a result with `kind`.
+  if (told !== null) record(server, told, from.who.name, answer as Outcome);
   return answer;
 }
 
@@ -114,12 +116,12 @@ export const done = <T extends object>(more: T): T & Readonly<{ kind: 'done' }> 
   kind: 'done',
 });
 export const refused = (code: string, why: string): Refusal => ({ kind: 'refused', code, why });
-/** The order was started but not completed. */
+/** The command was started but not completed. */
 export const failed = (code: string, why: string): Refusal => ({ kind: 'failed', code, why });
-/** The state of the server does not allow the order. */
+/** The state of the server does not allow the command. */
 export const refusedNow = (why: string): Refusal => refused('LS_ORDER_REFUSED', why);
 
-/** The body of an order that needs only a reason. */
+/** The body of a command that needs only a reason. */
 export const reason = z.object({
   why: z.string().min(1).describe('The reason, for the consoles and the event log.'),
 });

@@ -1,4 +1,4 @@
-/** Lists all orders. The HTTP port, `lockstep`, `/openapi.json` and the manual use this table. */
+/** Lists all endpoints of the admin API. The HTTP port, `lockstep`, `/openapi.json` and the manual use this table. */
 import {
   BODY_BYTES_MAX,
   type AdminClient,
@@ -94,11 +94,11 @@ type Acts = {
   ) => Answer<Orders[K]['answers']> | Promise<Answer<Orders[K]['answers']>>;
 };
 
-/** Returns the routes of a server that supports only some orders, with its own implementation of each. */
+/** Returns the routes of a server that supports only some endpoints, with its own implementation of each. */
 export const routesWith = (acts: Acts, otherwise: () => never): Routes =>
   Object.fromEntries(
     Object.entries(orders).map(([name, order]) => {
-      const act = (acts as Record<string, Routes[string]['act']>)[name]; // It gets the body of its own order.
+      const act = (acts as Record<string, Routes[string]['act']>)[name]; // It gets the body of its endpoint.
       return [name, { ...order, bodyBytesMax: BODY_BYTES_MAX, act: act ?? otherwise }];
     }),
   );

@@ -1,17 +1,9 @@
 /** Lists the settings of the servers and changes them in their profiles. Changes apply after the next start. */
 import * as z from 'zod';
-import {
-  AdminClient,
-  listOf,
-  QUICK_MS_MAX,
-  refusal,
-  report,
-  serverName,
-  type From,
-} from '../../admin/index.ts';
+import { listOf, QUICK_MS_MAX, refusal, report, serverName, type From } from '../../admin/index.ts';
 import { otherServer, serves } from '../../core/pair/index.ts';
 import type { Change, ProfileFault } from '../../profile/index.ts';
-import { otherAddress } from '../other-address.ts';
+import { otherServerClient } from '../other-server.ts';
 import type { ServerParts } from '../parts.ts';
 import { Unsaved } from '../settings/unsaved.ts';
 import { refusalOf, savePair, type ProfileSide } from '../settings/save-pair.ts';
@@ -158,9 +150,7 @@ function ownSide(server: ServerParts, { who }: From): ProfileSide {
 const STEP_MS_MAX = 10_000;
 
 function otherSide({ profile, pair }: ServerParts, { who }: From): ProfileSide {
-  const client = new AdminClient<{ 'POST /profile-part': typeof profilePart }>(
-    otherAddress(profile, who.name),
-  );
+  const client = otherServerClient<{ 'POST /profile-part': typeof profilePart }>(profile, who.name);
   const ask = async (
     step: 'draft' | 'save' | 'takeBack' | 'copy',
     read: string,

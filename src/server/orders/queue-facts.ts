@@ -17,7 +17,7 @@ const dropTotal = z.object({
   at: time.nullable().describe('When the last one was dropped.'),
 });
 
-export const fill = z
+export const fillSchema = z
   .number()
   .describe('How full the queue is, from 0 to 1, measured against the nearer limit.');
 

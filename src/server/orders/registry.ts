@@ -1,6 +1,6 @@
 /**
- * Lets members use the pair's registry, which records which member has which service. Either server accepts the
- * request.
+ * Defines the endpoint through which members use the pair's registry, which records which member has which service.
+ * Either server accepts the request.
  */
 import * as z from 'zod';
 import { report, time } from '../../admin/index.ts';

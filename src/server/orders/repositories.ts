@@ -1,4 +1,4 @@
-/** Lists and controls repositories, which are directories that both servers keep in sync. */
+/** Defines the endpoints that list and control repositories, which are directories that both servers keep in sync. */
 import * as z from 'zod';
 import { AdminFault, adminFaults, listOf, report, serverName, time } from '../../admin/index.ts';
 import { errorText } from '../../base/index.ts';

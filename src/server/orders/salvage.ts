@@ -1,5 +1,5 @@
 /**
- * Publishes messages that a server had set aside, each once. A note of the pair records the progress. It shares a
+ * Publishes messages that a server had set aside, each once. The pair's metadata records the progress. It shares a
  * journal entry with the messages, so it is correct after any interruption and on either server.
  */
 import * as z from 'zod';
@@ -12,7 +12,7 @@ import { salvageFaults } from '../faults.ts';
 import type { ServerParts } from '../parts.ts';
 import { order, record, refused } from './order.ts';
 
-/** Maximum number of refused messages in the note, which must stay short. */
+/** Maximum number of refused messages in the stored progress, which must stay short. */
 const MISSED_MAX = 2_000;
 const TOPIC_BYTES_MAX = 65_535;
 
@@ -33,7 +33,7 @@ export const salvagePage = order({
 const bytes = z.base64().transform((text): Uint8Array => Buffer.from(text, 'base64'));
 const whole = z.int().nonnegative();
 const message = z.strictObject({
-  // Identifies the message, together with the claim: the place of its operation in that journal.
+  // Identifies the message, together with the claim: the ID of its operation in that journal.
   place: z.strictObject({ seq: whole, index: whole }),
   topic: z.string(),
   payload: bytes,
@@ -46,8 +46,8 @@ const message = z.strictObject({
 });
 
 /**
- * Messages must be in the order of their places. None may be skipped, because the note counts everything up to the last
- * place as published.
+ * Messages must be in the order of their places. None may be skipped, because the progress counts everything up to the
+ * last place as published.
  */
 const takes = z.strictObject({
   claimId: z.string().min(1).max(100),
@@ -95,7 +95,7 @@ async function published(
   const note = (what: Kept): Op => notes.operation(noteOf(claimId), JSON.stringify(what), null);
   const outcomes = wanted.length === 0 ? [] : await committed(server, [note(now), ...wanted.map(opOf)]);
   if (outcomes === 'unconfirmed') return unconfirmed();
-  // The first outcome belongs to the note.
+  // The first outcome belongs to the progress.
   const lost = wanted.filter((_, n) => outcomes[n + 1]?.type === 'refused').map((one) => one.place);
   if (lost.length > 0) {
     const missed = [...now.missed, ...lost].slice(-MISSED_MAX);

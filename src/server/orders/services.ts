@@ -1,4 +1,4 @@
-/** Lists and controls services. If an operator stops one, it stays stopped on both servers. */
+/** Defines the endpoints that list and control services. If an operator stops one, it stays stopped on both servers. */
 import * as z from 'zod';
 import { listOf, named, report } from '../../admin/index.ts';
 import { serves } from '../../core/pair/index.ts';

@@ -1,4 +1,4 @@
-/** Lists, tests and mutes triggers. A mute applies to both servers. */
+/** Defines the endpoints that list, test and mute triggers. A mute applies to both servers. */
 import * as z from 'zod';
 import { listOf, report, time } from '../../admin/index.ts';
 import { serves } from '../../core/pair/index.ts';
@@ -87,7 +87,7 @@ export const triggerOrder = order({
       if (asked.type === 'unmute' && former === undefined) return done({ until: null, wasSo: true });
       const until = asked.type === 'mute' ? now + asked.forMs : null;
       const mutes: Mutes = until === null ? others : { ...others, [name]: { until, by: who.name, why } };
-      // The note expires with the last mute.
+      // The metadata key expires with the last mute.
       const lastMs = Math.max(0, ...Object.values(mutes).map((mute) => mute.until - now));
       const fault = await changes.write(MUTES_NOTE, mutesText(mutes), lastMs === 0 ? null : lastMs);
       return fault ?? done({ until, wasSo: false });

@@ -1,10 +1,8 @@
 /**
  * Warms up the code that a server needs for the other server and for its first clients. V8 reads and compiles code when
- * it first runs, and a takeover is the worst moment for that. The rehearsal uses two whole servers with temporary stores
- * below the server's own, a loopback port that the system chooses, and a share in memory. If it is killed, the next one removes its
- * files.
- * Tried: compiling all code at the start (`--no-lazy`), no gain; compiling it to simple machine code immediately
- * (`--always-sparkplug`), slower.
+ * it first runs, and a takeover is the worst moment for that. The warm-up uses two whole servers with temporary stores
+ * below the server's own, a loopback port that the system chooses, and a share in memory. If it is killed, the next one
+ * removes its files.
  */
 import { once } from 'node:events';
 import { connect } from 'node:net';
@@ -18,7 +16,7 @@ import { withScratchPair } from './scratch-pair.ts';
 
 export type RehearsalParts = Readonly<{
   profile: Pick<Profile, 'mqtt' | 'access' | 'timing'> & Readonly<{ store: Pick<Profile['store'], 'path'> }>;
-  /** Returns false as soon as this server is active or stops, because the rehearsal must not delay it. */
+  /** Returns false as soon as this server is active or stops, because the warm-up must not delay it. */
   goesOn: () => boolean;
   clock: Clock;
   random: Random;
@@ -27,7 +25,7 @@ export type RehearsalParts = Readonly<{
 
 /** Enough rounds for V8 to compile the code and to have seen each lookup twice. */
 const ROUNDS = 10;
-/** Timeout for each part of the rehearsal. Nothing depends on a part that is aborted. */
+/** Timeout for each part of the warm-up. Nothing depends on a part that is aborted. */
 const PATIENCE_MS = 5_000;
 
 /**
@@ -56,8 +54,8 @@ const SCRIPTS: readonly (readonly string[])[] = [
 const SILENT: Log = { say: () => undefined };
 
 /**
- * Fulfils with the number of messages that were received and sent. Never rejects, because code that the rehearsal
- * does not reach is compiled when it is needed.
+ * Fulfils with the number of messages that were received and sent. Never rejects, because code that the warm-up does
+ * not reach is compiled when it is needed.
  */
 export async function rehearse(
   parts: RehearsalParts,

@@ -1,4 +1,4 @@
-/** Why settings were not saved, with a code of docs/ERRORS.md. */
+/** Defines the error for settings that were not saved, with a code of docs/ERRORS.md. */
 import { CodedFault } from '../../base/index.ts';
 import { isRefused, type ProfileFault } from '../../profile/index.ts';
 

@@ -1,6 +1,6 @@
 /**
- * Reports the messages that queues, forwards and their dead letters have dropped. Both servers remember how many were
- * reported, so the next active server reports the rest.
+ * Monitors queues, forwards and their dead letters, and reports the messages that they drop. Both servers remember how
+ * many were reported, so the next active server reports the rest.
  */
 import type { Cancel, Clock, Log } from '../../base/index.ts';
 import {
@@ -77,7 +77,7 @@ export class DropWatch {
     for (const queue of declared) if (!isForward(queue)) this.#tell(queue, QUEUE_MS);
     for (const queue of this.#accounts.keys())
       if (!declared.has(queue)) {
-        // This removes the note of a deleted queue.
+        // This removes the metadata of a deleted queue.
         this.#accountOf(queue);
         this.#accounts.delete(queue);
       }

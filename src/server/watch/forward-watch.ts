@@ -1,6 +1,6 @@
 /**
- * Reports forwards that can't send, run out of space or drop messages, and those that have recovered. Both
- * servers remember what was reported, so that a failover does not report it again.
+ * Monitors forwards, and reports those that can't send, run out of space or drop messages, and those that have
+ * recovered. Both servers remember what was reported, so that a failover does not report it again.
  */
 import { minuteText, type Cancel, type Clock } from '../../base/index.ts';
 import { totalOf, type Drops } from '../../core/broker/index.ts';
@@ -226,10 +226,10 @@ const askedFor = (triggers: Triggers, field: keyof Fields, side: 'above' | 'belo
     return typeof level === 'number' ? [level] : [];
   });
 
-/** Empty if another release wrote the note in a different form. */
+/** Empty if another release wrote the metadata in a different form. */
 function toldIn(text: string | null): readonly Told[] {
   try {
-    const kept = JSON.parse(text ?? '[]') as readonly Told[]; // Written by `#look`, perhaps of another release.
+    const kept = JSON.parse(text ?? '[]') as readonly Told[]; // Written by `#poll`, perhaps of another release.
     return kept.flatMap(({ event: written, rank }) => {
       const event = eventFrom(written);
       return event?.type === 'forward' ? [{ event, rank }] : [];

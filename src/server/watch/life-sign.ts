@@ -1,6 +1,7 @@
 /**
- * Records when this server was last alive if it stopped unexpectedly, for example in a power failure. The time comes
- * from its event file, which is updated every ten seconds. Reports need it to calculate outages.
+ * Marks a crash in the event log: records when this server was last alive if it stopped unexpectedly, for example in a
+ * power failure. The time comes from its event file, which is updated every ten seconds. Reports need it to calculate
+ * outages.
  */
 import type { Cancel, Clock } from '../../base/index.ts';
 import { eventsIn, type PairEvent } from '../../core/events/index.ts';

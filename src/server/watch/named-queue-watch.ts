@@ -1,6 +1,6 @@
 /**
- * Reports queues of the profile that fill up or have dead letters, and those that have recovered. Both servers remember
- * what was reported, so that a failover does not report it again.
+ * Monitors the queues that the profile declares, and reports those that fill up or have dead letters, and those that
+ * have recovered. Both servers remember what was reported, so that a failover does not report it again.
  */
 import type { Cancel, Clock } from '../../base/index.ts';
 import { eventLine, eventsIn, isEnd, type EventFields, type PairEvent } from '../../core/events/index.ts';

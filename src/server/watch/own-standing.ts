@@ -1,4 +1,4 @@
-/** Collects what this server knows about itself and the pair, for verdicts, and reacts to each step of the pair. */
+/** Collects the status of this server and the pair, for verdicts, and reacts to each step of the pair. */
 import type { Clock, Log } from '../../base/index.ts';
 import { inOwnWords, serves, type ArbitrationRecord } from '../../core/pair/index.ts';
 import { dependsOn, verdict, type Standing } from '../../core/verdict/index.ts';

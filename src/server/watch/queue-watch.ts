@@ -1,7 +1,7 @@
 /**
- * Reports clients that don't read their messages, and messages that were dropped. Checks the lengths of the queues
- * every ten seconds, a few in each turn, instead of counting every message. Only a few clients are reported, and both
- * servers remember which, so that a failover does not report them again.
+ * Monitors the queues of clients, and reports clients that don't read their messages, and messages that were dropped.
+ * Checks the lengths of the queues every ten seconds, a few in each turn, instead of counting every message. Only a few
+ * clients are reported, and both servers remember which, so that a failover does not report them again.
  */
 import { minuteText, type Cancel, type Clock } from '../../base/index.ts';
 import type { Broker, Session } from '../../core/broker/index.ts';
@@ -20,8 +20,8 @@ const LOOK_MS_EACH = 0.1;
 /** Number of sessions to check in one turn. */
 const LOOKED_MAX = 2_000;
 /**
- * Maximum number of reported clients. Each keeps its place for an hour, so this is also the maximum number of new
- * ones per hour.
+ * Maximum number of reported clients. Each keeps its slot for an hour, so this is also the maximum number of new ones
+ * per hour.
  */
 const PLACES = 20;
 const PLACE_MS = 3_600_000;
@@ -233,12 +233,12 @@ function isFull({ queue: { length, bytes }, bounds }: Session): boolean {
 const clientOf = ({ event }: Told): string => (event.fields as EventFields<'queue'>).client;
 
 /**
- * Returns the clients that were reported, from the note that both servers have. Empty if another release wrote the
- * note in a different form.
+ * Returns the clients that were reported, from the metadata that both servers have. Empty if another release wrote it
+ * in a different form.
  */
 function toldIn(text: string | null): readonly Told[] {
   try {
-    const kept = JSON.parse(text ?? '[]') as readonly Told[]; // Written by `#judge`, perhaps of another release.
+    const kept = JSON.parse(text ?? '[]') as readonly Told[]; // Written by `#evaluate`, perhaps of another release.
     return kept.flatMap((told) => {
       const event = eventFrom(told.event);
       return event?.type === 'queue' ? [{ ...told, event }] : [];

@@ -1,4 +1,4 @@
-/** Asks the standby how much space it has for forwards, and whether it could take them over. */
+/** Polls the standby: how much space it has for forwards, and whether it could take them over. */
 import type { Cancel, Clock } from '../../base/index.ts';
 import type { PeerQuestions } from '../../ports/index.ts';
 import type { ForwardDesk, StandbyReport } from '../../runtime/forwards/index.ts';

@@ -1,6 +1,6 @@
 /**
- * Records each takeover by this server with its cause. It also measures how long no server was active, and remembers
- * how many clients there were.
+ * Times each takeover by this server, and records it with its cause. It measures how long no server was active, and
+ * remembers how many clients there were.
  */
 import type { ServerStatus } from '../../admin/index.ts';
 import {

@@ -1,6 +1,6 @@
 /**
- * Connects the triggers in the profile to this server. If the other server has the first release, it stores which
- * messages are still to be sent, but sends none itself.
+ * Opens the triggers of the profile on this server. If the other server has the first release, it stores which messages
+ * are still to be sent, but sends none itself.
  */
 import type { Standing } from '../../core/verdict/index.ts';
 import type { Clock } from '../../base/index.ts';

@@ -1,7 +1,7 @@
 /**
- * Detects that the other server is active although it can't be reached, for example because the cable between the
- * servers is cut. The lock holder regularly writes a mark to the share, and records that it continues alone. Only
- * texts and alerts use this, not the pair itself.
+ * Detects a network partition: the other server is active although it can't be reached, for example because the cable
+ * between the servers is cut. The lock holder regularly writes a mark to the share, and records that it continues
+ * alone. Only texts and alerts use this, not the pair itself.
  */
 import { otherServer, serves, type Mark } from '../../core/pair/index.ts';
 import type { Standing } from '../../core/verdict/index.ts';

@@ -1,4 +1,4 @@
-/** The files of the web console, as `npm run build` made them from src/web. */
+/** Serves the static files of the web console, as `npm run build` made them from src/web. */
 import { createHash } from 'node:crypto';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { join } from 'node:path';

@@ -1,6 +1,6 @@
 /**
- * The state of both servers, as the web console shows it. It is collected once for all open pages, and only while
- * a page is open.
+ * Feeds the status of both servers to the web console. It is collected once for all open pages, and only while a page
+ * is open.
  */
 import { QUICK_MS_MAX, type ServerStatus, type Streamed } from '../../admin/index.ts';
 import type { Cancel, Clock } from '../../base/index.ts';
@@ -191,6 +191,6 @@ export class PairWatch {
     const told = this.#parts.present().find(({ type }) => type === 'verdict');
     if (told === undefined) return null;
     const { word, means, why, todo } = told.fields as EventFields<'verdict'>;
-    return { word: word as PairVerdict['word'], means, why, todo, since: told.at }; // Written by the chronicle.
+    return { word: word as PairVerdict['word'], means, why, todo, since: told.at }; // Written by the recorder.
   }
 }

@@ -1,5 +1,5 @@
 /**
- * Routes the requests of the web console. The page talks to one server, which forwards requests for the other one.
+ * Proxies the requests of the web console. The page talks to one server, which forwards requests for the other one.
  * `on` in the URL names the server. Requests that only the active server accepts are sent to it automatically.
  */
 import { AdminFault, adminFaults, type From, type Route, type Routes } from '../../admin/index.ts';

@@ -1,7 +1,7 @@
 /**
- * Passes keep operators signed in to the web console. A pass is valid on both servers, because both
- * know the key that signs it. It expires after 12 hours, or earlier if the operator is removed or gets a new
- * password or token. The same applies to links that operators create.
+ * Issues and verifies the sessions of the web console, which keep operators signed in. A session is valid on both
+ * servers, because both know the key that signs it. It expires after 12 hours, or earlier if the operator is removed or
+ * gets a new password or token. The same applies to links that operators create.
  */
 import { createHmac, randomBytes } from 'node:crypto';
 import * as z from 'zod';
@@ -48,7 +48,7 @@ export class Passes {
   }
 
   /**
-   * Creates the random part of the key, which only an active server can do. Without it, a pass would help to
+   * Creates the random part of the key, which only an active server can do. Without it, a session token would help to
    * guess a weak pair.secret.
    */
   prepare(isActive: boolean): void {
@@ -60,7 +60,7 @@ export class Passes {
     notes.write(NOTE, randomBytes(32).toString('hex'), null, () => undefined);
   }
 
-  /** False while this server does not have the data of the pair, and so knows neither passes nor operators. */
+  /** False while this server does not have the data of the pair, and so knows neither sessions nor operators. */
   get isReady(): boolean {
     return this.#parts.notes.read(NOTE) !== null;
   }
@@ -93,7 +93,7 @@ export class Passes {
     return signature === null ? null : { pass: `${PREFIX}${text}.${signature}`, until, name, role };
   }
 
-  /** Null if the pass is not valid. */
+  /** Null if the session is not valid. */
   holderOf(pass: string): Who | null {
     const [, text = '', given = ''] = /^lsp_([\w-]+)\.([\w-]+)$/.exec(pass) ?? [];
     const signature = this.#signed(text);

@@ -1,5 +1,5 @@
 /**
- * The port of the web console. It accepts the same requests as the admin port, but only from people who have
+ * The web server of the web console. It accepts the same requests as the admin port, but only from people who have
  * signed in. It also serves the page itself.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
@@ -29,7 +29,7 @@ import { pageFiles, type PageFiles } from './page-files.ts';
 import { passedOn } from './passed-on.ts';
 import type { Pass } from './passes.ts';
 
-/** Interval at which the pass of a page that is watching the pair is checked again. */
+/** Interval at which the session of a page that is watching the pair is checked again. */
 const PASS_LOOK_MS = 5_000;
 
 /** Null if the profile has no web console, or if its port can't be opened. A server runs without it. */
@@ -87,12 +87,12 @@ export class Front {
     this.#otherPage = otherPageOf(server.profile);
   }
 
-  /** Only a pass or an operator's token gives access to this port. Pages of other sites have neither. */
+  /** Only a session or an operator's token gives access to this port. Pages of other sites have neither. */
   whoAsks({ headers }: IncomingMessage): Who | null {
     const [, word = ''] = /^Bearer +(\S+)$/i.exec(headers.authorization ?? '') ?? [];
     const { passes, operators } = this.#server;
     const who = isToken(word) ? operators.byToken(word) : passes.holderOf(word);
-    // The pass may be valid, so the page must not sign the user out.
+    // The session may be valid, so the page must not sign the user out.
     if (who === null && word !== '' && !passes.isReady)
       throw new AdminFault('LS_ADMIN_EARLY', adminFaults.LS_ADMIN_EARLY());
     return who;
@@ -105,7 +105,7 @@ export class Front {
       return true;
     }
     // The other server's page sends its requests here while that server is down. Browsers first send a preflight
-    // request, without the pass.
+    // request, without the session token.
     if (method === 'OPTIONS' || headers.authorization !== undefined)
       response.setHeader('access-control-allow-origin', '*');
     if (method === 'OPTIONS') {

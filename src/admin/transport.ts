@@ -1,0 +1,182 @@
+/** Carries the requests of the admin client over TLS or plain HTTP: connections, credentials and timeouts. */
+import { request, type IncomingMessage, type RequestOptions } from 'node:http';
+import { connect, type TLSSocket } from 'node:tls';
+import { errorCode } from '../base/index.ts';
+import { keyedClient } from '../io/tls-port/index.ts';
+import { BATCH_HEADER, batchText, type Batch } from './batch.ts';
+import { AdminFault, adminFaults } from './faults.ts';
+import { KeptConnection } from './kept-connection.ts';
+import { isPlain, isStranger, whyUntrusted } from './strange-tls.ts';
+import { ADMIN_KEY, adminToken, NAME_HEADER } from './token.ts';
+
+/** Credentials of a client that does not know the pair's secret. */
+type AdminCredentials = Readonly<{
+  token: string;
+  /** Authorities that may have signed the server's certificate; null to connect without TLS. */
+  ca: readonly string[] | null;
+}>;
+
+export type AdminAddress = Readonly<{
+  host: string;
+  port: number;
+  secret: string;
+  /** `offered`: falls back to plain HTTP for servers of the first release. */
+  tls?: 'offered' | 'required';
+  /** Replaces the secret. Called before each request. Rejects with a sentence that names the file. */
+  login?: () => Promise<AdminCredentials>;
+  /** The operator, for the log. */
+  by?: string;
+  /** Time that the server's services may take to stop before a switchover. */
+  endMs?: number;
+}>;
+
+export type AdminRequest = Readonly<{
+  method: string;
+  path: string;
+  timeoutMs: number;
+  needsTls?: boolean;
+  /** The response may take longer than the timeout, as long as data keeps arriving. */
+  isLong?: boolean;
+  batch?: Batch | null;
+}>;
+
+export class AdminTransport {
+  readonly address: string;
+  readonly #target: AdminAddress;
+  readonly #agent = new KeptConnection(() => this.#connect());
+  /** The credentials as last read; null if this client knows the secret. */
+  #login: AdminCredentials | null = null;
+
+  constructor(target: AdminAddress) {
+    const { host, port } = target;
+    this.address = `${host.includes(':') ? `[${host}]` : host}:${port}`;
+    this.#target = target;
+  }
+
+  /** Throws LS_ADMIN_SILENT with the likely cause, unless the error already has a code. */
+  throwNoResponse(error: unknown, timeoutMs: number): never {
+    if (error instanceof AdminFault) throw error;
+    const [why, todo] = explainNoResponse(error, timeoutMs);
+    throw new AdminFault('LS_ADMIN_SILENT', adminFaults.LS_ADMIN_SILENT(this.address, why, todo));
+  }
+
+  /** Sends a request and reads the whole response. */
+  async exchange(spec: AdminRequest, body: string): Promise<Readonly<{ status: number; text: string }>> {
+    const response = await this.open(spec, body);
+    return { status: response.statusCode ?? 0, text: await textOf(response) };
+  }
+
+  /**
+   * Sends a request over TLS. Falls back to plain HTTP only if the server does not support TLS, because in that
+   * case it has received nothing.
+   */
+  async open(spec: AdminRequest, body: string): Promise<IncomingMessage> {
+    const { tls = 'offered', login } = this.#target;
+    if (login !== undefined) this.#login = await this.#readLogin(login);
+    if (this.#login?.ca === null) return this.#send(spec, body, { agent: false });
+    try {
+      // Opens a new connection for each command. If a reused one broke, it would be unknown whether the command had
+      // arrived.
+      if (spec.method !== 'GET' && (spec.batch ?? null) === null)
+        return await this.#send(spec, body, { createConnection: () => this.#connect() });
+      return await this.#send(spec, body, { agent: this.#agent });
+    } catch (error) {
+      if (login !== undefined) throw this.#untrustedError(error) ?? error;
+      if (isStranger(error))
+        throw new AdminFault('LS_ADMIN_TOKEN', `${this.address}: ${adminFaults.LS_ADMIN_TOKEN()}`);
+      if (!isPlain(error)) throw error;
+      if (tls === 'required' || spec.needsTls === true)
+        throw new AdminFault('LS_ADMIN_NO_TLS', adminFaults.LS_ADMIN_NO_TLS(this.address));
+      return this.#send(spec, body, { agent: false });
+    }
+  }
+
+  async #readLogin(login: () => Promise<AdminCredentials>): Promise<AdminCredentials> {
+    try {
+      return await login();
+    } catch (error) {
+      throw new AdminFault(
+        'LS_ADMIN_CREDENTIALS',
+        adminFaults.LS_ADMIN_CREDENTIALS(this.address, String(Reflect.get(Object(error), 'message'))),
+      );
+    }
+  }
+
+  #untrustedError(error: unknown): AdminFault | null {
+    const why = whyUntrusted(error);
+    return why === null
+      ? null
+      : new AdminFault('LS_ADMIN_UNTRUSTED', adminFaults.LS_ADMIN_UNTRUSTED(this.address, why));
+  }
+
+  #connect(): TLSSocket {
+    const { host, port, secret } = this.#target;
+    const ca = this.#login?.ca ?? null;
+    return connect({
+      host,
+      port,
+      ...(ca === null ? keyedClient({ ...ADMIN_KEY, secret }) : { ca: [...ca] }),
+    });
+  }
+
+  /**
+   * Does not use `fetch`. If a connection is closed before it has taken the request, `fetch` reports nothing, and the
+   * process exits silently.
+   */
+  #send(spec: AdminRequest, body: string, connection: RequestOptions): Promise<IncomingMessage> {
+    const { method, path, timeoutMs, isLong = false, batch = null } = spec;
+    const { secret, by = '' } = this.#target;
+    return new Promise((resolve, reject) => {
+      const headers = {
+        authorization: `Bearer ${this.#login?.token ?? adminToken(secret)}`,
+        [NAME_HEADER]: encodeURIComponent(by),
+        ...(batch === null ? {} : { [BATCH_HEADER]: batchText(batch) }),
+        ...(body === ''
+          ? {}
+          : { 'content-type': 'application/json', 'content-length': Buffer.byteLength(body) }),
+      };
+      const outgoing = request(
+        `http://${this.address}${path}`,
+        { method, headers, ...connection },
+        (response) => {
+          if (isLong) clearTimeout(timer);
+          resolve(response);
+        },
+      );
+      const timer = setTimeout(() => outgoing.destroy(new RequestTimeoutError()), timeoutMs);
+      if (isLong) outgoing.setTimeout(timeoutMs, () => outgoing.destroy(new RequestTimeoutError()));
+      outgoing.on('close', () => clearTimeout(timer));
+      outgoing.on('error', (error) => {
+        // The server closed the kept connection in the meantime. It is gone now, so the next attempt opens a new one.
+        if (outgoing.reusedSocket && isBroken(error)) resolve(this.#send(spec, body, connection));
+        else reject(error);
+      });
+      outgoing.end(body);
+    });
+  }
+}
+
+export async function textOf(response: IncomingMessage): Promise<string> {
+  const chunks: Buffer[] = [];
+  for await (const chunk of response as AsyncIterable<Buffer>) chunks.push(chunk);
+  return Buffer.concat(chunks).toString('utf8');
+}
+
+const isBroken = (error: unknown): boolean => ['ECONNRESET', 'EPIPE'].includes(errorCode(error) ?? '');
+
+class RequestTimeoutError extends Error {}
+
+/** Explains to an operator what happened and what to do. */
+function explainNoResponse(error: unknown, timeoutMs: number): readonly [why: string, todo: string] {
+  const code: unknown = error instanceof Error ? Reflect.get(error, 'code') : undefined;
+  const why = error instanceof Error && error.message !== '' ? error.message : String(code ?? error);
+  if (error instanceof RequestTimeoutError)
+    return [`for ${timeoutMs / 1000} s`, 'the server is frozen or very busy; check its console'];
+  if (code === 'ECONNREFUSED') return [why, 'the server is not running there, or uses another admin.port'];
+  if (isBroken(error))
+    return [
+      `the connection was closed: ${why}`,
+      'the server was stopping, or too many connections to its admin port are open; check `lockstep status`, and try again',
+    ];
+  return [why, 'check its console, and whether its machine is reachable from here'];
+}
