@@ -1,5 +1,5 @@
 /**
- * A directory that is kept in sync on both servers, with the program's own data in it. People and other
+ * A synced directory, which is the same on both servers, with the program's own data in it. People and other
  * programs write there, so anything read may change at any moment. If the disk refuses an operation, the call
  * rejects with a plain reason.
  */
@@ -85,11 +85,11 @@ export interface Folder {
   /**
    * Installs held content in place of the present file, which is set aside in `batch` as `former`, even if it
    * has only just appeared. There is a file at every moment. `isLast`: the held content is not needed any
-   * more. Durable after `settle`. Returns the file's print, as `look` will.
+   * more. Durable after `settle`. Returns the file's fingerprint, as a scan will.
    */
   place(row: Row, aside: Aside, isLast: boolean): Promise<string>;
   /**
-   * Gives a directory the permissions of its row, and creates it if it is missing. Returns null if
+   * Gives a directory the permissions of its entry, and creates it if it is missing. Returns null if
    * successful; otherwise the reason.
    */
   placeFolder(row: Row): Promise<string | null>;

@@ -1,6 +1,6 @@
 /**
- * A directory into which others put files. Only one server takes each file, after it has not changed for a
- * while. After a takeover, the next server finds the files that were taken but not processed.
+ * An inbox: a directory into which others put files. Only one server takes each file, after it has not changed for
+ * a while. After a takeover, the next server finds the files that were taken but not processed.
  */
 export type TakenFile = Readonly<{
   /** The name that the file had in the directory. */

@@ -1,7 +1,7 @@
 /**
- * Records which server has which service, for any number of servers. Each change includes the row as it was read,
- * so a server with an outdated row changes nothing. Rejects if the registry does not respond in time. Then
- * the change may or may not have been made.
+ * The service registry: records which server has which service, for any number of servers. Each change includes
+ * the row as it was read, so a server with an outdated row changes nothing. Rejects if the registry does not
+ * respond in time. Then the change may or may not have been made.
  */
 import type { Row } from '../core/services/index.ts';
 

@@ -1,10 +1,10 @@
 /**
- * The backup format: the state of a store at one entry, and the position of that entry in the journal. A backup is
- * a sequence of parts:
+ * The format of a backup archive: the state of a store at one entry, and the position of that entry in the journal.
+ * A backup is a sequence of parts:
  *
  *     'LOCKSTEP BACKUP 1\n'
  *     u8 kind, u32 size, u32 checksum, body     kind 1: the head as JSON, once and first; 2: a chunk of a
- * snapshot; 3: the end marker
+ *                                               snapshot; 3: the end marker
  *
  * The checksum is the CRC-32 of the body, seeded with the previous part's checksum, so that missing or repeated
  * parts are detected. A backup without the end part is incomplete.

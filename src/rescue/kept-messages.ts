@@ -1,6 +1,6 @@
 /**
- * Reads messages that a server has set aside and that the pair does not have: from a cut journal tail, or from a
- * whole store. For a store, it reads only messages from after its history diverged from the current store's,
+ * Salvages messages that a server has set aside and that the pair does not have: from a cut journal tail, or from
+ * a whole store. For a store, it reads only messages from after its history diverged from the current store's,
  * because the pair has the earlier ones. Source: PROTOCOL.md §2 Tail, Force.
  */
 import { join } from 'node:path';

@@ -1,5 +1,5 @@
 /**
- * Finds the messages that journal entries published, as far as the entries alone show what the broker would do. It
+ * Reads the messages that journal entries published, as far as the entries alone show what the broker would do. It
  * misses wills that were registered before the first entry.
  */
 import { decodeOps, type Content, type Op, type Place, type Will } from '../core/broker/index.ts';

@@ -1,4 +1,7 @@
-/** Provides the commands of a member, which has no broker: start, stop, and show and move its services. Refuses all others. */
+/**
+ * Provides the commands of a member, which has no broker: start, stop, and show and move its services. Refuses all
+ * others.
+ */
 import { Command } from 'commander';
 import { AdminClient, QUICK_MS_MAX } from '../../admin/index.ts';
 import { errorText } from '../../base/index.ts';

@@ -1,10 +1,9 @@
-/** Finds out whether a server or a member has a service, for `service holds`. */
+/** Finds out whether a server or a member holds a service, for `service holds`. */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { unlessUnable } from '../access/access.ts';
 import type { AnswerTo, ServerClient } from '../target.ts';
 
 type ServicesListing = AnswerTo<'GET /services'>;
-import { unlessUnable } from '../access/access.ts';
-
 type Row = ServicesListing['services'][number];
 type Asked = Pick<ServerClient, 'get'>;
 

@@ -1,4 +1,7 @@
-/** Manages repositories: directories that both servers keep in sync. Either server accepts the commands. Source: docs/REPOSITORIES.md. */
+/**
+ * Manages repositories: directories that both servers keep in sync. Either server accepts the commands. Source:
+ * docs/REPOSITORIES.md.
+ */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Option, type Command } from 'commander';
 import { LIST_MS_MAX } from '../../admin/index.ts';

@@ -1,4 +1,4 @@
-/** Compares a directory with a list. */
+/** Finds the differences between a directory and a manifest. */
 import { foldersIn, isFolder, NO_CONTENT, type FileList, type Row } from './file-list.ts';
 import type { Steps } from './steps.ts';
 
@@ -14,7 +14,7 @@ export type Seen = Readonly<{
 /** The result of one scan of the whole directory. */
 export type Sight = Readonly<{
   files: ReadonlyMap<string, Seen>;
-  /** The permissions of directories that contain files, by the paths of their rows. */
+  /** The permissions of directories that contain files, by the paths of their entries. */
   folders: ReadonlyMap<string, string>;
   /** The permissions that a directory gets here if the program creates it without specifying any. */
   plainRights: string;
@@ -37,7 +37,7 @@ export type Difference = Readonly<{
 }>;
 
 /**
- * Returns the differences. `hashOf`: returns the hash for a print, if a file with it has been read. A file
+ * Returns the differences. `hashOf`: returns the hash for a fingerprint, if a file with it has been read. A file
  * that has not been read counts as different.
  */
 export function* differences(

@@ -1,12 +1,12 @@
 /**
- * The list of a generation: every file in the directory at that time, with the hash of its content. A
- * directory that equals the list is complete. The text form has one line for each file, so that a long list
- * can be read piece by piece.
+ * The manifest of a generation: a list of every file in the directory at that time, with the hash of its content.
+ * A directory that equals the list is complete. The text form has one line for each file, so that a long list can
+ * be read piece by piece.
  */
 import type { Steps } from './steps.ts';
 
 /**
- * A directory has its own row, whose path ends with a slash; the top is `/`. Only directories that contain
+ * A directory has its own entry, whose path ends with a slash; the top is `/`. Only directories that contain
  * files have one. In the text form, their permissions follow the first file in them, where earlier releases
  * ignore them.
  */

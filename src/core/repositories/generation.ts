@@ -1,4 +1,4 @@
-/** The note that tells both servers which list is valid. */
+/** A generation: the replicated metadata that tells both servers which manifest is valid. */
 export type Generation = Readonly<{
   number: number;
   /** SHA-256 of the list's text, in hexadecimal. */
@@ -13,7 +13,7 @@ export const generationText = (generation: Generation): string => JSON.stringify
 /** Returns null if there is none yet. */
 export function generationFrom(text: string | null): Generation | null {
   if (text === null) return null;
-  const found = JSON.parse(text) as Partial<Generation>; // Only servers write notes, and each field is checked below.
+  const found = JSON.parse(text) as Partial<Generation>; // Only servers write it; each field is checked below.
   const { number, hash, by } = found;
   return typeof number === 'number' && typeof hash === 'string' && typeof by === 'string'
     ? { number, hash, by }

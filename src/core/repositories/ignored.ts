@@ -1,6 +1,6 @@
 /**
- * Determines which files don't belong to a repository: temporary files of editors and copying programs, and
- * those that the profile names.
+ * Determines which files a repository ignores: temporary files of editors and copying programs, and those that the
+ * profile names.
  */
 
 const MOMENTARY = [

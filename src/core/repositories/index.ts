@@ -1,6 +1,6 @@
 /**
- * Repositories: directories that both servers keep in sync. These functions determine what differs, which
- * changes are complete, and what to publish and install. They have no side effects; `runtime/repositories`
+ * File sync. Repositories are directories that both servers keep in sync. These functions determine what differs,
+ * which changes are complete, and what to publish and install. They have no side effects; `runtime/repositories`
  * executes the decisions.
  */
 export { differences, isOfList, isSame, type Difference, type Seen, type Sight } from './differences.ts';

@@ -1,6 +1,6 @@
 /**
- * Determines what to do to a directory so that it matches a list. Nothing is deleted: removed files are set
- * aside.
+ * Plans an installation: the moves that make a directory match a manifest. Nothing is deleted: removed files are
+ * set aside.
  */
 import { isSame, type Difference } from './differences.ts';
 import { isFolder, type FileList, type Row } from './file-list.ts';

@@ -1,4 +1,4 @@
-/** Determines the next generation: the active server's list after changes in its directory. */
+/** Determines the next generation to publish: the active server's manifest after changes in its directory. */
 import type { Difference } from './differences.ts';
 import { foldersIn, isFolder, type FileList, type Row } from './file-list.ts';
 import type { SyncKind } from './repository-options.ts';

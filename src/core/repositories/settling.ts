@@ -1,7 +1,6 @@
 /**
- * Determines which changes are complete: those that have stayed the same for a while. This includes removals,
- * because many programs save a file by removing the old one first. Changes made together are published
- * together.
+ * Debounces changes: they are complete once they have stayed the same for a while. This includes removals, because
+ * many programs save a file by removing the old one first. Changes made together are published together.
  */
 import type { Difference } from './differences.ts';
 import type { Steps } from './steps.ts';

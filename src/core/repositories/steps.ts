@@ -1,5 +1,5 @@
 /**
- * Work on long lists that can be interrupted at each `yield`. A repository may have 100,000 files, and
+ * Chunked work on long lists, which can be interrupted at each `yield`. A repository may have 100,000 files, and
  * messages must wait no longer than a few steps take.
  */
 export type Steps<T> = Generator<undefined, T, undefined>;

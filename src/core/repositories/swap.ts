@@ -1,7 +1,7 @@
 /**
- * Exchanges addresses while files are copied: where a file on the primary contains the primary's address, the
- * copy on the secondary contains the secondary's. Swapping twice changes nothing. So both servers agree on
- * one form of each file, that of the primary.
+ * Swaps addresses while files are copied: where a file on the primary contains the primary's address, the copy on
+ * the secondary contains the secondary's. Swapping twice changes nothing. So both servers agree on one form of
+ * each file, that of the primary.
  */
 import { isMatching } from './ignored.ts';
 

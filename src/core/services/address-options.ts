@@ -1,4 +1,4 @@
-/** Addresses that follow the active server. Profile section `addresses`. */
+/** Options for floating addresses (virtual IPs), which follow the active server. Profile section `addresses`. */
 import { named, text, type ValuesOf } from '../../base/index.ts';
 import type { ServiceFault } from './service-options.ts';
 

@@ -1,16 +1,16 @@
 /**
- * Determines how long this server's services may run, and when they may start. A service never runs on both
- * servers. The active server asks the other one again and again, and each answer is a promise not to start
- * services for a while. All times come from one clock of this server, which continues while its machine
- * sleeps.
+ * The service lease: determines how long this server's services may run, and when they may start. A service never
+ * runs on both servers. The active server sends requests to the other one again and again, and each response is a
+ * promise not to start services for a while. All times come from one clock of this server, which continues while
+ * its machine sleeps.
  *
- *     runs here     until the time of asking the last answered question + lease; then SIGTERM, and SIGKILL a second later
+ *     runs here     until the time of the last answered request + lease; then SIGTERM, and SIGKILL a second later
  *     starts there  immediately, if the other server answers that it doesn't run here any more;
- *                   otherwise at the time of its own last answer + lease + 2 s
+ *                   otherwise at the time of its own last response + lease + 2 s
  *
- * An answer always comes after its request, so the second time is later than the first,
+ * A response always comes after its request, so the second time is later than the first,
  * whatever the clocks show. While no record names the other server, that server can't become active, so no
- * answer is needed (PROTOCOL.md rules Write and Shrink). A server is named while it joins, so joining counts
+ * response is needed (PROTOCOL.md rules Write and Shrink). A server is named while it joins, so joining counts
  * as a promise too.
  */
 
@@ -28,7 +28,7 @@ export type Answer = Readonly<{
   running: readonly string[];
 }>;
 /**
- * The answer of a server without services. It starts none, but services of an earlier process may still be
+ * The response of a server without services. It starts none, but services of an earlier process may still be
  * stopping.
  */
 export const NO_SERVICES = { token: 0, running: null } as const;
@@ -45,7 +45,7 @@ export type Role = Readonly<{
 
 type Term = Readonly<{
   token: number;
-  /** The last answer of the other server in this term; null if there was none. */
+  /** The last response of the other server in this term; null if there was none. */
   others: Readonly<{ running: readonly string[]; at: number }> | null;
 }>;
 
@@ -55,7 +55,7 @@ export class RoleLease {
   #until = -Infinity;
   /**
    * The other server's services may run until one lease after this time. A new process doesn't know earlier
-   * answers, so it starts with the present time.
+   * responses, so it starts with the present time.
    */
   #promisedAt: number;
   #highest = 0;

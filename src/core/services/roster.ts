@@ -1,7 +1,7 @@
 /**
- * Decides which services of one server to start, stop or give up. They start in the profile's order, each
- * after the one before it has started. They stop at the same time, unless one depends on another. The class
- * has no side effects: it is told what happens to programs, and returns orders for them.
+ * Schedules the services of one server: decides which to start, stop or give up. They start in the profile's
+ * order, each after the one before it has started. They stop at the same time, unless one depends on another. The
+ * class is pure: it learns what happens to programs, and returns effects for them.
  */
 import { restsOn, uses } from './ending.ts';
 import type { ServiceOptions, Services } from './service-options.ts';
@@ -154,7 +154,7 @@ export class Roster {
     life.checkAt = life.options.check.length === 0 ? Infinity : now + life.options.checkInterval;
   }
 
-  /** Returns the reason for the exit. If the service was told to stop, it is the reason of that order. */
+  /** Returns the reason for the exit. If the service was told to stop, it is the reason for stopping it. */
   ended(name: string, { code, why, by }: Ended, now: number): string {
     const life = this.#life(name);
     if (life.phase === 'idle') return why;

@@ -1,13 +1,13 @@
 /**
- * Determines which of several servers runs a service, by the service's row in a registry that all of them can
- * reach. The row contains the owner, its token, and the number of renewals. The first server to take it keeps
- * it. All times come from one clock of this server.
+ * The lease on a service's row in a registry, which determines which of several servers runs the service. The row
+ * contains the owner, its token, and the number of renewals. The first server to take it keeps it. All times come
+ * from one clock of this server.
  *
  *     runs here   until the time of asking for the last renewal + lease; then it is stopped
- *     is taken    immediately if it has no owner; otherwise when its row has not changed for lease + 2 s, as seen from here
+ *     is taken    immediately if it has no owner; otherwise when this server has seen no change for lease + 2 s
  *
- * No server depends on another machine's clock: an owner counts from before its renewal was written, and a
- * taker from after it was read.
+ * No server depends on another machine's clock: an owner counts from before its renewal was written, and the
+ * next one from after it was read.
  */
 import { REST_MORE_MS } from './lease.ts';
 

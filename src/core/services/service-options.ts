@@ -1,6 +1,6 @@
 /**
- * Services: programs that run only on the active server. Profile section `services`. Lockstep runs only the
- * programs in the profile.
+ * Options for services: programs that run only on the active server. Profile section `services`. Lockstep runs
+ * only the programs in the profile.
  */
 import {
   choice,

@@ -1,6 +1,6 @@
+/** Encodes an IP address as certificates store it. */
 import { isIP } from 'node:net';
 
-/** Encodes an IP address as certificates store it. */
 export function addressBytes(address: string): Buffer {
   if (isIP(address) === 4) return Buffer.from(address.split('.').map(Number));
   const [head = '', tail] = address.split('::');

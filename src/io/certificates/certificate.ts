@@ -1,4 +1,7 @@
-/** Creates the pair's own certificate authority and the certificates that it signs, in the one form that servers need. */
+/**
+ * Creates the pair's own certificate authority and the certificates that it signs, in the one form that servers
+ * need.
+ */
 import { createHash, X509Certificate } from 'node:crypto';
 import { der, extension, newKey, octets, oid, sequence, signed, subjectNames, TRUE } from './x509.ts';
 

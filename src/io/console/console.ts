@@ -1,7 +1,7 @@
 /**
- * Implements `Log`: winston writes each line to stdout and to a rotating file. If a line is lost because of a
- * full disk or a closed pipe, stderr reports that once, and the server continues. It never waits for a reader
- * of the console. Secrets are removed before anything is written.
+ * Implements `Log`: winston writes each line to stdout and to a rotating file. If a line is lost because of a full
+ * disk or a closed pipe, stderr reports that once, and the server continues. It never waits for a reader of
+ * stdout. Secrets are removed before anything is written.
  */
 import { once } from 'node:events';
 import { Writable } from 'node:stream';
@@ -19,7 +19,7 @@ const PATIENCE_MS = 2_000;
 
 export type ConsoleOptions = Readonly<{
   /**
-   * Written to every JSON line. Text lines get no name here; a program that shows two servers on one console
+   * Written to every JSON line. Text lines get no name here; a program that shows two servers in one terminal
    * adds a prefix.
    */
   server: string;
@@ -32,7 +32,7 @@ export type ConsoleOptions = Readonly<{
   filesMax: number;
   /** Texts that must never be written, for example passwords. */
   secrets: readonly string[];
-  /** Destination of the console lines. */
+  /** Destination of the log lines. */
   output: Writable;
 }>;
 
@@ -40,13 +40,13 @@ export interface Console extends Log {
   /** Opens the log file again if it was moved or removed. The next line does so too. */
   reopenFile(): void;
   /**
-   * Fulfils when the console and the file have taken every line, or if nothing reads the console. Log nothing
+   * Fulfils when the output and the file have taken every line, or if nothing reads the output. Log nothing
    * afterwards.
    */
   close(): Promise<void>;
 }
 
-/** Opens the console, and the log file if the profile has one. Never throws because of the file. */
+/** Opens the log, with its file if the profile has one. Never throws because of the file. */
 export function openConsole(options: ConsoleOptions): Console {
   const style: LineStyle = {
     server: options.server,
@@ -55,7 +55,7 @@ export function openConsole(options: ConsoleOptions): Console {
   const form = options.format === 'json' ? jsonLine : textLine;
   const format = winston.format.printf((info) => {
     const line: unknown = info['line'];
-    return form(line as LogLine, new Date(), style); // Only `say` below creates these.
+    return form(line as LogLine, new Date(), style); // Only the method below creates these.
   });
   const file = options.file === '' ? null : openFile(options);
   const output = patientOutput(options.output, (count) => {

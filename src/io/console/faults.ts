@@ -1,6 +1,6 @@
 /**
- * Defines the errors of the console and the log file. An error of the file is written to stderr, because the log
- * itself has failed.
+ * Defines the errors of the log and its file. An error of the file is written to stderr, because the log itself
+ * has failed.
  */
 
 export const consoleFaults = {

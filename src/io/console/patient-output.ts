@@ -1,7 +1,7 @@
 /**
- * Passes lines on to the console without ever waiting for its reader. A terminal may be paused with Ctrl-S,
- * and a pipe may have a reader that hangs. Lines then wait in memory, up to a limit. Further lines are
- * dropped, and the console shows their number as soon as it is read again.
+ * Non-blocking output: passes log lines on without ever waiting for their reader. A terminal may be paused with
+ * Ctrl-S, and a pipe may have a reader that hangs. Lines then wait in memory, up to a limit. Further lines are
+ * dropped, and the log shows their number as soon as it is read again.
  */
 import { Writable } from 'node:stream';
 

@@ -4,8 +4,7 @@ import { readFile, stat } from '../side/index.ts';
 
 /**
  * Removes trailing white space, because it is invisible in an editor. Rejects with a sentence that names the file,
- * and never
- * the password.
+ * and never the password.
  */
 export async function passwordFile(file: string): Promise<string> {
   const why = whyNotRead(await stat(file));

@@ -1,8 +1,8 @@
 /**
- * Keeps about ten thousand events in a file beside the stores. The oldest are dropped first. Each file begins
- * with the events that still apply, because many commands would otherwise push out the one that says which
- * server is active. Nothing waits for the disk. If the disk refuses a line, it is lost, the console reports
- * that once, and the rest of the file stays readable.
+ * Keeps about ten thousand events in a file beside the stores. The oldest are dropped first. Each file begins with
+ * the events that still apply, because many commands would otherwise push out the one that says which server is
+ * active. Nothing waits for the disk. If the disk refuses a line, it is lost, the log reports that once, and the
+ * rest of the file stays readable.
  */
 import { join } from 'node:path';
 import { errorText, nullIfMissing, type Log } from '../../base/index.ts';

@@ -1,4 +1,4 @@
-/** What can go wrong with the kept events. */
+/** Defines the errors of the event file. */
 
 export const eventFaults = {
   LS_EVENTS_FILE: (file: string, why: string) =>

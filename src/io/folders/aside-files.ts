@@ -1,7 +1,7 @@
 /**
- * Files that were replaced or removed, with a directory for each installation. Files that came from the other
- * server are deleted when they are too old or take too much space. Files that were created or changed on this server
- * are deleted only when they are too old.
+ * Files that were set aside because they were replaced or removed, with a directory for each installation. Files
+ * that came from the other server are deleted when they are too old or take too much space. Files that were
+ * created or changed on this server are deleted only when they are too old.
  */
 import { dirname, join } from 'node:path';
 import { nullIfMissing, type Clock } from '../../base/index.ts';

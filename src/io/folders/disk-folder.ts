@@ -3,7 +3,7 @@
  * rename a file into place:
  *
  *     .lockstep/repository       the mark
- *     .lockstep/lists/<hash>     lists of generations
+ *     .lockstep/lists/<hash>     manifests of generations
  *     .lockstep/new/<hash>       contents held for an installation
  *     .lockstep/aside/<batch>/   files that were replaced or removed, under their paths
  */
@@ -68,7 +68,7 @@ export class DiskFolder implements Folder {
   #lookedAnewAt = -Infinity;
   readonly #aside: AsideFiles;
   /**
-   * Reasons why files can't be read. The key is a file's print and permissions, because fixing the file
+   * Reasons why files can't be read. The key is a file's fingerprint and permissions, because fixing the file
    * changes one of them. Every complete scan clears the reasons, because a new owner may change neither.
    */
   readonly #unreadable = new Map<string, string>();

@@ -1,6 +1,6 @@
 /**
- * Watches files that a service has processed. A program may still have had such a file open, and nothing
- * shows that. If the file grows, the service gets it again, complete.
+ * Watches files that a service has processed for growth. A program may still have had such a file open, and
+ * nothing shows that. If the file grows, the service gets it again, complete.
  */
 import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';

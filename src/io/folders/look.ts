@@ -30,7 +30,7 @@ export type LookParts = Readonly<{
   isIgnored: (path: string) => boolean;
   /** Whether both servers know another form of the file than the one on this disk. */
   isSwapped: (path: string) => boolean;
-  /** Reasons why files can't be read, by print and permissions. */
+  /** Reasons why files can't be read, by fingerprint and permissions. */
   unreadable: ReadonlyMap<string, string>;
   watches: Watches;
   reader: Reader;
@@ -39,7 +39,7 @@ export type LookParts = Readonly<{
 
 /** One directory, without those below it. */
 type FolderSight = Readonly<{
-  /** Identifies the directory, so that a later one of the same name has another print. */
+  /** Identifies the directory, so that a later one of the same name has another fingerprint. */
   print: string;
   files: readonly (readonly [path: string, seen: Seen])[];
   leftOut: readonly (readonly [path: string, why: string])[];
@@ -172,7 +172,7 @@ export class Looker {
 }
 
 /**
- * Permissions of the directories that contain files, directly or further down, by the paths of their rows.
+ * Permissions of the directories that contain files, directly or further down, by the paths of their entries.
  * `used`: the number of files directly in each.
  */
 async function withRights(

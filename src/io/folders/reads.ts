@@ -1,6 +1,6 @@
 /**
- * Reads directories and syncs files with blocking calls, which scan 100,000 files in a second or two. Use it
- * in a thread of its own, where no message waits for it.
+ * Reads directories and syncs files with blocking calls, which scan 100,000 files in a second or two. Use it in a
+ * thread of its own, where no message waits for it.
  */
 import { createHash } from 'node:crypto';
 import {
@@ -43,8 +43,8 @@ export type FolderPrint = Readonly<{ print: string; rights: string; code: string
 
 export interface Reader {
   /**
-   * For each directory, returns a print that changes when its names change, or when another directory takes
-   * its place. If the disk refuses, returns the error code instead.
+   * For each directory, returns a fingerprint that changes when its names change, or when another directory
+   * takes its place. If the disk refuses, returns the error code instead.
    */
   prints(paths: readonly string[]): Promise<readonly FolderPrint[]>;
   /** Returns some entries of a directory, starting at `from`; 0 reads the directory again. */
@@ -75,7 +75,7 @@ export class Reads implements Reader {
       try {
         const { mtimeNs, birthtimeNs, ino, mode } = lstatSync(path, { bigint: true });
         const rights = ((Number(mode) & 0o77) | 0o700).toString(8);
-        // A disk may reuse the inode number of a removed directory, so the time of creation is part of the print.
+        // A disk may reuse the inode number of a removed directory, so the time of creation is part of the fingerprint.
         return { print: `${mtimeNs}:${birthtimeNs}-${ino}`, rights, code: '' };
       } catch (error) {
         return { print: '', rights: '', code: codeOf(error) };

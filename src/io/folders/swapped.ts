@@ -1,4 +1,4 @@
-/** Text files whose addresses differ between the disk and the form that both servers know. */
+/** Swaps addresses in text files, between the form on this disk and the form that both servers know. */
 import { createHash } from 'node:crypto';
 import type { Content } from '../../ports/index.ts';
 import { open, readFile } from '../side/index.ts';

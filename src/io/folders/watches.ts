@@ -122,5 +122,5 @@ export class Watches {
   }
 }
 
-/** The last part of a print, which identifies the directory. The time of the last change comes before it. */
+/** The last part of a fingerprint, which identifies the directory. The time of the last change comes before it. */
 const identityOf = (print: string | undefined): string | undefined => print?.split(':').at(-1);

@@ -1,9 +1,8 @@
 /**
- * The arguments with which `ip` adds a moving address to an interface. The address is added on its own (/32,
- * /128), whatever the length of its network. As the first address of its network, it would remove the
- * machine's own one when it is removed (ip-sysctl, promote_secondaries), or the route to that network (IPv6).
- * This also makes the machine's own connections, for example to the share, keep using its own address, which
- * stays.
+ * The arguments with which `ip` adds a floating address to an interface. The address is added on its own (/32,
+ * /128), whatever the length of its network. As the first address of its network, it would remove the machine's
+ * own one when it is removed (ip-sysctl, promote_secondaries), or the route to that network (IPv6). This also
+ * makes the machine's own connections, for example to the share, keep using its own address, which stays.
  */
 import { isIPv6 } from 'node:net';
 import type { HeldAddress } from '../../ports/index.ts';

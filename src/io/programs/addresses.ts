@@ -1,7 +1,7 @@
 /**
- * Keeps addresses on this machine's interfaces until the server releases them. Each address has a lifetime in
- * the kernel and is renewed. If nothing renews it any more, the kernel removes it. Neighbours are informed
- * immediately and then repeatedly, because a switch may still send traffic to the other machine.
+ * Keeps a floating address (virtual IP) on this machine's interface until the server releases it. The address has
+ * a lifetime in the kernel and is renewed. If nothing renews it any more, the kernel removes it. Neighbours are
+ * informed immediately and then repeatedly, because a switch may still send traffic to the other machine.
  */
 import { execFile } from 'node:child_process';
 import { networkInterfaces } from 'node:os';

@@ -1,6 +1,6 @@
 /**
- * The programs that tell all neighbours on an interface where a moving address is now. Without them,
- * neighbours would keep sending to the previous machine for minutes.
+ * Commands that send gratuitous ARP, or an unsolicited neighbour advertisement for IPv6, to announce where a
+ * floating address is now. Without them, neighbours would keep sending to the previous machine for minutes.
  */
 import type { AddressForm } from './address-form.ts';
 
@@ -28,7 +28,7 @@ export function announcements(
   mac: string,
 ): readonly (readonly string[])[] {
   if (isIPv6) return [['perl', ...WORDS, device, plain, mac]];
-  // Sent as an answer and as a request, because some switches accept only one of them.
+  // Sent as a reply and as a request, because some switches accept only one of them.
   return ['-A', '-U'].map((kind) => ['arping', kind, ...arpingAt(device, plain)]);
 }
 

@@ -1,8 +1,8 @@
 /**
- * Starts a program in such a way that nothing of it survives. The program runs in a PID namespace, which the
- * kernel empties when its first process ends. That process ends when the program has ended, and is killed
- * with this process. If the system allows no such namespace, a process group is used instead, with a mark
- * that finds processes that have left the group.
+ * Isolates a program's processes, so that none of them survives. The program runs in a PID namespace, which the
+ * kernel empties when its first process ends. That process ends when the program has ended, and is killed with
+ * this process. If the system allows no such namespace, a process group is used instead, with a mark that finds
+ * processes that have left the group.
  */
 import { execFile } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
@@ -30,8 +30,8 @@ const FIRST = ['sh', '-c', '"$@" & wait "$!"', 'sh'];
 const HEARS_SIGNALS = ['env', '--default-signal', 'sh', '-c', 'exec "$@"', 'sh'];
 
 /**
- * Finds an enclosure by running a program that does nothing: first as root, then as a user who creates a user
- * namespace first.
+ * Detects the available isolation by running a program that does nothing: first as root, then as a user who
+ * creates a user namespace first.
  */
 export async function foundEnclosure(): Promise<Enclosure> {
   let why = '';

@@ -1,5 +1,5 @@
 /**
- * Programs that run beside the server, each in an enclosure that nothing survives. A process of its own
- * manages them.
+ * Programs that run beside the server, each isolated so that none of its processes survives. The warden, a process
+ * of its own, manages them.
  */
 export { WardenPrograms, wardenProgram, type WardenSettings } from './warden-programs.ts';

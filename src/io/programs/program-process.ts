@@ -1,6 +1,6 @@
 /**
- * One program with everything that it starts. The program is started, asked to end, and killed if it takes
- * too long.
+ * The process of one program, with everything that it starts. The program is started, asked to end, and killed if
+ * it takes too long.
  */
 import { execFileSync, spawn, type ChildProcess } from 'node:child_process';
 import type { Readable } from 'node:stream';
@@ -113,7 +113,7 @@ export class ProgramProcess {
 }
 
 /**
- * The user is changed inside the enclosure, because a change of user clears the signal by which the kernel
+ * The user is changed inside the isolation, because a change of user clears the signal by which the kernel
  * kills the process.
  */
 function asUser(user: string): readonly string[] {

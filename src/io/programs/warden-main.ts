@@ -14,7 +14,7 @@ const tell = (message: FromWarden): void => {
   process.send?.(message, undefined, undefined, () => (unread -= 1));
 };
 
-// Ctrl-C on a console signals every process in the group. The warden ignores it, because the server decides
+// Ctrl-C in a terminal signals every process in the group. The warden ignores it, because the server decides
 // when services end.
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => undefined);
 

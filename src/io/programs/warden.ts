@@ -1,7 +1,7 @@
 /**
- * Runs the programs of one server: starts and ends them when the server says so, and ends all of them on its
- * own when their lease is over or the server is gone. It is a process of its own, so that it is awake while
- * the server is frozen. If it is killed itself, the kernel ends the programs.
+ * The warden runs the programs of one server: it starts and ends them when the server says so, and ends all of
+ * them on its own when their lease is over or the server is gone. It is a process of its own, so that it is awake
+ * while the server is frozen. If it is killed itself, the kernel ends the programs.
  */
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

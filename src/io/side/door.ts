@@ -1,5 +1,5 @@
 /**
- * Node's calls that may hang or take long, for everything except journal and state. In a server, the side
+ * Offloads Node's calls that may hang or take long, for everything except journal and state. In a server, the side
  * process makes them; a command makes them itself.
  */
 import dns, { type LookupAddress, type LookupOptions } from 'node:dns';
@@ -22,14 +22,14 @@ export function useSideProcess(side = new SideProcess()): SideProcess {
 /** Called when the server stops. Each call then waits for its answer a second at most. */
 export const stopWaiting = (): void => present.side?.leave();
 
-/** Places that are not responding now, the longest silence first. */
+/** Paths and names that are not responding now, the oldest first. */
 export const silentPlaces = (): readonly Silence[] => present.side?.silences.all() ?? [];
 
 /** A thread that reads files with blocking calls. */
 export const fileThread = (script: string, events: ThreadEvents): Thread =>
   present.side?.thread(script, events) ?? newThread(script, events);
 
-/** Watches an answer from such a thread about `path`, to notice a place that is not responding. */
+/** Watches a call to such a thread about `path`, to notice if that path is not responding. */
 export const heedAnswer = (path: string, answer: Promise<unknown>): void =>
   present.side?.silences.watch(path, answer, () => statfs(path));
 

@@ -25,7 +25,8 @@ const say = (message: FromSide): void => {
   if (process.connected) process.send?.(message, undefined, undefined, () => undefined);
 };
 
-// Ctrl-C on a console signals every process in the group. This one ignores it, because the server decides when it ends.
+// Ctrl-C in a terminal signals every process in the group. This one ignores it, because the server decides
+// when it ends.
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => undefined);
 // The pipe closes when the server ends, however it ends.
 process.on('disconnect', () => {

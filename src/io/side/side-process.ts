@@ -10,7 +10,7 @@ import { errorOf, revived, type FromSide, type ToSide } from './messages.ts';
 import { Silences } from './silences.ts';
 import type { Thread, ThreadEvents } from './thread.ts';
 
-/** Each place that hangs occupies a few threads. They cost nothing until they are used. */
+/** Each path that hangs occupies a few threads. They cost nothing until they are used. */
 const THREADS = 128;
 /** How long a server that is stopping still waits for each answer. */
 const LAST_MS = 1_000;

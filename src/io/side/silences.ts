@@ -1,6 +1,6 @@
 /**
- * Records which places are not responding. A call may take long for good reasons, for example to copy a large
- * file. So a place counts as silent only if it has not answered a small request either.
+ * Records which paths and host names are not responding. A call may take long for good reasons, for example to
+ * copy a large file. So a path counts as unresponsive only if it has not answered a small request either.
  */
 
 /** `what`: a path, or a name to look up. `since`: milliseconds since 1970. */
@@ -19,7 +19,7 @@ export class Silences {
   readonly #present = new Map<string, Present>();
   readonly #patienceMs: number;
   readonly #answerMs: number;
-  /** Called when a silence starts, and when it is over. */
+  /** Called when a path stops responding, and when it responds again. */
   #told: (silence: Silence, isOver: boolean) => void = () => undefined;
 
   constructor(patienceMs = PATIENCE_MS, answerMs = ANSWER_MS) {
@@ -39,13 +39,13 @@ export class Silences {
     return [...all].map(([what, since]) => ({ what, since })).sort((a, b) => a.since - b.since);
   }
 
-  /** Fulfils when the place responds. */
+  /** Fulfils when the path responds. */
   async over(what: string): Promise<void> {
     for (let one = this.#present.get(what); one !== undefined; one = this.#present.get(what)) await one.over;
   }
 
   /**
-   * Watches a call until `answer` settles. `ask` sends the small request to the same place. Any answer will
+   * Watches a call until `answer` settles. `ask` sends the small request to the same path. Any answer will
    * do, even a refusal.
    */
   watch(what: string, answer: Promise<unknown>, ask: () => Promise<unknown>): void {

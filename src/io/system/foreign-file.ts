@@ -1,6 +1,6 @@
 /**
- * Protects other files from commands that write a file for an operator: they replace only files that they
- * wrote themselves.
+ * Makes overwriting safe for commands that write a file for an operator: they replace only files that they wrote
+ * themselves.
  */
 import { open, stat } from 'node:fs/promises';
 

@@ -1,6 +1,7 @@
 /**
- * Knows whether this process belongs to a further pair of its machine. Commands without `--pair` mean the first
- * pair, so everything that such a process starts or suggests must name its pair. Source: docs/PAIRS.md.
+ * The instance of this process: whether it belongs to a further pair of its machine. Commands without `--pair`
+ * mean the first pair, so everything that such a process starts or suggests must name its pair. Source:
+ * docs/PAIRS.md.
  */
 import { hintsFor } from '../../base/index.ts';
 

@@ -1,6 +1,6 @@
 /**
- * Files and directories that only their owner may read, whatever the umask is. Stores contain every message
- * and the users' password records.
+ * Private files and directories, which only their owner may read, whatever the umask is. Stores contain every
+ * message and the users' password records.
  */
 import { chmod, lstat, mkdir, readdir } from 'node:fs/promises';
 import { join } from 'node:path';

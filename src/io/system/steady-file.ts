@@ -1,6 +1,6 @@
 /**
- * Writes long files and syncs them piece by piece. A single sync at the end would hold up everything else
- * that needs the same disk, including a server's journal.
+ * Writes long files and syncs them incrementally. A single sync at the end would hold up everything else that
+ * needs the same disk, including a server's journal.
  */
 import { open } from 'node:fs/promises';
 import { PRIVATE_FILE } from './private-files.ts';

@@ -1,4 +1,4 @@
-/** Console texts for errors of repositories. These errors never affect messages. */
+/** Log texts for errors of repositories. These errors never affect messages. */
 
 export const repositoryFaults = {
   LS_REPOSITORY_STOPPED: (name: string, why: string) =>

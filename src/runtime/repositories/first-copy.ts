@@ -1,5 +1,5 @@
 /**
- * Before both servers have a copy, it is unclear whose directory takes precedence. An empty one takes the other's
+ * The first copy, before which it is unclear whose directory takes precedence. An empty one takes the other's
  * files. If both have files, they must be the same, or an operator has to decide. Nothing that only one of
  * them has is lost.
  * Source: docs/REPOSITORIES.md.

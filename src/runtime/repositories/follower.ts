@@ -1,6 +1,7 @@
 /**
- * A repository on the standby: it moves the directory from one complete generation to the next. It does
- * nothing before the active server has made an offer, because both servers may be using the same directory.
+ * The follower of a repository, on the standby: it moves the directory from one complete generation to the next.
+ * It does nothing before the active server has made an offer, because both servers may be using the same
+ * directory.
  */
 import { isOfList, Settling, type Generation } from '../../core/repositories/index.ts';
 import { repositoryFaults } from './faults.ts';
@@ -73,7 +74,7 @@ export class Follower {
     // The files to fetch are worked out from a directory that matches the list.
     if (state === 'unsettled') return times.settleTime / 2;
     if (offer.hash === current?.hash) this.#outcome = { offer, state: state === 'settled' ? 'held' : 'gone' };
-    // The note arrives separately from the offer. When it does, it wakes this repository.
+    // The generation arrives separately from the offer. When it does, it wakes this repository.
     else if (offer.after === (current?.hash ?? null)) {
       const isHeld = await installer.hold(await installer.list(offer.hash));
       turn.goOn();
@@ -168,7 +169,7 @@ export class Follower {
       text: repositoryFaults.LS_REPOSITORY_ASIDE({ name, files, me, other }),
     });
     tell({ type: 'aside', fields: { repository: name, files } });
-    // Operators may look for a change on either console. An earlier release does not understand
+    // Operators may look for a change in the log of either server. An earlier release does not understand
     // this request.
     void questions.ask(SUBJECTS.changed, { repository: name, files } satisfies ChangedThere);
   }

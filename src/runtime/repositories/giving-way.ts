@@ -1,4 +1,4 @@
-/** Makes files wait while frames are waiting to be sent, because both use the same network link. */
+/** Throttles file transfers while frames are waiting to be sent, because both use the same network link. */
 import type { Clock } from '../../base/index.ts';
 import type { Bytes } from '../../ports/index.ts';
 

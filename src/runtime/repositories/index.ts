@@ -1,5 +1,5 @@
 /**
- * Synchronises directories between both servers.
+ * File sync: synchronises directories between both servers.
  * Source: docs/REPOSITORIES.md.
  */
 export { Repositories } from './repositories.ts';

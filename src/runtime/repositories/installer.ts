@@ -1,7 +1,7 @@
 /**
- * Makes a directory match a list. First it stores everything that is missing here durably, then it moves
- * files into place and sets aside those that they replace. It compares the list with the directory and keeps
- * no log, so it can be interrupted anywhere and started again.
+ * Installs a manifest: makes the directory match it. First it stores everything that is missing here durably,
+ * then it moves files into place and sets aside those that they replace. It compares the manifest with the
+ * directory and keeps no log, so it can be interrupted anywhere and started again.
  * Source: docs/REPOSITORIES.md.
  */
 import { bytesText, type Clock } from '../../base/index.ts';

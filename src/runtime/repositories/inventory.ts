@@ -1,6 +1,7 @@
 /**
- * Knows what a directory contains and what the lists say about it. A file is read only once: while it looks
- * the same, its hash is known. Long work is done in pieces, so that messages are handled in between.
+ * The inventory of a directory: what it contains, and what the manifests say about it. A file is read only once:
+ * while it looks the same, its hash is known. Long work is done in pieces, so that messages are handled in
+ * between.
  */
 import type { Clock } from '../../base/index.ts';
 import {
@@ -41,7 +42,7 @@ const FORGOTTEN_MIN = 500;
 export class Inventory {
   readonly #folder: Folder;
   readonly #clock: Clock;
-  /** Hashes of files, by print. */
+  /** Hashes of files, by fingerprint. */
   #hashes = new Map<string, string>();
   #isAnew = true;
   /** Duration of the last scan. */

@@ -1,7 +1,7 @@
 /**
- * A repository on the active server, whose directory takes precedence. Changes are first offered to the other server.
- * They become a generation only once that server holds every byte of them, so the note never names anything
- * that one server is missing.
+ * The publisher of a repository, on the active server, whose directory takes precedence. Changes are first offered
+ * to the other server. They become a generation only once that server holds every byte of them, so the metadata never
+ * names anything that one server is missing.
  */
 import { bytesText } from '../../base/index.ts';
 import {
@@ -221,7 +221,7 @@ export class Publisher {
     await folder.settle(read.flatMap(({ path }) => (isFolder(path) ? [] : [path])));
     const current = note.read();
     const next: Generation = { number: (current?.number ?? 0) + 1, hash, by: me };
-    // A crash may leave the note at either generation, and this directory had all of both.
+    // A crash may leave the metadata at either generation, and this directory had all of both.
     await folder.setMark({ whole: [...(current === null ? [] : [current.hash]), next.hash], begun: [] });
     turn.goOn();
     await turn.of(new Promise<void>((done) => note.write(next, done)));

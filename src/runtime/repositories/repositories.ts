@@ -1,4 +1,4 @@
-/** All repositories of a server, and its answers to the other server about them. */
+/** All repositories of a server, and its handlers for the other server's requests about them. */
 import type { PeerQuestions } from '../../ports/index.ts';
 import { sentFiles } from './file-stream.ts';
 import { givingWay, type Frames } from './giving-way.ts';

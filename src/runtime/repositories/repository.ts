@@ -1,7 +1,7 @@
 /**
- * One repository on one server. Its work follows the server's role: each role is a turn, and a turn consists
- * of passes through the directory, one after the other. An error stops only this repository, which retries
- * automatically.
+ * File sync for one repository on one server. Its work follows the server's role: each role has a task, which
+ * consists of passes through the directory, one after the other. An error stops only this repository, which
+ * retries automatically.
  */
 import { errorText, type Cancel } from '../../base/index.ts';
 import {

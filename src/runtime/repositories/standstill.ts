@@ -1,6 +1,6 @@
 /**
- * Records that a repository can't continue on one of the servers. Each reason is reported once, however often
- * the repository retries.
+ * Records what blocks the synchronisation of a repository on this server. Each reason is reported once, however
+ * often the repository retries.
  */
 export class Standstill {
   readonly #begun: (why: string) => void;

@@ -1,4 +1,4 @@
-/** Everything that a repository works with: its directory, the other server, and the note that both servers keep. */
+/** The context of a repository: its directory, the other server, and the metadata that both servers keep. */
 import type { Clock, Log } from '../../base/index.ts';
 import type { Happening } from '../../core/events/index.ts';
 import type { Difference, FileList, Generation } from '../../core/repositories/index.ts';

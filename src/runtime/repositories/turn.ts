@@ -1,6 +1,6 @@
 /**
- * The work of one role. It may last for minutes, and the role may end at any moment. The work then stops at
- * its next step, and the next role continues from the state that it finds.
+ * The task of one role. It may last for minutes, and the role may end at any moment. The work then stops at its
+ * next step, and the next role continues from the state that it finds.
  */
 import type { Clock } from '../../base/index.ts';
 

@@ -1,4 +1,4 @@
-/** Does long work piece by piece, so that messages are handled in between. */
+/** Runs long work in time slices, so that messages are handled in between. */
 import type { Clock } from '../../base/index.ts';
 import type { Steps } from '../../core/repositories/index.ts';
 

@@ -1,4 +1,4 @@
-/** Console texts for errors of services. */
+/** Log texts for errors of services. */
 export const serviceFaults = {
   LS_SERVICE_STUCK: (name: string, why: string) =>
     `Service ${name} can't be stopped here, so it can't start anywhere else: ${why}`,

@@ -1,5 +1,5 @@
 /**
- * A service that takes files from a directory, one after the other, and passes each to a program or publishes
+ * The inbox service: takes files from a directory, one after the other, and passes each to a program or publishes
  * it. Each file is processed at least once, and never incomplete.
  */
 import { errorText, type Cancel, type Clock } from '../../base/index.ts';
@@ -35,7 +35,7 @@ type Run = Readonly<{ token: number }>;
 
 export class FolderMonitor {
   readonly #parts: FolderMonitorParts;
-  /** Null while the monitor is stopped. */
+  /** Null while the service is stopped. */
   #run: Run | null = null;
   #next: Cancel | null = null;
   #work: Promise<void> = Promise.resolve();
@@ -94,7 +94,7 @@ export class FolderMonitor {
       this.#said = why;
       ms = AGAIN_MS;
     }
-    // The monitor may have been stopped in the meantime.
+    // The service may have been stopped in the meantime.
     if (this.#run === run) this.#soon(ms);
   }
 

@@ -1,6 +1,6 @@
 /**
- * Adds folder monitors to the port `Programs`: a service with a `folder` becomes one, and all others are
- * passed on to the warden. The files are passed to one of the warden's programs, or published.
+ * Adds inbox services to the port `Programs`: a service with a `folder` becomes one, and all others are passed on
+ * to the warden. The files are passed to one of the warden's programs, or published.
  */
 import { errorText, type Clock, type Log } from '../../base/index.ts';
 import type { Ended, ServiceOptions, Services } from '../../core/services/index.ts';

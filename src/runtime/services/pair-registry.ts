@@ -31,7 +31,7 @@ export type RegistryAnswer = Readonly<{
   token: number | null;
   /** Only filled if they were asked for. */
   rows: Rows;
-  /** The answer to `join`: true if another process with this name sent a request a moment ago. */
+  /** The response to `join`: true if another process with this name sent a request a moment ago. */
   hasRival: boolean;
 }>;
 
@@ -66,7 +66,7 @@ export class PairRegistry implements Registry {
   /** Must be created before the pair starts. */
   constructor(parts: PairRegistryParts) {
     this.#parts = parts;
-    parts.questions.answer(SUBJECT, (question) => this.#answer(question as RegistryQuestion)); // Sent by `ask` of the other server.
+    parts.questions.answer(SUBJECT, (question) => this.#answer(question as RegistryQuestion)); // Sent by the other server.
   }
 
   join(): Promise<null> {
@@ -104,7 +104,7 @@ export class PairRegistry implements Registry {
     if (term() !== null) return this.#answer(question);
     const answer = await questions.ask(SUBJECT, question, patienceMs);
     if (answer.kind !== 'answered') throw new Error(answer.why);
-    return answer.value as RegistryAnswer; // Made by `#answer`.
+    return answer.value as RegistryAnswer; // Made by this class on the active server.
   }
 
   async #change(question: RegistryQuestion): Promise<number | null> {

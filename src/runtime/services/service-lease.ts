@@ -1,6 +1,6 @@
 /**
- * The services that this server has because of its role. It repeatedly asks the other server whether they may
- * continue here.
+ * The services that this server has because of its role. It renews their lease by regular requests to the
+ * other server.
  * Source: core/services/lease.ts.
  */
 import {
@@ -41,7 +41,7 @@ export class RoleServices {
     this.#parts = parts;
     this.#began = parts.now();
     this.#lease = new RoleLease(parts.leaseMs, this.#began);
-    parts.questions.answer(SUBJECT, (question) => Promise.resolve(this.#answer(question as Question))); // Sent by `#ask`.
+    parts.questions.answer(SUBJECT, (question) => Promise.resolve(this.#answer(question as Question))); // Sent by the other server.
   }
 
   get token(): number | null {
@@ -84,7 +84,7 @@ export class RoleServices {
     this.#isAsking = false;
     const asked = { token, at };
     if (answer.kind === 'answered')
-      this.#lease.answered(answer.value as Answer, asked, now()); // Made by `#answer`.
+      this.#lease.answered(answer.value as Answer, asked, now()); // Made by the other server.
     else if (answer.kind === 'unknown') this.#lease.answered(NO_SERVICES, asked, now());
     else return;
     changed();

@@ -1,13 +1,11 @@
 /**
- * Runs the services of a profile while this server is active. It regularly asks the other server, carries out
- * the roster's orders, and reports the state of each service.
+ * Runs the services of a profile: carries out the scheduler's effects, and reports the state of each service.
  * Source: core/services, docs/SERVICES.md.
  */
 import { unreachable, type Cancel, type Clock, type Log } from '../../base/index.ts';
 import type { Happening } from '../../core/events/index.ts';
 import { met, type Sight } from '../../core/pair/index.ts';
 import {
-  endMsMax,
   Roster,
   type Addresses,
   type Ended,
@@ -24,19 +22,10 @@ import { serviceFaults, type ServiceFault } from './faults.ts';
 import { HeldAddresses, type AddressStanding } from './held-addresses.ts';
 import { nameOfOwner } from './pair-registry.ts';
 import { RegisteredServices } from './registered.ts';
+import { ServiceHandover } from './service-handover.ts';
 import { RoleServices } from './service-lease.ts';
 
-/** The request to end services before a switchover. */
-const LEAVE = 'services-leave';
-
 const LOOK_MS = 100;
-/** How long the other server's answer may take, beyond the time for ending the services. */
-const ANSWER_MS = 5_000;
-/**
- * How long this server waits after it has ended its services for a switchover. The switchover has succeeded
- * or failed by then.
- */
-const AWAY_MS = 10_000;
 
 export type ServiceRunnerParts = Readonly<{
   me: string;
@@ -57,7 +46,7 @@ export type ServiceRunnerParts = Readonly<{
   role: () => Role;
   /** For services with `run: one`. */
   registry: Readonly<{ port: Registry; name: string; heartbeatMs: number; leaseMs: number }>;
-  /** The operators' orders for services, as both servers keep them. */
+  /** The operators' overrides for services, as both servers keep them. */
   words: () => Readonly<Record<string, Word>>;
   /** What a service needs and does not have here; null if nothing is missing. */
   lackOf: (service: string) => string | null;
@@ -77,9 +66,6 @@ export type HeldService = ServiceStanding &
     holdsForMs: number;
   }>;
 
-/** `role`: only services that follow the role end. `all`: the server is stopping. */
-export type Leaving = 'role' | 'all';
-
 export class ServiceRunner {
   readonly #parts: ServiceRunnerParts;
   readonly #role: RoleServices;
@@ -93,15 +79,11 @@ export class ServiceRunner {
   #whyLost = '';
   /** Null if the registry is responding, or if none is needed. */
   registrySilence: string | null = null;
-  /** Null unless this server is about to switch over or to stop. */
-  #leaving: Readonly<{ what: Leaving; back: Cancel }> | null = null;
+  readonly handover: ServiceHandover;
   /** Services that were given up for another server, and until when this one avoids them. */
   readonly #avoided = new Map<string, number>();
   #looking: Cancel | null = null;
-  #seenAt: number;
-  #wokenAt = -Infinity;
   readonly #addresses: HeldAddresses;
-  readonly #waiting = new Set<() => void>();
 
   constructor(parts: ServiceRunnerParts) {
     this.#parts = parts;
@@ -111,8 +93,7 @@ export class ServiceRunner {
       if (this.#looking !== null) this.#see();
     };
     this.#roster = new Roster(services, now());
-    this.#seenAt = now();
-    this.#addresses = new HeldAddresses(parts.addresses, parts.log, parts.tell);
+    this.#addresses = new HeldAddresses(parts);
     const named = (run: ServiceOptions['run']): string[] =>
       Object.keys(services).filter((name) => services[name]?.run === run);
     this.#role = new RoleServices({
@@ -144,19 +125,23 @@ export class ServiceRunner {
               else this.#warn('LS_REGISTRY', serviceFaults.LS_REGISTRY(why));
             },
           });
-    parts.questions.answer(LEAVE, (isOff) =>
-      isOff === true ? this.leave('role') : Promise.resolve(this.stay()),
-    );
+    this.handover = new ServiceHandover({
+      services,
+      rpc: questions,
+      clock,
+      scheduler: this.#roster,
+      registered: this.#registered,
+      update: () => this.#see(),
+    });
   }
 
   start(): void {
-    const { programs, services, addresses, log } = this.#parts;
+    const { programs, services, log } = this.#parts;
     const undoable = Object.entries(services)
       .filter(([, { down }]) => down.length > 0)
       .map(([name, options]) => this.#program(name, options, 0));
-    const held = Object.entries(addresses).map(([name, address]) => ({ name, ...address }));
     programs.open(
-      { undoable, addresses: held },
+      { undoable, addresses: this.#addresses.configured },
       {
         ready: (weakness) => this.#ready(weakness),
         begun: (name) => {
@@ -218,67 +203,10 @@ export class ServiceRunner {
     return true;
   }
 
-  /**
-   * Ends services before a switchover or a stop, while clients are still served. Resolves to those that
-   * could not be ended.
-   */
-  async leave(what: Leaving): Promise<readonly string[]> {
-    const left = await this.#ends(what);
-    // The service is given back, so that another server can take it immediately.
-    if (what === 'all') await this.#registered?.settle();
-    return left;
-  }
-
-  #ends(what: Leaving): Promise<readonly string[]> {
-    const { clock, services } = this.#parts;
-    const patienceMs = endMsMax(services);
-    const left = (): string[] =>
-      this.#roster.running.filter((name) => what === 'all' || services[name]?.run === 'active');
-    this.#leaving?.back();
-    const back = clock.after(patienceMs + AWAY_MS, () => this.stay());
-    this.#leaving = { what, back };
-    return new Promise((settle) => {
-      const end = (): void => {
-        cancel();
-        this.#waiting.delete(look);
-        this.#leaving?.back();
-        if (this.#leaving !== null) this.#leaving = { what, back: clock.after(AWAY_MS, () => this.stay()) };
-        settle(left());
-      };
-      const look = (): void => {
-        if (left().every((name) => this.#roster.stuck.includes(name))) end();
-      };
-      const cancel = clock.after(patienceMs, end);
-      this.#waiting.add(look);
-      this.#see();
-      look();
-    });
-  }
-
-  /** Cancels `leave`, because the switchover or stop did not happen. */
-  stay(): void {
-    this.#leaving?.back();
-    this.#leaving = null;
-  }
-
-  /**
-   * Asks the active server to end its services. If it has no services, or its release does not know them, it
-   * answers nothing.
-   */
-  async leaveThere(): Promise<readonly string[]> {
-    const { questions, services } = this.#parts;
-    const answer = await questions.ask(LEAVE, true, endMsMax(services) + ANSWER_MS);
-    return answer.kind === 'answered' ? (answer.value as readonly string[]) : []; // Made by `leave` on the other server.
-  }
-
-  async stayThere(): Promise<void> {
-    await this.#parts.questions.ask(LEAVE, false);
-  }
-
   async close(): Promise<void> {
     this.#looking?.();
     this.#looking = null;
-    this.#leaving?.back();
+    this.handover.close();
     await this.#registered?.close();
     await this.#parts.programs.close();
   }
@@ -292,14 +220,14 @@ export class ServiceRunner {
     const { programs } = this.#parts;
     this.#role.see();
     // This server has switched over, and may become active again at any time.
-    if (this.#role.token === null && this.#leaving?.what === 'role') this.stay();
+    if (this.#role.token === null && this.handover.scope === 'role') this.handover.cancel();
     programs.allow(
       Object.fromEntries(Object.keys(this.#parts.services).map((name) => [name, this.#until(name)])),
     );
-    programs.hold(this.#mayHaveAddresses() ? programs.now() + this.#parts.addressMs : 0);
+    this.#addresses.renew();
     if (this.#isReady) this.#decide();
     this.#note();
-    for (const look of this.#waiting) look();
+    this.handover.checkStopped();
   }
 
   #note(): void {
@@ -336,19 +264,6 @@ export class ServiceRunner {
     }
   }
 
-  /**
-   * False for a moment after this server was frozen for longer than its addresses last. It then still accepts
-   * clients, because it does not know yet that the other server is active. If it took its addresses back for
-   * this moment, neighbours would continue to look for them here.
-   */
-  #mayHaveAddresses(): boolean {
-    const { programs, addressMs, takesClients } = this.#parts;
-    const now = programs.now();
-    if (now - this.#seenAt > addressMs) this.#wokenAt = now;
-    this.#seenAt = now;
-    return takesClients() && now - this.#wokenAt >= addressMs;
-  }
-
   /** For a service that does not follow the active server. */
   #whoHas(name: string): string {
     const owner = this.#registered?.owner(name) ?? null;
@@ -369,7 +284,7 @@ export class ServiceRunner {
     const now = programs.now();
     const word = words()[name]?.is ?? (services[name]?.autostart === false ? 'stopped' : 'started');
     const isAvoided = (this.#avoided.get(name) ?? -Infinity) > now || this.#roster.gaveUp(name, now);
-    return this.#isReady && word === 'started' && !isAvoided && this.#leaving?.what !== 'all';
+    return this.#isReady && word === 'started' && !isAvoided && this.handover.scope !== 'all';
   }
 
   #situation(): Situation {
@@ -377,7 +292,7 @@ export class ServiceRunner {
       tokenOf: (name) => {
         if (this.#isRegistered(name))
           return this.#wants(name) ? (this.#registered?.token(name) ?? null) : null;
-        return this.#leaving === null ? this.#role.token : null;
+        return this.handover.scope === null ? this.#role.token : null;
       },
       obstacleOf: (name) => {
         const mayBegin = this.#isRegistered(name) || this.#role.waitsUntil(name) === null;
@@ -456,7 +371,7 @@ export class ServiceRunner {
     if (isFailed) this.#warn('LS_SERVICE_FAILED', serviceFaults.LS_SERVICE_FAILED(name, why, isTriedAgain));
     this.#told(name, isFailed ? 'failed' : 'ended', why);
     if (this.#isRegistered(name)) this.#registered?.soon();
-    for (const look of this.#waiting) look();
+    this.handover.checkStopped();
   }
 
   #told(service: string, present: string, why: string): void {

@@ -87,7 +87,7 @@ export async function runMember({ profile, log }: MemberRequest): Promise<Runnin
   async function stopped(): Promise<void> {
     stopWaiting();
     askForStopTime(endMsMax(services) + STOP_MS_MAX);
-    await runner?.leave('all');
+    await runner?.handover.stopServices('all');
     await runner?.close();
     await admin.close();
     await lock.release();
@@ -160,7 +160,7 @@ async function registryOf(
   return { port, id, words: () => port.words };
 }
 
-/** Refuses all other orders, because they need a broker. */
+/** Refuses all other requests, because they need a broker. */
 const refuse = (): never => {
   throw new AdminFault('LS_ADMIN_MEMBER', adminFaults.LS_ADMIN_MEMBER());
 };

@@ -1,4 +1,4 @@
-/** Checks regularly whether the repositories that services need are complete on this server. */
+/** Checks regularly whether the repositories that services require are complete on this server. */
 import type { Cancel, Clock } from '../../base/index.ts';
 import type { Services } from '../../core/services/index.ts';
 import type { Repositories } from '../../runtime/repositories/index.ts';

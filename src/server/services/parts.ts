@@ -1,4 +1,4 @@
-/** Creates the parts that servers and members both need for services. */
+/** Creates the adapters that servers and members both need for services. */
 import { randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
 import { join } from 'node:path';

@@ -100,7 +100,7 @@ export function seeRole(repositories: Repositories, pair: PairDriver): void {
     leaderless: 'waiting',
   } as const satisfies Record<string, Role>;
   const role = roles[roleOf(pair)];
-  // A server that is not in sync yet may have an older note.
+  // A server that is not in sync yet may have older metadata.
   repositories.see(
     role === 'following' && pair.state !== 'PASSIVE' ? 'waiting' : role,
     pair.peerHello?.incarnation ?? null,

@@ -21,7 +21,7 @@ import { NeededFolders } from './needed-folders.ts';
 import type { NoteChanges } from '../note-changes.ts';
 import { databaseRegistry, servicePrograms } from './parts.ts';
 
-/** Name of the note with operators' commands for services. */
+/** Name of the metadata with operators' commands for services. */
 const NOTE = 'services';
 /** Size of a packet without its topic and payload. */
 const ROOM_BYTES = 64;
@@ -99,7 +99,7 @@ export class ServerServices {
 
   /** Stops the services while clients are still connected. */
   async leave(): Promise<void> {
-    await this.#runner?.leave('all');
+    await this.#runner?.handover.stopServices('all');
   }
 
   async close(): Promise<void> {
@@ -147,11 +147,12 @@ export class ServerServices {
    */
   async makeWay(): Promise<Readonly<{ stuck: readonly string[]; undo: () => Promise<void> }>> {
     const { state } = this.#parts.pair;
-    const runner = this.#runner;
-    if (runner === null || (state !== 'ACTIVE' && state !== 'PASSIVE'))
+    const handover = this.#runner?.handover;
+    if (handover === undefined || (state !== 'ACTIVE' && state !== 'PASSIVE'))
       return { stuck: [], undo: () => Promise.resolve() };
-    if (state === 'PASSIVE') return { stuck: await runner.leaveThere(), undo: () => runner.stayThere() };
-    return { stuck: await runner.leave('role'), undo: () => Promise.resolve(runner.stay()) };
+    if (state === 'PASSIVE')
+      return { stuck: await handover.stopPeerServices(), undo: () => handover.cancelOnPeer() };
+    return { stuck: await handover.stopServices('role'), undo: () => Promise.resolve(handover.cancel()) };
   }
 
   /** Returns the operators' commands for services. */

@@ -1,6 +1,6 @@
 /**
- * Switches over without an operator. As after a command, services stop first, and the reason is in the event log and
- * on the console. Source: PROTOCOL.md §2 Yield.
+ * Switches over automatically, without an operator. As after a command, services stop first, and the reason is in
+ * the event log and in the log. Source: PROTOCOL.md §2 Yield.
  */
 import { YIELD_PAUSE_MS } from '../../core/pair/index.ts';
 import { record } from '../orders/order.ts';

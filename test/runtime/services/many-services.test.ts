@@ -22,7 +22,7 @@ test.each([
   expect(count()).toBe(COUNT);
   const began = clock.now();
   let tookMs = Infinity;
-  void runner.leave('role').then(() => (tookMs = clock.now() - began));
+  void runner.handover.stopServices('role').then(() => (tookMs = clock.now() - began));
   await clock.run(5_000);
   expect(tookMs).toBeLessThanOrEqual(endMs + 1);
 });
@@ -35,7 +35,7 @@ test('a switchover waits for a service that takes minutes to end, as its `stopTi
   await clock.run(200_000);
   const began = clock.now();
   let left: unknown = null;
-  void runner.leave('role').then((names) => (left = [names, clock.now() - began]));
+  void runner.handover.stopServices('role').then((names) => (left = [names, clock.now() - began]));
   await clock.run(200_000);
   expect(left).toEqual([[], 170_000]);
 });

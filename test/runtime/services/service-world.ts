@@ -371,7 +371,7 @@ export class ServiceWorld {
   async #switchover(): Promise<void> {
     const active = NAMES.map((name) => this.servers[name]).find(({ state }) => state === 'SERVING');
     if (active?.namesOther !== true) return;
-    await active.runner?.leave('role');
+    await active.runner?.handover.stopServices('role');
     if (active.state === 'SERVING' && active.namesOther) active.state = 'WAITING';
   }
 }
