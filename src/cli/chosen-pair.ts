@@ -1,6 +1,6 @@
 /**
- * Determines which pair of this machine a command applies to, and puts that pair's variables into the
- * environment, from which all commands take their defaults.
+ * Selects the pair of this machine that a command applies to, and puts that pair's variables into the environment,
+ * from which all commands take their defaults.
  */
 import { realpathSync } from 'node:fs';
 import { INSTANCE } from '../io/system/index.ts';
@@ -11,7 +11,7 @@ import { directoriesOf, hiddenFile, learnMachine, pairPlaces, type PairPlace } f
 /** Commands that apply to the machine, even in a program that a further pair has started. */
 const FOR_NO_PAIR = ['init', 'pair', 'pairs'];
 
-/** Returns the words with `--pair` after the command, because users may also type it in front. */
+/** Returns the arguments with `--pair` after the command, because users may also type it in front. */
 export async function choosePair(
   typed: readonly string[],
   environment: NodeJS.ProcessEnv,
@@ -58,7 +58,7 @@ function realPath(path: string): string {
   }
 }
 
-/** Separates the values of a flag from all other words. A flag without a value stays, and is reported later. */
+/** Separates the values of a flag from all other arguments. A flag without a value stays, and is reported later. */
 function parted(words: readonly string[], flag: string): { values: string[]; rest: string[] } {
   const [values, rest, left] = [new Array<string>(), new Array<string>(), [...words]];
   for (let word = left.shift(); word !== undefined; word = left.shift())

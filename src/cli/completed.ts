@@ -1,6 +1,6 @@
 /**
- * Adds the server that a command applies to if it is not on the command line. Users can name it first or after
- * `--on`, or leave it out if this machine knows which server it is, or runs both.
+ * Adds the default server to a command line that names none. Users can name the server first or after `--on`, or
+ * leave it out if this machine knows which server it is, or runs both.
  */
 import type { Command } from 'commander';
 import type { TargetOptions } from './target.ts';
@@ -13,7 +13,6 @@ export function turned(words: readonly string[]): readonly string[] {
   return isServer(first) ? [...rest, '--on', first.toLowerCase()] : words;
 }
 
-/** Options of `lockstep` itself. */
 const ABOUT = ['-h', '--help', '-V', '--version'];
 
 /**
@@ -28,7 +27,7 @@ export function firstLook(words: readonly string[], own: string | undefined): re
   return ['status', ...(hasServer ? [] : ['primary']), '--short', ...words];
 }
 
-/** Returns the command that the words start with, and the number of words in its name. */
+/** Returns the command that the arguments start with, and the number of words in its name. */
 function commandIn(program: Command, words: readonly string[]): { command: Command; at: number } {
   let command = program;
   let at = 0;

@@ -1,4 +1,7 @@
-/** Creates the `lockstep` program with its commands. Errors reject; `main.ts` prints them and ends the process. */
+/**
+ * Lists the commands of `lockstep`, and creates the program from them. A new command needs a file with a function
+ * that adds it, and a line in `COMMANDS`. Errors reject; `run-command.ts` prints them and sets the exit code.
+ */
 import { Command, Help, type Option } from 'commander';
 import { version } from '../profile/index.ts';
 import { duration } from './terminal/duration.ts';

@@ -1,4 +1,7 @@
-/** Switches from root to the user that runs this machine's server. Root can read everything and would miss errors. */
+/**
+ * Drops root's privileges for those of the user that runs this machine's server. Root can read everything and would
+ * miss errors.
+ */
 import { execFileSync } from 'node:child_process';
 import { readFileSync, statSync } from 'node:fs';
 import { hostname } from 'node:os';

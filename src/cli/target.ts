@@ -1,4 +1,4 @@
-/** Defines the arguments that nearly every command takes: the server and the profile. */
+/** Defines the options that name the target of nearly every command: the server and the profile. */
 import { hostname, userInfo } from 'node:os';
 import { join, resolve } from 'node:path';
 import { Argument, Command, InvalidArgumentError, type CommandOptions } from 'commander';

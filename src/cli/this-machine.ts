@@ -1,6 +1,6 @@
 /**
- * Reads which server this machine is, its profile and its data directory from the file that `lockstep init`
- * wrote. The service reads the same file. Environment variables take precedence. Each further pair has such a
+ * Reads server.env, in which `lockstep init` has written which server this machine is, its profile and its data
+ * directory. The service reads the same file. Environment variables take precedence. Each further pair has such a
  * file in `pairs/<name>`, below the directory of the first pair.
  */
 import { accessSync, constants, existsSync, readdirSync, readFileSync, statSync } from 'node:fs';

@@ -1,5 +1,5 @@
 /**
- * Marks the options that the web console may change. A profile also names programs, their users and files,
+ * Marks the options that are editable in the web console. A profile also names programs, their users and files,
  * and hosts that receive a password. Those are changed only in the file, because the
  * console must not let operators run programs or read passwords. The same applies to every section in which a
  * mistake could break up the pair or lock out its operators.

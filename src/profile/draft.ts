@@ -1,4 +1,4 @@
-/** Checks the profile that would result from some changes. Writes nothing. */
+/** Drafts and checks the profile that would result from some changes. Writes nothing. */
 import { createHash } from 'node:crypto';
 import { resolve } from 'node:path';
 import { savedLike, savedText } from '../base/index.ts';

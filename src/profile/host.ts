@@ -1,6 +1,6 @@
 /**
- * Converts a host name or address as typed to the form for profiles and certificates. Throws one sentence if
- * it is invalid.
+ * Parses a host name or address as typed, into the form for profiles and certificates. Throws one sentence if it is
+ * invalid.
  */
 import { isIP } from 'node:net';
 

@@ -1,6 +1,6 @@
 /**
- * Collects all options under their places in a profile. Each directory defines its own options. No meaning,
- * default or limit is repeated here.
+ * Collects the options of all directories into the tree of profile keys. A new key is declared in the `options.ts`
+ * beside the code that uses it; only a new section needs a line here. No meaning, default or limit is repeated here.
  */
 import type { AnyOption, OptionTree, ValuesOf } from '../base/index.ts';
 import { forwardsOption } from '../core/forwards/options.ts';
@@ -100,7 +100,7 @@ export const isOption = (node: AnyOption | OptionTree): node is AnyOption => typ
 export type Leaf = Readonly<{ path: readonly string[]; key: string; option: AnyOption }>;
 
 /**
- * Returns the same, including the options below names chosen by operators. `values`: a profile as written.
+ * Returns every key, including those below names chosen by operators. `values`: a profile as written.
  */
 export const leavesOf = (values: unknown): Leaf[] =>
   leaves().flatMap((leaf) => [leaf, ...belowNames(leaf, values)]);
@@ -123,7 +123,7 @@ const isThings = (value: unknown): value is Record<string, unknown> =>
 
 const ALL_LEAVES = leavesBelow(profileOptions, []);
 
-/** Returns every option with its place, in the order of the profile. */
+/** Returns every option with its path, in the order of the profile. */
 export const leaves = (): readonly Leaf[] => ALL_LEAVES;
 
 export function leavesBelow(tree: OptionTree, above: readonly string[]): Leaf[] {

@@ -1,8 +1,8 @@
 /**
- * Combines a peer server's own file with its configuration from the enterprise server, which has files for
- * both servers of the pair and for each one. The own file contains only what is specific to the server, and
- * takes precedence. The last configuration is stored beside the server's store, so that the server can start
- * if no enterprise server responds.
+ * Merges the layers of a peer server's profile: its own file and the configuration from the enterprise server, which
+ * has files for both servers of the pair and for each one. The own file contains only what is specific to the server,
+ * and takes precedence. The last configuration is stored beside the server's store, so that the server can start if
+ * no enterprise server responds.
  */
 import { mkdir, rename, rm, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';

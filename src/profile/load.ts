@@ -44,7 +44,7 @@ export type ProfileRequest = Readonly<{
 /** A profile as written, with everything that is wrong with it. */
 export type Examined = Readonly<{
   source: ProfileSource;
-  /** Has the form of a profile if there are no faults. */
+  /** Has the form of a profile if there are no issues. */
   values: unknown;
   faults: readonly ProfileFault[];
 }>;

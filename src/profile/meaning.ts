@@ -1,5 +1,5 @@
 /**
- * Converts a value to the form that the rest of the program uses, according to what its author means: a
+ * Coerces a value to the form that the rest of the program uses, according to what its author means: a
  * quoted number, `5 s`, `yes` and `Deny` each have only one meaning. A value that is ambiguous or contains
  * invisible characters is an error, which says how to write it instead.
  */
@@ -57,12 +57,12 @@ export function meantBy(option: AnyOption, written: Written): Meant {
 }
 
 /**
- * Returns a word of a list as it was typed, so that a phone number keeps its plus sign, and 3.10 its zero.
+ * Returns an item of a list as it was typed, so that a phone number keeps its plus sign, and 3.10 its zero.
  */
 export const wordOf = ({ value, typed }: Written): unknown =>
   typeof value === 'number' || typeof value === 'boolean' ? typed : value;
 
-/** Returns why a word of a list is not what it looks like; null if it is. */
+/** Returns why an item of a list is not what it looks like; null if it is. */
 export function wordFault(written: Written): Wrong | null {
   const meant = textMeant(WORD, { ...written, value: String(written.value) });
   return 'value' in meant ? null : meant;

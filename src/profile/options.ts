@@ -1,6 +1,6 @@
 /**
- * The options that belong to no other directory: which server this is, and where its store, lock file, gateway,
- * admin port and log are.
+ * The options of the server itself: which server this is, and where its store, lock file, gateway, admin port and
+ * log are. Every other key is declared in the `options.ts` beside the code that uses it.
  * Source: the operator's table of profile keys.
  */
 import { choice, count, list, milliseconds, networkPort, path, size, text } from '../base/index.ts';

@@ -1,4 +1,7 @@
-/** Reads the name, the ports and the floating addresses of a profile, even if it has errors: its server may still be running. */
+/**
+ * Reads the summary of a profile: its name, ports and floating addresses. It does so even if the profile has errors,
+ * because its server may still be running.
+ */
 import { valueAt } from './yaml-text.ts';
 import { ProfileRefused } from './faults.ts';
 import { hostFrom } from './host.ts';

@@ -1,6 +1,6 @@
 /**
- * The directories of program and data. They are separate, because package managers empty a program's
- * directory during an upgrade. Only a source checkout keeps its data inside itself.
+ * The paths of an installation: the directories of program and data. They are separate, because package managers
+ * empty a program's directory during an upgrade. Only a source checkout keeps its data inside itself.
  */
 import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';

@@ -94,7 +94,7 @@ export function readSource(file: string, text: string, sets: readonly string[]):
       });
     }
   };
-  /** Reads lists and conditions for an event's field: each word as it was typed. */
+  /** Reads lists and conditions for an event's field: each item as it was typed. */
   const takeWords = (leaf: Leaf): void => {
     const list = scalarsAt(document, leaf.path);
     const one = scalarAt(document, leaf.path);

@@ -1,4 +1,4 @@
-/** Hides the parts of addresses that may grant access, because operators of every role read errors and settings. */
+/** Redacts the parts of addresses that may grant access, because operators of every role read errors and settings. */
 
 /** A URL, which may be in quotes. Its login, and everything after its host, may grant access. */
 const ADDRESS = /([a-z][a-z\d+.-]{1,30}:\/+(?!\/))((?:\\.|[^\s"])+)/gi;

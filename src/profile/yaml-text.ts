@@ -1,6 +1,6 @@
 /**
- * Reads YAML files that people write, with the places of their keys. Reports the place and the cause if a
- * file can't be read.
+ * Parses YAML files that people write, with the positions of their keys. Reports the position and the cause if a file
+ * can't be read.
  */
 import {
   Composer,

@@ -1,4 +1,4 @@
-/** Suggests the answers for a further pair from a pair that the machine already has. */
+/** Suggests the defaults for a further pair from a pair that the machine already has. */
 import { dirname } from 'node:path';
 import { addressText, witnessAddress, type Profile } from '../profile/index.ts';
 import type { Answers, Flag } from './questions.ts';

@@ -21,9 +21,8 @@ import {
   type Question,
 } from './questions.ts';
 
-/** The person at the terminal. */
 export interface Person {
-  /** Returns what the person typed; empty to accept the default. */
+  /** Returns what the user typed; empty to accept the default. */
   asked(question: Question, usual: string | null): Promise<string>;
   told(sentence: string): void;
 }

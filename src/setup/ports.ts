@@ -1,5 +1,5 @@
 /**
- * Finds ports for a pair beside others. All ports of a pair are the default ones plus one offset, on both
+ * Finds free ports for a pair beside others. All ports of a pair are the default ones plus one offset, on both
  * machines. Source: docs/PAIRS.md.
  */
 import { createServer } from 'node:net';

@@ -1,6 +1,6 @@
 /**
- * Creates new certificates for both servers of a pair, signed by the pair's own authority. Needed before the
- * old ones expire, or when addresses have changed.
+ * Renews the certificates of both servers of a pair, signed by the pair's own authority. Needed before the old ones
+ * expire, or when addresses have changed.
  */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';

@@ -19,7 +19,6 @@ import { asked, type AccessChange } from './access.ts';
 import { exitCode } from '../exit-codes.ts';
 import { clientsOf, onServer, profileOf, type ServerName, type TargetOptions } from '../target.ts';
 
-/** Interval between progress lines. */
 const TELL_MS = 5_000;
 /** Maximum number of unknown names to list. */
 const NAMED_MAX = 10;
@@ -96,7 +95,10 @@ function tellOfUnknown(names: readonly string[]): void {
   );
 }
 
-/** Yields users first, because the first rule denies everything that no rule allows. Hashes passwords ahead on all CPUs. */
+/**
+ * Yields users first, because the first rule denies everything that no rule allows. Hashes passwords ahead on all
+ * CPUs.
+ */
 async function* changesIn(users: readonly NewUser[], rules: readonly Rule[]): AsyncGenerator<AccessChange> {
   const ahead: Promise<Credential>[] = [];
   for (const [at, { name }] of users.entries()) {

@@ -1,4 +1,7 @@
-/** Sends commands for users, rules and clients to the active server, whichever server the user has named. */
+/**
+ * Sends commands and queries to the active server, whichever server the user has named. Also changes and lists users
+ * and rules in this way.
+ */
 import {
   AdminFault,
   LIST_MS_MAX,
@@ -50,7 +53,7 @@ export function tellRefusal({ kind, why, code }: Refusal): void {
 /** Lets several requests use the same connections. */
 type Servers = ReturnType<typeof clientsOf>;
 
-/** Returns the answer of the active server. */
+/** Returns the response of the active server. */
 export function asked(
   servers: Profile | Servers,
   change: AccessChange,
@@ -83,7 +86,7 @@ export const listed = async (server: ServerName, options: TargetOptions): Promis
     client.get('/access', {}, { timeoutMs: LIST_MS_MAX }),
   );
 
-/** Returns the answer of the active server. If none is active, that of the server that was asked. */
+/** Returns the response of the active server. If none is active, that of the server that was asked. */
 export async function seenByWhoServes<T extends Readonly<{ isServing: boolean }>>(
   profile: Profile,
   ask: (client: ServerClient) => Promise<T>,
@@ -120,7 +123,9 @@ export async function byWhoServes<T extends Readonly<{ kind: string; code?: stri
 /** Errors after which the other server is asked: this one is not responding, or runs an older release. */
 const CAN_NOT: readonly string[] = ['LS_ADMIN_SILENT', 'LS_ADMIN_OLD', 'LS_ADMIN_NO_TLS'];
 
-/** Returns the answers of both servers; null for one that can't answer. If neither can, throws the error of `on`. */
+/**
+ * Returns the responses of both servers; null for one that is unavailable. If neither can, throws the error of `on`.
+ */
 export async function fromBoth<T>(
   on: ServerName,
   options: TargetOptions,
@@ -132,13 +137,12 @@ export async function fromBoth<T>(
   return on === 'primary' ? { primary: mine, secondary: other } : { primary: other, secondary: mine };
 }
 
-/** Returns null if that server can't answer. */
 export async function unlessUnable<T>(ask: () => Promise<T>): Promise<T | null> {
   const answer = await answered(ask);
   return answer instanceof AdminFault ? null : answer;
 }
 
-/** Returns the error if that server can't answer. Throws all others. */
+/** Returns the error if that server is unavailable. Throws all others. */
 async function answered<T>(ask: () => Promise<T>): Promise<T | AdminFault> {
   try {
     return await ask();
@@ -154,7 +158,10 @@ function tellOfRemoved(removed: Removed): void {
     console.log(`Also removed: ${removedText(removed)}. A new user with this name starts without them.`);
 }
 
-/** Warns if a change affects all clients: the first rule denies everything else, and without rules everything is allowed. */
+/**
+ * Warns if a change affects all clients: the first rule denies everything else, and without rules everything is
+ * allowed.
+ */
 function tellOfRules(change: AccessChange, rules: number): void {
   if (change.type === 'addRule' && rules === 1)
     console.log('This is the only rule, so everything that it does not allow is now denied to all clients.');

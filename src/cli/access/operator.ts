@@ -1,4 +1,7 @@
-/** Manages operators, who can use the admin API. Passwords and tokens are created and hashed here; servers get only the hashes. */
+/**
+ * Manages operators, who can use the admin API. Passwords and tokens are created and hashed here; servers get only
+ * the hashes.
+ */
 import { InvalidArgumentError, Option, type Command } from 'commander';
 import {
   newToken,

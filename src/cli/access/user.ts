@@ -72,7 +72,7 @@ function iterations(word: string): number {
   throw new InvalidArgumentError('Use a whole number.');
 }
 
-/** `made`: the generated password, which must be printed; otherwise null. */
+/** `made`: the password if it was generated, because it must be printed; otherwise null. */
 async function newCredential(
   name: string,
   { password: hasPassword = true, passwordStdin, generate, scramIterations }: PasswordOptions,

@@ -1,6 +1,6 @@
 /**
- * Kills or freezes the active server for a drill. This is only allowed if its process is certainly on this machine
- * and something will start it again.
+ * Injects the failure of a drill: kills or freezes the active server. This is only allowed if its process is
+ * certainly on this machine and something will start it again.
  */
 import { readFileSync } from 'node:fs';
 import { hostname } from 'node:os';

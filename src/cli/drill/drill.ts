@@ -1,7 +1,7 @@
 /**
- * Makes the other server active and switches back, while a test client publishes and counts messages. The drill
- * passes only if every acknowledged message was delivered, the pair is protected again, and the original server
- * is active again.
+ * Runs a drill: makes the other server active and switches back, while a test client publishes and counts messages.
+ * The drill passes only if every acknowledged message was delivered, the pair is protected again, and the original
+ * server is active again.
  */
 import { readFile } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';

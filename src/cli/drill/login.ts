@@ -1,6 +1,6 @@
 /**
- * Gives the test client of a drill access. If anonymous clients are not allowed or there are rules, it gets a
- * temporary user with a random password and access to its own topics only. Everything is removed afterwards.
+ * Creates the login for the test client of a drill. If anonymous clients are not allowed or there are rules, it gets
+ * a temporary user with a random password and access to its own topics only. Everything is removed afterwards.
  */
 import { LIST_MS_MAX } from '../../admin/index.ts';
 import { credentialFrom, generatedPassword } from '../../io/passwords/index.ts';

@@ -15,8 +15,8 @@ const endpointAt = (address: Address, tls: Endpoint['tls'], isBehindProxy = fals
 });
 
 /**
- * Returns the listeners of both servers, without TLS if possible and not `prefersTls`. Returns null if the pair accepts MQTT only over
- * WebSocket.
+ * Returns the listeners of both servers, without TLS if possible and not `prefersTls`. Returns null if the pair
+ * accepts MQTT only over WebSocket.
  */
 export function endpointsOf(
   { listeners, peer, admin }: Profile,

@@ -1,4 +1,4 @@
-/** Splits input into messages, one for each line. */
+/** Splits input into lines, each of which becomes a message. */
 import { usageFault } from './client-command.ts';
 
 /** Leaves space for the topic in the longest packet of MQTT. */

@@ -1,4 +1,7 @@
-/** Runs simulations in this process, or in several processes that each get slices of the seeds and print a line per run. */
+/**
+ * Runs simulations in this process, or in several processes that each get slices of the seeds and print a line per
+ * run.
+ */
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { present } from '../../base/index.ts';

@@ -1,4 +1,7 @@
-/** Simulates the whole pair in virtual time, with random faults from a seed. For a run that breaks a promise, prints the command that repeats it. */
+/**
+ * Simulates the whole pair in virtual time, with random faults from a seed. For a run that breaks a promise, prints
+ * the command that repeats it.
+ */
 import { InvalidArgumentError, Option, type Command } from 'commander';
 import { FAULT_NAMES, FORWARD_CHOICES, LOCK_KINDS, totalsOf, type FaultName } from '../../simulator/index.ts';
 import { exitCode } from '../exit-codes.ts';

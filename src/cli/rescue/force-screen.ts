@@ -1,4 +1,7 @@
-/** Shows what each store has and what would be missing before a server is forced to be active, and the sentence to type. */
+/**
+ * Shows what each store has and what would be missing before a server is forced to be active, and the sentence to
+ * type.
+ */
 import type { ForceLoss } from '../../core/verdict/index.ts';
 import type { PairEvent } from '../../core/events/index.ts';
 import { dateText } from '../../base/index.ts';

@@ -1,5 +1,5 @@
 /**
- * Lists what a server has set aside: ends of its journal that the pair continued without, damaged journals, and
+ * Lists what a server has set aside: tails of its journal that the pair continued without, damaged journals, and
  * stores that a full synchronisation replaced. Source: PROTOCOL.md §2 Tail.
  */
 import { readdir, readFile, stat } from 'node:fs/promises';

@@ -1,4 +1,7 @@
-/** Gets the configuration of a starting peer server from the enterprise servers in its profile. If none responds, the saved one is used. */
+/**
+ * Fetches the configuration of a starting peer server from the enterprise servers in its profile. If none responds,
+ * the saved one is used.
+ */
 import { askConfiguration } from '../../admin/index.ts';
 import { errorText, type LogLine } from '../../base/index.ts';
 import {
@@ -13,7 +16,7 @@ import {
 import { exitCode } from '../exit-codes.ts';
 import { CliFault, cliFaults } from '../faults.ts';
 
-/** Returns lines to log once the console is open. Loading the profile afterwards uses the new configuration. */
+/** Returns lines to log once the log is open. Loading the profile afterwards uses the new configuration. */
 export async function takeConfiguration(request: ProfileRequest): Promise<readonly LogLine[]> {
   const enterprise = await enterpriseIn(request);
   if (enterprise === null) return [];

@@ -1,4 +1,4 @@
-/** Shows a command as the reader has to type it: with its path in a checkout, otherwise with `lockstep` or npx. */
+/** Adds the prefix with which the reader has to type a command: its path in a checkout, otherwise `lockstep` or npx. */
 import { shellWord } from '../../base/index.ts';
 import { places } from '../../profile/index.ts';
 

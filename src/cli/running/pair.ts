@@ -1,5 +1,5 @@
 /**
- * Runs both servers of a profile as two processes on one console, for `lockstep pair` and `npm start`. Ctrl-C
+ * Runs both servers of a profile as two processes in one terminal, for `lockstep pair` and `npm start`. Ctrl-C
  * stops both cleanly, the standby first. If a server ends, this is reported and the other continues.
  */
 import { mkdir } from 'node:fs/promises';

@@ -1,4 +1,7 @@
-/** Restarts one server, for example after an upgrade, and waits until the pair is protected. Its service manager starts it again. */
+/**
+ * Restarts one server, for example after an upgrade, and waits until the pair is protected. Its service manager
+ * starts it again.
+ */
 import { hostname } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Command } from 'commander';
@@ -71,7 +74,9 @@ export function addRestart(program: Command): void {
     });
 }
 
-/** Checks the profile and the certificates first if the server runs here. It could not start again if it refused them. */
+/**
+ * Checks the profile and the certificates first if the server runs here. It could not start again if it refused them.
+ */
 async function refuseWrongProfile(running: ServerStatus, options: RestartOptions): Promise<void> {
   const { server } = running;
   const user = becomeServersUser(homeDirectory(process.env), running);

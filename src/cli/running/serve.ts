@@ -44,7 +44,7 @@ const warningsIn = (faults: readonly ProfileFault[]): LogLine[] =>
     .filter((fault) => !isRefused(fault))
     .map(({ where, code, text }) => ({ level: 'warn', code, text: `${where}: ${text}` }));
 
-/** Returns warnings about weak settings, for the console. The server starts despite them. */
+/** Returns warnings about weak settings, for the log. The server starts despite them. */
 export const weakLines = async (profile: Profile, file: string): Promise<LogLine[]> =>
   (await weaknessesOf(profile, file)).map((weakness) => ({ level: 'warn', ...weakness }));
 

@@ -1,5 +1,5 @@
 /**
- * Runs a server as a child process and prefixes its console lines with its name. Starts it again after
+ * Runs a server as a child process and prefixes its log lines with its name. Starts it again after
  * `lockstep restart`. Its own process group keeps Ctrl-C from reaching it directly. It stops when its channel to this
  * process closes.
  */

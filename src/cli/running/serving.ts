@@ -1,5 +1,5 @@
 /**
- * Runs the process of one server. The first signal stops it cleanly, and a later one immediately. A server that
+ * Runs the process of `lockstep serve`. The first signal stops it cleanly, and a later one immediately. A server that
  * `lockstep pair` has started also stops when that process ends.
  */
 import { errorText, type LogLine } from '../../base/index.ts';
@@ -19,7 +19,7 @@ type Wanted = Readonly<{
   newPair: boolean;
 }>;
 
-/** Runs a server until it ends, and returns the exit code. `said`: lines from before the console was open. */
+/** Runs a server until it ends, and returns the exit code. `said`: lines from before the log was open. */
 export async function serve(wanted: Wanted, said: readonly LogLine[] = []): Promise<number> {
   const { profile } = wanted;
   const waitAgain = neverWaitFor([process.stdout, process.stderr]);
@@ -81,7 +81,7 @@ async function served(wanted: Wanted, log: Console): Promise<number> {
   });
   const orphaned = (): void => end('the process that started this server has ended');
   process.on('disconnect', orphaned);
-  // The server continues if nothing reads its console any more.
+  // The server continues if nothing reads its log any more.
   process.stdout.on('error', () => undefined);
   process.stderr.on('error', () => undefined);
   try {

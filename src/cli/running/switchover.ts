@@ -39,7 +39,7 @@ export function addSwitchover(program: Command): void {
             `These services are not running, because they could not be stopped on the other server: ${report.stuckServices.join(', ')}`,
           );
       } else if (await isSo()) {
-        // Another operator has ordered the same switchover.
+        // Another operator has requested the same switchover.
         console.log(`${options.to} is now active`);
       } else {
         console.error(

@@ -1,4 +1,7 @@
-/** Fits a new pair in beside those that this machine already has: its name, its directories and its defaults. */
+/**
+ * Plans a new instance, a pair beside those that this machine already has: its name, its directories and its
+ * defaults.
+ */
 import { closeSync, openSync } from 'node:fs';
 import { fileLocks } from '../../io/system/index.ts';
 import { loadProfile, type Outline } from '../../profile/index.ts';

@@ -1,4 +1,4 @@
-/** Asks the active server how long its clients would wait after a power cut, for `lockstep doctor`. */
+/** The doctor's check of the clients: asks the active server how long they would wait after a power cut. */
 import { AdminFault, LIST_MS_MAX } from '../../admin/index.ts';
 import { think, type ServerFinding } from '../../core/doctor/index.ts';
 import type { Profile } from '../../profile/index.ts';

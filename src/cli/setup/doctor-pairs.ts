@@ -1,6 +1,6 @@
 /**
- * Compares a pair with the other pairs of this machine. A server opens its client ports only while it is active, so
- * a port that two pairs use may go unnoticed until a failover.
+ * The doctor's check for conflicts with the other pairs of this machine. A server opens its client ports only while
+ * it is active, so a port that two pairs use may go unnoticed until a failover.
  */
 import { repair, type ServerFinding } from '../../core/doctor/index.ts';
 import { clashesOf, loadProfile, type Profile } from '../../profile/index.ts';

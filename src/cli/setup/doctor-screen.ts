@@ -1,4 +1,6 @@
-/** Formats the results of `lockstep doctor` in 80 columns: the verdict, the findings, and how long clients would wait. */
+/**
+ * Formats the results of `lockstep doctor` in 80 columns: the verdict, the findings, and how long clients would wait.
+ */
 import { timeText, type Examination, type ServerFinding, type Wait } from '../../core/doctor/index.ts';
 import { WIDTH, wrapped } from '../terminal/wrapped.ts';
 

@@ -1,4 +1,7 @@
-/** Checks whether the pair would work reliably on these machines, and shows what to fix. Source: docs/DOCTOR.md. */
+/**
+ * `lockstep doctor`: checks whether the pair would work reliably on these machines, and shows what to fix. Source:
+ * docs/DOCTOR.md.
+ */
 import type { Command } from 'commander';
 import { AdminFault } from '../../admin/index.ts';
 import { errorText } from '../../base/index.ts';
@@ -44,7 +47,8 @@ export function addDoctor(program: Command): void {
       const isAlone = findings.some(({ check }) => check === 'server');
       const waits = quick || isAlone ? [] : await waitFindings(profile);
       const whole = { ...found, findings: [...findings, ...weak, ...waits] };
-      // Weak secrets and slow clients don't change the verdict, so that scripts that check the exit code continue to work.
+      // Weak secrets and slow clients don't change the verdict, so that scripts that check the exit code
+      // continue to work.
       const verdict = doctorVerdict({ ...found, findings });
       const text = json ? jsonText({ verdict, ...whole }) : doctorScreen(whole, all, verdict);
       process.stdout.write(`${text}\n`, () => {

@@ -1,4 +1,7 @@
-/** Sets up a pair on two machines, with a share or a witness. Asks for missing answers, and writes the files of this machine and one to copy to the other. */
+/**
+ * Sets up a pair on two machines, with a share or a witness. Asks for missing answers, and writes the files of this
+ * machine and one to copy to the other.
+ */
 import { join, resolve } from 'node:path';
 import { InvalidArgumentError, Option, type Command } from 'commander';
 import { errorText } from '../../base/index.ts';

@@ -1,4 +1,4 @@
-/** Prints every option of a profile with its meaning, unit, default and range. */
+/** `lockstep options`: prints every option of a profile with its meaning, unit, default and range. */
 import type { Command } from 'commander';
 import { optionsText } from '../../profile/index.ts';
 

@@ -1,6 +1,7 @@
 /**
- * Asks questions in a terminal. Rejects on Ctrl-C or at the end of the input. If the input ends at the extra
- * questions, they get their defaults, so that a script that types only the other answers works.
+ * Prompts for the answers of `lockstep init` in a terminal. Rejects on Ctrl-C or at the end of the input. If the
+ * input ends at the extra questions, they get their defaults, so that a script that types only the other answers
+ * works.
  */
 import { createInterface } from 'node:readline';
 import { hostname } from 'node:os';

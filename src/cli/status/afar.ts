@@ -1,4 +1,4 @@
-/** Connects to the admin ports of a pair without a profile, usually from a monitoring machine. */
+/** Connects to the admin ports of a remote pair without a profile, usually from a monitoring machine. */
 import { AdminClient } from '../../admin/index.ts';
 import { tokenFile, authoritiesIn } from '../../io/credentials/index.ts';
 import { addressesIn } from '../../profile/index.ts';

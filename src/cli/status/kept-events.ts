@@ -1,4 +1,7 @@
-/** Reads the events of both servers in the order in which they happened. If a server is stopped, reads its file if it is on this machine. */
+/**
+ * Merges the events of both servers in the order in which they happened. If a server is stopped, reads its file if it
+ * is on this machine.
+ */
 import {
   clientsOf,
   otherServer,

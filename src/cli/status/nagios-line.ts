@@ -1,4 +1,7 @@
-/** Formats the status as one line with an exit code for Nagios. Source: the Monitoring Plugins' development guidelines. */
+/**
+ * Formats the status as one line with an exit code for Nagios. Source: the Monitoring Plugins' development
+ * guidelines.
+ */
 import { adviceFor, pairVerdict, type PairWord } from '../../core/verdict/index.ts';
 import { seen } from '../terminal/client-word.ts';
 import type { PairStatus } from './status-screen.ts';

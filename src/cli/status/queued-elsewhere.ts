@@ -1,4 +1,4 @@
-/** Lists the places where messages wait that belong to no client: queues and forwards. */
+/** Lists the totals of queued messages that belong to no client: those of queues and forwards. */
 import { forwardText, queueText } from '../../core/verdict/index.ts';
 import type { Profile } from '../../profile/index.ts';
 import { seenByWhoServes } from '../access/access.ts';

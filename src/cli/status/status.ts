@@ -29,9 +29,9 @@ import {
 import { pairPlaces } from '../this-machine.ts';
 import { watching } from '../terminal/watching.ts';
 
-/** Timeout for an answer within two seconds. The rest is for starting this process. */
+/** Timeout for a result within two seconds. The rest is for starting this process. */
 const PATIENCE_MS = 1_000;
-/** Timeout for a second answer from a server that has just answered. */
+/** Timeout for a second response from a server that has just responded. */
 const AGAIN_MS = 500;
 /** Timeout before both servers count as not responding. A machine that is only overloaded must not wake anyone. */
 const SILENCE_MS = 3_000;
@@ -146,7 +146,7 @@ async function nagios(server: ServerName, options: TargetOptions & Form): Promis
 export const pairStatus = (server: ServerName, own: ServerClient, peer: ServerClient): Promise<PairStatus> =>
   answers(server, [own, peer], [known(own.status()), known(peer.status())]);
 
-/** Waits at most one more second for the other server once one has answered, because its status covers both. */
+/** Waits at most one more second for the other server once one has responded, because its status covers both. */
 export function soonPairStatus(
   server: ServerName,
   own: ServerClient,
@@ -173,7 +173,7 @@ export function soonPairStatus(
 /** The status of a server, null if it is not responding, or an error if it has another secret. */
 type Answer = ServerStatus | AdminFault | null;
 
-/** Combines both answers. Rejects if there is no status and a server has another secret. */
+/** Rejects if there is no status and a server has another secret. */
 async function answers(
   server: ServerName,
   [own, peer]: readonly [ServerClient, ServerClient],
@@ -200,7 +200,7 @@ async function answers(
 }
 
 /**
- * Asks a server again after the wait for the other one. If that one has just lost power, the first answer does not
+ * Asks a server again after the wait for the other one. If that one has just lost power, the first response does not
  * show the missed heartbeats yet.
  */
 async function renewed(answer: Answer, client: ServerClient): Promise<Answer> {

@@ -1,5 +1,6 @@
 /**
- * Quotes a word that a client has chosen, so that a shell reads it back and the terminal is not affected.
+ * Quotes a client ID, or other text that a client has chosen, so that a shell reads it back and the terminal is not
+ * affected.
  */
 import { shellWord } from '../../base/index.ts';
 

@@ -1,4 +1,7 @@
-/** Formats JSON for terminals and programs. Control characters in names are escaped, so that they don't affect a terminal. */
+/**
+ * Formats JSON for terminals and programs. Control characters in names are escaped, so that they don't affect a
+ * terminal.
+ */
 
 /** Excludes line ends: JSON has already escaped those within strings. */
 const UNSEEN = /[^\P{C}\n]|[\p{Zl}\p{Zp}]/gu;

@@ -1,4 +1,4 @@
-/** Protects the terminal from control characters in names of clients, files and operators that commands print. */
+/** Sanitises output, to protect the terminal from control characters in names of clients, files and operators. */
 import { forOwnPair } from '../../io/system/index.ts';
 
 /** Control characters except for tabs and line ends, and characters that change the writing direction. */

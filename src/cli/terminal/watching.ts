@@ -1,4 +1,4 @@
-/** Repeats a screen until the process gets a signal. In a terminal, each one replaces the last. */
+/** Repeats a screen for `--watch`, until the process gets a signal. In a terminal, each one replaces the last. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { harmless } from './terminal.ts';
 

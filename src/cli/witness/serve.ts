@@ -11,7 +11,7 @@ import { becomeServersUser } from '../servers-user.ts';
 /** Returns the exit code. */
 export async function serveWitness(settings: Omit<WitnessSettings, 'release' | 'log'>): Promise<number> {
   const waitAgain = neverWaitFor([process.stdout, process.stderr]);
-  // The witness continues if nothing reads its console any more.
+  // The witness continues if nothing reads its log any more.
   for (const stream of [process.stdout, process.stderr]) stream.on('error', () => undefined);
   const noFile = { file: '', fileSizeMax: 0, filesMax: 0 };
   const output = process.stdout;

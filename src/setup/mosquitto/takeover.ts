@@ -1,7 +1,7 @@
 /**
- * Converts a mosquitto.conf to sections of a profile, with users and rules, and lists the settings without an
- * equivalent by line. Mosquitto's defaults are not converted, except those for access: anonymous clients that
- * were refused must not be accepted now. Source: mosquitto.conf(5).
+ * Imports a mosquitto.conf as sections of a profile, with users and rules, and lists the settings without an
+ * equivalent by line. Mosquitto's defaults are not converted, except those for access: anonymous clients that were
+ * refused must not be accepted now. Source: mosquitto.conf(5).
  */
 import { yesOrNo } from '../../base/index.ts';
 import type { AccessFile } from '../access-file.ts';

@@ -1,7 +1,4 @@
-/**
- * Parses Mosquitto's files of passwords and access rules. Source: mosquitto_passwd(1), mosquitto.conf(5)
- * under acl_file.
- */
+/** Parses Mosquitto's password and ACL files. Source: mosquitto_passwd(1), mosquitto.conf(5) under acl_file. */
 import { typedFault } from '../../base/index.ts';
 import { faultInName, faultInRule, type Rule } from '../../core/access/index.ts';
 import { starFault, type NewUser } from '../access-file.ts';

@@ -1,7 +1,7 @@
 /**
- * Determines who may connect to a Mosquitto broker, and what they may do. With `per_listener_settings`, each
- * listener has its own settings, but a pair has one for all listeners. Then the strictest is used, and a note
- * describes the differences. Source: mosquitto.conf(5).
+ * Imports the access settings of a Mosquitto broker: who may connect, and what they may do. With
+ * `per_listener_settings`, each listener has its own settings, but a pair has one for all listeners. Then the
+ * strictest is used, and a note describes the differences. Source: mosquitto.conf(5).
  */
 import { errorText, shellWord, yesOrNo } from '../../base/index.ts';
 import { ruleWords, type Rule } from '../../core/access/index.ts';
