@@ -4,7 +4,7 @@ import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { Places } from '../../src/profile/places.ts';
-import { loadProfile, projectDirectory } from '../../src/profile/index.ts';
+import { loadProfile, projectDirectory, type ProfileRefused } from '../../src/profile/index.ts';
 import { scratch } from '../scratch.ts';
 
 async function program(...inside: readonly string[]): Promise<Places> {
@@ -30,7 +30,7 @@ const faultsOf = async (where: Places, home: string, sets: readonly string[] = [
     () => null,
     (error: unknown) => error,
   );
-  return (refusal as { faults: { code: string; text: string }[] }).faults
+  return (refusal as ProfileRefused).faults
     .filter(({ code }) => code !== 'LS_PROFILE_LOCK_DIRECTORY')
     .map(({ code, text }) => `${code} ${text}`);
 };
