@@ -1,5 +1,5 @@
 /**
- * The session of the client, which continues on the server that takes over. Unacknowledged messages are sent again, in
+ * A client whose session continues on the other server after a failover. Unacknowledged messages are sent again, in
  * their order. Source: MQTT 5.0 §4.3, §4.4.
  */
 import { randomInt } from 'node:crypto';

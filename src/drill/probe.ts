@@ -1,5 +1,5 @@
 /**
- * A client that publishes to itself during a drill. It sends numbered QoS 1 messages in a durable session, and
+ * The client of a drill, which publishes to itself. It sends numbered QoS 1 messages in a durable session, and
  * knows the addresses of both servers. It records which messages were acknowledged, which were delivered, and the
  * longest time between two acknowledgements.
  */

@@ -1,9 +1,9 @@
 /**
- * Splits a stream of bytes into packets, using the version in the client's CONNECT. It checks a packet's
+ * Decodes a stream of bytes into packets, using the version in the client's CONNECT. It checks a packet's
  * announced length before keeping any of it. The chunks of a packet are joined once, when it is complete, so
- * a large packet costs one copy. After the first few, small chunks are collected in shared buffers. Otherwise a packet that
- * arrives in single bytes would take a hundred times its length in memory. Source: MQTT 3.1.1 §2.2.3; MQTT
- * 5.0 §2.1.4.
+ * a large packet costs one copy. After the first few, small chunks are collected in shared buffers. Otherwise a
+ * packet that arrives in single bytes would take a hundred times its length in memory. Source: MQTT 3.1.1 §2.2.3;
+ * MQTT 5.0 §2.1.4.
  */
 import { CLAUSE } from './clauses.ts';
 import { malformed, mqttFaults, MqttViolation } from './faults.ts';

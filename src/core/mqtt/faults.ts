@@ -1,5 +1,5 @@
 /**
- * Console texts for errors of MQTT clients. Each error closes only that connection. The texts contain no topic,
+ * Log texts for errors of MQTT clients. Each error closes only that connection. The texts contain no topic,
  * payload or password.
  */
 import type { Level } from './packet.ts';

@@ -1,4 +1,4 @@
-/** The tables of both versions as data. Source: MQTT 3.1.1 §2.2, §3.2.2.3; MQTT 5.0 §2.1. */
+/** The fields of the fixed header, and the protocol levels. Source: MQTT 3.1.1 §2.2; MQTT 5.0 §2.1. */
 import type { Qos } from '../broker/index.ts';
 
 /** Packet types, the high four bits of the first byte; AUTH is MQTT 5's. Source: table 2.1; MQTT 5.0 table 2-1. */
@@ -19,19 +19,6 @@ export const PACKET = {
   disconnect: 14,
   auth: 15,
 } as const;
-
-/** Connect return codes. Source: table 3.1. */
-export const CONNECT_CODE = {
-  accepted: 0,
-  versionRefused: 1,
-  identifierRejected: 2,
-  unavailable: 3,
-  badCredentials: 4,
-  notAuthorized: 5,
-} as const;
-
-/** SUBACK code for a refused filter. Source: MQTT 3.1.1 §3.9.3. */
-export const SUBSCRIPTION_REFUSED = 0x80;
 
 /** The supported protocol levels: 3.1, 3.1.1, 5. */
 export const LEVEL = { v31: 3, v311: 4, v5: 5 } as const;

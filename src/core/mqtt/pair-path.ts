@@ -1,6 +1,6 @@
 /**
- * Records in a user property which pairs a message has passed through. A message that returns to a pair goes no
- * further, so forwards between pairs can't create a loop. MQTT 3.1.1 has no user properties.
+ * Detects loops in forwards between pairs. A user property records which pairs a message has passed through, and a
+ * message that returns to a pair goes no further. MQTT 3.1.1 has no user properties.
  */
 import { userProperty, withUserProperties } from '../broker/index.ts';
 

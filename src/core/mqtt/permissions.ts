@@ -1,5 +1,5 @@
 /**
- * What a connected client may do with topics, checked for each packet. The conversation doesn't know users or
+ * The permissions of a connected client for topics, checked for each packet. `MqttSession` doesn't know users or
  * rules, so it gets the answers from outside.
  */
 export interface Permissions {

@@ -1,5 +1,5 @@
 /**
- * Encodes a message once for all clients that get the same packet. Each client gets a copy with its own
+ * Caches PUBLISH packets, to encode a message once for all clients. Each client gets a copy with its own
  * packet identifier, or the same buffer with QoS 0. Only short packets of the latest messages are kept. They
  * keep their messages in memory, so call `clear` after each round of deliveries.
  */
@@ -25,7 +25,7 @@ type Kept = Readonly<{
 
 export class PublishCopies {
   readonly #places: (Kept | null)[] = Array.from({ length: PLACES }, () => null);
-  /** Indexes of the places in use. */
+  /** Indexes of the slots in use. */
   #taken: number[] = [];
 
   /** Only for a client without an alias and subscription identifiers. */
@@ -59,8 +59,8 @@ export class PublishCopies {
 }
 
 /**
- * Returns the place for a message's packet of this kind. Messages follow one another in received data or in a
- * batch, so the offset of the payload differs between them. If two packets share a place, the later one
+ * Returns the slot for a message's packet of this kind. Messages follow one another in received data or in a
+ * batch, so the offset of the payload differs between them. If two packets share a slot, the later one
  * replaces the other.
  */
 const placeOf = ({ payload }: PublishContent, level: Level, flags: number): number =>

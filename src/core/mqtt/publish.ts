@@ -24,7 +24,7 @@ export function publishSize(level: Level, content: PublishContent, marks: Publis
   return 1 + varintSize(size) + size;
 }
 
-/** `isWhole`: include the payload. Otherwise return everything before it. */
+/** Without `withPayload`, returns everything before the payload. */
 export function encodePublish(
   level: Level,
   content: PublishContent,

@@ -1,5 +1,5 @@
 /**
- * The first bytes of packets that a server sends, and the packets that are the same in both versions. Source:
+ * The fixed packets that a server sends in both versions, and the first byte of each type. Source:
  * MQTT 3.1.1 §2.2, §3.4 to §3.7, §3.13.
  */
 import { PACKET } from './fields.ts';

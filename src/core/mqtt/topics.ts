@@ -68,7 +68,7 @@ export function sharedFilter(level: Level, text: string): SharedFilter {
   return { filter, group };
 }
 
-/** Returns an error text for the console if a topic name, filter or group is too long; otherwise null. */
+/** Returns an error text for the log if a topic name, filter or group is too long; otherwise null. */
 export function excessOf(topic: string, { bytesMax, levelsMax }: TopicLimits): string | null {
   // A character takes at most three bytes.
   const bytes = topic.length * 3 <= bytesMax ? 0 : Buffer.byteLength(topic);

@@ -1,10 +1,11 @@
 /**
- * Tracks the messages in flight to a session's client: those sent, and those received with QoS 2 but not
+ * The in-flight window of a session, which tracks its unacknowledged messages and redelivers them after a
+ * reconnect. It holds those that were sent, and those that the client received with QoS 2 but has not
  * completed. The window outlives the connection for as long as this server is active. A message's packet
  * identifier follows from its number in the session's queue, which both servers know. So a client that
  * reconnects to either server gets the message under the same identifier, without an entry in the journal.
  *
- * A message lent by a group is sent under a number of the same queue that was reserved for this. So a late
+ * A message of a group is sent under a number of the same queue that was reserved for this. So a late
  * acknowledgement, on another connection or at the other server, finds either its own message or none. After
  * a takeover, the other server reserves different numbers, and the same packet identifier comes round again
  * only after 65535 numbers. Reserved numbers are left unused once half of that distance has passed. Source:
@@ -38,7 +39,7 @@ export type WindowSession = Pick<Session, 'isDurable' | 'membership' | 'unsentFr
     queue: Pick<MessageQueue, 'from' | 'get' | 'next' | 'skip'>;
   }>;
 
-/** The terms of one connection. */
+/** The settings of one connection. */
 export type WindowTerms = Readonly<{
   level: Level;
   /**
@@ -58,7 +59,7 @@ export type Sending = Readonly<{ delivery: Delivery; packetId: number; isDup: bo
 /** The next message has QoS 2 and can be sent once this is committed. */
 export type Unassigned = Readonly<{ assignThrough: number }>;
 
-/** What the client has settled: the number of a message in its own queue, or a message lent by a group. */
+/** What the client has settled: the number of a message in its own queue, or a message of a group. */
 export type Taken = number | Lent;
 
 type Sent = Queued | Lent;
@@ -118,8 +119,8 @@ export class Window {
   }
 
   /**
-   * Starts a connection. `next` first repeats the messages that were sent on an earlier one and not
-   * acknowledged. Messages lent by groups have gone back to them.
+   * Starts a connection. `next` first redelivers the messages that were sent on an earlier one and not
+   * acknowledged. Messages of groups were requeued there.
    */
   begin(terms: WindowTerms): void {
     this.#terms = terms;
@@ -135,7 +136,7 @@ export class Window {
   }
 
   /**
-   * Ends the connection with these terms. Nothing is sent until the next one begins, and no reference to the
+   * Ends the connection with these settings. Nothing is sent until the next one begins, and no reference to the
    * old one is kept.
    */
   end(terms: WindowTerms): void {
@@ -265,7 +266,7 @@ export class Window {
   }
 
   /**
-   * Returns the next message to repeat. An expired one is repeated too. Source: MQTT5-4.4.0-1, MQTT5-4.3.3-7.
+   * Returns the next message to redeliver, even if it has expired. Source: MQTT5-4.4.0-1, MQTT5-4.3.3-7.
    */
   #nextAgain(): Sending | null {
     if (this.#again.size === 0) return null;

@@ -1,5 +1,5 @@
 /**
- * One attempt to reach the peer: connect, reconnect with TLS if both servers use it, answer the challenge
+ * One attempt to dial the peer: connect, reconnect with TLS if both servers use it, answer the challenge
  * and check the welcome. It ends exactly once, and reports nothing once it has been abandoned.
  * Source: proof.ts for the messages.
  */

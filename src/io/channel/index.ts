@@ -4,13 +4,6 @@
  */
 export { channelFaults, ChannelFault } from './faults.ts';
 export { frameBytes, frameFrom } from './frame-codec.ts';
-export {
-  backchannelOptions,
-  pairIdentityOptions,
-  peerOptions,
-  type BackchannelOptions,
-  type PairIdentityOptions,
-  type PeerOptions,
-} from './options.ts';
+export { backchannelOptions, pairIdentityOptions, peerOptions, type BackchannelOptions } from './options.ts';
 export { HttpQuestions } from './questions.ts';
 export { WsChannel, type WsChannelParts } from './ws-channel.ts';

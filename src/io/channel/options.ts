@@ -1,4 +1,7 @@
-/** Profile sections `backchannel`, `peer` and `pair`: where the two servers reach each other, and how they prove that they belong together. */
+/**
+ * Profile sections `backchannel`, `peer` and `pair`: where the two servers reach each other, and how they prove that
+ * they belong together.
+ */
 import { choice, milliseconds, networkPort, text, type Options } from '../../base/index.ts';
 
 export const backchannelOptions = {
@@ -59,8 +62,6 @@ export const peerOptions = {
   ),
 } as const;
 
-export type PeerOptions = Options<typeof peerOptions>;
-
 export const pairIdentityOptions = {
   name: text('', 'Name of the pair. Servers of different pairs refuse each other.', { relation: 'same' }),
   secret: text(
@@ -69,5 +70,3 @@ export const pairIdentityOptions = {
     { form: 'secret', relation: 'same' },
   ),
 } as const;
-
-export type PairIdentityOptions = Options<typeof pairIdentityOptions>;

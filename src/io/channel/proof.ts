@@ -1,10 +1,12 @@
 /**
- * How the two servers prove to each other that they know the pair's secret, without sending it. Pure except
+ * The handshake in which the two servers prove that they know the pair's secret, without sending it. Pure except
  * for HMAC; no sockets.
  *
  *     listener → dialer   { lockstep, nonce }
- *     dialer → listener   { lockstep, pair, server, incarnation, nonce, proof }     proof = HMAC(secret, 'dialer', all of it)
- *     listener → dialer   { proof }                                                proof = HMAC(secret, 'listener', all of it)
+ *     dialer → listener   { lockstep, pair, server, incarnation, nonce, proof }
+ *     listener → dialer   { proof }
+ *
+ *     proof = HMAC(secret, 'dialer' or 'listener', all of it)
  *
  * The dialer authenticates first, so that a stranger who connects gets no data to test guessed secrets against.
  * Both nonces are in both proofs, so no proof can be replayed. The roles differ and each server's name is

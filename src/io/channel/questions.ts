@@ -1,13 +1,13 @@
 /**
- * Implements the port `PeerQuestions` over HTTP, on the port of the backchannel. Each question uses a
+ * Implements the port `PeerRpc` over HTTP, on the port of the backchannel. Each request uses a
  * connection of its own, beside the one for frames.
  *
- *     POST /questions/<subject>      the question as JSON
+ *     POST /questions/<subject>      the payload as JSON
  *     authorization: Lockstep <number> <digest> <proof>
  *
- * The digest is that of the question. The proof is an HMAC with the pair's secret. It covers the number, the
+ * The digest is that of the payload. The proof is an HMAC with the pair's secret. It covers the number, the
  * subject, the digest and the processes on both sides, and no number is accepted twice. An eavesdropper
- * therefore can't repeat a question. Questions are encrypted if the frames are.
+ * therefore can't repeat a request. Requests are encrypted if the frames are.
  */
 import { createHash, createHmac } from 'node:crypto';
 import {
@@ -29,7 +29,7 @@ const PATH = '/questions/';
 const QUESTION_BYTES_MAX = 16 * 1024 * 1024;
 const ANSWER_MS_MAX = 10_000;
 /**
- * Questions that are sent at the same time may arrive out of order. This limits how far behind the highest
+ * Requests that are sent at the same time may arrive out of order. This limits how far behind the highest
  * number one may be.
  */
 const DISORDER_MAX = 1_000;
@@ -50,7 +50,7 @@ export class HttpQuestions implements PeerQuestions {
   readonly #parts: QuestionsParts;
   readonly #answerers = new Map<string, Answerer>();
   #asked = 0;
-  /** The question numbers received so far from the peer's current process. */
+  /** The request numbers received so far from the peer's current process. */
   #heard: Readonly<{ of: Incarnation; numbers: Set<number> }> | null = null;
   #highest = 0;
   #way: Way = 'plain';
@@ -68,7 +68,7 @@ export class HttpQuestions implements PeerQuestions {
     this.#answerers.set(subject, answerer);
   }
 
-  /** Called when the two servers have connected. Questions then use TLS if that connection does. */
+  /** Called when the two servers have connected. Requests then use TLS if that connection does. */
   met(way: Way): void {
     this.#way = way;
   }
@@ -119,7 +119,7 @@ export class HttpQuestions implements PeerQuestions {
     });
   }
 
-  /** Opens a new connection for each question. A reused one could lead to a process that has ended. */
+  /** Opens a new connection for each request. A reused one could lead to a process that has ended. */
   #connection(): RequestOptions {
     const { peer, pairName: name, secret } = this.#parts;
     if (this.#way === 'plain') return { agent: false };
@@ -128,8 +128,8 @@ export class HttpQuestions implements PeerQuestions {
   }
 
   /**
-   * Returns false if the request is not a question. Calls `proven` once the peer has authenticated; from then on,
-   * its deadline no longer applies.
+   * Returns false if the request is not an RPC. Calls `authenticated` once the peer has proven itself; from then
+   * on, its deadline no longer applies.
    */
   take(request: IncomingMessage, response: ServerResponse, proven: () => void): boolean {
     const { url = '', method, headers } = request;

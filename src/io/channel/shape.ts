@@ -1,5 +1,5 @@
 /**
- * Checks the shape of values that came from outside. A check accepts any value, never throws, and reads only
+ * Validates values that came from outside. A validator accepts any value, never throws, and reads only
  * the fields that it knows.
  */
 

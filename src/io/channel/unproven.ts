@@ -11,8 +11,8 @@ export const UNPROVEN_BYTES_MAX = 8 * 1024;
 /** Measured from the start of the connection to the proof. Two servers on a slow line need a tenth of it. */
 export const PROOF_TIMEOUT_MS = 3_000;
 /**
- * Maximum number of unproven sockets. Above it, the oldest is closed. The peer authenticates within milliseconds,
- * so a flood of idle connections can't keep it out.
+ * Maximum number of unauthenticated sockets. Above it, the oldest is closed. The peer authenticates within
+ * milliseconds, so a flood of idle connections can't keep it out.
  */
 const UNPROVEN_MAX = 64;
 
@@ -21,7 +21,7 @@ export class Unproven {
   readonly #strange: (socket: Socket, did: string) => void;
   readonly #waiting = new Map<Duplex, Readonly<{ socket: Socket; cancelDeadline: Cancel }>>();
 
-  /** `strange` is called for each socket that is cut off because of what it did. */
+  /** `onStranger` is called for each socket that is cut off because of what it did. */
   constructor(clock: Clock, strange: (socket: Socket, did: string) => void) {
     this.#clock = clock;
     this.#strange = strange;
@@ -60,7 +60,7 @@ export class Unproven {
     socket.destroy();
   }
 
-  /** Closes all unproven sockets without reporting them. */
+  /** Closes all unauthenticated sockets without reporting them. */
   clear(): void {
     for (const { socket } of this.#waiting.values()) socket.destroy();
   }

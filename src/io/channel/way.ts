@@ -1,5 +1,5 @@
 /**
- * Decides whether two servers encrypt what they send each other. Every connection starts without TLS. The
+ * Decides on the encryption between the two servers. Every connection starts without TLS. The
  * listener's first message contains its TLS mode, and the dialer then continues or reconnects with TLS. Both
  * servers put their modes into their nonces, which are in both proofs, so an attacker who changes a mode in
  * transit only ends the connection. A server of the first release states no mode.
@@ -19,7 +19,7 @@ export function tlsIn(nonce: string): TlsMode {
 }
 
 /**
- * `isNear`: both servers are on one machine, where nobody else can listen. They then encrypt only if one of
+ * `isLocal`: both servers are on one machine, where nobody else can listen. They then encrypt only if one of
  * them has `required`.
  */
 export function wayBetween(own: TlsMode, peers: TlsMode, isNear: boolean): Way | 'none' {

@@ -8,7 +8,7 @@
  * - If both dial at once, the secondary's connection wins until the primary has sent its proof, and the
  * primary's wins afterwards. Both servers come to the same result: the secondary gives up its own attempt for
  * the primary's proven one, and the primary refuses the secondary's while it is proving itself.
- * - Once a connection is established, unproven ones are cut off. Their dialer has abandoned them, and a late
+ * - Once a connection is established, unauthenticated ones are cut off. Their dialer has abandoned them, and a late
  * one would look new.
  *
  * Source: src/ports/channel.ts; REASONS.md B9 (heartbeats find half-open connections), A12 (a connection that

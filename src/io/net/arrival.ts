@@ -1,6 +1,6 @@
 /**
- * A new connection before it becomes a stream. It collects what the PROXY header, TLS and WebSocket each find
- * out about the client. There is a time limit, and an error closes only this connection.
+ * A pending connection, which is not a stream yet. It collects what the PROXY header, TLS and WebSocket each find
+ * out about the client. There is a timeout, and an error closes only this connection.
  */
 import { isIPv6, type Socket } from 'node:net';
 import type { StreamRoute } from '../../ports/index.ts';
@@ -22,7 +22,7 @@ export class Arrival implements StreamRoute {
   #isBlamed = false;
   #limit: NodeJS.Timeout | undefined;
 
-  /** `blamed` is called at most once, with the client's mistake. It is not called if the client just disconnects. */
+  /** `onError` is called at most once, with the client's mistake. It is not called if the client just disconnects. */
   constructor(socket: Socket, blamed: (fault: ArrivalFault) => void) {
     this.socket = socket;
     const { remoteAddress = 'an unknown address', remotePort = 0 } = socket;
@@ -39,14 +39,14 @@ export class Arrival implements StreamRoute {
     return this.localAddress.startsWith('127.') || this.socket.remoteAddress === this.socket.localAddress;
   }
 
-  /** Starts the time limit. A plain TCP connection needs none, because it becomes a stream at once. */
+  /** Starts the timeout. A plain TCP connection needs none, because it becomes a stream at once. */
   limitTo(ms: number, fault: () => ArrivalFault): void {
     if (!this.#isUnderWay) return;
     this.#limit = setTimeout(() => this.fail(fault()), ms);
     this.socket.once('close', () => this.arrived());
   }
 
-  /** Call when the connection has become a stream or is over. It ends the time limit. */
+  /** Call when the connection has become a stream or is over. It cancels the timeout. */
   arrived(): void {
     this.#isUnderWay = false;
     clearTimeout(this.#limit);
@@ -60,7 +60,7 @@ export class Arrival implements StreamRoute {
 
   /**
    * Reports the error without closing the connection, because another layer sends a last message first. If
-   * the connection is still open at the time limit, it is cut off.
+   * the connection is still open at the timeout, it is cut off.
    */
   blame(fault: ArrivalFault): void {
     if (!this.#isUnderWay || this.#isBlamed) return;

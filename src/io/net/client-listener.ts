@@ -1,5 +1,5 @@
 /**
- * A port for clients, open only while this server is active. Before a connection becomes a stream, it passes
+ * A listener for clients, open only while this server is active. Before a connection becomes a stream, it passes
  * the load balancer's header, TLS and WebSocket in this order, as far as this port uses them.
  * Source: ports/listener.ts; PROTOCOL.md §3 (serves).
  */
@@ -31,7 +31,6 @@ import { WebSocketStream } from './web-socket/web-socket-stream.ts';
 /**
  * Many clients return at the same time after a takeover. The kernel applies a limit of its own if that is
  * lower. libuv accepts one connection in each turn of the event loop.
- * Tried: eight handles on the port's socket, to accept eight in a turn, no gain.
  */
 const BACKLOG = 4096;
 /** Much longer than a claim takes, and shorter than clients' timeouts. After that they should try the other server. */

@@ -1,5 +1,5 @@
 /**
- * Closes connections. A client that reads gets time for the data that is still queued; one that does not read
+ * Closes sockets. A client that reads gets time for the data that is still queued; one that does not read
  * is closed immediately.
  */
 import type { Duplex } from 'node:stream';

@@ -1,5 +1,5 @@
 /**
- * Joins everything that is written within one turn of the event loop, so that many small acknowledgements
+ * Coalesces all writes within one turn of the event loop, so that many small acknowledgements
  * cost one system call or one WebSocket frame.
  */
 

@@ -1,5 +1,5 @@
 /**
- * Checks whether a port could be opened, without opening it. A socket binds the port as the local end of an
+ * Probes whether a port could be opened, without opening it. A socket binds the port as the local end of an
  * outgoing connection, so nobody can connect to it. It dials port 0 of this machine, where nothing ever
  * listens.
  */

@@ -1,5 +1,5 @@
 /**
- * Reads and writes short packets of a plain TCP socket past Node's streams, which cost more than the packets
+ * A fast path for short packets of a plain TCP socket, past Node's streams, which cost more than the packets
  * themselves. It uses private parts of Node. If a release of Node doesn't have them, the streams do the work.
  */
 import { writeSync } from 'node:fs';
@@ -25,7 +25,7 @@ const handleOf = (socket: Socket): Handle | null =>
 
 /**
  * Sets the option `onread`, which Node offers only for outgoing connections. It saves the allocation of 64 KiB for
- * each read. `take` gets what would be a `data` event. Use `pause` of this file afterwards.
+ * each read. `take` gets what would be a `data` event. Use `pauseSocket` afterwards.
  */
 export function readDirectly(socket: Socket, take: (bytes: Buffer) => void): void {
   keys ??= ['kBuffer', 'kBufferCb'].map((name) =>

@@ -1,3 +1,4 @@
+/** The key by which a connection is found again after its TLS handshake. */
 import type { Socket } from 'node:net';
 
 /**

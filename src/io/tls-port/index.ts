@@ -1,4 +1,7 @@
-/** TLS and plain HTTP on the same port, and TLS with the pair's secret, for the backchannel, the admin API and the witness. */
+/**
+ * TLS and plain HTTP on the same port, and TLS with the pair's secret, for the backchannel, the admin API and the
+ * witness.
+ */
 export { endsOf } from './ends.ts';
 export {
   identityOf,

@@ -1,5 +1,5 @@
 /**
- * TLS between programs that know the pair's secret. Each recognises the other by a key that is derived from
+ * TLS with a shared key, between programs that know the pair's secret. The key is derived from
  * the secret, so neither needs a certificate. Each connection negotiates new session keys, so a secret that
  * leaks later does not decrypt recorded connections.
  * Source: RFC 8446 §2.2 (psk_dhe_ke).
@@ -18,7 +18,7 @@ export const keyOf = ({ use, secret }: SharedKey): Buffer =>
 export const identityOf = ({ use, name }: SharedKey): string =>
   createHash('sha256').update(`${use} ${name}`).digest('hex');
 
-/** Options for a TLS server. `strange` is called if a client names another key. */
+/** Options for a TLS server. `onUnknownKey` is called if a client names another key. */
 export function keyedServer(
   shared: SharedKey | readonly SharedKey[],
   strange: (socket: object) => void = () => undefined,

@@ -1,4 +1,4 @@
-/** The connected clients of one protocol, by name. Other protocols have their own names. */
+/** The registry of one protocol's connected clients, by client ID. Other protocols have their own IDs. */
 import type { Clock } from '../../base/index.ts';
 import type { Connection } from './connection.ts';
 import { Rivals } from './rivals.ts';

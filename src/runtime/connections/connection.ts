@@ -41,9 +41,9 @@ export interface Connection {
   attach(session: Session, manner: Manner): void;
   /** Sets the maximum time without data from the client; 0 for no limit. */
   allowSilence(ms: number): void;
-  /** Runs `act` when the connection has ended. */
+  /** Runs `callback` when the connection has ended. */
   afterwards(act: () => void): void;
-  /** The last answer was written: see `Parting`. */
+  /** Closes the stream after the last answer was written: see `CloseAction`. */
   hangUp(): void;
   /** Writes one packet or a part of it. `Traffic` counts packets where they are created. */
   write(bytes: Uint8Array): void;

@@ -1,10 +1,10 @@
 /**
- * All clients of an active server, for all protocols. It knows who is connected, which session belongs to
- * which client, and what waits for a commit. It is only open while this server is active. After that, it
- * sends nothing more, and discards the answers that were held back. Source: PROTOCOL.md §2 Ack, §3.
+ * All client connections of an active server, for all protocols. It knows who is connected, and which session
+ * belongs to which client. It is only open while this server is active. After that, it sends nothing more, and
+ * discards the answers that were waiting for a commit. Source: PROTOCOL.md §2 Ack, §3.
  */
 import { present, RareWarnings, type Clock, type Log, type Random } from '../../base/index.ts';
-import type { Broker, BrokerStats, Op, Outcome, Session, Taker } from '../../core/broker/index.ts';
+import type { Broker, BrokerStats, Session, Taker } from '../../core/broker/index.ts';
 import type { Sight, TimeTold } from '../../core/pair/index.ts';
 import type { ByteStream, Listener, StreamEvents } from '../../ports/index.ts';
 import { whoText, type Access } from '../access/index.ts';
@@ -12,6 +12,7 @@ import type { Successor } from '../pair/index.ts';
 import type { Proposals } from '../proposals.ts';
 import { Traffic } from '../sys/index.ts';
 import { AccessReview } from './access-review.ts';
+import { Backpressure } from './backpressure.ts';
 import { Clients } from './clients.ts';
 import type { Connection } from './connection.ts';
 import type { Companion, Protocol } from './conversation.ts';
@@ -23,7 +24,7 @@ import { LastEndings, type LastEnding } from './last-endings.ts';
 import { Line } from './line.ts';
 import type { ConnectionOptions } from './options.ts';
 import { PairClock } from './pair-clock.ts';
-import { proposeInPieces } from './pieces.ts';
+import { PendingProposals } from './pending-proposals.ts';
 import { Ports } from './ports.ts';
 import { RetainedSweep } from './retained-sweep.ts';
 import { StreamConnection } from './stream-connection.ts';
@@ -44,7 +45,6 @@ export type ConnectionsParts = Readonly<{
   companions?: readonly ((around: Surroundings) => Companion)[];
 }>;
 
-/** A protocol and its own surroundings. */
 type Spoken = Readonly<{ protocol: Protocol; around: Surroundings }>;
 
 export type ConnectionsStats = BrokerStats &
@@ -65,8 +65,6 @@ export type ConnectionsStats = BrokerStats &
     connects: number;
   }>;
 
-/** Maximum number of broker steps, mostly queued messages, that may be ahead of delivery. */
-const LAG_STEPS_MAX = 250_000;
 /** Maximum number of sessions that an operator ends at the same time. The others follow. */
 const ENDED_TOGETHER = 200;
 
@@ -85,15 +83,15 @@ export class Connections {
   readonly #review: AccessReview;
   readonly #sweep: RetainedSweep;
   readonly #drain: Drain;
+  readonly #pending: PendingProposals;
+  readonly #backpressure: Backpressure;
   readonly #traffic = new Traffic();
   readonly #left = { bytes: 0 };
   readonly #reading: Line<() => void>;
   readonly #delivering: Line<Taker>;
-  /** The broker's step counter when all ready messages were last delivered. */
-  #deliveredAt = 0;
   readonly #spoken: ReadonlyMap<string, Spoken>;
   readonly #companions: readonly Companion[];
-  /** Those of them that can hold clients back. */
+  /** The plugins that can throttle clients. */
   readonly #holders: readonly Companion[];
   /** The declared queues that this server reads. */
   readonly #readers = new Map<Session, () => void>();
@@ -101,18 +99,12 @@ export class Connections {
   readonly #bySession = new Map<Session, Connection>();
   readonly #lastEndings = new LastEndings();
   #isServing = false;
-  /**
-   * Changes when the server starts or stops accepting clients. Results of operations from an earlier term are
-   * ignored.
-   */
+  /** Changes when the server starts or stops accepting clients. */
   #term = 0;
-  #pending = 0;
-  #wasHoldingBack = false;
-  #lackedRoom = false;
   #droppedWarned = 0;
 
   constructor(parts: ConnectionsParts) {
-    const { access, broker, clock, log, protocols } = parts;
+    const { access, broker, clock, log, options, proposals, protocols } = parts;
     this.#parts = parts;
     this.#ports = new Ports(parts.listeners);
     this.#warnings = new RareWarnings(clock, log);
@@ -122,9 +114,18 @@ export class Connections {
       drainCompanions: () => this.#companions.flatMap((companion) => companion.drain?.() ?? []),
       stopAccepting: () => {
         for (const connection of [...this.#connections]) connection.read();
-        parts.proposals.hurry();
+        proposals.hurry();
       },
       isSettled: () => this.#isSettled(),
+    });
+    this.#pending = new PendingProposals({ broker, proposals, onCommit: () => this.#drain.check() });
+    this.#backpressure = new Backpressure({
+      broker,
+      proposals,
+      options,
+      isDraining: () => this.#drain.isDraining,
+      isDelivered: () => this.#delivering.isEmpty,
+      isPluginThrottling: () => this.#holders.some((companion) => companion.isHoldingBack?.()),
     });
     this.#reading = new Line({ clock, act: (read) => read(), emptied: () => this.#drain.check() });
     const byTaker: ReadonlyMap<Taker, Connection> = this.#bySession;
@@ -149,7 +150,7 @@ export class Connections {
       connections: () => [...this.#connections],
       bySession: this.#bySession,
       isDraining: () => this.#drain.isDraining,
-      propose: (op, done) => this.#propose(op, done),
+      propose: this.#pending.propose,
       warn: (code, text) => this.#warnings.warn(code, `A client ${text}`),
     });
     this.#sweep = new RetainedSweep({
@@ -157,8 +158,8 @@ export class Connections {
       now: () => this.#pairClock.now(),
       isNeeded: () => broker.hasExpiringRetained,
       expired: (now, count) => broker.expiredRetained(now, count),
-      isHoldingBack: () => this.#isHoldingBack(),
-      propose: (op, done) => this.#propose(op, done),
+      isHoldingBack: () => this.#backpressure.isThrottling(),
+      propose: this.#pending.propose,
     });
     this.#spoken = new Map(
       Object.entries(protocols).map(([name, speak]) => {
@@ -170,7 +171,7 @@ export class Connections {
       ...Array.from(this.#spoken.values(), ({ protocol }) => protocol),
       ...(parts.companions ?? []).map((accompany) => accompany(this.#surroundings())),
     ];
-    this.#holders = this.#companions.filter((companion) => 'isHoldingBack' in companion);
+    this.#holders = this.#companions.filter((companion) => companion.isHoldingBack !== undefined);
   }
 
   /** Checks whether every port is open or could be opened. */
@@ -193,13 +194,14 @@ export class Connections {
   async open(): Promise<void> {
     if (this.#isServing) return;
     this.#isServing = true;
+    this.#pending.open();
     // The broker may have been loaded again, which resets its counter. The messages that this server dropped
     // as the standby were already reported.
     this.#droppedWarned = this.#parts.broker.droppedMessages;
     this.#term += 1;
     const term = this.#term;
     this.#pairClock.begin(this.#parts.broker.latestTime);
-    this.#propose({ type: 'claimed', at: this.#pairClock.now() }, () => {
+    this.#pending.propose({ type: 'claimed', at: this.#pairClock.now() }, () => {
       this.#tellCompanions((companion) => companion.claimed?.());
       this.#review.look();
     });
@@ -220,6 +222,7 @@ export class Connections {
     if (!this.#isServing) return this.#ports.isBound ? this.#ports.close() : this.#ports.closing;
     this.#term += 1;
     this.#isServing = false;
+    this.#pending.close();
     this.#pairClock.end();
     const clients = [...this.#connections].filter(({ isLeaving }) => !isLeaving).length;
     const ending = { type: successor === 'peer' ? 'movedToPeer' : 'serverStops' } as const;
@@ -235,7 +238,6 @@ export class Connections {
     this.#delivering.clear();
     this.#sweep.clear();
     this.#review.clear();
-    this.#pending = 0;
     this.#drain.end();
     if (clients > 0)
       this.#parts.log.say({ level: 'info', text: `${clients} clients were disconnected: ${why}` });
@@ -277,11 +279,11 @@ export class Connections {
     for (const clientId of clientIds.slice(0, ENDED_TOGETHER)) {
       for (const { around } of this.#spoken.values())
         around.clients.get(clientId)?.close({ type: 'sessionEnded' });
-      this.#propose({ type: 'fireWill', clientId, at }, null);
-      this.#propose({ type: 'closeSession', clientId, at, expirySeconds: 0 }, null);
+      this.#pending.propose({ type: 'fireWill', clientId, at }, null);
+      this.#pending.propose({ type: 'closeSession', clientId, at, expirySeconds: 0 }, null);
     }
     const others = clientIds.slice(ENDED_TOGETHER);
-    this.#propose({ type: 'barrier' }, () => {
+    this.#pending.propose({ type: 'barrier' }, () => {
       if (others.length === 0) done();
       else if (term === this.#term) this.endSessions(others, done);
     });
@@ -317,21 +319,21 @@ export class Connections {
 
   /**
    * Called when a committed entry was applied and its proposers know the result. Delivers new messages, and
-   * continues with what was held back.
+   * resumes reading if possible.
    */
   applied(): void {
     if (!this.#isServing) return;
     this.#deliverReady();
     this.released();
-    if (this.#lackedRoom && !this.#lacksRoom()) this.#release();
+    if (this.#backpressure.hasDiskRecovered()) this.#release();
     this.#review.look();
     this.#sweep.look();
     this.#warnOfDropped();
   }
 
-  /** Continues with what was held back, if there is no reason for that any more. */
+  /** Resumes reading if the backpressure has ended. */
   released(): void {
-    if (this.#wasHoldingBack && !this.#isHoldingBack()) this.#release();
+    if (this.#backpressure.hasThrottlingEnded()) this.#release();
   }
 
   /** Returns all sessions that can have queued messages. Sessions can start and end during the iteration. */
@@ -366,7 +368,7 @@ export class Connections {
     };
   }
 
-  /** Creates the surroundings of one protocol, which has its own client names. */
+  /** Creates the context of one protocol, which has its own client names. */
   #surroundings(): Surroundings {
     const { access, broker, clock, random, log, options } = this.#parts;
     const clients = new Clients(clock, (clientId, former, next) => {
@@ -391,13 +393,13 @@ export class Connections {
       traffic: this.#traffic,
       left: this.#left,
       reading: this.#reading,
-      propose: (op, done) => this.#propose(op, done),
-      proposeWithOthers: (op, done) => this.#propose(op, done, 'proposeWithOthers'),
-      proposeInCrowd: (op, done) => this.#propose(op, done, 'proposeInCrowd'),
-      proposeLater: (op, done) => this.#propose(op, done, 'proposeLater'),
-      isHoldingBack: () => this.#isHoldingBack(),
+      propose: this.#pending.propose,
+      proposeWithOthers: this.#pending.proposeBatched,
+      proposeInCrowd: this.#pending.proposeConnect,
+      proposeLater: this.#pending.proposeLater,
+      isHoldingBack: () => this.#backpressure.isThrottling(),
       isDraining: () => this.#drain.isDraining,
-      lacksRoom: () => this.#lacksRoom(),
+      lacksRoom: () => this.#backpressure.isDiskFull(),
       attached: (session, connection) => {
         this.#bySession.set(session, connection);
         this.#review.lookAt(session);
@@ -426,61 +428,8 @@ export class Connections {
     return connection.events();
   }
 
-  #propose(
-    op: Op,
-    done: ((outcome: Outcome) => void) | null,
-    how: Extract<keyof Proposals, `propose${string}`> = 'propose',
-  ): void {
-    if (!this.#isServing) return;
-    const { broker, proposals } = this.#parts;
-    proposeInPieces(op, done, {
-      broker,
-      propose: (piece, told) => proposals[how](piece, this.#awaited(told)),
-    });
-  }
-
-  #awaited(done: ((outcome: Outcome) => void) | null): (outcome: Outcome) => void {
-    const term = this.#term;
-    this.#pending += 1;
-    return (outcome) => {
-      if (term !== this.#term) return;
-      this.#pending -= 1;
-      done?.(outcome);
-      this.#drain.check();
-    };
-  }
-
-  #isHoldingBack(): boolean {
-    const { proposals, options } = this.#parts;
-    const isHoldingBack =
-      this.#drain.isDraining ||
-      proposals.pendingBytes() >= options.pendingSizeMax ||
-      proposals.isBehind() ||
-      this.#isLagging() ||
-      this.#holders.some((companion) => companion.isHoldingBack?.());
-    if (isHoldingBack) this.#wasHoldingBack = true;
-    return isHoldingBack;
-  }
-
-  /**
-   * Returns true if messages arrive faster than they are delivered. Without acknowledgements, nothing else
-   * would limit their number.
-   */
-  #isLagging(): boolean {
-    const { steps } = this.#parts.broker;
-    if (this.#delivering.isEmpty) this.#deliveredAt = steps;
-    return steps - this.#deliveredAt >= LAG_STEPS_MAX;
-  }
-
-  #lacksRoom(): boolean {
-    const lacksRoom = this.#parts.proposals.lacksRoom();
-    if (lacksRoom) this.#lackedRoom = true;
-    return lacksRoom;
-  }
-
   #release(): void {
-    this.#wasHoldingBack = false;
-    this.#lackedRoom = false;
+    this.#backpressure.resumed();
     for (const connection of [...this.#connections]) connection.read();
     for (const deliver of [...this.#readers.values()]) deliver();
   }
@@ -519,15 +468,15 @@ export class Connections {
   }
 
   #proposeTaken(): void {
-    for (const op of this.#parts.broker.lending.takeOps()) this.#propose(op, null);
+    for (const op of this.#parts.broker.lending.takeOps()) this.#pending.propose(op, null);
   }
 
   #isSettled(): boolean {
-    if (this.#pending > 0 || !this.#reading.isEmpty || !this.#delivering.isEmpty) return false;
+    if (!this.#pending.isEmpty || !this.#reading.isEmpty || !this.#delivering.isEmpty) return false;
     // Messages that a group gave to a client that has left are in no replicated queue until they are
     // returned.
     this.#proposeTaken();
-    return this.#pending === 0;
+    return this.#pending.isEmpty;
   }
 
   #warnOfDropped(): void {

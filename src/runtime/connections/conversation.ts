@@ -1,11 +1,14 @@
 /**
- * The interface between the server and a protocol. The server handles the stream, time limits, permissions
- * and proposals. A protocol handles the bytes, the acknowledgements, and what a client can be told.
+ * The interfaces of a protocol and its handler for each connection. The server handles the stream, timeouts,
+ * permissions and proposals. A protocol handles the bytes, the acknowledgements, and what a client can be told.
+ *
+ * A new protocol plugs in here: implement `Protocol` in a subdirectory, as `mqtt/` does, and add it to
+ * `ConnectionsDeps.protocols` under the name that its listeners have in `Listener.protocol`.
  */
 import type { Connection } from './connection.ts';
 import type { Ending, Parting } from './ending.ts';
 
-/** A client's conversation in its protocol. */
+/** Handles one connection in its protocol. */
 export interface Conversation {
   /** Nothing more of the client may be read until it has an answer or something is free again. */
   readonly mustWait: boolean;
@@ -17,7 +20,7 @@ export interface Conversation {
   read(): void;
   /** Sends what is ready, as far as the client reads and acknowledges. */
   deliver(): void;
-  /** Returns the final bytes for a connection that is about to end for this reason. */
+  /** Returns how to close a connection that is about to end for this reason. */
   partingAt(ending: Ending): Parting;
   /**
    * Called when the connection has ended, for any reason. Proposals are discarded if this server is no longer
@@ -33,7 +36,10 @@ export interface Conversation {
 export interface Companion {
   /** The server is becoming active and will open its ports. */
   begin?(): void;
-  /** Returns true while nothing may be accepted from clients. Call `released` if that ends without a commit. */
+  /**
+   * Returns true while nothing may be accepted from clients. Call `Connections.checkBackpressure` if that ends
+   * without a commit.
+   */
   isHoldingBack?(): boolean;
   /** Everything that previous active servers committed is applied. */
   claimed?(): void;

@@ -1,6 +1,6 @@
 /**
- * Tasks for clients that are offline, each with its time: publishing wills and ending sessions. A task is
- * cancelled if the client returns.
+ * Timers for clients that are offline, for example to publish wills and end sessions. A timer is cancelled if
+ * the client returns.
  */
 import type { Cancel, Clock } from '../../base/index.ts';
 import { Line } from './line.ts';
@@ -25,7 +25,7 @@ export class Deadlines {
     this.#due = new Line({ clock, act: due });
   }
 
-  /** `at`: pair time. Replaces the client's previous task. */
+  /** `at`: pair time. Replaces the client's previous timer. */
   set(clientId: string, at: number): void {
     this.callOff(clientId);
     const left = Math.max(0, at - this.#pairClock.now());

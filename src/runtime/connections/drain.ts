@@ -1,11 +1,11 @@
 /**
- * Drains the connections before a switchover, in two phases. First the companions finish what they have sent, while
+ * Drains the connections before a switchover, in two phases. First the plugins finish what they have sent, while
  * clients are still served. Then nothing more is accepted, and everything that was accepted is committed and answered.
  * A drain can be ended in either phase. Source: PROTOCOL.md, REASONS.md E5.
  */
 import type { Clock } from '../../base/index.ts';
 
-/** Maximum time for companions to finish. */
+/** Maximum time for plugins to finish. */
 const FINISH_MS_MAX = 1_000;
 
 export type DrainParts = Readonly<{
@@ -19,7 +19,7 @@ export type DrainParts = Readonly<{
 
 export class Drain {
   readonly #parts: DrainParts;
-  #phase: 'none' | 'companions' | 'clients' = 'none';
+  #phase: 'none' | 'plugins' | 'clients' = 'none';
   /** Counts the drains that have ended, so that one that was ended never begins its second phase. */
   #ended = 0;
   #waiting: (() => void)[] = [];
@@ -59,7 +59,7 @@ export class Drain {
 
   async #run(): Promise<void> {
     const ended = this.#ended;
-    this.#phase = 'companions';
+    this.#phase = 'plugins';
     const finishing = this.#parts.drainCompanions();
     if (finishing.length > 0) {
       const late = new Promise<void>((resolve) => this.#parts.clock.after(FINISH_MS_MAX, resolve));

@@ -1,6 +1,6 @@
-/** The reasons for which a connection ends, and what the client is told. */
+/** The reasons for a disconnect, and what the client is told. */
 
-/** The text for the console, which follows the client's address. */
+/** `text`: for the log, where it follows the client's address. */
 export type Fault = Readonly<{ code: string; text: string }>;
 
 /**
@@ -31,7 +31,7 @@ export type Ending = Readonly<
 >;
 
 /**
- * Returns why a client has left, for operators. `ending`: null if the client ended the connection itself, with a
+ * Returns why a client has left, for operators. `reason`: null if the client ended the connection itself, with a
  * DISCONNECT or through an error.
  */
 export function whyLeft(ending: Ending['type'] | null, fault: Fault | null): string {
@@ -51,8 +51,8 @@ export function whyLeft(ending: Ending['type'] | null, fault: Fault | null): str
 }
 
 /**
- * `lastWord`: the last bytes for the client. `null`: nothing more is sent, whatever is queued. `answers`: the
- * answers that the client still waits for; after them, the protocol calls `Connection.hangUp`. `fault`: what
- * the console shows; null for nothing.
+ * `finalBytes`: sent before the stream is closed. `null`: nothing more is sent, whatever is queued. `answers`: the
+ * answers that the client still waits for; after them, the protocol calls `Connection.endStream`. `error`: what
+ * the log shows; null for nothing.
  */
 export type Parting = Readonly<{ lastWord: Uint8Array | 'answers' | null; fault: Fault | null }>;

@@ -1,7 +1,7 @@
 /**
- * Decides who may connect, under which name and with which permissions. It checks the client with `Access`, and
- * its client ID with the broker. A session is found by its client ID alone, so a client must not use the ID of
- * another user's session.
+ * Admits clients: decides who may connect, under which client ID and with which permissions. It checks the client
+ * with `Access`, and its client ID with the broker. A session is found by its client ID alone, so a client must not
+ * use the ID of another user's session.
  * Source: MQTT 3.1.1 §5.4.2; MQTT 5.0 §5.4.2.
  */
 import type { Broker } from '../../core/broker/index.ts';

@@ -1,4 +1,4 @@
-/** Console texts for errors of clients of any protocol. */
+/** Log texts for errors of clients of any protocol. */
 
 export const connectionFaults = {
   LS_CLIENT_ID_SHARED: (who: string, former: string, next: string) =>

@@ -1,5 +1,5 @@
 /**
- * Remembers when and why clients last disconnected. This is only in memory, so a server that becomes active knows
+ * The history of when and why clients last disconnected. It is only in memory, so a server that becomes active knows
  * nothing about clients that left before.
  */
 

@@ -1,6 +1,6 @@
 /**
- * A queue for any amount of work, which is processed in order. Each turn of the event loop does a few milliseconds of
- * it, so heartbeats and other clients are handled in between. The queue has two lanes that take turns, so that a few
+ * A work queue of any length, which is processed in order. Each turn of the event loop does a few milliseconds of
+ * work, so heartbeats and other clients are handled in between. The queue has two lanes that take turns, so that a few
  * items in one lane don't wait behind thousands in the other.
  */
 import type { Clock } from '../../base/index.ts';
@@ -12,7 +12,7 @@ import type { Clock } from '../../base/index.ts';
 const TURN_MS_MAX = 5;
 /**
  * Reading the clock can take as long as a short packet. So only every fourth piece of work is timed, and
- * counts for four. Within a piece, only every sixteenth call of `isOver` reads the clock.
+ * counts for four. Within a piece, only every sixteenth call of `shouldYield` reads the clock.
  */
 const [TIMED_EACH, LOOK_EACH] = [4, 16] as const;
 
@@ -46,7 +46,7 @@ export class Line<T> {
     return this.#lanes.usual.size + this.#lanes.express.size === 0;
   }
 
-  /** True if the time for this turn is used up. The work in progress should then stop and be put off. */
+  /** True if the time for this turn is used up. The work in progress should then stop and be deferred. */
   get isOver(): boolean {
     if (this.#spentMs >= TURN_MS_MAX) return true;
     this.#asked += 1;

@@ -1,6 +1,9 @@
 /**
  * A client's login. The name and password are checked immediately or later. The result is kept here until
  * this server accepts operations from clients. Source: MQTT 3.1.1 §5.4.
+ *
+ * A login method that needs only what the client sends first belongs in `Access.authenticate`. One with a
+ * challenge also needs a mechanism in its protocol, as in `mqtt/scram-mechanism.ts`.
  */
 import type { Admission, Credentials, Identity, Refusal } from '../access/index.ts';
 import type { Entered, Entrance } from './entrance.ts';
@@ -39,7 +42,7 @@ export class Login {
     return this.#isWaiting;
   }
 
-  /** Starts the check. Calls `judged` if it takes a while. `willTopic`: null without a will. */
+  /** Starts the check. Calls `onResult` if it takes a while. `willTopic`: null without a will. */
   ask(said: Omit<Credentials, 'certificateName' | 'address'>, willTopic: string | null): void {
     const { entrance, certificateName, address, isWanted, judged } = this.#parts;
     this.#willTopic = willTopic;

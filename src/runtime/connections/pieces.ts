@@ -1,6 +1,6 @@
 /**
- * Splits a client's request that changes very many subscriptions or queued messages into several operations. Both servers apply
- * each operation whole, in one turn, and serve other clients in between. Source: PROTOCOL.md §1 (state).
+ * Splits an operation that changes very many subscriptions or queued messages into several. Both servers apply each
+ * operation whole, in one turn, and serve other clients in between. Source: PROTOCOL.md §1 (state).
  */
 import type { Broker, Op, Outcome } from '../../core/broker/index.ts';
 

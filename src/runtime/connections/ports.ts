@@ -1,6 +1,6 @@
 /**
- * The ports for clients. Either all are bound or none. They are bound for a claim, so that no other process
- * can take them, and opened when this server is active. Source: PROTOCOL.md §2 Claim.
+ * The listeners for clients. Either all their ports are bound or none. They are bound for a claim, so that no other
+ * process can take them, and opened when this server is active. Source: PROTOCOL.md §2 Claim.
  */
 import { errorText } from '../../base/index.ts';
 import { met, type Sight } from '../../core/pair/index.ts';

@@ -1,5 +1,5 @@
 /**
- * Detects clients that use the same name and therefore disconnect each other endlessly. Each of them only
+ * Detects client ID conflicts, in which two clients disconnect each other endlessly. Each of them only
  * sees its connection end. A single client whose network fails can also return before its old connection is
  * found dead, but only now and then.
  */

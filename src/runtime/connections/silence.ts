@@ -1,14 +1,12 @@
 /**
- * Detects clients that are silent for too long. Each connection has one timer. It is only set again when it
- * expires, so traffic costs nothing.
+ * The keep-alive timer of a connection, which detects a client that sends nothing for too long. Before the login, it
+ * is the connect timeout. It is only set again when it expires, so traffic costs nothing.
  */
 import type { Cancel, Clock } from '../../base/index.ts';
 
 export type SilenceParts = Readonly<{
   clock: Clock;
-  /**
-   * Returns true while the server does not read from the client, so that it can't be blamed for the silence.
-   */
+  /** Returns true while the server does not read from the client. That time does not count. */
   isExcused: () => boolean;
   /** Called if the client was silent for this long. */
   tooLong: (ms: number) => void;
@@ -26,7 +24,7 @@ export class Silence {
     this.#lastHeard = parts.clock.now();
   }
 
-  /** Sets the maximum silence, starting now; 0 for no limit. */
+  /** Sets the timeout, starting now; 0 for no limit. */
   allow(ms: number): void {
     this.#ms = ms;
     this.heard();

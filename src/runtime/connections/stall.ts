@@ -1,6 +1,6 @@
 /**
- * Detects clients that don't read: their backlog is full, and none of it is sent. Clients that only read
- * slowly are not affected.
+ * Detects a slow consumer that has stopped reading: its backlog is full, and none of it is sent. A client that still
+ * makes progress is not affected.
  */
 import type { Cancel, Clock } from '../../base/index.ts';
 

@@ -1,8 +1,8 @@
 /**
- * One client's connection, in any protocol: its stream, its name and its timers. The server sends nothing
+ * One client's connection over a stream, in any protocol, with its client ID and timers. The server sends nothing
  * more to a client that does not read, and reads nothing more from one that sends too fast. It processes
  * everything that a client has sent before the connection ends, even if the client is gone by then. The
- * conversation knows what the bytes mean. Source: PROTOCOL.md §2 Ack.
+ * protocol handler knows what the bytes mean. Source: PROTOCOL.md §2 Ack.
  */
 import type { Session } from '../../core/broker/index.ts';
 import type { ByteStream, StreamEvents, Transport } from '../../ports/index.ts';
@@ -42,7 +42,7 @@ export class StreamConnection implements Connection {
   #hasLeft = false;
   /** Nothing can be written any more. */
   #isClosed = false;
-  /** The part of `Surroundings.left` that belongs to this connection. */
+  /** The part of `ConnectionContext.unprocessed` that belongs to this connection. */
   #leftBytes = 0;
   #afterwards: (() => void)[] = [];
   /** The item for the queue of connections to be read. */
@@ -154,7 +154,7 @@ export class StreamConnection implements Connection {
         this.read();
       },
       drained: () => {
-        // The client reads again, so the time for its silence starts now.
+        // The client reads again, so its keep-alive starts now.
         if (this.#isPaused) this.#silence.heard();
         this.deliver();
         this.read();
@@ -300,8 +300,8 @@ export class StreamConnection implements Connection {
   }
 
   /**
-   * Returns true if the server itself is not reading, because it holds back or has no space for answers. This
-   * does not count as the client's silence.
+   * Returns true if the server itself is not reading, because of backpressure or a full backlog. This time
+   * does not count towards the keep-alive.
    */
   #isUnheard(): boolean {
     return this.#clientId === null ? this.#conversation.mustWait : this.mustWait;

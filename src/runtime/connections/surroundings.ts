@@ -1,4 +1,4 @@
-/** What a connection and its protocol need from the server. */
+/** The context of a connection: what it, its protocol and plugins need from the server. */
 import type { Clock, Log, Random } from '../../base/index.ts';
 import type { Broker, Op, Outcome, Session } from '../../core/broker/index.ts';
 import type { Traffic } from '../sys/index.ts';
@@ -36,7 +36,7 @@ export interface Surroundings {
   proposeWithOthers(op: Op, done: ((outcome: Outcome) => void) | null): void;
   proposeInCrowd(op: Op, done: ((outcome: Outcome) => void) | null): void;
   proposeLater(op: Op, done: (() => void) | null): void;
-  /** Returns true while nothing may be accepted from clients. `read` is called when this changes. */
+  /** Returns true while nothing may be accepted from clients: see `Backpressure`. `read` is called afterwards. */
   isHoldingBack(): boolean;
   /** Returns true while nothing may be proposed, because this server is about to stop being active. */
   isDraining(): boolean;
@@ -53,6 +53,6 @@ export interface Surroundings {
   deliverReady(): void;
   /** Logs a warning. The connection continues. */
   warn(connection: Connection, fault: Fault): void;
-  /** The connection has ended. `ending`: as in `whyLeft`. `fault`: what to warn about. */
+  /** The connection has ended. `reason`: as in `describeDisconnect`. `error`: what to warn about. */
   closed(connection: Connection, ending: Ending['type'] | null, fault: Fault | null): void;
 }

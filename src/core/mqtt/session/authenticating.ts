@@ -1,4 +1,4 @@
-/** Enhanced authentication with AUTH packets, before the CONNACK or later. Source: MQTT 5.0 §4.12. */
+/** Handles AUTH packets for enhanced authentication, before the CONNACK or later. Source: MQTT 5.0 §4.12. */
 import { mqttFaults, unexpected } from '../faults.ts';
 import type { Auth, Authentication } from '../packet.ts';
 import type { Permissions } from '../permissions.ts';

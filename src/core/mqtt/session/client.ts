@@ -1,4 +1,4 @@
-/** What a conversation knows of its client after the CONNECT. */
+/** What `MqttSession` knows of its client after the CONNECT. */
 import type { Session } from '../../broker/index.ts';
 import { mqttFaults } from '../faults.ts';
 import type { PacketWriter } from '../packet-writer.ts';
@@ -15,7 +15,7 @@ export type Client = Readonly<{
   topicPrefix: string;
 }>;
 
-/** What a conversation uses of the client's current session. */
+/** What `MqttSession` uses of the client's session in the broker. */
 export type ClientSession = Pick<Session, 'isDurable' | 'handshakes' | 'subscriptions'>;
 
 /**

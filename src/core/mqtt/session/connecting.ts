@@ -22,7 +22,7 @@ type Close = Extract<Answer, { type: 'close' }>;
 /** How long a server that takes over waits for a client without a keep-alive before it publishes its will. */
 const PATIENCE_MS = 60_000;
 
-/** Refuses the connection. `text`: for the console. */
+/** Refuses the connection. `text`: for the log. */
 export function refusal(
   client: Client,
   reason: Reason,
@@ -74,7 +74,7 @@ export const sessionExpiryOf = (
   { sessionExpirySecondsMax }: SessionLimits,
 ): number => Math.min(expirySeconds, sessionExpirySecondsMax);
 
-/** Returns the operation to propose for a client that may connect, and the terms of its connection. */
+/** Returns the operation to propose for a client that may connect, and the settings of its connection. */
 export function opening(
   { connect }: Client,
   { user, mustBeClean }: Permissions,

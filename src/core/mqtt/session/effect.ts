@@ -1,4 +1,4 @@
-/** What a conversation with a client requests from the code around it, and what it gets back. */
+/** The effects that `MqttSession` requests from its caller, and what it gets back. */
 import type { Content, Op, QueueRefusal, SharedFilter, Subscription } from '../../broker/index.ts';
 import type { Level } from '../packet.ts';
 import type { Reason } from '../reasons.ts';
@@ -8,8 +8,8 @@ export type Answer = Readonly<
   /** Send immediately. */
   | { type: 'reply'; bytes: Buffer }
   /**
-   * Send `lastWord`, if any, then close the connection as after a network failure. `text`: what the client
-   * did, for the console.
+   * Send `finalBytes`, if any, then close the connection as after a network failure. `text`: what the client
+   * did, for the log.
    */
   | { type: 'close'; lastWord: Buffer | null; code: string; text: string }
 >;
@@ -27,7 +27,7 @@ export type Ask = Readonly<
    */
   | { type: 'pubrec'; packetId: number; verdict: Verdict | null; isRepeat: boolean }
   /**
-   * `isKnown`: the identifier is known, as far as this conversation can tell. For a durable session, the
+   * `isKnown`: the identifier is known, as far as this connection can tell. For a durable session, the
    * outcome decides.
    */
   | { type: 'pubcomp'; packetId: number; isKnown: boolean }
@@ -36,7 +36,7 @@ export type Ask = Readonly<
   | { type: 'unsuback'; packetId: number; existed: readonly boolean[] | null }
 >;
 
-/** The terms of a connection, as agreed in CONNECT and CONNACK. */
+/** The settings of a connection, as agreed in CONNECT and CONNACK. */
 export type Terms = Readonly<{
   level: Level;
   /** Time without packets after which the client counts as lost; 0: never. */
@@ -63,7 +63,7 @@ export type Effect =
         }
       /** Propose the operation and call `opened` when it is committed. Process no packets until then. */
       | { type: 'open'; op: Extract<Op, { type: 'openSession' }>; terms: Terms }
-      /** Propose the operation. If there is an `ask`, call `committed` when the operation is committed. */
+      /** Propose the operation. If there is a `pendingAck`, call `committed` when the operation is committed. */
       | { type: 'propose'; op: Op; ask: Ask | null }
       /** Send a message with QoS 0 to all connected subscribers. `from`: see the operation `publish`. */
       | { type: 'pass'; content: Content; from: string | null }

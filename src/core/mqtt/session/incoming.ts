@@ -1,5 +1,5 @@
 /**
- * Handles messages that a client publishes: decides what to ask of the broker, and how to answer the client
+ * Handles a client's PUBLISH and PUBREL: decides what to ask of the broker, and how to answer the client
  * once that is committed. Source: MQTT 3.1.1 §3.3, §4.3; MQTT 5.0 §3.3, §4.3, §4.9.
  */
 import { NumberTable, unreachable } from '../../../base/index.ts';
@@ -58,7 +58,7 @@ export class Incoming {
   readonly #unacknowledged = new NumberTable<true>();
   /**
    * Packet identifiers received with QoS 2 and not released, for a session that is not durable. They end with
-   * this conversation, as the session does. Those of a durable session are in the replicated state.
+   * this connection, as the session does. Those of a durable session are in the replicated state.
    */
   readonly #received = new Set<number>();
   /** True if the client has ever asked not to get its own messages. */

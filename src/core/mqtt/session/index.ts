@@ -1,7 +1,6 @@
 /**
- * A client's conversation. `MqttSession` takes the client's packets and returns what to do (`Effect`).
- * `Outgoing` turns messages into packets. The files are divided by subject: connecting, authenticating,
- * incoming (messages from the client), subscribing, outgoing, closing.
+ * The protocol state of one client. `MqttSession` takes the client's packets and returns what to do (`Effect`).
+ * `DeliveryEncoder` turns messages into packets. The other files each handle one kind of packet.
  */
 export { type Answer, type Ask, type Effect, type Terms } from './effect.ts';
 export { type Outgoing } from './outgoing.ts';

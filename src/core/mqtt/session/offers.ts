@@ -1,6 +1,6 @@
 /**
- * Features that a server can be configured not to offer: retained messages, higher qualities of service, and
- * client IDs for clients without one. The CONNACK tells clients of MQTT 5. Clients that use such a feature
+ * Capabilities that a server can be configured not to offer: retained messages, higher qualities of service, and
+ * client IDs for clients without one. The CONNACK tells clients of MQTT 5. Clients that use one of them
  * anyway are disconnected. Source: MQTT 5.0 §3.2.2.3.4, §3.2.2.3.5; MQTT 3.1.1 §3.1.3.1.
  */
 import { mqttFaults } from '../faults.ts';

@@ -1,5 +1,5 @@
 /**
- * Turns messages into packets for one client: at its protocol level, with topic aliases, and never longer
+ * Encodes deliveries as packets for one client: at its protocol level, with topic aliases, and never longer
  * than it accepts. Source: MQTT 3.1.1 §3.3; MQTT 5.0 §3.3.
  */
 import type { Delivery, Message } from '../../broker/index.ts';

@@ -1,5 +1,5 @@
 /**
- * What a conversation needs from outside: this server's limits, and the ways for clients to prove their
+ * The dependencies of `MqttSession`: this server's limits, and the mechanisms with which clients prove their
  * identity.
  */
 import type { Content, QueueBounds, QueueRefusal, RetainedBounds, Retaining } from '../../broker/index.ts';
@@ -34,7 +34,7 @@ export type SessionLimits = Readonly<{
 export type RetainedExcess = (retaining: Retaining, bounds: RetainedBounds) => keyof RetainedBounds | null;
 
 /**
- * Logs to the console that something was refused without closing the connection. `text` continues a sentence
+ * Logs that something was refused without closing the connection. `text` continues a sentence
  * that begins with "A client".
  */
 export type Warn = (code: string, text: string) => void;
@@ -47,7 +47,7 @@ export type AuthAnswer = Readonly<
    * null if there is none.
    */
   | { type: 'accepted'; data: Buffer | null; permissions: Permissions }
-  /** `text`: for the console. */
+  /** `text`: for the log. */
   | { type: 'refused'; reason: Reason; code: string; text: string }
 >;
 

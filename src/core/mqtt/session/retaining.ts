@@ -1,5 +1,5 @@
 /**
- * Checks whether a message of a client may be retained for later subscribers. Source: MQTT 3.1.1 §3.3.1.3;
+ * Checks a client's message against the limits for retained messages. Source: MQTT 3.1.1 §3.3.1.3;
  * MQTT 5.0 §3.3.1.3.
  */
 import { mqttFaults } from '../faults.ts';
@@ -8,7 +8,7 @@ import type { SessionParts } from './parts.ts';
 type Kept = Readonly<{ address: string; payload: Uint8Array; properties: Uint8Array; isRetained: boolean }>;
 
 /**
- * Returns the reason for a refusal, for the console. Null if the message may be retained, or has no retain flag.
+ * Returns the reason for a refusal, for the log. Null if the message may be retained, or has no retain flag.
  */
 export function retainedFault(
   clientId: string,

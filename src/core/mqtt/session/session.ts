@@ -1,5 +1,5 @@
 /**
- * One client's conversation in MQTT 3.1.1 or 5: takes packets and returns what to do. It uses no socket, no
+ * One client's session in MQTT 3.1.1 or 5: takes packets and returns what to do. It uses no socket, no
  * clock and no journal. It never acknowledges anything that depends on the replicated state until the
  * operation is committed and `committed` asks for the answer. A violation names the clause and closes only
  * this connection. Source: MQTT 3.1.1 §3, §4; MQTT 5.0 §3, §4; PROTOCOL.md §2 Ack.
@@ -84,7 +84,7 @@ export class MqttSession {
     return { type: 'open', ...opening(this.#known(), permissions, this.#parts) };
   }
 
-  /** Call this when the client may not connect. `text`: for the console. */
+  /** Call this when the client may not connect. `text`: for the log. */
   refused(why: Readonly<{ reason: Reason; code: string; text: string }>): Answer {
     assert(this.#state === 'judging', 'only a CONNECT that waits is refused');
     return refusal(this.#known(), why.reason, why);
@@ -130,7 +130,7 @@ export class MqttSession {
 
   /**
    * Returns the last packet for a client that has violated the protocol; null if there is none: see
-   * `lastWord`.
+   * `errorPacket`.
    */
   violated({ reason, level, message }: MqttViolation): Buffer | null {
     if (this.#client !== null) return this.lastWord(reason, { reasonString: `the client ${message}` });

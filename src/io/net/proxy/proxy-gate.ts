@@ -1,5 +1,5 @@
 /**
- * Removes the load balancer's header from the start of a connection, before TLS or HTTP read it.
+ * Accepts a connection from a load balancer: removes the PROXY header before TLS or HTTP read it.
  * Source: proxy-header.ts.
  */
 import type { Socket } from 'node:net';

@@ -39,7 +39,7 @@ export type CertificatesParts = Readonly<{
   isStart?: boolean;
 }>;
 
-/** Number of console lines in one turn of the event loop. */
+/** Number of log lines in one turn of the event loop. */
 const TOLD_AT_A_TIME = 20;
 
 /** The profile key that names a file. */

@@ -1,5 +1,5 @@
 /**
- * TLS for accepted connections: the handshake, and the check of the client's certificate. Each reading of the
+ * Accepts TLS connections: runs the handshake, and checks the client's certificate. Each reading of the
  * certificates gets its own TLS server. Existing connections therefore keep theirs, and nothing from an
  * earlier reading, such as a session ticket, opens a new one.
  * Source: MQTT 5.0 §5.4.3 (client certificates).

@@ -1,5 +1,5 @@
 /**
- * Lets a few handshakes through in each turn of the event loop. After a takeover, thousands of clients
+ * Limits the TLS handshakes in each turn of the event loop. After a takeover, thousands of clients
  * connect at the same time. All their handshakes together take seconds, during which no heartbeat would be
  * sent, and that would cause the next takeover.
  */

@@ -1,5 +1,5 @@
 /**
- * Handles the HTTP request that turns a connection into a WebSocket for MQTT. All other requests are answered
+ * Accepts WebSocket connections for MQTT, by handling their HTTP upgrade. All other requests are answered
  * and closed. It does not check origins, because nothing here relies on a browser's cookies.
  * Source: RFC 6455 §4.2; MQTT-6.0.0-3, MQTT-6.0.0-4.
  */

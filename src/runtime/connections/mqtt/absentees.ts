@@ -1,6 +1,6 @@
 /**
- * The wills and sessions of clients that are offline, each with its time. When that time comes, the will is
- * published or the session ends, unless the client has returned. Source: MQTT 3.1.1 §3.1.2.5; MQTT 5.0
+ * Publishes the will messages of clients that are offline, and ends their sessions when these expire. Each happens
+ * when its time comes, unless the client has returned. Source: MQTT 3.1.1 §3.1.2.5; MQTT 5.0
  * §3.1.2.5, §3.1.2.11.2, §3.1.3.2.2, §3.1.4.
  */
 import type { Clock } from '../../../base/index.ts';
@@ -45,7 +45,7 @@ export class Absentees {
     else this.#departed(clientId, departure, at);
   }
 
-  /** Cancels the tasks of a client that is about to open a session. */
+  /** Cancels the timers of a client that is about to open a session. */
   returned({ clientId, isClean }: Readonly<{ clientId: string; isClean: boolean }>): void {
     const { broker } = this.#parts;
     this.#wills.callOff(clientId);

@@ -1,5 +1,5 @@
 /**
- * Sends messages to one client as fast as it reads and acknowledges, and handles its acknowledgements. All
+ * Delivers messages to one client as fast as it reads and acknowledges, and handles its acknowledgements. All
  * acknowledgements that arrive together become one proposal. Source: MQTT 3.1.1 §4.3, §4.4; MQTT 5.0 §4.3,
  * §4.4, §4.9; PROTOCOL.md §2 Ack.
  */
@@ -52,7 +52,7 @@ export class Deliverer {
   }
 
   /**
-   * Called after the CONNACK. Starts with the messages that the client has not fully acknowledged. Source:
+   * Called after the CONNACK. First redelivers what the client has not fully acknowledged. Source:
    * MQTT-4.4.0-1.
    */
   begin(): void {

@@ -1,5 +1,5 @@
 /**
- * How a client has left, and what this means for its will and its session. Source: MQTT 5.0 §3.1.2.5,
+ * A client's disconnection, and what it means for its will and its session. Source: MQTT 5.0 §3.1.2.5,
  * §3.1.3.2.2, §3.14.4.
  */
 import type { Op } from '../../../core/broker/index.ts';

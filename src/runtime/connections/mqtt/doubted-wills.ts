@@ -1,5 +1,5 @@
 /**
- * Wills of clients whose connections ended because their server failed. Such a client may not be dead: most
+ * Wills after a failover, of clients that were connected to the failed server. Such a client may not be dead: most
  * return within seconds, some under another name. So the will waits (see `Absentees`), and is not published
  * in these cases:
  *

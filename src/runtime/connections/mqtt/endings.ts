@@ -1,5 +1,5 @@
 /**
- * The reason codes for clients whose connection the server ends. Source: MQTT 5.0 §3.14.2.1, §4.11, §4.13.
+ * The codes of the DISCONNECT for clients whose connection the server ends. Source: MQTT 5.0 §3.14.2.1, §4.11, §4.13.
  */
 import { REASON, type Reason } from '../../../core/mqtt/index.ts';
 import type { Ending } from '../ending.ts';

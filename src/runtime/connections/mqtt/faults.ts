@@ -1,4 +1,4 @@
-/** Console texts for errors of MQTT clients, except for protocol violations, which are in core/mqtt. */
+/** Log texts for errors of MQTT clients, except for protocol violations, which are in core/mqtt. */
 
 export const mqttConnectionFaults = {
   LS_CONNECT_TIMEOUT: (ms: number) =>

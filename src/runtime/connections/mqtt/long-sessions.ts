@@ -1,6 +1,6 @@
 /**
- * Shortens sessions that existed before `mqtt.sessionExpiryMax` was reduced. If the client is offline, its
- * session ends this long after the server became active. The console shows how many sessions are affected,
+ * Caps the expiry of sessions that existed before `mqtt.sessionExpiryMax` was reduced. If the client is offline, its
+ * session ends this long after the server became active. The log shows how many sessions are affected,
  * and when they end. The session of a connected client is shortened when the client connects. There can be a
  * million sessions, so each turn checks only some.
  */

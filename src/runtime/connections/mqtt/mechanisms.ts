@@ -1,4 +1,4 @@
-/** Enhanced authentication with SCRAM-SHA-256 for one connection. Source: MQTT 5.0 §4.12; RFC 7677. */
+/** The SCRAM-SHA-256 mechanism for enhanced authentication. Source: MQTT 5.0 §4.12; RFC 7677. */
 import { SCRAM_METHOD } from '../../../core/access/index.ts';
 import {
   REASON,

@@ -1,5 +1,5 @@
 /**
- * One client's conversation in MQTT: it turns bytes into packets, packets into proposals, and answers into
+ * Handles one MQTT connection: it turns bytes into packets, packets into proposals, and answers into
  * bytes. An answer that depends on the state leaves only after that state is committed. Source: PROTOCOL.md
  * §2 Ack; MQTT 3.1.1 §4; MQTT 5.0 §4.
  */

@@ -1,4 +1,4 @@
-/** MQTT as used by one server: the data that its connections share, and the clients that are offline. */
+/** The MQTT protocol in one server: the data that its connections share, and the clients that are offline. */
 import type { Session } from '../../../core/broker/index.ts';
 import { PublishCopies, Window, type SessionParts, type WindowTerms } from '../../../core/mqtt/index.ts';
 import { SysTopics, type PairSight, type SysSnapshot } from '../../sys/index.ts';
@@ -20,7 +20,7 @@ export type MqttParts = Readonly<{
   peerReference: (connection: Connection) => string | null;
   self: SelfKnowledge;
   queueRefusal: SessionParts['queueRefusal'];
-  /** Size of the pieces in which subscribers get retained messages. Normally the default. */
+  /** Size of the batches in which subscribers get retained messages. Normally the default. */
   pieces?: PieceSizes;
 }>;
 

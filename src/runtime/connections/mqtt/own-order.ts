@@ -1,5 +1,5 @@
 /**
- * Keeps the operations of one client in order. Some take effect when they are committed, and others
+ * Keeps the operations of one client in sequence. Some take effect when they are committed, and others
  * immediately, so these may have to wait. A subscription that only this server stores waits for messages that
  * the client published before. A message that is not stored waits for subscriptions that are. Source:
  * MQTT-3.3.1-8 of 3.1.1; MQTT 5.0 §3.3.1.3 (Retain Handling), §4.6.

@@ -1,6 +1,6 @@
 /**
- * Messages of a client that wait for disk space, in order. They are not acknowledged, so the client still has
- * them.
+ * The publishes of a client that are blocked until there is disk space, in order. They are not acknowledged, so the
+ * client still has them.
  */
 import type { Packet } from '../../../core/mqtt/index.ts';
 

@@ -1,5 +1,5 @@
 /**
- * Sends a connected client the retained messages of its subscriptions, one piece after the other. A client
+ * Sends a connected client the retained messages of its subscriptions, one batch after the other. A client
  * that subscribes to a million of them needs little memory and does not delay other clients, and it gets all
  * of them however slowly it reads.
  * Source: core/broker/recalls.ts; MQTT-3.3.1-6 of 3.1.1; PROTOCOL.md §2 Ack.
@@ -19,7 +19,7 @@ import type { MqttSurroundings, PieceSizes } from './surroundings.ts';
 export const PIECES: PieceSizes = { messages: 500, bytes: 256 * 1024, found: 50_000 };
 
 /**
- * Progress through the topics of one recall. Those before `at` are done. `isWhole`: no more topics follow.
+ * Progress through the topics of one replay. Those before `at` are done. `isComplete`: no more topics follow.
  */
 type Walk = Readonly<{ filter: string; through: Place; addresses: readonly string[]; isWhole: boolean }> & {
   at: number;
@@ -40,21 +40,20 @@ export class Recaller {
   #isOver = false;
   #isUnderWay = false;
   #cancel: Cancel | null = null;
-  /** The messages of the last piece have lower numbers in the queue. */
+  /** The messages of the last batch have lower numbers in the queue. */
   #broughtThrough = 0;
 
   constructor(parts: RecallerParts) {
     this.#parts = parts;
   }
 
-  /** Stops the recall. */
   end(): void {
     this.#isOver = true;
     this.#walk = null;
     this.#cancel?.();
   }
 
-  /** Sends the next piece, if the client is ready. */
+  /** Sends the next batch, if the client is ready. */
   go(): void {
     const { session, around, isRead } = this.#parts;
     const recall = session.recalls.first;
@@ -69,8 +68,8 @@ export class Recaller {
     }
     around.broker.recallLocal(session, piece);
     this.#broughtThrough = session.queue.next;
-    // Let other clients have their turn before this piece is sent, unless it is being sent already, and
-    // before the next piece.
+    // Let other clients have their turn before this batch is sent, unless it is being sent already, and
+    // before the next batch.
     this.#cancel = around.clock.after(0, () => this.#goOn());
   }
 
@@ -82,7 +81,7 @@ export class Recaller {
     brought();
   }
 
-  /** Cuts the next piece. Returns null if the queue has no space, because its messages come first. */
+  /** Cuts the next batch. Returns null if the queue has no space, because its messages come first. */
   #cut(recall: Recall): RecallPiece | null {
     const { broker, pairClock, pieces } = this.#parts.around;
     const { queue, bounds, subscriptions } = this.#parts.session;
@@ -121,8 +120,8 @@ export class Recaller {
   }
 
   /**
-   * Returns the progress of this recall. Starts a new one if another server, connection or subscription
-   * started the recall, or if the known topics are used up.
+   * Returns the progress of this replay. Starts a new one if another server, connection or subscription
+   * started the replay, or if the known topics are used up.
    */
   #walkOf(recall: Recall, granted: Qos): Walk {
     const { filter, through } = recall;

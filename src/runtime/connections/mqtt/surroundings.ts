@@ -1,4 +1,4 @@
-/** What an MQTT connection needs from the server, in addition to what every connection needs. */
+/** The context of an MQTT connection: what it needs from the server, in addition to what every connection needs. */
 import type { Content, QueueBounds, Session } from '../../../core/broker/index.ts';
 import type {
   PublishCopies,
@@ -12,7 +12,7 @@ import type { Absentees } from './absentees.ts';
 import type { MqttOptions } from './options.ts';
 
 /**
- * The sizes of a recall. `messages`: maximum number per piece. `bytes`: a piece ends with the first message
+ * The sizes of a replay. `messages`: maximum number per batch. `bytes`: a batch ends with the first message
  * that exceeds this size, including topics. `found`: number of topics to look up in advance. A client that
  * stops reading keeps this many in memory. Looking up the next ones takes less time than sending these.
  */
@@ -29,11 +29,10 @@ export interface MqttSurroundings extends Surroundings {
   readonly queue: QueueBounds;
   /** Encoded packets of the messages that are being sent. */
   readonly copies: PublishCopies;
-  /** Size of the pieces in which subscribers get retained messages. */
+  /** Size of the batches in which subscribers get retained messages. */
   readonly pieces: PieceSizes;
   /** Size of the messages that wait for disk space, for all connections together. */
   readonly parked: { bytes: number };
-  /** Clients that are offline. */
   readonly absentees: Absentees;
   /**
    * Returns the window of the session for a new connection. It is new unless this server has sent from the

@@ -1,0 +1,78 @@
+/**
+ * Backpressure on publishers: decides when the server stops reading from all clients, and when it refuses messages
+ * because a disk is full. Each connection pauses its own stream: see `stream-connection.ts`.
+ */
+import type { Broker } from '../../core/broker/index.ts';
+import type { Proposals } from '../proposals.ts';
+import type { ConnectionOptions } from './options.ts';
+
+/** Maximum number of broker steps, mostly queued messages, that may be ahead of delivery. */
+const LAG_STEPS_MAX = 250_000;
+
+export type BackpressureDeps = Readonly<{
+  broker: Broker;
+  proposals: Proposals;
+  options: ConnectionOptions;
+  isDraining: () => boolean;
+  /** Returns true if no ready message is waiting for its delivery. */
+  isDelivered: () => boolean;
+  isPluginThrottling: () => boolean;
+}>;
+
+export class Backpressure {
+  readonly #deps: BackpressureDeps;
+  /** The broker's step counter when all ready messages were last delivered. */
+  #deliveredAt = 0;
+  #wasThrottling = false;
+  #wasDiskFull = false;
+
+  constructor(deps: BackpressureDeps) {
+    this.#deps = deps;
+  }
+
+  /** Returns true while nothing may be accepted from clients. */
+  isThrottling(): boolean {
+    const { proposals, options, isDraining, isPluginThrottling } = this.#deps;
+    const isThrottling =
+      isDraining() ||
+      proposals.pendingBytes() >= options.pendingSizeMax ||
+      proposals.isBehind() ||
+      this.#isLagging() ||
+      isPluginThrottling();
+    if (isThrottling) this.#wasThrottling = true;
+    return isThrottling;
+  }
+
+  /** Returns true while messages that must be stored can't be accepted. */
+  isDiskFull(): boolean {
+    const isFull = this.#deps.proposals.lacksRoom();
+    if (isFull) this.#wasDiskFull = true;
+    return isFull;
+  }
+
+  /** Returns true if a caller was throttled since the last `resumed`, and the reason is gone. */
+  hasThrottlingEnded(): boolean {
+    return this.#wasThrottling && !this.isThrottling();
+  }
+
+  /** The same for a full disk. */
+  hasDiskRecovered(): boolean {
+    return this.#wasDiskFull && !this.isDiskFull();
+  }
+
+  /** Called before all connections are read again. */
+  resumed(): void {
+    this.#wasThrottling = false;
+    this.#wasDiskFull = false;
+  }
+
+  /**
+   * Returns true if messages arrive faster than they are delivered. Without acknowledgements, nothing else
+   * would limit their number.
+   */
+  #isLagging(): boolean {
+    const { steps } = this.#deps.broker;
+    if (this.#deps.isDelivered()) this.#deliveredAt = steps;
+    return steps - this.#deliveredAt >= LAG_STEPS_MAX;
+  }
+}

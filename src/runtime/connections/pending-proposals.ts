@@ -1,0 +1,74 @@
+/**
+ * Tracks the pending proposals of the connections and plugins: those that are not committed yet. A drain waits for
+ * them. Their outcomes are discarded if this server stops being active first. Source: PROTOCOL.md §2 Ack.
+ */
+import type { Broker, Op, Outcome } from '../../core/broker/index.ts';
+import type { Proposals } from '../proposals.ts';
+import { proposeInPieces } from './pieces.ts';
+
+type Done = (outcome: Outcome) => void;
+type Propose = (op: Op, done: Done | null) => void;
+
+export type PendingProposalsDeps = Readonly<{
+  broker: Broker;
+  proposals: Proposals;
+  /** Called after each proposer has its outcome. */
+  onCommit: () => void;
+}>;
+
+export class PendingProposals {
+  /** As in `Proposals`, but they split long operations, and do nothing while this server is not active. */
+  readonly propose: Propose;
+  readonly proposeBatched: Propose;
+  readonly proposeConnect: Propose;
+  readonly proposeLater: Propose;
+  readonly #deps: PendingProposalsDeps;
+  #isOpen = false;
+  /** Changes at each `close`. Outcomes from an earlier term are ignored. */
+  #term = 0;
+  #count = 0;
+
+  constructor(deps: PendingProposalsDeps) {
+    const { proposals } = deps;
+    this.#deps = deps;
+    this.propose = this.#wrap((op, done) => proposals.propose(op, done));
+    this.proposeBatched = this.#wrap((op, done) => proposals.proposeWithOthers(op, done));
+    this.proposeConnect = this.#wrap((op, done) => proposals.proposeInCrowd(op, done));
+    this.proposeLater = this.#wrap((op, done) => proposals.proposeLater(op, done));
+  }
+
+  get isEmpty(): boolean {
+    return this.#count === 0;
+  }
+
+  /** Called when this server becomes active. */
+  open(): void {
+    this.#isOpen = true;
+  }
+
+  /** Called when this server is no longer active. */
+  close(): void {
+    this.#isOpen = false;
+    this.#term += 1;
+    this.#count = 0;
+  }
+
+  #wrap(submit: (op: Op, done: Done) => void): Propose {
+    const propose: Propose = (piece, done) => submit(piece, this.#track(done));
+    const target = { broker: this.#deps.broker, propose };
+    return (op, done) => {
+      if (this.#isOpen) proposeInPieces(op, done, target);
+    };
+  }
+
+  #track(done: Done | null): Done {
+    const term = this.#term;
+    this.#count += 1;
+    return (outcome) => {
+      if (term !== this.#term) return;
+      this.#count -= 1;
+      done?.(outcome);
+      this.#deps.onCommit();
+    };
+  }
+}
