@@ -7,16 +7,10 @@ import type { PairFact } from './facts.ts';
 import { isJoinable, type PairMemory } from './memory.ts';
 import { as, createStateConfig, does } from './setup.ts';
 import { reliefOnRefusal } from './relief.ts';
-import {
-  asksForLock,
-  begins,
-  claimDecision,
-  claimWritten,
-  givesBack,
-  heard,
-  needsPeer,
-  saves,
-} from './reactions.ts';
+import { asksForLock, begins, claimDecision, claimWritten } from './reactions-claim.ts';
+import { givesBack } from './reactions-lifecycle.ts';
+import { heard } from './reactions-peer.ts';
+import { needsPeer, saves } from './reactions-rewrite.ts';
 
 /** The tag of every step here. Other states have steps with the same names that don't belong to a claim. */
 export const CLAIMING = 'claiming';

@@ -1,7 +1,7 @@
 /**
- * The machine's input and output: facts (in the past tense) are everything that can happen to a server of the
- * pair, and orders are everything it can be told to do. The comment of an order lists the facts that answer
- * it. Plain values only. Source: PROTOCOL.md §2, §3.
+ * The machine's input and output: facts (in the past tense) are everything that can happen to a server of the pair,
+ * and effects are everything it can be told to do. The comment of an effect lists the facts that answer it. Plain
+ * values only. Source: PROTOCOL.md §2, §3.
  */
 import type { FreshIds } from './claim.ts';
 import type { ForceWord } from './force.ts';
@@ -68,6 +68,8 @@ export type PairFact =
   | { type: 'stopAsked'; why: string }
   | { type: 'diskFailed'; why: string };
 
+export type FactOf<T extends PairFact['type']> = Extract<PairFact, { type: T }>;
+
 /** What both stores had durable when the joiner caught up. */
 export type JoinedStamps = Readonly<{ mine: StoreView['stamp']; theirs: StoreView['stamp'] }>;
 
@@ -124,7 +126,7 @@ export type PairOrder =
   | { type: 'endSession'; why: string }
   /** → joinerProved */
   | { type: 'proveJoiner' }
-  /** Reports when the joiner has durably stored everything written before this order. → joinerLevel */
+  /** Reports when the joiner has durably stored everything written before this effect. → joinerLevel */
   | { type: 'awaitLevel' }
   | { type: 'tellNamed'; record: ArbitrationRecord }
   /** Joiner: accepts the offer. → named, joinFailed */

@@ -68,8 +68,8 @@ export const higherOf = (a: StoreFormats, b: StoreFormats): StoreFormats => ({
 });
 
 /**
- * Returns null if the two servers may have a session, because each knows what the other's store uses.
- * Otherwise returns the reason and the remedy, in the same words on both consoles.
+ * Returns null if the two servers may have a session, because each knows what the other's store uses. Otherwise
+ * returns the reason and the remedy, in the same words in both logs.
  */
 export function whyApart(one: Speaker, other: Speaker): string | null {
   const unknownTo = (reader: Speaker, holder: Speaker): string | null => {

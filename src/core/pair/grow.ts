@@ -21,7 +21,7 @@ export type JoinerProof = Readonly<{
   share: ShareSight;
 }>;
 
-/** Returns null if the proof is sufficient; otherwise the reason, for the console. */
+/** Returns null if the proof is sufficient; otherwise the reason, for the log. */
 export function unproved(record: ArbitrationRecord, proof: JoinerProof): string | null {
   if (!proof.isComplete) return 'its store is not complete';
   if (isCloneOfHolder(proof.storeId, record)) return 'its store is a clone of this one';

@@ -1,7 +1,7 @@
 /**
- * Decides which server of the pair is active, and what may be acknowledged. PROTOCOL.md in this directory has
- * the rules, and each rule of its §2 is a file with the same name. REASONS.md shows how a pair fails without
- * each clause. The code takes facts and returns orders, without side effects.
+ * Decides which server of the pair is active, and what may be acknowledged. PROTOCOL.md in this directory has the
+ * rules, and each rule of its §2 is a file with the same name. REASONS.md shows how a pair fails without each
+ * clause. The code takes facts and returns effects as data, and executes none.
  */
 export { committedSeq, requiredSet } from './ack.ts';
 export { mayClaim, seenDisagrees, type FreshIds } from './claim.ts';

@@ -1,6 +1,6 @@
 /**
- * The wording for the third machine. The rules, the wire format and JSON always call it the share. Messages for
- * operators say share or witness, depending on what their pair uses. Source: PROTOCOL.md §1.
+ * Labels for the location of the lock, the third machine. The rules, the wire format and JSON always call it the
+ * share. Messages for operators say share or witness, depending on what their pair uses. Source: PROTOCOL.md §1.
  */
 
 /** `path`: the lock file, or the address of the witness. `kind`: absent in older releases, which have a share. */

@@ -2,7 +2,9 @@
  * What the active server does when it loses the lock. While the peer is connected, it stays active and tries to
  * get the lock back. Source: PROTOCOL.md §3.
  */
-import { asksForLock, isOwn, heard } from './reactions.ts';
+import { asksForLock } from './reactions-claim.ts';
+import { heard } from './reactions-peer.ts';
+import { isOwn } from './reactions-rewrite.ts';
 import { down, FENCED, listens, type Guarded } from './serving.ts';
 import { as, cancelRaised, does, raiseLater } from './setup.ts';
 

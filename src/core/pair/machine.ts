@@ -5,7 +5,7 @@
  */
 import { as, does, createMachine, createStateConfig } from './setup.ts';
 import { blankMemory, peerState, type PairInput } from './memory.ts';
-import { standsDown } from './reactions.ts';
+import { standsDown } from './reactions-lifecycle.ts';
 import { PASSIVE, PASSIVE_SYNC } from './state-passive.ts';
 import { ACTIVE_SYNC } from './state-active-sync.ts';
 import { ACTIVE } from './state-active.ts';

@@ -1,6 +1,6 @@
 /**
- * What the machine remembers between two facts. It consists of plain values, so a state of the pair can be
- * hashed, printed and compared.
+ * The state machine's context: what it remembers between two facts. It consists of plain values, so a state of the
+ * pair can be hashed, printed and compared.
  */
 import { meetServing } from './fence.ts';
 import type { JoinedStamps, PairOrder } from './facts.ts';

@@ -1,6 +1,6 @@
 /**
- * The conditions that a server needs in order to be active, apart from its store and the record. A server for
- * which one is not met could not take over, or not stay active for long. Each server checks its own needs and
+ * The health of a server: the needs that it must meet to be active, apart from its store and the record. A server
+ * for which one is not met could not take over, or not stay active for long. Each server checks its own needs and
  * tells the other which are not met. Plain values only. Source: PROTOCOL.md §4.
  */
 
@@ -15,7 +15,7 @@ export type Need =
 /** Without these a server can't claim (rule Claim). */
 export const NEEDED_TO_CLAIM: readonly string[] = ['share', 'ports'];
 
-/** The last check of a need. */
+/** The last health check of a need. */
 export type Look = Readonly<{
   need: Need;
   /** Null if it could not be checked, which never counts as met. */
@@ -27,7 +27,7 @@ export type Look = Readonly<{
   /** Why the need is not met, and what an operator can do about it. Empty if it is met. */
   why: string;
   remedy: string;
-  /** The need is barely met, so a server that lacks it would be no better off here (rule Yield). */
+  /** The need is barely met, so a server that is missing it would be no better off here (rule Yield). */
   isScant?: boolean;
 }>;
 

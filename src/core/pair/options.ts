@@ -1,4 +1,7 @@
-/** The times that the pair's decisions depend on. Profile section `timing`. Source: PROTOCOL.md §2, §4. */
+/**
+ * The options for the times that the pair's decisions depend on. Profile section `timing`. Source: PROTOCOL.md §2,
+ * §4.
+ */
 import { count, milliseconds, type Options } from '../../base/index.ts';
 
 export const pairOptions = {

@@ -1,6 +1,6 @@
 /**
- * The steps within ACTIVE by which a server writes its record again at a witness: ask the passive → write →
- * read it back. Clients notice nothing, because both stores stay required. Source: PROTOCOL.md §2 Refill.
+ * The steps of a refill, within ACTIVE, by which a server writes its record again at a witness: ask the passive →
+ * write → read it back. Clients notice nothing, because both stores stay required. Source: PROTOCOL.md §2 Refill.
  */
 import { keepsLock, retriesLock, retriesLockSlowly, takesLock } from './lost-lock.ts';
 import { refillOf, whyNoRefill } from './refill.ts';

@@ -1,6 +1,6 @@
-/** How a serving server rewrites the record of its own claim. Source: PROTOCOL.md §2 Shrink, Grow. */
+/** The steps by which an active server rewrites the record of its own claim. Source: PROTOCOL.md §2 Shrink, Grow. */
 import { takesLock } from './lost-lock.ts';
-import { confirms, isOwn, rewrites, saves } from './reactions.ts';
+import { confirms, isOwn, rewrites, saves } from './reactions-rewrite.ts';
 import { down, FENCED, type Guarded } from './serving.ts';
 import { as, createStateConfig, does } from './setup.ts';
 

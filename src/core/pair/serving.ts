@@ -4,7 +4,8 @@
  */
 import type { PairFact } from './facts.ts';
 import type { PairMemory } from './memory.ts';
-import { bothStopWarning, heard, isFenced, offersAgain, standsDown } from './reactions.ts';
+import { offersAgain, standsDown } from './reactions-lifecycle.ts';
+import { bothStopWarning, heard, isFenced } from './reactions-peer.ts';
 import { does } from './setup.ts';
 
 /** Remembers what the peer reports and what happens to the lock, and does nothing else. */

@@ -1,7 +1,7 @@
 /**
- * The basis of the states. xstate's types are fixed here once. With `does`, every action is a pure function
- * from memory and fact to the new memory and the orders. In this directory, only setup, the states, machine,
- * step and table use xstate.
+ * The setup of the state machine, on which all states build. xstate's types are fixed here once. With `does`, every
+ * action is a pure function from context and fact to the new context and the effects. In this directory, only this
+ * file, the states, the machine, the step and the transition table use xstate.
  */
 import { assign, setup } from 'xstate';
 import type { PairFact, PairOrder } from './facts.ts';
@@ -46,8 +46,8 @@ export const cancelRaised = ground.cancel;
 export type Doing = Readonly<{ remember?: Partial<PairMemory>; orders?: readonly PairOrder[] }>;
 
 /**
- * Makes an action from a pure function of memory and fact. The orders keep their sequence. They are returned
- * after the memory has been updated.
+ * Makes an action from a pure function of context and fact. The effects keep their sequence. They are returned
+ * after the context has been updated.
  */
 export const does = (react: (memory: PairMemory, fact: PairFact) => Doing) =>
   ground.enqueueActions(({ context, event, enqueue }) => {

@@ -1,8 +1,8 @@
 /**
- * The step within ACTIVE and ACTIVE_SYNC after the peer is lost. All answers are held back until the gateway
- * has answered and the shrink is written. Source: PROTOCOL.md §2 Shrink, §4.2.
+ * The steps of a shrink, within ACTIVE and ACTIVE_SYNC, after the peer is lost. All answers are held back until the
+ * gateway has answered and the shrink is written. Source: PROTOCOL.md §2 Shrink, §4.2.
  */
-import { confirms } from './reactions.ts';
+import { confirms } from './reactions-rewrite.ts';
 import { rewriting } from './rewriting.ts';
 import { down, FENCED, fenced, listens, type Guarded } from './serving.ts';
 import { as, createStateConfig, does } from './setup.ts';

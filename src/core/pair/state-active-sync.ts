@@ -4,15 +4,9 @@
  */
 import { unproved } from './grow.ts';
 import type { PairMemory } from './memory.ts';
-import {
-  heard,
-  knowsHigher,
-  leavesRole,
-  needsPeer,
-  offersSession,
-  requires,
-  standsDown,
-} from './reactions.ts';
+import { offersSession, standsDown } from './reactions-lifecycle.ts';
+import { heard, knowsHigher, leavesRole } from './reactions-peer.ts';
+import { needsPeer, requires } from './reactions-rewrite.ts';
 import { keepsLock } from './lost-lock.ts';
 import { rewriting } from './rewriting.ts';
 import { down, FENCED, fenced, listens, offersAnew, type Guarded } from './serving.ts';

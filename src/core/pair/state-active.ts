@@ -2,7 +2,9 @@
  * ACTIVE: serving, and every acknowledgement waits for the peer. This also applies while the peer catches up
  * after a claim with consent or an interruption of the channel. Source: PROTOCOL.md §2 Consent, Resume; §3.
  */
-import { heard, leavesRole, offersSession, regainsLock, standsDown } from './reactions.ts';
+import { regainsLock } from './reactions-claim.ts';
+import { offersSession, standsDown } from './reactions-lifecycle.ts';
+import { heard, leavesRole } from './reactions-peer.ts';
 import { mayTakeBack } from './resume.ts';
 import { keepsLock } from './lost-lock.ts';
 import { refilling, refills, refillsLater } from './refilling.ts';

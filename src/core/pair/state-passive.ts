@@ -4,7 +4,10 @@
  */
 import { binding, locking, opening, resting, saving, writing } from './claim-steps.ts';
 import type { PairMemory } from './memory.ts';
-import { givesBack, heard, saves, whyNotTry } from './reactions.ts';
+import { whyNotTry } from './reactions-claim.ts';
+import { givesBack } from './reactions-lifecycle.ts';
+import { heard } from './reactions-peer.ts';
+import { saves } from './reactions-rewrite.ts';
 import { reliefAt, reliefOnLook, reliefOnNaming } from './relief.ts';
 import { continues, mayReturn } from './resume.ts';
 import { as, createStateConfig, does } from './setup.ts';
@@ -231,7 +234,7 @@ export const PASSIVE = createStateConfig({
       },
     },
 
-    // The channel is lost -------------------------------------------------------------------------------------------------------
+    // The channel is lost -----------------------------------------------------------------------------------
     asking: {
       entry: does(() => ({
         orders: [{ type: 'leaveSession', why: 'channel lost' }, { type: 'askGateway' }],
@@ -296,7 +299,7 @@ export const PASSIVE = createStateConfig({
       },
     },
 
-    // A claim -------------------------------------------------------------------------------------------------------------------
+    // A claim -----------------------------------------------------------------------------------------------
     resting: { ...resting, on: { ...resting.on, channelUp: [returns, { actions: listens }] } },
     locking: {
       ...locking(claimExits),

@@ -1,6 +1,9 @@
 /** STANDALONE: serving alone, with the lock. Source: PROTOCOL.md §3; REASONS.md C3. */
 import { isJoinable, peerState } from './memory.ts';
-import { asksForLock, isOwn, knowsHigher, regainsLock, standsDown } from './reactions.ts';
+import { asksForLock, regainsLock } from './reactions-claim.ts';
+import { standsDown } from './reactions-lifecycle.ts';
+import { knowsHigher } from './reactions-peer.ts';
+import { isOwn } from './reactions-rewrite.ts';
 import { keepsLock } from './lost-lock.ts';
 import { down, FENCED, fenced, listens } from './serving.ts';
 import { createStateConfig, does } from './setup.ts';

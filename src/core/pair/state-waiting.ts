@@ -4,7 +4,10 @@
  * is. Source: PROTOCOL.md §2 Turn, Claim, None; §3; §4.1.
  */
 import { binding, locking, opening, resting, saving, writing } from './claim-steps.ts';
-import { givesBack, heard, isLastTurn, turn, whyNobody, whyNotTry } from './reactions.ts';
+import { whyNotTry } from './reactions-claim.ts';
+import { givesBack } from './reactions-lifecycle.ts';
+import { heard } from './reactions-peer.ts';
+import { isLastTurn, turn, whyNobody } from './reactions-turn.ts';
 import { whyApart } from './formats.ts';
 import { as, createStateConfig, does } from './setup.ts';
 
@@ -45,7 +48,7 @@ export const WAITING = createStateConfig({
       ],
     },
 
-    // Without a channel ---------------------------------------------------------------------------------------------------------
+    // Without a channel -------------------------------------------------------------------------------------
     seeking: {
       on: reconsiders,
       after: { seekDelay: 'asking' },
@@ -86,7 +89,7 @@ export const WAITING = createStateConfig({
       },
     },
 
-    // With a channel ------------------------------------------------------------------------------------------------------------
+    // With a channel ----------------------------------------------------------------------------------------
     /** Both servers read the share again, so that the turn is based on the current situation. */
     greeting: {
       entry: does(() => ({ orders: [{ type: 'sayHello' }] })),
@@ -139,8 +142,8 @@ export const WAITING = createStateConfig({
       always: { guard: ({ context }) => context.met === null, target: 'seeking' },
     },
     /**
-     * Joining has failed. The server waits before it tries again, to avoid filling both consoles with
-     * messages. An offer that arrives during this time is kept.
+     * Joining has failed. The server waits before it tries again, to avoid filling both logs with messages. An
+     * offer that arrives during this time is kept.
      */
     backingOff: {
       exit: does(() => ({ remember: { backsOff: false } })),
@@ -168,7 +171,7 @@ export const WAITING = createStateConfig({
       always: { guard: ({ context }) => context.met === null, target: 'seeking' },
     },
 
-    // A claim -------------------------------------------------------------------------------------------------------------------
+    // A claim -----------------------------------------------------------------------------------------------
     resting: {
       ...resting,
       on: { ...resting.on, sessionOffered: { target: 'met', actions: listens } },

@@ -1,6 +1,6 @@
 /**
- * One pure step of the pair: takes a fact, and returns the next state, the orders and the timers. No other
- * part needs to know xstate.
+ * One pure step of the pair: takes a fact, and returns the next state, the effects and the timers. No other part
+ * needs to know xstate.
  */
 import { initialTransition, transition } from 'xstate';
 import { CLAIMING } from './claim-steps.ts';
@@ -72,10 +72,7 @@ export function stepOf(snapshot: PairSnapshot): string {
   }
 }
 
-/**
- * Returns true while this server is making a claim: from the order to rest its journal until it is active or
- * gives up.
- */
+/** Returns true while this server is making a claim: from the effect `restJournal` until it is active or gives up. */
 export const isClaiming = (snapshot: PairSnapshot): boolean => snapshot.hasTag(CLAIMING);
 
 export const memoryOf = (snapshot: PairSnapshot): PairMemory => snapshot.context;

@@ -1,6 +1,6 @@
 /**
- * Reads the table of PROTOCOL.md §3 back from the machine: every transition that leaves a state or has a row
- * of its own, with the row's *when*. Only the test that compares them with the page and the diagram in the
+ * Reads the transition table of PROTOCOL.md §3 back from the machine: every transition that leaves a state or has a
+ * row of its own, with the row's *when*. Only the test that compares them with the page and the diagram in the
  * manual use this.
  */
 import { pairMachine } from './machine.ts';

@@ -1,6 +1,4 @@
-/**
- * The terms of PROTOCOL.md §1 as types: stores, stamps, the record. This file contains only types and values.
- */
+/** The model of PROTOCOL.md §1 as types: stores, stamps, the record. This file contains only types and values. */
 import { assert, type Branded } from '../../base/index.ts';
 
 export type ServerName = 'primary' | 'secondary';
@@ -19,7 +17,10 @@ export type Epoch = Branded<number, 'Epoch'>;
 export type Seq = Branded<number, 'Seq'>;
 /** The number of a record write: odd for the primary, even for the secondary. 0 if there is no record yet. */
 export type Version = Branded<number, 'Version'>;
-/** One successful attempt to take the lock. A record may only be written under the same hold under which it was read. */
+/**
+ * One successful attempt to take the lock. A record may only be written under the same hold under which it was
+ * read.
+ */
 export type Hold = Branded<number, 'Hold'>;
 
 const whole = (value: number): number => {

@@ -1,8 +1,8 @@
 /**
- * Rule Write: writes a record to the share. Two writers are never both told *written* for the same version,
- * even if the share's locks don't work. This is a step machine whose state is plain JSON. The keeper, the
- * simulator and an explorer execute its orders one at a time and report the results. It uses no files and no
- * clock. Source: PROTOCOL.md §2 Write; REASONS.md A4, A5, W1, W3.
+ * Rule Write: writes a record to the share. Two writers are never both told *written* for the same version, even if
+ * the share's locks don't work. This is a step machine whose state is plain JSON. The keeper, the simulator and an
+ * explorer execute its effects one at a time and report the results. It uses no files and no clock. Source:
+ * PROTOCOL.md §2 Write; REASONS.md A4, A5, W1, W3.
  */
 import { assert, unreachable } from '../../base/index.ts';
 import {
@@ -97,7 +97,7 @@ export function beginWrite(start: WriteStart): WriteStep {
 }
 
 /**
- * Takes the result of the last order and returns the next one. The last order is `end`; don't call this after
+ * Takes the result of the last effect and returns the next one. The final effect is `end`; don't call this after
  * it.
  */
 export function nextWrite(state: WriteState, input: WriteInput): WriteStep {

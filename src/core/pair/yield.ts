@@ -1,18 +1,21 @@
 /**
- * Rule Yield: decides when the ACTIVE server gives up its place because its passive is better off. It only
- * triggers an ordinary switchover, and no claim depends on it. To add a reason, let both servers check a
- * need, and add a line to the table here. Source: PROTOCOL.md §2 Yield.
+ * Rule Yield: decides when the ACTIVE server switches over because its passive is better off. It only triggers an
+ * ordinary switchover, and no claim depends on it. To add a reason, let both servers check a need, and add a line
+ * to the table here. Source: PROTOCOL.md §2 Yield.
  */
 import { NEEDED_TO_CLAIM, type Lack, type Need } from './needs.ts';
 
-/** The needs that a server meets and does not meet, according to its own checks. Needs that it can't check are in neither list. */
+/**
+ * The needs that a server meets and does not meet, according to its own checks. Needs that it can't check are in
+ * neither list.
+ */
 export type NeedsReport = Readonly<{
   lacks: readonly Lack[];
   /** Needs that are met with something to spare. */
   has: readonly string[];
 }>;
 
-/** `afterMs`: how long the active must lack it while the passive has it. */
+/** `afterMs`: how long the active must be missing it while the passive has it. */
 type YieldReason = Readonly<{ need: Need; afterMs: number }>;
 
 /** Most serious first. */

@@ -1,13 +1,13 @@
 /**
- * A place between two entries of a journal, and the check of the next entry. All entries from elsewhere
- * (disk, peer) go through `follow`: seq must be dense, the running checksum must match, and only the entry of
- * a claim may raise the epoch. Source: PROTOCOL.md §1 (journal), §2 Tail.
+ * A position between two entries of a journal, and the check of the next entry. All entries from elsewhere (disk,
+ * peer) go through `follow`: seq must be dense, the running checksum must match, and only the entry of a claim may
+ * raise the epoch. Source: PROTOCOL.md §1 (journal), §2 Tail.
  */
 import { noStamp, type EpochStart, type Stamp } from '../pair/index.ts';
 import { claimIdIn, type Entry } from './entry.ts';
 
 export type Position = Readonly<{
-  /** The entry before this place. */
+  /** The entry before this position. */
   last: Stamp;
   /** The running checksum after it. */
   chain: number;
@@ -17,7 +17,7 @@ export type Position = Readonly<{
 /** Before the very first entry. */
 export const journalStart: Position = { last: noStamp, chain: 0, epochs: [] };
 
-/** Returns the place after `entry`, or the reason why it can't follow `position`. */
+/** Returns the position after `entry`, or the reason why it can't follow `position`. */
 export function follow(position: Position, entry: Entry): Position | string {
   const { last, chain, epochs } = position;
   if (entry.seq !== last.seq + 1) return `entry ${entry.seq} after entry ${last.seq}`;

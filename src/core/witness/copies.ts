@@ -6,7 +6,7 @@ import { isShape, isWhole, sealed, unsealed } from '../pair/index.ts';
 import { readStored } from './forms.ts';
 import { damagedStored, nothingStored, type Stored } from './words.ts';
 
-/** Room for the longest record and the longest note together. */
+/** Space for the longest record and the longest note together. */
 export const WITNESS_COPY_BYTES = 20_480;
 const HEAD = 'lockstep witness 1, checksum ';
 

@@ -1,6 +1,6 @@
 /**
- * Reads requests, answers and stored state from untrusted JSON. A value of the wrong form gives null.
- * Fields that this release does not know are ignored, except in the record, which keeps its form.
+ * Parses requests, responses and stored state from untrusted JSON. A value of the wrong form gives null. Fields
+ * that this release does not know are ignored, except in the record, which keeps its form.
  */
 import {
   encodeNote,

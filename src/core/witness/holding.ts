@@ -1,6 +1,6 @@
 /**
- * What a keeper decides about its hold at a witness: how long it lasts, what to ask under it, and what the
- * answers mean. A broken connection changes nothing here. Source: PROTOCOL.md §2 Write, Keeper.
+ * A keeper's lease at a witness, which is its hold: how long it lasts, what to request under it, and what the
+ * responses mean. A broken connection changes nothing here. Source: PROTOCOL.md §2 Write, Keeper.
  */
 import { version, type Mark, type Version, type WriteResult, type WriteStart } from '../pair/index.ts';
 import type { Answer, Question } from './words.ts';
@@ -24,7 +24,7 @@ export type Holding = Readonly<{
 }>;
 
 /**
- * Returns the hold after an answer; null if there is none. `askedAt`: when the request was sent. The time counts
+ * Returns the hold after a response; null if there is none. `sentAt`: when the request was sent. The time counts
  * from then, so the keeper never relies on a hold for longer than the witness keeps it.
  */
 export function holdingAfter(
@@ -50,20 +50,20 @@ export const beatOf = (holding: Holding, mark: Mark): Question => ({
   mark,
 });
 
-/** A keeper sends this once. Without an answer, the write is unresolved. */
+/** A keeper sends this once. Without a response, the write is unresolved. */
 export const setOf = (
   holding: Holding,
   { replaces, draft, above, repairs }: Omit<WriteStart, 'server' | 'hold'>,
 ): Question => ({ type: 'set', hold: holding.hold, replaces, draft, above, repairs });
 
-/** Interprets the answer to `set`. An expired hold counts as a lost lock, so the server takes the lock again. */
+/** Interprets the response to `set`. An expired hold counts as a lost lock, so the server takes the lock again. */
 export function writeResultOf(answer: Answer): WriteResult {
   if (answer.type === 'written') return { kind: 'written', record: answer.record };
   if (answer.type === 'moved') return { kind: 'movedOn', reading: answer.reading };
   return { kind: 'unresolved', why: whyNot(answer) };
 }
 
-/** Explains an unsuccessful answer to operators. */
+/** Explains an unsuccessful response to operators. */
 export function whyNot(answer: Answer): string {
   if (answer.type === 'failed') return answer.why;
   if (answer.type !== 'lost') return `the witness gave the unexpected answer "${answer.type}"`;

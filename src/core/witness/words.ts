@@ -12,7 +12,7 @@ import type {
   Version,
 } from '../pair/index.ts';
 
-/** Increases when a request or an answer is added. Each side reports the number that it knows in its greeting. */
+/** Increases when a request or a response is added. Each side reports the number that it knows in its greeting. */
 export const WITNESS_KNOWS = 1;
 
 /** `hold`: the witness's number of a hold. It counts only together with the run that got it. */

@@ -1,5 +1,5 @@
 /**
- * What can be wrong with the share, the lock file and its keeper, in sentences for operators. The manual explains each code.
+ * The errors of the share, the lock file and its keeper, as messages for operators. The manual explains each code.
  * Source: PROTOCOL.md §2 Keeper; REASONS.md B11.
  */
 import { CodedFault, errorCode, errorText } from '../../base/index.ts';
@@ -42,12 +42,12 @@ export const arbitrationFaults = {
 
 export type ArbitrationFault = keyof typeof arbitrationFaults;
 
-/** An operation on the share or on one of its files failed. `message` is a sentence for operators. */
+/** An operation on the share or on one of its files failed. `message` is for operators. */
 export class ShareFailure extends CodedFault<ArbitrationFault> {
   override name = 'ShareFailure';
 }
 
-/** Any error as a sentence; those of a file system get the file's name and what to do. */
+/** Describes any error. Those of a file system get the file's name and a remedy. */
 export function sentenceOf(error: unknown, path: string): string {
   if (error instanceof ShareFailure) return error.message;
   return arbitrationFaults.LS_LOCK_SHARE(path, errorCode(error) ?? errorText(error));

@@ -1,7 +1,6 @@
 /**
- * Kills a server that froze while the other one is active. The kernel still accepts clients for a frozen
- * process, and they wait. Only its keeper is still running and can kill it. The keeper does so only if something
- * is sure to
+ * Kills a server that froze while the other one is active. The kernel still accepts clients for a frozen process,
+ * and they wait. Only its keeper is still running and can kill it. The keeper does so only if something is sure to
  * restart the server. Otherwise the server is left frozen, and continues when it wakes.
  * Source: PROTOCOL.md §2 Keeper; REASONS.md M8.
  */
@@ -27,7 +26,7 @@ export function frozenServerEnd(): (() => void) | null {
   return () => {
     // The PID may belong to another process by now. The start time tells them apart.
     if (process.ppid !== server || beginOf(server) !== began) return;
-    // Standard error is the server's own console, and the server can't write to it now.
+    // Standard error is the server's own log, and the server can't write to it now.
     writeSync(2, `${arbitrationFaults.LS_LOCK_SERVER_FROZEN(server)} [LS_LOCK_SERVER_FROZEN]\n`);
     // Not SIGKILL: the program that restarts the server couldn't tell that from an operator's kill. A stopped
     // process handles SIGALRM once SIGCONT continues it.

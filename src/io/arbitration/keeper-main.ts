@@ -29,13 +29,13 @@ const end = (): void => {
   setTimeout(endNow, LAST_WORDS_MS);
 };
 
-// Ctrl-C on a console signals every process in the group. The keeper ignores it, because the broker decides
+// Ctrl-C in a terminal signals every process in the group. The keeper ignores it, because the broker decides
 // when to release the lock.
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => undefined);
 
 const endServer = frozenServerEnd();
 let keeper: Keeper | null = null;
-/** Settings for a rehearsal that has not started yet. */
+/** Settings for a warm-up that has not started yet. */
 let rehearsal: KeeperSettings | null = null;
 
 // The pipe closes when the broker ends, however it ends.
@@ -57,7 +57,7 @@ process.on('message', (value: unknown) => {
     if (message.settings.rehearses) rehearsal ??= message.settings;
   }
   keeper?.heard(message);
-  // The rehearsal waits for a heartbeat, so that the broker's first calls go first.
+  // The warm-up waits for a heartbeat, so that the broker's first calls go first.
   if (message.type !== 'beat' || rehearsal === null) return;
   void rehearseKeeper(rehearsal);
   rehearsal = null;

@@ -14,7 +14,7 @@ export type WitnessLock = Readonly<{ kind: 'witness' }> & WitnessAccess & HoldTi
 /** Where the lock and the record are. */
 export type LockSettings = Readonly<{ kind: 'share'; file: string }> | WitnessLock;
 
-/** Names the place in console lines. It contains no key. */
+/** Names the location of the lock in the log. It contains no key. */
 export const lockText = (lock: LockSettings): string =>
   lock.kind === 'share' ? lock.file : `witness ${witnessText(lock)}`;
 
@@ -28,7 +28,7 @@ export type KeeperSettings = Readonly<{
   probeInterval: number;
   /** The first hold number of this keeper. No other keeper of this run uses it. */
   firstHold: Hold;
-  /** True for the first keeper of a run, which has time to rehearse. A replacement has none. */
+  /** True for the first keeper of a run, which has time to warm up. A replacement has none. */
   rehearses: boolean;
 }>;
 
@@ -54,7 +54,7 @@ export type FromKeeper = Readonly<
   /** Answers `open` and each heartbeat. */
   | { type: 'beat' }
   | { type: 'answer'; id: number; answer: KeeperAnswer }
-  /** A line for the console, sent once. */
+  /** A line for the log, sent once. */
   | { type: 'remark'; code: ArbitrationFault; text: string }
   /** The keeper's own event loop was late, or the share or the witness has taken this long for a request. */
   | { type: 'paused'; kind: 'keeper' | 'lock'; ms: number }

@@ -1,7 +1,7 @@
 /**
- * Runs the keeper's part of a takeover a few times on a scratch share in the store directory. Node reads and
- * compiles code when it first runs, and clients would wait for that during a real claim. Nothing waits for
- * the rehearsal. If a keeper is killed and leaves files behind, the next one removes them.
+ * Warms up the keeper: runs its part of a takeover a few times on a scratch share in the store directory. Node
+ * reads and compiles code when it first runs, and clients would wait for that during a real claim. Nothing waits
+ * for the warm-up. If a keeper is killed and leaves files behind, the next one removes them.
  */
 import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -22,7 +22,7 @@ import { Keeper } from './keeper.ts';
 
 const ROUNDS = 4;
 
-/** Never rejects, because the keeper works without a rehearsal too. */
+/** Never rejects, because the keeper works without a warm-up too. */
 export async function rehearseKeeper(settings: KeeperSettings): Promise<void> {
   const directory = join(settings.storeDirectory, 'keeper.rehearsal');
   try {

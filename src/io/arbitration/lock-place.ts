@@ -1,13 +1,13 @@
 /**
- * The keeper's interface to the place that stores the lock, the record and the mark. The keeper makes one call at a
- * time and limits how long it waits for each. A call that fails rejects.
+ * The keeper's interface to the backend that stores the lock, the record and the mark. The keeper makes one call at
+ * a time and limits how long it waits for each. A call that fails rejects.
  * Source: PROTOCOL.md §2 Write, Keeper.
  */
 import type { Epoch, Hold, JournalEnd, ServerName, ShareReading, Stamp } from '../../core/pair/index.ts';
 import type { LockOutcome, WriteOutcome, WriteRequest } from '../../ports/index.ts';
 import type { ArbitrationFault } from './faults.ts';
 
-/** The keeper's functions that a place may call. */
+/** The keeper's functions that a backend may call. */
 export type PlaceKeeper = Readonly<{
   /** The current hold; null if there is none. */
   hold: () => Hold | null;
@@ -17,7 +17,7 @@ export type PlaceKeeper = Readonly<{
   committed: () => Stamp;
   /** Reports the lock as lost, and ends the keeper. */
   lose: (why: string) => void;
-  /** Puts a line on the server's console. */
+  /** Writes a warning to the server's log. */
   remark: (code: ArbitrationFault, text: string) => void;
   /** Reports how long a request has taken. */
   took: (ms: number) => void;
@@ -35,7 +35,10 @@ export type Attempt =
 export interface LockPlace {
   /** Does what must precede an attempt to take the lock. Safe to repeat. */
   prepare(): Promise<void>;
-  /** `follows`, and `relief` below: as in the port `Arbiter`. */
+  /**
+   * Checks the health of the share or the witness, and reads it. `follows`, and `relief` below: as in the port
+   * `Arbiter`.
+   */
   look(follows?: Epoch): Promise<Look>;
   reading(): Promise<ShareReading>;
   /** Tries once. On success, the returned reading was taken under the lock. */
@@ -52,8 +55,8 @@ export interface LockPlace {
   letGo(): Promise<void>;
   /** Releases the lock synchronously, for a process that is about to end. */
   abandon(): void;
-  /** An error of any call, as a sentence for operators. */
+  /** Describes an error of any call for operators. */
   sentence(error: unknown): string;
-  /** The sentence for a call that has not settled after `ms`. */
+  /** The message for a call that has not settled after `ms`. */
   silence(ms: number): string;
 }

@@ -1,6 +1,6 @@
 /**
- * The local lock that allows only one keeper for each store. A keeper holds it until its process is gone from
- * the kernel, even if that process is stuck on a share that hangs.
+ * The store's local lock, which allows only one keeper for each store. A keeper holds it until its process is gone
+ * from the kernel, even if that process is stuck on a share that hangs.
  * Source: PROTOCOL.md §2 Keeper; REASONS.md A13, B11.
  */
 import { constants } from 'node:fs';
@@ -22,8 +22,8 @@ export class StoreLock {
   }
 
   /**
-   * Takes the lock, unless this process has it already. Tries for `patienceMs`, then rejects with a sentence
-   * that names the process that holds it.
+   * Takes the lock, unless this process has it already. Tries for `patienceMs`, then rejects with an error that
+   * names the process that holds it.
    */
   async take(patienceMs: number): Promise<void> {
     if (this.#held !== null) return;

@@ -96,7 +96,10 @@ export class ShareLock {
     return this.#held === null ? [] : [...this.#held.spent, this.#held.file];
   }
 
-  /** Locks the file and reads the share. Returns null if the file is refused, and a refusal if an earlier relief file is. */
+  /**
+   * Locks the file and reads the share. Returns null if the file is refused, and a refusal if an earlier relief
+   * file is.
+   */
   async #hold(file: LockFile, isRelief: boolean): Promise<Attempt | null> {
     if (!(await locks(file))) return null;
     const { files } = this.#parts;

@@ -1,7 +1,6 @@
 /**
- * Implements the keeper's operations on a share: it locks the lock file, writes the mark there, and reads and
- * writes the
- * blocks beside it.
+ * The keeper's backend for a share: it locks the lock file, writes the mark there, and reads and writes the blocks
+ * beside it.
  * Source: PROTOCOL.md §2 Write, Stop, Keeper.
  */
 import {

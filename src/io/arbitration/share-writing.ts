@@ -1,6 +1,6 @@
 /**
- * Checks whether this server could write on the share, by permissions, mount and free space. It writes
- * nothing and touches no lock. Only the keeper's process uses it.
+ * Checks this server's permissions to write on the share, and also the mount and its free space. It writes nothing
+ * and touches no lock. Only the keeper's process uses it.
  * Source: PROTOCOL.md §4 (needs).
  */
 import { constants } from 'node:fs';

@@ -1,12 +1,13 @@
 /**
- * A process that tests a share or a disk and prints the results, one JSON object a line; the first line
- * reports that it has started. The test may hang, so the parent process stops waiting after a timeout. The
+ * The process of a disk probe: it tests a share or a disk and prints the results, one JSON object a line. The first
+ * line reports that it has started. The test may hang, so the parent process stops waiting after a timeout. The
  * test's own files are called `.doctor-…`. It never touches the lock file or the blocks.
  *
- *     speed <directory> <times>    writes 4 KiB this many times; prints how long that took, and the real path of the directory
+ *     speed <directory> <times>    writes 4 KiB this many times; prints the time and the real path of the directory
  *     store <directory> <times>    the same for a store, whose directory may not exist yet
  *     hold <directory> <name>      creates a file, locks it, reports that, and keeps the lock until it ends
- *     take <directory> <name>      reports whether it sees that file and gets its lock; then tries until it does, and removes the file
+ *     take <directory> <name>      reports whether it sees that file and gets its lock; then tries until it does,
+ *                                  and removes the file
  *     remove <directory> <name>    removes the file if it still exists
  *
  * A fourth argument, for example 997:997, is the user and group to test as, with all groups of that user.

@@ -1,6 +1,6 @@
 /**
- * Runs tests on a share or a disk, each in a process of its own with a timeout of some seconds, so that a
- * test that hangs doesn't hold up this process.
+ * Probes a share or a disk. Each test runs in a process of its own with a timeout of some seconds, so that a test
+ * that hangs doesn't hold up this process.
  * Source: trial-main.ts.
  */
 import { spawn } from 'node:child_process';

@@ -1,7 +1,6 @@
 /**
- * Implements the keeper's operations on a witness. It keeps one connection, and sends heartbeats while it has a
- * hold. A broken connection does not mean a lost lock: the keeper reconnects, and the lock is lost only when the
- * hold expires.
+ * The keeper's backend for a witness. It keeps one connection, and sends heartbeats while it has a hold. A broken
+ * connection does not mean a lost lock: the keeper reconnects, and the lock is lost only when the hold expires.
  * Source: PROTOCOL.md §2 Write, Stop, Keeper.
  */
 import { randomUUID } from 'node:crypto';
@@ -145,8 +144,7 @@ export class WitnessPlace implements LockPlace {
 
   /**
    * Sends a request with a timeout of `#callMs`. Reconnects if a connection breaks, and during a hold also if the
-   * witness refuses
-   * connections, since it may be restarting. Never sends a write twice.
+   * witness refuses connections, since it may be restarting. Never sends a write twice.
    */
   async #ask(question: Question): Promise<Answer> {
     const until = performance.now() + this.#callMs;

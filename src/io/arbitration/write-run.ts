@@ -1,6 +1,6 @@
 /**
- * Runs rule Write on the files of the share. The step machine decides, and this module carries out one order
- * at a time.
+ * Runs rule Write on the files of the share. The step machine decides, and this module executes one effect at a
+ * time.
  * Source: PROTOCOL.md §2 Write.
  */
 import { unreachable } from '../../base/index.ts';

@@ -1,5 +1,5 @@
 /**
- * Requests the status of a witness and of one of its pairs. The request takes no lock and does not affect any
+ * Requests information about a witness and one of its pairs. The request takes no lock and does not affect any
  * keeper.
  */
 import { createHash } from 'node:crypto';

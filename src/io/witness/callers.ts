@@ -1,6 +1,6 @@
 /**
  * The connections of one pair. Each has at most one request in progress, and the witness stops reading from a
- * client that does not read its answers. So a flood uses no memory, and other connections get their turn after
+ * client that does not read its responses. So a flood uses no memory, and other connections get their turn after
  * each request.
  */
 import type { TLSSocket } from 'node:tls';

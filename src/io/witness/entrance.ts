@@ -1,7 +1,7 @@
 /**
- * The witness's port. A connection is accepted only once the TLS handshake has shown that the client has a pair's
- * key. Until then it has a short timeout, and may be closed to make space for newer ones. Servers also use the
- * port as their gateway, so it is normal for a connection to close without sending anything.
+ * The witness's listener. A connection is accepted only once the TLS handshake has shown that the client has a
+ * pair's key. Until then it has a short timeout, and may be closed to make space for newer ones. Servers also use
+ * the port as their gateway, so it is normal for a connection to close without sending anything.
  */
 import { constants } from 'node:crypto';
 import { once } from 'node:events';

@@ -1,6 +1,6 @@
 /**
- * One pair in a running witness. It runs the steps of `core/witness` one at a time, and stores the result of a
- * step before it answers. A pair that is waiting for the disk does not delay the others.
+ * One pair that a running witness hosts. It runs the steps of `core/witness` one at a time, and stores the result
+ * of a step before it answers. A pair that is waiting for the disk does not delay the others.
  */
 import { copyFile } from 'node:fs/promises';
 import type { Log } from '../../base/index.ts';

@@ -1,7 +1,7 @@
 /**
- * Allows only one witness for each directory, without an add-on. A witness listens on a socket file of its own
- * there, and then tries all others. Of two that start together, at least one finds the other. The kernel closes
- * the socket however the process ends. Commands use the same socket to reach the running witness.
+ * Locks the directory, so that only one witness uses it, without an add-on. A witness listens on a socket file of
+ * its own there, and then tries all others. Of two that start together, at least one finds the other. The kernel
+ * closes the socket however the process ends. Commands use the same socket to reach the running witness.
  */
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';

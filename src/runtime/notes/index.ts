@@ -1,2 +1,2 @@
-/** Short texts that both servers keep. */
+/** Replicated metadata: short texts that both servers keep. */
 export { isSharedNote, SharedNotes } from './shared-notes.ts';

@@ -1,7 +1,7 @@
 /**
- * Short texts that both servers keep, and that a server still has after a takeover, for example which alerts
- * were sent and who stopped a service. They are retained messages under addresses that no client can name, so
- * every release keeps, replicates and removes them.
+ * Replicated metadata: short texts (notes) that both servers keep, and that a server still has after a takeover,
+ * for example which alerts were sent and who stopped a service. They are retained messages under addresses that no
+ * client can name, so every release keeps, replicates and removes them.
  * Source: docs/VERSIONS.md.
  */
 import type { Cancel, Clock } from '../../base/index.ts';
@@ -57,7 +57,7 @@ export class SharedNotes {
     };
   }
 
-  /** Calls `tell` with the current text, and again after each change on either server. */
+  /** Calls `listener` with the current text, and again after each change on either server. */
   watch(name: string, tell: (text: string | null) => void): void {
     const text = this.read(name);
     this.#watched.set(name, { text, tell });

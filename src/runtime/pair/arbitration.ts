@@ -1,14 +1,12 @@
 /**
- * Talks to the gateway and the share through two ports. It reports their answers as facts, and keeps the last ones
- * for display. Source: PROTOCOL.md §1 (recordSeen), §2 Write, §4.1.
+ * Runs the arbitration: sends requests to the gateway and the share through two ports. It reports their responses
+ * as facts, and keeps the last ones for display. Source: PROTOCOL.md §1 (recordSeen), §2 Write, §4.1.
  */
 import { unreachable, type Clock, type Log } from '../../base/index.ts';
 import {
-  inOwnWords,
   lockWords,
   met,
   reachesEnd,
-  seenDisagrees,
   type ArbitrationRecord,
   type Epoch,
   type Hold,
@@ -24,6 +22,7 @@ import {
 import type { Arbiter, Gateway, LockOutcome, ReadOutcome } from '../../ports/index.ts';
 import type { Replica } from '../replication/index.ts';
 import type { Looks } from './looks.ts';
+import { shareHealth, shareHealthAfterLock } from './share-health.ts';
 
 export type ArbitrationParts = Readonly<{
   arbiter: Arbiter;
@@ -137,14 +136,15 @@ export class Arbitration {
   }
 
   /**
-   * Checks the share in the same way. Gives up if `goesOn` returns false, because the keeper then has
-   * something else to do. Rejects if the store fails.
+   * Checks the health of the share, also without a fact and with one retry. Gives up if `goesOn` returns false,
+   * because the keeper then has something else to do. Rejects if the store fails.
    */
   async lookAtShare(goesOn: () => boolean): Promise<void> {
     const seen = this.#seen;
     let outcome = await this.#read();
     if (outcome.kind === 'unreachable' && goesOn()) outcome = await this.#read();
-    if (outcome.kind === 'read' || goesOn()) this.#note('share', this.#sightOfShare(outcome, seen));
+    if (outcome.kind === 'read' || goesOn())
+      this.#note('share', shareHealth(outcome, seen, this.#parts.site));
   }
 
   /** Records that the share works, because the keeper writes to it continuously while it holds the lock. */
@@ -156,34 +156,10 @@ export class Arbitration {
     return this.#parts.replica.view().recordSeen;
   }
 
-  /** `seen`: `recordSeen` before the read, because the peer may have sent a newer record since. */
-  #sightOfShare(outcome: ReadOutcome, seen = this.#seen): Sight {
-    if (outcome.kind === 'unreachable') return this.#lack('does not answer', outcome.why);
-    const { reading, unwritable } = outcome;
-    if (unwritable !== undefined) return this.#lack("can't be written", unwritable);
-    if (reading.kind === 'damaged')
-      return this.#lack('damaged', 'a block on the share is damaged', 'ifDamaged');
-    if (reading.kind === 'none' && seen !== null)
-      return this.#lack('empty', 'the record that this server knows is not on the share', 'ifEmpty');
-    const isAtWitness = this.#parts.site?.kind === 'witness' && reading.kind === 'record';
-    const disagreement = isAtWitness ? seenDisagrees(seen, reading.record) : null;
-    if (disagreement !== null) return this.#lack('old', disagreement, 'ifEmpty');
-    return met('answers');
-  }
-
-  #lack(value: string, why: string, remedy: 'ifSilent' | 'ifEmpty' | 'ifDamaged' = 'ifSilent'): Sight {
-    const { site } = this.#parts;
-    const text = inOwnWords(site, why);
-    // An error of the witness has its own remedy, as a second sentence.
-    const [cause = text, ...own] = site?.kind === 'witness' ? text.split('. ') : [text];
-    const ownRemedy = own.join('. ').replace(/^./, (first) => first.toLowerCase());
-    return { isMet: false, value, why: cause, remedy: ownRemedy || lockWords(site)[remedy] };
-  }
-
   async readShare(): Promise<void> {
     const question = ++this.#asked.share;
     const outcome = await this.#read();
-    this.#note('share', this.#sightOfShare(outcome));
+    this.#note('share', shareHealth(outcome, this.#seen, this.#parts.site));
     if (question !== this.#asked.share) return;
     if (outcome.kind === 'unreachable')
       return this.#parts.tell({ type: 'shareUnreachable', why: outcome.why });
@@ -236,7 +212,7 @@ export class Arbitration {
       if (outcome.reliefFile !== undefined) this.#relief = { hold: outcome.hold, file: outcome.reliefFile };
       await this.#noteReading(outcome.reading);
     }
-    this.#note('share', this.#sightOfLock(outcome));
+    this.#note('share', shareHealthAfterLock(outcome, this.#seen, this.#parts.site));
     if (question !== this.#asked.lock) return;
     switch (outcome.kind) {
       case 'held': {
@@ -253,13 +229,6 @@ export class Arbitration {
       default:
         return unreachable(outcome);
     }
-  }
-
-  /** An active server may have the lock at a witness that has lost the record (rule Refill). */
-  #sightOfLock(outcome: LockOutcome): Sight {
-    if (outcome.kind === 'unreachable') return this.#sightOfShare(outcome);
-    if (outcome.kind === 'refused' || this.#parts.site?.kind !== 'witness') return met('answers');
-    return this.#sightOfShare({ kind: 'read', reading: outcome.reading });
   }
 
   /** Appends the entries that the other server has left. The note counts only once this journal has them. */

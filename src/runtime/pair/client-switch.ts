@@ -1,7 +1,6 @@
 /**
- * Switches the server's client side on and off, as ordered by the state machine. It binds the ports for a
- * claim, accepts clients once the server is active, and disconnects them when that ends. Source: PROTOCOL.md
- * §2 (Ack, Claim), §3.
+ * Activates and deactivates the server's client side for the state machine. It binds the ports for a claim, accepts
+ * clients once the server is active, and disconnects them when that ends. Source: PROTOCOL.md §2 (Ack, Claim), §3.
  */
 import type { Clock } from '../../base/index.ts';
 import type { ClaimId, Epoch, PairFact, Sight, TimeTold } from '../../core/pair/index.ts';
@@ -46,7 +45,7 @@ export type ClientSwitchParts = Readonly<{
   clock: Clock;
   successor: () => Successor;
   tell: (fact: PairFact) => void;
-  /** Shows on the console why this server is not active yet. */
+  /** Logs why this server is not active yet. */
   waits: (why: string) => void;
   /** Runs work in the background. An unexpected failure ends the process. */
   run: (work: Promise<void>) => void;
@@ -66,8 +65,8 @@ export class ClientSwitch {
   /** The ports are bound, or being bound, for a claim. */
   #hasBound = false;
   /**
-   * The number of the last order to bind. Results of older orders are not reported, because they would be mistaken
-   * for the latest result.
+   * The number of the last request to bind. Results of older requests are not reported, because they would be
+   * mistaken for the latest result.
    */
   #asked = 0;
   #serving: Claim | null = null;

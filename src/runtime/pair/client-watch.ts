@@ -1,6 +1,6 @@
 /**
- * Watches whether clients can reach this server: the link of the interface that they use, and the address
- * that must respond. After a single failure, the result is open. After repeated ones, the need counts as
+ * Monitors the network through which clients reach this server: the link of the interface that they use, and the
+ * address that must respond. After a single failure, the result is open. After repeated ones, the need counts as
  * missing until it has been met steadily. Source: PROTOCOL.md §2 Yield; core/pair/needs.ts.
  */
 import type { Cancel, Clock } from '../../base/index.ts';
@@ -20,8 +20,8 @@ export type ClientWatchParts = Readonly<{
 
 const INTERVAL_MS = 1_000;
 /**
- * A need counts as missing after LOST failures in the last LOOKS checks, and as met again when all of them
- * have passed.
+ * A need counts as missing after FAILURE_THRESHOLD failures in the last WINDOW_CHECKS checks, and as met again when
+ * all of them have passed.
  */
 const LOOKS = 10;
 const LOST = 3;

@@ -1,6 +1,6 @@
 /**
- * Warns once if the clocks of the two servers differ. The pair's decisions don't depend on them, but log
- * lines and certificates do. Source: PROTOCOL.md §4 (time).
+ * Monitors the clock skew between the two servers, and warns once if it is large. The pair's decisions don't depend
+ * on them, but log lines and certificates do. Source: PROTOCOL.md §4 (time).
  */
 import type { Clock, Log } from '../../base/index.ts';
 
@@ -22,7 +22,7 @@ export class ClockDifference {
     this.#log = log;
   }
 
-  /** `wall`: the peer's wall clock a moment ago. */
+  /** `theirs`: the peer's wall clock a moment ago. */
   heard(theirs: number): void {
     const ahead = this.#clock.wall() - theirs;
     if (Math.abs(ahead) < LIMIT_MS) {

@@ -1,7 +1,7 @@
 /**
- * Writes the console lines that show the state of a pair: each change of state of this server and of the
- * peer, why this server waits, and who forced the pair. Operators and their scripts look for these words, so
- * they must not change. Source: PROTOCOL.md §3.
+ * Logs the state of a pair: each change of state of this server and of the peer, why this server waits, and who
+ * forced the pair. Operators and their scripts look for these words, so they must not change. Source: PROTOCOL.md
+ * §3.
  */
 import type { Log, LogLine } from '../../base/index.ts';
 import {
@@ -40,7 +40,7 @@ export class ConsoleLines {
     this.#obstacles.waits(inOwnWords(this.#site, why));
   }
 
-  /** Shows a change of the peer's state on this console too. If the peer is silent, this is DEAD. */
+  /** Logs a change of the peer's state here too. If the peer is silent, this is DEAD. */
   noticePeer(now: StateName | 'DEAD', lastReport: PairMemory['lastReport']): void {
     if (now === this.#knownPeer) return;
     const before = this.#knownPeer;
@@ -63,9 +63,8 @@ const whyDead = (lastReport: PairMemory['lastReport']): string =>
     : 'not reachable over the backchannel';
 
 /**
- * Shows why a server waits. The reason can change while the state stays the same, and some reasons come and
- * go with every attempt. So each is shown once per wait. Source: PROTOCOL.md §3 (onto the console with its
- * reason), §6.
+ * Logs why a server waits. The reason can change while the state stays the same, and some reasons come and go with
+ * every attempt. So each is logged once per wait. Source: PROTOCOL.md §3 (into the log with its reason), §6.
  */
 class Obstacles {
   readonly #me: ServerName;
@@ -95,8 +94,8 @@ class Obstacles {
 const withoutNumbers = (why: string): string => why.replaceAll(/\d+/g, '#');
 
 /**
- * Shows who forced the pair and why. This stays relevant permanently, so each process shows every such entry
- * of the newest record once. Source: PROTOCOL.md §2 Force; REASONS.md C9.
+ * Logs who forced the pair and why. This stays relevant permanently, so each process logs every such entry of the
+ * newest record once. Source: PROTOCOL.md §2 Force; REASONS.md C9.
  */
 class Forcings {
   readonly #log: Log;

@@ -1,6 +1,6 @@
 /**
- * The conversation between the two servers on one connection. It starts with hellos. Then both send beats
- * that echo each other, and the frames of the pair and its replication. The connection is dropped if the peer
+ * The link to the peer: what the two servers exchange on one connection. It starts with hellos. Then both send
+ * beats that echo each other, and the frames of the pair and its replication. The connection is dropped if the peer
  * is silent or does not hear this server. Source: PROTOCOL.md §2 Fence, Shrink; REASONS.md B9.
  */
 import type { Cancel, Clock, Log } from '../../base/index.ts';

@@ -1,7 +1,7 @@
 /**
- * Regularly checks what a takeover needs: the gateway, the share and the ports for clients. Problems are
- * found while everything works, not in an emergency. The checks open no port and write no record. Source: PROTOCOL.md
- * §4.
+ * Monitors the health of what a takeover needs: the gateway, the share and the ports for clients. Problems are
+ * found while everything works, not in an emergency. The checks open no port and write no record. Source:
+ * PROTOCOL.md §4.
  */
 import type { Cancel, Clock } from '../../base/index.ts';
 import type { Sight } from '../../core/pair/index.ts';

@@ -1,4 +1,4 @@
-/** Stores the last result for each need of this server. Source: core/pair/needs.ts. */
+/** Stores the result of the last health check for each need of this server. Source: core/pair/needs.ts. */
 import type { Clock } from '../../base/index.ts';
 import type { Lack, Look, Need, Sight } from '../../core/pair/index.ts';
 

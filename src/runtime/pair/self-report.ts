@@ -1,6 +1,6 @@
 /**
- * Creates what this server reports about itself to the other one: its hello, and its state. Source:
- * PROTOCOL.md §2 Formats, §4.
+ * Builds the hello and the state report that this server sends to the other one. Source: PROTOCOL.md §2 Formats,
+ * §4.
  */
 import type { Clock, Log } from '../../base/index.ts';
 import {
@@ -94,9 +94,9 @@ export class SelfReport {
   }
 
   /**
-   * Reports two releases that can't have a session (rule Formats) on both consoles. A peer that reports no
-   * release doesn't print this itself. It only prints the reason for this server's state, which it reads when
-   * they connect, so they must connect once more. Returns why, or null if this is not necessary.
+   * Reports two releases that can't have a session (rule Formats) in both logs. A peer that reports no release
+   * doesn't print this itself. It only prints the reason for this server's state, which it reads when they connect,
+   * so they must connect once more. Returns why, or null if this is not necessary.
    */
   met({ mine, theirs }: Readonly<{ mine: Hello; theirs: Hello }>): string | null {
     const why = whyApart(mine, theirs);

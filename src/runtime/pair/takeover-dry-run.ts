@@ -1,7 +1,6 @@
 /**
- * Calculates a takeover without doing it: runs the steps of the state machine from the present state of a
- * passive. Each order gets the answer that it gets if everything works, and none is executed. Source:
- * PROTOCOL.md §2 Claim, §4.
+ * A dry run of a takeover: runs the steps of the state machine from the present state of a passive. Each effect
+ * gets the result that it gets if everything works, and none is executed. Source: PROTOCOL.md §2 Claim, §4.
  */
 import {
   claimId,
@@ -54,7 +53,7 @@ function answersTo({ orders, timers }: PairStep, store: StoreView): (PairFact | 
   return timers.flatMap((timer) => (timer.type === 'startTimer' ? [timer.fact] : [])).slice(0, 1);
 }
 
-/** Returns null if the order needs no answer. */
+/** Returns null if the effect has no result. */
 function answerTo(order: PairOrder, store: StoreView): PairFact | null {
   switch (order.type) {
     case 'askGateway':

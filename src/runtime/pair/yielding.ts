@@ -1,7 +1,7 @@
 /**
- * Requests a switchover if a reason to yield has lasted long enough. After that, it pauses, whatever the
- * result. An operator's switchover has priority: what this server was missing when an operator moved the
- * service to it is no reason to yield, as long as that lasts. Source: PROTOCOL.md §2 Yield.
+ * Monitors the reasons to yield, and requests a switchover if one has lasted long enough. After that, it pauses,
+ * whatever the result. An operator's switchover has priority: what this server was missing when an operator moved
+ * the service to it is no reason to yield, as long as that lasts. Source: PROTOCOL.md §2 Yield.
  */
 import type { Cancel, Clock } from '../../base/index.ts';
 import {

@@ -1,7 +1,8 @@
 /**
- * Decides when the operations proposed in a claim become a journal entry. While one write and its sync are in progress, new
- * operations gather for the next entry (group commit). An idle server writes immediately. Under load an entry waits up to a millisecond
- * for more operations, which then share its write, its sync and its frame. Source: PROTOCOL.md §2 Ack.
+ * Group commit: decides when the operations proposed in a claim become a journal entry. While one write and its
+ * sync are in progress, new operations gather for the next entry. An idle server writes immediately. Under load an
+ * entry waits up to a millisecond for more operations, which then share its write, its sync and its frame. Source:
+ * PROTOCOL.md §2 Ack.
  */
 import { assert, ByteWriter, type Clock } from '../../base/index.ts';
 import { encodeOp, type Broker, type Op, type Outcome } from '../../core/broker/index.ts';
@@ -20,7 +21,6 @@ const LATER_MS = 10;
 /**
  * An entry waits for more operations if the last one had at least this many. With 16 publishers and one message in
  * flight each, this gives a fifth more messages for a third less CPU time. With 64 each, it only saves CPU time.
- * Holding an entry back until the other server has confirmed the last one, two or four gains nothing.
  */
 const COMPANY_MIN = 3;
 /**
@@ -31,15 +31,19 @@ const DISTANCE_MS = 3;
 /** A stream is steady after this many entries in a row that each follow the last one within this time. */
 const [STEADY_ENTRIES, STEADY_MS] = [4, 10] as const;
 /**
- * Clients are a crowd once `sizeMin` of them have connected less than `gapMs` after each other. Those that follow share
- * an entry. It is written at the first longer gap, after `msMax`, or when it has `entrySize` operations.
+ * Connections are a burst once `sizeMin` clients have connected less than `gapMs` after each other. Those that
+ * follow share an entry. It is written at the first longer gap, after `msMax`, or when it has `entrySize`
+ * operations.
  */
 const CROWD = { sizeMin: 8, gapMs: 5, msMax: 20, entrySize: 16 } as const;
 /** How long an entry waits for more operations. After this time the current turn is the last. */
 const GATHERING_MS_MAX = 1;
 
 export type Done = ((outcome: Outcome) => void) | null;
-/** The last entry had `COMPANY_MIN` operations, or was written together with others. Outlives a claim, because its clients come back. */
+/**
+ * The last entry had `BUSY_OPS_MIN` operations, or was written together with others. Outlives a claim, because its
+ * clients come back.
+ */
 export type Company = { isThere: boolean };
 /** An entry, with the callback of each of its operations. */
 export type Batch = Readonly<{ entry: Entry; dones: readonly Done[] }>;
@@ -75,7 +79,7 @@ export class Batches {
   /** When a client last connected, and how many had connected in a row before it. */
   #connectedAt = -Infinity;
   #connectedBefore = 0;
-  /** The deadline for the next client of a crowd. */
+  /** The deadline for the next client of a burst. */
   readonly #crowdEnd: Deadline;
   /** When the last entry was made. */
   #madeAt = -Infinity;

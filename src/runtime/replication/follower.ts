@@ -157,7 +157,7 @@ export class Follower {
     this.#parts.tell({ type: 'joinFailed', why });
   }
 
-  // Delta or full -----------------------------------------------------------------------------------------------------------------
+  // Delta or full -------------------------------------------------------------------------------------------
 
   async #join(): Promise<void> {
     const { replica, send, takeOverFormats, log } = this.#parts;
@@ -278,7 +278,7 @@ export class Follower {
     send({ type: 'durable', session: this.#session, seq: at });
   }
 
-  // The stream --------------------------------------------------------------------------------------------------------------------
+  // The stream ----------------------------------------------------------------------------------------------
 
   /** Appends everything received since the last sync, in one write. */
   async #append(): Promise<void> {

@@ -9,8 +9,8 @@ import { isSharedNote } from '../notes/index.ts';
 import type { Replica } from './replica.ts';
 
 /**
- * Limits of the note. A claim leaves two entries, and each alert a shared note. This much fits in the file on the
- * share in base64.
+ * Limits of the note. A claim leaves two entries, and each alert one with metadata. This much fits in the file on
+ * the share in base64.
  */
 const ENTRIES_MAX = 32;
 const BYTES_MAX = 5_000;
@@ -32,7 +32,7 @@ export async function journalEndOf({ store: { journal } }: Replica): Promise<Jou
 
 /**
  * True for entries that no client requested or will see: a claim, the removal of the previous claim's clients, and
- * the servers' shared notes.
+ * the servers' metadata.
  */
 const isOwn = (entry: Entry): boolean =>
   entry.kind === 'claim' ||

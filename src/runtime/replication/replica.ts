@@ -32,7 +32,10 @@ const STEPS_MAX = 5_000;
 const TURN_MS_MAX = 10;
 
 export type ReplicaEvents = Readonly<{
-  /** An entry was applied; `outcomes` holds one for each of its operations. Called in order, within the turn that applies. */
+  /**
+   * An entry was applied; `outcomes` holds one for each of its operations. Called in order, within the turn that
+   * applies.
+   */
   applied: (entry: Entry, outcomes: readonly Outcome[]) => void;
   /** An append to the journal is durable, and has taken this long. */
   appended?: ((ms: number) => void) | undefined;

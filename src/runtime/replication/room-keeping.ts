@@ -1,8 +1,8 @@
 /**
- * Handles a shortage of disk space, here or on the peer. Publishers wait while a server that must store their
- * messages has no space. If only the peer is short of space for a long time, it is treated as lost, and the record
- * names it again only when it has space. Until then it keeps catching up, because subscribers' progress frees
- * space there too. Source: PROTOCOL.md §2 Shrink, Grow; core/pair/needs.ts.
+ * The policy for low disk space, here or on the peer. Publishers wait while a server that must store their messages
+ * has no space. If only the peer is short of space for a long time, it is treated as lost, and the record names it
+ * again only when it has space. Until then it keeps catching up, because subscribers' progress frees space there
+ * too. Source: PROTOCOL.md §2 Shrink, Grow; core/pair/needs.ts.
  */
 import type { Clock, Log } from '../../base/index.ts';
 import type { Sight } from '../../core/pair/index.ts';
@@ -51,7 +51,7 @@ export class RoomKeeping {
    * server need not wait again after a takeover.
    */
   #peerShortSince: number | null = null;
-  /** Since when this server has been short of space, as logged on the console; null if it is not. */
+  /** Since when this server has been short of space, as logged; null if it is not. */
   #shortSince: number | null = null;
 
   constructor(parts: RoomKeepingParts) {

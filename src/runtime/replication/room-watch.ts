@@ -1,5 +1,5 @@
 /**
- * Watches the free space on the store's disk. Publishers must wait well before it is full. Subscribers continue,
+ * Monitors the free space on the store's disk. Publishers must wait well before it is full. Subscribers continue,
  * and the space of the messages that they have read is reused. The disk is checked every second, and sooner after
  * much new data, so a single message costs only one addition. Source: core/pair/needs.ts; PROTOCOL.md §2 Shrink.
  */

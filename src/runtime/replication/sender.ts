@@ -1,7 +1,7 @@
 /**
- * The active server's side of a replication session. It offers the session, finds out what the follower is
- * missing, and sends that: part of the journal, or a snapshot and the entries after it. Then it sends every new
- * entry. Only the follower's reports in this session count. Frames travel over the pair's link
+ * The sender, which is the active server's side of a replication session. It offers the session, finds out what the
+ * follower is missing, and sends that: part of the journal, or a snapshot and the entries after it. Then it sends
+ * every new entry. Only the follower's reports in this session count. Frames travel over the pair's link
  * (runtime/pair/link.ts).
  * Source: PROTOCOL.md §2 Grow, Fence, Tail; §5.
  */
@@ -29,14 +29,13 @@ import { SyncProgress, type SyncView } from './sync-progress.ts';
 /** Maximum number of bytes sent but not yet stored by the follower. Above this, the sender waits. */
 const WINDOW_BYTES = 16 * 1024 * 1024;
 const FRAME_BYTES = 512 * 1024;
-/** Tried: 1 MiB, no gain. */
 const CHUNK_BYTES = 512 * 1024;
 /** Chunks sent ahead, so that some are in flight while the follower syncs others. */
 const CHUNKS_AHEAD = 16;
 /**
- * The commit index travels with the next entries. If none come, it is sent alone after this long. The follower needs it only to apply entries, and
- * nobody waits for that: a server that claims counts its whole journal as committed.
- * Tried: a frame of its own for each new index, no gain.
+ * The commit index travels with the next entries. If none come, it is sent alone after this long. The follower
+ * needs it only to apply entries, and nobody waits for that: a server that claims counts its whole journal as
+ * committed.
  */
 const COMMITTED_LATER_MS = 10;
 /** A follower this close to the end counts as near, because the rest takes only milliseconds. */
@@ -149,7 +148,7 @@ export class Sender {
     });
   }
 
-  // Delta or full -----------------------------------------------------------------------------------------------------------------
+  // Delta or full -------------------------------------------------------------------------------------------
 
   async #compare(frame: Extract<Frame, { type: 'join' }>): Promise<void> {
     if (this.#phase !== 'offered') return;
@@ -261,7 +260,7 @@ export class Sender {
     this.#isSendingChunks = false;
   }
 
-  // The stream --------------------------------------------------------------------------------------------------------------------
+  // The stream ----------------------------------------------------------------------------------------------
 
   #stored(through: Seq): void {
     const { replica, claim } = this.#parts;

@@ -1,5 +1,5 @@
 /**
- * Creates the message for operators when the end of a journal is cut. Normally none of these entries was ever
+ * Creates the message for operators when a journal is truncated. Normally none of these entries was ever
  * acknowledged (rule Tail). After a force, however, a server that was active alone may have acknowledged entries
  * that the forced server never had. Source: PROTOCOL.md §2 Tail, Force.
  */

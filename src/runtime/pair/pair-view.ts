@@ -1,0 +1,134 @@
+/**
+ * The read-only view of the pair for the rest of the server: this server's state, and what it knows of the peer.
+ * `PairDriver` extends it and keeps it up to date. Source: PROTOCOL.md §3.
+ */
+import type { Clock } from '../../base/index.ts';
+import {
+  isClaiming,
+  memoryOf,
+  peerStateOf,
+  stateOf,
+  stepOf,
+  type Hello,
+  type Lack,
+  type PairMemory,
+  type PairSnapshot,
+  type Release,
+  type StateName,
+} from '../../core/pair/index.ts';
+import type { Arbitration } from './arbitration.ts';
+import type { ClientSwitch } from './client-switch.ts';
+import type { Link } from './link.ts';
+import type { Looks } from './looks.ts';
+import type { SelfReport } from './self-report.ts';
+
+/** The components that the view reads. */
+export type PairViewSources = Readonly<{
+  arbitration: Arbitration;
+  clientActivation: ClientSwitch;
+  healthResults: Looks;
+  helloBuilder: SelfReport;
+  link: Link;
+}>;
+
+/** Within this time, a lost peer is normally removed from the record, or its connection is back. */
+const HELD_MS_MIN = 1_000;
+
+export abstract class PairView {
+  protected abstract readonly components: PairViewSources;
+  protected snapshot: PairSnapshot;
+  /** Since when acknowledgements have been held back for a shrink; null if they are not. */
+  protected heldSince: number | null = null;
+  readonly #clock: Clock;
+
+  constructor(snapshot: PairSnapshot, clock: Clock) {
+    this.snapshot = snapshot;
+    this.#clock = clock;
+  }
+
+  get state(): StateName {
+    return stateOf(this.snapshot);
+  }
+
+  get memory(): PairMemory {
+    return memoryOf(this.snapshot);
+  }
+
+  /** Time of the last change of state (wall clock), for display. */
+  get since(): number {
+    return this.components.helloBuilder.since;
+  }
+
+  get peerState(): StateName | 'DEAD' {
+    return peerStateOf(this.snapshot);
+  }
+
+  /** Time at which the peer was last heard (wall clock); null if it was not since this server started. */
+  get peerHeardAt(): number | null {
+    return this.components.link.heardAt;
+  }
+
+  /** The state with its step, for example `WAITING.yielding`, for status and debugging. */
+  get step(): string {
+    return stepOf(this.snapshot);
+  }
+
+  /**
+   * True if this server is active but has acknowledged nothing for a second or longer, because it has lost
+   * the peer and the record still names it (rule Shrink).
+   */
+  get isHoldingBack(): boolean {
+    return this.heldSince !== null && this.#clock.now() - this.heldSince >= HELD_MS_MIN;
+  }
+
+  /** The results of this server's own health checks. */
+  get looks(): Looks {
+    return this.components.healthResults;
+  }
+
+  get arbitration(): Arbitration {
+    return this.components.arbitration;
+  }
+
+  /**
+   * What the peer is missing to be active; null if it is not connected or its release does not report this.
+   */
+  get peerLacks(): readonly Lack[] | null {
+    return this.components.link.theirLacks;
+  }
+
+  /** The release of the connected peer, with the formats of its store; null if there is none. */
+  get peerRelease(): Release | null {
+    return this.components.link.theirRelease;
+  }
+
+  /** The peer's hello; null if it is not connected. */
+  get peerHello(): Hello | null {
+    return this.components.link.hasMet ? (this.memory.met?.theirs ?? null) : null;
+  }
+
+  /** True if every port accepts clients. */
+  get takesClients(): boolean {
+    return this.components.clientActivation.takesClients;
+  }
+
+  /** The same for the peer; null if it is not connected or its release does not report this. */
+  get peerTakesClients(): boolean | null {
+    return this.components.link.theyTakeClients;
+  }
+
+  /** How many clients the peer had when it last accepted them; null if not known. */
+  get peerClients(): number | null {
+    return this.components.link.theirClients;
+  }
+
+  /** True if the peer is connected and active. */
+  get peerServes(): boolean {
+    return (this.memory.met?.theirs.report.serving ?? null) !== null;
+  }
+
+  /** True if this server is making a claim. */
+  get isClaiming(): boolean {
+    return isClaiming(this.snapshot);
+  }
+}
