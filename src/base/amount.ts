@@ -1,6 +1,6 @@
 /**
- * Reads numbers, sizes, times and yes or no as people write them. All readers are here, so a profile, a flag
- * and a foreign file accept the same words.
+ * Parses quantities as people write them: numbers, sizes, times, and yes or no. All parsers are here, so a profile, a
+ * flag and a foreign file accept the same words.
  */
 import { plainWord } from './odd-character.ts';
 
@@ -46,7 +46,7 @@ export const SIZE_UNITS: Units = {
 };
 
 /**
- * Returns all possible meanings of an amount, usually one number, or none if it is not an amount. `usual`:
+ * Returns all possible meanings of an amount, usually one number, or none if it is not an amount. `defaultFactor`:
  * factor for a number without a unit, from `units`.
  */
 export function amountsIn(text: string, units: Units, usual: number): readonly number[] {

@@ -17,7 +17,6 @@ export {
   trimmedText,
   typedFault,
   wordQuote,
-  type OddCharacter,
 } from './odd-character.ts';
 export {
   choice,
@@ -34,7 +33,6 @@ export {
   text,
   type AnyOption,
   type Condition,
-  type OptionSet,
   type Options,
   type OptionTree,
   type Relation,

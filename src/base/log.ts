@@ -1,6 +1,6 @@
 /**
- * Messages for people, in terms that operators use. `code` identifies an error that the manual explains. Never
- * log a secret or the content of a message.
+ * The log: messages for people, in terms that operators use. `code` identifies an error that the manual explains.
+ * Never log a secret or the content of a message.
  */
 export type LogLevel = 'error' | 'warn' | 'info' | 'debug';
 

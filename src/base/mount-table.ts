@@ -1,7 +1,4 @@
-/**
- * Reads the list of mounts from the kernel. This doesn't access any of the mounts. Source:
- * proc_pid_mountinfo(5).
- */
+/** Parses the kernel's mount table. This doesn't access any of the mounts. Source: proc_pid_mountinfo(5). */
 
 export type MountEntry = Readonly<{
   /** `major:minor`. */

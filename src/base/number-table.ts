@@ -3,8 +3,8 @@
  * nothing for this. A Map would replace its table again and again. Once the garbage collector treats a table
  * as old, it keeps all later tables and their content alive until a major collection (V8 11.3).
  *
- * It uses open addressing with linear probing: when a place becomes free, later entries move up. It returns the
- * same as a Map, except for the order.
+ * It uses open addressing with linear probing: when a slot becomes free, later entries move up. It returns the same as
+ * a Map, except for the order.
  */
 import { assert } from './assert.ts';
 
@@ -16,8 +16,8 @@ const BITS_MIN = 3;
  */
 const KEPT_BITS = 8;
 /**
- * 2^32 divided by the golden ratio. It spreads consecutive numbers, which would otherwise fill one long run
- * of places, and each removal would have to go through that.
+ * 2^32 divided by the golden ratio. It spreads consecutive numbers, which would otherwise fill one long run of slots,
+ * and each removal would have to go through that.
  */
 const SPREAD = 0x9e37_79b1;
 
@@ -61,7 +61,7 @@ export class NumberTable<Value> {
     const mask = this.#numbers.length - 1;
     for (let place = (free + 1) & mask; this.#numbers[place] !== FREE; place = (place + 1) & mask) {
       const other = this.#numbers[place] ?? FREE;
-      // Moves an entry only if the free place is on the path of its search.
+      // Moves an entry only if the free slot is on the path of its search.
       if (((place - this.#home(other)) & mask) < ((place - free) & mask)) continue;
       this.#numbers[free] = other;
       this.#values[free] = this.#values[place];
@@ -87,7 +87,7 @@ export class NumberTable<Value> {
     this.#size = 0;
   }
 
-  /** Returns the place of the number, or the free place where it would be added. */
+  /** Returns the slot of the number, or the free slot where it would be added. */
   #placeOf(number: number): number {
     const numbers = this.#numbers;
     const mask = numbers.length - 1;

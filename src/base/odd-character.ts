@@ -1,7 +1,7 @@
 /**
- * Detects characters that people insert by accident. They come from web pages, word processors and other
- * encodings, and a text with them looks the same as one without. Then two servers, or a server and its
- * client, have different texts that look the same.
+ * Detects suspicious characters, which people insert by accident. They come from web pages, word processors and other
+ * encodings, and a text with them looks the same as one without. Then two servers, or a server and its client, have
+ * different texts that look the same.
  */
 
 export type OddCharacter = Readonly<{

@@ -1,6 +1,6 @@
 /**
- * Warnings that a client can trigger endlessly. Each code is logged at most once a minute, with the number of
- * warnings left out.
+ * Throttles warnings that a client can trigger endlessly. Each code is logged at most once a minute, with the number
+ * of warnings left out.
  */
 import type { Clock } from './clock.ts';
 import type { Log } from './log.ts';

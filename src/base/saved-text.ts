@@ -1,7 +1,6 @@
 /**
- * Reads a text file, whatever program saved it: UTF-8 or UTF-16, with or without a byte-order mark, with any
- * line ends.
- * Source: YAML 1.2.2 §5.2 (how to tell encodings apart), Unicode 15 §23.8 (the mark).
+ * Decodes a text file, whatever program saved it: UTF-8 or UTF-16, with or without a byte-order mark, with any line
+ * ends. Source: YAML 1.2.2 §5.2 (how to tell encodings apart), Unicode 15 §23.8 (the mark).
  */
 
 /** Maximum size of files that people write, and of certificates. */
@@ -33,8 +32,8 @@ export function savedText(bytes: Uint8Array): string {
 }
 
 /**
- * Encodes a text as `former` is encoded, with the same mark and line ends. Returns null if that would change
- * bytes that the text does not show.
+ * Encodes a text as `original` is encoded, with the same mark and line ends. Returns null if that would change bytes
+ * that the text does not show.
  */
 export function savedLike(former: Uint8Array, text: string): Uint8Array | null {
   const old = Buffer.from(former.buffer, former.byteOffset, former.length);

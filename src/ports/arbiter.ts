@@ -1,6 +1,6 @@
 /**
- * The lock file on the share, and the record beside it. The implementation is a child process, so that the
- * broker keeps running if the share hangs. Source: PROTOCOL.md §2 Write and Keeper.
+ * The arbiter: access to the lock file on the share, and to the record beside it. The implementation is a child
+ * process, so that the broker keeps running if the share hangs. Source: PROTOCOL.md §2 Write and Keeper.
  */
 import type {
   ArbitrationRecord,
@@ -71,9 +71,9 @@ export interface Arbiter {
    */
   read(follows?: Epoch): Promise<ReadOutcome>;
   /**
-   * Takes the lock, then reads. If another process has it, retries until `patienceMs` have passed. Safe to
-   * repeat: if the lock is already held, returns the same hold with a new reading. `relief`: if the lock file
-   * is refused, takes the relief file of this epoch instead, if there is one.
+   * Takes the lock, then reads. If another process has it, retries until `timeoutMs` have passed. Safe to repeat: if
+   * the lock is already held, returns the same hold with a new reading. `relief`: if the lock file is refused, takes
+   * the relief file of this epoch instead, if there is one.
    */
   lock(patienceMs: number, relief?: Epoch): Promise<LockOutcome>;
   /** Executes rule Write. The record is durable on the share if the result is `written`. */

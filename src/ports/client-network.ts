@@ -1,6 +1,6 @@
 /** The network from which clients connect, as seen from this machine. Source: PROTOCOL.md §2 Yield. */
 
-/** `sight`: what was found out about the interfaces for clients, for example `eth0 has no link`. */
+/** `description`: what was found out about the interfaces for clients, for example `eth0 has no link`. */
 export type Link = Readonly<{
   /** Clients can connect through at least one of the interfaces. */
   isUp: boolean;

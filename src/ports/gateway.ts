@@ -1,5 +1,5 @@
 /**
- * The machine that hosts the lock file. Its response shows whether the network works. Source: PROTOCOL.md
+ * The gateway: the machine that hosts the lock file. Its response shows whether the network works. Source: PROTOCOL.md
  * §4.1.
  */
 export interface Gateway {

@@ -1,4 +1,6 @@
-/** Byte streams of clients, over any transport. The ports are open only while this server is active. */
+/**
+ * Listeners and their clients' byte streams, over any transport. The ports are open only while this server is active.
+ */
 
 import type { Sight } from '../core/pair/index.ts';
 

@@ -1,8 +1,9 @@
 /**
- * Requests to the other server, in addition to the frames of the backchannel. They are for anything that may
- * take long or be large and must not delay messages. Each request has a subject. A server's hello lists the
- * subjects that it answers.
+ * Remote procedure calls (RPC) to the other server, in addition to the frames of the backchannel. They are for
+ * anything that may take long or be large and must not delay messages. Each request has a subject. A server's hello
+ * lists the subjects that it handles.
  */
+
 /** To cancel the transfer, stop iterating. */
 export type Bytes = AsyncIterable<Uint8Array>;
 
@@ -12,7 +13,7 @@ export type Answer<T> = Readonly<
   | { kind: 'refused'; why: string }
   /** The other server's release does not know the subject. */
   | { kind: 'unknown'; why: string }
-  /** There is no connection to the other server, or no answer arrived in time. */
+  /** There is no connection to the other server, or no response arrived in time. */
   | { kind: 'silent'; why: string }
 >;
 
@@ -23,16 +24,15 @@ export type Answer<T> = Readonly<
 export type Answerer = (question: unknown) => Promise<unknown>;
 
 export interface PeerQuestions {
-  /** Registers the answerer for a subject. Call this before the pair starts. */
+  /** Registers the handler for a subject. Call this before the pair starts. */
   answer(subject: string, answerer: Answerer): void;
   /**
-   * Never rejects. `msMax`: timeout for the start of the answer, and then for each of its parts; 10 s by
+   * Never rejects. `timeoutMs`: timeout for the start of the response, and then for each of its parts; 10 s by
    * default.
    */
   ask(subject: string, question: unknown, msMax?: number): Promise<Answer<unknown>>;
   /**
-   * The same for an answer in bytes, which the caller reads. If the transfer is interrupted, the iteration
-   * rejects.
+   * The same for a response in bytes, which the caller reads. If the transfer is interrupted, the iteration rejects.
    */
   fetch(subject: string, question: unknown, msMax?: number): Promise<Answer<Bytes>>;
 }

@@ -42,7 +42,7 @@ export interface StateStore extends StateReader {
 
 export interface Snapshot {
   readonly appliedSeq: Seq;
-  /** An estimate, used to show progress on the console. */
+  /** An estimate, used to show progress in the log. */
   readonly bytes: number;
   /** Returns the next chunk; null at the end. */
   next(): Buffer | null;

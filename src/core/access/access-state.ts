@@ -122,7 +122,7 @@ export class AccessState {
     else this.#setRule({ place, what: ruleFrom(value) }, false);
   }
 
-  /** Adds the changes since the last checkpoint to the ledger. */
+  /** Adds the changes since the last checkpoint to the checkpoint tracker. */
   collect(): void {
     for (const { place, what } of this.#freshUsers)
       this.#ledger.put(accessKey('user', place), userValue(what));

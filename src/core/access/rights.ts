@@ -1,6 +1,6 @@
 /**
- * The permissions of one client, by the rules that apply to it. Rules that deny take precedence over rules
- * that allow. Anything that no rule covers is denied, unless there are no rules at all.
+ * The ACL check: decides whether one client may publish or subscribe, by the rules that apply to it. Rules that deny
+ * take precedence over rules that allow. Anything that no rule covers is denied, unless there are no rules at all.
  *
  * A subscription is allowed if every topic that its filter matches is allowed: rules that allow must cover
  * the filter, and no rule that denies may overlap it. So messages need no check on delivery.
@@ -24,8 +24,8 @@ export type Subject = Readonly<{
 }>;
 
 /**
- * Maximum number of topics whose result is remembered for each client. Most clients use a few, and one that
- * uses many must not fill the memory.
+ * Maximum number of topics whose result is cached for each client. Most clients use a few, and one that uses many must
+ * not fill the memory.
  */
 const REMEMBERED_MAX = 64;
 const SHARED = /^\$share\/[^/]+\/(?=.)/s;
@@ -45,7 +45,6 @@ export class Rights {
   readonly #naming: Naming;
   readonly #answers = new Map<string, boolean>();
 
-  /** `isOpen`: there are no rules at all. `tally`: counts the rules that are checked. */
   constructor(subject: Subject, rules: readonly RuleSet[], isOpen: boolean, tally: Tally) {
     this.#subject = subject;
     this.#rules = rules;

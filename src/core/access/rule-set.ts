@@ -1,9 +1,8 @@
-/** The rules for one user, or for everybody, prepared for checks. */
+/** The set of rules for one user, or for everybody, compiled for checks. */
 import { levelsOf, type Levels } from './filters.ts';
 import { RuleTree } from './rule-tree.ts';
 import type { Rule } from './rule.ts';
 
-/** A rule prepared for checks. */
 export type ReadyRule = Readonly<{
   rule: Rule;
   /** The levels of its filter, with `%u` and `%c` unchanged. */

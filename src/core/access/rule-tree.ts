@@ -1,7 +1,7 @@
 /**
- * Finds the few rules that may apply to a topic or filter, however many rules there are. They are stored by
- * the levels of their filters. The result omits no applicable rule but may contain others, so the caller must
- * check each. A name in place of `%u` or `%c` can be anything, so the caller supplies the names.
+ * A tree that finds the few rules that may apply to a topic or filter, however many rules there are. They are stored
+ * by the levels of their filters. The result omits no applicable rule but may contain others, so the caller must check
+ * each. A name in place of `%u` or `%c` can be anything, so the caller supplies the names.
  */
 import type { Levels } from './filters.ts';
 
@@ -94,8 +94,8 @@ export class RuleTree<T extends Placed> {
   }
 
   /**
-   * Returns all rules that may match a topic that `asked` matches, and some others. `isCovering`: consider
-   * only topics that have names found in no rule in place of the wildcards of `asked`.
+   * Returns all rules that may match a topic that `requested` matches, and some others. `isCovering`: consider only
+   * topics that have names found in no rule in place of the wildcards of `requested`.
    */
   *near(asked: Levels, naming: Naming, isCovering: boolean): Generator<T> {
     const open: Open<T>[] = [[this.#root, 0]];
@@ -120,7 +120,7 @@ function lookOn<T extends Placed>(
   const below = level === '#' ? depth : depth + 1;
   if (isWild && (depth === ALL || !isCovering)) {
     for (const child of plain?.values() ?? []) open.push([child, below]);
-    // A name may be several levels, so the position in `asked` is unknown from here on.
+    // A name may be several levels, so the position in `requested` is unknown from here on.
     for (const child of named?.values() ?? []) open.push([child, ALL]);
     return;
   }

@@ -1,6 +1,6 @@
 /**
- * An access rule: allows or denies an action on certain topics for a user and a client ID. The order of rules
- * doesn't matter, because a rule that denies always takes precedence.
+ * An ACL rule: allows or denies an action on certain topics for a user and a client ID. The order of rules doesn't
+ * matter, because a rule that denies always takes precedence.
  *
  * In the filter and in the pattern for client IDs, `%u` stands for the user's name and `%c` for the client
  * ID.

@@ -1,7 +1,7 @@
 /**
- * The server's side of SCRAM-SHA-256: takes the client's messages and returns the answers. None of them
- * contains the password. It uses no clock, no random numbers and no connection; the caller supplies the nonce
- * and the users' records. Channel binding is not supported. Source: RFC 5802 §3, §5, §7; RFC 7677.
+ * The server's side of SCRAM-SHA-256: takes the client's messages and returns the responses. None of them contains the
+ * password. It uses no clock, no random numbers and no connection; the caller supplies the nonce and the users'
+ * records. Channel binding is not supported. Source: RFC 5802 §3, §5, §7; RFC 7677.
  */
 import { hmacSha256, isSame, sha256 } from './hashes.ts';
 import { HASH_BYTES, ITERATIONS_MIN, USUAL_ITERATIONS, type ScramRecord } from './user.ts';
@@ -15,8 +15,8 @@ export type ScramStep = Readonly<
   /** The client has proven to be this user. `data` proves to the client that the server knows its record. */
   | { type: 'accepted'; user: string; data: Buffer }
   /**
-   * `why`: for the console. `data`: may be sent to the client, because it doesn't show whether the password
-   * is wrong or the user unknown.
+   * `why`: for the log. `data`: may be sent to the client, because it doesn't show whether the password is wrong or
+   * the user unknown.
    */
   | { type: 'refused'; why: string; data: Buffer }
 >;

@@ -1,15 +1,15 @@
 /**
- * Users and rules as keys and values of the stored state. A key contains the place of the operation that
- * created the user or rule. Numbers in keys are big-endian. Source: PROTOCOL.md §1 (state).
+ * Users and rules as keys and values of the stored state. A key contains the ID of the operation that created the user
+ * or rule. Numbers in keys are big-endian. Source: PROTOCOL.md §1 (state).
  *
- *    16 user  place  name, credential (see user.ts)
- *    17 rule  place  rule (see rule.ts)
+ *    16 user  op ID  name, credential (see user.ts)
+ *    17 rule  op ID  rule (see rule.ts)
  */
 import { ByteReader, ByteWriter } from '../../base/index.ts';
 import { decodeRule, encodeRule, type Rule } from './rule.ts';
 import { decodeCredential, encodeCredential, type User } from './user.ts';
 
-/** The place of an operation in the journal: its entry's seq and its number within that entry, from 0. */
+/** Identifies an operation by its position in the journal: its entry's seq and its number within that entry, from 0. */
 export type Place = Readonly<{ seq: number; index: number }>;
 
 export const ACCESS_KINDS = { user: 16, rule: 17 } as const;

@@ -73,7 +73,7 @@ const NAME_BYTES_MAX = 256;
 
 export const scryptBytes = ({ logN, r }: ScryptCost): number => 128 * 2 ** logN * r;
 
-/** Returns true if there are control characters, which would garble the console. */
+/** Returns true if there are control characters, which would garble the log. */
 export const hasControls = (text: string): boolean => /[\u0000-\u001f\u007f-\u009f]/.test(text);
 
 /**

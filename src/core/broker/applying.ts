@@ -49,7 +49,7 @@ export class Applying {
     this.queues = new DeclaredQueues(state);
   }
 
-  /** `place`: the operation's place in the journal. */
+  /** `place`: the operation's position in the journal. */
   apply(op: Op, place: Place): Outcome {
     if ('at' in op) this.#state.time.passed(op.at);
     switch (op.type) {
@@ -237,8 +237,8 @@ export class Applying {
   }
 
   /**
-   * Delivers the retained messages that were published up to `through`. A filter without wildcards has at
-   * most one, which is delivered immediately. For other filters, a recall begins.
+   * Delivers the retained messages that were published up to `through`. A filter without wildcards has at most one,
+   * which is delivered immediately. For other filters, a replay begins.
    */
   bringRetained(session: Session, subscription: Subscription, through: Place): void {
     const { retained, router, ready, groups } = this.#state;
@@ -256,7 +256,7 @@ export class Applying {
     }
   }
 
-  /** Returns false if no recall in progress matches the piece. */
+  /** Returns false if no replay in progress matches the batch. */
   recall(session: Session, piece: RecallPiece): boolean {
     const recall = session.recalls.of(piece);
     const subscription = session.subscriptions.get(piece.filter);

@@ -345,8 +345,8 @@ export class Broker {
   }
 
   /**
-   * Returns the addresses of the next `countMax` retained messages that the recall has yet to deliver, in
-   * order of publication. `granted`: QoS of the subscription.
+   * Returns the addresses of the next `countMax` retained messages that the replay has yet to deliver, in order of
+   * publication. `granted`: QoS of the subscription.
    */
   retainedAddresses(recall: Recall, granted: Qos, countMax = Infinity): readonly string[] {
     const addresses: string[] = [];
@@ -373,8 +373,8 @@ export class Broker {
   }
 
   /**
-   * Delivers a piece of a recall to a session that is not durable. For durable sessions, the operation
-   * `recall` does this.
+   * Delivers a batch of a replay to a session that is not durable. For durable sessions, the operation `'recall'`
+   * does this.
    */
   recallLocal(session: Session, piece: RecallPiece): void {
     this.#applying.recall(session, piece);
@@ -400,7 +400,7 @@ export class Broker {
     this.#state.router.deliverRetained(session, new Message(NOWHERE, content), subscription, false);
   }
 
-  /** Returns the attached sessions and other takers that have had something new since the last call. */
+  /** Returns the attached sessions and other group members that have had something new since the last call. */
   takeReady(): readonly Taker[] {
     return this.#state.ready.take();
   }

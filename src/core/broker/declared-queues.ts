@@ -3,14 +3,8 @@
  * reads are sessions without a client. Source: operations/declared-queue.ts.
  */
 import type { StoredQueue } from './checkpoint/keys.ts';
-import {
-  asDeadLetter,
-  DEAD_LETTER_TERMS,
-  deadLettersOf,
-  type DeclaredQueue,
-  isDeadLetters,
-  readerOf,
-} from './operations/declared-queue.ts';
+import { asDeadLetter, DEAD_LETTER_TERMS, deadLettersOf, isDeadLetters } from './operations/dead-letters.ts';
+import { type DeclaredQueue, readerOf } from './operations/declared-queue.ts';
 import { Message, type Place } from './operations/message.ts';
 import type { Op } from './operations/op.ts';
 import { plainSubscription } from './operations/subscription.ts';
@@ -61,7 +55,7 @@ export class DeclaredQueues {
     return bytes > this.#bytesMin && this.#state.router.isTooLargeForQueue(address, bytes);
   }
 
-  /** Starts a queue, or changes its terms and keeps its messages. If its kind of reader changes, it starts empty. */
+  /** Starts a queue, or changes its settings and keeps its messages. If its kind of reader changes, it starts empty. */
   declare({ name, terms }: DeclaredQueue, place: Place): void {
     const { router, sessions } = this.#state;
     const declared = { name, terms };
@@ -103,7 +97,10 @@ export class DeclaredQueues {
     return Array.from(this.#state.groups.queue(name)?.members ?? [], ([reader]) => reader);
   }
 
-  /** Adds a message to this queue only. Adds nothing if there is none of this name, or if it refuses because it is full. */
+  /**
+   * Adds a message to this queue only. Adds nothing if there is none of this name, or if it refuses because it is
+   * full.
+   */
   send(name: string, message: Message): 'added' | 'full' | 'absent' {
     const found = this.get(name);
     if (found === null) return 'absent';
@@ -113,7 +110,10 @@ export class DeclaredQueues {
     return 'added';
   }
 
-  /** Returns false if there is no queue of this name. */
+  /**
+   * Moves messages that have failed for the last time to the dead-letter queue. Returns false if there is no queue of
+   * this name.
+   */
   fail({ name, numbers, why, isFinal, at }: Failure, place: Place): boolean {
     const reader = this.#readerOf(name);
     const group = this.#state.groups.queue(name);

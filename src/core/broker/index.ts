@@ -6,30 +6,25 @@
  *     operations/   operations that can be proposed, and their encoding
  *     topics/       which filter matches which topic
  *     checkpoint/   what is on disk, under which keys, in which pages
- *     queues/       where messages wait, and which client gets the next one
+ *     queues/       where messages wait, which client gets the next one, and redelivery
  *     retained/     the last message of each topic, and how a subscriber gets up to a million of them
- *     sessions/     what is kept for a client: its queue, its handshakes, its will
+ *     sessions/     what is kept for a client: its queue, its QoS 2 state, its will
  *     groups/       shared subscriptions
  *
- * scripts/tidy/rooms.ts lists which of them may import which. The files of this directory use all of them.
+ * The files of this directory use all of them.
  */
 export { Broker, type BrokerStats } from './broker.ts';
 export { matches } from './topics/filter-tree.ts';
-export { type Lending } from './groups/lending.ts';
 export { type Consumer } from './queues/consumer.ts';
 export { Lent, type Membership, type Taker } from './queues/taker.ts';
 export { type QueueSight } from './declared-queues.ts';
 export {
-  addressOf,
   DEAD_LETTER_TERMS,
   deadLettersOf,
   fromDeadLetter,
   isDeadLetters,
-  isSameQueue,
-  type DeadLetter,
-  type DeclaredQueue,
-  type QueueTerms,
-} from './operations/declared-queue.ts';
+} from './operations/dead-letters.ts';
+export { addressOf, isSameQueue, type DeclaredQueue, type QueueTerms } from './operations/declared-queue.ts';
 export { userProperty, withUserProperties } from './operations/user-properties.ts';
 export { type Delivery, type Passing, type Queued, type QueuedQos } from './operations/delivery.ts';
 export { Message, NO_PROPERTIES, type Content, type Place, type Qos } from './operations/message.ts';

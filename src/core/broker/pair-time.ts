@@ -31,7 +31,7 @@ export class PairTime {
     this.#latest = latest;
   }
 
-  /** Adds the changes since the last checkpoint to the ledger. */
+  /** Adds the changes since the last checkpoint to the checkpoint tracker. */
   collect(): void {
     if (this.#isStored) return;
     this.#isStored = true;

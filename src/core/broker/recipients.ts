@@ -1,8 +1,8 @@
 /**
- * Remembers who gets the messages of an address, because most publishers use the same addresses again and
- * again. Any new, changed or deleted subscription clears all results. With a million subscriptions, a kept
- * result takes 0.1 to 0.2 µs and the tree 1 to 4 µs. A publish without a kept result costs a tenth to a third
- * more. Invariant: a kept result equals a new one.
+ * Caches routes (who gets the messages of an address), because most publishers use the same addresses again and again.
+ * Any new, changed or deleted subscription clears all results. With a million subscriptions, a kept result takes 0.1
+ * to 0.2 µs and the tree 1 to 4 µs. A publish without a kept result costs a tenth to a third more. Invariant: a kept
+ * result equals a new one.
  */
 import type { Group } from './groups/group.ts';
 import type { Qos } from './operations/message.ts';

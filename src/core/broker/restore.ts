@@ -1,6 +1,6 @@
 /**
- * Loads the state from a store. Queued messages stay in the store, however many there are. Source:
- * PROTOCOL.md §1 (state).
+ * Restores the state from a store. Queued messages stay in the store, however many there are. Source: PROTOCOL.md §1
+ * (state).
  */
 import { assert, present } from '../../base/index.ts';
 import { ACCESS_KINDS } from '../access/index.ts';
@@ -25,7 +25,7 @@ import type { Session } from './sessions/session.ts';
 import { handshakesFrom, sessionFrom, willFrom } from './sessions/stored-session.ts';
 import type { State } from './state.ts';
 
-/** Fills an empty state with the data from its ledger's reader. `declared`: those of the state. */
+/** Fills an empty state with the data from its checkpoint tracker's reader. `declared`: those of the state. */
 export function restore(state: State, declared: DeclaredQueues): void {
   const { ledger, sessions: durable, retained, wills, time, access, groups, router } = state;
   const stored = new ByPlace<ReturnType<typeof sessionFrom>>();
@@ -75,7 +75,7 @@ function assertKnown({ reader }: Ledger): void {
   }
 }
 
-/** A map with places as keys. */
+/** A map with op IDs as keys. */
 class ByPlace<T> {
   readonly #items = new Map<string, T>();
 

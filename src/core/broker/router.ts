@@ -1,7 +1,7 @@
 /**
- * Decides who gets a message, and how: it matches subscriptions, applies their options and fills queues. A
- * session gets one copy, however many of its subscriptions match. In addition, each matching group gets one
- * copy for all of its members. Source: MQTT 5.0 §3.3.4, §3.8.3.1, §4.8.2; MQTT-3.3.5-1 of 3.1.1.
+ * Routes messages: it matches subscriptions, applies their options and fills queues. A session gets one copy, however
+ * many of its subscriptions match. In addition, each matching group gets one copy for all of its members. Source: MQTT
+ * 5.0 §3.3.4, §3.8.3.1, §4.8.2; MQTT-3.3.5-1 of 3.1.1.
  */
 import { Group } from './groups/group.ts';
 import type { Groups, Subscriber } from './groups/groups.ts';
@@ -250,7 +250,7 @@ export class Router {
     isOwed = false,
   ): void {
     const { declared } = session;
-    // The other server never gets a message without a place.
+    // The other server never gets a message without an op ID.
     if (declared !== null && message.place === NOWHERE) return;
     const qos = declared?.terms.qos ?? lowerQos(granted, message.qos);
     if (qos !== 0) {
@@ -264,9 +264,9 @@ export class Router {
   }
 
   /**
-   * Makes room in the session's queue. Messages that may be in flight with QoS 2 stay, because the client
-   * remembers their packet identifiers and would take the next message under one for a repeat. Returns false
-   * if the new message must be dropped.
+   * Makes space in the session's queue. Messages that may be in flight with QoS 2 stay, because the client remembers
+   * their packet identifiers and would take the next message under one for a repeat. Returns false if the new message
+   * must be dropped.
    */
   #makeRoom(session: Session, message: Message): boolean {
     const { queue, bounds, handshakes } = session;

@@ -46,7 +46,7 @@ export type Refusal = Readonly<{
    */
   reason: 'badCredentials' | 'notAuthorized' | 'busy';
   code: AccessFaultCode;
-  /** The text for the console. */
+  /** The text for the log. */
   text: string;
 }>;
 

@@ -1,6 +1,6 @@
 /**
- * The reasons for refusing a client, which follow "A client at …" on the console. A line never contains a
- * password. It contains a user name only if that user exists, because people type passwords in the wrong field.
+ * Error texts for refused clients, which follow "A client at …" in the log. A line never contains a password. It
+ * contains a user name only if that user exists, because people type passwords in the wrong field.
  */
 
 /** A client's text, short and quoted. */

@@ -1,5 +1,6 @@
 /**
- * Limits how many slow hashes run at a time, for all callers together. Waiting callers get a slot in turn.
+ * A semaphore that limits how many slow hashes run at a time, for all callers together. Waiting callers get a slot in
+ * turn.
  */
 
 /** Each hash keeps a CPU busy for a tenth of a second. */
@@ -10,7 +11,7 @@ export class HashPlaces {
   /** In the order in which they started to wait. */
   readonly #waiting = new Set<() => void>();
 
-  /** Takes a slot. If none is free, returns false, and calls `freed` once when one is. */
+  /** Takes a slot. If none is free, returns false, and calls `onFree` once when one is. */
   take(freed: () => void): boolean {
     if (this.#free === 0) {
       this.#waiting.add(freed);

@@ -9,11 +9,10 @@ export {
   type Identity,
   type Permissions,
   type Refusal,
-  type ScramAnswer,
   type ScramConversation,
 } from './access.ts';
-export { AccessGate, type AccessParts } from './access-gate.ts';
+export { AccessGate } from './access-gate.ts';
 export { HashPlaces } from './hash-places.ts';
 export { PasswordChecks } from './password-checks.ts';
-export { accessFaults, whoText, type AccessFaultCode } from './faults.ts';
+export { accessFaults, whoText } from './faults.ts';
 export { accessOptions, type AccessOptions } from './options.ts';

@@ -1,5 +1,6 @@
 /**
- * Profile section `access`: who may connect at all. Users and rules are not in the profile: they are replicated, and change while the servers run.
+ * Profile section `access`: who may connect at all. Users and rules are not in the profile: they are replicated, and
+ * change while the servers run.
  */
 import { choice, text, type Options } from '../../base/index.ts';
 

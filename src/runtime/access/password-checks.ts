@@ -1,11 +1,11 @@
 /**
- * Checks passwords with the slow hash: a few at a time, the others in turn (see turns.ts). Each pair of name
- * and password is checked once, however many clients use it. Correct pairs are remembered, so a crowd of
- * returning clients is accepted immediately.
+ * Verifies passwords with the slow hash: a few at a time, the others in turn (see turns.ts). Each pair of name and
+ * password is checked once, however many clients use it. Correct pairs are cached, so a crowd of returning clients is
+ * accepted immediately.
  *
- * The memory holds an HMAC of name and password, with a key that only this process has. It takes about 200
- * bytes for each user. An attacker who can read this process's memory could test passwords faster than with
- * the slow hash, but would also find passwords in plain text there as they arrive.
+ * The cache holds an HMAC of name and password, with a key that only this process has. It takes about 200 bytes for
+ * each user. An attacker who can read this process's memory could test passwords faster than with the slow hash, but
+ * would also find passwords in plain text there as they arrive.
  */
 import {
   hmacSha256,
@@ -23,7 +23,7 @@ import { Turns } from './turns.ts';
 
 /** Maximum number of waiting checks. Later clients are told to come back. */
 const WAITING_MAX = 20_000;
-/** Maximum number of remembered passwords, and of remembered addresses. */
+/** Maximum number of cached passwords, and of trusted addresses. */
 const REMEMBERED_MAX = 100_000;
 
 /** The record for unknown names. Checking it takes as long as checking a wrong password. */
@@ -77,7 +77,9 @@ export class PasswordChecks {
   readonly #places: HashPlaces;
   readonly #freed = (): void => this.#next();
 
-  /** `key`: random, and for this process alone. `places`: shared by everything that computes hashes on this machine. */
+  /**
+   * `key`: random, and for this process alone. `semaphore`: shared by everything that computes hashes on this machine.
+   */
   constructor(hashing: PasswordHashing, key: Uint8Array, places = new HashPlaces()) {
     this.#hashing = hashing;
     this.#key = key;

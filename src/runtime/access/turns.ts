@@ -1,8 +1,8 @@
 /**
- * Decides whose password is checked next if many are waiting. Guesses must not delay real users. So users
- * come before unknown names, each user comes once before anyone comes twice, and addresses that have sent a
- * correct password come first. Every fourth turn, and each turn that is left over, goes to the client that
- * has waited longest.
+ * A fair queue of logins: decides whose password is checked next if many are waiting. Guesses must not delay real
+ * users. So users come before unknown names, each user comes once before anyone comes twice, and addresses that have
+ * sent a correct password come first. Every fourth turn, and each turn that is left over, goes to the client that has
+ * waited longest.
  */
 
 const OLDEST_EVERY = 4;

@@ -1,4 +1,7 @@
-/** How many messages each declared queue has dropped since it was created. Both servers keep this in a shared note. */
+/**
+ * How many messages each declared queue has dropped since it was created. Both servers keep this in their replicated
+ * metadata.
+ */
 import { DROP_REASONS, NO_DROPS, totalOf, type Broker, type Drops } from '../../core/broker/index.ts';
 import type { Companion, Surroundings } from '../connections/index.ts';
 import type { SharedNotes } from '../notes/index.ts';

@@ -1,6 +1,7 @@
 /**
- * Finds expired messages in queues that nobody reads, so that they don't take the room of new ones. It reads a limited
- * amount at a time, and remembers for each range of a queue when its first message expires.
+ * Message expiry for queues that nobody reads: sweeps them, so that expired messages don't take the space of new ones.
+ * It reads a limited amount at a time, and remembers for each range of a queue when its first message expires. Other
+ * messages are checked for expiry when they are due for delivery (see `Message.hasExpired`).
  */
 import type { Cancel } from '../../base/index.ts';
 import { isDeadLetters, type MessageQueue } from '../../core/broker/index.ts';

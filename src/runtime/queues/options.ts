@@ -48,7 +48,10 @@ export const queuesOption = named(
 
 export type Queues = ValuesOf<typeof queuesOption>;
 
-/** Returns the text as the journal stores it. Otherwise a byte that is not UTF-8 would make a queue look changed for ever. */
+/**
+ * Returns the text as the journal stores it. Otherwise a byte that is not UTF-8 would make a queue look changed for
+ * ever.
+ */
 const asStored = (text: string): string => Buffer.from(text).toString();
 
 export const queuesFrom = (queues: Queues): readonly DeclaredQueue[] =>

@@ -1,4 +1,4 @@
-/** Finds messages that no queue could keep, so that they are refused instead of acknowledged. */
+/** Refuses messages that no queue could keep, so that they are not acknowledged. */
 import {
   addressOf,
   isDeadLetters,

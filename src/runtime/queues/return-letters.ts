@@ -1,4 +1,4 @@
-/** Sends dead letters back to their queue. */
+/** Requeues dead letters: sends them back to their queue. */
 import {
   deadLettersOf,
   fromDeadLetter,
@@ -16,12 +16,13 @@ export type ReturnParts = Readonly<{
 /** Limits on how much is proposed at a time. */
 const PIECE = { messages: 500, bytes: 1024 * 1024 };
 
-/** `next`: whether more can be returned. `full`: the queue has no room for them. */
+/** `next`: whether more can be requeued. `full`: the queue has no space for them. */
 export type ReturnedPiece = Readonly<{ count: number; next: 'more' | 'none' | 'full' }>;
 
 /**
- * Returns some of the dead letters numbered below `through`, oldest first and without their expiry. Each is removed
- * only when the queue has it. If the server fails in between, the message is in both queues. Never resolves if this server stops being active first.
+ * Requeues some of the dead letters numbered below `through`, oldest first and without their expiry. Each is removed
+ * only when the queue has it. If the server fails in between, the message is in both queues. Never resolves if this
+ * server stops being active first.
  */
 export async function returnLetters(
   { broker, propose }: ReturnParts,
@@ -42,7 +43,7 @@ export async function returnLetters(
     if (queued.number >= through || piece.length === PIECE.messages || bytes > PIECE.bytes) break;
     const content = { ...fromDeadLetter(queued.message.content).content, expiresAt: null };
     bytes += content.payload.length + content.properties.length;
-    // A queue with `dropOldest` would make room by dropping other messages.
+    // A queue with `dropOldest` would make space by dropping other messages.
     isFull = queue.length + piece.length >= bounds.messages || queue.bytes + bytes > bounds.bytes;
     if (isFull) break;
     piece.push({ number: queued.number, content });

@@ -1,6 +1,6 @@
 /**
- * Topics and texts of the figures that a server publishes. Names and units are those that operators know from
- * Mosquitto, and there are some for the pair.
+ * The `$SYS/` topics and texts of the figures that a server publishes. Names and units are those that operators know
+ * from Mosquitto, and there are some for the pair.
  */
 import { NO_PROPERTIES, type Content } from '../../core/broker/index.ts';
 import type { Averages } from './load.ts';

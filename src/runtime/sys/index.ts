@@ -4,6 +4,6 @@
  * publishes its own.
  */
 export { Load } from './load.ts';
-export { sysContents, sysTopics, type PairSight, type SysSnapshot } from './contents.ts';
+export { type PairSight, type SysSnapshot } from './contents.ts';
 export { SysTopics } from './sys-topics.ts';
 export { Traffic } from './traffic.ts';

@@ -1,6 +1,6 @@
 /**
- * How fast a counter rises, per minute: averages over 1, 5 and 15 minutes in which older counts weigh less,
- * like a system's load average.
+ * The load average of a counter: how fast it rises per minute, averaged over 1, 5 and 15 minutes. Older counts weigh
+ * less.
  */
 
 /** By the number of minutes that they cover. */

@@ -1,4 +1,4 @@
-/** Keeps the values of the `$SYS/` topics, and sends the changed ones at an interval. */
+/** Publishes the `$SYS/` topics: keeps their values, and sends the changed ones at an interval. */
 import type { Cancel, Clock } from '../../base/index.ts';
 import { matches, type Content } from '../../core/broker/index.ts';
 import { loaded, sysContents, sysTopics, type SysSnapshot } from './contents.ts';

@@ -1,4 +1,4 @@
-/** Counts everything that has gone through this process since it started. */
+/** Counts the traffic that has gone through this process since it started. */
 export class Traffic {
   /** Connections that were opened, even without a CONNECT. */
   sockets = 0;

@@ -1,7 +1,7 @@
 /** Commands for forwards, with a desk that has no other system. */
 import { expect, test } from 'vitest';
 import { NO_PROPERTIES } from '../../../src/core/broker/index.ts';
-import { asDeadLetter } from '../../../src/core/broker/operations/declared-queue.ts';
+import { asDeadLetter } from '../../../src/core/broker/operations/dead-letters.ts';
 import type { ForwardDesk, ForwardSight } from '../../../src/runtime/forwards/index.ts';
 import { COMMIT_MS_MAX } from '../../../src/server/commits.ts';
 import { SimClock } from '../../../src/simulator/time/sim-clock.ts';

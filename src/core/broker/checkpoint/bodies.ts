@@ -36,7 +36,7 @@ const BODY_MEMORY_BYTES = 300;
 
 export class Bodies {
   readonly #reader: StateReader;
-  /** Keyed by place. */
+  /** Keyed by op ID. */
   readonly #known = new Map<string, Body>();
   /** Bodies that the next checkpoint must store or delete. */
   #changed = new Set<Body>();
@@ -53,9 +53,9 @@ export class Bodies {
   }
 
   /**
-   * Adds a holder of the message, which the current checkpoint stores. Returns true if the message has a key
-   * of its own: then store only its place with the holder. Returns false if this is the only holder: then
-   * store the message with it.
+   * Adds a holder of the message, which the current checkpoint stores. Returns true if the message has a key of its
+   * own: then store only its op ID with the holder. Returns false if this is the only holder: then store the message
+   * with it.
    */
   hold(message: Message): boolean {
     const found = message.mayBeShared ? this.#find(message.place) : null;

@@ -3,22 +3,28 @@
  * Numbers in keys are big-endian, so the keys of one queue are adjacent and in the order of its messages.
  * Source: PROTOCOL.md §1 (state).
  *
- *     1 message     place                     content (see content-codec.ts), of a message with several holders (see bodies.ts)
- *     2 session     place                     flags (1: refuse when full, 2: disconnected), clientId, user (empty: none),
- *                                             u32 messages, u64 bytes, u32 expirySeconds, u64 detachedAt, list of subscriptions (see subscription.ts),
- *                                             list of recalls: filter, places after, through and passingThrough (see recalls.ts)
- *     3 counter     queue's place             u64 next: the next number, u64 first: all lower numbers are settled, u32 messages, u64 bytes.
- *                                             The place is that of the queue's session or group, or of a declared queue
- *     4 page        queue's place, number     messages of the queue from that number on (see stored-page.ts)
- *     5 retained    message's place           its publisher (empty: not known), then its content, unless the message has a
- *                                             key of its own
- *     6 will        place                     clientId, will (see op-codec.ts), u64 1 + dueAt, or 0 if it is not due
- *     7 handshakes  session's place           u64 assignedThrough, list of u16 received, list of u64 releasing; no key if all are empty
- *     8 group       place                     flags (1: refuse when full), group, filter, u32 messages, u64 bytes
+ *     1 message     op ID                     content (see content-codec.ts), of a message with several holders (see
+ *                                             bodies.ts)
+ *     2 session     op ID                     flags (1: refuse when full, 2: disconnected), clientId, user (empty:
+ *                                             none), u32 messages, u64 bytes, u32 expirySeconds, u64 detachedAt, list
+ *                                             of subscriptions (see subscription.ts), list of replays: filter, op IDs
+ *                                             after, through and qos0Through (see recalls.ts)
+ *     3 counter     queue's op ID             u64 next: the next number, u64 first: all lower numbers are settled, u32
+ *                                             messages, u64 bytes. The op ID is that of the queue's session or group,
+ *                                             or of a declared queue
+ *     4 page        queue's op ID, number     messages of the queue from that number on (see stored-page.ts)
+ *     5 retained    message's op ID           its publisher (empty: not known), then its content, unless the message
+ *                                             has a key of its own
+ *     6 will        op ID                     clientId, will (see op-codec.ts), u64 1 + dueAt, or 0 if it is not due
+ *     7 handshakes  session's op ID           u64 assignedThrough, list of u16 received, list of u64 releasing; no key
+ *                                             if all are empty
+ *     8 group       op ID                     flags (1: refuse when full), group, filter, u32 messages, u64 bytes
  *     9 time        nowhere                   u64 the latest pair time that was named
- *    10 holders     message's place           u32 number of stored holders that name the message; exists with each key of kind 1
- *    11 ended       queue's place             u64 first: the queue has ended, and its pages are being deleted
- *    12 queue       place                     a declared queue (see declared-queue.ts), list of failures: u64 number, u16 count; since store format 3
+ *    10 holders     message's op ID           u32 number of stored holders that name the message; exists with each key
+ *                                             of kind 1
+ *    11 ended       queue's op ID             u64 first: the queue has ended, and its pages are being deleted
+ *    12 queue       op ID                     a declared queue (see declared-queue.ts), list of failures: u64 number,
+ *                                             u16 count; since store format 3
  *    16, 17        users and rules           see core/access/stored.ts
  */
 import { ByteReader, ByteWriter } from '../../../base/index.ts';
@@ -68,7 +74,7 @@ export const firstKeyOf = (kind: number): Buffer => Buffer.from([kind]);
 
 export const kindOf = (key: Buffer): number => key.readUInt8(0);
 
-/** Reads the place, which follows the kind in every key. */
+/** Reads the op ID, which follows the kind in every key. */
 export const placeIn = (key: Buffer): Place => readPlace(key, 1);
 export const numberIn = (key: Buffer): number => readU64(key, KEY_BYTES);
 
@@ -146,7 +152,7 @@ export const holdersValue = (holders: number): Buffer => new ByteWriter(4).u32(h
 
 export const holdersFrom = (value: Buffer): number => new ByteReader(value).u32();
 
-/** The place as text, for use as a map key. */
+/** The op ID as text, for use as a map key. */
 export const placeText = (place: Place): string => `${place.seq}/${place.index}`;
 
 function writePlace(bytes: Buffer, at: number, place: Place): void {

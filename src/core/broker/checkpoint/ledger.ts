@@ -1,8 +1,8 @@
 /**
- * Collects what the next checkpoint must store, and remembers what the last ones have stored. A checkpoint
- * deletes only keys that an earlier one has written, so anything that comes and goes between two checkpoints
- * leaves no trace. Checkpoints are numbered from 1 since the state was loaded. Only one is in progress at a
- * time. Source: PROTOCOL.md §1 (state).
+ * Tracks what the next checkpoint must store, and remembers what the last ones have stored. A checkpoint deletes only
+ * keys that an earlier one has written, so anything that comes and goes between two checkpoints leaves no trace.
+ * Checkpoints are numbered from 1 since the state was loaded. Only one is in progress at a time. Source: PROTOCOL.md
+ * §1 (state).
  */
 import type { Message, Place } from '../operations/message.ts';
 import { Waiting } from './waiting.ts';
@@ -15,7 +15,7 @@ import type { PagingSizes } from './paging.ts';
 import type { StateReader } from './state-reader.ts';
 import type { PagedMessage } from './stored-page.ts';
 
-/** A part of the state that adds its changes since the last checkpoint to the ledger. */
+/** A part of the state that adds its changes since the last checkpoint to the checkpoint tracker. */
 export interface Collected {
   collect(): void;
 }
@@ -121,8 +121,8 @@ export class Ledger {
   }
 
   /**
-   * Stores another holder with the current checkpoint. Returns true if the holder must name the message by
-   * its place, false if it must contain the message.
+   * Stores another holder with the current checkpoint. Returns true if the holder must name the message by its op ID,
+   * false if it must contain the message.
    */
   storesHolder(message: Message): boolean {
     const isShared = this.bodies.hold(message);
@@ -131,8 +131,8 @@ export class Ledger {
   }
 
   /**
-   * Packs a closed page for the next checkpoint now, and counts the page instead of its messages. Does nothing if one of
-   * them has other holders, because only the checkpoint knows whether they still share it.
+   * Packs a closed page for the next checkpoint now, and counts the page instead of its messages. Does nothing if one
+   * of them has other holders, because only the checkpoint knows whether they still share it.
    */
   pack(page: Page): void {
     const fresh = [...page.fresh()];

@@ -1,7 +1,7 @@
 /**
- * Deletes the pages of queues that have ended. Each checkpoint deletes a limited number, because a queue may
- * have been long. Until then the stored state has more than the state in memory. This does no harm, because
- * no other queue ever has the same place. Source: PROTOCOL.md §1 (state).
+ * Deletes orphaned pages: those of queues that have ended. Each checkpoint deletes a limited number, because a queue
+ * may have been long. Until then the stored state has more than the state in memory. This does no harm, because no
+ * other queue ever has the same op ID. Source: PROTOCOL.md §1 (state).
  */
 import type { Place } from '../operations/message.ts';
 import type { Bodies } from './bodies.ts';

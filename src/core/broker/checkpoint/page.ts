@@ -1,5 +1,5 @@
 /**
- * A piece of a queue: its messages numbered from `from` up to but not including `to`. The stored state has it
+ * A page of a queue: its messages numbered from `from` up to but not including `to`. The stored state has it
  * under one key. In memory it is a list of messages, the stored bytes, or both. After a checkpoint has taken
  * the page, the page is packed when its bytes are read or before it changes, whichever comes first. In a long
  * queue, it is packed as soon as it is full. Source: PROTOCOL.md §1 (state).

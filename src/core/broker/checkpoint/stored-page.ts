@@ -1,9 +1,9 @@
 /**
  * A page of a queue as bytes: its messages one after the other, oldest first.
  *
- *     flags (1: retained, 2: QoS 2, 4: the message has a key of its own, 8: subscription ids), u16 number minus the page's first,
- *     message's place (u64 seq, u32 index), list of u32 subscription ids if any, then content (see content-codec.ts), or, if the message has a
- *     key of its own, u32 size of its payload and properties
+ *     flags (1: retained, 2: QoS 2, 4: the message has a key of its own, 8: subscription ids), u16 number minus the
+ *     page's first, message's op ID (u64 seq, u32 index), list of u32 subscription ids if any, then content (see
+ *     content-codec.ts), or, if the message has a key of its own, u32 size of its payload and properties
  *
  * Source: PROTOCOL.md §1 (state).
  */
@@ -29,7 +29,7 @@ export class PagedMessage implements Queued {
   readonly #bodies: Bodies | null;
   #message: Message | null;
 
-  /** `of`: the message, or its place for reading it when it is needed. */
+  /** `of`: the message, or its op ID for reading it when it is needed. */
   constructor(
     number: number,
     { isRetained, qos, ids }: Marks,

@@ -1,9 +1,8 @@
 /**
- * The replicated part of a group: its queue and the queue's bounds. Both servers keep it while a durable
- * session is a member with QoS 1 or 2, and then until its last messages have been given out. A declared queue
- * stays until it is removed. The members
- * follow from the sessions' subscriptions, and so does whether the group is retired. Source: PROTOCOL.md §1
- * (state).
+ * The replicated part of a group: its queue and the queue's bounds. Both servers keep it while a durable session is a
+ * member with QoS 1 or 2, and then until its last messages have been dispatched. A declared queue stays until it is
+ * removed. The members follow from the sessions' subscriptions, and so does whether the group is retired. Source:
+ * PROTOCOL.md §1 (state).
  */
 import { ByteReader, ByteWriter } from '../../../base/index.ts';
 import { type Change, keyOf, queueValue, type StoredQueue } from '../checkpoint/keys.ts';
@@ -61,7 +60,7 @@ export class DurableGroup {
     return 'declared' in this.#stored ? this.#stored.declared : null;
   }
 
-  /** Changes the terms of a declared queue. */
+  /** Changes the settings of a declared queue. */
   declare(declared: DeclaredQueue): void {
     if ('declared' in this.#stored) this.#store({ ...this.#stored, declared });
   }
@@ -95,7 +94,7 @@ export class DurableGroup {
       : { key: keyOf('group', this.place), value: groupValue(stored) };
   }
 
-  /** Adds the changes since the last checkpoint to the ledger. */
+  /** Adds the changes since the last checkpoint to the checkpoint tracker. */
   collect(): void {
     this.#ledger.push(this.entry());
     this.#wasStored = true;
@@ -109,7 +108,7 @@ export class DurableGroup {
 
 export type StoredGroup = Readonly<{ group: string; filter: string; bounds: QueueBounds }>;
 
-export function groupValue({ group, filter, bounds }: StoredGroup): Buffer {
+function groupValue({ group, filter, bounds }: StoredGroup): Buffer {
   return new ByteWriter(64)
     .u8(bounds.whenFull === 'refuse' ? REFUSES : 0)
     .text(group)

@@ -1,11 +1,11 @@
 /**
- * The members of one shared subscription, `$share/<group>/<filter>`, and the messages that wait for one of
- * them. The active server decides which member gets a message: see `dealer.ts`. A declared queue is a group
- * that exists without members: those that subscribe to its address.
+ * A group: the members of one shared subscription, `$share/<group>/<filter>`, and the messages that wait for one of
+ * them. The active server decides which member gets a message: see `dealer.ts`. A declared queue is a group that
+ * exists without members: those that subscribe to its address.
  *
- * While a durable session is a member with QoS 1 or 2, the queue is part of the replicated state, and both
- * servers fill it. Otherwise the queue is `local`: only the active server knows it, as it does the members.
- * When the first such member joins, operations move the free messages of the local queue to the durable one.
+ * While a durable session is a member with QoS 1 or 2, the queue is part of the replicated state, and both servers
+ * fill it. Otherwise the queue is `local`: only the active server knows it, as it does the members. When the first
+ * such member joins, operations move the available messages of the local queue to the durable one.
  *
  * When the last such member leaves, the durable queue is retired. New messages then go to the local queue,
  * and connected members get the messages of the retired queue first. The retired queue ends when it is empty,
@@ -97,8 +97,8 @@ export class Group implements Supply {
   }
 
   /**
-   * Returns true if the session was not a member before. `place`: the operation's place, used as the place of
-   * a queue that begins with it; null: begin no queue, because a stored one will be restored.
+   * Returns true if the session was not a member before. `place`: the operation's ID, used as the op ID of a queue
+   * that begins with it; null: begin no queue, because a stored one will be restored.
    */
   join(session: Session, subscription: Subscription, place: Place | null): boolean {
     const former = this.#members.get(session);
@@ -128,7 +128,7 @@ export class Group implements Supply {
     if (this.subscriptionOf(session).qos > 0) this.#bound(session);
   }
 
-  /** Makes the queue exist without members, or changes its terms. */
+  /** Makes the queue exist without members, or changes its settings. */
   declare(declared: DeclaredQueue, place: Place): void {
     const { ledger } = this.#around;
     if (this.#durable !== null) return this.#durable.declare(declared);
@@ -179,7 +179,7 @@ export class Group implements Supply {
     const qos = declared?.terms.qos ?? message.qos;
     const isWanted = declared !== null || this.#wanting.durable + this.#wanting.local > 0;
     if (qos === 0 || !isWanted) return this.dealer.pass(message);
-    // The other server never gets a message without a place.
+    // The other server never gets a message without an op ID.
     if (declared !== null && message.place === NOWHERE) return;
     const durable = this.#filled;
     const stock = durable?.stock ?? this.#local;
@@ -202,8 +202,8 @@ export class Group implements Supply {
   }
 
   /**
-   * Queues a message again that was taken out for a member but couldn't be delivered. If there is a durable
-   * queue, the message is moved there later.
+   * Requeues a message that was taken out for a member but couldn't be delivered. If there is a durable queue, the
+   * message is moved there later.
    */
   keep(message: Message): void {
     add(this.#local, message, message.qos === 2 ? 2 : 1);
@@ -325,10 +325,7 @@ export class Group implements Supply {
     this.#around.began(this, queue.place);
   }
 
-  /**
-   * If no durable session needs the queue any more: ends it when it is empty, or else has its messages given
-   * out.
-   */
+  /** If no durable session needs the queue any more: ends it when it is empty, or else has its messages dispatched. */
   #retire(): void {
     if (!this.isRetired) return;
     if (this.#durable?.queue.length === 0) this.#end();
@@ -351,6 +348,6 @@ function letGo(stock: Stock<Lent>, number: number): void {
   stock.remove(number);
 }
 
-/** Adds a message without a member's own marks, which are set on delivery. Returns its number. */
+/** Adds a message without a member's own flags, which are set on delivery. Returns its number. */
 const add = ({ queue }: Stock<Lent>, message: Message, qos: QueuedQos): number =>
   queue.add(message, { qos, isRetained: false, ids: NO_IDS }).number;

@@ -1,6 +1,6 @@
 /**
- * All shared subscriptions, and the declared queues that clients read. On the active server, also tracks those that may have messages to give out.
- * Groups are in the same tree of filters as sessions. Source: MQTT 5.0 §4.8.2.
+ * All shared subscriptions, and the declared queues that clients read. On the active server, also tracks those that
+ * may have messages to dispatch. Groups are in the same tree of filters as sessions. Source: MQTT 5.0 §4.8.2.
  */
 import { present } from '../../../base/index.ts';
 import { placeText, type StoredQueue } from '../checkpoint/keys.ts';
@@ -38,14 +38,14 @@ export type GroupsParts = Readonly<{
 export class Groups implements Lending {
   readonly #tree: GroupsParts['tree'];
   readonly #byName = new Map<string, Group>();
-  /** Groups with a durable queue, keyed by the queue's place. */
+  /** Groups with a durable queue, keyed by the queue's op ID. */
   readonly #durable = new Map<string, Group>();
   readonly #around: GroupSurroundings;
-  /** Dealers that may have messages to give out. */
+  /** Dispatchers that may have messages to dispatch. */
   readonly #busy = new Set<Dealer>();
-  /** Dealers that may have operations to propose. */
+  /** Dispatchers that may have operations to propose. */
   readonly #asking = new Set<Dealer>();
-  /** Sessions that may now have room for the messages that lenders are holding back. */
+  /** Sessions that may now have capacity for the messages that owners are holding back. */
   readonly #roomy = new Set<Session>();
   #dropped = 0;
 
@@ -80,7 +80,7 @@ export class Groups implements Lending {
     for (const { durable } of this.#durable.values()) if (durable !== null) yield durable;
   }
 
-  /** The group whose durable queue began at this place; null if the queue has ended. */
+  /** The group whose durable queue began at this op ID; null if the queue has ended. */
   at(place: Place): Group | null {
     return this.#durable.get(placeText(place)) ?? null;
   }
@@ -96,8 +96,8 @@ export class Groups implements Lending {
   }
 
   /**
-   * Starts a declared queue, or changes its terms. Clients that have subscribed to its address share its
-   * messages from now on.
+   * Starts a declared queue, or changes its settings. Clients that have subscribed to its address share its messages
+   * from now on.
    */
   declare(declared: DeclaredQueue, place: Place): void {
     const former = this.queue(declared.name);
@@ -240,9 +240,9 @@ export class Groups implements Lending {
   }
 
   /**
-   * Offers room to one lender that found none before. Only one at a time, because a client may be a member of
-   * thousands of groups and have room for a single message. Returns false if no lender is waiting for a
-   * session that has room.
+   * Offers capacity to one owner that found none before. Only one at a time, because a client may be a member of
+   * thousands of groups and have capacity for a single message. Returns false if no owner is waiting for a session
+   * that has capacity.
    */
   #offerRoom(): boolean {
     for (const session of this.#roomy) {
@@ -284,7 +284,7 @@ export class Groups implements Lending {
   #forgetUnused(group: Group): void {
     if (group.memberCount > 0 || group.durable !== null) return;
     this.#byName.delete(nameOf(group.names));
-    // It has nothing left to give out, and a server that isn't active would never clear it from these sets.
+    // It has nothing left to dispatch, and a server that isn't active would never clear it from these sets.
     this.#busy.delete(group.dealer);
     this.#asking.delete(group.dealer);
   }

@@ -1,7 +1,7 @@
 /**
- * The active server's side of shared subscriptions: which members are connected, which have room, and which
- * one gets the next free message. None of this is replicated. Changes that must be replicated are returned as
- * operations to propose. Source: MQTT 5.0 §4.8.2.
+ * Dispatches the messages of groups on the active server. It knows which members are connected, which have capacity,
+ * and which one gets the next available message. None of this is replicated. Changes that must be replicated are
+ * returned as operations to propose. Source: MQTT 5.0 §4.8.2.
  */
 import type { Op } from '../operations/op.ts';
 import type { Consumer } from '../queues/consumer.ts';
@@ -11,7 +11,7 @@ import type { Session } from '../sessions/session.ts';
 export interface Lending {
   /** Lets the session's client take part in its groups, including those it joins later, until `detach`. */
   consume(session: Session, consumer: Consumer): void;
-  /** Call this when the client may have room for messages of its groups. */
+  /** Call this when the client may have capacity for messages of its groups. */
   offer(session: Session): void;
   /**
    * Settles a message after a PUBACK, even one that reports a refusal. No other client gets the message from
@@ -24,14 +24,14 @@ export interface Lending {
    */
   refuse(lent: Lent, why: string): void;
   /**
-   * Gives free messages to the members that have room, in turn, and puts those members on the ready list.
-   * `now`: pair time (ms); expired messages are not given out. Call `takeOps` afterwards. Returns the cost:
-   * the number of groups asked, counting repeats.
+   * Gives available messages to the members that have capacity, in turn, and puts those members on the ready list.
+   * `now`: pair time (ms); expired messages are not dispatched. Call `takeOps` afterwards. Returns the cost: the
+   * number of groups visited, counting repeats.
    */
   deal(now: number): number;
   /** Drops these expired messages of a declared queue, unless a reader has them. Call `takeOps` afterwards. */
   expire(name: string, numbers: readonly number[]): void;
-  /** Returns the operations to propose after messages were given out or couldn't be. */
+  /** Returns the operations to propose after messages were dispatched or couldn't be. */
   takeOps(): readonly Op[];
   /**
    * Forgets which member has which message. Called when this server stops being active and all sessions are

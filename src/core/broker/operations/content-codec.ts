@@ -1,4 +1,4 @@
-/** Parts that operations and stored values encode in the same way. */
+/** Encodes message content, lists and op IDs, in the same way for operations and stored values. */
 import type { ByteReader, ByteWriter } from '../../../base/index.ts';
 import { type Content, NO_PROPERTIES, type Place, type Qos } from './message.ts';
 

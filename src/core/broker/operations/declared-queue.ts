@@ -5,9 +5,7 @@
 import { type ByteReader, ByteWriter } from '../../../base/index.ts';
 import { list, qosFrom, writeList } from './content-codec.ts';
 import type { QueuedQos } from './delivery.ts';
-import type { Content } from './message.ts';
 import type { QueueBounds } from './queue-bounds.ts';
-import { userProperty, withUserProperties } from './user-properties.ts';
 
 export type QueueTerms = Readonly<{
   /**
@@ -32,19 +30,6 @@ export const addressOf = (name: string): string => `${QUEUE_PREFIX}${name}`;
 
 /** Names the session from which the active server reads the queue. No client can have this name. */
 export const readerOf = (name: string): string => `\u0000${name}`;
-
-/** The queue for messages of the queue `name` that could not be processed. */
-export const deadLettersOf = (name: string): string => `DLQ.${name}`;
-export const isDeadLetters = (name: string): boolean => name.startsWith('DLQ.');
-
-/** The limits of a queue for dead letters. Its oldest messages are dropped, because nobody may be reading it. */
-export const DEAD_LETTER_TERMS: QueueTerms = {
-  readers: 'clients',
-  filters: [],
-  qos: 2,
-  bounds: { messages: 1_000_000, bytes: 1024 ** 3, whenFull: 'dropOldest' },
-  failuresMax: 0,
-};
 
 const READERS = ['clients', 'server'] as const;
 const WHEN_FULL = ['dropOldest', 'refuse', 'dropNewest'] as const;
@@ -81,27 +66,3 @@ export const isSameQueue = (a: DeclaredQueue, b: DeclaredQueue): boolean => {
   });
   return one !== undefined && other?.equals(one) === true;
 };
-
-export type DeadLetter = Readonly<{ queue: string; why: string; at: number }>;
-
-const [QUEUE, REASON, TIME] = ['dead-letter-queue', 'dead-letter-reason', 'dead-letter-time'] as const;
-
-/** Adds user properties that record which queue the message was in, and why and when it was removed. */
-export const asDeadLetter = (content: Content, { queue, why, at }: DeadLetter): Content => ({
-  ...content,
-  properties: withUserProperties(content.properties, {
-    [QUEUE]: queue,
-    [REASON]: why,
-    [TIME]: new Date(at).toISOString(),
-  }),
-});
-
-/** Returns the content without these user properties, and their values; null if they are missing. */
-export function fromDeadLetter(content: Content): Readonly<{ content: Content; letter: DeadLetter | null }> {
-  const told = (name: string): string | null => userProperty(content.properties, name);
-  const queue = told(QUEUE);
-  if (queue === null) return { content, letter: null };
-  const letter = { queue, why: told(REASON) ?? '', at: Date.parse(told(TIME) ?? '') };
-  const removed = { [QUEUE]: undefined, [REASON]: undefined, [TIME]: undefined };
-  return { content: { ...content, properties: withUserProperties(content.properties, removed) }, letter };
-}

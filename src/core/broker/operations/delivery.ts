@@ -1,4 +1,4 @@
-/** A message as one subscriber gets it: in a queue, during delivery, or directly without a queue. */
+/** A delivery is a message as one subscriber gets it: in a queue, during delivery, or directly without a queue. */
 import { lowerQos, type Message, type Qos } from './message.ts';
 import type { Subscription } from './subscription.ts';
 
@@ -18,7 +18,7 @@ export type Queued = Readonly<{
   qos: QueuedQos;
 }>;
 
-/** How a queue marks a message. */
+/** The flags that a queue keeps with a message. */
 export type Marks = Pick<Queued, 'isRetained' | 'ids' | 'qos'>;
 
 /** Shared by all messages whose subscriptions have no identifier. */

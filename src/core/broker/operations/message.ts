@@ -1,6 +1,6 @@
 /**
- * A message in the broker, with one body that all its queues share. It is identified by the place of its
- * operation in the journal, so it has the same name on both servers.
+ * A message in the broker, with one body that all its queues share. It is identified by the ID of its operation, so it
+ * has the same name on both servers.
  */
 
 /**
@@ -11,10 +11,10 @@ export type Qos = 0 | 1 | 2;
 
 export const lowerQos = (a: Qos, b: Qos): Qos => (a < b ? a : b);
 
-/** The place of an operation in the journal: its entry's seq and its number within that entry, from 0. */
+/** Identifies an operation by its position in the journal: its entry's seq and its number within that entry, from 0. */
 export type Place = Readonly<{ seq: number; index: number }>;
 
-/** The place of things that exist only once. */
+/** The op ID of things that exist only once. */
 export const NOWHERE: Place = { seq: 0, index: 0 };
 
 export const NO_PROPERTIES: Uint8Array = new Uint8Array(0);
@@ -48,7 +48,7 @@ export class Message {
   readonly arrivedAt: number | undefined;
   /** Number of replicated queues and retained topics that hold the message and are not stored yet. */
   refs = 0;
-  /** Number of its places in queues that are only in memory (see local-queues.ts). */
+  /** Number of its slots in queues that are only in memory (see local-queues.ts). */
   localPlaces = 0;
   /** True if the stored state may have the message under a key of its own. */
   mayBeShared = false;

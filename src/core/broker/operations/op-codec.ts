@@ -3,8 +3,8 @@
  *
  *     u8 kind, then fields by kind; texts and bytes are preceded by their size, lists by their number of items
  *     1 publish      content (see content-codec.ts), from (empty: none)
- *     2 openSession  flags (1: clean, 2: has a will, 4: refuse when full), clientId, user (empty: none), u32 expirySeconds, u32 messages,
- *                    u64 bytes, will
+ *     2 openSession  flags (1: clean, 2: has a will, 4: refuse when full), clientId, user (empty: none),
+ *                    u32 expirySeconds, u32 messages, u64 bytes, will
  *     3 subscribe    clientId, list of subscriptions (see subscription.ts)
  *     4 unsubscribe  clientId, list of names (see subscription.ts)
  *     5 settle       clientId, list of u64 numbers
@@ -21,11 +21,11 @@
  *    16 drop         clientId, list of u64 numbers
  *    17 dropRetained list of addresses, u64 at
  *    18 reserve      clientId, u32 count
- *    19 hand         place of the group, clientId, list of u64 numbers
- *    20 settleShared place of the group, list of u64 numbers
- *    21 bring        place of the group, content
- *    22 recall       clientId, filter, place through, u8 1: place after follows, list of addresses
- *    23 endShared    place of the group
+ *    19 hand         op ID of the group, clientId, list of u64 numbers
+ *    20 settleShared op ID of the group, list of u64 numbers
+ *    21 bring        op ID of the group, content
+ *    22 recall       clientId, filter, op ID through, u8 1: op ID after follows, list of addresses
+ *    23 endShared    op ID of the group
  *    24 declareQueue see declared-queue.ts; since journal format 3, like the next three
  *    25 endQueue     name
  *    26 send         name, content
@@ -33,8 +33,8 @@
  *    32 access       bytes (see core/access/access-op.ts)
  *    33 adopt        the same; since journal format 2
  *
- *     place: u64 seq, u32 index
- *     will: content, u32 delaySeconds, u32 patienceMs, u8 1: u32 expirySeconds follow
+ *     op ID: u64 seq, u32 index
+ *     will: content, u32 delaySeconds, u32 failoverDelayMs, u8 1: u32 expirySeconds follow
  */
 import { assert, ByteReader, unreachable, type ByteWriter } from '../../../base/index.ts';
 import { decodeAccessOp, encodeAccessOp } from '../../access/index.ts';

@@ -59,9 +59,9 @@ export type Op = Readonly<
   | { type: 'subscribe'; clientId: string; subscriptions: readonly Subscription[] }
   | { type: 'unsubscribe'; clientId: string; filters: readonly SharedFilter[] }
   /**
-   * A piece of a recall (see recalls.ts): the retained messages of these addresses, in this order, as far as
-   * they belong to the recall. `through` identifies the recall. `after`: its progress after this piece;
-   * null: it is complete.
+   * A batch of a retained replay (see recalls.ts): the retained messages of these addresses, in this order, as far as
+   * they belong to the replay. `through` identifies the replay. `after`: its progress after this batch; null: it is
+   * complete.
    */
   | ({ type: 'recall'; clientId: string } & RecallPiece)
   /**
@@ -96,9 +96,9 @@ export type Op = Readonly<
    */
   | { type: 'reserve'; clientId: string; count: number }
   /**
-   * Moves messages from a group's queue to the queue of a member with a durable session, which gets them with
-   * QoS 2. They stay where they are if it is no longer such a member. `numbers`: in the group's queue.
-   * `group`, here and below: the place of the operation that began that queue.
+   * Moves messages from a group's queue to the queue of a member with a durable session, which gets them with QoS 2.
+   * They stay where they are if it is no longer such a member. `numbers`: in the group's queue. `group`, here and
+   * below: the ID of the operation that began that queue.
    */
   | { type: 'hand'; group: Place; clientId: string; numbers: readonly number[] }
   /**
@@ -122,7 +122,7 @@ export type Op = Readonly<
   | { type: 'access'; change: AccessOp }
   /** Adds a user whose password was hashed by another broker. The first release can't read this operation. */
   | { type: 'adopt'; change: AccessOp }
-  /** Starts a queue, or changes its terms and keeps its messages. */
+  /** Starts a queue, or changes its settings and keeps its messages. */
   | ({ type: 'declareQueue' } & DeclaredQueue)
   /** Removes a declared queue with its messages. */
   | { type: 'endQueue'; name: string }
@@ -160,7 +160,7 @@ export type Outcome = Readonly<
   | { type: 'absent' }
 >;
 
-/** See the operation `recall`. */
+/** See the operation `'recall'`. */
 export type RecallPiece = Readonly<{
   filter: string;
   through: Place;
@@ -168,10 +168,7 @@ export type RecallPiece = Readonly<{
   after: Place | null;
 }>;
 
-/**
- * Returns how many places in the journal the operation takes. Each queue, recall and message that it starts needs
- * its own.
- */
+/** Returns how many op IDs the operation takes. Each queue, replay and message that it starts needs its own. */
 export function placesOf(op: Op): number {
   if (op.type === 'subscribe') return Math.max(1, op.subscriptions.length);
   return op.type === 'fail' ? Math.max(1, op.numbers.length) : 1;

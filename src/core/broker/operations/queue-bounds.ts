@@ -4,8 +4,8 @@ export type QueueBounds = Readonly<{
   /** Includes payloads and properties. */
   bytes: number;
   /**
-   * `dropOldest`: drops the oldest messages to make room. `refuse`: no subscriber gets the new message, and
-   * its publisher is told. `dropNewest`: drops the new message. Only a declared queue can do this.
+   * `dropOldest`: drops the oldest messages to make space. `refuse`: no subscriber gets the new message, and its
+   * publisher is told. `dropNewest`: drops the new message. Only a declared queue can do this.
    */
   whenFull: 'dropOldest' | 'refuse' | 'dropNewest';
 }>;

@@ -1,4 +1,7 @@
-/** What a client asks for with a filter. Source: MQTT 5.0 §3.8.3.1 (options), §3.8.2.1.2 (identifier), §4.8.2 (shared). */
+/**
+ * A subscription: a filter and its options. Source: MQTT 5.0 §3.8.3.1 (options), §3.8.2.1.2 (identifier), §4.8.2
+ * (shared).
+ */
 import { type ByteReader, type ByteWriter } from '../../../base/index.ts';
 import { qosFrom } from './content-codec.ts';
 import type { Qos } from './message.ts';

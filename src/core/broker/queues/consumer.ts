@@ -1,5 +1,5 @@
 /**
- * Decides whether a member can be given a message now. The connection of each protocol answers for its
+ * Reports whether a consumer has the capacity for a message now. The connection of each protocol answers for its
  * client.
  */
 import type { Delivery } from '../operations/delivery.ts';
@@ -8,9 +8,9 @@ import type { Qos } from '../operations/message.ts';
 /** The connection that delivers from a member's session, as seen by its groups. */
 export interface Consumer {
   /**
-   * Returns true if a message with this QoS could be sent immediately. The client must be reading and have no
-   * queued messages of its own. With QoS 1 and 2, its window must also have room and a free number. After
-   * returning false, the connection calls `offer` when this changes.
+   * Returns true if a message with this QoS could be sent immediately. The client must be reading and have no queued
+   * messages of its own. With QoS 1 and 2, its window must also have capacity and a free number. After returning
+   * false, the connection calls `offer` when this changes.
    */
   hasRoom(granted: Qos): boolean;
   /** Returns true if the packet is not longer than the client accepts. */

@@ -1,8 +1,9 @@
 /**
- * Decides which member of a group gets which message. It works on the active server, where the members are
- * connected. The oldest free message goes to the next member in turn that has room:
+ * Dispatches a group's messages to its members, and requeues unacked messages for redelivery if a consumer disconnects
+ * or dies. It works on the active server, where the members are connected. The oldest available message goes to the
+ * next member in turn that has capacity:
  *
- *     QoS 1   the message is lent. When the member's connection ends, it is free again immediately
+ *     QoS 1   the message stays queued as unacked. When the member's connection ends, it is requeued immediately
  *     QoS 2   to a durable session: an operation moves it there, and it stays with that session (MQTT-4.8.2-4, -5)
  *             to another session: it is settled before it is sent, because the session may end at any time and with
  *             it the knowledge that the message was sent
@@ -11,7 +12,8 @@
  * On the standby no member is connected, so this class does nothing there. Source: MQTT 5.0 §4.8.2.
  */
 import { assert, present } from '../../../base/index.ts';
-import { type DeclaredQueue, isDeadLetters } from '../operations/declared-queue.ts';
+import { isDeadLetters } from '../operations/dead-letters.ts';
+import type { DeclaredQueue } from '../operations/declared-queue.ts';
 import { type Delivery, deliveryOf, type Queued } from '../operations/delivery.ts';
 import { Message, type Place } from '../operations/message.ts';
 import type { Op } from '../operations/op.ts';
@@ -33,45 +35,43 @@ const BRINGING_MAX = 64;
 const EXPIRED_MAX = 1024;
 
 /**
- * Maximum number of messages set aside as too long for the members that have room. Above it, later messages
- * wait too, because those set aside are checked again and again.
+ * Maximum number of messages set aside as too long for the members that have capacity. Above it, later messages wait
+ * too, because those set aside are checked again and again.
  */
 const ASIDE_MAX = 64;
 
-/**
- * Where a dealer gets messages from and whom it gives them to: a group or a declared queue.
- */
+/** Where a dispatcher gets messages from and whom it gives them to: a group or a declared queue. */
 export interface Supply {
   /** The queue that both servers have; null if there is none at the moment. */
   readonly durable: Readonly<{ place: Place; stock: Stock<Lent> }> | null;
   /** The queue that only the active server has. */
   readonly local: Stock<Lent>;
-  /** True if the durable queue takes no new messages, because no durable taker needs it any more. */
+  /** True if the durable queue takes no new messages, because no durable member needs it any more. */
   readonly isRetired: boolean;
-  /** Number of takers, including those that are not connected. */
+  /** Number of members, including those that are not connected. */
   readonly memberCount: number;
   /** Null if this is a shared subscription. */
   readonly declared: DeclaredQueue | null;
-  /** The taker's subscription. */
+  /** The member's subscription. */
   subscriptionOf(taker: Taker): Subscription;
-  /** Takes back a message that was taken out for a member but couldn't be delivered. */
+  /** Requeues a message that was taken out for a member but couldn't be delivered. */
   keep(message: Message): void;
 }
 
-/** Receives a dealer's notifications of new work. */
+/** Receives a dispatcher's notifications of new work. */
 export interface DealerSurroundings {
   readonly drops: DropCounter;
-  /** The taker has something new to deliver. */
+  /** The member has something new to deliver. */
   ready(taker: Taker): void;
-  /** The dealer may have messages to give out, and operations to propose as a result. */
+  /** The dispatcher may have messages to dispatch, and operations to propose as a result. */
   busy(dealer: Dealer): void;
-  /** The dealer may have operations to propose. */
+  /** The dispatcher may have operations to propose. */
   asks(dealer: Dealer): void;
 }
 
 type Failure = Readonly<{ number: number; why: string; isFinal: boolean }>;
 
-/** The taker whose turn it is, and what it gets. */
+/** The member whose turn it is, and what it gets. */
 type Turn = Readonly<{ taker: Taker; delivery: Delivery }>;
 
 export class Dealer implements Lender {
@@ -79,16 +79,16 @@ export class Dealer implements Lender {
   readonly #around: DealerSurroundings;
   /** Members connected to this server. The next in turn for QoS 0 comes first. */
   readonly #attached = new Map<Taker, Consumer>();
-  /** Connected members that may have room. The next in turn comes first. */
+  /** Connected members that may have capacity. The next in turn comes first. */
   readonly #able = new Set<Taker>();
-  /** Messages that are too long for the members that have room, but perhaps not for others. */
+  /** Messages that are too long for the members that have capacity, but perhaps not for others. */
   #aside: Free<Lent>[] = [];
   /** Numbers in the durable queue to settle with the next proposal. */
   #settled: number[] = [];
   #handed = new Map<Taker, number[]>();
   /** Messages of a declared queue that readers could not process, to report with the next proposal. */
   #failed: Failure[] = [];
-  /** The pair time at which messages were last given out. */
+  /** The pair time at which messages were last dispatched. */
   #dealtAt = 0;
   /** Numbers in the local queue that are being moved to the durable one, in order. */
   #bringing: number[] = [];
@@ -109,11 +109,11 @@ export class Dealer implements Lender {
     this.#supply.durable?.stock.begin();
     this.#freeAside();
     this.offer(taker);
-    // It may need reserved numbers before it can be lent anything.
+    // It may need reserved numbers before it can get anything.
     this.#around.ready(taker);
   }
 
-  /** Removes a member whose connection has ended. Its messages stay lent to it until `takeBack`. */
+  /** Removes a member whose connection has ended. Its messages stay unacked until `takeBack`. */
   detach(taker: Taker): void {
     this.#attached.delete(taker);
     this.#able.delete(taker);
@@ -123,7 +123,7 @@ export class Dealer implements Lender {
   }
 
   /**
-   * Removes a session that has unsubscribed. It keeps the messages lent to it and has to acknowledge them
+   * Removes a session that has unsubscribed. It keeps its unacked messages and has to acknowledge them
    * (MQTT-3.10.4-3).
    */
   left(taker: Taker): void {
@@ -134,8 +134,8 @@ export class Dealer implements Lender {
   }
 
   /**
-   * Frees messages lent to a member whose connection has ended. This happens immediately, without waiting for the
-   * session to end. Source: MQTT 5.0 §4.8.2.
+   * Requeues the unacked messages of a member whose connection has ended, so that they are redelivered. This happens
+   * immediately, without waiting for the session to end. Source: MQTT 5.0 §4.8.2.
    */
   takeBack(lents: readonly Returned[], isLost: boolean): void {
     if (isLost) this.#blame(lents);
@@ -147,7 +147,7 @@ export class Dealer implements Lender {
     this.#around.busy(this);
   }
 
-  /** Call this when a connected member may have room. */
+  /** Call this when a connected member may have capacity. */
   offer(taker: Taker): void {
     const consumer = this.#attached.get(taker);
     if (consumer === undefined) return;
@@ -180,8 +180,8 @@ export class Dealer implements Lender {
   }
 
   /**
-   * Gives the oldest free message to the next member in turn. Returns false if there is no free message or no
-   * member has room.
+   * Gives the oldest available message to the next member in turn. Returns false if there is no available message or
+   * no member has capacity.
    */
   deal(now: number): boolean {
     this.#dealtAt = now;
@@ -276,14 +276,14 @@ export class Dealer implements Lender {
     this.#freeAside();
   }
 
-  /** Call this when the durable queue has ended. Messages that were being moved there become free again. */
+  /** Call this when the durable queue has ended. Messages that were being moved there are requeued. */
   ends(stock: Stock<Lent>): void {
     this.#freeAside();
     this.#supply.local.free(this.#bringing.map((number) => ({ number, isDup: false })));
     this.#forget(stock);
   }
 
-  /** Forgets everything lent. Called when this server stops being active. */
+  /** Forgets all unacked deliveries. Called when this server stops being active. */
   cease(): void {
     assert(!this.isServing, 'no client is connected to a server that is no longer active');
     if (this.#supply.durable !== null) this.#forget(this.#supply.durable.stock);
@@ -301,7 +301,7 @@ export class Dealer implements Lender {
     this.#finish(stock, number);
   }
 
-  /** Forgets the messages given out of the durable queue, and the operations to propose for it. */
+  /** Forgets the messages dispatched from the durable queue, and the operations to propose for it. */
   #forget(stock: Stock<Lent>): void {
     for (const lent of stock.lents()) lent.endPending();
     stock.cease();
@@ -330,8 +330,8 @@ export class Dealer implements Lender {
   }
 
   /**
-   * Returns the next member in turn that can take the message, and what it gets; null if none can take it
-   * now. Members without room are skipped until they have room again.
+   * Returns the next member in turn that can take the message, and what it gets; null if none can take it now. Members
+   * without capacity are skipped until they have capacity again.
    */
   #turnOf(queued: Queued): Turn | null {
     for (const taker of this.#able) {
@@ -395,8 +395,8 @@ export class Dealer implements Lender {
   }
 
   /**
-   * Handles a message that is too long for all members that have room. If it may fit a member that has no
-   * room or is disconnected, the message waits. Otherwise it is dropped. Source: MQTT 5.0 §3.1.2.11.4.
+   * Handles a message that is too long for all members that have capacity. If it may fit a member that has none or
+   * is disconnected, the message waits. Otherwise it is dropped. Source: MQTT 5.0 §3.1.2.11.4.
    */
   #setAside(free: Free<Lent>): void {
     const { queued } = free;
@@ -427,7 +427,7 @@ export class Dealer implements Lender {
     this.#around.asks(this);
   }
 
-  /** Returns the oldest free message. Those of a retired queue come first. */
+  /** Returns the oldest available message. Those of a retired queue come first. */
   #peek(): Free<Lent> | null {
     const { durable, isRetired, local } = this.#supply;
     const free = durable?.stock.peek() ?? null;

@@ -1,4 +1,6 @@
-/** Counts the messages that declared queues have dropped, by reason. The counts are not part of the replicated state. */
+/**
+ * Counts the messages that declared queues have dropped, by reason. The counts are not part of the replicated state.
+ */
 
 /**
  *     full      the queue had reached its limit

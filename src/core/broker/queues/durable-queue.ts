@@ -4,10 +4,10 @@
  * costs no memory, and a server that starts or takes over doesn't have to read it. Messages settled before
  * the next checkpoint are never written.
  *
- * Anything between two pages in memory is only in the store, as the last durable checkpoint left it. So a
- * page stays in memory from its first change until the checkpoint that contains it is durable. The exception
- * is an empty page before the oldest message: it may go immediately, because nothing reads there. The queue's
- * keys contain the place of the operation that began it. Source: PROTOCOL.md §1 (state).
+ * Anything between two pages in memory is only in the store, as the last durable checkpoint left it. So a page stays
+ * in memory from its first change until the checkpoint that contains it is durable. The exception is an empty page
+ * before the oldest message: it may go immediately, because nothing reads there. The queue's keys contain the ID of
+ * the operation that began it. Source: PROTOCOL.md §1 (state).
  */
 import { type Counter, counterValue, keyOf, numberIn, pageKey } from '../checkpoint/keys.ts';
 import type { Ledger } from '../checkpoint/ledger.ts';
@@ -47,7 +47,7 @@ export class DurableQueue implements MessageQueue {
   #bytes: number;
   /** True if the stored state has the queue's counter, in its present form or an older one. */
   #wasStored: boolean;
-  /** True if the queue is registered with the ledger for the next checkpoint. */
+  /** True if the queue is registered with the checkpoint tracker for the next checkpoint. */
   #isTouched = false;
   /** Pages that the next checkpoint must store. */
   readonly #changed = new Set<Page>();
@@ -156,7 +156,7 @@ export class DurableQueue implements MessageQueue {
     if (this.#length <= END_MAX && this.#isAllHere())
       for (const { number } of this.#pages.flatMap((page) => page.messages())) this.remove(number);
     this.#dropEmptied();
-    // The ledger deletes the stored pages little by little. Messages on changed pages are removed now.
+    // The checkpoint tracker deletes the stored pages little by little. Messages on changed pages are removed now.
     for (const page of this.#changed) for (const { number } of page.messages()) this.remove(number);
     this.#dropEmptied();
     if (this.#length > 0) this.#ledger.leave(this.place, this.#first);
@@ -168,7 +168,7 @@ export class DurableQueue implements MessageQueue {
     this.#ledger.untouch(this);
   }
 
-  /** Adds the changes since the last checkpoint to the ledger. */
+  /** Adds the changes since the last checkpoint to the checkpoint tracker. */
   collect(): void {
     this.#dropEmptied();
     for (const page of this.#changed) this.#collectPage(page);
@@ -267,7 +267,7 @@ export class DurableQueue implements MessageQueue {
     if (this.#near === page) this.#near = null;
   }
 
-  // Pages that are not in memory ---------------------------------------------------------------------------------------------------
+  // Pages that are not in memory ----------------------------------------------------------------------------
 
   /** Returns the page that contains this number; null if there is none. */
   #pageOf(number: number): Page | null {

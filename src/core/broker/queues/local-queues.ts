@@ -9,8 +9,8 @@ import { Queue } from './queue.ts';
 import { Waiting } from '../checkpoint/waiting.ts';
 
 /**
- * Approximate memory that a message uses in addition to its payload and properties, and that each of its
- * places in a queue uses.
+ * Approximate memory that a message uses in addition to its payload and properties, and that each of its slots in a
+ * queue uses.
  */
 const MESSAGE_BYTES = 300;
 const PLACE_BYTES = 100;

@@ -1,8 +1,8 @@
 /**
- * The messages that a session has not settled, oldest first. Each gets the queue's next number, which
- * identifies it when it is settled. Numbers are never reused and are the same on both servers. Removing any
- * message costs the same: a settled one leaves a hole until all before it are settled. This queue is only in
- * memory; `durable-queue.ts` has the one that both servers keep.
+ * A queue: the messages that a session has not settled, oldest first. Each gets the queue's next number, which
+ * identifies it when it is settled. Numbers are never reused and are the same on both servers. Removing any message
+ * costs the same: a settled one leaves a hole until all before it are settled. This queue is only in memory;
+ * `durable-queue.ts` has the one that both servers keep.
  */
 import type { Marks, Queued } from '../operations/delivery.ts';
 import type { Message } from '../operations/message.ts';
@@ -32,9 +32,9 @@ export interface MessageQueue {
 
 export class Queue implements MessageQueue {
   #places: (Queued | null)[] = [];
-  /** Index of the queue's first place in `#places`. All before it are settled. */
+  /** Index of the queue's first slot in `#places`. All before it are settled. */
   #head = 0;
-  /** The number of the place at `#head`. */
+  /** The number of the slot at `#head`. */
   #first: number;
   #next: number;
   #length = 0;

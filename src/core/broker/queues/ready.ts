@@ -1,4 +1,4 @@
-/** The takers that have something new to deliver. */
+/** The members that are ready: they have something new to deliver. */
 import type { Taker } from './taker.ts';
 
 export class Ready {
@@ -11,7 +11,7 @@ export class Ready {
     this.#takers.push(taker);
   }
 
-  /** Returns the takers added since the last call. */
+  /** Returns the members added since the last call. */
   take(): readonly Taker[] {
     if (this.#takers.length === 0) return this.#takers;
     const taken = this.#takers;

@@ -1,4 +1,4 @@
-/** Whether a queue has room for a message, and which messages are dropped to make room. */
+/** Queue overflow: whether a queue is full, and which messages are dropped to make space. */
 import type { Message } from '../operations/message.ts';
 import type { QueueBounds } from '../operations/queue-bounds.ts';
 import type { DropReason } from './drops.ts';
@@ -15,10 +15,9 @@ export const dropReason = (bounds: QueueBounds, message: Message): DropReason =>
   message.bytes > bounds.bytes ? 'tooLarge' : 'full';
 
 /**
- * Makes room in a full queue by dropping its oldest messages, which `letGo` removes. A client that reconnects
- * needs the newest ones, and the publisher is not at fault. Messages numbered below `from` stay. `hasRoom`:
- * the new message may be added. `gone`: number of dropped messages, including the new one if there is no
- * other way.
+ * Makes space in a full queue by dropping its oldest messages, which `discard` removes. A client that reconnects needs
+ * the newest ones, and the publisher is not at fault. Messages numbered below `from` stay. `hasSpace`: the new message
+ * may be added. `dropped`: number of dropped messages, including the new one if there is no other way.
  */
 export function makeRoom(
   message: Message,

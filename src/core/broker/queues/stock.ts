@@ -1,7 +1,7 @@
 /**
- * A queue whose messages are given out. On the active server, it also tracks which taker has which message.
- * On the standby no taker has any, so this is just the queue. `Given`: the record kept of each message given
- * out (see taker.ts).
+ * A queue whose messages are dispatched. On the active server, it also tracks which member has which message. On the
+ * standby no member has any, so this is just the queue. `Unacked`: the record kept of each message dispatched (see
+ * taker.ts).
  */
 import { NumberTable } from '../../../base/index.ts';
 import type { Queued } from '../operations/delivery.ts';
@@ -9,7 +9,7 @@ import type { MessageQueue } from './queue.ts';
 
 type Numbered = Readonly<{ number: number }>;
 
-/** A message of `stock` that no taker has. `isDup`: it may have been sent to a taker before. */
+/** A message of `stock` that no member has. `isDup`: it may have been sent to a member before. */
 export type Free<Given extends Numbered> = Readonly<{ stock: Stock<Given>; queued: Queued; isDup: boolean }>;
 
 /** The same, identified by its number. */
@@ -18,14 +18,14 @@ type Again = Numbered & Readonly<{ isDup: boolean }>;
 export class Stock<Given extends Numbered> {
   readonly queue: MessageQueue;
   readonly #given = new NumberTable<Given>();
-  /** All lower numbers were given out or set aside. Those that are free again are in `#again`, in order. */
+  /** All lower numbers were dispatched or set aside. Those that were requeued are in `#requeued`, in order. */
   #through = 0;
   #again: Again[] = [];
   /** Expired messages whose removal is not committed yet. */
   readonly #expired = new Set<number>();
   /**
-   * Messages with lower numbers were in the queue before this server started to give out any, so they may
-   * have been sent earlier, by the other server or by this one. Null: it has not started.
+   * Messages with lower numbers were in the queue before this server started to dispatch any, so they may have been
+   * sent earlier, by the other server or by this one. Null: it has not started.
    */
   #foundThrough: number | null = null;
 
@@ -33,12 +33,12 @@ export class Stock<Given extends Numbered> {
     this.queue = queue;
   }
 
-  /** Call this when this server starts to give out messages. */
+  /** Call this when this server starts to dispatch messages. */
   begin(): void {
     this.#foundThrough ??= this.queue.next;
   }
 
-  /** Returns the oldest free message; null if there is none. */
+  /** Returns the oldest available message; null if there is none. */
   peek(): Free<Given> | null {
     for (let again = this.#again[0]; again !== undefined; again = this.#again[0]) {
       const queued = this.queue.get(again.number);
@@ -52,7 +52,7 @@ export class Stock<Given extends Numbered> {
     return { stock: this, queued, isDup: queued.number < (this.#foundThrough ?? 0) };
   }
 
-  /** Marks the message returned by `peek` as no longer free. */
+  /** Marks the message returned by `peek` as no longer available. */
   shift({ queued: { number } }: Free<Given>): void {
     if (this.#again[0]?.number === number) this.#again.shift();
     else this.#through = number + 1;
@@ -62,45 +62,43 @@ export class Stock<Given extends Numbered> {
     this.#given.set(given.number, given);
   }
 
-  /** Returns the record of the taker that has the message; null if none has it. */
+  /** Returns the record of the member that has the message; null if none has it. */
   lentOf(number: number): Given | null {
     return this.#given.get(number) ?? null;
   }
 
-  /** Returns the records of all messages given out, in no particular order. */
+  /** Returns the records of all messages dispatched, in no particular order. */
   lents(): Given[] {
     return this.#given.size === 0 ? [] : Array.from(this.#given.entries(), ([, given]) => given);
   }
 
-  /** Forgets which taker had the message. It stays in the queue until its removal is committed. */
+  /** Forgets which member had the message. It stays in the queue until its removal is committed. */
   finish(number: number): void {
     this.#given.delete(number);
   }
 
-  /** Marks a message as expired. Returns false if it is gone, was marked before, or a taker has it. */
+  /** Marks a message as expired. Returns false if it is gone, was marked before, or a member has it. */
   expire(number: number): boolean {
     if (this.#given.has(number) || this.#expired.has(number) || this.queue.get(number) === null) return false;
     this.#expired.add(number);
     return true;
   }
 
-  /** Makes messages free again that were given out but not settled. */
+  /** Requeues messages that were dispatched but not settled. */
   free(messages: readonly Again[]): void {
     if (messages.length === 0) return;
     for (const { number } of messages) this.#given.delete(number);
     this.#again = [...messages, ...this.#again].sort((a, b) => a.number - b.number);
   }
 
-  /**
-   * Removes a message, even if a taker has it. Returns null if it is not in the queue, which does no harm.
-   */
+  /** Removes a message, even if a member has it. Returns null if it is not in the queue, which does no harm. */
   remove(number: number): Queued | null {
     this.#given.delete(number);
     if (this.#expired.size > 0) this.#expired.delete(number);
     return this.queue.remove(number);
   }
 
-  /** Forgets all records. When this server starts again, every message in the queue is free. */
+  /** Forgets all records. When this server starts again, every message in the queue is available. */
   cease(): void {
     this.#given.clear();
     this.#again = [];

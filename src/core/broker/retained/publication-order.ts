@@ -1,7 +1,7 @@
 /**
- * Sorts messages by publication, which is the order of their places. The whole server waits while a million
- * messages are sorted. So large numbers of messages are sorted by the digits of a key instead of by
- * comparison, which takes a tenth of the time.
+ * Sorts messages by publication, which is the order of their op IDs. The whole server waits while a million messages
+ * are sorted. So large numbers of messages are sorted by the digits of a key instead of by comparison, which takes a
+ * tenth of the time.
  */
 import type { Place } from '../operations/message.ts';
 

@@ -1,7 +1,7 @@
 /**
- * Keeps the last retained message of each address for later subscribers. An expired message stays until an
- * operation deletes it, but is not delivered. All of them are in memory, because any new subscription may
- * need any of them. Source: MQTT-3.3.1-5 to MQTT-3.3.1-11; MQTT 5.0 §3.3.2.3.3.
+ * Stores the last retained message of each address for later subscribers. An expired message stays until an operation
+ * deletes it, but is not delivered. All of them are in memory, because any new subscription may need any of them.
+ * Source: MQTT-3.3.1-5 to MQTT-3.3.1-11; MQTT 5.0 §3.3.2.3.3.
  */
 import { ByteReader, ByteWriter } from '../../../base/index.ts';
 import { keyOf } from '../checkpoint/keys.ts';
@@ -159,7 +159,7 @@ export class Retained {
     return this.#messages.all();
   }
 
-  /** Adds the changes since the last checkpoint to the ledger. */
+  /** Adds the changes since the last checkpoint to the checkpoint tracker. */
   collect(): void {
     for (const { message, publisher } of this.#fresh) {
       message.compact();

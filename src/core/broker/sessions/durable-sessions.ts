@@ -78,7 +78,7 @@ export class DurableSessions {
     return session;
   }
 
-  /** Records that the session's subscriptions or terms have changed. */
+  /** Records that the session's subscriptions or settings have changed. */
   changed(session: Session): void {
     session.isStored = false;
     this.#touched.add(session);
@@ -136,7 +136,7 @@ export class DurableSessions {
     this.#countDetached(session, -1);
   }
 
-  /** Adds the changes since the last checkpoint to the ledger. */
+  /** Adds the changes since the last checkpoint to the checkpoint tracker. */
   collect(): void {
     for (const session of this.#touched) this.#collectOne(session);
     this.#touched.clear();
@@ -176,7 +176,7 @@ export class DurableSessions {
     if (detachedAt !== null) this.#detachedCount += by;
   }
 
-  /** Returns the session's handshakes for a change. */
+  /** Returns the session's QoS 2 state for a change. */
   #shaken(session: Session): Handshakes {
     session.handshakes.isStored = false;
     this.#touched.add(session);

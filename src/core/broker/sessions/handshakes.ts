@@ -1,7 +1,7 @@
 /**
- * What a durable session remembers of QoS 2, so that no message is accepted from its client or delivered to
- * it twice, whichever server is active. It is part of the replicated state and changes only with committed
- * operations. Source: MQTT-4.3.3-1, MQTT-4.3.3-2, MQTT-4.4.0-1.
+ * The QoS 2 state of a durable session, kept so that no message is accepted from its client or delivered to it twice,
+ * whichever server is active. It is part of the replicated state and changes only with committed operations. Source:
+ * MQTT-4.3.3-1, MQTT-4.3.3-2, MQTT-4.4.0-1.
  *
  * The spec's figure 4.3 shows two methods for the receiver. This is method B: a message goes to its
  * subscribers when it arrives, and only its packet identifier is kept until the client releases it. Method A
@@ -27,9 +27,9 @@ export class Handshakes {
    */
   readonly releasing: Set<number>;
 
-  /** True if the stored state has the handshakes in their present form. */
+  /** True if the stored state has it in its present form. */
   isStored = true;
-  /** True if the stored state has a key for them. */
+  /** True if the stored state has a key for it. */
   wasStored = false;
 
   constructor(stored: StoredHandshakes = { assignedThrough: 0, received: [], releasing: [] }) {

@@ -1,6 +1,6 @@
 /**
- * Sessions in the order in which they began. A listing can continue after any place without going through all
- * sessions before it.
+ * Sessions in the order in which they began. A listing can continue after any op ID without going through all sessions
+ * before it.
  */
 import type { Place } from '../operations/message.ts';
 import type { Session } from './session.ts';

@@ -1,7 +1,7 @@
 /**
- * A client's subscriptions and queue. A durable session is part of the replicated state: it is the same on
- * both servers and stays when its client disconnects. Any other session is known only to the active server
- * and ends with its connection.
+ * A session: a client's subscriptions and queue. A durable session is part of the replicated state: it is the same on
+ * both servers and stays when its client disconnects. Any other session is known only to the active server and ends
+ * with its connection.
  */
 import type { DeclaredQueue } from '../operations/declared-queue.ts';
 import type { Passing } from '../operations/delivery.ts';
@@ -18,7 +18,7 @@ import type { SessionTerms } from './stored-session.ts';
 
 export class Session implements Taker {
   readonly clientId: string;
-  /** The position of the operation that started the session; null if it is not durable. */
+  /** The ID of the operation that started the session; null if it is not durable. */
   readonly place: Place | null;
   /** Keyed by name (see `nameOf`). */
   readonly subscriptions = new Map<string, Subscription>();
@@ -47,7 +47,7 @@ export class Session implements Taker {
 
   /** True if a connection of this server delivers from the session. */
   isAttached = false;
-  /** True if the session is on the list of takers with something new. */
+  /** True if the session is on the list of members with something new. */
   isReady = false;
   #passing: Passing[] = [];
   /**
@@ -90,7 +90,7 @@ export class Session implements Taker {
     return this.subscriptions.size > 0 || this.membership !== null || held > 0;
   }
 
-  /** Lets this lender lend messages to the session from now on. */
+  /** Lets this owner dispatch messages to the session from now on. */
   join(lender: Lender): void {
     this.membership ??= new Membership();
     this.membership.lenders.add(lender);

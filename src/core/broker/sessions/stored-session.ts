@@ -1,6 +1,6 @@
 /**
- * The stored form of a session: its terms, will and handshakes as bytes. checkpoint/keys.ts describes the
- * formats. Source: PROTOCOL.md §1 (state).
+ * The stored form of a session: its settings, will and QoS 2 state as bytes. checkpoint/keys.ts describes the formats.
+ * Source: PROTOCOL.md §1 (state).
  */
 import { ByteReader, ByteWriter } from '../../../base/index.ts';
 import { writeList, encodePlace, list, decodePlace } from '../operations/content-codec.ts';

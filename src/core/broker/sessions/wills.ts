@@ -95,7 +95,7 @@ export class Wills {
     return this.#held.values();
   }
 
-  /** Adds the changes since the last checkpoint to the ledger. */
+  /** Adds the changes since the last checkpoint to the checkpoint tracker. */
   collect(): void {
     for (const clientId of this.#fresh.keys()) {
       const held = this.#held.get(clientId);
