@@ -1,7 +1,7 @@
 /**
- * A breadth-first search through every world that can be reached within the bounds. So the first violation
- * that it finds is one of the shortest. The search runs the shipped core. The world around it is in this
- * directory. Source: PROTOCOL.md.
+ * Explores every world that can be reached within the bounds. It goes breadth first, so the first violation that it
+ * finds is one of the shortest. The search runs the shipped core. The world around it is in this directory. Source:
+ * PROTOCOL.md.
  */
 import { assert, present } from '../base/index.ts';
 import { Judge } from './judge.ts';
@@ -55,7 +55,7 @@ export class Explorer {
   readonly #judge: Judge;
   /** For each world, the one from which it was first reached. */
   readonly #parents = new NumberList();
-  /** Moves that are not faults, as pairs of worlds. Only stored if the way back is needed. */
+  /** Moves that are not faults, as pairs of worlds. Only stored for the liveness check. */
   readonly #ways: { from: NumberList; to: NumberList } | null;
   #expanded = 0;
 

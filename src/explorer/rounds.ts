@@ -12,7 +12,7 @@ export type Round = Readonly<{
   size: 'quick' | 'long' | 'large';
   setting: Setting;
   /**
-   * Also searches for the way back. This makes no sense if locks don't exclude or are never freed, or if
+   * Also checks liveness. This makes no sense if locks don't exclude or are never freed, or if
    * stores are wiped, because the pair may then need an operator.
    */
   wantsWayBack: boolean;

@@ -1,4 +1,4 @@
-/** Prints a run for people, with one line for each step of a state machine, and for each move without one. */
+/** Prints the transcript of a run, with one line for each step of a state machine, and for each move without one. */
 import type { Violation } from './explore.ts';
 import type { Named } from './states/worlds.ts';
 

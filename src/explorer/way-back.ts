@@ -1,7 +1,7 @@
 /**
- * Checks that the pair can reach ACTIVE and PASSIVE from every world within the bounds once faults stop. It
- * searches backwards through the moves that are not faults. The exploration must be complete. Source:
- * PROTOCOL.md §3; REASONS.md B.
+ * Checks liveness: the pair can reach ACTIVE and PASSIVE from every world within the bounds once faults stop. It
+ * searches backwards through the moves that are not faults. The exploration must be complete. Source: PROTOCOL.md
+ * §3; REASONS.md B.
  */
 import { assert } from '../base/index.ts';
 import { LEDGER } from './states/parts.ts';

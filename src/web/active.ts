@@ -1,4 +1,4 @@
-/** Finds the states of the servers, and the active one. */
+/** Finds the active server, and the state of each server. */
 import type { AnswerTo } from './answers.ts';
 
 type Pair = AnswerTo<'GET /pair'>;

@@ -1,4 +1,4 @@
-/** The types of the servers' answers. */
+/** The types of the servers' responses. */
 import type { Answer } from '../admin/index.ts';
 import type { Orders } from '../server/index.ts';
 

@@ -1,8 +1,9 @@
-/** Fetches the data for the pages from the servers. Types come from the server's own table of orders. */
+/** Calls the servers' API for the pages. Types come from the server's own table of endpoints. */
 import type { Body } from '../admin/index.ts';
 import type { Orders } from '../server/index.ts';
 import type { AnswerTo } from './answers.ts';
-import { pass, place } from './state.ts';
+import { sessionToken } from './session.ts';
+import { place } from './state.ts';
 import { hinted } from './hinted.ts';
 
 type PathOf<M extends string> = {
@@ -59,7 +60,7 @@ async function asked(method: string, path: string, query: Query, body: unknown):
 /** Rejects with `Refused` for answers of 4xx and 5xx, and with `Silent` if there is none. */
 export async function send(at: string, path: string, options: RequestInit): Promise<Response> {
   const headers = {
-    ...(pass.value === null ? {} : { authorization: `Bearer ${pass.value}` }),
+    ...(sessionToken.value === null ? {} : { authorization: `Bearer ${sessionToken.value}` }),
     ...(options.body === undefined ? {} : { 'content-type': 'application/json' }),
   };
   // Without `omit`, browsers would show their own password dialog, and add the password to every request.

@@ -1,4 +1,4 @@
-/** Shows the pair's verdict from the initial HTML to people who have not signed in. */
+/** Shows the initial verdict, which is part of the HTML, to people who have not signed in. */
 import { signal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { useEffect } from 'preact/hooks';

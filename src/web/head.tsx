@@ -5,7 +5,8 @@ import { activeIn } from './active.ts';
 import { firstName } from './first-verdict.tsx';
 import { PAGES } from './pages/index.ts';
 import { Word } from './parts/index.ts';
-import { isOld, me, route, sight, signedOut } from './state.ts';
+import { me, signedOut } from './session.ts';
+import { isOld, route, sight } from './state.ts';
 
 const COLOURS = 'lockstep colours';
 const CHOICES = { system: 'system default', light: 'light', dark: 'dark' } as const;

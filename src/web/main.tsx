@@ -6,13 +6,14 @@ import { Head, setColours } from './head.tsx';
 import './look.css';
 import { PAGES } from './pages/index.ts';
 import { followLink, SignIn } from './sign-in.tsx';
-import { pass, route } from './state.ts';
+import { sessionToken } from './session.ts';
+import { route } from './state.ts';
 import { watchPair } from './watch.ts';
 
 function Console(): JSX.Element {
   const name = route.value.split('/')[0];
   const page = PAGES.find((one) => one.name === name) ?? PAGES[0];
-  const isKnown = pass.value !== null && page !== undefined;
+  const isKnown = sessionToken.value !== null && page !== undefined;
   return (
     <>
       <Head />
@@ -36,7 +37,7 @@ async function start(): Promise<void> {
   addEventListener('hashchange', () => void followLink());
   effect(() => {
     const ending = new AbortController();
-    if (pass.value !== null) void watchPair(ending.signal);
+    if (sessionToken.value !== null) void watchPair(ending.signal);
     return () => ending.abort();
   });
   document.body.replaceChildren();

@@ -1,4 +1,4 @@
-/** The queues that clients share, for the Now page. */
+/** The named queues that clients share, for the Now page. */
 import type { JSX } from 'preact';
 import { notCollectedText, queueNotes } from '../core/verdict/index.ts';
 import { activeIn } from './active.ts';

@@ -1,9 +1,9 @@
-/** Signs people in, with a password, a token, or the link that `lockstep web` prints. */
+/** The login, with a password, a token, or the link that `lockstep web` prints. */
 import { signal, useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { Refused, send } from './api.ts';
 import { Field, Sheet } from './parts/index.ts';
-import { pass, signedIn, type Me } from './state.ts';
+import { sessionToken, signedIn, type Me } from './session.ts';
 import { hinted } from './hinted.ts';
 
 type Asked = Readonly<{ name: string; password: string } | { token: string } | { link: string }>;
@@ -31,7 +31,7 @@ export async function followLink(): Promise<void> {
   // The code works once, so it must not stay in the history of the browser.
   history.replaceState(null, '', '#now');
   const refused = await signIn({ link });
-  if (pass.value === null) why.value = refused ?? '';
+  if (sessionToken.value === null) why.value = refused ?? '';
 }
 
 export function SignIn(): JSX.Element {

@@ -1,4 +1,4 @@
-/** Compares a list on the screen with the current one. */
+/** Compares a sorted list on the screen with the current one. */
 
 /** Returns what stays on the screen. An empty list has no order to keep. */
 export const keptOf = <T>(shown: readonly T[], present: readonly T[]): readonly T[] =>

@@ -1,4 +1,4 @@
-/** What all pages share: the state of the pair, who is signed in, and which page is open. */
+/** The state that all pages share: the last status of the pair, and which page is open. */
 import { computed, signal } from '@preact/signals';
 import { activeIn } from './active.ts';
 import type { AnswerTo } from './answers.ts';
@@ -8,10 +8,6 @@ export type Status = NonNullable<Sight['primary']>;
 export type ServerName = Sight['from'];
 export const SERVERS = ['primary', 'secondary'] as const;
 export const otherOf = (server: ServerName): ServerName => (server === 'primary' ? 'secondary' : 'primary');
-
-const PASS = 'lockstep pass';
-const ME = 'lockstep me';
-export type Me = Readonly<{ name: string; role: 'look' | 'member' | 'run' | 'decide' }>;
 
 /** The address of the server that this page talks to; the page's own at first. */
 export const place = signal(location.origin);
@@ -33,36 +29,8 @@ export const news = computed(() =>
 /** Some events are written late. */
 export const HISTORY_MS = 60_000;
 
-// Only this tab keeps it. A cookie would be shared by all ports of a machine, and so by two pairs.
-export const pass = signal<string | null>(sessionStorage.getItem(PASS));
-export const me = signal<Me | null>(meIn(sessionStorage.getItem(ME)));
-
 /** Names such as `clients/scanner-7`. */
 export const route = signal(routeIn(location.hash));
-
-export function signedIn(given: Readonly<{ pass: string } & Me>): void {
-  const { name, role } = given;
-  sessionStorage.setItem(PASS, given.pass);
-  sessionStorage.setItem(ME, JSON.stringify({ name, role }));
-  pass.value = given.pass;
-  me.value = { name, role };
-}
-
-export function signedOut(): void {
-  sessionStorage.removeItem(PASS);
-  sessionStorage.removeItem(ME);
-  pass.value = null;
-  me.value = null;
-}
-
-const ROLES = ['look', 'member', 'run', 'decide'] as const;
-/** Null if this person may run such a command; otherwise the reason. */
-export function whyNot(wanted: Me['role']): string | null {
-  const role = me.value?.role ?? 'look';
-  return ROLES.indexOf(role) >= ROLES.indexOf(wanted)
-    ? null
-    : `Your role is ${role}. This requires the role ${wanted}.`;
-}
 
 addEventListener('hashchange', () => (route.value = routeIn(location.hash)));
 setInterval(() => (now.value = Date.now()), 1_000);
@@ -70,8 +38,4 @@ setInterval(() => (now.value = Date.now()), 1_000);
 function routeIn(hash: string): string {
   const name = hash.slice(1);
   return name === '' || name.startsWith('in=') ? 'now' : name;
-}
-
-function meIn(text: string | null): Me | null {
-  return text === null ? null : (JSON.parse(text) as Me); // Written by `signedIn`.
 }

@@ -1,4 +1,4 @@
-/** Polls a server while the page is visible. */
+/** A hook that polls a server while the page is visible. */
 import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import { Refused, Silent } from './api.ts';

@@ -1,9 +1,10 @@
 /**
- * Follows the pair through a failover. The page reads a stream from one server. If nothing arrives for two
- * seconds, the page tries the other server, and keeps trying until one of them answers.
+ * Reads the feed of the pair's status, even through a failover. The page reads a stream from one server. If nothing
+ * arrives for two seconds, the page tries the other server, and keeps trying until one of them answers.
  */
 import { Refused, send } from './api.ts';
-import { heardAt, place, sight, signedOut, type Sight } from './state.ts';
+import { signedOut } from './session.ts';
+import { heardAt, place, sight, type Sight } from './state.ts';
 
 const SILENT_MS = 2_000;
 const PAUSE_MS = 1_000;

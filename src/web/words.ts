@@ -1,4 +1,4 @@
-/** Numbers, sizes and times as text. */
+/** Formats numbers, sizes and times as text. */
 const number = new Intl.NumberFormat('en-GB');
 export const countText = (value: number): string => number.format(value);
 

@@ -1,6 +1,6 @@
 /**
- * If a pair looks protected, it is: either server may continue alone when the other is lost. Source:
- * PROTOCOL.md §2 Grow, Consent, Resume; §3 (PASSIVE).
+ * In a protected pair, both servers are in the record, so either server may continue alone when the other is lost.
+ * Source: PROTOCOL.md §2 Grow, Consent, Resume; §3 (PASSIVE).
  */
 import { otherServer, sameSession } from '../../core/pair/index.ts';
 import type { Machines } from '../world/machines.ts';

@@ -1,5 +1,6 @@
 /**
- * Returns true if a server is active and may acknowledge without the other one. Source: PROTOCOL.md §2 Ack.
+ * Checks whether a server commits alone: it is active and may acknowledge without the other one. Source:
+ * PROTOCOL.md §2 Ack.
  */
 import type { Server } from '../world/world.ts';
 

@@ -1,6 +1,6 @@
 /**
- * An entry that was acknowledged at a position of the journal stays there permanently. Source: PROTOCOL.md §1
- * (journal), §2 Ack; REASONS.md A7.
+ * Acknowledged entries stay at their position of the journal permanently. Source: PROTOCOL.md §1 (journal), §2 Ack;
+ * REASONS.md A7.
  */
 import type { Invariant } from './invariant.ts';
 

@@ -1,6 +1,6 @@
 /**
- * Two servers may both consider themselves active, but they can never both commit without the other's
- * consent. Source: PROTOCOL.md §2 Ack; REASONS.md C4.
+ * There is no split brain: two servers may both consider themselves active, but they can never both commit without
+ * the other's consent. Source: PROTOCOL.md §2 Ack; REASONS.md C4.
  */
 import type { Server } from '../world/world.ts';
 import { commitsAlone } from './commits-alone.ts';

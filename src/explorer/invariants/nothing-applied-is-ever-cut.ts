@@ -1,4 +1,7 @@
-/** A follower is never cut back to a point before its state. Source: PROTOCOL.md §2 Tail; REASONS.md A11. */
+/**
+ * Truncation never removes an applied entry: a follower is not cut back to a point before its state. Source:
+ * PROTOCOL.md §2 Tail; REASONS.md A11.
+ */
 import type { Invariant } from './invariant.ts';
 
 export const nothingAppliedIsEverCut: Invariant = {

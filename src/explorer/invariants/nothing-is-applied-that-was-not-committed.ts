@@ -1,6 +1,6 @@
 /**
- * On both servers, the state contains only committed entries. Source: PROTOCOL.md §1 (state: uncommitted
- * entries never touch it).
+ * On both servers, all applied entries are committed. Source: PROTOCOL.md §1 (state: uncommitted entries never
+ * touch it).
  */
 import { firstOf } from '../world/journal.ts';
 import type { Invariant } from './invariant.ts';

@@ -1,6 +1,6 @@
 /**
- * A server can only be active and acknowledge without the other one if the record names its store. Source:
- * PROTOCOL.md, in one breath; §2 Claim.
+ * An active server can commit alone only if the record names its store. Source: PROTOCOL.md, in one breath; §2
+ * Claim.
  */
 import { lastRecord } from '../world/share.ts';
 import { commitsAlone } from './commits-alone.ts';

@@ -1,5 +1,5 @@
 /**
- * Executes the orders of a server's state machine: starts work, makes calls and sends frames. Source:
+ * Executes the effects of a server's state machine: starts work, makes calls and sends frames. Source:
  * `runtime/pair/driver.ts`.
  */
 import { unreachable } from '../../base/index.ts';

@@ -1,5 +1,5 @@
 /**
- * Finishes work that a server has started: receives an answer, saves a record, or opens an epoch. Source:
+ * Finishes the pending work of a server: receives a response, saves a record, or opens an epoch. Source:
  * `runtime/pair/driver.ts`.
  */
 import { claimId, lockId, type PairFact } from '../../core/pair/index.ts';

@@ -1,7 +1,7 @@
 /**
- * One server during one move. Its parts are replaced and never changed, so untouched parts stay identical.
- * The server sees itself, the frame that has arrived and, if the move reads it, the share. Its effects on
- * channel and share are recorded as changes. So the result of a move depends on little data, and is only
+ * Builds one move of one server. The server's parts are replaced and never changed, so untouched parts stay
+ * identical. The server sees itself, the frame that has arrived and, if the move reads it, the share. Its effects
+ * on channel and share are recorded as changes. So the result of a move depends on little data, and is only
  * calculated once. Facts are processed as in the driver: immediately, or after the step in progress. Source:
  * `runtime/pair/driver.ts`.
  */
@@ -18,7 +18,7 @@ import type { Frame, Ledger, Server, Share } from '../world/world.ts';
 /** What all worlds of an exploration have in common. */
 export type Model = Readonly<{ setting: Setting; machines: Machines; frames: Pool<Frame> }>;
 
-/** Executes orders, and reacts to the server's own change of state. */
+/** Executes effects, and reacts to the server's own change of state. */
 export type Conduct = Readonly<{
   obey: (draft: Draft, order: PairOrder) => void;
   changed: (draft: Draft) => void;

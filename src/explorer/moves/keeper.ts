@@ -47,10 +47,10 @@ export function askForLock(draft: Draft, relief: Epoch | null): void {
   ask(draft, { type: 'lock', isLast: true, relief, seen: draft.without('readUnderLock') ? sees() : null });
 }
 
-export function askForWrite(draft: Draft, order: Extract<PairOrder, { type: 'writeRecord' }>): void {
+export function askForWrite(move: Draft, order: Extract<PairOrder, { type: 'writeRecord' }>): void {
   const { purpose, hold, replaces, draft: record, above, repairs } = order;
-  const step = beginWrite({ server: draft.me, hold, replaces, draft: record, above, repairs });
-  ask(draft, { type: 'write', isLast: true, purpose, step, isHalfPut: false, peerSeen: null });
+  const step = beginWrite({ server: move.me, hold, replaces, draft: record, above, repairs });
+  ask(move, { type: 'write', isLast: true, purpose, step, isHalfPut: false, peerSeen: null });
 }
 
 /** The broker considers the lock released immediately. The keeper releases it when it reaches this call. */

@@ -1,6 +1,6 @@
 /**
- * Counts events that are limited. Unlimited events are not counted, so that the worlds before and after them
- * can be equal.
+ * Counts the events that have a bound. Other events are not counted, so that the worlds before and after them can
+ * be equal.
  */
 import type { Bounds, Setting } from '../setting.ts';
 import type { Ledger } from '../world/world.ts';

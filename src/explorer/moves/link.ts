@@ -1,7 +1,7 @@
 /**
- * The backchannel. A connection carries whole frames in order, with the hellos first. Each end notices its
- * loss at its own time. There are no beats: a peer that is silent for too long is a fault that can happen at
- * any time. Source: `runtime/pair/link.ts`, PROTOCOL.md §4.
+ * The link between the servers (the backchannel). A connection carries whole frames in order, with the hellos
+ * first. Each end notices its loss at its own time. There are no beats: a peer that is silent for too long is a
+ * fault that can happen at any time. Source: `runtime/pair/link.ts`, PROTOCOL.md §4.
  */
 import {
   FIRST_FORMATS,

@@ -1,7 +1,7 @@
 /**
- * Everything that one server can do next, and everything that can happen to it, each as one move. The result
- * depends on the server and the ledger. For moves that receive a frame, it also depends on the frame, and for
- * the keeper's reads on the share. Faults are marked, because the search for the way back leaves them out.
+ * The moves of one server: everything that it can do next, and everything that can happen to it. The result depends
+ * on the server and the counters. For moves that receive a frame, it also depends on the frame, and for the
+ * keeper's reads on the share. Faults are marked, because the liveness check leaves them out.
  */
 import { unreachable } from '../../base/index.ts';
 import type { Frame } from '../world/world.ts';

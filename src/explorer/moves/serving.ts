@@ -26,7 +26,7 @@ import { send } from './link.ts';
 import { acknowledge, append, sync } from './store.ts';
 import type { Frame, Pipeline, Sender } from '../world/world.ts';
 
-// The pipeline ------------------------------------------------------------------------------------------------------------------
+// The pipeline ---------------------------------------------------------------------------------------------------
 
 /**
  * Syncs the claim's first entry. The whole journal then counts as committed (rule Claim). If the claim keeps
@@ -114,7 +114,7 @@ export function waitsForPeer(draft: Draft): boolean {
   );
 }
 
-// The sender --------------------------------------------------------------------------------------------------------------------
+// The sender -----------------------------------------------------------------------------------------------------
 
 const setSender = (draft: Draft, change: Partial<Sender>): void => {
   const { sender } = draft.own.replication;

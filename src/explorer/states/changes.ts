@@ -1,5 +1,5 @@
 /**
- * The results of changes to a part of the world, by number. Each combination of part and change is only
+ * A cache for the results of changes to a part of the world, by number. Each combination of part and change is only
  * calculated once.
  */
 import { NumberList, Tuples } from './tuples.ts';

@@ -1,6 +1,6 @@
 /**
- * The possible moves of a server, by number. They are calculated once for each combination of server, frame,
- * ledger and, if it is read, share. In most worlds, only the combination of the two servers' parts is new.
+ * Lists of the possible moves of a server, by number. They are calculated once for each combination of server,
+ * frame, counters and, if it is read, share. In most worlds, only the combination of the two servers' parts is new.
  */
 import { present } from '../../base/index.ts';
 import type { Model, Scene } from '../moves/draft.ts';

@@ -6,7 +6,15 @@ import type { ServerName } from '../../core/pair/index.ts';
 import type { Model } from '../moves/draft.ts';
 import { Pool } from '../world/pool.ts';
 import { highestOn, versionsIn, type Renamer, type VersionSet } from '../world/versions.ts';
-import { SERVERS, type Channel, type Ledger, type Server, type Share, type World } from '../world/world.ts';
+import {
+  SERVERS,
+  type Channel,
+  type Desk,
+  type Ledger,
+  type Server,
+  type Share,
+  type World,
+} from '../world/world.ts';
 import { Tuples } from './tuples.ts';
 
 /** The numbers of a world's parts, in this order. */
@@ -77,7 +85,7 @@ export class Parts {
   readonly #stores = new Pool<Server['store']>();
   readonly #keepers = new Pool<Server['keeper']>();
   readonly #links = new Pool<Server['link']>();
-  readonly #desks = new Pool<Server['desk']>();
+  readonly #desks = new Pool<Desk>();
   readonly #replications = new Pool<Server['replication']>();
   readonly #servers = new Tuples(6);
   readonly #looksAtShare: (keeper: Server['keeper']) => boolean;

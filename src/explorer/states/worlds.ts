@@ -1,7 +1,7 @@
 /**
- * All worlds that were reached, as five numbers each, and the moves that follow from each. A server's move
- * changes that server and the ledger, and applies numbered changes to the channel and the share. So only the
- * combination of these parts is new in each world.
+ * All worlds that were reached, as five numbers each, and the moves that follow from each. A server's move changes
+ * that server and the counters, and applies numbered changes to the channel and the share. So only the combination
+ * of these parts is new in each world.
  */
 import { assert, present, unreachable } from '../../base/index.ts';
 import { sameSession, type ServerName, type ReplicationSession } from '../../core/pair/index.ts';
@@ -149,7 +149,7 @@ export class Worlds {
     return this.parts.serverNumber({ ...after });
   }
 
-  // What follows ------------------------------------------------------------------------------------------------------------------
+  // What follows ---------------------------------------------------------------------------------------------------
 
   /** Reports every move from a world, always in the same order. */
   expand(number: number, visit: Visitor): void {
@@ -376,7 +376,7 @@ export class Worlds {
     return offer;
   }
 
-  // Names -------------------------------------------------------------------------------------------------------------------------
+  // Names ----------------------------------------------------------------------------------------------------------
 
   /** Returns the move by which `expand` left a world. */
   explain(number: number, origin: Origin): Named {

@@ -1,6 +1,6 @@
 /**
- * The shipped state machine. Each combination of state and fact is only calculated once and then looked up,
- * because a step of xstate takes as long as a hundred look-ups. A machine is represented by a number that
+ * The shipped state machines, by number. Each combination of state and fact is only calculated once and then looked
+ * up, because a step of xstate takes as long as a hundred look-ups. A machine is represented by a number that
  * stands for its complete state, including running timers.
  */
 import { present } from '../../base/index.ts';
@@ -175,7 +175,7 @@ export class Machines {
  * Returns the part of a machine's memory that can still affect a decision. The rest is reset, so that worlds
  * that differ only in it are equal. These fields matter only at certain times:
  * - the ids for a claim: until the lock is taken
- * - the record being saved: never, because the step that remembers it also orders it to be saved
+ * - the record being saved: never, because the step that remembers it also has the effect that saves it
  * - the session number: while active. Later offers continue from it, and numbers are only compared for
  *   equality
  * - the last report: only whether the peer held the lock, and only until the channel is up again, or in

@@ -1,6 +1,6 @@
 /**
- * Gives equal values the same number, so that worlds can be stored and compared as tuples of numbers. Nested
- * values are numbered first, and only once. If part of a value has changed, only the new part is processed.
+ * Interns values: equal ones get the same number, so that worlds can be stored and compared as tuples of numbers.
+ * Nested values are numbered first, and only once. If part of a value has changed, only the new part is processed.
  */
 import { present } from '../../base/index.ts';
 

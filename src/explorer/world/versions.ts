@@ -40,7 +40,7 @@ const isVersion = (key: string, value: object): boolean =>
   key === 'announced' ||
   key === 'replaces' ||
   key === 'above' ||
-  (key === 'number' && 'place' in value);
+  (key === 'number' && 'replaces' in value);
 
 /** Returns the highest version on the share, which determines the next one. */
 export function highestOn(share: Share): number {

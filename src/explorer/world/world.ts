@@ -1,6 +1,6 @@
 /**
- * The complete state of two servers, the channel and the share at one moment, as plain values. It consists of
- * a few parts, each small enough to have a limited number of variants. There is no clock: whatever can happen
+ * A world: the complete state of two servers, the channel and the share at one moment, as plain values. It consists
+ * of a few parts, each small enough to have a limited number of variants. There is no clock: whatever can happen
  * can happen next. A frozen server is one that makes no moves. Source: PROTOCOL.md §1.
  */
 import {

@@ -1,4 +1,7 @@
-/** The data that a checker can read, and the events that it can handle. Each handler returns a violation or null. */
+/**
+ * The interface of a checker: the data that it can read, and the events that it can handle. Each handler returns a
+ * violation or null.
+ */
 import type { LogLine } from '../../base/index.ts';
 import type { Stamp } from '../../core/pair/index.ts';
 import type { Mortal } from '../clients/mortal.ts';

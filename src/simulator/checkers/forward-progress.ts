@@ -1,6 +1,6 @@
 /**
- * Checks that, once the faults have ended, every message that the destination accepts leaves the queue of its forward in
- * bounded time, even behind bad messages or a blocked topic. Source: docs/FORWARDING.md.
+ * Checks that forwards make progress: once the faults have ended, every message that the destination accepts leaves
+ * its queue in bounded time, even behind bad messages or a blocked topic. Source: docs/FORWARDING.md.
  */
 import type { Backlog, SimForward } from '../forwards/sim-forward.ts';
 import type { Checker, Fault, Sight } from './checker.ts';

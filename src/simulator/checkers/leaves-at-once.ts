@@ -1,6 +1,7 @@
 /**
- * Checks that the server sends a committed message to every connected consumer without waiting for another event. Traffic hides a message that waits,
- * because the server delivers what is ready whenever a client sends something. So this message is published while all other clients are silent.
+ * Checks prompt delivery: the server sends a committed message to every connected consumer without waiting for
+ * another event. Traffic hides a message that waits, because the server delivers what is ready whenever a client
+ * sends something. So this message is published while all other clients are silent.
  */
 import type { Checker, Sight } from './checker.ts';
 

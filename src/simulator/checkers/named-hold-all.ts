@@ -1,7 +1,8 @@
 /**
- * Checks that every complete store in the record has all committed entries on disk. The server of any such store
- * may become active next, and then has only the data on its disk. The check reads the share and both disks, and
- * does not rely on the servers' own view. Rules Ack, Shrink, Grow.
+ * Checks that the in-sync stores are complete: every store in the record has all committed entries on disk, unless
+ * it is marked incomplete. The server of any such store may become active next, and then has only the data on its
+ * disk. The check reads the share and both disks, and does not rely on the servers' own view. Rules Ack, Shrink,
+ * Grow.
  */
 import { present } from '../../base/index.ts';
 import { seq, stampText, type Stamp, type StoreId } from '../../core/pair/index.ts';

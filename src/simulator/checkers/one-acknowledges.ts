@@ -1,4 +1,7 @@
-/** Checks that the two servers are never both active with required sets that leave out the other server. Rule Ack. */
+/**
+ * Checks that at most one server can acknowledge alone: the two are never both active with required sets that leave
+ * out the other server. Rule Ack.
+ */
 import { requiredSet, serves, type StoreId } from '../../core/pair/index.ts';
 import { SERVERS } from '../pair/sim-pair.ts';
 import type { Server } from '../../runtime/server/index.ts';

@@ -1,8 +1,8 @@
 /**
- * Checks that the record names a server at the first commit of its claim. Clients can connect from then on. For a
- * server that was frozen, its last step before the freeze counts. (Under Consent, a server that froze just after
- * its write may wake up, report ACTIVE, and then find that the record has changed. It has committed nothing and
- * accepted no clients.) Rules Claim, Consent.
+ * Checks that only a server that the record names becomes active, which is at the first commit of its claim.
+ * Clients can connect from then on. For a server that was frozen, its last step before the freeze counts. (Under
+ * Consent, a server that froze just after its write may wake up, report ACTIVE, and then find that the record has
+ * changed. It has committed nothing and accepted no clients.) Rules Claim, Consent.
  */
 import type { Server } from '../../runtime/server/index.ts';
 import type { Checker, Sight } from './checker.ts';

@@ -1,6 +1,6 @@
 /**
- * Checks that the queues are declared once the pair has recovered, and that they are empty while readers are
- * connected.
+ * Checks that the queues drain: once the pair has recovered, they are declared, and they are empty while readers
+ * are connected.
  */
 import type { Checker, Sight } from './checker.ts';
 

@@ -1,7 +1,8 @@
 /**
- * Checks that each acknowledged message of a declared queue or a forward is still queued, was confirmed by a reader or
- * the destination, is a dead letter, or is covered by the queue's count of dropped messages. Only a limit of the queue
- * or a full disk may drop a message. Source: docs/QUEUES.md; docs/FORWARDING.md.
+ * Checks that a declared queue or a forward keeps all messages: each acknowledged one is still queued, was
+ * confirmed by a reader or the destination, is a dead letter, or is covered by the queue's count of dropped
+ * messages. Only a limit of the queue or a full disk may drop a message. Source: docs/QUEUES.md;
+ * docs/FORWARDING.md.
  */
 import { deadLettersOf, DROP_REASONS, totalOf, type DropReason } from '../../core/broker/index.ts';
 import { epochAt } from '../../core/replication/index.ts';

@@ -1,6 +1,7 @@
 /**
- * Checks that no message of a declared queue is given to a second reader while the first one is connected and has not
- * answered. Only the active server knows who is connected: a reader may learn late that its connection has ended.
+ * Checks that a message of a declared queue has one reader at a time: it is not redelivered while its reader is
+ * connected and has not responded. Only the active server knows who is connected: a reader may learn late that its
+ * connection has ended.
  */
 import type { Reader } from '../clients/queue-log.ts';
 import type { Checker, Sight } from './checker.ts';

@@ -1,7 +1,7 @@
 /**
- * Receives all messages, alone or as a member of a group. A durable consumer subscribes once and expects its
- * session to exist permanently. A clean one subscribes on each connection. Both acknowledge after a while, or
- * sometimes lose their connection instead. A QoS 2 message counts as received when it arrives. Its packet
+ * A consumer that receives all messages, alone or as a member of a group. A durable consumer subscribes once and
+ * expects its session to exist permanently. A clean one subscribes on each connection. Both acknowledge after a
+ * while, or sometimes lose their connection instead. A QoS 2 message counts as received when it arrives. Its packet
  * identifier is kept until PUBREL, and anything with the same identifier before that is a repeat. Source:
  * MQTT-4.3.3-2.
  */

@@ -1,7 +1,7 @@
 /**
- * Publishes numbered messages. Most have QoS 1, some are retained, some have QoS 0, and with a durable
- * session half have QoS 2. It keeps messages until they are fully acknowledged, and sends them again first on
- * the next connection, in order. Source: MQTT-4.4.0-1, MQTT-4.3.3-1.
+ * A publisher of numbered messages. Most have QoS 1, some are retained, some have QoS 0, and with a durable session
+ * half have QoS 2. It keeps messages until they are fully acknowledged, and sends them again first on the next
+ * connection, in order. Source: MQTT-4.4.0-1, MQTT-4.3.3-1.
  */
 import type { SimRandom } from '../time/sim-random.ts';
 import type { SimQos } from './mqtt-bytes.ts';

@@ -1,6 +1,4 @@
-/**
- * What publishers and readers know of one declared queue. The checkers compare the servers with it.
- */
+/** The log of one declared queue: what its publishers and readers know. The checkers compare the servers with it. */
 import type { Broker, DeclaredQueue, DropReason } from '../../core/broker/index.ts';
 import type { ServerName } from '../../core/pair/index.ts';
 import type { SentMessage, Traffic } from './traffic.ts';

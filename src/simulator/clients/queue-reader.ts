@@ -1,6 +1,6 @@
 /**
- * Reads a declared queue together with other readers. It acknowledges most messages after a while. With MQTT 5, it
- * refuses some. Some messages always cost it its connection.
+ * One of several readers of a declared queue. It acknowledges most messages after a while. With MQTT 5, it refuses
+ * some. Some messages always cost it its connection.
  */
 import { addressOf } from '../../core/broker/index.ts';
 import type { ServerName } from '../../core/pair/index.ts';

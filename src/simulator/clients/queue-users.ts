@@ -1,6 +1,6 @@
 /**
- * Two declared queues and the clients that use them. Clients send to the first one by its address, and it refuses
- * messages when it is full. The second one also gets what the usual publishers send.
+ * The clients of two declared queues. They send to the first queue by its address, and it refuses messages when it
+ * is full. The second one also gets what the usual publishers send.
  */
 import { present } from '../../base/index.ts';
 import { addressOf } from '../../core/broker/index.ts';

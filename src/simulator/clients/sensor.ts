@@ -1,6 +1,6 @@
 /**
- * The publisher of the messages that are forwarded. It starts immediately, and sometimes sends a burst. Some of its
- * messages are bad: no destination accepts them.
+ * A sensor, which publishes the messages that are forwarded. It starts immediately, and sometimes sends a burst.
+ * Some of its messages are bad: no destination accepts them.
  */
 import type { SimRandom } from '../time/sim-random.ts';
 import { Publisher, type Label } from './publisher.ts';

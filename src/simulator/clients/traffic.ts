@@ -1,6 +1,6 @@
 /**
- * Everything that the simulated clients have sent and received, and every acknowledgement. The checkers
- * compare the servers with it.
+ * The traffic of the simulated clients: everything that they have sent and received, and every acknowledgement. The
+ * checkers compare the servers with it.
  */
 
 import type { SimQos } from './mqtt-bytes.ts';

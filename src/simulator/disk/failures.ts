@@ -1,4 +1,4 @@
-/** The error messages of a failing disk. They show that a server is not to blame. */
+/** The error messages for failures of the simulated disk. They show that a server is not to blame. */
 export const DISK_FAILURES = {
   sync: 'the simulated disk failed a sync',
   write: 'the simulated disk failed a write',

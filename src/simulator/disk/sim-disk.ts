@@ -225,7 +225,7 @@ export class SimDisk {
     });
   }
 
-  /** Returns a whole number from 0 to `n` - 1. */
+  /** Returns an integer from 0 to `n` - 1. */
   below(n: number): number {
     return Math.floor(this.parts.random.unit() * n);
   }

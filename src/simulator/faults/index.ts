@@ -1,6 +1,6 @@
 /**
- * The faults of a simulated pair. There is a file for each area, a table of all faults, and the class that
- * triggers them.
+ * The faults of a simulated pair. There is a file for each area, a table of all faults, and the class that injects
+ * them.
  */
 export { type Victim, type World } from './fault.ts';
 export { Misfortune } from './misfortune.ts';

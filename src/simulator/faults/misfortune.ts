@@ -1,6 +1,6 @@
 /**
- * Triggers faults. The seed determines which faults a run has, and how often they happen. Half of them happen
- * at random times. The others wait for the next change of state, where a pair is most vulnerable.
+ * Injects faults. The seed determines which faults a run has, and how often they happen. Half of them happen at
+ * random times. The others wait for the next change of state, where a pair is most vulnerable.
  */
 import { SERVERS } from '../pair/sim-pair.ts';
 import type { SimRandom } from '../time/sim-random.ts';

@@ -1,4 +1,4 @@
-/** Commands that an operator can run at any time. */
+/** Faults that are commands of an operator, who can run them at any time. */
 import type { Strike } from './fault.ts';
 
 export const switchover: Strike = ({ machine }) => machine.server?.pair.askSwitchover('an operator');

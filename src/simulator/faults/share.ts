@@ -1,6 +1,6 @@
 /**
- * Faults of the share and its file server. Those that use `pair.place` strike a witness too. Source: PROTOCOL.md
- * §2 Write, Keeper; REASONS.md A4, A5.
+ * Faults of the share and its file server. Those that use `pair.lockBackend` affect a witness too. Source:
+ * PROTOCOL.md §2 Write, Keeper; REASONS.md A4, A5.
  */
 import { SERVERS } from '../pair/sim-pair.ts';
 import type { Strike } from './fault.ts';

@@ -1,7 +1,6 @@
 /**
- * All faults, with their relative frequency among those of a run. The table contains only faults that a pair
- * must survive without an operator. It omits those that block a pair on purpose. Source: PROTOCOL.md §2, §4,
- * §6.
+ * The table of all faults, with their relative frequency among those of a run. It contains only faults that a pair
+ * must survive without an operator. It omits those that block a pair on purpose. Source: PROTOCOL.md §2, §4, §6.
  */
 import type { LockKind } from '../pair/sim-pair.ts';
 import * as clients from './clients.ts';
@@ -88,7 +87,7 @@ export type FaultName = keyof typeof FAULTS;
 
 export const FAULT_NAMES = Object.keys(FAULTS) as FaultName[]; // the keys of a constant object
 
-/** Returns the kind of lock that a fault needs; null if it strikes with both. */
+/** Returns the kind of lock that a fault needs; null if it works with both. */
 export function lockNeededBy(name: FaultName): LockKind | null {
   const { only }: Fault = FAULTS[name];
   return only ?? null;

@@ -1,6 +1,6 @@
 /**
- * A destination that takes batches, as the port shows it: a database or an HTTP service. A request takes time for each
- * message, and continues even if the server has stopped waiting. Source: ports/forwarding.ts.
+ * The endpoint of a destination that takes batches, as the port shows it: a database or an HTTP service. A request
+ * takes time for each message, and continues even if the server has stopped waiting. Source: ports/forwarding.ts.
  */
 import type { Clock } from '../../base/index.ts';
 import { comparePositions, type Position, type Trouble } from '../../core/forwards/index.ts';

@@ -1,4 +1,4 @@
-/** The behaviour of the system that a forward sends to, whatever its protocol, and the record of what it has stored. */
+/** The destination of a forward: its behaviour, whatever its protocol, and the record of what it has stored. */
 import { idIn } from '../clients/queue-log.ts';
 
 /**

@@ -1,4 +1,4 @@
-/** A destination behind its protocol. */
+/** The interface of an endpoint: a destination behind its protocol. */
 import type { Forwarding } from '../../ports/index.ts';
 import type { LocalClock } from '../time/local-clock.ts';
 

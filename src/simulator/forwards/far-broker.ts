@@ -1,4 +1,4 @@
-/** Another MQTT broker, in memory. It does what MQTT requires, unless a test or a simulated run tells it otherwise. */
+/** A simulated remote MQTT broker. It does what MQTT requires, unless a test or a simulated run tells it otherwise. */
 import type { Clock } from '../../base/index.ts';
 import { NO_PROPERTIES } from '../../core/broker/index.ts';
 import {
@@ -15,6 +15,9 @@ import {
 } from '../../core/mqtt/index.ts';
 import type { Forwarding, StreamEvents } from '../../ports/index.ts';
 import { End } from './wire.ts';
+
+/** A reason code for the acknowledgement, no response, or the end of the connection, without or with a DISCONNECT. */
+export type PublishReaction = Reason | 'silence' | 'close' | 'disconnect';
 
 /** A message on its way to the client. */
 type Sent = { readonly topic: string; readonly payload: string; readonly qos: 1 | 2; isReceived: boolean };
@@ -66,8 +69,7 @@ export class FarBroker {
   knowsBridges = true;
   /** It accepts all data but never responds. */
   isFrozen = false;
-  /** What happens to a message: a reason for the answer, no answer, or the end of the connection, with a reason or without. */
-  judge: (message: Publish) => Reason | 'silence' | 'close' | 'disconnect' = () => REASON.success;
+  judge: (message: Publish) => PublishReaction = () => REASON.success;
   /** Filters whose subscription is not authorised. */
   refusedFilters: readonly string[] = [];
   /** The connection ends instead of a PUBREL. */

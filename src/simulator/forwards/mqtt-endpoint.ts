@@ -1,11 +1,11 @@
-/** A destination that is an MQTT broker. */
+/** The endpoint of a destination that is an MQTT broker. */
 import { assert, type Clock } from '../../base/index.ts';
 import { REASON, type Level } from '../../core/mqtt/index.ts';
 import type { ByteStream, Forwarding, StreamEvents, Target } from '../../ports/index.ts';
 import type { LocalClock } from '../time/local-clock.ts';
 import { arrivalOf, type Destination, type Response } from './destination.ts';
 import type { Endpoint } from './endpoint.ts';
-import { FarBroker } from './far-broker.ts';
+import { FarBroker, type PublishReaction } from './far-broker.ts';
 import { End } from './wire.ts';
 
 export type MqttTerms = Readonly<{
@@ -16,7 +16,7 @@ export type MqttTerms = Readonly<{
   answersAfterMs: number;
 }>;
 
-type Verdicts = Readonly<Record<Response, ReturnType<FarBroker['judge']>>>;
+type Verdicts = Readonly<Record<Response, PublishReaction>>;
 
 const MQTT5: Verdicts = {
   accept: REASON.success,

@@ -1,4 +1,7 @@
-/** Connections in memory. What one end writes arrives at the other a millisecond later, and either end can break them. */
+/**
+ * Byte streams in memory. What one end writes arrives at the other a millisecond later, and either end can break
+ * them.
+ */
 import type { Clock } from '../../base/index.ts';
 import type { ByteStream, StreamEvents } from '../../ports/index.ts';
 

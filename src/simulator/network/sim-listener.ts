@@ -1,8 +1,7 @@
 /**
- * The client port of one server, and the network in front of it. A connection consists of two wires of bytes
- * that behave like TCP: the bytes arrive in order and with random delays, and not at all while the path is
- * blocked. If a process dies, its connections are closed and the clients learn this. If a machine loses power,
- * they don't.
+ * The simulated listener of one server, and the network in front of it. A connection consists of two wires of bytes
+ * that behave like TCP: the bytes arrive in order and with random delays, and not at all while the path is blocked.
+ * If a process dies, its connections are closed and the clients learn this. If a machine loses power, they don't.
  */
 import type { Clock } from '../../base/index.ts';
 import { met } from '../../core/pair/index.ts';

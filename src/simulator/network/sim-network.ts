@@ -1,9 +1,8 @@
 /**
- * The simulated connection between the two servers, behind the port `Channel`. The simulator decides what
- * fails. It behaves like TCP and `WsChannel` together: frames arrive whole and in order, or the connection
- * ends. If the path is cut, there is silence but no loss. The listening server sees a new connection before
- * the other one does. If a server connects again, this replaces a connection that its peer still considers
- * open.
+ * The simulated network between the two servers, behind the port `Channel`. The simulator decides what fails. It
+ * behaves like TCP and `WsChannel` together: frames arrive whole and in order, or the connection ends. If the path
+ * is cut, there is silence but no loss. The listening server sees a new connection before the other one does. If a
+ * server connects again, this replaces a connection that its peer still considers open.
  */
 import { assert, type Clock } from '../../base/index.ts';
 import { otherServer, type Frame, type ServerName } from '../../core/pair/index.ts';
@@ -12,7 +11,7 @@ import type { SimRandom } from '../time/sim-random.ts';
 import { SimWire } from './sim-wire.ts';
 
 export type SimNetworkOptions = Readonly<{
-  /** Latency for each direction, random for each parcel. */
+  /** Latency for each direction, random for each message. */
   latencyMs: Readonly<{ min: number; max: number }>;
   /** Time until a server connects, once it can. */
   dialMs: Readonly<{ min: number; max: number }>;
@@ -46,7 +45,7 @@ export class SimNetwork {
   /** Servers whose data does not get through. */
   readonly #cutFrom = new Set<ServerName>();
   readonly #frozen = new Set<ServerName>();
-  /** Open connections, and closed ones whose last parcels are still on their way. */
+  /** Open connections, and closed ones whose last messages are still on their way. */
   #ends: End[] = [];
   #isDialPending = false;
   #slowness = 1;

@@ -1,12 +1,12 @@
 /**
- * One direction of a simulated connection, as with TCP. Data arrives in order and with random delays. While
- * the path is blocked, everything waits and nothing is lost. Parcels are lost only with the whole wire.
+ * A wire: one direction of a simulated connection, as with TCP. Data arrives in order and with random delays. While
+ * the path is blocked, everything waits and nothing is lost. Messages are lost only with the whole wire.
  */
 import type { Clock } from '../../base/index.ts';
 
 export type WireParts<Parcel> = Readonly<{
   clock: Clock;
-  /** Random for each parcel. */
+  /** Random for each message. */
   latencyMs: () => number;
   isBarred: () => boolean;
   arrived: (parcel: Parcel) => void;
@@ -42,7 +42,7 @@ export class SimWire<Parcel> {
     if (this.#parcels.length > 0) this.#parts.clock.after(this.#parts.latencyMs(), this.#pump);
   }
 
-  /** Removes all parcels except for the first `kept`. */
+  /** Removes all messages except for the first `kept`. */
   cutTo(kept: number): void {
     this.#parcels = this.#parcels.slice(0, kept);
   }

@@ -1,7 +1,4 @@
-/**
- * A machine, as seen by the parts that replace those of its server: its name, its stores, and the server that
- * runs on it.
- */
+/** The host of a server, as planted bugs and earlier releases see it: its name, its disk and its process. */
 import type { ServerName } from '../../core/pair/index.ts';
 import type { SimDisk } from '../disk/sim-disk.ts';
 import type { Server } from '../../runtime/server/index.ts';

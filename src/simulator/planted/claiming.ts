@@ -22,8 +22,7 @@ import type { Plant } from '../pair/plant.ts';
 import type { SimShare } from '../share/sim-share.ts';
 import { arbiterSeeing, arbiterWith, rootWith, stepHearing } from './substitutes.ts';
 
-// Reading
-// ----------------------------------------------------------------------------------------------------------------------
+// Reading ---------------------------------------------------------------------------------------------------
 
 /** Every record names this server's store. */
 export const inSyncNotLookedAt = (): Plant => ({
@@ -84,8 +83,7 @@ export const stopNoteOfAnyRecord = (): Plant => ({
     }),
 });
 
-// Writing
-// -------------------------------------------------------------------------------------------------------------------
+// Writing ---------------------------------------------------------------------------------------------------
 
 export const unresolvedTakenForWritten = (): Plant => ({
   arbiter: (arbiter, _machine, share) =>
@@ -101,8 +99,7 @@ export const unresolvedTakenForWritten = (): Plant => ({
 
 export const noSecondLook = (): Plant => ({ share: { leavesOut: 'secondLook' } });
 
-// Stepping down
-// ----------------------------------------------------------------------------------------------------------------
+// Stepping down ---------------------------------------------------------------------------------------------
 
 /** The active server treats any record as its own and overwrites it. It ignores reports that its peer is active. */
 export const noFence = (): Plant => ({
@@ -142,8 +139,7 @@ function overAll(request: WriteRequest, share: SimShare): WriteRequest {
   return reading.kind === 'record' ? { ...request, replaces: reading.record.version } : request;
 }
 
-// Store identity
-// -----------------------------------------------------------------------------------------------------------------
+// Store identity --------------------------------------------------------------------------------------------
 
 /** A lost store comes back with its old ID, and nothing shows how many entries it had. */
 export const wipedStoreMayClaim = (): Plant => {

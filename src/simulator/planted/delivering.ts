@@ -1,4 +1,4 @@
-/** A bug between replication and the clients' connections. Source: src/runtime/server/server.ts. */
+/** A bug in delivery, between replication and the clients' connections. Source: src/runtime/server/server.ts. */
 import type { Plant } from '../pair/plant.ts';
 
 /** The connections are not told that an entry was applied. */

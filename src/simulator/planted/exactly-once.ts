@@ -1,4 +1,7 @@
-/** A bug in which a new active server forgets its clients' handshakes. Source: PROTOCOL.md §1 (state); MQTT-4.3.3-2. */
+/**
+ * A bug in exactly-once delivery: a new active server forgets its clients' QoS 2 state. Source: PROTOCOL.md §1
+ * (state); MQTT-4.3.3-2.
+ */
 import { PUBLISHERS } from '../clients/publisher.ts';
 import type { Host } from '../pair/host.ts';
 import type { Plant } from '../pair/plant.ts';

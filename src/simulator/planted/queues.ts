@@ -1,5 +1,5 @@
 /**
- * Bugs in returning messages to a declared queue when their reader has disconnected. Source:
+ * Bugs in declared queues, in requeuing the messages of a reader that has disconnected. Source:
  * src/core/broker/queues/dealer.ts.
  */
 import type { Session } from '../../core/broker/index.ts';

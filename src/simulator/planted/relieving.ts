@@ -40,7 +40,7 @@ function unannounced(reading: ShareReading): ShareReading {
   return bare;
 }
 
-/** `isMeant`: the steps whose orders lose their relief file. */
+/** `isMeant`: the steps whose effects lose their relief file. */
 const withoutRelief = (isMeant: (snapshot: PairSnapshot) => boolean): Plant => ({
   step: (step) => (snapshot, fact) =>
     (isMeant(snapshot) ? stepOrdering(step, (order) => [plain(order)]) : step)(snapshot, fact),

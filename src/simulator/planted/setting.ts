@@ -1,4 +1,4 @@
-/** The conditions under which a planted bug shows up. */
+/** The type of a scenario: the conditions under which a planted bug shows up. */
 import type { SimPair } from '../pair/sim-pair.ts';
 import type { SimRandom } from '../time/sim-random.ts';
 

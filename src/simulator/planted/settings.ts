@@ -1,7 +1,7 @@
 /**
- * Faults that expose a planted bug, in addition to the random ones. They make rare events frequent. Without the
- * bug, a pair survives each of them without an operator. Source: PROTOCOL.md §2 (Write: "safe even on a share
- * whose locks lie"), §5, §6.
+ * Scenarios: faults that expose a planted bug, in addition to the random ones. They make rare events frequent.
+ * Without the bug, a pair survives each of them without an operator. Source: PROTOCOL.md §2 (Write: "safe even on a
+ * share whose locks lie"), §5, §6.
  */
 import { COPY_BYTES, otherServer, type ServerName } from '../../core/pair/index.ts';
 import { nothingStored } from '../../core/witness/index.ts';

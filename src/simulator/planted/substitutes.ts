@@ -118,7 +118,7 @@ export const arbiterSeeing = (inner: Arbiter, sees: (reading: ShareReading) => S
     },
   });
 
-/** Wraps a step to remove, add or change orders. `orders` returns the replacements for each one. */
+/** Wraps a step to remove, add or change effects. `orders` returns the replacements for each one. */
 export const stepOrdering =
   (inner: Step, orders: (order: PairOrder) => readonly PairOrder[]): Step =>
   (snapshot, fact) => {
@@ -135,7 +135,7 @@ export const stepHearing =
   (snapshot, fact) =>
     inner(snapshot, hears(fact, snapshot));
 
-/** Wraps a step to answer some of its orders immediately. If `answer` returns null, the order is executed as usual. */
+/** Wraps a step to complete some effects immediately. If `answer` returns null, the effect is executed as usual. */
 export const stepAnswering =
   (inner: Step, answer: (order: PairOrder) => PairFact | null): Step =>
   (snapshot, fact) => {

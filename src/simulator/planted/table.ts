@@ -1,6 +1,7 @@
 /**
- * All planted bugs by name, each with a description and the setting in which it shows up. They can be switched on
- * only in the simulator, to prove that the checkers detect them. Source: PROTOCOL.md §1, §2; REASONS.md.
+ * The table of all planted bugs, each with a description and the scenario in which it shows up. They can be
+ * switched on only in the simulator, to prove that the checkers detect them. Source: PROTOCOL.md §1, §2;
+ * REASONS.md.
  */
 import type { ForwardChoice } from '../forwards/sim-forwards.ts';
 import type { Plant } from '../pair/plant.ts';

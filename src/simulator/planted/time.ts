@@ -1,4 +1,4 @@
-/** A bug in which a new active server relies on its own clock. Source: PROTOCOL.md §4 (time). */
+/** A bug in keeping time: a new active server relies on its own clock. Source: PROTOCOL.md §4 (time). */
 import type { Plant } from '../pair/plant.ts';
 import { channelWith } from './substitutes.ts';
 

@@ -1,5 +1,5 @@
 /**
- * Looks for a seed with which a planted bug breaks a guarantee. The same seed and setting must then pass
+ * Searches for a seed with which a planted bug breaks a guarantee. The same seed and scenario must then pass
  * without the bug. If this control run fails too, the bug does not count as found.
  */
 import { PLANTED, plainSetting, type Planted, type PlantName } from '../planted/index.ts';
@@ -10,13 +10,13 @@ export type Hunt = Readonly<{
   /** The first seed that fails with the bug and passes without it; null if there was none. */
   caught: Readonly<{ seed: number; promise: string; what: string; atMs: number }> | null;
   tried: number;
-  /** Seeds that fail in the same setting without the bug. */
+  /** Seeds that fail in the same scenario without the bug. */
   unclean: readonly number[];
 }>;
 
 export type HuntOptions = Readonly<{ from: number; seeds: number; safetyMs: number }>;
 
-/** Runs the seed with the bug, in its setting. */
+/** Runs the seed with the bug, in its scenario. */
 export function plantedRun(name: PlantName, seed: number, safetyMs: number): Promise<Verdict> {
   return simulate(seed, { ...surroundings(name), safetyMs, plant: PLANTED[name].plant() });
 }
@@ -26,9 +26,7 @@ export function controlRun(name: PlantName, seed: number, safetyMs: number): Pro
   return simulate(seed, { ...surroundings(name), safetyMs });
 }
 
-function surroundings(
-  name: PlantName,
-): Pick<SimulateOptions, 'setting' | 'hasMqtt5' | 'hasQueues' | 'forwards' | 'lock'> {
+function surroundings(name: PlantName): Partial<SimulateOptions> {
   const {
     setting = plainSetting,
     hasMqtt5,

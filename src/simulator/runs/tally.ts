@@ -1,6 +1,6 @@
 /**
- * The sum of many runs: their virtual time, their faults, and which of them broke a guarantee. The order of
- * the runs makes no difference.
+ * The totals of many runs: their virtual time, their faults, and which of them broke a guarantee. The order of the
+ * runs makes no difference.
  */
 import type { FaultName } from '../faults/index.ts';
 import type { LockKind } from '../pair/sim-pair.ts';

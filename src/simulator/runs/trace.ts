@@ -1,6 +1,6 @@
 /**
- * Everything that happened in a run, in order. It has a hash of all events, by which runs are compared, all
- * lines for people, and the story: the lines that explain how the pair reached its state.
+ * The trace of a run: everything that happened, in order. It has a hash of all events, by which runs are compared,
+ * all lines for people, and the story: the lines that explain how the pair reached its state.
  */
 
 export class Trace {

@@ -1,8 +1,8 @@
 /**
- * The lock keeper of one simulated server. It implements the same port and the same rule Write as the real
- * one, on the share in memory. It does one thing at a time, in the order of the requests. If it stops, so
- * does the call in progress, but data that hangs in the share arrives later. Source: PROTOCOL.md §2 Write and
- * Keeper; REASONS.md A4, W5.
+ * The arbiter (lock keeper) of one simulated server. It implements the same port and the same rule Write as the
+ * real one, on the share in memory. It does one thing at a time, in the order of the requests. If it stops, so does
+ * the call in progress, but data that hangs in the share arrives later. Source: PROTOCOL.md §2 Write and Keeper;
+ * REASONS.md A4, W5.
  */
 import { present, unreachable } from '../../base/index.ts';
 import {

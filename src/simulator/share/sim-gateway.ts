@@ -1,6 +1,6 @@
 /**
- * The machine with the lock file, as one server sees it. It responds, or is silent for as long as the server
- * waits. Source: PROTOCOL.md §4.1.
+ * The simulated gateway: the machine with the lock file, as one server sees it. It responds, or is silent for as
+ * long as the server waits. Source: PROTOCOL.md §4.1.
  */
 import type { Clock } from '../../base/index.ts';
 import type { Gateway } from '../../ports/index.ts';

@@ -1,7 +1,7 @@
 /**
- * The share in memory: lock files with their marks, and two blocks, as bytes. It uses the same port and the same rule Write
- * as the real one. Every access takes some time, so crashes, hangs and lost locks can happen between any two
- * steps of a write. A new keeper replaces the file of its block. If a write hangs, it arrives late in the old
+ * The share in memory: lock files with their marks, and two blocks, as bytes. It uses the same port and the same
+ * rule Write as the real one. Every access takes some time, so crashes, hangs and lost locks can happen between any
+ * two steps of a write. A new keeper replaces the file of its block. If a write hangs, it arrives late in the old
  * file. Source: PROTOCOL.md §1, §2 Write and Keeper; REASONS.md A4, A5, W5.
  */
 import type { Clock } from '../../base/index.ts';

@@ -1,7 +1,6 @@
 /**
- * The time of one machine or process. It can freeze, and it ends when its process dies. Timers that expire
- * while it is frozen run after it wakes up, in their original order. Nothing runs in a frozen or dead
- * process.
+ * The local clock of one machine or process. It can freeze, and it ends when its process dies. Timers that expire
+ * while it is frozen run after it wakes up, in their original order. Nothing runs in a frozen or dead process.
  */
 import type { Cancel, Clock } from '../../base/index.ts';
 

@@ -1,7 +1,7 @@
 /**
- * Virtual time. It stands still until it is run, and then jumps from timer to timer. Timers run in the order
- * of their time, and then in the order in which they were set. Between two timers, all asynchronous code runs
- * that needs no time. So a run depends only on its seed, and an hour takes only as long as the work in it.
+ * The simulated clock. It stands still until it is run, and then jumps from timer to timer. Timers run in the order
+ * of their time, and then in the order in which they were set. Between two timers, all asynchronous code runs that
+ * needs no time. So a run depends only on its seed, and an hour takes only as long as the work in it.
  */
 import { assert, type Cancel, type Clock } from '../../base/index.ts';
 

@@ -19,7 +19,7 @@ export class SimRandom implements Random {
     return this.#next() / 2 ** 32;
   }
 
-  /** Returns a whole number from 0 to `n` - 1. */
+  /** Returns an integer from 0 to `n` - 1. */
   below(n: number): number {
     assert(Number.isSafeInteger(n) && n > 0, `a number below ${n}`);
     return Math.floor(this.unit() * n);

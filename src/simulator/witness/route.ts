@@ -1,6 +1,6 @@
 /**
- * The network between one server and the witness. As with TCP, a connection keeps the order of its messages and
- * loses none: they wait while the route is blocked, even if their sender has given up.
+ * The network route between one server and the witness. As with TCP, a connection keeps the order of its messages
+ * and loses none: they wait while the route is blocked, even if their sender has given up.
  */
 import type { Clock } from '../../base/index.ts';
 import type { ServerName } from '../../core/pair/index.ts';
@@ -10,7 +10,7 @@ import type { Answer, Question } from '../../core/witness/index.ts';
 export type Connection = Readonly<{
   server: ServerName;
   ask: (question: Question | null) => void;
-  answer: (answer: Answer | null) => void;
+  answer: (response: Answer | null) => void;
 }>;
 
 type Direction = 'there' | 'back';
@@ -44,7 +44,7 @@ export class Route {
 
   connect(
     server: ServerName,
-    keeper: Connection['answer'],
+    keeper: (response: Answer | null) => void,
     witness: (question: Question | null) => void,
   ): Connection {
     const { clock, keeperClock } = this.#parts;

@@ -10,6 +10,7 @@ import {
   readingOf,
   startedWith,
   stepWitness,
+  type Answer,
   type Question,
   type Stored,
   type WitnessInput,
@@ -155,7 +156,7 @@ export class SimWitness {
   }
 
   /** Opens a connection for a keeper. If no process listens when its first message arrives, it is refused. */
-  dial(server: ServerName, keeper: Connection['answer']): Connection {
+  dial(server: ServerName, keeper: (response: Answer | null) => void): Connection {
     const number = this.nextNumber();
     let accepted: Process | null | undefined;
     const connection = this.#routes[server].connect(server, keeper, (question) => {

@@ -1,5 +1,5 @@
 /**
- * The lock keeper of a simulated server whose pair has a witness. It runs the keeper's decisions of
+ * The arbiter (lock keeper) of a simulated server whose pair has a witness. It runs the keeper's decisions of
  * `core/witness`, one call at a time. It exits if a result is uncertain, and the next call starts another keeper.
  * Source: PROTOCOL.md §2 Witness, Keeper.
  */

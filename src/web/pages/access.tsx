@@ -1,10 +1,13 @@
-/** Operators, who can run commands, and the users and rules for clients. They are the same on both servers. */
+/**
+ * The Access page: operators, who can run commands, and the users and rules for clients. They are the same on both
+ * servers.
+ */
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import type { AnswerTo } from '../answers.ts';
 import { get, post } from '../api.ts';
 import { Field, Order, Select, Sheet, Table, Top, type Column } from '../parts/index.ts';
-import type { Me } from '../state.ts';
+import type { Me } from '../session.ts';
 import { useAnswer } from '../use-answer.ts';
 import { countText, dateText } from '../words.ts';
 import { hinted } from '../hinted.ts';

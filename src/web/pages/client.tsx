@@ -4,7 +4,7 @@ import type { JSX } from 'preact';
 import type { AnswerTo } from '../answers.ts';
 import { get, post } from '../api.ts';
 import { Button, Dialog, Facts, Sheet, Table, Top, Two, type Column } from '../parts/index.ts';
-import { whyNot } from '../state.ts';
+import { whyNot } from '../session.ts';
 import { useAnswer } from '../use-answer.ts';
 import { countText, dateText, sentence, shortText, sizeText } from '../words.ts';
 

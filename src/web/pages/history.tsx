@@ -1,4 +1,4 @@
-/** The last day: how long the pair was protected, and what happened. */
+/** The History page: how long the pair was protected in the last day, and what happened. */
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import type { AnswerTo } from '../answers.ts';

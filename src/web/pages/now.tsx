@@ -1,4 +1,4 @@
-/** The state of the pair, both servers, and what to do now. */
+/** The Now page: the state of the pair, both servers, and what to do now. */
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { adviceFor } from '../../core/verdict/index.ts';
@@ -11,6 +11,7 @@ import { Forwards } from '../forwards.tsx';
 import { LongestQueues } from '../longest-queues.tsx';
 import { NamedQueues } from '../named-queues.tsx';
 import { Button, Dialog, Facts, Sheet, Two, Verdict } from '../parts/index.ts';
+import { whyNot } from '../session.ts';
 import {
   heardAt,
   isOld,
@@ -18,7 +19,6 @@ import {
   otherOf,
   SERVERS,
   sight,
-  whyNot,
   type ServerName,
   type Sight,
   type Status,

@@ -3,7 +3,8 @@ import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { useEffect } from 'preact/hooks';
 import { Button, Search, Select, Sheet, Top } from '../parts/index.ts';
-import { SERVERS, sight, whyNot, type ServerName } from '../state.ts';
+import { whyNot } from '../session.ts';
+import { SERVERS, sight, type ServerName } from '../state.ts';
 import { sentence } from '../words.ts';
 import {
   edits,

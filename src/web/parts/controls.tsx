@@ -1,4 +1,4 @@
-/** Buttons, dialogs and fields. */
+/** Controls: buttons, dialogs and fields. */
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren, JSX } from 'preact';
 import { useEffect, useId, useRef } from 'preact/hooks';

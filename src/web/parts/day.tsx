@@ -1,4 +1,4 @@
-/** The last day to scale, with a lane for each server. The chart of a new pair covers less. */
+/** A timeline of the last day, with a lane for each server. The chart of a new pair covers less. */
 import type { JSX } from 'preact';
 import type { AnswerTo } from '../answers.ts';
 import { timeOfDay } from '../words.ts';

@@ -1,7 +1,7 @@
 /** A button that asks for confirmation before it sends a command. */
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren, JSX } from 'preact';
-import { whyNot, type Me } from '../state.ts';
+import { whyNot, type Me } from '../session.ts';
 import { sentence } from '../words.ts';
 import { Button, Dialog, Field } from './controls.tsx';
 

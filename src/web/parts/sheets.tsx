@@ -1,4 +1,4 @@
-/** Sheets, lists and tables. */
+/** Tables and lists, and the cards that hold them. */
 import type { ComponentChildren, JSX } from 'preact';
 
 type Some = ComponentChildren;
@@ -22,7 +22,7 @@ export function Sheet({
   );
 }
 
-/** Two sheets side by side, if there is space. */
+/** Two cards side by side, if there is space. */
 export const Two = ({ children }: Readonly<{ children?: Some }>): JSX.Element => (
   <div class="two">{children}</div>
 );

@@ -1,4 +1,4 @@
-/** The state of the pair in one word, with a sign that shows both servers: the primary on top. */
+/** The verdict: the state of the pair in one word, with an icon that shows both servers: the primary on top. */
 import type { ComponentChildren, JSX } from 'preact';
 import type { PairVerdict, PairWord } from '../../core/verdict/index.ts';
 

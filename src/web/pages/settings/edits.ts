@@ -1,11 +1,9 @@
-/**
- * The settings as loaded from the servers, and the user's edits since then. They are kept when another page is
- * opened.
- */
+/** The user's edits, and the settings as loaded from the servers. They are kept when another page is opened. */
 import { computed, signal } from '@preact/signals';
 import type { AnswerTo } from '../../answers.ts';
 import { get, post, Refused, Silent } from '../../api.ts';
-import { otherOf, SERVERS, sight, whyNot, type ServerName } from '../../state.ts';
+import { whyNot } from '../../session.ts';
+import { otherOf, SERVERS, sight, type ServerName } from '../../state.ts';
 
 type Profile = AnswerTo<'GET /profile'>;
 export type Setting = Profile['settings'][number];

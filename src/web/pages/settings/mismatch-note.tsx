@@ -1,7 +1,11 @@
-/** Settings that must match but have different values in the two files. Asks for the right one, which is then saved to both. */
+/**
+ * A note about mismatches: settings that must match but have different values in the two files. Asks for the right
+ * one, which is then saved to both.
+ */
 import type { JSX } from 'preact';
 import { Button } from '../../parts/index.ts';
-import { SERVERS, whyNot } from '../../state.ts';
+import { whyNot } from '../../session.ts';
+import { SERVERS } from '../../state.ts';
 import { edits, mismatches, type } from './edits.ts';
 
 export function MismatchNote(): JSX.Element | null {

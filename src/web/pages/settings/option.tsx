@@ -1,6 +1,7 @@
-/** One setting: its meaning, and a field for each server or one for both. */
+/** One option of the profile: its meaning, and a field for each server or one for both. */
 import type { JSX } from 'preact';
-import { SERVERS, sight, whyNot } from '../../state.ts';
+import { whyNot } from '../../session.ts';
+import { SERVERS, sight } from '../../state.ts';
 import { sentence } from '../../words.ts';
 import {
   edits,

@@ -1,13 +1,14 @@
 /**
- * Offers the restarts that apply saved values: first the standby, then, once the pair is protected, the other
- * server.
+ * A note that offers the restarts that apply saved values: first the standby, then, once the pair is protected, the
+ * other server.
  */
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { activeIn } from '../../active.ts';
 import { post } from '../../api.ts';
 import { Button, Dialog } from '../../parts/index.ts';
-import { isOld, otherOf, SERVERS, sight, whyNot, type ServerName } from '../../state.ts';
+import { whyNot } from '../../session.ts';
+import { isOld, otherOf, SERVERS, sight, type ServerName } from '../../state.ts';
 import { clientsText } from '../../words.ts';
 import { profiles } from './edits.ts';
 import { hinted } from '../../hinted.ts';

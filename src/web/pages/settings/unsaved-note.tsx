@@ -1,9 +1,13 @@
-/** Shows unsaved changes: their errors, a review before saving, and conflicts with what others have saved meanwhile. */
+/**
+ * A note about unsaved changes: their errors, a review before saving, and conflicts with what others have saved
+ * meanwhile.
+ */
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { get } from '../../api.ts';
 import { Button, Dialog } from '../../parts/index.ts';
-import { SERVERS, whyNot } from '../../state.ts';
+import { whyNot } from '../../session.ts';
+import { SERVERS } from '../../state.ts';
 import { dateText } from '../../words.ts';
 import {
   discard,
