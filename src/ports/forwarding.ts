@@ -1,4 +1,7 @@
-/** Connections to other systems, to which messages are forwarded. */
+/**
+ * The port through which forwards reach their destinations. A new kind of destination needs a scheme for
+ * `destinationKindOf`, and a `BatchDestination` that `openForwarding` creates.
+ */
 import type { Position, Trouble } from '../core/forwards/index.ts';
 import type { Forward } from '../core/forwards/options.ts';
 import type { ByteStream, StreamEvents } from './listener.ts';
@@ -30,8 +33,7 @@ export type Outbound = Readonly<{
 
 /**
  * The messages that the other system has. `through`: the last position; null if it does not know. `refused`:
- * earlier messages that it does
- * not have, because it has refused them.
+ * earlier messages that it does not have, because it has refused them.
  */
 export type FarPosition = Readonly<{
   kind: 'open';
@@ -41,7 +43,7 @@ export type FarPosition = Readonly<{
 
 /**
  * `taken`: the destination has confirmed all messages. `moved`: it has another position, because the other server has
- * sent to it, or the connection was lost. Call `open` again. With a trouble, `stored` has the indexes of messages that
+ * sent to it, or the connection was lost. Call `open` again. With a failure, `stored` has the indexes of messages that
  * it has confirmed nevertheless.
  */
 export type PutResult =
@@ -50,9 +52,9 @@ export type PutResult =
 /** `warnings`: sentences about things that work, but may not do what the operator expects. */
 export type TestResult = Readonly<{ kind: 'works'; warnings: readonly string[] }> | Trouble;
 
-/** A system that takes batches. No call rejects, and each settles within `forward.ackTimeout`. */
+/** A destination that takes batches. No call rejects, and each settles within `forward.ackTimeout`. */
 export interface FarSide {
-  /** Connects if necessary. The trouble is never `message`. */
+  /** Connects if necessary. The failure is never `message`. */
   open(): Promise<FarPosition | Trouble>;
   /**
    * Sends the messages in this order. `after`: the destination's position before them, as it last reported. `refused`:

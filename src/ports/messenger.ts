@@ -1,4 +1,4 @@
-/** Sends notifications to operators. Failures are returned as values. */
+/** The notifier, which sends alerts to operators. Failures are returned as values. */
 
 export type Outgoing = Readonly<
   | { way: 'email'; id: string; to: readonly string[]; subject: string; text: string }

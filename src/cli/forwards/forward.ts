@@ -1,4 +1,7 @@
-/** Manages forwards, which send messages to other systems. Pauses and messages that were set aside survive a takeover. */
+/**
+ * The command `forward`: manages forwards, which send messages to other systems. Pauses and messages that were set
+ * aside survive a takeover.
+ */
 import type { Command } from 'commander';
 import { dateText } from '../../base/index.ts';
 import { countOf } from '../../core/verdict/index.ts';

@@ -1,4 +1,4 @@
-/** Prints the SQL that a forward to a database needs, for sites where its user may not create tables. */
+/** Prints the SQL schema that a forward to a database needs, for sites where its user may not create tables. */
 import { unescape } from 'node:querystring';
 import { MARKS_TABLE, quoted, quotedTable } from '../../io/forwarding/index.ts';
 import type { Profile } from '../../profile/index.ts';

@@ -1,4 +1,4 @@
-/** Manages triggers: lists them with their latest alerts, sends tests, and mutes them. */
+/** The command `trigger`: lists triggers with their latest alerts, sends tests, and mutes them. */
 import type { Command } from 'commander';
 import { MUTE_MS_MAX } from '../../core/triggers/index.ts';
 import { byWhoServes, fromBoth, tellRefusal } from '../access/access.ts';

@@ -1,9 +1,8 @@
 /**
- * The addresses of other systems, as people write them in a profile. They are checked with `URL`, which also reads them
- * when a forward connects.
+ * The address of a destination as people write it in a profile, and the kind of destination that it names. It is
+ * checked with `URL`, which also reads it when a forward connects.
  */
 
-/** What a forward sends to. */
 export type Kind = 'mqtt' | 'sql' | 'http';
 
 const KINDS: Readonly<Record<string, Kind>> = {
@@ -41,10 +40,22 @@ export const kindOf = (address: string): Kind | null => {
   return Object.hasOwn(KINDS, scheme) ? (KINDS[scheme] ?? null) : null;
 };
 
-/** An address as it was typed. `place`: host and port, or empty if there are none. `rest`: what follows them. */
-type Parts = Readonly<
-  Record<'start' | 'scheme' | 'place' | 'host' | 'port' | 'rest', string> & { login: string | null }
->;
+/** The check of the profile ensures that all addresses of a forward have the same kind. */
+export const kindOfForward = ({ to: [first = ''] }: Readonly<{ to: readonly string[] }>): Kind | null =>
+  kindOf(first);
+
+/** An address as it was typed. */
+type Parts = Readonly<{
+  start: string;
+  scheme: string;
+  login: string | null;
+  /** Empty if the address has none. */
+  place: string;
+  host: string;
+  port: string;
+  /** What follows host and port. */
+  rest: string;
+}>;
 
 export function partsOf(address: string): Parts {
   const [start = '', scheme = ''] = SCHEME.exec(address) ?? [];

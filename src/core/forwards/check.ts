@@ -4,7 +4,7 @@
  */
 import { isMqttText, isTopicFilter, textSize, type AnyOption } from '../../base/index.ts';
 import { isOverlap, levelsOf } from '../access/index.ts';
-import { addressFault, kindOf, shownAddress, type Kind } from './address.ts';
+import { addressFault, kindOf, kindOfForward, shownAddress, type Kind } from './address.ts';
 import { columnSource } from './column.ts';
 import { DIALECTS } from './dialects.ts';
 import { forwardsOption, type Forward, type Forwards } from './forward-options.ts';
@@ -46,8 +46,7 @@ export const checkForwards = (forwards: Forwards): ForwardFault[] => [
 
 function faultsOf(forward: Forward): ForwardFault[] {
   const addresses = addressFaults(forward);
-  const [first = ''] = forward.to;
-  const kind = kindOf(first);
+  const kind = kindOfForward(forward);
   // Without a valid address, the rules for the other keys are not known.
   if (kind === null || addresses.length > 0) return [...addresses, ...sourceFaults(forward)];
   return [

@@ -1,4 +1,4 @@
-/** What a column of a database table gets from a message, for example `level.3` or `json.temperature.value`. */
+/** The source of a database column: what it gets from a message, for example `level.3` or `json.temperature.value`. */
 
 export type ColumnSource = Readonly<
   | { kind: 'time' | 'id' | 'topic' | 'payload' | 'text' }

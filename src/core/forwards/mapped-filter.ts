@@ -1,6 +1,6 @@
 /**
- * Returns the levels of a topic filter that matches every topic made by `template` from the topics of `filter`. It may
- * match more, where a template puts several levels into one.
+ * Maps a topic filter through a topic template. The result is the levels of a filter that matches every topic made by
+ * `template` from the topics of `filter`. It may match more, where a template puts several levels into one.
  */
 export function mappedFilter(template: string, filter: string): readonly string[] {
   const from = filter.split('/');

@@ -1,4 +1,4 @@
-/** Estimates how long a queue has space if the other system stays unavailable. */
+/** Forecasts how long the capacity of a queue lasts if the other system stays unavailable. */
 
 const MINUTE_MS = 60_000;
 /** A queue is expected to grow at the higher of its rates in the last ten minutes and in the last day. */

@@ -1,4 +1,4 @@
-/** Removes the secrets of a forward from a text that another system has sent. It may repeat them, escaped or in part. */
+/** Redacts the secrets of a forward in a text that another system has sent. It may repeat them, escaped or in part. */
 
 /** How much of a text is shown, and how much is searched. */
 const [SHOWN_MAX, SEARCHED_MAX] = [240, 2_000];

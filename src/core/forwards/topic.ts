@@ -1,4 +1,4 @@
-/** Makes the topic that a message gets at the other system. */
+/** The template for the topic that a message gets at the other system. */
 
 const FIELD = /\{\{(?:(topic)|(level|rest)\.([1-9]\d?))\}\}/g;
 
@@ -26,9 +26,6 @@ const unchanged = (value: string): string => value;
 /** Returns what is wrong with a template, for example `{{levle.2}}`; null if nothing. */
 export const strangeField = (template: string): string | null =>
   /\{\{[^}]*\}?\}?/.exec(template.replaceAll(FIELD, ''))?.[0] ?? null;
-
-/** Returns the fixed start of a template, up to its first field. */
-export const fixedStart = (template: string): string => template.split('{{', 1)[0] ?? '';
 
 /** Returns the fields of a template that take levels, each with the first level that it takes. */
 export const levelFields = (template: string): (readonly [field: string, level: number])[] =>

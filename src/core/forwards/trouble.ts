@@ -1,3 +1,4 @@
+/** The kinds of failure of a forward. */
 import { errorCode } from '../../base/index.ts';
 
 /**

@@ -1,4 +1,4 @@
-/** Finds the settings of a forward that a server accepts, but that may not mean what was typed. */
+/** Warns about the settings of a forward that a server accepts, but that may not mean what was typed. */
 import { filterWarning, placeholderIn, textSize } from '../../base/index.ts';
 import {
   addressFault,

@@ -1,7 +1,7 @@
 /**
- * Decides when a trigger sends something: once an event has lasted long enough, not too often, and again when
- * it is over. It has no clock, so the caller passes the time (wall clock in milliseconds). Source:
- * docs/ALARMS.md.
+ * The alert policy of a trigger. It decides when to send an alert: once an event has lasted long enough, not too
+ * often, and again when it is over. It has no clock, so the caller passes the time (wall clock in milliseconds).
+ * Source: docs/ALARMS.md.
  */
 import type { Condition } from '../../base/index.ts';
 import { eventTable, isEnd, subjectOf, type PairEvent } from '../events/index.ts';
@@ -149,7 +149,7 @@ export class Alarm {
     return this.#trigger.whenOver ? { phase: 'over', count, event: this.#over } : null;
   }
 
-  /** Returns when to call `due` again; null if only after the next event. */
+  /** Returns when to call `takeDue` again; null if only after the next event. */
   next(): number | null {
     const { last, isOpen } = this.#memory;
     const times = [

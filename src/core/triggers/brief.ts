@@ -1,6 +1,6 @@
 /**
- * Describes a trigger and its recipients in a few words. Many people can read the list, so it shows no part
- * of an address or command that could be secret.
+ * Summarises a trigger and its recipients in a few words. Many people can read the list, so it shows no part of an
+ * address or command that could be secret.
  */
 import type { Condition } from '../../base/index.ts';
 import type { Way } from './owed.ts';

@@ -1,7 +1,7 @@
 /**
- * Makes names from clients safe for chat programs, which interpret markup: a client ID could notify everybody
- * or disguise a link. Each program has its own escape characters and displays those of the others. So this
- * replaces special characters with similar letters.
+ * Escapes markup in names from clients, because chat programs interpret it: a client ID could notify everybody or
+ * disguise a link. Each program has its own escape characters and displays those of the others. So this replaces
+ * special characters with similar letters.
  */
 import type { PairEvent } from '../events/index.ts';
 

@@ -1,6 +1,5 @@
 /**
- * Triggers: decides which event is reported to whom, when, and with which text. No side effects;
- * `runtime/triggers` sends the alerts.
+ * Alerts: decides which event is reported to whom, when, and with which text. No side effects; the runtime sends them.
  */
 export { Alarm, NEW_MEMORY, type Memory, type Notice } from './alarm.ts';
 export { forChat, withoutMarkup } from './chat-text.ts';

@@ -13,7 +13,7 @@ export type Mute = Readonly<{
 /** By name of the trigger. */
 export type Mutes = Readonly<Record<string, Mute>>;
 
-/** Name of the note that stores them on both servers. */
+/** Name of the metadata entry that stores them on both servers. */
 export const MUTES_NOTE = 'muted';
 
 /** Muting that an operator has forgotten ends after this time. */
@@ -38,6 +38,6 @@ export function mutesFrom(text: string | null, now: number): Mutes {
 /** Maximum difference between the clocks of the two servers. */
 const CLOCKS_MS = 3_600_000;
 
-/** Returns an empty text if there are none, so that no note is stored. */
+/** Returns an empty text if there are none, so that no entry is stored. */
 export const mutesText = (mutes: Mutes): string =>
   Object.keys(mutes).length === 0 ? '' : JSON.stringify(mutes);

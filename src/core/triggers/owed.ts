@@ -1,7 +1,6 @@
 /**
- * The messages that are still to be sent, and the memory of a trigger. Both servers store them, so that the
- * next active server can continue. They contain no recipients and no methods: those come from the profile of
- * the server that sends.
+ * The pending alerts of a trigger, and its history. Both servers store them, so that the next active server can
+ * continue. They contain no recipients and no methods: those come from the profile of the server that sends.
  */
 import { present } from '../../base/index.ts';
 import { eventFrom, type PairEvent } from '../events/index.ts';
@@ -39,12 +38,12 @@ export type TriggerRecord = Readonly<{ memory: Memory; owed: readonly Owed[]; ar
 export const NEW_RECORD: TriggerRecord = { memory: NEW_MEMORY, owed: [], arrivals: {} };
 
 /**
- * Maximum number of waiting messages. It is only reached if no recipient was reachable for a long time. The
+ * Maximum number of pending alerts. It is only reached if no recipient was reachable for a long time. The
  * oldest are then dropped.
  */
 export const OWED_MAX = 40;
 
-/** Name of the note that stores the record on both servers. */
+/** Name of the metadata entry that stores the record on both servers. */
 export const noteOf = (trigger: string): string => `triggers/${trigger}`;
 
 export const recordText = (record: TriggerRecord): string => JSON.stringify(record);
@@ -85,6 +84,6 @@ export const waysOf = ({ email, script, webhook, message }: Trigger): Way[] =>
 
 const [FIRST_MS, LAST_MS, GIVEN_UP_MS] = [5_000, 300_000, 86_400_000] as const;
 
-/** Returns how long to wait after this many failed attempts (at least 1); null after a day. */
+/** Returns the backoff after this many failed attempts (at least 1); null after a day. */
 export const patienceMs = (tries: number, owedForMs: number): number | null =>
   owedForMs >= GIVEN_UP_MS ? null : Math.min(LAST_MS, FIRST_MS * 2 ** (tries - 1));

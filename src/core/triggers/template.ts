@@ -1,5 +1,5 @@
 /**
- * Fills fields of an event into texts, for example `{{why}}`. The result is not evaluated again. Control
+ * Fills the fields of an event into a template, for example `{{why}}`. The result is not evaluated again. Control
  * characters in the values become spaces, so that each value stays on its line.
  */
 

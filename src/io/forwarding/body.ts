@@ -1,4 +1,6 @@
-/** The bytes of a request. Large payloads are not copied, because all forwards may send them at the same time. */
+/**
+ * The body of a request, as bytes. Large payloads are not copied, because all forwards may send them at the same time.
+ */
 import { SLICE, turnFor } from './turns.ts';
 
 export type Pieces = readonly Uint8Array[];

@@ -1,6 +1,9 @@
-/** Connections to other systems for forwards. Source: ports/forwarding.ts. */
+/**
+ * Creates the connections to all kinds of destination: MQTT brokers, PostgreSQL and HTTP services. Source:
+ * ports/forwarding.ts.
+ */
 import { errorCode } from '../../base/index.ts';
-import type { Trouble } from '../../core/forwards/index.ts';
+import { kindOf, type Trouble } from '../../core/forwards/index.ts';
 import type { ByteStream, FarSide, Forwarding, StreamEvents, Target } from '../../ports/index.ts';
 import { SocketStream } from '../net/index.ts';
 import { connected, placeOf, tlsFiles } from './connecting.ts';
@@ -25,15 +28,21 @@ export function openForwarding({ pairId }: ForwardingParts): Forwarding {
   /** When a service that has asked for a pause may be called again, by address (ms since 1970). */
   const pauses = new Map<string, number>();
   const payloads = new Payloads();
+  const createDestination = (target: Target): HttpSide | SqlSide => {
+    switch (kindOf(target.address)) {
+      case 'http':
+        return new HttpSide(target, payloads, pauses);
+      case 'sql':
+        return new SqlSide(target, payloads, pairId);
+      case 'mqtt':
+      case null:
+        throw new TypeError('this kind of destination takes no batches');
+    }
+  };
   return {
     dial: (target, events) => guarded(target, () => dial(target, events)),
     credentials: (target) => guarded(target, () => credentialsFor(target, Date.now())),
-    farSide: (target) =>
-      guardedSide(target, () =>
-        /^https?:/.test(target.address)
-          ? new HttpSide(target, payloads, pauses)
-          : new SqlSide(target, payloads, pairId),
-      ),
+    farSide: (target) => guardedSide(target, () => createDestination(target)),
     reach: async (target) => (await guarded(target, () => reach(target)))?.why ?? null,
   };
 }
@@ -64,7 +73,7 @@ async function reach({ address }: Target): Promise<Trouble | null> {
   }
 }
 
-/** Makes a trouble of any error. The error's text is left out, because it may quote the address or a file. */
+/** Turns any error into a failure. The error's text is left out, because it may quote the address or a file. */
 async function guarded<T>({ address }: Target, call: () => Promise<T>): Promise<T | Trouble> {
   if (!URL.canParse(address)) return setUp('the address is not a valid URL', 'Correct the address in `to`');
   try {
@@ -86,7 +95,7 @@ function guardedSide(target: Target, make: () => HttpSide | SqlSide): FarSide {
       const far = side();
       return far instanceof SqlSide ? far.dryRun(message) : { kind: 'moved' };
     });
-  const keepsPosition = /^postgres/.test(target.address) && target.forward.sql.marks;
+  const keepsPosition = kindOf(target.address) === 'sql' && target.forward.sql.marks;
   return {
     open: () => guarded(target, () => side().open()),
     put: (batch, after, refused) => guarded(target, () => side().put(batch, after, refused)),

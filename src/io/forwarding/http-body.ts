@@ -1,4 +1,4 @@
-/** The content of a request to an HTTP service. Each message has an ID by which the service can recognise a duplicate. */
+/** The body of a request to an HTTP service. Each message has an ID by which the service can recognise a duplicate. */
 import type { OutgoingHttpHeaders } from 'node:http';
 import type { Forward } from '../../core/forwards/options.ts';
 import type { Outbound } from '../../ports/index.ts';

@@ -1,4 +1,7 @@
-/** Posts to one address over a kept connection, with limits for the time and the size of each response. */
+/**
+ * An HTTP client that posts to one address over a kept connection, with limits for the time and the size of each
+ * response.
+ */
 import {
   Agent,
   request as requestHttp,

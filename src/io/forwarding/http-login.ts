@@ -1,4 +1,6 @@
-/** The headers that an HTTP forward takes from its files, and the secrets in them and in its address. */
+/**
+ * The login of an HTTP forward: the headers that it takes from its files, and the secrets in them and in its address.
+ */
 import { unescape } from 'node:querystring';
 import { errorText, savedText, whyNotRead } from '../../base/index.ts';
 import { hiding } from '../../core/forwards/index.ts';

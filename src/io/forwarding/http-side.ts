@@ -1,4 +1,4 @@
-/** Sends messages to an HTTP service or a REST bridge of Kafka. Source: ports/forwarding.ts. */
+/** An HTTP service or a REST bridge of Kafka as the destination of a forward. Source: ports/forwarding.ts. */
 import type { Trouble } from '../../core/forwards/index.ts';
 import type { FarPosition, FarSide, Outbound, PutResult, Target, TestResult } from '../../ports/index.ts';
 import { connected, placeOf, tlsFiles, type Place } from './connecting.ts';

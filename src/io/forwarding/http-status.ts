@@ -3,7 +3,7 @@ import type { Trouble } from '../../core/forwards/index.ts';
 import { isSuccess, type Answer } from './http-client.ts';
 import { pause, setUp, troubleOf } from './trouble.ts';
 
-/** The service, for display. `shown`: see `Login`. */
+/** The service, for display. `redact`: see `Login`. */
 export type Service = Readonly<{ name: string; shown: (text: string) => string }>;
 
 /** Longest pause that a service can ask for. */

@@ -1,9 +1,9 @@
-/** Time limits for calls to other systems. */
+/** Timeouts for calls to other systems. */
 
 /** The slowest line on which a large message still arrives (bytes per ms). */
 const SLOWEST = 10;
 
-/** Returns the time limit for a request. A request with one message can't be split, so it gets more time. */
+/** Returns the timeout for a request. A request with one message can't be split, so it gets more time. */
 export const requestMs = (ackTimeout: number, messages: number, bytes: number): number =>
   ackTimeout + (messages === 1 ? Math.floor(bytes / SLOWEST) : 0);
 
@@ -16,7 +16,7 @@ export class TimedOut extends Error {
   }
 }
 
-/** Rejects with `TimedOut` if `answer` takes longer. */
+/** Rejects with `TimedOut` if `work` takes longer. */
 export async function inTime<T>(ms: number, answer: Promise<T>): Promise<T> {
   let timer: NodeJS.Timeout | undefined;
   const end = new Promise<never>((_, reject) => {

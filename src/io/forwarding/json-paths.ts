@@ -1,4 +1,4 @@
-/** Finds the parts of a JSON payload that columns take, as places in its bytes. So numbers stay exact. */
+/** Finds the values at the JSON paths that columns take, as spans of the payload. So numbers stay exact. */
 import { isUtf8 } from 'node:buffer';
 import { scanJson, type Oddity, type Scan, type Span } from './json-scan.ts';
 

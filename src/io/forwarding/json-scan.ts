@@ -1,5 +1,5 @@
 /**
- * Checks JSON in one pass over its bytes, without building the value. It also reads what devices send in place of JSON,
+ * Scans JSON in one pass over its bytes, without building the value. It also reads what devices send in place of JSON,
  * and reports the difference. Source: RFC 8259.
  */
 import { SLICE, turnFor } from './turns.ts';

@@ -1,5 +1,5 @@
 /**
- * The answers of the REST bridges of Kafka. Confluent REST Proxy and Strimzi list each record in the order of the
+ * The responses of the REST bridges of Kafka. Confluent REST Proxy and Strimzi list each record in the order of the
  * request. Redpanda lists each partition, with Kafka's own error code and the offset -1 if it has failed. Source: API
  * v2 of Confluent REST Proxy, "POST /topics/(topic_name)"; Kafka's protocol guide, "Error Codes".
  */
@@ -16,7 +16,7 @@ export const KAFKA_HEADERS = {
 
 type Entry = Readonly<Partial<Record<'partition' | 'offset' | 'error_code' | 'error' | 'message', unknown>>>;
 
-/** Of several errors in one answer, the first kind counts. So no message is blamed while Kafka itself has trouble. */
+/** Of several errors in one response, the first kind counts. So no message is blamed while Kafka itself is failing. */
 const KINDS = ['setUp', 'unavailable', 'unclear', 'message'] as const;
 type Codes = Readonly<Partial<Record<(typeof KINDS)[number], readonly number[]>>>;
 

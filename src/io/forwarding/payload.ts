@@ -1,4 +1,4 @@
-/** Checks and encodes payloads for systems that do not take bytes. All forwards share the results. */
+/** Encodes payloads, and detects their format, for systems that do not take bytes. All forwards share the results. */
 import { isUtf8 } from 'node:buffer';
 import type { Outbound } from '../../ports/index.ts';
 import type { Pieces } from './body.ts';
@@ -23,7 +23,7 @@ export const bytesOf = ({ payload }: Outbound): Buffer =>
   Buffer.isBuffer(payload) ? payload : Buffer.from(payload.buffer, payload.byteOffset, payload.length);
 
 export class Payloads {
-  /** By message and question, the oldest first. */
+  /** By message and operation, the oldest first. */
   readonly #results = new Map<string, Promise<unknown> | WeakRef<Pieces>>();
 
   formatOf(message: Outbound): Promise<Format> {
@@ -60,7 +60,7 @@ export class Payloads {
     const key = `${message.id} ${bytes.length} ${question}`;
     const kept = this.#results.get(key);
     const known = kept instanceof WeakRef ? kept.deref() : kept;
-    // The cast is safe, because the question determines the type.
+    // The cast is safe, because the operation determines the type.
     if (known !== undefined) return Promise.resolve(known as T);
     if (this.#results.size >= RESULTS_MAX)
       for (const old of [...this.#results.keys()].slice(0, RESULTS_MAX / 2)) this.#results.delete(old);

@@ -1,4 +1,6 @@
-/** Finds columns that would make the database refuse every message, for `lockstep forward try`. It inserts no row. */
+/**
+ * Checks for columns that would make the database refuse every message, for `lockstep forward try`. It inserts no row.
+ */
 import { errorCode } from '../../base/index.ts';
 import { rowsIn, type Ask, type Table } from './sql-table.ts';
 

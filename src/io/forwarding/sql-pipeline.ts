@@ -1,6 +1,7 @@
 /**
- * Runs several statements as one transaction, in one round trip. The library would wait for each statement, and copy
- * large values in one turn of the event loop. Source: PostgreSQL's manual, "Pipelining" and "Message Formats".
+ * Runs a pipeline of SQL statements as one transaction, in one round trip. The library would wait for each statement,
+ * and copy large values in one turn of the event loop. Source: PostgreSQL's manual, "Pipelining" and "Message
+ * Formats".
  */
 import type { Client, Connection } from 'pg';
 import { Body } from './body.ts';

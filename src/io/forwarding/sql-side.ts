@@ -1,7 +1,8 @@
 /**
- * Stores messages in PostgreSQL, each once. The table `lockstep_marks` has the position of the last message that was
- * stored. The transaction that inserts rows moves it too, and only from the expected position. So after a lost answer or
- * a takeover, the position shows what is there, and of two servers only one can store a message.
+ * PostgreSQL as the destination of a forward. It stores each message once. The table `lockstep_marks` has the position
+ * of the last message that was stored. The transaction that inserts rows moves it too, and only from the expected
+ * position. So after a lost answer or a takeover, the position shows what is there, and of two servers only one can
+ * store a message.
  */
 import { errorCode } from '../../base/index.ts';
 import {
@@ -57,8 +58,8 @@ returning set_config('lockstep.moved', 'yes', true)`;
 const HAS_MOVED = "current_setting('lockstep.moved', true) = 'yes'";
 
 /**
- * A forward gives up a batch after `ackTimeout`. An older transaction belongs to a connection that was lost in the middle of
- * a statement, and it would block the mark until the database notices.
+ * A forward gives up a batch after `ackTimeout`. An older transaction belongs to a connection that was lost in the
+ * middle of a statement, and it would block the mark until the database notices.
  */
 const END_LOST = `select pg_terminate_backend(pid) from pg_stat_activity
 where application_name = $1 and usename = current_user and pid <> pg_backend_pid()

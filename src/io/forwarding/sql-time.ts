@@ -1,6 +1,6 @@
 /**
- * Numbers for columns of times. PostgreSQL reads digits as year, month and day, so 1798360101 would be a day in the
- * year 179836. Source: PostgreSQL's manual, appendix B.1.
+ * Converts Unix times for columns of times. PostgreSQL reads digits as year, month and day, so 1798360101 would be a
+ * day in the year 179836. Source: PostgreSQL's manual, appendix B.1.
  */
 
 /** The Unix times that are accepted (s): from 2000 to 2100. Within them, the number of digits shows the unit. */

@@ -1,10 +1,10 @@
-/** What an error of PostgreSQL means for a forward. Source: PostgreSQL's manual, appendix A (error codes). */
+/** Turns the errors of PostgreSQL into failures of a forward. Source: PostgreSQL's manual, appendix A (error codes). */
 import { errorCode, errorText } from '../../base/index.ts';
 import type { Trouble } from '../../core/forwards/index.ts';
 import { TimedOut } from './in-time.ts';
 import { connectionTrouble, later, pause, refusal, setUp, troubleOf } from './trouble.ts';
 
-/** The database, for display. `shown`: returns the start of a text without the password. */
+/** The database, for display. `redact`: returns the start of a text without the password. */
 export type Database = Readonly<{ name: string; shown: (text: string) => string }>;
 
 /** The first pattern that matches the code of an error counts. Its first two characters are a class. */

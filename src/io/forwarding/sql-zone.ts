@@ -1,6 +1,6 @@
 /**
- * Converts times with an offset to UTC for columns of times. PostgreSQL ignores the zone for a `timestamp` column, and
- * reads GMT+0100 as 100 hours west of Greenwich. Source: PostgreSQL's manual, §8.5.1.3 and appendix B.5.
+ * Converts times with a time zone offset to UTC for columns of times. PostgreSQL ignores the zone for a `timestamp`
+ * column, and reads GMT+0100 as 100 hours west of Greenwich. Source: PostgreSQL's manual, §8.5.1.3 and appendix B.5.
  */
 import type { TimeReading } from './sql-time.ts';
 

@@ -4,7 +4,7 @@
  */
 import { createHmac, createPrivateKey, sign, type KeyObject } from 'node:crypto';
 
-/** `endsAt` (s since 1970). */
+/** `expiresAt` (s since 1970). */
 export function sasToken(resource: string, key: string, endsAt: number): string {
   const encoded = encodeURIComponent(resource);
   const signature = createHmac('sha256', Buffer.from(key, 'base64'))

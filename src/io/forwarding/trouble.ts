@@ -1,4 +1,4 @@
-/** Explains why another system can't be used, and what to do about it. */
+/** Builds the failures of a forward, which explain why another system can't be used, and what to do about it. */
 import { errorCode, errorText } from '../../base/index.ts';
 import type { Trouble } from '../../core/forwards/index.ts';
 
@@ -93,7 +93,7 @@ const REASONS: readonly Reason[] = [
   },
 ];
 
-/** `place`: host and port, for display. */
+/** `hostPort`: host and port, for display. */
 export function connectionTrouble(place: string, error: unknown): Trouble {
   const code = errorCode(error) ?? '';
   const known = REASONS.find(({ codes }) => codes.test(code));

@@ -1,4 +1,7 @@
-/** Spreads the work on payloads over turns of the event loop, so that clients and the other server don't wait for it. */
+/**
+ * A budget for the work on payloads in each turn of the event loop, so that clients and the other server don't wait
+ * for it.
+ */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 
 /** Largest piece of work, in bytes. A multiple of 3, so that pieces of base64 can be joined. */

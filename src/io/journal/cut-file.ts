@@ -1,6 +1,6 @@
 /**
- * Keeps the entries that rule Tail cuts off in a file that operators can list. The file is a segment of its
- * own, readable like any other. Its entries were never acknowledged.
+ * Keeps a cut tail, the entries that rule Tail cuts off, in a file that operators can list. The file is a segment of
+ * its own, readable like any other. Its entries were never acknowledged.
  * Source: PROTOCOL.md §2 Tail; REASONS.md C6.
  */
 import { access, link, open, readdir, rename, rm } from 'node:fs/promises';

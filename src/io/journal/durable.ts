@@ -1,5 +1,6 @@
 /**
- * Makes files durable, including their names: a name is part of the directory, which needs a sync of its own.
+ * Makes files durable with fsync or O_DSYNC, including their names: a name is part of the directory, which needs a sync
+ * of its own.
  * Source: PROTOCOL.md §2 Claim ("fdatasync journal and directory").
  */
 import { constants, writevSync } from 'node:fs';

@@ -1,4 +1,7 @@
-/** What can be wrong with a journal's files, in sentences for operators. The manual explains each code. Source: PROTOCOL.md §2 Ack, Tail. */
+/**
+ * The errors of a journal's files, in sentences for operators. The manual explains each code. Source: PROTOCOL.md §2
+ * Ack, Tail.
+ */
 import { errorCode, errorText } from '../../base/index.ts';
 import { JournalFailure } from '../../ports/index.ts';
 
@@ -39,7 +42,7 @@ export class JournalDamage extends Error {
 /** How systems report a full disk. */
 const LACKS_OF_ROOM = ['ENOSPC', 'EDQUOT', 'No space left on device', 'Disk quota exceeded', 'MDB_MAP_FULL'];
 
-/** `why`: the result of `whyOf`. */
+/** `why`: the result of `storageErrorReason`. */
 export const isLackOfRoom = (why: string): boolean => LACKS_OF_ROOM.some((words) => why.includes(words));
 
 const reasonOf = (why: string): string => (isLackOfRoom(why) ? `the disk is full: ${why}` : why);

@@ -1,6 +1,6 @@
 /**
  * The journal on segment files. An append is one synchronous write, as if fdatasync followed it. If one
- * fails, the journal is closed permanently. Appends, cuts and rests run one after the other, and reads run
+ * fails, the journal is closed permanently. Appends, cuts and `quiesce` run one after the other, and reads run
  * beside them.
  * Source: PROTOCOL.md §1 (journal), §2 Ack, Claim, Tail, §5.
  */
@@ -27,8 +27,7 @@ const COPY_BYTES = 1024 * 1024;
 /**
  * The standby writes up to this much on its main thread, because the active server is waiting for it and it has no
  * clients. The active server always writes on another thread: a disk that hangs would otherwise hold up its
- * clients
- * and the heartbeats that keep its lock. Waking that thread and being woken by it takes 0.08 to 0.1 ms, about
+ * clients and the heartbeats that keep its lock. Waking that thread and being woken by it takes 0.08 to 0.1 ms, about
  * as long as a fast disk takes for this much.
  */
 const BLOCKING_BYTES_MAX = 64 * 1024;
@@ -213,7 +212,7 @@ export class FileJournal implements Journal {
     for (const segment of this.#segments) await segment.close();
   }
 
-  // Appending ---------------------------------------------------------------------------------------------------------------------
+  // Appending ---------------------------------------------------------------------------------------------------------
 
   /**
    * Returns the segment for the next entry: the last one, or a new one if that is full. An entry that is too
@@ -260,7 +259,7 @@ export class FileJournal implements Journal {
     if (need() >= 0) spare.prepare(need);
   }
 
-  // Cutting -----------------------------------------------------------------------------------------------------------------------
+  // Cutting -----------------------------------------------------------------------------------------------------------
 
   async #positionAt(at: Seq): Promise<Position> {
     const { epochs } = this.#position;
@@ -294,7 +293,7 @@ export class FileJournal implements Journal {
     if (rest !== null) await current.truncate(after, rest.at);
   }
 
-  // -------------------------------------------------------------------------------------------------------------------------------
+  // -------------------------------------------------------------------------------------------------------------------
 
   /** Where the entries of a segment must end, except for one that is too large for any segment. */
   get #entriesEnd(): number {

@@ -1,5 +1,5 @@
 /**
- * Reads a segment file that no server writes any more: a journal's tail that was cut off, or part of a store
+ * Reads an archived segment, which no server writes any more: a journal's tail that was cut off, or part of a store
  * that was set aside.
  */
 import { open } from 'node:fs/promises';

@@ -1,5 +1,5 @@
 /**
- * Opens a journal directory as the previous run left it, and reads and checks every entry. A torn tail, which
+ * Recovers a journal directory as the previous run left it, and reads and checks every entry. A torn tail, which
  * was never acknowledged to anybody, is cut. If bytes that were once acknowledged are bad now, that is
  * damage: it is reported with its exact position, and nothing is changed.
  *
@@ -64,7 +64,7 @@ export async function recover(directory: string, committed: Seq): Promise<Recove
 }
 
 /**
- * `follower`: the segment after this one, which was only started once this one was durable. Null for the last
+ * `nextSegment`: the segment after this one, which was only started once this one was durable. Null for the last
  * segment, whose entries are written again.
  */
 async function recoverSegment(

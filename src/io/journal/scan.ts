@@ -1,5 +1,5 @@
 /**
- * Reads a segment from its first entry to the end of its entries, and classifies an end that is not clean. It
+ * Scans a segment from its first entry to the end of its entries, and classifies an end that is not clean. It
  * changes nothing.
  * Source: PROTOCOL.md §1 (journal), §2 Tail; entry.ts on `before` and `committed`.
  */

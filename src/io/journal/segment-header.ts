@@ -1,6 +1,6 @@
 /**
- * The first block of a segment file. It states where in the journal the segment starts, and carries the epoch
- * table up to there, so that the table outlives the earlier segments.
+ * The header of a segment file, its first block. It states where in the journal the segment starts, and carries the
+ * epoch table up to there, so that the table outlives the earlier segments.
  *
  *     0  8 bytes  'LSJSEG', format version (u16)
  *     8  u32      CRC-32 of everything after it, up to the end of the header

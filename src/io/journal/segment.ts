@@ -98,7 +98,7 @@ export class Segment {
   }
 
   /**
-   * Writes after the last entry; durable when it fulfils, or already on return if `isBlocking`. Call `note`
+   * Writes after the last entry; durable when it fulfils, or already on return if `isBlocking`. Call `recordEntry`
    * for the entries afterwards.
    */
   async write(bytes: Uint8Array, isBlocking: boolean): Promise<void> {

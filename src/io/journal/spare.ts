@@ -1,9 +1,8 @@
 /**
- * Prepared files for the next segments. All their blocks are already written, so an append overwrites them
+ * A pool of prepared files for the next segments. All their blocks are already written, so an append overwrites them
  * and does not grow a file, which takes half the time on a fast disk. Used segments become prepared files. If
  * there is none, a file is filled with zeros in the background; if it is not ready in time, the segment grows
- * as it is written. Filling every file with zeros made up half of all disk writes under load.
- * Tried: writes past the page cache (`O_DIRECT`), no gain.
+ * as it is written. Filling every file with zeros would double the disk writes under load.
  * Source: PROTOCOL.md §5; the journal's options.
  */
 import { rm, statfs, type FileHandle } from 'node:fs/promises';

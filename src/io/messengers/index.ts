@@ -1,2 +1,2 @@
-/** Sends messages to operators: by e-mail, through a program of their own, or over HTTP. */
+/** Sends alerts to operators: by e-mail, through a program of their own, or over HTTP. */
 export { RealMessenger } from './messenger.ts';

@@ -1,5 +1,5 @@
 /**
- * Sends e-mails through the site's own mail server: plain text, to the addresses in the profile. Text from an
+ * Sends alerts by e-mail through the site's own mail server: plain text, to the addresses in the profile. Text from an
  * event can't become a header or an address.
  */
 import { errorText } from '../../base/index.ts';

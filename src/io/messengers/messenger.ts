@@ -1,4 +1,4 @@
-/** Sends each message by the method that it specifies. */
+/** The notifier of a real system. It sends each alert by the method that the alert specifies. */
 import { errorText, unreachable } from '../../base/index.ts';
 import type { MailOptions } from '../../core/triggers/options.ts';
 import type { Delivery, Messenger, Outgoing } from '../../ports/index.ts';

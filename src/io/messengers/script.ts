@@ -1,6 +1,6 @@
 /**
- * Runs an operator's program, without a shell. The program gets the event on standard input and as
- * environment variables, and none of this server's own variables except for the name of a further pair.
+ * Sends an alert by running an operator's script or program, without a shell. The program gets the event on standard
+ * input and as environment variables, and none of this server's own variables except for the name of a further pair.
  */
 import { spawn } from 'node:child_process';
 import type { Delivery, Outgoing } from '../../ports/index.ts';

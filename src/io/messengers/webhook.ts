@@ -1,4 +1,4 @@
-/** Sends the event as an HTTP POST to the address in the profile. It does not follow redirects. */
+/** Sends an alert to a webhook, as an HTTP POST to the address in the profile. It does not follow redirects. */
 import { request as requestHttp } from 'node:http';
 import { request as requestHttps } from 'node:https';
 import type { Delivery, Outgoing } from '../../ports/index.ts';

@@ -1,4 +1,4 @@
-/** Closes a directory of stores to other users, even if an earlier release created it. */
+/** Restricts the permissions of a directory of stores to its owner, even if an earlier release created it. */
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Log } from '../../base/index.ts';

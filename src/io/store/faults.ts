@@ -1,3 +1,7 @@
+/**
+ * The errors of a store directory, in sentences for operators. The manual explains each code. Source: PROTOCOL.md §1,
+ * §6.
+ */
 import { CodedFault } from '../../base/index.ts';
 import { isLackOfRoom, remedyFor } from '../journal/index.ts';
 
@@ -9,7 +13,6 @@ import { isLackOfRoom, remedyFor } from '../journal/index.ts';
 const ONLY_THEN =
   'Start with an empty store.path only while the other server is active, because that server then has every message';
 
-/** What can be wrong with a store directory, in sentences for operators. The manual explains each code. Source: PROTOCOL.md §1, §6. */
 export const storeFaults = {
   LS_STORE_READABLE: (path: string) =>
     `Other users of this machine can read ${path}, which contains messages and password records, and Lockstep can't change its permissions. Make the server's user the owner, on a disk that supports permissions`,

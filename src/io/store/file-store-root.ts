@@ -1,5 +1,5 @@
 /**
- * The directory of a server's stores. `<root>/current` names the current one. A full synchronisation builds
+ * The root directory of a server's stores. `<root>/current` names the current one. A full synchronisation builds
  * another store beside it, and changing that one name swaps them. If a replaced store may have messages that
  * no other store has, it is set aside for operators.
  *
@@ -100,7 +100,7 @@ class FileStoreRoot implements StoreRoot {
     await this.#remove(next.identity.storeId);
   }
 
-  // Stores ------------------------------------------------------------------------------------------------------------------------
+  // Stores ------------------------------------------------------------------------------------------------------------
 
   /** Creates the first store of this root. It is virgin, and complete, because nothing is missing in it. */
   async #found(): Promise<Store> {
@@ -144,7 +144,7 @@ class FileStoreRoot implements StoreRoot {
     return { directory: this.#directory(id), options, program, log, closed };
   }
 
-  // Names -------------------------------------------------------------------------------------------------------------------------
+  // Names -------------------------------------------------------------------------------------------------------------
 
   #directory(id: string): string {
     return join(this.#path, id);
@@ -214,7 +214,7 @@ class FileStoreRoot implements StoreRoot {
     await syncDirectory(this.#path);
   }
 
-  // The lock ----------------------------------------------------------------------------------------------------------------------
+  // The lock ----------------------------------------------------------------------------------------------------------
 
   async #takeLock(): Promise<void> {
     try {

@@ -1,11 +1,11 @@
 /**
  * Decides how much of its list of free pages LMDB loads. The library checks everything it has loaded at each commit.
- * While a long backlog is delivered, the free space falls into thousands of pieces, and the check takes several times as
- * long as the rest of a checkpoint. With a short list, LMDB may overlook free space and extend the file instead. So the
- * list is short only while the state shrinks, because recently freed pages then cover the new writes.
+ * While a long backlog is delivered, the free space falls into thousands of pieces, and the check takes several times
+ * as long as the rest of a checkpoint. With a short list, LMDB may overlook free space and extend the file instead. So
+ * the list is short only while the state shrinks, because recently freed pages then cover the new writes.
  */
 
-/** Limits in entries of the list. LMDB's types don't include these options. Its defaults are a hundred times as high. */
+/** Limits in entries of the list. LMDB's types don't include these options. Its defaults are 100 times as high. */
 export const SHORT_FREE_LIST = { maxFreeSpaceToLoad: 500, maxFreeSpaceToRetain: 750 };
 
 /** A smaller change of the state's size counts as neither shrinking nor growing. */

@@ -8,23 +8,32 @@
  * opened again. The same happens to change the length of its free list (see free-list.ts).
  * Source: PROTOCOL.md §1 (state), §5.
  */
-import { chmodSync, mkdirSync, readFileSync, statfsSync, statSync } from 'node:fs';
+import { chmodSync, mkdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { open, type RootDatabase } from 'lmdb';
-import { assert, ByteWriter } from '../../base/index.ts';
-import { seq, type Seq } from '../../core/pair/index.ts';
-import { pairsIn, putPair } from '../../core/replication/index.ts';
+import { assert } from '../../base/index.ts';
+import type { Seq } from '../../core/pair/index.ts';
+import { pairsIn } from '../../core/replication/index.ts';
 import type { Change, Snapshot, StateStore } from '../../ports/index.ts';
 import { whyOf } from '../journal/index.ts';
 import { PRIVATE_DIRECTORY, PRIVATE_FILE } from '../system/index.ts';
 import { StoreFault, storeFaults } from './faults.ts';
 import { FreeList, SHORT_FREE_LIST } from './free-list.ts';
-import { FIRST_KEY, inKeyOrder, META_KEY, pairOf, storedKey, storedValue, type Pair } from './stored-key.ts';
+import { LmdbSnapshot } from './lmdb-snapshot.ts';
+import { bytesIn, diskFreeAt, fileBytes, freeBytesIn, pageBytesOf, treeBytes } from './lmdb-space.ts';
+import {
+  appliedSeqIn,
+  encodedSeq,
+  inKeyOrder,
+  META_KEY,
+  pairOf,
+  storedKey,
+  storedValue,
+  type Pair,
+} from './stored-key.ts';
 
 type Database = RootDatabase<Buffer, Buffer>;
-type ReadTransaction = ReturnType<Database['useReadTransaction']>;
 
-const META_BYTES = 8;
 /** Free space that a checkpoint needs at least. */
 const FULL_BYTES = 1024 * 1024;
 /** If a checkpoint frees no more than this, reusing the space at once is not worth two more syncs. */
@@ -42,15 +51,9 @@ const TURN_COST = 1024 * 1024;
 const CHANGE_COST = 512;
 
 /**
- * Extra space at the end of a chunk, because a chunk ends with the pair that fills it. Most pairs are no
- * longer than this.
- */
-const CHUNK_SPARE = 32 * 1024;
-
-/**
  * Limit for mapped pages. While a backlog is delivered, about 100 MiB are mapped between two checkpoints.
  * Together with everything else a server needs, this stays far below 1 GiB. Without the limit, ten million
- * messages mapped 3 GiB.
+ * messages map 3 GiB.
  */
 const MAPPED_BYTES_MAX = 256 * 1024 * 1024;
 
@@ -324,112 +327,11 @@ async function storedPairs(
   return pairs;
 }
 
-type SnapshotSurroundings = Readonly<{
-  closed: (self: LmdbSnapshot) => void;
-  /** Makes the error to throw if the snapshot can't be read. */
-  fault: (error: unknown) => StoreFault;
-}>;
-
-/** A read transaction that stays open. LMDB keeps the pages that it sees until it is closed. */
-class LmdbSnapshot implements Snapshot {
-  readonly appliedSeq: Seq;
-  readonly bytes: number;
-  readonly freeBefore: number;
-  readonly #database: Database;
-  readonly #transaction: ReadTransaction;
-  readonly #chunkBytes: number;
-  readonly #around: SnapshotSurroundings;
-  #isClosed = false;
-  /** The last stored key that was returned. */
-  #after: Buffer | null = null;
-
-  constructor(database: Database, chunkBytes: number, around: SnapshotSurroundings) {
-    this.#database = database;
-    this.#chunkBytes = chunkBytes;
-    this.#around = around;
-    this.#transaction = database.useReadTransaction();
-    this.appliedSeq = appliedSeqIn(database.get(META_KEY, { transaction: this.#transaction }));
-    this.bytes = bytesIn(database);
-    this.freeBefore = freeBytesIn(database);
-  }
-
-  next(): Buffer | null {
-    // Null would mean that the snapshot is complete.
-    if (this.#isClosed) throw new StoreFault('LS_STORE_CLOSED', storeFaults.LS_STORE_CLOSED('a snapshot'));
-    try {
-      return this.#chunk();
-    } catch (error) {
-      throw this.#around.fault(error);
-    }
-  }
-
-  #chunk(): Buffer | null {
-    const chunk = new ByteWriter(this.#chunkBytes + CHUNK_SPARE);
-    for (const stored of this.#rest()) {
-      const { key, value } = pairOf(stored);
-      putPair(chunk, key, value);
-      this.#after = stored.key;
-      if (chunk.length >= this.#chunkBytes) break;
-    }
-    return chunk.length === 0 ? null : chunk.taken();
-  }
-
-  close(): void {
-    if (this.#isClosed) return;
-    this.#isClosed = true;
-    this.#transaction.done();
-    this.#around.closed(this);
-  }
-
-  *#rest(): Generator<Pair> {
-    const after = this.#after;
-    for (const pair of this.#database.getRange({
-      start: after ?? FIRST_KEY,
-      transaction: this.#transaction,
-    }))
-      if (after === null || !pair.key.equals(after)) yield pair;
-  }
-}
-
-const encodedSeq = (value: Seq): Buffer => new ByteWriter(META_BYTES).u64(value).taken();
-
-function appliedSeqIn(meta: Buffer | undefined): Seq {
-  if (meta === undefined) return seq(0);
-  assert(meta.length === META_BYTES, 'the meta entry of the state has an unknown format');
-  return seq(meta.readUInt32LE(0) + meta.readUInt32LE(4) * 2 ** 32);
-}
-
 /** Mapped memory of this process; 0 if the system does not report it. This includes about 45 MiB of Node's own. */
 function mappedBytes(): number {
   if (process.platform !== 'linux') return 0;
   const kib = /^RssFile:\s+(\d+)/m.exec(readFileSync('/proc/self/status', 'latin1'))?.[1];
   return Number(kib ?? 0) * 1024;
-}
-
-/** The statistics that LMDB returns are untyped. */
-type Stats = Readonly<Record<string, unknown>>;
-
-const pageBytesOf = (stats: Stats): number => Number(stats['pageSize']);
-
-const fileBytes = (stats: Stats): number => pageBytesOf(stats) * (Number(stats['lastPageNumber']) + 1);
-
-/** Size of the pages in use. */
-const bytesIn = (database: Database): number => treeBytes({ ...database.getStats() });
-
-/**
- * Free space that later writes can use. Measured: after a hundred MiB of messages had come and gone, 99 % of
- * their space was used again, and 95 % with large messages (60 kB).
- */
-function freeBytesIn(database: Database): number {
-  const stats: Stats = { ...database.getStats() };
-  const freeList = stats['free'];
-  const listBytes = typeof freeList === 'object' && freeList !== null ? treeBytes({ ...freeList }) : 0;
-  return Math.max(0, fileBytes(stats) - treeBytes(stats) - listBytes);
-}
-
-function treeBytes(stats: Stats): number {
-  const pages = ['treeBranchPageCount', 'treeLeafPageCount', 'overflowPages'];
-  return pageBytesOf(stats) * pages.reduce((sum, name) => sum + Number(stats[name] ?? 0), 0);
 }
 
 /** LMDB rejects with "see commitError", which is a promise that rejects with the system's own error. */
@@ -442,14 +344,4 @@ async function causeOfFailure(error: unknown): Promise<never> {
 function stateFault(path: string, error: unknown): StoreFault {
   const why = diskFreeAt(path) < FULL_BYTES ? `ENOSPC, ${whyOf(error)}` : whyOf(error);
   return new StoreFault('LS_STORE_STATE', storeFaults.LS_STORE_STATE(path, why));
-}
-
-/** Free space on the disk in bytes; NaN if the system does not report it. */
-function diskFreeAt(path: string): number {
-  try {
-    const { bavail, bsize } = statfsSync(path);
-    return bavail * bsize;
-  } catch {
-    return NaN;
-  }
 }

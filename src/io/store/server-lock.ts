@@ -1,6 +1,6 @@
 /**
- * Allows only one server process for each store, by a kernel lock on `server.lock` that ends with the
- * process. The PID in the file is only informational.
+ * The server lock allows only one server process for each store. It is a kernel lock on `server.lock` that ends with
+ * the process. The PID in the file is only informational.
  * Source: PROTOCOL.md §6.
  */
 import { constants } from 'node:fs';

@@ -1,5 +1,5 @@
 /**
- * Converts keys and values of the state for LMDB. LMDB's keys have at most 1978 bytes, but a client ID or
+ * Encodes keys and values of the state for LMDB. LMDB's keys have at most 1978 bytes, but a client ID or
  * topic may have 65,535. A key that is too long is stored under its beginning and its hash, with the whole
  * key in front of the value. LMDB does not notice if a disk returns other bytes than were written, and queued
  * messages may be read long after that. So every value has a checksum of itself and its key.
@@ -12,7 +12,8 @@
  */
 import { createHash } from 'node:crypto';
 import { crc32 } from 'node:zlib';
-import { ByteReader, ByteWriter } from '../../base/index.ts';
+import { assert, ByteReader, ByteWriter } from '../../base/index.ts';
+import { seq, type Seq } from '../../core/pair/index.ts';
 
 export type Pair = Readonly<{ key: Buffer; value: Buffer }>;
 
@@ -21,6 +22,16 @@ export const META_KEY = Buffer.from([0]);
 export const FIRST_KEY = Buffer.from([1]);
 const HEAD_BYTES = 1024;
 const CRC_BYTES = 4;
+const META_BYTES = 8;
+
+/** The value of the meta entry. */
+export const encodedSeq = (value: Seq): Buffer => new ByteWriter(META_BYTES).u64(value).taken();
+
+export function appliedSeqIn(meta: Buffer | undefined): Seq {
+  if (meta === undefined) return seq(0);
+  assert(meta.length === META_BYTES, 'the meta entry of the state has an unknown format');
+  return seq(meta.readUInt32LE(0) + meta.readUInt32LE(4) * 2 ** 32);
+}
 
 export function storedKey(key: Uint8Array): Buffer {
   if (key.length <= HEAD_BYTES) return Buffer.concat([FIRST_KEY, key]);

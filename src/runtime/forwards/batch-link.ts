@@ -1,7 +1,7 @@
 /**
- * The connection of a forward to a database or an HTTP service. A batch holds everything that is queued when the
- * last one is answered, so there is no delay at rest, and batches are large under load. One is in progress at a
- * time.
+ * The link of a forward that sends batches to a database or an HTTP service. A batch holds everything that is queued
+ * when the last one is answered, so there is no delay at rest, and batches are large under load. One is in progress at
+ * a time.
  */
 import { userProperty, type Queued } from '../../core/broker/index.ts';
 import {
@@ -140,7 +140,7 @@ class BatchLink implements Link {
     const room = Math.min(this.#rate.room(clock.now()), plan.isAlone ? 1 : this.#size.value);
     if (room <= 0) return this.#pause(this.#rate.waitMs(clock.now()));
     const { length, next } = reader.queue;
-    // A forward that is slowed sends few large batches, not many small ones.
+    // A forward that is throttled sends few large batches, not many small ones.
     const waitMs = this.#catchUp.waitMs(Math.min(room, length, next - this.#next));
     if (waitMs > 0) await this.#pause(waitMs);
     if (!this.#mayGoOn) return false;
@@ -319,7 +319,7 @@ class BatchLink implements Link {
     return false;
   }
 
-  // How far the other system has confirmed ------------------------------------------------------------------------------
+  // How far the other system has confirmed ----------------------------------------------------------------------------
 
   get #noteName(): string {
     return confirmedNote(this.#parts.target.name);

@@ -1,5 +1,5 @@
 /**
- * Slows a forward with a backlog while clients publish, so that it delays their acknowledgements less. The forward
+ * Throttles a forward with a backlog while clients publish, so that it delays their acknowledgements less. The forward
  * may then send as many messages as arrive in its queue, and `catchUpRate` more per second.
  */
 import type { LinkParts } from './link.ts';
@@ -36,7 +36,7 @@ export class CatchUp {
     return catchUpRate === 0 || now.at - this.#publishedAt >= QUIET_MS ? Infinity : Math.floor(this.#saved);
   }
 
-  /** Returns how long to wait for room for this many messages. The time is limited, so it may not be enough. */
+  /** Returns the time until this many messages may be sent. The time is limited, so it may not be enough. */
   waitMs(count: number): number {
     const missing = count - this.room();
     return missing > 0 ? Math.min((missing * 1000) / this.#link.target.forward.catchUpRate, WAIT_MS_MAX) : 0;

@@ -1,11 +1,10 @@
-/** What operators see and do with forwards. */
-import type { TestResult } from '../../ports/index.ts';
+/** The status of a forward, and the results of commands for it. */
 import type { Disk } from './disk-share.ts';
 
 /**
- * `runs`: messages are leaving, or none wait. `waits`: see `why`; it is tried again. `stopped`: the same, and somebody has to change something.
- * `paused`: by an operator. `leftOver`: in no profile any more, but its messages are still here. `stands by`: the other
- * server forwards.
+ * `runs`: messages are leaving, or none are queued. `waits`: see `why`; it retries. `stopped`: the same, and an
+ * operator has to change something. `paused`: by an operator. `leftOver`: in no profile any more, but its messages are
+ * still here. `stands by`: the other server forwards.
  */
 export type ForwardState = 'runs' | 'waits' | 'stopped' | 'paused' | 'leftOver' | 'stands by';
 
@@ -40,7 +39,7 @@ export type ForwardSight = Readonly<{
   unreachable: string | null;
   /** The same as reported by the standby, if this server is active. */
   blocked?: string;
-  /** Which messages the other system has lost, if that was found in the last hour, and which subscriptions it refuses. */
+  /** Which messages the other system has lost, if found in the last hour, and which subscriptions it refuses. */
   missing?: string;
 }>;
 
@@ -50,24 +49,5 @@ export type StandbyReport = Readonly<{ disk: Disk | null; unreachable: Readonly<
 /** Null: done. Otherwise the reason why it was refused. */
 export type Word = string | null;
 
-/** How many messages were moved. `isFull`: the others stay where they are, because there is no room for them. */
+/** How many messages were moved. `isFull`: the others stay where they are, because there is no space for them. */
 export type Moved = Readonly<{ messages: number; isFull: boolean }>;
-
-export interface ForwardDesk {
-  list(): readonly ForwardSight[];
-  /** Gives the standby's report to the active server. Null: there is no standby. */
-  report(): StandbyReport;
-  hear(report: StandbyReport | null): void;
-  pause(name: string, by: string, why: string): Promise<Word>;
-  resume(name: string): Promise<Word>;
-  /** Sets the oldest messages aside: those that arrived before `before`, or `count`. */
-  skip(name: string, what: Readonly<{ before: number } | { count: number }>): Promise<Moved>;
-  /** Queues the messages again that were set aside. */
-  retryAside(name: string): Promise<Moved>;
-  /** Removes them. Returns how many. */
-  removeAside(name: string): Promise<number>;
-  /** Removes the queue of a forward that no profile names, and the messages that were set aside. */
-  end(name: string): Promise<Word>;
-  /** Connects as an additional client, checks login and permissions, and sends nothing. */
-  try(name: string): Promise<TestResult>;
-}

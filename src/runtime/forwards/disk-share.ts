@@ -1,6 +1,7 @@
 /**
- * Keeps the queues of forwards out of the last quarter of both servers' disks, so that publishers never wait because of
- * a forward. Their dead letters count too. The longest queue loses its oldest messages, and only as many as necessary.
+ * The disk quota of forwards. It keeps their queues out of the last quarter of both servers' disks, so that publishers
+ * never wait because of a forward. Their dead letters count too. The longest queue loses its oldest messages, and only
+ * as many as necessary.
  */
 import type { Cancel, Clock } from '../../base/index.ts';
 import { deadLettersOf, type QueueSight } from '../../core/broker/index.ts';
@@ -53,7 +54,7 @@ export class DiskShare {
     this.#isDropping = false;
   }
 
-  /** Drops what exceeds the share. Call this when messages have arrived. */
+  /** Drops what exceeds the quota. Call this when messages have arrived. */
   trim(): void {
     const excess = this.#bytes - this.#bytesMax;
     if (excess <= 0 || this.#isDropping) return;
@@ -88,7 +89,7 @@ export class DiskShare {
     return this.#parts.lacksRoom() ? Math.min(spare, -total * LACKING_PART) : spare;
   }
 
-  /** Call this when this server becomes active, and when queues are declared. It repeats until `end`. */
+  /** Call this when this server becomes active, and when queues are declared. It repeats until `stop`. */
   look(): void {
     this.#timer();
     const { broker, clock, disks } = this.#parts;

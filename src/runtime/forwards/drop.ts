@@ -33,7 +33,7 @@ export function drop(
 }
 
 /**
- * Drops the oldest messages as long as `isMeant` returns true. It also gets the bytes of the earlier ones. Returns
+ * Drops the oldest messages as long as `shouldDrop` returns true. It also gets the bytes of the earlier ones. Returns
  * false if there are none. Otherwise `done` is called when they are gone, and there may be more.
  */
 export function dropOldest(

@@ -1,4 +1,4 @@
-/** Counts the messages that enter and leave the queues of forwards, and estimates when each queue will be full. */
+/** Measures the flow of messages through the queues of forwards, and estimates when each queue will be full. */
 import type { Cancel, Clock } from '../../base/index.ts';
 import type { Broker, QueueSight } from '../../core/broker/index.ts';
 import { RoomForecast } from '../../core/forwards/index.ts';

@@ -1,4 +1,4 @@
-/** Shows forwards to operators and controls them. */
+/** The administration of forwards: lists them for operators, and runs their commands. */
 import {
   deadLettersOf,
   type MessageQueue,
@@ -6,12 +6,12 @@ import {
   type Queued,
   type QueueSight,
 } from '../../core/broker/index.ts';
-import { unexpectedError } from '../../core/forwards/index.ts';
+import { kindOf, unexpectedError } from '../../core/forwards/index.ts';
 import type { Target, TestResult } from '../../ports/index.ts';
 import { returnLetters, type DropTotals } from '../queues/index.ts';
-import type { ForwardDesk, ForwardSight, ForwardState, Moved, StandbyReport, Word } from './desk.ts';
+import type { ForwardSight, ForwardState, Moved, StandbyReport, Word } from './desk.ts';
 import { queueOf } from './flow.ts';
-import { isMqtt, type Forwards } from './forwards.ts';
+import type { Forwards } from './forwards.ts';
 import { tryMqtt } from './mqtt/try-mqtt.ts';
 
 /** Number of messages that one operation moves. */
@@ -23,7 +23,7 @@ const NOTHING_MOVED: Moved = { messages: 0, isFull: false };
 
 const NOT_ACTIVE = 'this server is not active';
 
-export class Desk implements ForwardDesk {
+export class ForwardDesk {
   readonly #forwards: Forwards;
   readonly #drops: Pick<DropTotals, 'sinceActive' | 'forget'>;
   /** Why the queues of the forwards are not declared yet; null if they are. */
@@ -52,6 +52,7 @@ export class Desk implements ForwardDesk {
     return { disk: parts.disk(), unreachable: Object.fromEntries(reach.reasons) };
   }
 
+  /** Gives the standby's report to the active server. Null: there is no standby. */
   hear(report: StandbyReport | null): void {
     this.#forwards.standby = report;
   }
@@ -72,6 +73,7 @@ export class Desk implements ForwardDesk {
     return null;
   }
 
+  /** Sets the oldest messages aside: those that arrived before `before`, or `count`. */
   async skip(name: string, what: Readonly<{ before: number } | { count: number }>): Promise<Moved> {
     const forwarder = this.#forwards.running.get(name);
     const letters = this.#letters(name);
@@ -101,6 +103,7 @@ export class Desk implements ForwardDesk {
     return { messages, isFull: !hasRoom() };
   }
 
+  /** Requeues the messages that were set aside. */
   async retryAside(name: string): Promise<Moved> {
     const { parts, around } = this.#forwards;
     const letters = this.#letters(name);
@@ -115,6 +118,7 @@ export class Desk implements ForwardDesk {
     }
   }
 
+  /** Removes the messages that were set aside. Returns how many. */
   async removeAside(name: string): Promise<number> {
     const letters = this.#letters(name);
     if (letters === null) return 0;
@@ -126,6 +130,7 @@ export class Desk implements ForwardDesk {
     );
   }
 
+  /** Removes the queue of a forward that no profile names, and the messages that were set aside. */
   async end(name: string): Promise<Word> {
     const { parts, isServing } = this.#forwards;
     if (Object.hasOwn(parts.forwards, name))
@@ -140,6 +145,7 @@ export class Desk implements ForwardDesk {
     return null;
   }
 
+  /** Connects as an additional client, checks login and permissions, and sends nothing. */
   async try(name: string): Promise<TestResult> {
     const { forwards } = this.#forwards.parts;
     const forward = Object.hasOwn(forwards, name) ? forwards[name] : undefined;
@@ -158,12 +164,18 @@ export class Desk implements ForwardDesk {
   async #tryOne(target: Target): Promise<TestResult> {
     const { parts, around } = this.#forwards;
     const { forwarding, pair } = parts;
-    if (isMqtt(target.forward)) {
-      const trouble = await tryMqtt({ target, pair: pair(), forwarding, clock: around.clock });
-      return trouble ?? { kind: 'works', warnings: [] };
+    switch (kindOf(target.address)) {
+      case 'mqtt': {
+        const trouble = await tryMqtt({ target, pair: pair(), forwarding, clock: around.clock });
+        return trouble ?? { kind: 'works', warnings: [] };
+      }
+      case 'sql':
+      case 'http':
+      case null: {
+        const destination = forwarding.farSide(target);
+        return destination.test().finally(() => destination.close());
+      }
     }
-    const side = forwarding.farSide(target);
-    return side.test().finally(() => side.close());
   }
 
   #sightOf(name: string): ForwardSight {
@@ -221,15 +233,15 @@ export class Desk implements ForwardDesk {
     return forwarder?.standing.trouble?.kind === 'setUp' ? 'stopped' : 'waits';
   }
 
-  /** The queue for messages that the other system has refused; null if there is none, or if this server is not active. */
+  /** Null if there is none, or if this server is not active. */
   #letters(name: string): QueueSight | null {
     const { parts, isServing } = this.#forwards;
     return isServing ? parts.broker.queues.get(deadLettersOf(queueOf(name))) : null;
   }
 
   /**
-   * Takes the oldest messages out of a queue, some at a time, because there may be millions. `isMeant` gets the number of
-   * those before. Returns how many there were.
+   * Takes the oldest messages out of a queue, some at a time, because there may be millions. `shouldTake` gets the
+   * number of those before. Returns how many there were.
    */
   async #inPieces(
     queue: MessageQueue,

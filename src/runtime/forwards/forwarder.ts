@@ -1,10 +1,10 @@
 /**
- * Runs one forward while this server is active: opens links, tries the next address when one fails, waits longer
- * after each failure, and drops messages that have waited too long. An error in a link stops only this forward.
+ * Runs one forward while this server is active: opens links, tries the next address when one fails, backs off, and
+ * drops messages that have waited too long. An error in a link stops only this forward.
  */
 import { errorText, type Cancel, type Clock, type Log, type Random } from '../../base/index.ts';
 import type { Message, Session } from '../../core/broker/index.ts';
-import { DIALECTS, unexpectedError, type Trouble } from '../../core/forwards/index.ts';
+import { DIALECTS, kindOfForward, unexpectedError, type Trouble } from '../../core/forwards/index.ts';
 import type { SweptQueue } from '../queues/index.ts';
 import { drop, dropOldest, type DropParts } from './drop.ts';
 import { queueOf } from './flow.ts';
@@ -12,13 +12,9 @@ import { guarded } from './guarded.ts';
 import type { Link, LinkParts, OpenLink } from './link.ts';
 import type { ForwardMemory } from './memory.ts';
 import { Retries } from './retries.ts';
+import { retryBackoffMs } from './retry-backoff.ts';
 import { Standing } from './standing.ts';
 
-/**
- * The pause between two rounds through all addresses: the first, the longest, and the longest if bad messages may be
- * holding up good ones.
- */
-const [PAUSE_MS, PAUSE_MS_MAX, SEARCH_PAUSE_MS_MAX] = [1_000, 60_000, 30_000] as const;
 /** A connection works if it has lasted this long. A system that refuses every message is noticed sooner. */
 const LASTING_MS = 15_000;
 const LOOK_MS = 10_000;
@@ -73,8 +69,7 @@ export class Forwarder {
     const { queue } = reader;
     this.standing = new Standing({ name, queue, log, now });
     // A database has one position for all messages, and packet identifiers with QoS 2 must not be used twice.
-    const mayOvertake =
-      !parts.addresses.some((one) => one.startsWith('postgres')) && forward.mqtt.qos === '1';
+    const mayOvertake = kindOfForward(forward) !== 'sql' && forward.mqtt.qos === '1';
     this.#retries = new Retries({ name, queue, mayOvertake, now: () => clock.now() });
     this.#look = clock.after(LOOK_MS, () => this.#dropOld());
     this.go();
@@ -96,10 +91,9 @@ export class Forwarder {
 
   /** Its queue, if expired messages must leave it although no link sends; otherwise null. */
   get swept(): SweptQueue | null {
-    const { addresses, target } = this.#parts;
-    const { expired } = target.forward;
-    const isDropping =
-      expired === 'drop' || (expired === 'auto' && addresses[0]?.startsWith('mqtt') === true);
+    const { forward } = this.#parts.target;
+    const { expired } = forward;
+    const isDropping = expired === 'drop' || (expired === 'auto' && kindOfForward(forward) === 'mqtt');
     if (!isDropping || this.standing.runs) return null;
     const { queue, handshakes, unsentFrom } = this.reader;
     // A message with QoS 2 that the other broker may have is still delivered. Source: MQTT5-4.3.3-7.
@@ -137,7 +131,7 @@ export class Forwarder {
     else this.#timer = clock.after(this.#notBefore - clock.now(), () => this.go());
   }
 
-  /** Ends the connection until `go`. */
+  /** Ends the connection until `resume`. */
   pause(): void {
     // A CONNECT may be on its way.
     if (this.#link !== null) this.#noteConnection();
@@ -276,20 +270,15 @@ export class Forwarder {
     this.#link = null;
   }
 
-  /**
-   * Tries the next address soon. After all of them have failed, waits longer each time. Returns how many times all of
-   * them have failed.
-   */
+  /** Tries the next address after the backoff. Returns how many times all addresses have failed. */
   #again(): number {
     const { addresses, clock, random } = this.#parts;
     this.#failures += 1;
     this.#address = (this.#address + 1) % addresses.length;
-    const rounds = Math.floor(this.#failures / addresses.length);
-    const isNewRound = this.#failures % addresses.length === 0;
-    const longest = this.#retries.isSearching ? SEARCH_PAUSE_MS_MAX : PAUSE_MS_MAX;
-    const pause = isNewRound ? Math.min(PAUSE_MS * 2 ** (rounds - 1), longest) : PAUSE_MS / 10;
-    this.#timer = clock.after(pause * (0.75 + random.unit() / 2), () => this.go());
-    return rounds;
+    const { isSearching } = this.#retries;
+    const ms = retryBackoffMs({ failures: this.#failures, addresses: addresses.length, isSearching }, random);
+    this.#timer = clock.after(ms, () => this.go());
+    return Math.floor(this.#failures / addresses.length);
   }
 
   #warnOfLostSession(): void {

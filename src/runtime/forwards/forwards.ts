@@ -1,7 +1,4 @@
-/**
- * All forwards of a server. The active server forwards; the other one checks now and then whether it could. `desk.ts`
- * has what operators see and do.
- */
+/** Manages all forwards of a server. The active server forwards; the standby checks now and then whether it could. */
 import type { Log } from '../../base/index.ts';
 import {
   DEAD_LETTER_TERMS,
@@ -10,7 +7,7 @@ import {
   type DeclaredQueue,
   type Message,
 } from '../../core/broker/index.ts';
-import type { Position } from '../../core/forwards/index.ts';
+import { kindOfForward, type Position } from '../../core/forwards/index.ts';
 import type { Forward, Forwards as ForwardOptions } from '../../core/forwards/options.ts';
 import type { Forwarding, Room, Target } from '../../ports/index.ts';
 import type { Companion, Surroundings } from '../connections/index.ts';
@@ -21,6 +18,7 @@ import type { StandbyReport } from './desk.ts';
 import { DiskShare } from './disk-share.ts';
 import { Flow, queueOf } from './flow.ts';
 import { Forwarder } from './forwarder.ts';
+import type { OpenLink } from './link.ts';
 import { ForwardMemory } from './memory.ts';
 import { mqttLinks } from './mqtt/mqtt-link.ts';
 import { Reach } from './reach.ts';
@@ -30,8 +28,6 @@ const ANY = 0xffff_ffff;
 /** Retained messages to propose at a time. */
 const FILLED_TOGETHER = 1_000;
 
-export const isMqtt = ({ to: [first = ''] }: Pick<Forward, 'to'>): boolean => first.startsWith('mqtt');
-
 /**
  * Returns the queues that the forwards of a profile need. Each has a second one for its dead letters, which can hold
  * all messages of the first.
@@ -40,7 +36,7 @@ export const queuesOf = (forwards: ForwardOptions): DeclaredQueue[] =>
   Object.entries(forwards).flatMap(([name, forward]) => {
     const { messagesMax, sizeMax, full } = forward.limits;
     const bounds = { messages: messagesMax === 0 ? ANY : messagesMax, bytes: sizeMax, whenFull: full };
-    const qos = isMqtt(forward) && forward.mqtt.qos === '2' ? 2 : 1;
+    const qos = kindOfForward(forward) === 'mqtt' && forward.mqtt.qos === '2' ? 2 : 1;
     const least = DEAD_LETTER_TERMS.bounds;
     const letters = {
       ...least,
@@ -168,7 +164,7 @@ export class Forwards implements Companion {
   }
 
   #partsOf(name: string, forward: Forward): ConstructorParameters<typeof Forwarder>[0] {
-    const { pair, pairId, forwarding, broker, notes, log, positionOf, epochs } = this.parts;
+    const { pair, broker, log, positionOf, epochs } = this.parts;
     const { around } = this;
     const { clock, random } = around;
     return {
@@ -178,14 +174,25 @@ export class Forwards implements Companion {
       isHoldingBack: () => around.isHoldingBack(),
       published: () => around.traffic.messagesIn,
       pair: pair(),
-      openLink: isMqtt(forward)
-        ? mqttLinks({ forwarding, forward, lacksRoom: () => around.lacksRoom() })
-        : batchLinks({ forward, forwarding, pairId, notes }),
+      openLink: this.#linkOpener(forward),
       target: { name, forward },
       addresses: forward.to,
       memory: this.memoryOf(name),
       now: () => around.pairClock.now(),
     };
+  }
+
+  #linkOpener(forward: Forward): OpenLink {
+    const { pairId, forwarding, notes } = this.parts;
+    switch (kindOfForward(forward)) {
+      case 'mqtt':
+        return mqttLinks({ forwarding, forward, lacksRoom: () => this.around.lacksRoom() });
+      // The port reports an unknown kind as a failure of this forward.
+      case null:
+      case 'sql':
+      case 'http':
+        return batchLinks({ forward, forwarding, pairId, notes });
+    }
   }
 
   /** Forwards the retained messages that were there before the forward. A crash repeats some of them. */

@@ -1,4 +1,4 @@
-/** Returns a function that passes an error of `act` to `failed` instead of throwing it. */
+/** Guards a callback: the result passes an error of `callback` to `onError` instead of throwing it. */
 export const guarded =
   <Given extends readonly unknown[]>(act: (...given: Given) => void, failed: (error: unknown) => void) =>
   (...given: Given): void => {

@@ -1,6 +1,5 @@
 /**
- * The connection of one forward to the other system. It sends queued messages, and settles those that the other
- * system has.
+ * The link of one forward to its destination. It sends queued messages, and settles those that the other system has.
  */
 import type { Clock, Random } from '../../base/index.ts';
 import type { Message, Op, Outcome, Session } from '../../core/broker/index.ts';
@@ -14,7 +13,7 @@ export interface Link {
   deliver(): void;
   /** Sends nothing more. Fulfils when everything that was sent is answered, or the connection has ended. */
   drain(): Promise<void>;
-  /** Ends the connection immediately. The link makes no more calls to its parts. */
+  /** Ends the connection immediately. The link makes no more calls to its dependencies. */
   close(): void;
 }
 
@@ -27,7 +26,7 @@ export type LinkParts = Readonly<{
   reader: Session;
   retries: Retries;
   memory: Pick<ForwardMemory, 'content' | 'change'>;
-  /** An error in a callback of the clock or of a proposal goes to `failed`. */
+  /** An error in a callback of the clock or of a proposal goes to `onError`. */
   clock: Clock;
   random: Random;
   /** Returns the pair time (ms since 1970). */

@@ -1,4 +1,4 @@
-/** What both servers remember of a forward, in a shared note. */
+/** The metadata of a forward, which both servers store. */
 import type { SharedNotes } from '../notes/index.ts';
 
 export type Pause = Readonly<{ by: string; why: string; at: number }>;
@@ -15,7 +15,7 @@ export type Remembered = Readonly<{
 
 const NOTHING: Remembered = { epoch: 0, pause: null, isFilled: false, subscribed: null };
 
-/** The note that records how far a database has confirmed. */
+/** The metadata entry that records how far a database has confirmed. */
 export const confirmedNote = (forward: string): string => `forward/${forward}/confirmed`;
 
 /** Used by one active server. The other one may change everything later. */
@@ -35,14 +35,14 @@ export class ForwardMemory {
   /** What both servers have. */
   get content(): Remembered {
     try {
-      // Written by `change`, perhaps of another release.
+      // Written by `update`, perhaps of another release.
       return { ...NOTHING, ...(JSON.parse(this.#notes.read(this.#name) ?? '{}') as Partial<Remembered>) };
     } catch {
       return NOTHING;
     }
   }
 
-  /** Fulfils when both servers remember it. */
+  /** Fulfils when both servers have stored it. */
   change(change: Partial<Remembered>): Promise<void> {
     this.#changed = { ...this.#changed, ...change };
     const text = JSON.stringify({ ...this.content, ...this.#changed });

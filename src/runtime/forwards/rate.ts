@@ -1,4 +1,4 @@
-/** Limits the number of messages or bytes in any second. */
+/** The rate limit of a forward: limits the number of messages or bytes in any second. */
 
 /** Sent within a few milliseconds. `from`, `to`: as in `Clock.now`. */
 type Sent = { readonly from: number; to: number; count: number };

@@ -1,6 +1,6 @@
 /**
- * Checks whether the standby could reach the other systems. A firewall that knows only one server
- * of the pair is otherwise noticed at the next takeover.
+ * Checks whether the destinations are reachable from the standby. A firewall that knows only one server of the pair is
+ * otherwise noticed at the next takeover.
  */
 import type { Cancel, Clock } from '../../base/index.ts';
 import { unexpectedError } from '../../core/forwards/index.ts';

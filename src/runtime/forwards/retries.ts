@@ -1,7 +1,7 @@
 /**
- * Decides what a forward sends after a message has failed, and when a message becomes a dead letter. A failure proves
- * nothing about a message until the destination accepts a later one: a changed table must not turn a whole night into
- * dead letters. So:
+ * The retry policy for single messages: what a forward sends after one has failed, and when it becomes a dead letter.
+ * A failure proves nothing about a message until the destination accepts a later one: a changed table must not turn a
+ * whole night into dead letters. So:
  *
  * 1. The message is skipped, and later ones are tried one at a time.
  * 2. If none is accepted, the forward backs off. The next round starts with the oldest message again, and if that

@@ -1,4 +1,4 @@
-/** Whether a forward works, for people: operators see it, and the log gets a line when that changes. */
+/** The health of a forward: operators see it, and the log gets a line when it changes. */
 import type { Log } from '../../base/index.ts';
 import type { MessageQueue } from '../../core/broker/index.ts';
 import type { Trouble } from '../../core/forwards/index.ts';
@@ -102,7 +102,7 @@ export class Standing {
     this.#become(true, isOpen ? this.#trouble : null);
   }
 
-  /** Messages have left the queue. `isTaken`: the other system has taken them. */
+  /** Messages have left the queue. `isConfirmed`: the other system has taken them. */
   progress(isTaken: boolean): void {
     this.#progressAt = this.#parts.now();
     if (isTaken && (this.#trouble !== null || this.#isLogged)) this.#recover();
@@ -114,7 +114,7 @@ export class Standing {
     if (this.#parts.queue.length === 0 || this.runs) this.#recover();
   }
 
-  /** `trouble`: null if an operator has ended the connection. `isLogged`: people should know by now. */
+  /** `failure`: null if an operator has ended the connection. `isLogged`: the log should report it by now. */
   ended(trouble: Trouble | null, isLogged: boolean): void {
     const { name, log, now } = this.#parts;
     const state = this.#isConnected ? "can't send its messages" : 'is not connected';

@@ -1,8 +1,7 @@
 /**
- * Runs one trigger. Each message is first recorded as owed, then sent, then recorded as sent. Both servers
- * keep the record, so the next active server sends what is still owed. Each delivery method sends one message at a
- * time,
- * in order. A message that fails is retried for a day.
+ * The queue of alerts of one trigger. Each alert is first recorded as pending, then sent, then recorded as sent. Both
+ * servers keep the record, so the next active server sends what is still pending. Each delivery method sends one alert
+ * at a time, in order. An alert that fails is retried for a day.
  */
 import type { Cancel, Clock } from '../../base/index.ts';
 import { subjectOf, type PairEvent } from '../../core/events/index.ts';
@@ -70,7 +69,7 @@ export class AlertQueue {
     this.#sendNext();
   }
 
-  /** The messages still owed, the alarm's memory, and the results of sent messages. */
+  /** The pending alerts, the policy's history, and the results of sent alerts. */
   get record(): TriggerRecord {
     return { memory: this.#alarm.memory, owed: this.#owed, arrivals: this.#arrivals };
   }
@@ -97,7 +96,7 @@ export class AlertQueue {
     this.#tellDue();
   }
 
-  /** Stops sending. The record of owed messages is kept. */
+  /** Stops sending. The record of pending alerts is kept. */
   close(): void {
     this.#isOver = true;
     this.#look();
@@ -186,7 +185,7 @@ export class AlertQueue {
     this.#keep();
   }
 
-  /** Some recipients have received the message, so it is now owed only to the others. */
+  /** Some recipients have received the message, so it is now pending only for the others. */
   #left(owed: Owed, left: readonly string[]): Owed {
     const rest = { ...owed, left };
     this.#owed = this.#owed.map((one) => (one === owed ? rest : one));

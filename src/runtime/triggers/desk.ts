@@ -1,8 +1,7 @@
 /**
- * Decides which server alerts the operators: the active server, and each server for events that only it knows
+ * Coordinates which server alerts the operators: the active server, and each server for events that only it knows
  * about. If no server is active, each one reports everything about itself, once an hour at most. The servers can't
- * share a record then, so an alert may be sent twice.
- * Source: docs/ALARMS.md.
+ * share a record then, so an alert may be sent twice. Source: docs/ALARMS.md.
  */
 import type { Cancel, Clock } from '../../base/index.ts';
 import { eventTable, type Happening, type PairEvent } from '../../core/events/index.ts';
@@ -138,7 +137,7 @@ export class TriggerDesk {
       if (role !== 'serving' && own !== null && this.#isOwn(name)) continue;
       const served = role === 'following' && this.#isOwn(name) ? this.#stillSo(name) : null;
       this.#drop(name);
-      if (role === 'serving') this.#queues.set(name, this.#serving(name, trigger, own));
+      if (role === 'serving') this.#queues.set(name, this.#sharedQueue(name, trigger, own));
       else if (role === 'leaderless') this.#queues.set(name, this.#alone(name, trigger));
       // Only the server that received a command knows about it. The same applies to a service that fails on
       // the standby.
@@ -237,7 +236,7 @@ export class TriggerDesk {
   }
 
   /** `own`: what this server reported and still has to send from the time when no server was active. */
-  #serving(name: string, trigger: Trigger, own: TriggerRecord | null): AlertQueue {
+  #sharedQueue(name: string, trigger: Trigger, own: TriggerRecord | null): AlertQueue {
     const { ledger } = this.#parts;
     const kept = this.#kept(name);
     const record = {

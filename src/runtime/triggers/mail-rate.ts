@@ -1,4 +1,7 @@
-/** Limits how many e-mails are sent within an hour, so that a recurring problem does not fill anybody's mailbox. */
+/**
+ * The rate limit for e-mails. It limits how many are sent within an hour, so that a recurring problem does not fill
+ * anybody's mailbox.
+ */
 import type { Clock } from '../../base/index.ts';
 
 const HOUR_MS = 3_600_000;

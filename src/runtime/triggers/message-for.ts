@@ -1,6 +1,6 @@
 /**
- * Prepares a message for the way it is sent: with recipients, programs and addresses from the profile, and
- * texts that contain the event's details.
+ * Builds the message of an alert for its delivery method: with recipients, programs and addresses from the profile,
+ * and texts that contain the event's details.
  */
 import { hintsFor, unreachable } from '../../base/index.ts';
 import { filledIn, plain, type Owed, type TemplateFields } from '../../core/triggers/index.ts';

@@ -1,4 +1,4 @@
-/** A sample of a trigger's message, made from the examples in the table of events, to test whether it arrives. */
+/** A sample alert of a trigger, made from the examples in the table of events, to test whether it arrives. */
 import { eventsIn, eventTable, type Field } from '../../core/events/index.ts';
 import { waysOf, type Owed } from '../../core/triggers/index.ts';
 import type { Trigger } from '../../core/triggers/options.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { fixedStart, mappedTopic, strangeField } from '../../../src/core/forwards/index.ts';
+import { mappedTopic, strangeField } from '../../../src/core/forwards/index.ts';
 
 test.each([
   ['{{topic}}', 'plant/a/temp', 'plant/a/temp'],
@@ -18,8 +18,4 @@ test('a field that is misspelt is named', () => {
   expect(strangeField('a/{{levle.2}}/{{topic}}')).toBe('{{levle.2}}');
   expect(strangeField('{{level.0}}')).toBe('{{level.0}}');
   expect(strangeField('{{topic')).toBe('{{topic');
-});
-
-test('the fixed start of a template ends before its first field', () => {
-  expect([fixedStart('cloud/{{topic}}'), fixedStart('{{topic}}')]).toEqual(['cloud/', '']);
 });

@@ -7,7 +7,7 @@ import { Broker, NO_PROPERTIES, plainSubscription, type Content } from '../../..
 import type { Forward } from '../../../src/core/forwards/options.ts';
 import type { Forwarding, StreamEvents } from '../../../src/ports/index.ts';
 import type { Surroundings } from '../../../src/runtime/connections/index.ts';
-import { Desk, Forwards, queuesOf, type ForwardDesk } from '../../../src/runtime/forwards/index.ts';
+import { ForwardDesk, Forwards, queuesOf } from '../../../src/runtime/forwards/index.ts';
 import { SharedNotes } from '../../../src/runtime/notes/index.ts';
 import { Declarations, DropTotals } from '../../../src/runtime/queues/index.ts';
 import type { SimClock } from '../../../src/simulator/time/sim-clock.ts';
@@ -77,14 +77,14 @@ export class MemoryPair {
   }
 
   get desk(): ForwardDesk {
-    return new Desk(this.forwards, this.drops, () => null);
+    return new ForwardDesk(this.forwards, this.drops, () => null);
   }
 
   /** What an operator sees and does at the standby. */
   standbyDesk(): ForwardDesk {
     const [active, other] = this.#brokers;
     const { forwards, drops } = this.#server([other, active]);
-    return new Desk(forwards, drops, () => null);
+    return new ForwardDesk(forwards, drops, () => null);
   }
 
   /** Codes of warnings in the log, and the texts of other lines. */

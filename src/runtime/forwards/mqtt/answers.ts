@@ -1,9 +1,9 @@
-/** What the answers of another MQTT broker mean for a forward. */
+/** What the reason codes of another MQTT broker mean for a forward. */
 import { REASON, REASONS, type Connack, type ServerAck } from '../../../core/mqtt/index.ts';
 import type { Trouble } from '../../../core/forwards/index.ts';
 import type { Forward } from '../../../core/forwards/options.ts';
 
-/** Answers after which the same message or connection may work later. Source: MQTT 5.0 §2.4. */
+/** Reason codes after which the same message or connection may work later. Source: MQTT 5.0 §2.4. */
 const LATER: readonly number[] = [
   REASON.serverUnavailable,
   REASON.serverBusy,
@@ -20,9 +20,9 @@ const LATER: readonly number[] = [
   REASON.serverMoved,
 ];
 
-/** Answers that confirm a message, even if nobody has subscribed there. */
+/** Reason codes that confirm a message, even if nobody has subscribed there. */
 const TAKEN: readonly number[] = [REASON.success, REASON.noMatchingSubscribers];
-/** Answers that refuse the message itself. */
+/** Reason codes that refuse the message itself. */
 const REFUSED: readonly number[] = [
   REASON.notAuthorized,
   REASON.topicNameInvalid,

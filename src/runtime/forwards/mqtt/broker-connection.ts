@@ -15,15 +15,16 @@ import {
 import type { ByteStream, Credentials, Forwarding, Target } from '../../../ports/index.ts';
 import { guarded } from '../guarded.ts';
 
-/** Messages that the other broker may send before they are acknowledged, and the longest packet that the journal takes. */
+/** Messages that the other broker may send before they are acknowledged. */
 export const RECEIVE_MAX = 100;
+/** The longest packet that the journal takes. */
 const PACKET_MAX = 32 * 1024 * 1024;
 
 /** The client ID of a forward, the same for both servers. `pair`: the label of the pair. */
 export const clientIdOf = ({ name, forward }: Target, pair: string): string =>
   forward.mqtt.clientId === '' ? `lockstep-${pair}-${name}` : forward.mqtt.clientId;
 
-/** The host with its port, for people. */
+/** The host with its port, for display. */
 export const hostOf = (address: string): string =>
   /^[^:]+:\/\/(?:[^@/]*@)?([^/?#]*)/.exec(address)?.[1] ?? address;
 
@@ -49,7 +50,7 @@ export type BrokerEvents = Readonly<{
   /** Everything that had arrived was passed on, or the network accepts more. */
   quiet: () => void;
   /**
-   * The connection could not be opened, or the broker has ended it. Called once, and last. The trouble is `unclear`
+   * The connection could not be opened, or the broker has ended it. Called once, and last. The failure is `unclear`
    * if the broker has closed it without a DISCONNECT.
    */
   over: (trouble: Trouble) => void;
@@ -102,7 +103,7 @@ export class BrokerConnection {
     else this.#stream?.resume();
   }
 
-  /** Sends a DISCONNECT. `over` is not called any more. */
+  /** Sends a DISCONNECT. `onClosed` is not called any more. */
   end(): void {
     this.write(DISCONNECT);
     this.#isOver = true;

@@ -1,4 +1,4 @@
-/** What a forward has learned about the other broker, for its next connections. */
+/** The capabilities of the remote broker that a forward has learned, for its next connections. */
 import { DIALECTS } from '../../../core/forwards/index.ts';
 import type { Forward } from '../../../core/forwards/options.ts';
 import type { Connack, Level } from '../../../core/mqtt/index.ts';

@@ -1,10 +1,10 @@
-import type { Queued, Session } from '../../../core/broker/index.ts';
-import type { WindowSession } from '../../../core/mqtt/index.ts';
-
 /**
  * The session of a forward's queue, with QoS 1 for all messages. Some may have been queued with QoS 2, before the
  * forward was changed because the other broker does not support it.
  */
+import type { Queued, Session } from '../../../core/broker/index.ts';
+import type { WindowSession } from '../../../core/mqtt/index.ts';
+
 export function loweredSession({ queue, unsentFrom }: Session): WindowSession {
   const lowered = (queued: Queued | null): Queued | null => {
     if (queued === null || queued.qos === 1) return queued;

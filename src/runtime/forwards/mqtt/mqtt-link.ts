@@ -1,6 +1,6 @@
 /**
- * Forwards to another MQTT broker. This server is a client there, with the same client ID as the other server of the
- * pair. So after a takeover the broker continues the same session.
+ * The link of a forward to another MQTT broker. This server is a client there, with the same client ID as the other
+ * server of the pair. So after a takeover the broker continues the same session.
  */
 import type { Cancel } from '../../../base/index.ts';
 import { DIALECTS, type Trouble } from '../../../core/forwards/index.ts';
@@ -55,7 +55,7 @@ class MqttLink implements Link {
   readonly #mqttParts: MqttLinkParts;
   readonly #broker: KnownBroker;
   readonly #unreleased: Unreleased;
-  /** The other broker, for people. */
+  /** The other broker, for display. */
   readonly #where: string;
   readonly #writer: PacketWriter;
   readonly #connection: BrokerConnection;
@@ -306,7 +306,7 @@ class MqttLink implements Link {
       this.#connection.write(this.#publications.status(status, payload));
   }
 
-  /** Once a second. Pings, renews the token, repeats refused filters, and ends the connection if an answer is missing for too long. */
+  /** Once a second. Pings, renews the token, repeats refused filters, and ends the connection after a timeout. */
   #look(): void {
     const { clock, target } = this.#parts;
     this.#timer = clock.after(LOOK_MS, () => {

@@ -1,4 +1,4 @@
-/** Makes the packets with forwarded messages, and knows which ones the other broker would not take. */
+/** Encodes forwarded messages as PUBLISH packets, and knows which ones the other broker would not take. */
 import { NO_PROPERTIES, type Queued } from '../../../core/broker/index.ts';
 import { positionText, topicFor, whyNotTaken, type Dialect } from '../../../core/forwards/index.ts';
 import {

@@ -1,7 +1,6 @@
 /**
- * Publishes the messages that the other broker sends. A message is acknowledged when both servers have it, and
- * with QoS 2 it is
- * published once, even across a takeover.
+ * Receives messages from the other broker for a forward, and publishes them here. A message is acknowledged when both
+ * servers have it, and with QoS 2 it is published once, even across a takeover.
  */
 import { matches, type Op } from '../../../core/broker/index.ts';
 import { mappedTopic } from '../../../core/forwards/index.ts';
@@ -17,7 +16,7 @@ import {
 import type { LinkParts } from '../link.ts';
 import { RECEIVE_MAX } from './broker-connection.ts';
 
-/** A message, or a PUBREL. `order`: as they have arrived. */
+/** A message, or a PUBREL. `sequence`: as they have arrived. */
 type Arrival = Readonly<{ order: number; packet: Publish | ServerAck }>;
 
 export type ReceiverParts = Readonly<{

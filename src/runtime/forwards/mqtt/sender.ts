@@ -19,7 +19,7 @@ import type { Unreleased } from './unreleased.ts';
 const BACKLOG_MAX = 1024 * 1024;
 /** Messages in one turn of the event loop. Clients wait for the end of a turn, and new ones get in one by one. */
 const TURN_MAX = 50;
-/** A forward that is slowed waits until it may send this many messages, or all that are left. They share one write. */
+/** A throttled forward waits until it may send this many messages, or all that are left. They share one write. */
 const PORTION = 30;
 /** A broker that ends the connection because of a message does so within this time. */
 const SUSPECT_MS = 2_000;
@@ -31,7 +31,7 @@ type Ready = Readonly<{ queued: Queued; packetId: number; packet: Uint8Array }>;
 
 export type SenderParts = Readonly<{
   link: LinkParts;
-  /** The other broker, for people. */
+  /** The other broker, for display. */
   where: string;
   publications: Publications;
   writer: PacketWriter;

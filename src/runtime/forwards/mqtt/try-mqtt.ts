@@ -1,5 +1,5 @@
 /**
- * Checks whether another MQTT broker accepts this pair, with the same CONNECT and SUBSCRIBE as the forward. It sends no
+ * Tests the connection to another MQTT broker, with the same CONNECT and SUBSCRIBE as the forward. It sends no
  * messages, and has a client ID and a session of its own, so that it disturbs no running forward.
  */
 import type { Clock } from '../../../base/index.ts';

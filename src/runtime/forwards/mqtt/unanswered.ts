@@ -1,6 +1,6 @@
 /**
- * The messages that the other broker has not fully acknowledged, by packet identifier and in order. A Map would keep
- * every message alive until a major garbage collection: see `NumberTable`.
+ * The PUBLISH packets in flight, which the other broker has not fully acknowledged, by packet identifier and in order.
+ * A Map would keep every message alive until a major garbage collection: see `NumberTable`.
  */
 import { NumberTable } from '../../../base/index.ts';
 import type { Queued } from '../../../core/broker/index.ts';
@@ -13,7 +13,7 @@ type Place = { sent: Sent | null };
 
 export class Unanswered {
   readonly #byPacketId = new NumberTable<Place>();
-  /** Oldest first. The first place is never empty. */
+  /** Oldest first. The first slot is never empty. */
   readonly #order: Place[] = [];
   #bytes = 0;
 
@@ -39,7 +39,7 @@ export class Unanswered {
     return this.#byPacketId.get(packetId)?.sent ?? undefined;
   }
 
-  /** A packet identifier that is already there keeps its place. */
+  /** A packet identifier that is already there keeps its slot. */
   set(packetId: number, sent: Sent): void {
     const place = this.#byPacketId.get(packetId) ?? { sent: null };
     if (place.sent === null) this.#order.push(place);

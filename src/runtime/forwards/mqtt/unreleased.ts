@@ -1,6 +1,7 @@
 /**
- * The packet identifiers that the other broker may still hold for messages with QoS 2, also from earlier connections.
- * They count towards its limit. Above that limit, a broker refuses messages, or with MQTT 3.1.1 confirms and drops them.
+ * The unreleased packet identifiers of messages with QoS 2. The other broker may still hold them, even from earlier
+ * connections. They count towards its limit. Above that limit, a broker refuses messages, or with MQTT 3.1.1 confirms
+ * and drops them.
  */
 import type { Session } from '../../../core/broker/index.ts';
 import { packetIdOf } from '../../../core/mqtt/index.ts';

@@ -1,0 +1,88 @@
+/**
+ * A snapshot of the state in LMDB, which is read in chunks. It is a read transaction that stays open, so LMDB keeps the
+ * pages that it sees until it is closed.
+ * Source: PROTOCOL.md §1 (state), §5.
+ */
+import type { RootDatabase } from 'lmdb';
+import { ByteWriter } from '../../base/index.ts';
+import type { Seq } from '../../core/pair/index.ts';
+import { putPair } from '../../core/replication/index.ts';
+import type { Snapshot } from '../../ports/index.ts';
+import { StoreFault, storeFaults } from './faults.ts';
+import { bytesIn, freeBytesIn } from './lmdb-space.ts';
+import { appliedSeqIn, FIRST_KEY, META_KEY, pairOf, type Pair } from './stored-key.ts';
+
+type Database = RootDatabase<Buffer, Buffer>;
+type ReadTransaction = ReturnType<Database['useReadTransaction']>;
+
+/**
+ * Extra space at the end of a chunk, because a chunk ends with the pair that fills it. Most pairs are no
+ * longer than this.
+ */
+const CHUNK_SPARE = 32 * 1024;
+
+type SnapshotSurroundings = Readonly<{
+  closed: (self: LmdbSnapshot) => void;
+  /** Makes the error to throw if the snapshot can't be read. */
+  fault: (error: unknown) => StoreFault;
+}>;
+
+export class LmdbSnapshot implements Snapshot {
+  readonly appliedSeq: Seq;
+  readonly bytes: number;
+  readonly freeBefore: number;
+  readonly #database: Database;
+  readonly #transaction: ReadTransaction;
+  readonly #chunkBytes: number;
+  readonly #around: SnapshotSurroundings;
+  #isClosed = false;
+  /** The last stored key that was returned. */
+  #after: Buffer | null = null;
+
+  constructor(database: Database, chunkBytes: number, around: SnapshotSurroundings) {
+    this.#database = database;
+    this.#chunkBytes = chunkBytes;
+    this.#around = around;
+    this.#transaction = database.useReadTransaction();
+    this.appliedSeq = appliedSeqIn(database.get(META_KEY, { transaction: this.#transaction }));
+    this.bytes = bytesIn(database);
+    this.freeBefore = freeBytesIn(database);
+  }
+
+  next(): Buffer | null {
+    // Null would mean that the snapshot is complete.
+    if (this.#isClosed) throw new StoreFault('LS_STORE_CLOSED', storeFaults.LS_STORE_CLOSED('a snapshot'));
+    try {
+      return this.#chunk();
+    } catch (error) {
+      throw this.#around.fault(error);
+    }
+  }
+
+  #chunk(): Buffer | null {
+    const chunk = new ByteWriter(this.#chunkBytes + CHUNK_SPARE);
+    for (const stored of this.#rest()) {
+      const { key, value } = pairOf(stored);
+      putPair(chunk, key, value);
+      this.#after = stored.key;
+      if (chunk.length >= this.#chunkBytes) break;
+    }
+    return chunk.length === 0 ? null : chunk.taken();
+  }
+
+  close(): void {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    this.#transaction.done();
+    this.#around.closed(this);
+  }
+
+  *#rest(): Generator<Pair> {
+    const after = this.#after;
+    for (const pair of this.#database.getRange({
+      start: after ?? FIRST_KEY,
+      transaction: this.#transaction,
+    }))
+      if (after === null || !pair.key.equals(after)) yield pair;
+  }
+}
