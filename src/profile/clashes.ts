@@ -1,6 +1,6 @@
-/** Finds the ports and files that the servers of two pairs on one machine both use. */
+/** Finds conflicts: the ports and files that the servers of two pairs on one machine both use. */
 import { openListeners } from '../io/net/options.ts';
-import { mayMeet } from './check.ts';
+import { mayMeet } from './cross-key-rules.ts';
 import type { Profile } from './keys.ts';
 
 /** `key`: the option in the first profile. */

@@ -4,7 +4,8 @@
  * prints options for profiles, the manual and `lockstep options`.
  */
 export { endMsMax } from '../core/services/options.ts';
-export { isLoopback, isSection, SHIPPED_SECRET } from './check.ts';
+export { isLoopback, SHIPPED_SECRET } from './cross-key-rules.ts';
+export { isSection } from './key-tree.ts';
 export { openListeners } from '../io/net/options.ts';
 export { clashesOf } from './clashes.ts';
 export { drafted, hashOf, type Draft } from './draft.ts';

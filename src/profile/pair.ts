@@ -5,7 +5,7 @@
 import { resolve } from 'node:path';
 import type { AnyOption } from '../base/index.ts';
 import { openListeners } from '../io/net/options.ts';
-import { isLoopback } from './check.ts';
+import { isLoopback } from './cross-key-rules.ts';
 import { valueAt } from './yaml-text.ts';
 import { profileFaults, type ProfileFault } from './faults.ts';
 import { examined, type Examined, type ProfileRequest } from './load.ts';

@@ -6,7 +6,7 @@ import { parseDocument, stringify } from 'yaml';
 import { isOption, leaves, leavesBelow, profileOptions, sectionMeanings, type Leaf } from './keys.ts';
 import { defaultOf, wantedOf } from './words.ts';
 import type { AnyOption, OptionTree } from '../base/index.ts';
-import { nodeAt } from './check.ts';
+import { nodeAt } from './key-tree.ts';
 import { valueAt } from './yaml-text.ts';
 import { foreignKind } from './lock.ts';
 

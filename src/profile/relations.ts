@@ -1,11 +1,11 @@
 /**
- * Compares two servers' profiles key by key. Each option defines how it must relate to the other profile.
- * Only hosts and listeners have special treatment here.
+ * Applies the rules between the two profiles of a pair, key by key. Each option defines how it must relate to the
+ * other profile. Only hosts and listeners have special treatment here.
  */
 import { createHash } from 'node:crypto';
 import { isIP } from 'node:net';
 import type { AnyOption, OptionTree } from '../base/index.ts';
-import { isLoopback } from './check.ts';
+import { isLoopback } from './cross-key-rules.ts';
 import { isOption, leaves, type Leaf, type Profile } from './keys.ts';
 import { foreignKind } from './lock.ts';
 import { counterpart } from './words.ts';

@@ -1,7 +1,7 @@
 /** Lists all settings of one server, with the value in its file and the one in use. */
 import { isDeepStrictEqual } from 'node:util';
 import type { AnyOption } from '../base/index.ts';
-import { nodeAt } from './check.ts';
+import { nodeAt } from './key-tree.ts';
 import { valueAt } from './yaml-text.ts';
 import { isRefused, profileIn, type Examined } from './load.ts';
 import { foreignKind } from './lock.ts';

@@ -1,10 +1,10 @@
 /**
- * Finds settings that make a profile less secure than its operator may think: weak secrets, and files that
- * other users can read. A server logs them but starts anyway.
+ * Creates security warnings for settings that make a profile less secure than its operator may think: weak secrets,
+ * and files that other users can read. A server logs them but starts anyway.
  */
 import { stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { isLoopback, SHIPPED_SECRET } from './check.ts';
+import { isLoopback, SHIPPED_SECRET } from './cross-key-rules.ts';
 import { profileFaults, type ProfileFaultCode } from './faults.ts';
 import type { Profile } from './keys.ts';
 import { textIn } from './text-file.ts';

@@ -10,7 +10,7 @@ import { KeeperArbiter, keeperProgram, type LockSettings } from '../io/arbitrati
 import { WsChannel, type HttpQuestions } from '../io/channel/index.ts';
 import { openStoreRoot } from '../io/store/index.ts';
 import { witnessKey } from '../io/witness-client/index.ts';
-import { isSetIn, lockSite, version, witnessAddress, type Profile } from '../profile/index.ts';
+import { lockSite, version, witnessAddress, type Profile } from '../profile/index.ts';
 import { queuesFrom } from '../runtime/queues/index.ts';
 import { ROOM_BOUNDS } from '../runtime/replication/index.ts';
 import type { ServerPorts, ServerSettings } from '../runtime/server/index.ts';
@@ -44,7 +44,7 @@ export function portsOf({
   pauses,
   ...parts
 }: Surroundings &
-  Pick<ServerPorts, 'channel' | 'listeners' | 'forwarding'> &
+  Pick<ServerPorts, 'channel' | 'listeners'> &
   Readonly<{ pauses?: PauseWatch }>): ServerPorts {
   const { server, store, journal, timing, gateway } = profile;
   const { random, log } = parts;
@@ -92,18 +92,15 @@ function lockOf({ lock, pair, timing }: Profile): LockSettings {
   }
 }
 
-type Own = Pick<ServerSettings, 'incarnation' | 'answers' | 'mayFoundAlone' | 'access' | 'clients'>;
+type Own = Pick<
+  ServerSettings,
+  'incarnation' | 'answers' | 'mayFoundAlone' | 'access' | 'clients' | 'plugins'
+>;
 
 export function settingsOf(profile: Profile, own: Own): ServerSettings {
-  const { server, timing, mqtt, queues, forwards } = profile;
+  const { server, timing, mqtt, queues } = profile;
   return {
     ...own,
-    forwards: Object.fromEntries(
-      Object.entries(forwards).map(([name, forward]) => [
-        name,
-        { ...forward, isInFlightMaxSet: isSetIn(profile, ['forwards', name, 'inFlightMax']) },
-      ]),
-    ),
     pair: profile.pair.name,
     me: server,
     timing,

@@ -6,61 +6,29 @@ import { createHmac } from 'node:crypto';
 import { getHeapStatistics } from 'node:v8';
 import type { Log } from '../base/index.ts';
 import type { Broker } from '../core/broker/index.ts';
-import type { Happening } from '../core/events/index.ts';
 import { incarnation, serves, type Sight } from '../core/pair/index.ts';
-import { isStartedAgain } from '../io/arbitration/index.ts';
 import { HttpQuestions, type WsChannel } from '../io/channel/index.ts';
-import { openEventFile } from '../io/events/index.ts';
-import { openForwarding } from '../io/forwarding/index.ts';
-import { openListeners, plainAddress, sendTickleAcks } from '../io/net/index.ts';
 import { NodeScrypt } from '../io/passwords/index.ts';
 import { stopWaiting } from '../io/side/index.ts';
 import { askForStopTime, SystemClock, SystemRandom, warmsUp, withSources } from '../io/system/index.ts';
-import { endMsMax, lockSite, version, type Profile, type ProfileRequest } from '../profile/index.ts';
-import { AccessGate, HashPlaces, PasswordChecks } from '../runtime/access/index.ts';
+import { endMsMax, version, type Profile, type ProfileRequest } from '../profile/index.ts';
+import { AccessGate, HashPlaces } from '../runtime/access/index.ts';
 import type { SelfKnowledge } from '../runtime/connections/index.ts';
 import { Server } from '../runtime/server/index.ts';
 import { openServerPorts } from './admin.ts';
-import { ClientWaits } from './clients/client-waits.ts';
-import { UserRemoval } from './clients/user-removal.ts';
-import { NoteChanges } from './note-changes.ts';
-import { AccessBatches } from './operators/access-batches.ts';
-import { OperatorDesk } from './operators/operator-desk.ts';
-import { homesIn } from './operators/operator-homes.ts';
-import { latestEvents } from './orders/events.ts';
+import { assemble } from './assemble.ts';
+import { forwardsPluginOf } from './watch/open-forwards.ts';
 import { reload } from './orders/reload.ts';
-import { otherServerClient } from './other-server.ts';
 import type { ServerParts } from './parts.ts';
-import { Chronicle } from './watch/chronicle.ts';
 import { easeCollector } from './collector.ts';
-import { DeadConnections } from './clients/dead-connections.ts';
-import { clientSide, type ClientSide } from './clients/listeners.ts';
-import { openDoctor, PauseWatch, whyNoResets } from './doctor/index.ts';
+import { clientSide } from './clients/listeners.ts';
+import { PauseWatch } from './doctor/index.ts';
 import { dryRunsOf } from './dry-runs.ts';
 import { watchOpenFiles } from './watch/open-files.ts';
-import { OwnStanding } from './watch/own-standing.ts';
-import { PairEvents } from './watch/pair-events.ts';
 import { peerReference } from './clients/peer-reference.ts';
 import { channelOf, portsOf, settingsOf } from './ports.ts';
-import { DropWatch } from './watch/drop-watch.ts';
-import { ForwardWatch } from './watch/forward-watch.ts';
-import { queuesOf } from './orders/declared-queues.ts';
-import { NamedQueueWatch } from './watch/named-queue-watch.ts';
-import { askStandby } from './watch/standby-forwards.ts';
-import { QueueWatch } from './watch/queue-watch.ts';
-import { publishing } from './publishing.ts';
 import { rehearse } from './rehearsal/index.ts';
 import { beginLife } from './watch/life-sign.ts';
-import { ProfileThread } from './settings/profile-thread.ts';
-import { TakeoverWatch } from './watch/takeover-watch.ts';
-import { Trends } from './watch/trends.ts';
-import { statusOf } from './orders/status.ts';
-import { PairWatch } from './web/pair-watch.ts';
-import { Passes } from './web/passes.ts';
-import { otherPageOf } from './web/addresses.ts';
-import { ServerServices } from './services/services.ts';
-import { openRepositories, seeRole } from './services/repositories.ts';
-import { openTriggers, tellingRole } from './watch/triggers.ts';
 import { yieldsPlace } from './services/yields-place.ts';
 
 /**
@@ -157,20 +125,20 @@ class ServerProcess {
     const dryRuns = warmsUp() ? dryRunsOf(() => this.#parts?.pair ?? null, log) : null;
     const pauses = new PauseWatch({ profile, clock, state: () => this.#parts?.pair.state ?? 'STOPPED' });
     this.#closeLater(() => pauses.close());
+    const forwards = forwardsPluginOf(
+      profile,
+      () => this.#parts?.replication.replica.store.identity.pairId ?? '',
+    );
     const opened = await Server.open(
       settingsOf(profile, {
         incarnation: this.#incarnation,
         answers: () => this.#questions.subjects,
+        plugins: [forwards],
         mayFoundAlone: this.#request.newPair,
         access: (users) => this.#access(users),
         clients: { peerReference: (client) => peerReference(profile, client), self: this.#self() },
       }),
-      portsOf({
-        ...{ profile, clock, random, log, channel: this.#channel, listeners, pauses },
-        forwarding: openForwarding({
-          pairId: () => this.#parts?.replication.replica.store.identity.pairId ?? '',
-        }),
-      }),
+      portsOf({ profile, clock, random, log, channel: this.#channel, listeners, pauses }),
       {
         stepped: () => {
           this.#parts?.services.stepped();
@@ -184,7 +152,16 @@ class ServerProcess {
       },
     );
     const { pair } = opened;
-    const parts = this.#assembled(opened, clients, pauses);
+    const parts = assemble(opened, {
+      ...{ profile, clients, pauses, clock, random, log },
+      source: this.#request.source,
+      forwards: forwards.admin,
+      questions: this.#questions,
+      places: this.#places,
+      backlog: () => this.#channel.backlog(),
+      stop: (why, again) => this.stop(why, again),
+      closeLater: (close) => this.#closeLater(close),
+    });
     this.#parts = parts;
     const { chronicle } = parts;
     this.#closeLater(await beginLife({ directory: profile.store.path, version, clock, chronicle }));
@@ -198,158 +175,6 @@ class ServerProcess {
     const rehearsed = rehearse({ profile, goesOn, clock, random, log });
     // Waits for the rehearsal, so that its temporary stores are removed before this server stops.
     this.#closeLater(() => rehearsed.then(() => undefined));
-  }
-
-  /** Creates the parts around the opened server. They are closed in reverse order. */
-  #assembled(
-    opened: Server,
-    { certificates, connections: own }: ClientSide,
-    pauses: PauseWatch,
-  ): ServerParts {
-    const { profile, log } = this.#request;
-    const [clock, random, questions] = [this.#clock, this.#random, this.#questions];
-    const { broker, replication, connections, declarations, drops, forwards, notes, pair } = opened;
-    this.#closeLater(() => replication.close());
-    const kept = openEventFile(profile.store.path, log);
-    this.#closeLater(() => kept.close());
-    const chronicle = new Chronicle({
-      server: profile.server,
-      clock,
-      told: (event) => kept.add(event),
-      noticed: (event) => {
-        this.#parts?.triggers.take(event);
-        this.#parts?.watch.noticed(event);
-      },
-    });
-    this.#closeLater(() => chronicle.close());
-    const tell = (happening: Happening): void => void chronicle.tell(happening);
-    this.#closeLater(() => notes.close());
-    const changes = new NoteChanges(notes, clock);
-    const common = { profile, pair, questions, notes, changes, chronicle, clock, random, log };
-    const repositories = openRepositories({ ...common, backlog: () => this.#channel.backlog() });
-    this.#closeLater(() => repositories.close());
-    const queues = new QueueWatch({
-      triggers: profile.triggers,
-      limits: { messages: profile.mqtt.queueMessagesMax, bytes: profile.mqtt.queueSizeMax },
-      broker,
-      sessions: () => connections.sessions(),
-      notes,
-      chronicle,
-      clock,
-    });
-    this.#closeLater(() => queues.see(false));
-    const namedQueues = new NamedQueueWatch({
-      ...common,
-      queues: () => queuesOf({ broker, drops, declarations, profile }),
-    });
-    this.#closeLater(() => namedQueues.see(false));
-    const declared = (): string[] => broker.queues.all().map(({ name }) => name);
-    const dropWatch = new DropWatch({ ...common, drops, queues: declared });
-    this.#closeLater(() => dropWatch.see(false));
-    const forwardWatch = new ForwardWatch({ ...common, triggers: profile.triggers, forwards, dropWatch });
-    this.#closeLater(() => forwardWatch.see(false));
-    this.#closeLater(askStandby({ ...common, forwards }));
-    const triggers = openTriggers({ ...common, replication });
-    this.#closeLater(() => triggers.close());
-    const doctor = openDoctor({
-      ...common,
-      version,
-      looks: () => pair.looks.all(),
-      addresses: () => services.addresses,
-      pauses: () => pauses.longest(),
-      certificates: () => certificates.flatMap(({ current }) => current.ends),
-      tell,
-    });
-    const services = new ServerServices({ ...common, publish: publishing(replication), repositories });
-    this.#closeLater(() => services.close());
-    this.#closeLater(() => doctor.close());
-    const floating = Object.entries(profile.addresses).map(
-      ([name, { address }]) => [name, plainAddress(address)] as const,
-    );
-    const deadConnections = new DeadConnections({
-      ...{ own, questions, clock, log, send: sendTickleAcks },
-      addresses: floating.map(([, address]) => address),
-      isHeld: (held) =>
-        floating.some(
-          ([name, address]) =>
-            address === held && services.addresses.some((one) => one.name === name && one.is === 'here'),
-        ),
-      ports: openListeners(profile.listeners).map(({ port }) => port),
-    });
-    this.#closeLater(() => deadConnections.see('neither'));
-    const takeovers = new TakeoverWatch({
-      server: profile.server,
-      site: lockSite(profile.lock),
-      events: async () => (await this.#parts?.events.latest())?.events ?? [],
-      tell: (happening, at) => void chronicle.tell(happening, at),
-    });
-    const trends = new Trends({ counts: () => (pair.takesClients ? connections.stats() : null), clock });
-    this.#closeLater(() => trends.close());
-    const batches = new AccessBatches({ clock, tell });
-    this.#closeLater(() => batches.close());
-    const secret = Buffer.from(random.id() + random.id(), 'hex');
-    const time = (): number => connections.counted() ?? clock.wall();
-    const operators = new OperatorDesk({
-      notes,
-      changes,
-      time,
-      checks: new PasswordChecks(new NodeScrypt(), secret, this.#places),
-      homes: homesIn(profile.store.path),
-      clock,
-      log,
-    });
-    const passes = new Passes({ secret: profile.pair.secret, notes, operators, time });
-    const other = otherServerClient(profile);
-    const watch = new PairWatch({
-      server: profile.server,
-      name: profile.pair.name,
-      otherPage: otherPageOf(profile),
-      own: () => {
-        if (this.#parts === null) throw new Error('the server has not started');
-        return statusOf(this.#parts);
-      },
-      other: (ms) => other.status(ms).catch(() => null),
-      present: () => chronicle.present,
-      clock,
-    });
-    this.#closeLater(() => watch.close());
-    return {
-      ...{ broker, replication, connections, declarations, drops, forwards, pair },
-      ...{ profile, notes, changes, chronicle, services, queues, repositories, triggers, doctor },
-      ...{ dropWatch, takeovers, trends, batches, certificates, clock, log },
-      profileFile: new ProfileThread(this.#request.source),
-      standing: new OwnStanding({
-        ...{ profile, pair, replication, clock, log },
-        seen: (standing) => {
-          // Updates the role first, because the server that is active now reports everything from here on.
-          triggers.see(tellingRole(pair, standing));
-          seeRole(repositories, pair);
-          chronicle.see(standing);
-          queues.see(pair.takesClients);
-          for (const one of [namedQueues, dropWatch, forwardWatch]) one.see(pair.takesClients);
-          deadConnections.see(pair.takesClients ? 'active' : pair.peerServes ? 'standby' : 'neither');
-          takeovers.see(pair, clock.wall());
-          watch.stepped(standing);
-          passes.prepare(pair.takesClients);
-        },
-      }),
-      operators,
-      passes,
-      watch,
-      clientWaits: new ClientWaits({
-        ...common,
-        connections,
-        whyNoResets: () => whyNoResets(services.addresses),
-      }),
-      removal: new UserRemoval({ broker, connections, options: profile.access, clock }),
-      events: new PairEvents({
-        server: profile.server,
-        own: (bytesMax) => latestEvents({ profile, chronicle, pair }, bytesMax),
-        other: (bytesMax) => other.events(bytesMax),
-      }),
-      isStartedAgain: isStartedAgain(),
-      stop: (why, again) => this.stop(why, again),
-    };
   }
 
   #closeLater(close: () => void | Promise<void>): void {

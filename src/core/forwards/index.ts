@@ -1,10 +1,9 @@
 /** Forwards: which messages go to which other system, in which form, and what its answers mean. Pure. */
-export { placeIn } from './address.ts';
+export { kindOf, kindOfForward, placeIn } from './address.ts';
 export { columnSource, type ColumnSource } from './column.ts';
 export { DIALECTS, topicFor, whyNotTaken, type Dialect } from './dialects.ts';
-export { pairLabel } from './pair-label.ts';
 export { comparePositions, positionIn, positionText, type Position } from './position.ts';
 export { RoomForecast } from './room.ts';
 export { hiding } from './secrets.ts';
-export { fixedStart, mappedTopic, strangeField } from './topic.ts';
+export { mappedTopic, strangeField } from './topic.ts';
 export { unexpectedError, type Trouble } from './trouble.ts';

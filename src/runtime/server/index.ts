@@ -1,2 +1,3 @@
 /** One whole server, independent of the implementation of its ports. */
-export { NO_FORWARDING, Server, type ServerEvents, type ServerPorts, type ServerSettings } from './server.ts';
+export type { PluginHost, ServerPlugin } from './plugin.ts';
+export { Server, type ServerEvents, type ServerPorts, type ServerSettings } from './server.ts';

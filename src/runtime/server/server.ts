@@ -5,23 +5,12 @@
  */
 import { present, type Clock, type Log, type Random } from '../../base/index.ts';
 import { Broker, type DeclaredQueue, type PagingSizes } from '../../core/broker/index.ts';
-import { pairLabel } from '../../core/forwards/index.ts';
-import type { Forwards as ForwardOptions } from '../../core/forwards/options.ts';
-import {
-  covers,
-  QUEUE_FORMATS,
-  seq,
-  type PairFact,
-  type ServerName,
-  type Stamp,
-} from '../../core/pair/index.ts';
-import { epochAt } from '../../core/replication/index.ts';
+import { covers, QUEUE_FORMATS, type PairFact, type ServerName, type Stamp } from '../../core/pair/index.ts';
 import type {
   Arbiter,
   ArbiterEvents,
   Channel,
   ClientNetwork,
-  Forwarding,
   Gateway,
   Listener,
   StoreRoot,
@@ -34,11 +23,12 @@ import {
   type MqttParts,
   type Surroundings,
 } from '../connections/index.ts';
-import { Desk, Forwards, queuesOf, type ForwardDesk } from '../forwards/index.ts';
 import { SharedNotes } from '../notes/index.ts';
 import { PairDriver, type DriverParts } from '../pair/index.ts';
 import { Declarations, DropTotals, queueRefusals, sweepOfQueues } from '../queues/index.ts';
 import { Replication, type ReplicationParts, type RoomBounds } from '../replication/index.ts';
+import { pairLabel } from './pair-label.ts';
+import type { AttachedPlugin, PluginHost, ServerPlugin } from './plugin.ts';
 
 export type ServerPorts = Readonly<{
   clock: Clock;
@@ -50,21 +40,9 @@ export type ServerPorts = Readonly<{
   channel: Channel;
   listeners: readonly Listener[];
   clientNetwork: ClientNetwork;
-  forwarding: Forwarding;
   /** Gets the time that each append to the journal has taken. */
   appended?: (ms: number) => void;
 }>;
-
-const nothing = (): never => {
-  throw new Error('this server has no forwards');
-};
-/** The port for a server whose settings have no forwards. */
-export const NO_FORWARDING: Forwarding = {
-  dial: nothing,
-  credentials: nothing,
-  farSide: nothing,
-  reach: nothing,
-};
 
 export type ServerSettings = Readonly<{
   mqtt: MqttOptions;
@@ -74,9 +52,9 @@ export type ServerSettings = Readonly<{
   paging: PagingSizes;
   checkpoint: ReplicationParts['times']['checkpoint'];
   room: RoomBounds;
-  /** The queues to declare while this server is active, besides those of forwards. */
+  /** The queues to declare while this server is active, besides those of plugins. */
   queues: readonly DeclaredQueue[];
-  forwards: ForwardOptions;
+  plugins: readonly ServerPlugin[];
   /** The name of the pair. */
   pair: string;
 }> &
@@ -106,6 +84,13 @@ export type ServerEvents = Omit<DriverParts['events'], 'fatal'> &
     failed: (why: string, over: Promise<void>) => void;
   }>;
 
+const queuesToDeclare = ({ queues, plugins }: ServerSettings): DeclaredQueue[] => [
+  ...queues,
+  ...plugins
+    .flatMap((plugin) => plugin.queues)
+    .filter(({ name }) => !queues.some((own) => own.name === name)),
+];
+
 export class Server {
   readonly me: ServerName;
   readonly broker: Broker;
@@ -113,8 +98,7 @@ export class Server {
   readonly connections: Connections;
   readonly notes: SharedNotes;
   readonly declarations: Declarations;
-  readonly drops: Pick<DropTotals, 'of' | 'sinceActive' | 'forget'>;
-  readonly forwards: ForwardDesk;
+  readonly drops: PluginHost['drops'];
   readonly pair: PairDriver;
   #hasFailed = false;
 
@@ -130,7 +114,7 @@ export class Server {
       lockMoved: () => late.server?.pair.arbitration.lockMoved(),
     });
     const broker = new Broker(paging, mqtt.localQueuesSizeMax);
-    const hasQueues = settings.queues.length + Object.keys(settings.forwards).length > 0;
+    const hasQueues = queuesToDeclare(settings).length > 0;
     const replication = await Replication.open({
       root,
       broker,
@@ -180,13 +164,7 @@ export class Server {
     const now = (): number => this.connections.now();
     this.notes = new SharedNotes({ broker, proposals: replication.pipeline, clock, now });
     this.declarations = new Declarations({
-      // A queue of the profile replaces the queue for dead letters of the same name.
-      queues: [
-        ...settings.queues,
-        ...queuesOf(settings.forwards).filter(
-          ({ name }) => !settings.queues.some((own) => own.name === name),
-        ),
-      ],
+      queues: queuesToDeclare(settings),
       broker,
       clock,
       log,
@@ -194,12 +172,28 @@ export class Server {
       raise: () => replication.formats.raise(QUEUE_FORMATS, true),
       released: () => this.connections.released(),
       propose: (op, done) => replication.pipeline.propose(op, done),
-      declared: () => late.forwards?.declared(),
+      declared: () => attached.forEach((plugin) => plugin.declared()),
     });
     const pair = (): string => pairLabel(settings.pair, replication.replica.store.identity.pairId ?? '');
     const queueRefusal = queueRefusals(broker, settings.queues);
     // The connections create these, because they work only while they are open.
-    const late: { forwards?: Forwards; drops?: DropTotals } = {};
+    const late: { drops?: DropTotals } = {};
+    const attached: AttachedPlugin[] = [];
+    const attach = (plugin: ServerPlugin) => (around: Surroundings) => {
+      const { notes, declarations } = this;
+      const drops = present(late.drops, 'the totals of dropped messages');
+      const one = plugin.attach(around, {
+        broker,
+        replication,
+        notes,
+        declarations,
+        drops,
+        pairLabel: pair,
+        log,
+      });
+      attached.push(one);
+      return one;
+    };
     this.connections = new Connections({
       broker,
       proposals: replication.pipeline,
@@ -214,15 +208,10 @@ export class Server {
         () => this.declarations,
         sweepOfQueues,
         (around) => (late.drops = new DropTotals({ ...around, notes: this.notes })),
-        (around) => (late.forwards = this.#forwardsAround(around, pair, settings, ports)),
+        ...settings.plugins.map(attach),
       ],
     });
     this.drops = present(late.drops, 'the totals of dropped messages');
-    this.forwards = new Desk(
-      present(late.forwards, 'the forwards'),
-      this.drops,
-      () => this.declarations.whyNot,
-    );
     this.pair = new PairDriver({
       ...{ me, incarnation, timing, program, formats, answers, addresses, mayFoundAlone, step },
       ...{ arbiter, gateway, channel, clientNetwork, clock, random, log, replication },
@@ -230,29 +219,6 @@ export class Server {
       clients: this.connections,
       events: { ...events, fatal: (why) => this.#fails(why, settings, ports, events) },
     });
-  }
-
-  #forwardsAround(
-    around: Surroundings,
-    pair: () => string,
-    { forwards }: ServerSettings,
-    { log, forwarding }: ServerPorts,
-  ): Forwards {
-    const { broker, replication, notes } = this;
-    const epochOf = (at: number): number => epochAt(replication.replica.store.journal.epochs, seq(at));
-    return new Forwards(
-      {
-        ...{ forwards, pair, forwarding, broker, notes, log },
-        pairId: () => replication.replica.store.identity.pairId ?? '',
-        positionOf: ({ place: { seq, index } }) => ({ epoch: epochOf(seq), seq, index }),
-        epochs: () => {
-          const { journal, identity } = replication.replica.store;
-          return { present: journal.last.epoch, forced: identity.recordSeen?.forced.at(-1)?.epoch ?? 0 };
-        },
-        disk: () => replication.disk,
-      },
-      around,
-    );
   }
 
   #fails(why: string, { timing }: ServerSettings, { clock }: ServerPorts, { failed }: ServerEvents): void {

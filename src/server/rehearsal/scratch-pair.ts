@@ -108,7 +108,7 @@ function settingsOf(me: ServerName, { profile, patienceMs, random }: ScratchPair
     checkpoint: { intervalMs: patienceMs, bytesMax: Infinity, freshBytesMax: Infinity },
     room: { keptBytes: 0, keptPart: 0, comingBytesMax: 0 },
     queues: [],
-    forwards: {},
+    plugins: [],
   };
 }
 

@@ -9,9 +9,9 @@ import {
 } from '../../core/pair/index.ts';
 import { frameBytes, frameFrom } from '../../io/channel/index.ts';
 import type { Arbiter, Channel, ChannelEvents } from '../../ports/index.ts';
-import { NO_FORWARDING, type ServerPorts } from '../../runtime/server/index.ts';
+import type { ServerPorts } from '../../runtime/server/index.ts';
 
-type Shared = Pick<ServerPorts, 'arbiter' | 'channel' | 'gateway' | 'clientNetwork' | 'forwarding'>;
+type Shared = Pick<ServerPorts, 'arbiter' | 'channel' | 'gateway' | 'clientNetwork'>;
 
 /** Returns a function that creates the ports of each server. */
 export function scratchPorts(): (me: ServerName) => Shared {
@@ -21,7 +21,6 @@ export function scratchPorts(): (me: ServerName) => Shared {
     channel: channelOf(me),
     gateway: { answers: () => Promise.resolve(true) },
     clientNetwork: { link: () => Promise.resolve(null), answer: () => Promise.resolve(null) },
-    forwarding: NO_FORWARDING,
   });
 }
 

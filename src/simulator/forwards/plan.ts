@@ -1,6 +1,6 @@
-/** Random settings for a forward and for its destination. */
+/** The plan of a forward: random settings for it and for its destination. */
 import { forwardsOption, type Forward } from '../../core/forwards/options.ts';
-import type { ServerSettings } from '../../runtime/server/index.ts';
+import type { Forwards as ForwardOptions } from '../../core/forwards/options.ts';
 import { SENSOR_FILTER } from '../clients/sensor.ts';
 import { defaultsOf } from '../pair/sim-pair.ts';
 import type { SimRandom } from '../time/sim-random.ts';
@@ -25,7 +25,7 @@ export const FORWARD_KINDS = Object.keys(KINDS) as ForwardKind[]; // the keys of
 export type ForwardPlan = Readonly<{
   /** Also the name of the forward. */
   kind: ForwardKind;
-  settings: ServerSettings['forwards'][string];
+  settings: ForwardOptions[string];
   terms: MqttTerms | BatchTerms;
   /** The destination's response to bad messages. */
   refusal: Refusal;

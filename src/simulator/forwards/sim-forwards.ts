@@ -1,9 +1,14 @@
-/** The forwards of a run, the publisher of their messages, and a declared queue that collects the same messages. */
+/**
+ * The simulated forwards of a run, the publisher of their messages, and a declared queue that collects the same
+ * messages.
+ */
 import { present } from '../../base/index.ts';
 import { deadLettersOf, totalOf, type DeclaredQueue } from '../../core/broker/index.ts';
+import type { Forwards as ForwardOptions } from '../../core/forwards/options.ts';
 import type { Forwarding, Target } from '../../ports/index.ts';
 import { queuesFrom } from '../../runtime/queues/index.ts';
-import { NO_FORWARDING, type Server, type ServerSettings } from '../../runtime/server/index.ts';
+import type { Server } from '../../runtime/server/index.ts';
+import { NO_FORWARDING } from '../pair/no-forwarding.ts';
 import { SENSOR_FILTER } from '../clients/sensor.ts';
 import type { LocalClock } from '../time/local-clock.ts';
 import { SimRandom } from '../time/sim-random.ts';
@@ -25,7 +30,7 @@ export type ForwardsPlan = Readonly<{
   /** True if queues have small limits, and messages may expire. */
   isLimited: boolean;
   plans: readonly ForwardPlan[];
-  settings: ServerSettings['forwards'];
+  settings: ForwardOptions;
   queues: readonly DeclaredQueue[];
 }>;
 

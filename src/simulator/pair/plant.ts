@@ -4,13 +4,14 @@
  * in `planted/`.
  */
 import type { PairFact, PairSnapshot, PairStep, TimerFact } from '../../core/pair/index.ts';
+import type { Forwards as ForwardOptions } from '../../core/forwards/options.ts';
 import type { Arbiter, Channel, Forwarding, StoreRoot } from '../../ports/index.ts';
 import type { KeeperActs, SimShare } from '../share/sim-share.ts';
-import type { Server, ServerSettings } from '../../runtime/server/index.ts';
+import type { Server } from '../../runtime/server/index.ts';
 import type { WitnessActs } from '../witness/sim-witness.ts';
 import type { Host } from './host.ts';
 
-/** The step of the state machine: takes a fact and returns orders. */
+/** The step of the state machine: takes a fact and returns effects. */
 export type Step = (snapshot: PairSnapshot, fact: PairFact | TimerFact) => PairStep;
 
 /**
@@ -22,7 +23,7 @@ export type Plant = Readonly<{
   channel?: (channel: Channel, host: Host) => Channel;
   step?: (step: Step, host: Host) => Step;
   forwarding?: (forwarding: Forwarding) => Forwarding;
-  forwards?: (forwards: ServerSettings['forwards']) => ServerSettings['forwards'];
+  forwards?: (forwards: ForwardOptions) => ForwardOptions;
   /** Changes the parts of a server that has been opened and not yet started. */
   opened?: (server: Server) => void;
   share?: KeeperActs;

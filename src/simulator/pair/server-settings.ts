@@ -49,7 +49,7 @@ export type SimServerRequest = Readonly<{
   timing: PairOptions;
   mqtt: MqttOptions;
   queues: readonly DeclaredQueue[];
-  forwards: ServerSettings['forwards'];
+  plugins: ServerSettings['plugins'];
   newPair: boolean;
 }>;
 
@@ -60,7 +60,7 @@ export type SimServerRequest = Readonly<{
 export type SimProgram = Pick<ServerSettings, 'formats' | 'step'>;
 
 export const simSettings = (
-  { me, timing, mqtt, queues, forwards, newPair }: SimServerRequest,
+  { me, timing, mqtt, queues, plugins, newPair }: SimServerRequest,
   { formats, step }: SimProgram,
   random: Random,
 ): ServerSettings => ({
@@ -83,6 +83,6 @@ export const simSettings = (
   checkpoint: CHECKPOINT,
   room: ROOM,
   // Earlier releases have no such settings.
-  ...(covers(formats.knows, QUEUE_FORMATS) ? { queues, forwards } : { queues: [], forwards: {} }),
+  ...(covers(formats.knows, QUEUE_FORMATS) ? { queues, plugins } : { queues: [], plugins: [] }),
   pair: 'simulated',
 });

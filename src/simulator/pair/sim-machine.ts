@@ -4,6 +4,8 @@
  */
 import type { Clock, Log } from '../../base/index.ts';
 import { stepPair, type ServerName, type Stamp } from '../../core/pair/index.ts';
+import type { Forwards as ForwardOptions } from '../../core/forwards/options.ts';
+import { ForwardsPlugin } from '../../runtime/forwards/index.ts';
 import type { Arbiter, ArbiterEvents, Channel, Forwarding } from '../../ports/index.ts';
 import { SimDisk, type SimDiskParts } from '../disk/sim-disk.ts';
 import { SimStoreRoot } from '../disk/sim-store.ts';
@@ -37,7 +39,7 @@ const LONG_TURN_PART = 1 / 50;
 const STOP_MS_MAX = 20_000;
 
 export type MachineParts = Readonly<{
-  request: Omit<SimServerRequest, 'newPair'>;
+  request: Omit<SimServerRequest, 'newPair' | 'plugins'> & Readonly<{ forwards: ForwardOptions }>;
   journal: SimDiskParts['journal'];
   /** The time of the simulated world. */
   clock: Clock;
@@ -69,6 +71,8 @@ export class SimMachine {
   clock: LocalClock;
   /** The witness in its profile; null for the share. Change it only while no process is running. */
   witness: SimWitness | null;
+  /** The forwards of the latest process. */
+  forwards: ForwardsPlugin | null = null;
   #process: LocalClock | null = null;
   #server: Server | null = null;
   /** A repeated request returns the same stop. */
@@ -150,7 +154,12 @@ export class SimMachine {
     const program = { formats: release.formats, step: plant.step?.(stepPair, this) ?? stepPair };
     const forwards = plant.forwards?.(request.forwards) ?? request.forwards;
     const forwarding = this.#parts.forwarding(process);
-    const settings = simSettings({ ...request, forwards, newPair: how.newPair }, program, this.#random);
+    this.forwards = new ForwardsPlugin(forwards, plant.forwarding?.(forwarding) ?? forwarding);
+    const settings = simSettings(
+      { ...request, plugins: [this.forwards], newPair: how.newPair },
+      program,
+      this.#random,
+    );
     const ownLog: Log = { say: (line) => log.say({ ...line, text: `${this.name}: ${line.text}` }) };
     const late: { server: Server | null } = { server: null };
     const opened = Server.open(
@@ -164,7 +173,6 @@ export class SimMachine {
           const arbiter = release.arbiter(this.#arbiter(process, told));
           return plant.arbiter?.(arbiter, this, this.#parts.share) ?? arbiter;
         },
-        forwarding: plant.forwarding?.(forwarding) ?? forwarding,
         gateway: this.gateway.port(process),
         channel: heardBy(process, plant.channel?.(channel, this) ?? channel),
         listeners: [this.port.listener(process)],

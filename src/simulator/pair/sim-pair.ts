@@ -1,13 +1,15 @@
 /**
- * Two whole servers and everything around them, on one virtual clock. The shipped core and runtime use
- * simulated ports. Everything that happens follows from the seed and from calls to this class. Source:
+ * The simulated pair: two complete servers and everything around them, on one virtual clock. The shipped core and
+ * runtime use simulated ports. Everything that happens follows from the seed and from calls to this class. Source:
  * PROTOCOL.md §1 to §5.
  */
 import type { LogLine } from '../../base/index.ts';
 import type { DeclaredQueue } from '../../core/broker/index.ts';
 import { pairOptions, type PairOptions, type ServerName, type Stamp } from '../../core/pair/index.ts';
+import type { Forwards as ForwardOptions } from '../../core/forwards/options.ts';
 import { mqttOptions, type MqttOptions } from '../../runtime/connections/index.ts';
-import { NO_FORWARDING, type Server, type ServerSettings } from '../../runtime/server/index.ts';
+import type { Server } from '../../runtime/server/index.ts';
+import { NO_FORWARDING } from './no-forwarding.ts';
 import { SimNetwork } from '../network/sim-network.ts';
 import { SimShare } from '../share/sim-share.ts';
 import { SimClock } from '../time/sim-clock.ts';
@@ -36,7 +38,7 @@ export type SimPairOptions = Readonly<{
   timing: PairOptions;
   mqtt: MqttOptions;
   queues: readonly DeclaredQueue[];
-  forwards: ServerSettings['forwards'];
+  forwards: ForwardOptions;
   forwarding: MachineParts['forwarding'];
   /** Sizes in bytes, as in the journal options with the same names. */
   journal: Readonly<{ segmentSize: number; retain: number }>;

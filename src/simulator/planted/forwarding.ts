@@ -1,7 +1,7 @@
 /** Bugs of forwards. Source: docs/FORWARDING.md; core/forwards/trouble.ts. */
 import type { Trouble } from '../../core/forwards/index.ts';
 import type { FarSide, PutResult } from '../../ports/index.ts';
-import type { ServerSettings } from '../../runtime/server/index.ts';
+import type { Forwards as ForwardOptions } from '../../core/forwards/options.ts';
 import type { Plant } from '../pair/plant.ts';
 
 /** Replaces some methods of each connection to a database or an HTTP service. */
@@ -15,7 +15,7 @@ const farSideWith = (acts: (inner: FarSide) => Partial<FarSide>): Plant => ({
   }),
 });
 
-/** The forward takes these troubles for another result. */
+/** The forward takes these failures for another result. */
 const misreading = (kinds: readonly Trouble['kind'][], as: Trouble['kind'] | 'taken'): Plant =>
   farSideWith((inner) => ({
     put: async (batch, after, refused): Promise<PutResult> => {
@@ -25,7 +25,7 @@ const misreading = (kinds: readonly Trouble['kind'][], as: Trouble['kind'] | 'ta
   }));
 
 /** The servers use other settings than the profile has. */
-const settingsWith = (change: Partial<ServerSettings['forwards'][string]>): Plant => ({
+const settingsWith = (change: Partial<ForwardOptions[string]>): Plant => ({
   forwards: (forwards) =>
     Object.fromEntries(Object.entries(forwards).map(([name, forward]) => [name, { ...forward, ...change }])),
 });

@@ -1,6 +1,6 @@
 /** Pairs that forward to each other: each message is published once everywhere, whichever way they are connected. */
 import { expect, test } from 'vitest';
-import { pairLabel } from '../../../src/core/forwards/index.ts';
+import { pairLabel } from '../../../src/runtime/server/pair-label.ts';
 import { SimClock } from '../../../src/simulator/time/sim-clock.ts';
 import { bytesOf, connected, heardBy } from '../v5.ts';
 import { forwarding } from './forwarding.ts';

@@ -4,7 +4,7 @@
  */
 import { expect, test } from 'vitest';
 import type { Forwarding, Outbound, StreamEvents } from '../../../src/ports/index.ts';
-import { NO_FORWARDING } from '../../../src/runtime/server/index.ts';
+import { NO_FORWARDING } from '../../../src/simulator/pair/no-forwarding.ts';
 import type { SimPairOptions } from '../../../src/simulator/pair/sim-pair.ts';
 import { secondRelease, TODAY } from '../../../src/simulator/pair/sim-release.ts';
 import { forwardWith } from '../../forwards.ts';
@@ -54,7 +54,8 @@ async function withService(more: Partial<SimPairOptions> = {}) {
   return { pair, far };
 }
 
-const forwardOf = ({ server }: TwoServers['primary']) => server?.forwards.list()[0];
+const forwardOf = ({ server, forwards }: TwoServers['primary']) =>
+  server === null ? undefined : forwards?.admin.list()[0];
 
 /** Waits until the forward runs, and until both servers remember that. */
 async function runs(pair: TwoServers, machine = pair.primary): Promise<void> {
@@ -93,7 +94,7 @@ test('a message that waited through a takeover keeps the epoch in which it arriv
 test('a forward that was paused is still paused after a takeover', async () => {
   const { pair } = await withService();
   await runs(pair);
-  void pair.primary.server?.forwards.pause('far', 'operator', 'repairs');
+  void pair.primary.forwards?.admin.pause('far', 'operator', 'repairs');
   await pair.run(1_000);
   pair.primary.crash();
   await pair.reaches('-/STANDALONE');
@@ -105,7 +106,7 @@ test('the standby reports the free space of its disk', async () => {
   const { pair } = await withService();
   pair.secondary.disk.leave(5_000_000);
   await pair.run(5_000);
-  expect(pair.secondary.server?.forwards.report().disk?.total).toBe(pair.secondary.disk.room.total);
+  expect(pair.secondary.forwards?.admin.report().disk?.total).toBe(pair.secondary.disk.room.total);
 });
 
 test('beside an earlier release a forward waits, and says why', async () => {

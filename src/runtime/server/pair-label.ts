@@ -1,3 +1,5 @@
+/** The label by which destinations know a pair. */
+/** The label by which other brokers know this pair. */
 const NAME_MAX = 32;
 
 /**

@@ -1,0 +1,22 @@
+/** Builds the report of one issue in a profile, without secrets. */
+import type { ProfileFault, ProfileFaultCode } from './faults.ts';
+import { isRecord } from './yaml-text.ts';
+import { shownKey, withoutAccess } from './without-access.ts';
+
+export const fault = (where: string, code: ProfileFaultCode, text: string, key?: string): ProfileFault => ({
+  where,
+  code,
+  text,
+  key: key === undefined ? key : shownKey(key),
+});
+
+export function foundText(value: unknown): string {
+  if (value === null || value === undefined) return 'nothing';
+  if (Array.isArray(value)) return 'a list';
+  if (isRecord(value)) {
+    const count = Object.keys(value).length;
+    return `a section with ${count} ${count === 1 ? 'key' : 'keys'}`;
+  }
+  const text = JSON.stringify(typeof value === 'string' ? withoutAccess(value) : value);
+  return text.length > 80 ? `${text.slice(0, 77)}...` : text;
+}

@@ -1,0 +1,30 @@
+/** Finds a key or a section in the tree of all profile keys. */
+import type { OptionTree } from '../base/index.ts';
+import { isOption, profileOptions, type Leaf } from './keys.ts';
+
+export const isBelowNames = (path: readonly string[]): boolean =>
+  path.some((_, depth) => {
+    const node = nodeAt(path.slice(0, depth));
+    return node !== null && isOption(node) && node.kind === 'named';
+  });
+
+export function nodeAt(path: readonly string[]): Leaf['option'] | OptionTree | null {
+  let node: Leaf['option'] | OptionTree = profileOptions;
+  for (const name of path) {
+    if (isOption(node)) {
+      if (node.kind !== 'named') return null;
+      node = node.of;
+      continue;
+    }
+    const below: Leaf['option'] | OptionTree | undefined = Object.hasOwn(node, name) ? node[name] : undefined;
+    if (below === undefined) return null;
+    node = below;
+  }
+  return node;
+}
+
+/** Returns true if a profile has keys below this one. */
+export function isSection(path: readonly string[]): boolean {
+  const node = nodeAt(path);
+  return node !== null && (!isOption(node) || node.kind === 'named');
+}

@@ -1,0 +1,120 @@
+/** Runs the checks that listeners, queues and each feature have for their own sections of a profile. */
+import { checkForwards, forwardWarnings } from '../core/forwards/options.ts';
+import { checkRepositories, checkSwaps } from '../core/repositories/options.ts';
+import { checkAddresses, checkRegistry, checkServices } from '../core/services/options.ts';
+import { checkTriggers } from '../core/triggers/options.ts';
+import { checkListeners } from '../io/net/options.ts';
+import { checkQueues, queueWarnings } from '../runtime/queues/options.ts';
+import { meaningWarning, profileFaults, type ProfileFault } from './faults.ts';
+import { schemaOf } from './schema-of-options.ts';
+import { profileOptions, type Profile } from './keys.ts';
+import { type ProfileSource } from './source.ts';
+import { isRecord, valueAt } from './yaml-text.ts';
+import { foundText, fault } from './issue.ts';
+
+export const sectionIssues = (source: ProfileSource): ProfileFault[] =>
+  [listenerFaults, triggerFaults, serviceFaults, repositoryFaults, forwardFaults, queueFaults].flatMap(
+    (check) => check(source),
+  );
+
+/** Returns null if one of the sections is invalid. The check of the whole profile reports that. */
+function parsed<K extends keyof typeof profileOptions & keyof Profile>(
+  source: ProfileSource,
+  sections: readonly K[],
+): Pick<Profile, K> | null {
+  const options = Object.fromEntries(sections.map((name) => [name, profileOptions[name]]));
+  const result = schemaOf(options).safeParse(
+    Object.fromEntries(sections.map((name) => [name, source.values[name]])),
+  );
+  // The schema and `Profile` are made from the same options.
+  return result.success ? (result.data as Pick<Profile, K>) : null;
+}
+
+function listenerFaults(source: ProfileSource): ProfileFault[] {
+  const values = parsed(source, ['listeners', 'tls']);
+  if (values === null) return [];
+  return checkListeners(values.listeners, values.tls).map(({ key, found, wanted }) => {
+    const text = profileFaults.LS_PROFILE_VALUE(key, foundText(found), wanted);
+    return fault(source.where(key.split('.'), 'value'), 'LS_PROFILE_VALUE', text, key);
+  });
+}
+
+function triggerFaults(source: ProfileSource): ProfileFault[] {
+  const values = parsed(source, ['triggers', 'mail']);
+  if (values === null) return [];
+  const named = (section: string): string[] => {
+    const given = source.values[section];
+    return isRecord(given) ? Object.keys(given) : [];
+  };
+  const names = {
+    service: named('services'),
+    address: named('addresses'),
+    repository: named('repositories'),
+    forward: named('forwards'),
+  };
+  return checkTriggers(values.triggers, values.mail, names).map((found) => valueFault(source, found));
+}
+
+function serviceFaults(source: ProfileSource): ProfileFault[] {
+  const values = parsed(source, ['services', 'addresses', 'registry', 'timing']);
+  if (values === null) return [];
+  const given = source.values['repositories'];
+  const repositories = isRecord(given) ? Object.keys(given) : [];
+  return [
+    ...checkServices(values.services, values.timing, repositories),
+    ...checkAddresses(values.addresses),
+    ...checkRegistry(values.registry),
+  ].map((found) => valueFault(source, found));
+}
+
+function valueFault(
+  source: ProfileSource,
+  { path, found, wanted, isWarning = false }: ValueFault,
+): ProfileFault {
+  const shown = foundText(found ?? valueAt(source.values, path));
+  const text = profileFaults.LS_PROFILE_VALUE(path.join('.'), shown, wanted);
+  return { ...fault(source.where(path, 'value'), 'LS_PROFILE_VALUE', text, path.join('.')), isWarning };
+}
+
+type ValueFault = Readonly<{ path: readonly string[]; found?: unknown; wanted: string; isWarning?: boolean }>;
+
+function repositoryFaults(source: ProfileSource): ProfileFault[] {
+  const values = parsed(source, ['repositories', 'swaps']);
+  if (values === null) return [];
+  const own = ['store.path', 'lock.file', 'log.file'].map((key) => [
+    key,
+    valueAt(source.values, key.split('.')),
+  ]);
+  const faults = [
+    ...checkRepositories(values.repositories, Object.fromEntries(own) as Record<string, unknown>),
+    ...checkSwaps(values.swaps, values.repositories),
+  ];
+  return faults.map((found) => valueFault(source, found));
+}
+
+function forwardFaults(source: ProfileSource): ProfileFault[] {
+  const values = parsed(source, ['forwards']);
+  if (values === null) return [];
+  const isSet = (path: readonly string[]): boolean => valueAt(source.values, path) !== undefined;
+  return withWarnings(source, checkForwards(values.forwards), forwardWarnings(values.forwards, isSet));
+}
+
+function queueFaults(source: ProfileSource): ProfileFault[] {
+  const values = parsed(source, ['queues']);
+  if (values === null) return [];
+  return withWarnings(source, checkQueues(values.queues), queueWarnings(values.queues));
+}
+
+/** Omits the warnings for keys that have an error. */
+const withWarnings = (
+  source: ProfileSource,
+  faults: readonly ValueFault[],
+  warnings: readonly ValueFault[],
+): ProfileFault[] => [
+  ...faults.map((found) => valueFault(source, found)),
+  ...warnings
+    .filter(({ path }) => !faults.some((other) => other.path.join('.') === path.join('.')))
+    .map(({ path, found = valueAt(source.values, path), wanted }) =>
+      meaningWarning(source.where(path, 'value'), path.join('.'), foundText(found), wanted),
+    ),
+];
