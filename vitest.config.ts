@@ -1,7 +1,6 @@
 import { availableParallelism } from 'node:os';
 import { configDefaults, defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
-import { awaitedFolders } from './test/conformance/versions.ts';
 
 // With this variable, every Node process parses all certificates when it starts, which triples its start time. Tests
 // start thousands of processes. npm has a setting of its own, `cafile`.
@@ -52,12 +51,7 @@ export default defineConfig({
       // Without files, networks or databases. The files share their processes, which then load the sources only once.
       project('pure', {
         include: ['test/*/**/*.test.ts'],
-        exclude: [
-          ...configDefaults.exclude,
-          ...awaitedFolders.map((folder) => `${folder}**`),
-          ...ISOLATED,
-          'test/{io,system,long}/**',
-        ],
+        exclude: [...configDefaults.exclude, ...ISOLATED, 'test/{io,system,long}/**'],
         isolate: false,
       }),
       project('isolated', { include: ISOLATED }),

@@ -53,7 +53,7 @@ function tableOf(version: Version, tests: ReadonlyMap<string, readonly Citation[
         : apart !== undefined
           ? // Each table covers one specification, so statements have the names that they have there.
             `Not applicable: ${apart.replaceAll('MQTT5-', 'MQTT-')}`
-          : `**Open**: ${ledger.open[citation] ?? 'no test cites it'}`;
+          : '**Open**: no test cites it';
     return `| ${statement.id} | ${statement.binds} | ${statement.says} | ${where} |`;
   });
   const { tested, apart, open } = counts;

@@ -14,7 +14,6 @@ export async function client(
   clientId: string,
   version: Version,
   heard: (packet: Packet) => void = () => undefined,
-  clean = true,
 ): Promise<Socket> {
   const socket = await silent(port);
   const reading = parser({ protocolVersion: version });
@@ -25,7 +24,7 @@ export async function client(
     });
   });
   socket.on('data', (bytes) => void reading.parse(bytes));
-  const packet = { cmd: 'connect', protocolId: 'MQTT', clientId, clean, keepalive: 0 } as const;
+  const packet = { cmd: 'connect', protocolId: 'MQTT', clientId, clean: true, keepalive: 0 } as const;
   socket.write(generate({ ...packet, protocolVersion: version }, { protocolVersion: version }));
   await answered;
   return socket;
@@ -50,18 +49,6 @@ export async function crowd(port: number, count: number, version: Version | null
     sockets.push(...(await Promise.all(some)));
   }
   return sockets;
-}
-
-/** Creates this many durable sessions, and disconnects their clients again. */
-export async function keptSessions(port: number, count: number): Promise<void> {
-  for (let first = 0; first < count; first += AT_ONCE)
-    await Promise.all(
-      Array.from({ length: Math.min(AT_ONCE, count - first) }, async (_, n) => {
-        const socket = await client(port, `kept-${first + n}`, 4, undefined, false);
-        socket.end(generate({ cmd: 'disconnect' }));
-        await once(socket, 'close');
-      }),
-    );
 }
 
 /**

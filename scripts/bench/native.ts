@@ -1,6 +1,6 @@
 /**
- * Builds the C programs when they are needed. The results are in run/bench/, which git ignores, and their
- * names contain a hash of the source.
+ * Builds the load generator, a C program, when it is needed. The result is in run/bench/, which git ignores, and
+ * its name contains a hash of the source.
  */
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
@@ -10,8 +10,6 @@ import { projectDirectory } from '../../src/profile/index.ts';
 
 const SOURCES = {
   mqload: 'scripts/bench/load/mqload.c',
-  disk: 'scripts/bench/limits/disk.c',
-  loopback: 'scripts/bench/limits/loopback.c',
 } as const;
 
 export type Native = keyof typeof SOURCES;

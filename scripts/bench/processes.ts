@@ -1,6 +1,6 @@
 /** Reads the CPU time and peak memory of processes from the kernel. Linux only. */
 import { execFileSync } from 'node:child_process';
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import type { Cost } from './report.ts';
 
 let ticks: number | null = null;
@@ -12,14 +12,6 @@ const ticksPerSecond = (): number =>
 export function cpuSeconds(pid: number): number {
   const fields = textOf(`/proc/${pid}/stat`).split(') ').at(-1)?.split(' ') ?? [];
   return (Number(fields[11] ?? 0) + Number(fields[12] ?? 0)) / ticksPerSecond();
-}
-
-/** Returns the CPU time of the present threads in nanoseconds, for short periods. */
-export function fineCpuSeconds(pid: number): number {
-  const threads = readdirSync(`/proc/${pid}/task`);
-  return (
-    sum(threads.map((thread) => Number(textOf(`/proc/${pid}/task/${thread}/schedstat`).split(' ')[0]))) / 1e9
-  );
 }
 
 /** Returns a process with its children, and theirs. */

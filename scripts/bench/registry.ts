@@ -2,35 +2,26 @@
 import type { Bench } from './bench.ts';
 import { PEERS } from './peers.ts';
 import { backlog } from './benches/backlog.ts';
-import { channel } from './benches/channel.ts';
 import { connections } from './benches/connections.ts';
-import { costs } from './benches/costs.ts';
 import { crowd } from './benches/crowd.ts';
 import { folder } from './benches/folder.ts';
 import { forward } from './benches/forward.ts';
 import { gap } from './benches/gap.ts';
-import { journal } from './benches/journal.ts';
 import { latency } from './benches/latency.ts';
 import { limits } from './benches/limits.ts';
 import { matching } from './benches/matching.ts';
 import { powerCut } from './benches/power-cut.ts';
 import { profile } from './benches/profile.ts';
 import { program } from './benches/program.ts';
-import { questions } from './benches/questions.ts';
 import { startup } from './benches/startup.ts';
-import { steps } from './benches/steps.ts';
 import { sync } from './benches/sync.ts';
-import { takeover } from './benches/takeover.ts';
 import { throughput } from './benches/throughput.ts';
 import { tls } from './benches/tls.ts';
-import { web } from './benches/web.ts';
 
 export const BENCHES: readonly Bench[] = [
   throughput,
   latency,
   gap,
-  steps,
-  takeover,
   powerCut,
   sync,
   folder,
@@ -40,13 +31,8 @@ export const BENCHES: readonly Bench[] = [
   forward,
   connections,
   crowd,
-  costs,
   tls,
   limits,
-  questions,
-  web,
-  journal,
-  channel,
   matching,
   profile,
 ];

@@ -4,7 +4,6 @@
  * from a table, strings in the table that contain only citations count too.
  */
 import ts from 'typescript';
-import { awaitedFolders } from '../../test/conformance/versions.ts';
 import type { Source } from './project.ts';
 
 /** `title`: as in the code, with `…` for inserted values. */
@@ -16,10 +15,7 @@ const ONLY_CITATIONS = /^MQTT5?-[\d.]+-\d+(?:, MQTT5?-[\d.]+-\d+)*$/;
 
 /** Sorted by file and line. */
 export const citationsIn = (sources: readonly Source[]): readonly Citation[] =>
-  sources.filter(({ path }) => path.startsWith('test/') && !isAwaited(path)).flatMap(citationsOf);
-
-/** The tests in it don't run yet. */
-export const isAwaited = (path: string): boolean => awaitedFolders.some((folder) => path.startsWith(folder));
+  sources.filter(({ path }) => path.startsWith('test/')).flatMap(citationsOf);
 
 function citationsOf({ path, text, tree }: Source): Citation[] {
   if (!/\bMQTT5?-\d/.test(text)) return [];

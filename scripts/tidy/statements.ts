@@ -1,47 +1,33 @@
 /**
- * Checks that each statement of the MQTT specifications is in exactly one of three places: cited by a test,
- * listed with a reason in test/conformance/not-applicable.ts, or still open in test/conformance/open.ts.
+ * Checks that each statement of the MQTT specifications is either cited by a test, or listed with a reason in
+ * test/conformance/not-applicable.ts.
  * Tests must cite only statements that exist.
  */
 import type { Ledger } from '../../test/conformance/ledger.ts';
 import { CITATION, citationsIn } from './citations.ts';
 import { at, lineOf, type Finding, type Project } from './project.ts';
 
-const OPEN = 'test/conformance/open.ts';
 const NOT_APPLICABLE = 'test/conformance/not-applicable.ts';
 
 export function statementLedger({ sources, read }: Project, ledger: Ledger): Finding[] {
   const tests = new Map(citationsIn(sources).map(({ citation, file }) => [citation, file]));
-  const line = (file: string, citation: string): number => {
-    const text = read(file) ?? '';
-    return lineOf(text, Math.max(0, text.indexOf(`'${citation}'`)));
-  };
-  const finding = (file: string, citation: string, text: string): Finding => ({
-    file,
-    line: line(file, citation),
+  const list = read(NOT_APPLICABLE) ?? '';
+  const finding = (citation: string, text: string): Finding => ({
+    file: NOT_APPLICABLE,
+    line: lineOf(list, Math.max(0, list.indexOf(`'${citation}'`))),
     text: `${citation} ${text}`,
   });
-  const lists = [
-    [NOT_APPLICABLE, ledger.notApplicable],
-    [OPEN, ledger.open],
-  ] as const;
-  const unknown = lists.flatMap(([file, list]) =>
-    Object.keys(list)
-      .filter((citation) => !ledger.statements.has(citation))
-      .map((citation) => finding(file, citation, 'is not a statement; take it out')),
-  );
-  const placed = [...ledger.statements.keys()].flatMap((citation) => {
+  const unknown = Object.keys(ledger.notApplicable)
+    .filter((citation) => !ledger.statements.has(citation))
+    .map((citation) => finding(citation, 'is not a statement; take it out'));
+  const misplaced = [...ledger.statements.keys()].flatMap((citation) => {
     const test = tests.get(citation);
-    const isApart = Object.hasOwn(ledger.notApplicable, citation);
-    const isOpen = Object.hasOwn(ledger.open, citation);
-    if (isApart && isOpen) return [finding(OPEN, citation, 'is not applicable; take it out here')];
-    if (test !== undefined && isOpen) return [finding(OPEN, citation, `is tested by ${test}; take it out`)];
-    if (test !== undefined && isApart)
-      return [finding(NOT_APPLICABLE, citation, `is tested by ${test}; take it out`)];
-    if (test !== undefined || isApart || isOpen) return [];
-    return [finding(OPEN, citation, 'is cited by no test; cite it in the title of one, or say why not here')];
+    const isListed = Object.hasOwn(ledger.notApplicable, citation);
+    if (test !== undefined && isListed) return [finding(citation, `is tested by ${test}; take it out`)];
+    if (test !== undefined || isListed) return [];
+    return [finding(citation, 'is cited by no test; cite it in the title of one, or say why not here')];
   });
-  return [...unknown, ...placed, ...wrongCitations(sources, ledger)];
+  return [...unknown, ...misplaced, ...wrongCitations(sources, ledger)];
 }
 
 /** This includes comments of tests, so that readers can find every statement. */

@@ -3,7 +3,6 @@
  * scripts/tidy/statements.ts checks them.
  */
 import { notApplicable } from './not-applicable.ts';
-import { open } from './open.ts';
 import { citationOf, type Statement, type Version } from './statement.ts';
 import { statements311 } from './statements-311.ts';
 import { statements5 } from './statements-5.ts';
@@ -14,7 +13,6 @@ export type Reasons = Readonly<Record<string, string>>;
 export type Ledger = Readonly<{
   statements: ReadonlyMap<string, Statement>;
   notApplicable: Reasons;
-  open: Reasons;
 }>;
 
 export const specifications: Readonly<Record<Version, readonly Statement[]>> = {
@@ -28,5 +26,4 @@ const cited = (version: Version): [string, Statement][] =>
 export const ledger: Ledger = {
   statements: new Map([...cited('3.1.1'), ...cited('5.0')]),
   notApplicable,
-  open,
 };

@@ -3,7 +3,6 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { aimsTable } from '../../scripts/bench/aims.ts';
 import { partOf, stacksIn } from '../../scripts/bench/profiling/cpu-profile.ts';
 import { flameGraph } from '../../scripts/bench/profiling/flame-graph.ts';
-import { ticksIn } from '../../scripts/bench/profiling/perf.ts';
 import { Report } from '../../scripts/bench/report.ts';
 import { Session } from '../../scripts/bench/session.ts';
 import { digits, median, quantile, shown, spreadOf } from '../../scripts/bench/statistics.ts';
@@ -132,21 +131,6 @@ test('the time of a stack belongs to the innermost part of the product in it', (
   expect([idle, write].map((stack) => stack && partOf(stack))).toEqual(['idle', 'journal']);
   for (const name of ['emit', 'toString'])
     expect(partOf({ us: 1, calls: [{ name, url: 'node:events' }] })).toBe('node');
-});
-
-test('a sample of perf belongs to the code that ran, and to the innermost JavaScript function', () => {
-  const kernel = '\tffff tcp_sendmsg ([kernel.kallsyms])';
-  const node = '\t7f01 JS:*writeSync node:fs:900:19 (/tmp/perf-7.map)';
-  const ours = '\t7f02 JS:^flush file:///opt/dist/io/outgoing.js:20:10 (/tmp/perf-7.map)';
-  const loop = '\t14ac uv_run (/usr/bin/node)';
-  const garbage = '\t14ad v8::internal::Heap::CollectGarbage (/usr/bin/node)';
-  const stacks = [[kernel, node, ours], [ours, loop], [loop], [garbage, ours]];
-  expect(ticksIn(stacks.map((lines) => `7 \n${lines.join('\n')}\n\n`).join(''))).toEqual([
-    { pid: 7, owner: 'kernel', task: 'writeSync node:fs' },
-    { pid: 7, owner: 'Lockstep', task: 'flush io/outgoing.js' },
-    { pid: 7, owner: 'Node and libraries', task: 'event loop' },
-    { pid: 7, owner: 'garbage and compiler', task: 'garbage collection' },
-  ]);
 });
 
 test('a flame graph is as wide as the work, without what was idle, and names may hold anything', () => {

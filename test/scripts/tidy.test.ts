@@ -369,10 +369,7 @@ test('a lock file that names where to download from is found', async () => {
   ]);
 });
 
-/**
- * A specification with as many statements as are cited here: by titles, by tables, as not applicable, and as
- * open.
- */
+/** A specification with as many statements as are cited here: by titles, by tables, and as not applicable. */
 const STATEMENTS: Files = {
   'test/cites.test.ts': [
     "test('a title cites [MQTT-1.1.1-1, MQTT-1.1.1-2]', f);",
@@ -387,29 +384,27 @@ const ledgerOf = (more: Partial<Ledger> = {}): Ledger => {
   );
   return {
     statements: new Map(statements),
-    notApplicable: { 'MQTT-2.1.1-1': 'why' },
-    open: { 'MQTT5-2.1.1-1': 'not yet' },
+    notApplicable: { 'MQTT-2.1.1-1': 'why', 'MQTT5-2.1.1-1': 'why' },
     ...more,
   };
 };
 
-test('a ledger in which each statement is cited, not applicable or open has no faults', async () => {
+test('a ledger in which each statement is cited or not applicable has no faults', async () => {
   expect(words(statementLedger(await project(STATEMENTS), ledgerOf()))).toEqual([]);
 });
 
 test.each<[string, Files, Partial<Ledger>, string]>([
-  ['is nowhere', {}, { open: {} }, 'open.ts:1: MQTT5-2.1.1-1 is cited by no test'],
+  [
+    'is nowhere',
+    {},
+    { notApplicable: { 'MQTT-2.1.1-1': 'why' } },
+    'not-applicable.ts:1: MQTT5-2.1.1-1 is cited by no test',
+  ],
   [
     'is cited by a test that is expected to fail',
     { 'test/fails.test.ts': "test.fails('broken [MQTT5-2.1.1-1]', f);" },
-    { open: {} },
-    'open.ts:1: MQTT5-2.1.1-1 is cited by no test',
-  ],
-  [
-    'is tested and open',
-    { 'test/more.test.ts': "it('works [MQTT5-2.1.1-1]', f);" },
-    {},
-    'open.ts:1: MQTT5-2.1.1-1 is tested by test/more.test.ts; take it out',
+    { notApplicable: { 'MQTT-2.1.1-1': 'why' } },
+    'not-applicable.ts:1: MQTT5-2.1.1-1 is cited by no test',
   ],
   [
     'is tested and not applicable',
@@ -418,15 +413,9 @@ test.each<[string, Files, Partial<Ledger>, string]>([
     'not-applicable.ts:1: MQTT-2.1.1-1 is tested by test/more.test.ts; take it out',
   ],
   [
-    'is open and not applicable',
-    {},
-    { open: { 'MQTT-2.1.1-1': 'x', 'MQTT5-2.1.1-1': 'x' } },
-    'open.ts:1: MQTT-2.1.1-1 is not applicable; take it out here',
-  ],
-  [
     'is listed and does not exist',
     {},
-    { notApplicable: { 'MQTT-2.1.1-1': 'why', 'MQTT-2.1.1-2': 'why' } },
+    { notApplicable: { 'MQTT-2.1.1-1': 'why', 'MQTT5-2.1.1-1': 'why', 'MQTT-2.1.1-2': 'why' } },
     'not-applicable.ts:1: MQTT-2.1.1-2 is not a statement; take it out',
   ],
   [

@@ -1,10 +1,8 @@
 /** A real browser for tests of the web console. */
-import { mkdirSync } from 'node:fs';
-import { join } from 'node:path';
 import type { Browser, Page } from 'playwright-core';
 import { onTestFinished } from 'vitest';
 import type { ServerName } from '../../src/core/pair/index.ts';
-import { openChromium } from './chromium.ts';
+import { openChromium, saveScreenshot } from './chromium.ts';
 import type { PairUnderTest } from './pair.ts';
 
 /** With `PICTURES=1`, tests update the pictures in the manual. Otherwise the pictures go to a separate directory. */
@@ -55,20 +53,7 @@ export async function signedIn(pair: PairUnderTest, name: ServerName, look: Look
 }
 
 /** Saves a picture of the page for the manual. */
-export async function picture(page: Page, name: string): Promise<void> {
-  mkdirSync(PICTURES, { recursive: true });
-  // A short page would be mostly empty, and a long list shows nothing new.
-  const { width = 0 } = page.viewportSize() ?? {};
-  const end = await page.evaluate(() =>
-    document.querySelector('dialog[open]') === null
-      ? Math.min(1_400, (document.querySelector('main')?.getBoundingClientRect().bottom ?? 0) + scrollY)
-      : null,
-  );
-  const path = join(PICTURES, `${name}.png`);
-  await page.screenshot(
-    end === null ? { path } : { path, fullPage: true, clip: { x: 0, y: 0, width, height: end } },
-  );
-}
+export const picture = (page: Page, name: string): Promise<void> => saveScreenshot(page, PICTURES, name);
 
 export async function closeBrowser(): Promise<void> {
   await (await browser)?.close();

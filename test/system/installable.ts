@@ -4,7 +4,7 @@
  */
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { nodeInside } from '../../scripts/package/node.ts';
 import { run } from '../../scripts/package/run.ts';
 import { makeNpmPackage, stageTree } from '../../scripts/package/tree.ts';
@@ -40,7 +40,7 @@ export function stagedTree(work: string): string {
       npmPackage,
       tree,
       'x64',
-      isInstalled('micromamba') ? nodeInside() : join(process.execPath, '../..'),
+      isInstalled('micromamba') ? nodeInside() : dirname(dirname(process.execPath)),
     );
     // Another test may have created it meanwhile.
     if (!existsSync(place)) renameSync(tree, place);

@@ -8,7 +8,7 @@ import { request } from 'node:http';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { gzipSync } from 'node:zlib';
-import { connectAsync, type MqttClient } from 'mqtt';
+import { connectAsync } from 'mqtt';
 import type { Locator, Page } from 'playwright-core';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { closeBrowser, emptyPage, pageAddress, picture, signedIn } from './browser.ts';
@@ -266,46 +266,3 @@ test('every page can be used by keyboard and screen reader, as far as axe can te
     }
   }
 });
-
-if (process.env['PICTURES'] === '1')
-  test('the pictures of the manual show a pair that works', async () => {
-    const { pair, active } = await protectedPair();
-    const url = `mqtt://127.0.0.1:${pair.ports[active].mqtt}`;
-    const [servers, reconnectPeriod] = [pair.ports, 200];
-    const connect = (clientId: string): Promise<MqttClient> =>
-      connectAsync(url, {
-        clientId,
-        clean: false,
-        reconnectPeriod,
-        servers: [servers.primary, servers.secondary].map(({ mqtt }) => ({ host: '127.0.0.1', port: mqtt })),
-      });
-    const machines = await Promise.all(
-      ['press-1', 'press-2', 'oven-1', 'oven-2', 'scale-1', 'historian'].map(connect),
-    );
-    onTestFinished(() =>
-      Promise.all(machines.map((machine) => machine.endAsync(true))).then(() => undefined),
-    );
-    await machines.at(-1)?.subscribeAsync('line/#', { qos: 1 });
-    const away = await connect('scanner-7');
-    await away.subscribeAsync('line/+/orders', { qos: 1 });
-    await away.endAsync();
-    const working = setInterval(() => {
-      const machine = machines[Math.floor(Math.random() * 5)];
-      machine?.publish('line/2/temperature', '20.4', { qos: 1 });
-      if (Math.random() < 0.1) machine?.publish('line/2/orders', 'next', { qos: 1 });
-    }, 8);
-    onTestFinished(() => clearInterval(working));
-    const [page, dark] = [await signedIn(pair, active), await signedIn(pair, active, { colours: 'dark' })];
-    // The charts cover ten minutes; a third of that is enough to show a line.
-    await new Promise((resolve) => setTimeout(resolve, 200_000));
-    await picture(page, 'now');
-    await picture(await signedIn(pair, active, { width: 380 }), 'now-phone');
-    await page.getByRole('link', { name: 'Clients', exact: true }).click();
-    await page.getByRole('link', { name: 'scanner-7' }).waitFor();
-    await picture(page, 'clients');
-    pair.server(active).kill('SIGKILL');
-    await dark.locator(WORD, { hasText: 'ALONE' }).waitFor();
-    await dark.getByText('6 clients, 6 before').waitFor();
-    await dark.getByText('interruption').waitFor();
-    await picture(dark, 'alone');
-  });

@@ -72,7 +72,7 @@ const CAUSES: readonly Cause[] = [
   },
 ];
 
-export const RATE = 500;
+const RATE = 500;
 const WAKING_MS = 2_000;
 const BEFORE_MS = 1_500;
 const QUEUED_WINDOW = 500;
@@ -173,7 +173,7 @@ async function round(session: Session, all: Pair, cause: Cause, sessions: number
 }
 
 /** The clients of these sessions are connected, and have been for a while. */
-export async function flowing(pair: PairUnderTest, active: ServerName, sessions: number): Promise<void> {
+async function flowing(pair: PairUnderTest, active: ServerName, sessions: number): Promise<void> {
   const has = async (): Promise<true | null> => {
     const status = await pair.status(active);
     return (status?.clients ?? 0) >= sessions + 2 ? true : null;
