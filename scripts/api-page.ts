@@ -2,11 +2,11 @@
  * Generates parts of docs/API.md: the roles and every request of the admin API, from the schemas that the server
  * uses for requests and responses. The rest of the page is written by hand.
  */
-import { refusal as refusalSchema } from '../src/admin/answers.ts';
+import { refusalSchema } from '../src/admin/answers.ts';
 import { jsonSchema } from '../src/admin/openapi.ts';
 import { ROLE_MEANINGS } from '../src/admin/roles.ts';
-import type { OrderShape } from '../src/admin/order.ts';
-import { orders } from '../src/server/orders/orders.ts';
+import type { EndpointSchema } from '../src/admin/order.ts';
+import { endpoints } from '../src/server/orders/orders.ts';
 
 /** The types that zod writes. */
 type Schema = Readonly<{
@@ -29,14 +29,14 @@ const refusal = schemaOf(refusalSchema);
 const LINE_MAX = 80;
 
 export function apiPage(page: string): string {
-  const all: readonly (readonly [string, OrderShape])[] = Object.entries(orders);
+  const all: readonly (readonly [string, EndpointSchema])[] = Object.entries(endpoints);
   const rows = all.map(
     ([name, { role, meaning }]) => `| [\`${name}\`](#${anchorOf(name)}) | ${role} | ${meaning} |`,
   );
   const made = [
     ['| route | role | |', '|---|---|---|', ...rows].join('\n'),
     ['## Refusals', refusalSchema.description, indented(fieldsText(refusal))].join('\n\n'),
-    ...all.map(([name, order]) => orderText(name, order)),
+    ...all.map(([name, endpoint]) => endpointText(name, endpoint)),
   ].join('\n\n');
   const roles = Object.entries(ROLE_MEANINGS).map(([role, may]) => `| \`${role}\` | ${may} |`);
   return filled(filled(page, 'roles', ['| role | |', '|---|---|', ...roles].join('\n')), 'routes', made);
@@ -51,14 +51,14 @@ const filled = (page: string, part: string, text: string): string =>
 /** The anchor that GitHub generates from the heading. */
 const anchorOf = (name: string): string => name.toLowerCase().replace(/[/]/g, '').replace(' ', '-');
 
-function orderText(name: string, { role, meaning, query, takes, answers }: OrderShape): string {
+function endpointText(name: string, { role, meaning, query, requestSchema, responseSchema }: EndpointSchema): string {
   const asked = Object.entries(query).map(([name, what]) => `- \`?${name}=\` ${what}`);
   return [
     `## ${name}`,
     `Role \`${role}\`. ${meaning}`,
     ...(asked.length === 0 ? [] : [asked.join('\n')]),
-    ...(takes === null ? [] : ['Body:', block(takes)]),
-    ...(typeof answers === 'string' ? [`Answer: \`${answers}\``] : ['Answer:', block(answers)]),
+    ...(requestSchema === null ? [] : ['Body:', block(requestSchema)]),
+    ...(typeof responseSchema === 'string' ? [`Answer: \`${responseSchema}\``] : ['Answer:', block(responseSchema)]),
   ].join('\n\n');
 }
 

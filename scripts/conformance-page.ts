@@ -5,7 +5,7 @@
 import ts from 'typescript';
 import { readFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
-import { ledger, specifications } from '../test/conformance/ledger.ts';
+import { coverage, specifications } from '../test/conformance/ledger.ts';
 import { citationOf, type Version } from '../test/conformance/statement.ts';
 import { CITATION, citationsIn, type Citation } from './tidy/citations.ts';
 import { filesBelow } from './tidy/project.ts';
@@ -14,9 +14,9 @@ import { filesBelow } from './tidy/project.ts';
 export function conformancePage(root: string, page: string): string {
   const tests = testsByCitation(root);
   return (['3.1.1', '5.0'] as const).reduce((text, version) => {
-    const place = new RegExp(`(<!-- statements ${version} -->\n)[^]*?(<!-- end -->)`);
+    const section = new RegExp(`(<!-- statements ${version} -->\n)[^]*?(<!-- end -->)`);
     const table = tableOf(version, tests);
-    return text.replace(place, (_, begin: string, end: string) => `${begin}${table}${end}`);
+    return text.replace(section, (_, begin: string, end: string) => `${begin}${table}${end}`);
   }, page);
 }
 
@@ -43,7 +43,7 @@ function tableOf(version: Version, tests: ReadonlyMap<string, readonly Citation[
   const rows = statements.map((statement) => {
     const citation = citationOf(version, statement);
     const citing = tests.get(citation) ?? [];
-    const apart = ledger.notApplicable[citation];
+    const apart = coverage.notApplicable[citation];
     if (citing.length > 0) counts.tested += 1;
     else if (apart !== undefined) counts.apart += 1;
     else counts.open += 1;

@@ -12,7 +12,7 @@
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
-import { eventTable, type Field } from '../src/core/events/index.ts';
+import { eventTypes, type EventField } from '../src/core/events/index.ts';
 import { optionsManual, profileText, projectDirectory } from '../src/profile/index.ts';
 import { apiPage } from './api-page.ts';
 import { benchesPage } from './bench/registry.ts';
@@ -20,10 +20,10 @@ import { monitoringPage } from './monitoring-page.ts';
 import { conformancePage } from './conformance-page.ts';
 import { filesBelow } from './tidy/project.ts';
 
-const EVENTS_PLACE = /(<!-- events -->\n\n)[^]*?<!-- end -->/;
+const EVENTS_SECTION = /(<!-- events -->\n\n)[^]*?<!-- end -->/;
 
 /** Returns every generated file with its current content. */
-export function madeFiles(root: string): Map<string, string> {
+export function generatedFiles(root: string): Map<string, string> {
   const made = new Map([[join(root, 'docs/OPTIONS.md'), optionsManual()]]);
   for (const file of filesBelow(join(root, 'profiles'), '.yaml')) {
     const [pair = '', server = '', kind = ''] = relative(join(root, 'profiles'), file)
@@ -50,16 +50,16 @@ export function madeFiles(root: string): Map<string, string> {
   if (manual !== null)
     made.set(
       alarms,
-      manual.replace(EVENTS_PLACE, (_, begin: string) => `${begin}${eventsPage()}\n\n<!-- end -->`),
+      manual.replace(EVENTS_SECTION, (_, begin: string) => `${begin}${eventsPage()}\n\n<!-- end -->`),
     );
   return made;
 }
 
 /** Returns the table of events, for the conditions of triggers. */
 function eventsPage(): string {
-  const rows = Object.entries(eventTable).flatMap(([type, { meaning, fields }]) => [
+  const rows = Object.entries(eventTypes).flatMap(([type, { meaning, fields }]) => [
     `| **\`${type}\`** | ${meaning} | |`,
-    ...Object.entries<Field>(fields).map(
+    ...Object.entries<EventField>(fields).map(
       ([name, field]) => `| \`${name}\` | ${field.meaning} | ${String(field.example)} |`,
     ),
   ]);
@@ -67,7 +67,7 @@ function eventsPage(): string {
 }
 
 if (process.argv[1] === import.meta.filename) {
-  const stale = [...madeFiles(projectDirectory)].filter(([file, text]) => contentOf(file) !== text);
+  const stale = [...generatedFiles(projectDirectory)].filter(([file, text]) => contentOf(file) !== text);
   for (const [file, text] of stale) {
     if (process.argv.includes('--check')) console.error(`${file}: out of date; run npx tsx scripts/docs.ts`);
     else writeFileSync(file, text);

@@ -2,10 +2,10 @@
  * Generates parts of docs/MONITORING.md: the answers of `/health`, and all metrics. The rest of the page is
  * written by hand.
  */
-import { HEALTH, METRICS } from '../src/admin/index.ts';
+import { HEALTH_ENDPOINTS, METRICS } from '../src/admin/index.ts';
 
 export function monitoringPage(page: string): string {
-  const health = Object.entries(HEALTH).map(([path, { meaning }]) => `| \`${path}\` | ${meaning} |`);
+  const health = Object.entries(HEALTH_ENDPOINTS).map(([path, { meaning }]) => `| \`${path}\` | ${meaning} |`);
   const metrics = METRICS.map(({ name, type, meaning }) => `| \`${name}\` | ${type} | ${meaning} |`);
   return filled(filled(page, 'health', ['| path | returns 200 if |', '|---|---|', ...health]), 'metrics', [
     '| metric | type | |',

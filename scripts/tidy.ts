@@ -4,7 +4,7 @@
  * in scripts/tidy/, and test/scripts/tidy.test.ts makes each of them fail.
  */
 import { projectDirectory } from '../src/profile/index.ts';
-import { ledger } from '../test/conformance/ledger.ts';
+import { coverage } from '../test/conformance/ledger.ts';
 import { bannedNames } from './tidy/banned.ts';
 import { bannedIdioms } from './tidy/idioms.ts';
 import { importDirections, starExports, unusedFiles } from './tidy/imports.ts';
@@ -30,7 +30,7 @@ const findings = [
   ...bannedIdioms(project),
   ...citedRules(project),
   ...proofNames(project),
-  ...statementLedger(project, ledger),
+  ...statementLedger(project, coverage),
   ...errorCodes(project),
   ...brokenLinks(project),
   ...lockfileAddresses(project),

@@ -4,4 +4,4 @@ import { fileURLToPath } from 'node:url';
 const DIRECTORY = new URL('../dist/cli/', import.meta.url);
 
 /** `name`: for example `keeper-main`. */
-export const built = (name: string): string => fileURLToPath(new URL(`${name}.js`, DIRECTORY));
+export const builtFile = (name: string): string => fileURLToPath(new URL(`${name}.js`, DIRECTORY));

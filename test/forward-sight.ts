@@ -1,9 +1,9 @@
 /** A healthy forward and a healthy queue, for tests of what operators see. */
 import { NO_DROPS, type Drops } from '../src/core/broker/index.ts';
 import type { DropReport, QueueReport } from '../src/core/verdict/index.ts';
-import type { ForwardSight } from '../src/runtime/forwards/index.ts';
+import type { ForwardStatus } from '../src/runtime/forwards/index.ts';
 
-export const CONNECTED: ForwardSight = {
+export const CONNECTED: ForwardStatus = {
   name: 'cloud',
   state: 'runs',
   since: new Date(2026, 11, 18, 2, 10).getTime(),

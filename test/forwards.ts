@@ -1,6 +1,6 @@
 /** Options of forwards for tests. */
 import { forwardsOption, type Forward } from '../src/core/forwards/options.ts';
-import type { Target } from '../src/ports/index.ts';
+import type { ForwardTarget } from '../src/ports/index.ts';
 
 /** The parts of a section that a test sets. */
 type Some<T> = {
@@ -32,7 +32,7 @@ const merged = (base: Tree, more: Tree): Tree =>
 export const forwardWith = (more: Some<Forward> = {}): Forward =>
   merged(defaultsOf(forwardsOption.of), more) as Forward;
 
-export const targetAt = (address: string, more: Some<Forward> = {}, name = 'f'): Target => ({
+export const targetAt = (address: string, more: Some<Forward> = {}, name = 'f'): ForwardTarget => ({
   name,
   address,
   forward: forwardWith({ from: ['#'], to: [address], ...more }),

@@ -12,7 +12,7 @@ const PACE_MAX = 10;
 /** Two files run at a time, and the other one may become busy after the measurement. */
 const PACE_MIN = 2;
 
-function measured(): number {
+function measureScale(): number {
   const begun = performance.now();
   spawnSync(process.execPath, ['-e', '0']);
   const ms = performance.now() - begun;
@@ -20,7 +20,7 @@ function measured(): number {
 }
 
 /** A whole number from 2 to 10: the factor for all timeouts. */
-export const pace = measured();
+export const timeoutScale = measureScale();
 
 /** Returns the timeout for this many milliseconds on an idle machine. */
-export const paced = (ms: number): number => ms * pace;
+export const scaledTimeout = (ms: number): number => ms * timeoutScale;

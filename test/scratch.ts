@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
 
 /** Creates a directory that is deleted at the end of the test. */
-export async function scratch(name: string): Promise<string> {
+export async function scratchDirectory(name: string): Promise<string> {
   const directory = await mkdtemp(join(tmpdir(), `lockstep-${name}-`));
   onTestFinished(() => rm(directory, { recursive: true, force: true }));
   return directory;

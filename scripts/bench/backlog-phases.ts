@@ -11,9 +11,9 @@ import { aloneRoles, unstartedPair } from './brokers.ts';
 import { publishAll, served, subscribed, takeAll } from './mqtt-load.ts';
 import { memoryMiB, watch } from './processes.ts';
 import type { Sample } from './report.ts';
-import { after, type Session } from './session.ts';
+import { sleep, type Session } from './session.ts';
 
-export type BacklogAsked = Readonly<{
+export type BacklogOptions = Readonly<{
   messages: number;
   size: number;
   isKilled: boolean;
@@ -31,39 +31,39 @@ type Both = Readonly<{ anonymous: number; files: number }>;
 
 export class BacklogPhases {
   readonly #session: Session;
-  readonly #asked: BacklogAsked;
+  readonly #asked: BacklogOptions;
   readonly #pair: PairUnderTest;
-  readonly #tell: (phase: string, sample: Sample) => void;
+  readonly #progress: (phase: string, sample: Sample) => void;
 
   private constructor(
     session: Session,
-    asked: BacklogAsked,
+    asked: BacklogOptions,
     pair: PairUnderTest,
-    tell: (phase: string, sample: Sample) => void,
+    progress: (phase: string, sample: Sample) => void,
   ) {
     this.#session = session;
     this.#asked = asked;
     this.#pair = pair;
-    this.#tell = tell;
+    this.#progress = progress;
   }
 
   /** Runs all phases once, and reports each. */
   static async run(
     session: Session,
-    asked: BacklogAsked,
-    tell: (phase: string, sample: Sample) => void,
+    asked: BacklogOptions,
+    progress: (phase: string, sample: Sample) => void,
   ): Promise<void> {
     const { pair, end } = await unstartedPair(session, ['mqtt.inFlightMax=1000']);
     const loopDelay = new URL('./loop-delay.mjs', import.meta.url).pathname;
-    pair.places.primary = { ...pair.places.primary, environment: { NODE_OPTIONS: `--import ${loopDelay}` } };
-    await new BacklogPhases(session, asked, pair, tell).#all();
+    pair.hosts.primary = { ...pair.hosts.primary, environment: { NODE_OPTIONS: `--import ${loopDelay}` } };
+    await new BacklogPhases(session, asked, pair, progress).#all();
     await end();
   }
 
   async #all(): Promise<void> {
     const { messages, isKilled, isDrained } = this.#asked;
     const emptyMs = await this.#started();
-    this.#tell('started empty', { figures: { serves: emptyMs, ...this.#atEnd() } });
+    this.#progress('started empty', { figures: { serves: emptyMs, ...this.#atEnd() } });
     await subscribed(this.#port, 'steady', 'steady');
     const steadyCount = Math.min(messages, STEADY);
     await this.#watched('published and delivered at once', (count) =>
@@ -74,8 +74,8 @@ export class BacklogPhases {
     );
     await subscribed(this.#port, 'away', 'backlog');
     await this.#watched('published, nobody there', (count) => this.#publish('backlog', messages, count));
-    await after(RESTING_MS);
-    this.#tell('at rest with the backlog', {
+    await sleep(RESTING_MS);
+    this.#progress('at rest with the backlog', {
       figures: { ...this.#atEnd(), store: await this.#storeMib() },
     });
     const stopping = performance.now();
@@ -83,15 +83,15 @@ export class BacklogPhases {
     await this.#pair.server('primary').ended;
     const stops = performance.now() - stopping;
     const serves = await this.#started();
-    this.#tell(isKilled ? 'killed and started' : 'stopped and started', {
+    this.#progress(isKilled ? 'killed and started' : 'stopped and started', {
       figures: { stops, serves, ...this.#atEnd() },
     });
     if (!isDrained) return;
     await this.#watched('drained after the start', (count) =>
       takeAll(this.#port, { clientId: 'away', count: messages }, count),
     );
-    await after(RESTING_MS);
-    this.#tell('at rest, drained', { figures: this.#atEnd() });
+    await sleep(RESTING_MS);
+    this.#progress('at rest, drained', { figures: this.#atEnd() });
   }
 
   get #port(): number {
@@ -119,7 +119,7 @@ export class BacklogPhases {
         await served(this.#port);
         return performance.now() - began;
       } catch {
-        await after(5);
+        await sleep(5);
       }
     }
   }
@@ -145,7 +145,7 @@ export class BacklogPhases {
       };
     };
     const timer = setInterval(look, 200);
-    const progress = setInterval(() => this.#session.tell(`${phase}: ${done}`), 10_000);
+    const progress = setInterval(() => this.#session.progress(`${phase}: ${done}`), 10_000);
     const server = this.#pair.server('primary');
     const lines = server.lines.length;
     const { keepers: _keepers, ...roles } = await aloneRoles(this.#pair);
@@ -162,7 +162,7 @@ export class BacklogPhases {
       .slice(lines)
       .flatMap((line) => /^loop-delay (\d+)/.exec(line)?.[1] ?? [])
       .map(Number);
-    this.#tell(phase, {
+    this.#progress(phase, {
       figures: {
         rate: done / seconds,
         ...most,

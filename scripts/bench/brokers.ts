@@ -41,16 +41,16 @@ export async function unstartedPair(
   session: Session,
   sets: readonly string[] = [],
 ): Promise<{ pair: PairUnderTest; end: () => Promise<void> }> {
-  const pair = await PairUnderTest.create([...BENCH_SETTINGS, ...sets, ...session.asked.sets]);
+  const pair = await PairUnderTest.create([...BENCH_SETTINGS, ...sets, ...session.options.sets]);
   const { program } = session;
   if (program !== null)
     for (const server of ['primary', 'secondary'] as const)
-      pair.places[server] = { ...pair.places[server], main: program };
+      pair.hosts[server] = { ...pair.hosts[server], main: program };
   return { pair, end: session.closeLater(() => pair.close()) };
 }
 
 export const endpoint = (pair: PairUnderTest, name: ServerName): string =>
-  `${pair.places[name].host}:${pair.ports[name].mqtt}`;
+  `${pair.hosts[name].host}:${pair.ports[name].mqtt}`;
 
 /** Returns the addresses of both servers, this one first. */
 export const endpointsFrom = (pair: PairUnderTest, name: ServerName): string[] => [
@@ -106,7 +106,7 @@ export async function startedAlone(
 ): Promise<Subject & Readonly<{ pair: PairUnderTest; end: () => Promise<void> }>> {
   const { pair, end } = await unstartedPair(session, sets);
   pair.start('primary', ['--new-pair']);
-  await pair.reaches('primary', 'STANDALONE');
+  await pair.waitForState('primary', 'STANDALONE');
   return {
     name: 'standalone',
     endpoints: [endpoint(pair, 'primary')],

@@ -39,7 +39,7 @@ async function silent(port: number): Promise<Socket> {
 }
 
 /** Opens this many connections. `version`: null to send no CONNECT. */
-export async function crowd(port: number, count: number, version: Version | null): Promise<Socket[]> {
+export async function connectMany(port: number, count: number, version: Version | null): Promise<Socket[]> {
   const sockets: Socket[] = [];
   while (sockets.length < count) {
     const first = sockets.length;

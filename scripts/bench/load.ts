@@ -75,14 +75,14 @@ export type RunningLoad = Readonly<{
 /** `marked` is called when the measured time begins, and when it ends. */
 export function startLoad(session: Session, traffic: Traffic, marked = (): void => undefined): RunningLoad {
   const { publishers = 1, subscribers = 1, window = 64, payload = 256, seconds, rate } = traffic;
-  const words = [
+  const args = [
     traffic.mode ?? 'throughput',
     ...['-e', traffic.endpoints.join(','), '-P', publishers, '-S', subscribers, '-W', window],
     ...['-B', payload, '-d', seconds, '-t', traffic.topics ?? 'per-pub', '--drain-max', 60, '-j', '--marks'],
     ...(rate === undefined ? [] : ['-r', rate / publishers]),
     ...(traffic.more ?? []),
   ];
-  const child = spawn(native('mqload'), words.map(String), { stdio: 'pipe' });
+  const child = spawn(native('mqload'), args.map(String), { stdio: 'pipe' });
   // Ignores write errors, because `report` rejects with the cause.
   child.stdin.on('error', () => undefined);
   const closed = once(child, 'close');
@@ -145,5 +145,5 @@ export const costOf = (report: LoadReport): Cost => ({
 });
 
 /** Returns true if nothing acknowledged was lost and the order of each publisher was kept. */
-export const isSound = ({ lost, order, drainTimedOut }: LoadReport): boolean =>
+export const isLossless = ({ lost, order, drainTimedOut }: LoadReport): boolean =>
   order === 0 && (lost === 0 || drainTimedOut === 1);

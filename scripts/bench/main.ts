@@ -16,14 +16,14 @@ import { Session } from './session.ts';
 /** Only the first run checks whether the benchmark works. */
 const QUICK_RUNS = 1;
 
-const [name, ...words] = process.argv.slice(2);
+const [name, ...args] = process.argv.slice(2);
 const bench = BENCHES.find((each) => each.name === name);
 if (name === undefined || name === '--help') list();
 else if (bench === undefined) {
   console.error(`no benchmark is called ${name}`);
   list();
   process.exitCode = 2;
-} else await measured(bench);
+} else await runBench(bench);
 
 function list(): void {
   console.log('npm run bench -- NAME [options]\n');
@@ -36,7 +36,7 @@ function list(): void {
   for (const [key, text] of Object.entries(COMMON_OPTIONS)) console.log(`  --${key}: ${text}`);
 }
 
-async function measured(chosen: Bench): Promise<void> {
+async function runBench(chosen: Bench): Promise<void> {
   const values = parsed(chosen);
   if (values === null) return;
   const given = (key: string): string[] =>
@@ -47,7 +47,7 @@ async function measured(chosen: Bench): Promise<void> {
     return typeof value === 'string' ? value : undefined;
   };
   const isQuick = values['quick'] === true;
-  const [brokers, commits] = apart(many('against'), (other) => PEERS.some((peer) => peer === other));
+  const [brokers, commits] = partition(many('against'), (other) => PEERS.some((peer) => peer === other));
   if (brokers.length > 0 && !chosen.takesOthers)
     throw new Error(`${chosen.name} can't measure other brokers; --against accepts only commits here`);
   if (commits.length > 0 && !chosen.needsBuild)
@@ -97,8 +97,8 @@ async function measured(chosen: Bench): Promise<void> {
     console.error(failure);
   }
   await session.close();
-  if (session.wanted === 0 && session.asked.only.length > 0) {
-    console.error(`${chosen.name} has no point with this name: ${session.asked.only.join(', ')}`);
+  if (session.wanted === 0 && session.options.only.length > 0) {
+    console.error(`${chosen.name} has no point with this name: ${session.options.only.join(', ')}`);
     process.exitCode = 1;
   }
   print(chosen, report, on, runs);
@@ -106,7 +106,7 @@ async function measured(chosen: Bench): Promise<void> {
   if (file !== undefined) writeFileSync(file, `${JSON.stringify(asJson(chosen, report, on), null, 2)}\n`);
 }
 
-function apart<T>(all: readonly T[], isFirst: (one: T) => boolean): [T[], T[]] {
+function partition<T>(all: readonly T[], isFirst: (one: T) => boolean): [T[], T[]] {
   return [all.filter(isFirst), all.filter((one) => !isFirst(one))];
 }
 
@@ -123,7 +123,7 @@ function parsed(chosen: Bench): Record<string, unknown> | null {
     ...Object.fromEntries(Object.keys(chosen.options ?? {}).map((key) => [key, { type: 'string' as const }])),
   };
   try {
-    return parseArgs({ args: words, options }).values;
+    return parseArgs({ args, options }).values;
   } catch (failure) {
     console.error(
       `${failure instanceof Error ? failure.message : String(failure)}; npm run bench lists the benchmarks and their options`,
@@ -134,7 +134,7 @@ function parsed(chosen: Bench): Record<string, unknown> | null {
 }
 
 function command(): string {
-  return ['npm run bench --', name, ...words].join(' ');
+  return ['npm run bench --', name, ...args].join(' ');
 }
 
 function print(chosen: Bench, report: Report, on: ReturnType<typeof machine>, runs: number): void {

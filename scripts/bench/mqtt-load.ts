@@ -175,7 +175,7 @@ export async function takeAll(
     };
     let told = 0;
     client.afterChunk = () => {
-      if (acks.length > 0) client.socket.write(acks.taken());
+      if (acks.length > 0) client.socket.write(acks.take());
       taken(seen - told);
       told = seen;
       if (seen >= count) resolve();

@@ -17,9 +17,9 @@ export type Native = keyof typeof SOURCES;
 /** Returns the path of the program. Needs a C compiler: `cc`, or the one in CC. */
 export function native(name: Native): string {
   const source = join(projectDirectory, SOURCES[name]);
-  const folder = join(source, '..');
+  const directory = join(source, '..');
   const hash = createHash('sha256');
-  for (const file of readdirSync(folder).sort()) hash.update(readFileSync(join(folder, file)));
+  for (const file of readdirSync(directory).sort()) hash.update(readFileSync(join(directory, file)));
   const built = join(projectDirectory, 'run/bench', `${name}-${hash.digest('hex').slice(0, 12)}`);
   if (existsSync(built)) return built;
   mkdirSync(join(built, '..'), { recursive: true });

@@ -42,7 +42,7 @@ export async function startedPeer(session: Session, name: string): Promise<Subje
   session.closeLater(async () => {
     await run('reset');
   });
-  session.tell(`starting ${name}`);
+  session.progress(`starting ${name}`);
   await run('start').catch((failure: unknown) => {
     const said = failure instanceof Error && 'stderr' in failure ? String(failure.stderr).trim() : '';
     throw new Error(said.split('\n').at(-1) || String(failure));

@@ -4,7 +4,7 @@
  */
 import { readFileSync } from 'node:fs';
 import { cpus, release, totalmem } from 'node:os';
-import { shown, spreadOf, type Spread } from './statistics.ts';
+import { formatSpread, spreadOf, type Spread } from './statistics.ts';
 
 /** The cost of one process, or of several with the same role, during a run. */
 export type Cost = Readonly<{ cpuSeconds: number; peakMiB: number }>;
@@ -82,11 +82,11 @@ export class Report {
     const lines = rows.map(({ point, figures, processes, runs }) => {
       const of = (what: 'cpu' | 'peakMiB'): string =>
         Object.entries(processes)
-          .map(([role, costs]) => `${role} ${shown(costs[what])}`)
+          .map(([role, costs]) => `${role} ${formatSpread(costs[what])}`)
           .join('<br>');
       const cells = names.map((name, n) => {
         const figure = figures[name];
-        if (figure !== undefined) return shown(figure);
+        if (figure !== undefined) return formatSpread(figure);
         return runs === 0 && n === 0 ? 'not measured' : '–';
       });
       return [point, ...cells, ...(hasCosts ? [of('cpu'), of('peakMiB')] : [])];

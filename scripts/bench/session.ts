@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Report, Sample } from './report.ts';
 
-export type Asked = Readonly<{
+export type BenchOptions = Readonly<{
   runs: number;
   /** Only to check that it works: one run with small counts. */
   isQuick: boolean;
@@ -25,7 +25,7 @@ export type Asked = Readonly<{
 export type Point = Readonly<{ name: string; measure: () => Promise<Sample> }>;
 
 export class Session {
-  readonly asked: Asked;
+  readonly options: BenchOptions;
   readonly report: Report;
   /** Removed at the end. */
   readonly directory: string;
@@ -35,8 +35,8 @@ export class Session {
   readonly #closers: (() => Promise<void> | void)[] = [];
   #closing: Promise<void> | null = null;
 
-  constructor(asked: Asked, report: Report, where = tmpdir()) {
-    this.asked = asked;
+  constructor(options: BenchOptions, report: Report, where = tmpdir()) {
+    this.options = options;
     this.report = report;
     this.directory = mkdtempSync(join(where, 'lockstep-bench-'));
     // The servers under test put their temporary files there too.
@@ -50,19 +50,19 @@ export class Session {
   }
 
   option(name: string): string {
-    const value = this.asked.options[name];
+    const value = this.options.options[name];
     if (value === undefined) throw new Error(`the benchmark has no option --${name}`);
     return value;
   }
 
   /** Returns the first value for a real run, and the second for a quick one. */
   either<T>(full: T, quick: T): T {
-    return this.asked.isQuick ? quick : full;
+    return this.options.isQuick ? quick : full;
   }
 
   /** `--only 16x64` also matches names with ×. */
   isWanted(name: string): boolean {
-    const { only } = this.asked;
+    const { only } = this.options;
     const typed = name.replaceAll('×', 'x');
     const isWanted = only.length === 0 || only.some((part) => typed.includes(part.replaceAll('×', 'x')));
     if (isWanted) this.#wanted += 1;
@@ -77,12 +77,12 @@ export class Session {
   /**
    * Measures each point several times, in turn. If one fails, this is noted and it is left out from then on.
    */
-  async alternate(points: readonly Point[], runs = this.asked.runs): Promise<void> {
+  async alternate(points: readonly Point[], runs = this.options.runs): Promise<void> {
     const failed = new Set<string>();
     for (let run = 1; run <= runs; run += 1)
       for (const { name, measure } of points) {
         if (this.#closing !== null || failed.has(name) || !this.isWanted(name)) continue;
-        this.tell(`${name}, run ${run} of ${runs}`);
+        this.progress(`${name}, run ${run} of ${runs}`);
         try {
           this.report.add(name, await measure());
         } catch (failure) {
@@ -98,8 +98,8 @@ export class Session {
   /** Runs each point once without counting it, and then measures them in turn with the `cold` ones. */
   async warmedUp(points: readonly Point[], cold: readonly Point[] = []): Promise<void> {
     for (const { name, measure } of points) {
-      if (this.asked.isQuick || this.isClosing || !this.isWanted(name)) continue;
-      this.tell(`warming up ${name}`);
+      if (this.options.isQuick || this.isClosing || !this.isWanted(name)) continue;
+      this.progress(`warming up ${name}`);
       // A point that fails is noted when it is measured.
       await measure().catch(() => undefined);
     }
@@ -107,7 +107,7 @@ export class Session {
   }
 
   /** Shows the progress on standard error, because standard output is only for figures. */
-  tell(text: string): void {
+  progress(text: string): void {
     console.error(`${new Date().toISOString().slice(11, 19)} ${text}`);
   }
 
@@ -141,4 +141,4 @@ export class Session {
   }
 }
 
-export const after = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
+export const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));

@@ -39,6 +39,6 @@ export function digits(value: number): string {
 }
 
 /** Formats as `median (min–max)`, or only the median if all values are equal. */
-export function shown({ median: middle, min, max }: Spread): string {
+export function formatSpread({ median: middle, min, max }: Spread): string {
   return digits(min) === digits(max) ? digits(middle) : `${digits(middle)} (${digits(min)}–${digits(max)})`;
 }

@@ -7,7 +7,7 @@
 import { execFileSync } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import type { ServerName } from '../../src/core/pair/index.ts';
-import type { Place } from '../../test/system/pair.ts';
+import type { HostOptions } from '../../test/system/pair.ts';
 
 /** The address of the gateway and of the path to the other server: this process. */
 export const GATEWAY = '10.99.0.254';
@@ -38,7 +38,7 @@ export class Hosts {
     return new Hosts();
   }
 
-  place(name: ServerName): Pick<Place, 'host' | 'adminHost' | 'command'> {
+  place(name: ServerName): Pick<HostOptions, 'host' | 'adminHost' | 'command'> {
     return { host: ADDRESS[name], adminHost: ADMIN[name], command: into(name) };
   }
 
@@ -48,12 +48,12 @@ export class Hosts {
   }
 
   /** Silently drops everything that the host sends. */
-  mute(name: ServerName): void {
+  dropOutgoing(name: ServerName): void {
     within(name, 'ip', 'neigh', 'replace', GATEWAY, 'lladdr', NOBODY, 'dev', 'net', 'nud', 'permanent');
   }
 
   /** Silently drops everything that is sent to the host. */
-  deafen(name: ServerName): void {
+  dropIncoming(name: ServerName): void {
     run('ip', 'neigh', 'replace', ADDRESS[name], 'lladdr', NOBODY, 'dev', 'net', 'nud', 'permanent');
   }
 
@@ -86,6 +86,6 @@ function within(name: ServerName, ...command: readonly string[]): void {
   run(...into(name), ...command);
 }
 
-function run(...[program = '', ...words]: readonly string[]): void {
-  execFileSync(program, words, { stdio: ['ignore', 'ignore', 'pipe'] });
+function run(...[program = '', ...args]: readonly string[]): void {
+  execFileSync(program, args, { stdio: ['ignore', 'ignore', 'pipe'] });
 }

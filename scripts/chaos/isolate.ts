@@ -14,7 +14,7 @@ export const INSIDE = '--inside';
 const UNSHARE = ['--net', '--mount', '--pid', '--fork', '--kill-child', '--mount-proc'];
 
 /** What the faults can use on this machine. Reports what is missing. */
-export type Abilities = Readonly<{
+export type Capabilities = Readonly<{
   hosts: Hosts | null;
   /** True if small file systems can be mounted. */
   mayMount: boolean;
@@ -29,8 +29,8 @@ export const mayIsolate = (): boolean =>
 /** Runs this program again in isolation, and returns its exit code. Its temporary files are then removed. */
 export async function isolated(): Promise<number> {
   const temporary = await mkdtemp(join(tmpdir(), 'lockstep-chaos-'));
-  const words = [...UNSHARE, process.execPath, ...process.execArgv, ...process.argv.slice(1), INSIDE];
-  const child = spawn('unshare', words, { stdio: 'inherit', env: { ...process.env, TMPDIR: temporary } });
+  const args = [...UNSHARE, process.execPath, ...process.execArgv, ...process.argv.slice(1), INSIDE];
+  const child = spawn('unshare', args, { stdio: 'inherit', env: { ...process.env, TMPDIR: temporary } });
   // Ctrl-C also reaches the isolated process, which ends its round and prints its results. A second Ctrl-C
   // stops both.
   let asked = 0;
@@ -46,7 +46,7 @@ export async function isolated(): Promise<number> {
 }
 
 /** `isIsolated`: this runs within `isolated`. */
-export function abilities(isIsolated: boolean): Abilities {
+export function abilities(isIsolated: boolean): Capabilities {
   const fakeTime = FAKE_TIME.find((file) => existsSync(file)) ?? null;
   return {
     hosts: isIsolated ? Hosts.build() : null,

@@ -1,11 +1,11 @@
 /**
  * The kinds of fault: what each does to a server, what it needs from the machine, and how it is undone.
- * `Stage.recover` undoes the others, except for a clock that was changed. Faults that block a pair on purpose
+ * `ChaosPair.recover` undoes the others, except for a clock that was changed. Faults that block a pair on purpose
  * (PROTOCOL.md §6) are not included.
  */
 import { otherServer, type ServerName } from '../../src/core/pair/index.ts';
-import type { Abilities } from './isolate.ts';
-import type { ClockKind, Stage } from './stage.ts';
+import type { Capabilities } from './isolate.ts';
+import type { ClockKind, ChaosPair } from './stage.ts';
 
 export type Role = 'active' | 'passive' | 'both';
 
@@ -18,14 +18,14 @@ export type Kind = Readonly<{
   isQuick: boolean;
   needs?: 'hosts' | 'disks' | 'clock';
   clock?: ClockKind;
-  strike: (stage: Stage, name: ServerName) => unknown;
-  heal: (stage: Stage, name: ServerName) => unknown;
+  strike: (stage: ChaosPair, name: ServerName) => unknown;
+  heal: (stage: ChaosPair, name: ServerName) => unknown;
 }>;
 
 const EVERYONE = ['active', 'passive', 'both'] as const;
-const thaw = (stage: Stage): void => stage.thaw();
-const revive = (stage: Stage): void => stage.reviveAll();
-const healNetwork = (stage: Stage): void => stage.healNetwork();
+const thaw = (stage: ChaosPair): void => stage.thaw();
+const revive = (stage: ChaosPair): void => stage.restartAll();
+const healNetwork = (stage: ChaosPair): void => stage.healNetwork();
 const nothing = (): void => undefined;
 
 const kinds = {
@@ -128,7 +128,7 @@ const kinds = {
     holdMs: [200, 6_000],
     isQuick: false,
     needs: 'hosts',
-    strike: (stage, name) => stage.mute(name),
+    strike: (stage, name) => stage.dropOutgoing(name),
     heal: healNetwork,
   },
   deafen: {
@@ -137,7 +137,7 @@ const kinds = {
     holdMs: [200, 6_000],
     isQuick: false,
     needs: 'hosts',
-    strike: (stage, name) => stage.deafen(name),
+    strike: (stage, name) => stage.dropIncoming(name),
     heal: healNetwork,
   },
   fullDisk: {
@@ -157,7 +157,7 @@ const kinds = {
     needs: 'clock',
     clock: 'wall',
     // One clock goes back and the other forward, so that the difference between them changes.
-    strike: (stage, name) => stage.jump(name, name === 'primary' ? -3_600 : 86_400),
+    strike: (stage, name) => stage.jumpClock(name, name === 'primary' ? -3_600 : 86_400),
     heal: nothing,
   },
   clockJump: {
@@ -167,7 +167,7 @@ const kinds = {
     isQuick: false,
     needs: 'clock',
     clock: 'whole',
-    strike: (stage, name) => stage.jump(name, 45),
+    strike: (stage, name) => stage.jumpClock(name, 45),
     heal: nothing,
   },
 } as const satisfies Record<string, Kind>;
@@ -177,7 +177,7 @@ export const KINDS: Readonly<Record<KindName, Kind>> = kinds;
 export const KIND_NAMES = Object.keys(kinds) as readonly KindName[]; // `keys` loses the type of its result.
 
 /** Returns the kinds that are possible on this machine. */
-export const possibleKinds = ({ hosts, mayMount, fakeTime }: Abilities): KindName[] =>
+export const possibleKinds = ({ hosts, mayMount, fakeTime }: Capabilities): KindName[] =>
   KIND_NAMES.filter((name) => {
     const { needs } = KINDS[name];
     if (needs === 'hosts') return hosts !== null;

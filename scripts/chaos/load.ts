@@ -5,9 +5,9 @@
  */
 import type { IClientOptions, MqttClient } from 'mqtt';
 import type { ServerName } from '../../src/core/pair/index.ts';
-import { connect, connected, judge, Publisher, Subscriber } from '../../test/system/clients.ts';
+import { connect, connected, checkDelivery, Publisher, Subscriber } from '../../test/system/clients.ts';
 import type { PairUnderTest } from '../../test/system/pair.ts';
-import { orderFaults } from './checkers/order.ts';
+import { orderViolations } from './checkers/order.ts';
 import type { WireEvent } from './checkers/wire.ts';
 
 export type Rate = Readonly<{ perSecond: number; bytes: number }>;
@@ -158,7 +158,7 @@ export class Load {
   }
 
   async #verdict(): Promise<QueueVerdict> {
-    const verdicts = this.#consumers.map((consumer) => judge(this.#publishers, consumer));
+    const verdicts = this.#consumers.map((consumer) => checkDelivery(this.#publishers, consumer));
     const sum = (of: 'lost' | 'unexpected' | 'duplicates'): number =>
       verdicts.reduce((all, verdict) => all + verdict[of], 0);
     const acknowledged = this.#publishers.reduce((all, { acked }) => all + acked.size, 0);
@@ -171,7 +171,7 @@ export class Load {
       unexpected: sum('unexpected'),
       order: this.#consumers.flatMap(({ received }) =>
         this.#publishers.flatMap(({ id }) =>
-          orderFaults(
+          orderViolations(
             received.get(id) ?? [],
             this.wire.filter(({ publisher }) => publisher === id),
           ).map((fault) => `${id}: ${fault}`),
@@ -190,7 +190,7 @@ class Latest {
   readonly #pair: PairUnderTest;
   readonly #client: MqttClient;
   #acked = 0;
-  #isOver = false;
+  #isStopped = false;
 
   constructor(pair: PairUnderTest) {
     this.#pair = pair;
@@ -200,7 +200,7 @@ class Latest {
   }
 
   async end(): Promise<void> {
-    this.#isOver = true;
+    this.#isStopped = true;
     await this.#client.endAsync(true);
   }
 
@@ -211,7 +211,7 @@ class Latest {
     try {
       const got = new Promise<number>((resolve) => {
         asker.once('message', (_topic, payload) => resolve(Number(payload.toString())));
-        setTimeout(() => resolve(0), ANSWER_MS);
+        setTimeout(() => resolve(0), RESPONSE_TIMEOUT_MS);
       });
       await connected(asker);
       await asker.subscribeAsync(LATEST, { qos: 1 });
@@ -225,16 +225,16 @@ class Latest {
   }
 
   #set(number: number): void {
-    if (this.#isOver) return;
+    if (this.#isStopped) return;
     this.#client.publish(LATEST, String(number), { qos: 1, retain: true }, (error) => {
-      if (this.#isOver) return;
+      if (this.#isStopped) return;
       if (!error) this.#acked = number;
       setTimeout(() => this.#set(number + 1), BREATH_MS);
     });
   }
 }
 
-const ANSWER_MS = 5_000;
+const RESPONSE_TIMEOUT_MS = 5_000;
 const BREATH_MS = 20;
 
 /** MQTT.js keeps the address of its current connection in its options. */

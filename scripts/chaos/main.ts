@@ -17,7 +17,7 @@ import { abilities, INSIDE, isolated, mayIsolate } from './isolate.ts';
 import { KIND_NAMES, KINDS, possibleKinds, type KindName } from './kinds.ts';
 import { planRound, planText, type Choice } from './plan.ts';
 import { jsonReport, markdownReport, repeatCommand, totals, type Run } from './report.ts';
-import { playRound, type RoundResult } from './round.ts';
+import { runRound, type RoundResult } from './round.ts';
 
 const { values } = parseArgs({
   options: {
@@ -76,7 +76,7 @@ async function run(): Promise<number> {
     if (interrupted.signal.aborted || performance.now() > last) break;
     const plan = planRound(seed, round, choice);
     console.log(`${round}  ${planText(plan)}`);
-    const result = await playRound(plan, able, out, { timeouts, hasWitness });
+    const result = await runRound(plan, able, out, { timeouts, hasWitness });
     results.push(result);
     console.log(`   ${told(result, repeat)}`);
     const written: Run = { seed, results, missing: able.missing, repeat };

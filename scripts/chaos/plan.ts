@@ -4,7 +4,7 @@
  */
 import { SimRandom } from '../../src/simulator/time/sim-random.ts';
 import { KINDS, type KindName, type Role } from './kinds.ts';
-import type { StageNeeds } from './stage.ts';
+import type { ChaosPairNeeds } from './stage.ts';
 
 /** While both servers start; under load; while the standby catches up after being away. */
 export const MOMENTS = ['starting', 'load', 'synchronising'] as const;
@@ -58,7 +58,7 @@ export function planRound(seed: number, round: number, choice: Choice): Plan {
   return { round, seed, moment, steps };
 }
 
-export const needsOf = ({ steps }: Plan): StageNeeds => ({
+export const needsOf = ({ steps }: Plan): ChaosPairNeeds => ({
   disks: steps.some(({ kind }) => KINDS[kind].needs === 'disks'),
   clock: steps.map(({ kind }) => KINDS[kind].clock).find((clock) => clock !== undefined) ?? null,
 });

@@ -1,7 +1,7 @@
 /** The result of several rounds, for people (Markdown) and for programs (JSON). Pure functions. */
 import { KINDS, type KindName } from './kinds.ts';
 import { MOMENTS, planText, type Plan } from './plan.ts';
-import type { RoundResult, Strike } from './round.ts';
+import type { RoundResult, InjectedFault } from './round.ts';
 
 export type Run = Readonly<{
   seed: number;
@@ -76,7 +76,7 @@ export function markdownReport(run: Run): string {
 }
 
 function faultRows(results: readonly RoundResult[]): string[] {
-  const rows = new Map<string, { strikes: Strike[]; rounds: Set<RoundResult> }>();
+  const rows = new Map<string, { strikes: InjectedFault[]; rounds: Set<RoundResult> }>();
   for (const result of results)
     for (const strike of result.strikes) {
       const name = `${strike.step.kind} | ${strike.step.role}`;

@@ -7,14 +7,14 @@ import { join } from 'node:path';
 import { otherServer } from '../../src/core/pair/index.ts';
 import { doubleService } from './checkers/double-service.ts';
 import { unequalStores } from './checkers/equal-stores.ts';
-import type { Abilities } from './isolate.ts';
+import type { Capabilities } from './isolate.ts';
 import { KINDS, serversOf } from './kinds.ts';
 import { Load, type QueueVerdict } from './load.ts';
 import { needsOf, planText, type Plan, type Step } from './plan.ts';
-import { BOTH, Stage, type PairSetup } from './stage.ts';
+import { BOTH, ChaosPair, type PairSetup } from './stage.ts';
 import { readStore, type StoreContents } from './stores.ts';
 
-export type Strike = Readonly<{
+export type InjectedFault = Readonly<{
   step: Step;
   at: number;
   servers: readonly string[];
@@ -28,7 +28,7 @@ export type Strike = Readonly<{
 export type RoundResult = Readonly<{
   plan: Plan;
   ms: number;
-  strikes: readonly Strike[];
+  strikes: readonly InjectedFault[];
   /** Null if the round could not be completed. */
   queue: QueueVerdict | null;
   doubleService: readonly string[];
@@ -46,17 +46,17 @@ const QUIET_MS = 60_000;
 const RATE = { perSecond: 150, bytes: 64 };
 const HEAVY = { perSecond: 200, bytes: 4_096 };
 
-export async function playRound(
+export async function runRound(
   plan: Plan,
-  abilities: Abilities,
+  abilities: Capabilities,
   keepIn: string,
   setup: PairSetup = {},
 ): Promise<RoundResult> {
   const began = performance.now();
   const needs = needsOf(plan);
-  const stage = await Stage.open(abilities, needs, setup);
+  const stage = await ChaosPair.open(abilities, needs, setup);
   const load = new Load(stage.pair, needs.disks ? HEAVY : RATE);
-  const strikes: Omit<Strike, 'gapMs'>[] = [];
+  const strikes: Omit<InjectedFault, 'gapMs'>[] = [];
   const broken: string[] = [];
   let queue: QueueVerdict | null = null;
   let services: string[] = [];
@@ -83,7 +83,7 @@ export async function playRound(
   } catch (failure) {
     broken.push(failure instanceof Error ? (failure.message.split('\n')[0] ?? '') : String(failure));
   }
-  broken.push(...stage.unasked);
+  broken.push(...stage.unexpectedExits);
   const kept = broken.length === 0 ? null : await keep(stage, load, { plan, strikes, broken, queue }, keepIn);
   await load.end();
   await stage.close();
@@ -99,19 +99,19 @@ export async function playRound(
   };
 }
 
-async function reachMoment(stage: Stage, load: Load, { moment }: Plan): Promise<void> {
+async function reachMoment(stage: ChaosPair, load: Load, { moment }: Plan): Promise<void> {
   for (const name of BOTH) stage.start(name);
   if (moment === 'starting') return;
-  await stage.pair.protected(START_MS);
+  await stage.pair.waitUntilProtected(START_MS);
   await load.flowing;
   if (moment === 'load') return;
   const passive = otherServer(stage.watch.active);
   stage.signal(passive, 'SIGKILL');
-  await stage.pair.reaches(otherServer(passive), 'STANDALONE');
+  await stage.pair.waitForState(otherServer(passive), 'STANDALONE');
   stage.start(passive);
 }
 
-async function strike(stage: Stage, step: Step): Promise<Omit<Strike, 'gapMs'>> {
+async function strike(stage: ChaosPair, step: Step): Promise<Omit<InjectedFault, 'gapMs'>> {
   const { strike: act, heal } = KINDS[step.kind];
   await pause(step.afterMs);
   const at = performance.now();
@@ -124,7 +124,7 @@ async function strike(stage: Stage, step: Step): Promise<Omit<Strike, 'gapMs'>> 
 }
 
 /** Resolves when the standby has stored everything that the active server has. */
-async function quiet({ pair }: Stage): Promise<void> {
+async function quiet({ pair }: ChaosPair): Promise<void> {
   const look = async (): Promise<true | null> => {
     const [one, other] = await Promise.all(BOTH.map((name) => pair.status(name)));
     const [mine, theirs] = [one?.stamp, other?.stamp];
@@ -133,7 +133,7 @@ async function quiet({ pair }: Stage): Promise<void> {
   await pair.until('two equal stamps', look, QUIET_MS);
 }
 
-const contents = ({ pair }: Stage, name: (typeof BOTH)[number]): Promise<StoreContents> =>
+const contents = ({ pair }: ChaosPair, name: (typeof BOTH)[number]): Promise<StoreContents> =>
   readStore(pair.storePath(name));
 
 function queueFaults({ lost, unexpected, order, retained }: QueueVerdict): string[] {
@@ -159,7 +159,7 @@ export function longestGap(times: readonly number[], from: number, to = Infinity
 }
 
 async function keep(
-  stage: Stage,
+  stage: ChaosPair,
   load: Load,
   { plan, ...seen }: Readonly<{ plan: Plan }> & Record<string, unknown>,
   keepIn: string,

@@ -12,8 +12,8 @@ import { Backchannel } from '../../test/system/network.ts';
 import { PairUnderTest, shippedTimeouts, type ServerUnderTest } from '../../test/system/pair.ts';
 import { witnessSettings, WitnessUnderTest } from '../../test/system/witness-process.ts';
 import { GATEWAY } from './hosts.ts';
-import type { Abilities } from './isolate.ts';
-import { Watch } from './watch.ts';
+import type { Capabilities } from './isolate.ts';
+import { StatePoller } from './watch.ts';
 
 export const BOTH: readonly ServerName[] = ['primary', 'secondary'];
 const DISK = '512m';
@@ -23,20 +23,20 @@ const UNASKED_MAX = 4;
 /** The clocks that can be changed: only the wall clock, or also the monotonic one. */
 export type ClockKind = 'wall' | 'whole';
 
-export type StageNeeds = Readonly<{ disks: boolean; clock: ClockKind | null }>;
+export type ChaosPairNeeds = Readonly<{ disks: boolean; clock: ClockKind | null }>;
 
 /** Without these, the pair has the timeouts of the tests, and a directory as its share. */
 export type PairSetup = Readonly<{ timeouts?: 'default' | 'short' | undefined; hasWitness?: boolean }>;
 
-export class Stage {
+export class ChaosPair {
   readonly pair: PairUnderTest;
   readonly backchannel: Backchannel;
-  readonly watch: Watch;
+  readonly watch: StatePoller;
   readonly ends: { at: number; server: ServerName; pid: number; how: number | string }[] = [];
   /** Processes that stopped without a reason. */
-  readonly unasked: string[] = [];
-  readonly #abilities: Abilities;
-  readonly #needs: StageNeeds;
+  readonly unexpectedExits: string[] = [];
+  readonly #abilities: Capabilities;
+  readonly #needs: ChaosPairNeeds;
   /** Servers that were asked to stop, or that may stop because of a fault. */
   readonly #mayEnd = new WeakSet<ServerUnderTest>();
   readonly #frozenKeepers = new Set<number>();
@@ -46,21 +46,21 @@ export class Stage {
   private constructor(
     pair: PairUnderTest,
     backchannel: Backchannel,
-    abilities: Abilities,
-    needs: StageNeeds,
+    abilities: Capabilities,
+    needs: ChaosPairNeeds,
   ) {
     this.pair = pair;
     this.backchannel = backchannel;
     this.#abilities = abilities;
     this.#needs = needs;
-    this.watch = new Watch(pair);
+    this.watch = new StatePoller(pair);
   }
 
   static async open(
-    abilities: Abilities,
-    needs: StageNeeds,
+    abilities: Capabilities,
+    needs: ChaosPairNeeds,
     { timeouts, hasWitness = false }: PairSetup,
-  ): Promise<Stage> {
+  ): Promise<ChaosPair> {
     const { hosts } = abilities;
     const gateway = hosts === null ? '127.0.0.1' : GATEWAY;
     const port = hasWitness ? await freePorts(1) : null;
@@ -71,11 +71,11 @@ export class Stage {
     ]);
     if (hosts !== null)
       for (const name of BOTH) {
-        pair.places[name] = { ...pair.places[name], ...hosts.place(name) };
-        pair.own[name].push(`gateway.host=${GATEWAY}`);
+        pair.hosts[name] = { ...pair.hosts[name], ...hosts.place(name) };
+        pair.serverSettings[name].push(`gateway.host=${GATEWAY}`);
       }
     const backchannel = await Backchannel.between(pair, gateway);
-    const stage = new Stage(pair, backchannel, abilities, needs);
+    const stage = new ChaosPair(pair, backchannel, abilities, needs);
     if (port !== null) stage.#witness = new WitnessUnderTest(pair, port, gateway);
     await stage.#witness?.startEmpty();
     for (const name of BOTH) {
@@ -90,7 +90,7 @@ export class Stage {
     void server.ended.then((how) => {
       this.ends.push({ at: performance.now(), server: name, pid: server.pid, how });
       if (!this.#mayEnd.has(server))
-        this.unasked.push(`the ${name} (${server.pid}) stopped unexpectedly: ${how}`);
+        this.unexpectedExits.push(`the ${name} (${server.pid}) stopped unexpectedly: ${how}`);
     });
   }
 
@@ -129,12 +129,12 @@ export class Stage {
     this.#abilities.hosts?.unplug(name);
   }
 
-  mute(name: ServerName): void {
-    this.#abilities.hosts?.mute(name);
+  dropOutgoing(name: ServerName): void {
+    this.#abilities.hosts?.dropOutgoing(name);
   }
 
-  deafen(name: ServerName): void {
-    this.#abilities.hosts?.deafen(name);
+  dropIncoming(name: ServerName): void {
+    this.#abilities.hosts?.dropIncoming(name);
   }
 
   /** Fills the disk of the server's store. */
@@ -153,7 +153,7 @@ export class Stage {
   }
 
   /** Changes the server's clock by this many seconds. This is not undone. */
-  async jump(name: ServerName, seconds: number): Promise<void> {
+  async jumpClock(name: ServerName, seconds: number): Promise<void> {
     this.#jumped[name] += seconds;
     await this.#writeClock(name);
   }
@@ -169,7 +169,7 @@ export class Stage {
   }
 
   /** Starts all servers that have stopped. */
-  reviveAll(): void {
+  restartAll(): void {
     for (const name of BOTH) if (!this.isUp(name)) this.start(name);
   }
 
@@ -179,9 +179,9 @@ export class Stage {
     await this.healDisks();
     this.thaw();
     const look = async (): Promise<true | null> => {
-      if (this.unasked.length > UNASKED_MAX) throw new Error('servers keep stopping unexpectedly');
+      if (this.unexpectedExits.length > UNASKED_MAX) throw new Error('servers keep stopping unexpectedly');
       // A server that was asked to stop may do so only now.
-      this.reviveAll();
+      this.restartAll();
       const states = await Promise.all(BOTH.map((name) => this.pair.state(name)));
       return states.includes('ACTIVE') && states.includes('PASSIVE') ? true : null;
     };
@@ -217,8 +217,8 @@ export class Stage {
   }
 
   async #loadClock(name: ServerName, kind: ClockKind): Promise<void> {
-    const place = this.pair.places[name];
-    this.pair.places[name] = {
+    const place = this.pair.hosts[name];
+    this.pair.hosts[name] = {
       ...place,
       environment: {
         ...place.environment,

@@ -7,7 +7,7 @@ import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Broker, decodeOps } from '../../src/core/broker/index.ts';
 import type { EpochStart } from '../../src/core/pair/index.ts';
-import type { Entry, Position } from '../../src/core/replication/index.ts';
+import type { Entry, JournalPosition } from '../../src/core/replication/index.ts';
 import { scanEntries } from '../../src/io/journal/scan.ts';
 import { readSegmentHeader } from '../../src/io/journal/segment-header.ts';
 import { openLmdbState } from '../../src/io/store/index.ts';
@@ -36,10 +36,10 @@ export async function readStore(root: string): Promise<StoreContents> {
   };
 }
 
-async function readJournal(directory: string): Promise<{ entries: Entry[]; end: Position }> {
+async function readJournal(directory: string): Promise<{ entries: Entry[]; end: JournalPosition }> {
   const names = (await readdir(directory)).filter((name) => /^\d{20}\.seg$/.test(name)).sort();
   const entries: Entry[] = [];
-  let end: Position | null = null;
+  let end: JournalPosition | null = null;
   for (const name of names) {
     const bytes = await readFile(join(directory, name));
     const reading = readSegmentHeader(bytes);

@@ -11,16 +11,16 @@ export type Sample = Readonly<{ at: number; server: ServerName; state: StateName
 
 const EVERY_MS = 100;
 
-export class Watch {
+export class StatePoller {
   readonly samples: Sample[] = [];
   readonly #pair: PairUnderTest;
   readonly #last: Partial<Record<ServerName, Sample>> = {};
   readonly #asking: Promise<unknown>;
-  #isOver = false;
+  #isStopped = false;
 
   constructor(pair: PairUnderTest) {
     this.#pair = pair;
-    this.#asking = Promise.all([this.#ask('primary'), this.#ask('secondary')]);
+    this.#asking = Promise.all([this.#poll('primary'), this.#poll('secondary')]);
   }
 
   /** Returns the last known active server; the primary if none has been active. */
@@ -34,12 +34,12 @@ export class Watch {
   }
 
   async end(): Promise<void> {
-    this.#isOver = true;
+    this.#isStopped = true;
     await this.#asking;
   }
 
-  async #ask(server: ServerName): Promise<void> {
-    while (!this.#isOver) {
+  async #poll(server: ServerName): Promise<void> {
+    while (!this.#isStopped) {
       const status = await this.#pair.status(server);
       const sample = {
         at: performance.now(),

@@ -33,7 +33,7 @@ console.log(`seed ${seed}`);
 const pair = await PairUnderTest.create(ATTACKED);
 try {
   for (const name of ['primary', 'secondary'] as const) pair.start(name);
-  const { active } = await pair.protected(START_MS);
+  const { active } = await pair.waitUntilProtected(START_MS);
   const tally = await attack({
     pair,
     server: pair.server(active),

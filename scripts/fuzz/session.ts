@@ -8,7 +8,7 @@
 import { parseArgs } from 'node:util';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import { converse, SEASON_PACKETS, type ConversationTally } from '../../test/fuzz/conversations.ts';
+import { fuzzConversations, SEASON_PACKETS, type ConversationTotals } from '../../test/fuzz/conversations.ts';
 
 const { values } = parseArgs({
   options: {
@@ -37,7 +37,7 @@ const RISE_MAX_MIB = 32;
 let atFirst: readonly [number, number] | null = null;
 let atLast: readonly [number, number] | null = null;
 
-const figures = (tally: ConversationTally): string => {
+const figures = (tally: ConversationTotals): string => {
   const seconds = (performance.now() - began) / 1000;
   const [heap, rss] = memory();
   return [
@@ -72,7 +72,7 @@ process.on('uncaughtException', (failure) => {
 });
 
 console.log(`seed ${seed}`);
-const tally = await converse(seed, packets, (so) => {
+const tally = await fuzzConversations(seed, packets, (so) => {
   atLast = memory();
   if (so.seasons === WARM_SEASONS) atFirst = atLast;
   if (so.seasons % 10 === 0 || so.mutated < SEASON_PACKETS * WARM_SEASONS) console.log(figures(so));

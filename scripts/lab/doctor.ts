@@ -3,7 +3,7 @@
  * that hangs, and two machines that have mounted different directories. Source: docs/DOCTOR.md, docs/SETUP.md
  * ("The share").
  */
-import type { Gravity, ServerFinding } from '../../src/core/doctor/index.ts';
+import type { Severity, ServerFinding } from '../../src/core/doctor/index.ts';
 import type { ServerName } from '../../src/core/pair/index.ts';
 import type { FileServer, ShareName } from './file-servers.ts';
 import { ADDRESS, type Machine } from './machines.ts';
@@ -11,7 +11,7 @@ import type { Pair } from './pair.ts';
 
 type Report = Readonly<{ isWhole: boolean; findings: readonly ServerFinding[] }>;
 /** The expected findings. There must be no others, except for checks that passed. */
-type Said = readonly (readonly [Gravity, RegExp])[];
+type Said = readonly (readonly [Severity, RegExp])[];
 
 /** A machine before its first start, as after the installation. */
 type Case = Readonly<{
@@ -99,7 +99,7 @@ const SLOW_MS = 300_000;
 const isOfLab = ({ text }: ServerFinding): boolean =>
   /stores 4 KiB in|is released .* after its holder dies/.test(text);
 
-export type DoctorParts = Readonly<{
+export type DoctorDeps = Readonly<{
   share: ShareName;
   server: FileServer;
   files: Machine;
@@ -108,18 +108,18 @@ export type DoctorParts = Readonly<{
 }>;
 
 export class DoctorPart {
-  readonly #parts: DoctorParts;
+  readonly #deps: DoctorDeps;
   /** The profile of both servers, in addition to the lab's own settings. */
   readonly #sets: readonly string[];
   #isRight = true;
 
-  constructor(parts: DoctorParts) {
-    this.#parts = parts;
+  constructor(deps: DoctorDeps) {
+    this.#deps = deps;
     // Uses a separate record, because other parts of the lab start with new stores.
     this.#sets = [
       'store.path=/data/store',
       'lock.file=/share/doctor/lock.lck',
-      ...(parts.share === 'smb' ? ['lock.freeAfter=12000'] : []),
+      ...(deps.share === 'smb' ? ['lock.freeAfter=12000'] : []),
     ];
   }
 
@@ -136,8 +136,8 @@ export class DoctorPart {
 
   /** Tests with one machine. */
   async mounts(): Promise<void> {
-    const { share, files } = this.#parts;
-    await files.does('mkdir -p /data/share/doctor /data/share/other/doctor && chmod -R 777 /data/share');
+    const { share, files } = this.#deps;
+    await files.runOrThrow('mkdir -p /data/share/doctor /data/share/other/doctor && chmod -R 777 /data/share');
     await this.#alone(CASES[share]);
     await this.#frozen();
     if (share === 'nfs') await this.#asItComes();
@@ -145,65 +145,65 @@ export class DoctorPart {
 
   /** Tests with a server on each machine. */
   async both(): Promise<void> {
-    const { server, pair } = this.#parts;
+    const { server, pair } = this.#deps;
     const { primary, secondary } = pair.machines;
-    await primary.does(server.mount(), SLOW_MS);
+    await primary.runOrThrow(server.mount(), SLOW_MS);
     for (const name of ['primary', 'secondary'] as const) await pair.serve(name, this.#sets);
     await pair.protected();
     for (const name of ['primary', 'secondary'] as const)
       await this.#asked(name, `both serve, the ${name} is asked`, []);
     await this.#apart();
     for (const name of ['primary', 'secondary'] as const) await this.#ended(name);
-    await secondary.does(`umount /share && ${server.mount()}`, SLOW_MS);
+    await secondary.runOrThrow(`umount /share && ${server.mount()}`, SLOW_MS);
   }
 
   /** Tests one machine on which no server is running yet. Its share is not mounted afterwards. */
   async #alone(cases: readonly Case[]): Promise<void> {
-    const { server, pair } = this.#parts;
+    const { server, pair } = this.#deps;
     const { primary } = pair.machines;
     for (const { options, sets = [], done, says } of cases) {
       await primary.run('umount /share');
-      await primary.does(server.mount(options), SLOW_MS);
-      if (done !== undefined) await primary.does(done[0]);
+      await primary.runOrThrow(server.mount(options), SLOW_MS);
+      if (done !== undefined) await primary.runOrThrow(done[0]);
       const what = [options ?? server.mountOptions, ...sets, ...(done ?? []).slice(0, 1)].join('; ');
       await this.#asked('primary', what, says, ['--quick'], sets);
-      if (done !== undefined) await primary.does(done[1]);
+      if (done !== undefined) await primary.runOrThrow(done[1]);
     }
-    await primary.does('umount /share');
+    await primary.runOrThrow('umount /share');
   }
 
   async #asItComes(): Promise<void> {
-    const { server, files, pair } = this.#parts;
+    const { server, files, pair } = this.#deps;
     const { primary, secondary } = pair.machines;
-    await secondary.does('umount /share');
-    await files.does(AS_IT_COMES);
+    await secondary.runOrThrow('umount /share');
+    await files.runOrThrow(AS_IT_COMES);
     // Without these, a machine gets no locks with NFS 3.
-    await primary.does('rpcbind && rpc.statd');
+    await primary.runOrThrow('rpcbind && rpc.statd');
     await this.#alone(OLD_CASES);
-    await files.does(AS_BEFORE);
-    await secondary.does(server.mount(), SLOW_MS);
+    await files.runOrThrow(AS_BEFORE);
+    await secondary.runOrThrow(server.mount(), SLOW_MS);
   }
 
   /** Freezes the file server. */
   async #frozen(): Promise<void> {
-    const { share, server, files, pair } = this.#parts;
-    await pair.machines.primary.does(server.mount(), SLOW_MS);
+    const { share, server, files, pair } = this.#deps;
+    await pair.machines.primary.runOrThrow(server.mount(), SLOW_MS);
     await files.freeze();
     if (share === 'nfs')
-      await pair.machines.primary.does(
+      await pair.machines.primary.runOrThrow(
         "until grep -q 'lease_expired=[1-9]' /proc/self/mountstats; do sleep 0.5; done",
       );
     const says: Said = share === 'nfs' ? [...HANGS, ['repair', /has not renewed the lease/]] : HANGS;
     await this.#asked('primary', 'the file server is frozen', says);
     await files.wake();
-    await pair.machines.primary.does('umount /share', SLOW_MS);
+    await pair.machines.primary.runOrThrow('umount /share', SLOW_MS);
   }
 
   /** Each machine has mounted a different directory of the file server. */
   async #apart(): Promise<void> {
-    const { server, pair } = this.#parts;
+    const { server, pair } = this.#deps;
     await this.#ended('secondary');
-    await pair.machines.secondary.does(`umount /share && ${server.mount(undefined, '/other')}`, SLOW_MS);
+    await pair.machines.secondary.runOrThrow(`umount /share && ${server.mount(undefined, '/other')}`, SLOW_MS);
     await pair.serve('secondary', this.#sets);
     await pair.until('the secondary is back', async () =>
       (await pair.state('secondary')).startsWith('PASSIVE'),
@@ -216,7 +216,7 @@ export class DoctorPart {
 
   /** On these machines, nothing reads the exit codes of processes, so their PIDs remain. */
   async #ended(name: ServerName): Promise<void> {
-    await this.#parts.pair.machines[name].does(
+    await this.#deps.pair.machines[name].runOrThrow(
       "kill $(cat /tmp/pid); until grep -q 'Stopped after' /tmp/console; do sleep 0.2; done; rm /tmp/console",
     );
   }
@@ -228,7 +228,7 @@ export class DoctorPart {
     flags: readonly string[] = [],
     sets: readonly string[] = [],
   ): Promise<void> {
-    const { share, pair, say } = this.#parts;
+    const { share, pair, say } = this.#deps;
     const command = pair.command('doctor', name, [...this.#sets, ...sets]);
     const { code, output } = await pair.machines[name].run(
       `${command} --json ${flags.join(' ')} 2> /tmp/doctor`,

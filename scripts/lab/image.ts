@@ -31,42 +31,42 @@ export type Image = Readonly<{ kernel: string; initrd: string; disk: string }>;
 /**
  * Builds the image if it is missing. This takes some minutes, the first time mostly for downloading packages.
  */
-export function image(say: (text: string) => void): Image {
-  const folder = join(projectDirectory, 'run/lab');
-  mkdirSync(folder, { recursive: true });
-  const root = debian(folder, say);
+export function image(log: (text: string) => void): Image {
+  const directory = join(projectDirectory, 'run/lab');
+  mkdirSync(directory, { recursive: true });
+  const root = debian(directory, log);
   const init = readFileSync(join(import.meta.dirname, 'guest-init.sh'));
   const made = createHash('sha256').update(init).update(process.version).digest('hex').slice(0, 12);
   const boot = join(root, 'boot');
   const found = {
     kernel: join(boot, named(boot, 'vmlinuz-')),
     initrd: join(boot, named(boot, 'initrd.img-')),
-    disk: join(folder, `disk-${made}.img`),
+    disk: join(directory, `disk-${made}.img`),
   };
   if (existsSync(found.disk)) return found;
-  say('making the disk');
+  log('making the disk');
   writeFileSync(join(root, 'guest-init.sh'), init, { mode: 0o755 });
   run('cp', process.execPath, join(root, 'usr/local/bin/node'));
-  for (const name of readdirSync(folder)) if (name.startsWith('disk-')) rmSync(join(folder, name));
+  for (const name of readdirSync(directory)) if (name.startsWith('disk-')) rmSync(join(directory, name));
   writeDisk(found.disk, SIZE, root);
   return found;
 }
 
-/** Creates an ext4 file system in a file, with the contents of `folder`. */
-export function writeDisk(path: string, size: string, folder?: string): void {
+/** Creates an ext4 file system in a file, with the contents of `directory`. */
+export function writeDisk(path: string, size: string, directory?: string): void {
   const fresh = `${path}.new`;
   rmSync(fresh, { force: true });
-  run('mke2fs', '-q', '-t', 'ext4', ...(folder === undefined ? [] : ['-d', folder]), fresh, size);
+  run('mke2fs', '-q', '-t', 'ext4', ...(directory === undefined ? [] : ['-d', directory]), fresh, size);
   renameSync(fresh, path);
 }
 
-function debian(folder: string, say: (text: string) => void): string {
+function debian(directory: string, log: (text: string) => void): string {
   const root = join(
-    folder,
+    directory,
     `${SUITE}-${createHash('sha256').update(PACKAGES.join()).digest('hex').slice(0, 8)}`,
   );
   if (existsSync(root)) return root;
-  say(`installing Debian ${SUITE} into ${root}`);
+  log(`installing Debian ${SUITE} into ${root}`);
   const fresh = `${root}.new`;
   rmSync(fresh, { recursive: true, force: true });
   run('debootstrap', '--variant=minbase', `--include=${PACKAGES.join()}`, SUITE, fresh);
@@ -78,16 +78,16 @@ function debian(folder: string, say: (text: string) => void): string {
   return root;
 }
 
-function named(folder: string, start: string): string {
-  const name = readdirSync(folder).find((entry) => entry.startsWith(start));
+function named(directory: string, start: string): string {
+  const name = readdirSync(directory).find((entry) => entry.startsWith(start));
   if (name === undefined)
-    throw new Error(`${folder} has no ${start}…; delete its parent directory and start again`);
+    throw new Error(`${directory} has no ${start}…; delete its parent directory and start again`);
   return name;
 }
 
-function run(program: string, ...words: readonly string[]): void {
+function run(program: string, ...args: readonly string[]): void {
   try {
-    execFileSync(program, words, { stdio: ['ignore', 'ignore', 'pipe'], maxBuffer: 64 * 1024 * 1024 });
+    execFileSync(program, args, { stdio: ['ignore', 'ignore', 'pipe'], maxBuffer: 64 * 1024 * 1024 });
   } catch (failure) {
     throw new Error(`${program} failed; the lab needs root and, on Debian: ${NEEDED}`, { cause: failure });
   }

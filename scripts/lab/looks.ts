@@ -6,7 +6,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Machine } from './machines.ts';
 
-export type Look = Readonly<{ what: string; ms: number | null; isRight: boolean }>;
+export type ShareCheck = Readonly<{ what: string; ms: number | null; isRight: boolean }>;
 
 /**
  * Prints the number announced in the other server's block, as the shipped keeper reads it, one line per
@@ -64,31 +64,31 @@ const DELAY_MS = 3_000;
 
 const node = (program: string): string => `node --input-type=module -e '${program.replaceAll("'", '"')}'`;
 
-export async function looks(reader: Machine, other: Machine): Promise<Look[]> {
-  await other.does('mkdir -p /share/looks && chmod 777 /share/looks');
+export async function shareChecks(reader: Machine, other: Machine): Promise<ShareCheck[]> {
+  await other.runOrThrow('mkdir -p /share/looks && chmod 777 /share/looks');
   const marked = (await other.run(node(HOLDER))).output;
-  await reader.does(`${node(READER)} > /tmp/looks 2>&1 & echo $! > /tmp/looks.pid`);
-  const found: Look[] = [{ what: 'the lock holder reads the mark', ms: null, isRight: marked === '1000' }];
+  await reader.runOrThrow(`${node(READER)} > /tmp/looks 2>&1 & echo $! > /tmp/looks.pid`);
+  const found: ShareCheck[] = [{ what: 'the lock holder reads the mark', ms: null, isRight: marked === '1000' }];
   // The reader has found the earlier content, and may have cached it.
   for (const [what, before, number] of [
     ['a block that was missing is seen', 'none', 2],
     ["a new keeper's block is seen in place of the old one", '2', 4],
   ] as const) {
     const isBefore = (await until(reader, '/tmp/looks', before)) !== null;
-    await other.does(`touch /tmp/go${number}`);
-    await other.does(node(writer(number)));
+    await other.runOrThrow(`touch /tmp/go${number}`);
+    await other.runOrThrow(node(writer(number)));
     const ms = await until(reader, '/tmp/looks', String(number));
     found.push({ what, ms, isRight: isBefore && ms !== null });
   }
-  await other.does(`${node(writer(6))} > /tmp/writes 2>&1 &`);
+  await other.runOrThrow(`${node(writer(6))} > /tmp/writes 2>&1 &`);
   await until(other, '/tmp/writes', 'ready');
   // By now, the reader has opened the new file, and may have a delegation or a lease.
   await pause(3_000);
   reader.cut();
   const seenBefore = await lineCount(reader);
-  await other.does('touch /tmp/go6');
+  await other.runOrThrow('touch /tmp/go6');
   const writes = await took(other, '/tmp/writes');
-  await other.does(`${node(LOCKER)} > /tmp/locks 2>&1 &`);
+  await other.runOrThrow(`${node(LOCKER)} > /tmp/locks 2>&1 &`);
   const locks = await took(other, '/tmp/locks');
   found.push(
     {
@@ -106,17 +106,17 @@ export async function looks(reader: Machine, other: Machine): Promise<Look[]> {
     isRight: hasRead <= 1,
   });
   reader.heal();
-  await reader.does('kill $(cat /tmp/looks.pid)');
+  await reader.runOrThrow('kill $(cat /tmp/looks.pid)');
   return found;
 }
 
 const lineCount = async (machine: Machine): Promise<number> =>
-  Number(await machine.does('wc -l < /tmp/looks'));
+  Number(await machine.runOrThrow('wc -l < /tmp/looks'));
 
 /** Returns the milliseconds that a program has written at the end of a file there. */
 async function took(machine: Machine, file: string): Promise<number> {
   await until(machine, file, /^\d+$/, 180_000);
-  return Number(await machine.does(`tail -n 1 ${file}`));
+  return Number(await machine.runOrThrow(`tail -n 1 ${file}`));
 }
 
 /**

@@ -30,38 +30,38 @@ export function wire(): void {
   }
 }
 
-export type Ran = Readonly<{ code: number; output: string }>;
-export type MachineParts = Readonly<{
+export type CommandResult = Readonly<{ code: number; output: string }>;
+export type MachineDeps = Readonly<{
   name: MachineName;
   image: Image;
   /** Further disks: the program, and the data of the file server. Their data survives a power failure. */
   disks: readonly Readonly<{ path: string; isKept: boolean }>[];
   /** For sockets and the output of the consoles. */
-  folder: string;
+  directory: string;
 }>;
 
 export class Machine {
   readonly name: MachineName;
-  readonly #parts: MachineParts;
-  readonly #waiting = new Map<number, (ran: Ran) => void>();
+  readonly #deps: MachineDeps;
+  readonly #waiting = new Map<number, (ran: CommandResult) => void>();
   #process: ChildProcess | null = null;
   #line: Socket | null = null;
   #asked = 0;
 
-  constructor(parts: MachineParts) {
-    this.name = parts.name;
-    this.#parts = parts;
+  constructor(deps: MachineDeps) {
+    this.name = deps.name;
+    this.#deps = deps;
   }
 
   /** Resolves when the machine accepts scripts. */
   async boot(): Promise<void> {
-    const { name, folder } = this.#parts;
-    const console = openSync(join(folder, `${name}.qemu`), 'a');
-    const machine = spawn('qemu-system-x86_64', this.#words(), { stdio: ['ignore', console, console] });
+    const { name, directory } = this.#deps;
+    const console = openSync(join(directory, `${name}.qemu`), 'a');
+    const machine = spawn('qemu-system-x86_64', this.#args(), { stdio: ['ignore', console, console] });
     this.#process = machine;
     const failed = once(machine, 'exit').then(() => {
       const said = ['qemu', 'console'].map((of) =>
-        readFileSync(join(folder, `${name}.${of}`), 'latin1').slice(-2_000),
+        readFileSync(join(directory, `${name}.${of}`), 'latin1').slice(-2_000),
       );
       throw new Error(`${name} has ended. The lab needs, on Debian: ${NEEDED}\n${said.join('\n')}`);
     });
@@ -84,9 +84,9 @@ export class Machine {
    * Runs a shell script on the machine. Several scripts can run at the same time. If one takes too long, this
    * rejects, and the script continues.
    */
-  async run(script: string, msMax = 120_000): Promise<Ran> {
+  async run(script: string, msMax = 120_000): Promise<CommandResult> {
     const number = ++this.#asked;
-    const answer = new Promise<Ran>((resolve) => this.#waiting.set(number, resolve));
+    const answer = new Promise<CommandResult>((resolve) => this.#waiting.set(number, resolve));
     this.#line?.write(`${number} ${Buffer.from(script).toString('base64')}\n`);
     const late = new AbortController();
     const silence = pause(msMax, null, { signal: late.signal }).then(() => {
@@ -101,7 +101,7 @@ export class Machine {
   }
 
   /** Returns the output of a script that must succeed. */
-  async does(script: string, msMax?: number): Promise<string> {
+  async runOrThrow(script: string, msMax?: number): Promise<string> {
     const { code, output } = await this.run(script, msMax);
     if (code !== 0) throw new Error(`${this.name}: exit code ${code}: ${script}\n${output}`);
     return output;
@@ -153,11 +153,11 @@ export class Machine {
   }
 
   #socket(of: string): string {
-    return join(this.#parts.folder, `${this.name}.${of}`);
+    return join(this.#deps.directory, `${this.name}.${of}`);
   }
 
-  #words(): string[] {
-    const { name, image, disks, folder } = this.#parts;
+  #args(): string[] {
+    const { name, image, disks, directory } = this.#deps;
     const mac = `52:54:00:77:00:0${ADDRESS[name].slice(-1)}`;
     // On a busy host, the emulated timer can seem to stand still while the kernel checks it.
     const kernel = `no_timer_check console=ttyS0 quiet root=/dev/vda ro panic=-1 mitigations=off net.ifnames=0 random.trust_cpu=on`;
@@ -183,7 +183,7 @@ export class Machine {
       ]),
       ...['-netdev', `tap,id=net,ifname=${name},script=no,downscript=no`],
       ...['-device', `virtio-net-pci,netdev=net,mac=${mac},romfile=`, '-device', 'virtio-rng-pci'],
-      ...['-serial', `file:${join(folder, `${name}.console`)}`],
+      ...['-serial', `file:${join(directory, `${name}.console`)}`],
       ...['-serial', `unix:${this.#socket('line')},server=on,wait=off`],
       ...['-monitor', `unix:${this.#socket('monitor')},server=on,wait=off`],
     ];
@@ -203,6 +203,6 @@ async function dial(path: string): Promise<Socket> {
   }
 }
 
-function ip(...words: readonly string[]): void {
-  execFileSync('ip', words, { stdio: ['ignore', 'ignore', 'pipe'] });
+function ip(...args: readonly string[]): void {
+  execFileSync('ip', args, { stdio: ['ignore', 'ignore', 'pipe'] });
 }

@@ -8,7 +8,7 @@ export const other = (server: ServerName): ServerName => (server === 'primary' ?
 /** The directory of an earlier release, within the program's. */
 export const RELEASED = 'released';
 
-export type PairParts = Readonly<{
+export type PairDeps = Readonly<{
   machines: Readonly<Record<ServerName, Machine>>;
   /** The gateway that servers use. */
   gatewayPort: number;
@@ -17,18 +17,18 @@ export type PairParts = Readonly<{
 }>;
 
 export class Pair {
-  readonly machines: PairParts['machines'];
+  readonly machines: PairDeps['machines'];
   /** The server that runs the earlier release; null if there is none. */
   released: ServerName | null = null;
-  readonly #parts: PairParts;
+  readonly #deps: PairDeps;
 
-  constructor(parts: PairParts) {
-    this.machines = parts.machines;
-    this.#parts = parts;
+  constructor(deps: PairDeps) {
+    this.machines = deps.machines;
+    this.#deps = deps;
   }
 
   async serve(server: ServerName, sets: readonly string[] = []): Promise<void> {
-    await this.machines[server].does(
+    await this.machines[server].runOrThrow(
       `ulimit -n 65536; export LOCKSTEP_RESTARTS=yes; ${this.command('serve', server, sets)} >> /tmp/console 2>&1 & echo $! > /tmp/pid`,
     );
   }
@@ -41,7 +41,7 @@ export class Pair {
       'lock.file': '/share/lock.lck',
       'store.path': '/tmp/store',
       'gateway.host': ADDRESS.files,
-      'gateway.port': this.#parts.gatewayPort,
+      'gateway.port': this.#deps.gatewayPort,
       'backchannel.host': host,
       'backchannel.port': 7301,
       'peer.host': peer,
@@ -53,9 +53,9 @@ export class Pair {
       'listeners.mqtt.host': host,
       'listeners.mqtt.port': 1883,
       'log.file': '/tmp/lockstep.log',
-      ...PATIENCE,
+      ...TIMEOUT,
     };
-    const all = [...Object.entries(keys).map((pair) => pair.join('=')), ...this.#parts.sets, ...sets];
+    const all = [...Object.entries(keys).map((pair) => pair.join('=')), ...this.#deps.sets, ...sets];
     const program = server === this.released ? `/program/${RELEASED}` : '/program';
     // The first release has no `--on`.
     const on = word === 'serve' ? server : `--on ${server}`;
@@ -78,7 +78,7 @@ export class Pair {
     const active = await this.protected();
     const { released } = this;
     if (released === null || released === active) return active;
-    await this.machines[active].does(this.command('switchover', active), 300_000);
+    await this.machines[active].runOrThrow(this.command('switchover', active), 300_000);
     return this.protected();
   }
 
@@ -105,7 +105,7 @@ export class Pair {
  * Everything takes fifty times as long on an emulated machine, and longer on a busy host. A new keeper needs
  * seconds to answer at all.
  */
-const PATIENCE = {
+const TIMEOUT = {
   'timing.keeperTimeout': 10_000,
   'timing.peerTimeout': 10_000,
   'timing.claimTimeout': 15_000,

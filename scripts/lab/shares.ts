@@ -29,7 +29,7 @@ import { directImports } from '../build/direct-imports.ts';
 import { DoctorPart } from './doctor.ts';
 import { fileServer, LEASE_SECONDS, type FileServer, type ShareName } from './file-servers.ts';
 import { image, writeDisk, type Image } from './image.ts';
-import { looks } from './looks.ts';
+import { shareChecks } from './looks.ts';
 import { ADDRESS, Machine, wire } from './machines.ts';
 import { other, Pair, RELEASED } from './pair.ts';
 
@@ -107,25 +107,25 @@ class Lab {
   readonly #machines: Record<ServerName, Machine>;
   readonly #pair: Pair;
 
-  constructor(share: ShareName, base: Image, folder: string, program: string) {
-    mkdirSync(folder);
-    const data = join(folder, 'data.img');
+  constructor(share: ShareName, base: Image, directory: string, program: string) {
+    mkdirSync(directory);
+    const data = join(directory, 'data.img');
     writeDisk(data, '512M');
     this.#share = share;
     this.#server = fileServer(share, Number(values.lease));
     const programDisk = { path: program, isKept: false };
     // For the stores that doctor checks.
-    const store = join(folder, 'store.img');
+    const store = join(directory, 'store.img');
     writeDisk(store, '2G');
-    const parts = { image: base, folder, disks: [programDisk, { path: store, isKept: false }] };
+    const deps = { image: base, directory, disks: [programDisk, { path: store, isKept: false }] };
     this.#files = new Machine({
-      ...parts,
+      ...deps,
       name: 'files',
       disks: [programDisk, { path: data, isKept: true }],
     });
     this.#machines = {
-      primary: new Machine({ ...parts, name: 'primary' }),
-      secondary: new Machine({ ...parts, name: 'secondary' }),
+      primary: new Machine({ ...deps, name: 'primary' }),
+      secondary: new Machine({ ...deps, name: 'secondary' }),
     };
     this.#pair = new Pair({
       machines: this.#machines,
@@ -139,8 +139,8 @@ class Lab {
     const all = [this.#files, ...Object.values(this.#machines)];
     try {
       await Promise.all(all.map((machine) => machine.boot()));
-      await this.#files.does(this.#server.start);
-      for (const machine of Object.values(this.#machines)) await machine.does(this.#server.mount(), 300_000);
+      await this.#files.runOrThrow(this.#server.start);
+      for (const machine of Object.values(this.#machines)) await machine.runOrThrow(this.#server.mount(), 300_000);
       say(`${this.#share}: mounted with ${this.#server.mountOptions}`);
       const isFresh = !isAsked('looks') || (await this.#look());
       const isTold = !isAsked('doctor') || (await this.#examine());
@@ -162,7 +162,7 @@ class Lab {
 
   async #look(): Promise<boolean> {
     const { primary, secondary } = this.#machines;
-    const found = await looks(primary, secondary);
+    const found = await shareChecks(primary, secondary);
     console.log('| share | what | ms | |\n|---|---|--:|---|');
     for (const { what, ms, isRight } of found)
       console.log(`| ${this.#share} | ${what} | ${ms ?? ''} | ${isRight ? 'yes' : 'NO'} |`);
@@ -170,8 +170,8 @@ class Lab {
   }
 
   #examine(): Promise<boolean> {
-    const parts = { share: this.#share, server: this.#server, files: this.#files, pair: this.#pair, say };
-    return new DoctorPart(parts).play();
+    const deps = { share: this.#share, server: this.#server, files: this.#files, pair: this.#pair, say };
+    return new DoctorPart(deps).play();
   }
 
   async #break(faults: readonly Fault[]): Promise<boolean> {
@@ -194,7 +194,7 @@ class Lab {
     }
     if (values.consoles)
       for (const machine of Object.values(this.#machines))
-        console.error(`--- ${machine.name}\n${await machine.does('cat /tmp/console')}`);
+        console.error(`--- ${machine.name}\n${await machine.runOrThrow('cat /tmp/console')}`);
     return isSound;
   }
 
@@ -207,12 +207,12 @@ class Lab {
     if (fault === 'reboot') {
       await this.#files.switchOff();
       await this.#files.boot();
-      await this.#files.does(this.#server.start);
+      await this.#files.runOrThrow(this.#server.start);
       await pause(10_000);
       return traffic.end();
     }
-    if (fault === 'kill') await victim.does('kill -9 $(cat /tmp/pid)');
-    if (fault === 'freezeProcess') await victim.does('kill -STOP $(cat /tmp/pid)');
+    if (fault === 'kill') await victim.runOrThrow('kill -9 $(cat /tmp/pid)');
+    if (fault === 'freezeProcess') await victim.runOrThrow('kill -STOP $(cat /tmp/pid)');
     if (fault === 'cut') victim.cut();
     if (fault === 'freeze') await victim.freeze();
     await this.#pair.until('the other server is active', async () =>

@@ -16,11 +16,11 @@ const SOURCES: Readonly<Record<string, string>> = {
 
 export function run(
   program: string,
-  words: readonly string[],
+  args: readonly string[],
   { directory, environment }: Readonly<{ directory?: string; environment?: NodeJS.ProcessEnv }> = {},
 ): string {
   try {
-    return execFileSync(program, words, {
+    return execFileSync(program, args, {
       cwd: directory,
       env: { ...process.env, ...environment },
       stdio: ['ignore', 'pipe', 'inherit'],

@@ -56,7 +56,7 @@ export function stageTree(
     PATH: `${join(node, 'bin')}:${process.env['PATH'] ?? ''}`,
     ...(isArm ? { ...CROSS_COMPILER, npm_config_arch: 'arm64', npm_config_build_from_source: 'true' } : {}),
   };
-  const npm = (...words: string[]): string => run('npm', words, { directory: tree, environment });
+  const npm = (...args: string[]): string => run('npm', args, { directory: tree, environment });
   npm(
     'ci',
     '--omit=dev',

@@ -7,9 +7,9 @@ import { installMissing, isInstalled, isRoot, missingText, requirementsIn } from
 import { build, check, runOnPackagedNode, runTests } from './steps.ts';
 import { isSuite, SUITES, type Suite } from './suites.ts';
 
-const [name, ...words] = process.argv.slice(2);
+const [name, ...args] = process.argv.slice(2);
 if (!isSuite(name)) throw new Error(`expected one of ${Object.keys(SUITES).join(', ')}`);
-const isWhole = words.length === 0;
+const isFullRun = args.length === 0;
 process.chdir(join(import.meta.dirname, '../..'));
 // Debian puts some servers there, and leaves it out of the path of other users than root.
 if (name !== 'standard') process.env['PATH'] = `${process.env['PATH'] ?? ''}:/usr/sbin`;
@@ -24,7 +24,7 @@ if (name !== 'standard' && !hasPackagedNode)
   console.error(
     'Without micromamba (https://mamba.readthedocs.io), the packages are tested with this Node instead of their own.',
   );
-if (words.includes('--install') || (isWhole && missing.length > 0)) process.exit(missing.length > 0 ? 1 : 0);
+if (args.includes('--install') || (isFullRun && missing.length > 0)) process.exit(missing.length > 0 ? 1 : 0);
 
 const hasPassed = (await build()) && (await run(name));
 const seconds = Math.round(process.uptime());
@@ -36,7 +36,7 @@ for (const [other, { command, contents }] of Object.entries(SUITES))
 process.exitCode = hasPassed ? 0 : 1;
 
 async function run(suite: Suite): Promise<boolean> {
-  if (!isWhole) return runTests(suite, words);
+  if (!isFullRun) return runTests(suite, args);
   if (suite === 'standard') {
     console.log('Checking types and lint while the tests run. Tests with real servers come first.');
     return (await Promise.all([check(), runTests(suite, [])])).every(Boolean);

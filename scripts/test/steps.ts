@@ -5,10 +5,10 @@ import { nodeInside } from '../package/node.ts';
 import { filesOf, SUITES, type Suite } from './suites.ts';
 
 async function passes(
-  [program = '', ...words]: readonly string[],
+  [program = '', ...args]: readonly string[],
   more: NodeJS.ProcessEnv = {},
 ): Promise<boolean> {
-  const child = spawn(program, words, {
+  const child = spawn(program, args, {
     stdio: ['ignore', 'inherit', 'inherit'],
     env: { ...process.env, ...more },
   });
@@ -24,15 +24,15 @@ export async function check(): Promise<boolean> {
   return hasPassed;
 }
 
-/** `words`: parts of the paths of the wanted files, then options for vitest. */
+/** `args`: parts of the paths of the wanted files, then options for vitest. */
 export async function runTests(
   suite: Suite,
-  words: readonly string[],
+  args: readonly string[],
   more: NodeJS.ProcessEnv = {},
 ): Promise<boolean> {
-  const firstOption = words.findIndex((word) => word.startsWith('-'));
+  const firstOption = args.findIndex((word) => word.startsWith('-'));
   const [parts, options] =
-    firstOption === -1 ? [words, []] : [words.slice(0, firstOption), words.slice(firstOption)];
+    firstOption === -1 ? [args, []] : [args.slice(0, firstOption), args.slice(firstOption)];
   const files = filesOf(suite).filter(
     (file) => parts.length === 0 || parts.some((part) => file.includes(part)),
   );

@@ -4,8 +4,8 @@
  */
 import { readFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
-import { loadProfile, ProfileRefused } from '../../src/profile/index.ts';
-import { madeFiles } from '../docs.ts';
+import { loadProfile, InvalidProfileError } from '../../src/profile/index.ts';
+import { generatedFiles } from '../docs.ts';
 import { at, filesBelow, lineOf, type Finding, type Project } from './project.ts';
 
 const ERRORS = 'docs/ERRORS.md';
@@ -33,7 +33,7 @@ export function errorCodes({ sources, read }: Project): Finding[] {
 
 /** Checks the generated parts of the manual and the comments of the profiles. */
 export const madeTexts = ({ root }: Project): Finding[] =>
-  [...madeFiles(root)]
+  [...generatedFiles(root)]
     .filter(([file, text]) => contentOf(file) !== text)
     .map(([file]) => ({
       file: relative(root, file),
@@ -61,8 +61,8 @@ export async function profilesLoad({ root }: Project): Promise<Finding[]> {
     try {
       await loadProfile({ file, server, home: join(root, 'run'), sets: [], purpose: 'look' });
     } catch (error) {
-      if (!(error instanceof ProfileRefused)) throw error;
-      for (const { where, text } of error.faults)
+      if (!(error instanceof InvalidProfileError)) throw error;
+      for (const { where, text } of error.issues)
         findings.push({ file: path, line: Number(where.split(':').at(-2)) || 1, text });
     }
   }

@@ -3,13 +3,13 @@
  * test/conformance/not-applicable.ts.
  * Tests must cite only statements that exist.
  */
-import type { Ledger } from '../../test/conformance/ledger.ts';
+import type { StatementCoverage } from '../../test/conformance/ledger.ts';
 import { CITATION, citationsIn } from './citations.ts';
 import { at, lineOf, type Finding, type Project } from './project.ts';
 
 const NOT_APPLICABLE = 'test/conformance/not-applicable.ts';
 
-export function statementLedger({ sources, read }: Project, ledger: Ledger): Finding[] {
+export function statementLedger({ sources, read }: Project, ledger: StatementCoverage): Finding[] {
   const tests = new Map(citationsIn(sources).map(({ citation, file }) => [citation, file]));
   const list = read(NOT_APPLICABLE) ?? '';
   const finding = (citation: string, text: string): Finding => ({
@@ -31,7 +31,7 @@ export function statementLedger({ sources, read }: Project, ledger: Ledger): Fin
 }
 
 /** This includes comments of tests, so that readers can find every statement. */
-function wrongCitations(sources: Project['sources'], { statements }: Ledger): Finding[] {
+function wrongCitations(sources: Project['sources'], { statements }: StatementCoverage): Finding[] {
   return sources
     .filter(({ path }) => path.startsWith('test/') && path !== 'test/scripts/tidy.test.ts')
     .filter(({ path }) => !/^test\/conformance\/statements-/.test(path))
@@ -42,7 +42,7 @@ function wrongCitations(sources: Project['sources'], { statements }: Ledger): Fi
     );
 }
 
-function remedyFor(citation: string, statements: Ledger['statements']): string {
+function remedyFor(citation: string, statements: StatementCoverage['statements']): string {
   const other = citation.startsWith('MQTT5-')
     ? citation.replace('MQTT5-', 'MQTT-')
     : citation.replace('MQTT-', 'MQTT5-');

@@ -2,12 +2,12 @@
 import * as z from 'zod';
 
 export const listOf = <T extends z.ZodType>(item: T) => z.array(item).readonly();
-export const serverName = z.enum(['primary', 'secondary']);
-export const time = z.number().describe('Milliseconds since 1970.');
-export const place = z.object({ seq: z.number(), index: z.number() });
+export const serverNameSchema = z.enum(['primary', 'secondary']);
+export const timestamp = z.number().describe('Milliseconds since 1970.');
+export const opIdSchema = z.object({ seq: z.number(), index: z.number() });
 
 /** The answer to a request that the server did not carry out. */
-export const refusal = z
+export const refusalSchema = z
   .object({
     kind: z
       .enum(['refused', 'failed'])
@@ -16,16 +16,16 @@ export const refusal = z
     why: z.string(),
   })
   .describe('The request was valid, but was refused or failed. The HTTP status is still 200.');
-export type Refusal = Readonly<z.infer<typeof refusal>>;
+export type ApiRefusal = Readonly<z.infer<typeof refusalSchema>>;
 
 /** The answer to a request that can be refused. */
-export const report = <T extends z.ZodRawShape>(done: T) =>
-  z.union([z.object({ kind: z.literal('done'), ...done }), refusal]);
+export const resultSchema = <T extends z.ZodRawShape>(done: T) =>
+  z.union([z.object({ kind: z.literal('done'), ...done }), refusalSchema]);
 
-export const fault = z.object({ code: z.string().describe('As in ERRORS.md.'), why: z.string() });
+export const errorSchema = z.object({ code: z.string().describe('As in ERRORS.md.'), why: z.string() });
 
 /** Programs for older releases send this. */
-export const named = z
+export const ignoredOperatorName = z
   .string()
   .optional()
   .describe('Ignored: consoles and the event log show the operator who has logged in.');

@@ -6,12 +6,12 @@ import type { IncomingMessage } from 'node:http';
 
 export const BATCH_HEADER = 'lockstep-batch';
 
-export type Batch = Readonly<{ id: string; isLast: boolean }>;
+export type ChangeBatch = Readonly<{ id: string; isLast: boolean }>;
 
-export const batchText = ({ id, isLast }: Batch): string => `${id} ${isLast ? 'last' : 'more'}`;
+export const formatBatchHeader = ({ id, isLast }: ChangeBatch): string => `${id} ${isLast ? 'last' : 'more'}`;
 
 /** Returns null if the change does not belong to a batch. */
-export function batchIn({ headers }: Pick<IncomingMessage, 'headers'>): Batch | null {
-  const [, id, word] = /^([0-9a-f]{16}) (more|last)$/.exec(String(headers[BATCH_HEADER] ?? '')) ?? [];
-  return id === undefined ? null : { id, isLast: word === 'last' };
+export function parseBatchHeader({ headers }: Pick<IncomingMessage, 'headers'>): ChangeBatch | null {
+  const [, id, marker] = /^([0-9a-f]{16}) (more|last)$/.exec(String(headers[BATCH_HEADER] ?? '')) ?? [];
+  return id === undefined ? null : { id, isLast: marker === 'last' };
 }

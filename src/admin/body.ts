@@ -9,7 +9,7 @@ export const CLIENT_BYTES_MAX = 6 * 64 * 1024 + BODY_BYTES_MAX;
  * Returns undefined if the body is too long, is not JSON, or is cut off. In the last case, the client has already
  * disconnected.
  */
-export async function bodyOf(request: IncomingMessage, bytesMax: number): Promise<unknown> {
+export async function readJsonBody(request: IncomingMessage, bytesMax: number): Promise<unknown> {
   const chunks: Buffer[] = [];
   let size = 0;
   try {
@@ -21,10 +21,10 @@ export async function bodyOf(request: IncomingMessage, bytesMax: number): Promis
   } catch {
     return undefined;
   }
-  return parsed(Buffer.concat(chunks).toString('utf8'));
+  return parseJson(Buffer.concat(chunks).toString('utf8'));
 }
 
-const parsed = (text: string): unknown => {
+const parseJson = (text: string): unknown => {
   try {
     return JSON.parse(text) as unknown;
   } catch {

@@ -1,7 +1,7 @@
 /** Defines the errors of the admin API, for servers and clients. */
-import { CodedFault } from '../base/index.ts';
+import { CodedError } from '../base/index.ts';
 
-export const adminFaults = {
+export const adminErrors = {
   LS_ADMIN_PORT: (address: string, why: string) =>
     `can't open the admin port ${address} (${why}). If this server is already running, stop it first. Otherwise, change admin.port`,
   LS_ADMIN_TOKEN: () =>
@@ -43,8 +43,8 @@ export const adminFaults = {
     `${address} is not responding (${why}): ${todo}`,
 } as const;
 
-export type AdminFaultCode = keyof typeof adminFaults;
+export type AdminErrorCode = keyof typeof adminErrors;
 
-export class AdminFault extends CodedFault<AdminFaultCode> {
+export class AdminError extends CodedError<AdminErrorCode> {
   override name = 'AdminFault';
 }

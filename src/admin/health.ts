@@ -6,24 +6,24 @@ import { serves } from '../core/pair/index.ts';
 import type { ServerStatus } from './status.ts';
 import { verdict } from '../core/verdict/index.ts';
 
-type Health = Readonly<{ meaning: string; of: (status: ServerStatus) => boolean }>;
+type HealthEndpoint = Readonly<{ meaning: string; isHealthy: (status: ServerStatus) => boolean }>;
 
-export const HEALTH: Readonly<Record<string, Health>> = {
+export const HEALTH_ENDPOINTS: Readonly<Record<string, HealthEndpoint>> = {
   '/health/live': {
     meaning:
       'the server is running and responding, regardless of its disk, the share or the witness, and the other server',
-    of: () => true,
+    isHealthy: () => true,
   },
   '/health/ready': {
     meaning: 'the server has started and is active, the standby, or waiting',
-    of: ({ state }) => state !== 'STOPPED',
+    isHealthy: ({ state }) => state !== 'STOPPED',
   },
   '/health/serving': {
     meaning: 'the server is active and accepts clients',
-    of: ({ state }) => serves(state),
+    isHealthy: ({ state }) => serves(state),
   },
   '/health/protected': {
     meaning: 'either server can fail without the loss of any acknowledged message',
-    of: (status) => verdict(status, null).word === 'protected',
+    isHealthy: (status) => verdict(status, null).word === 'protected',
   },
 };

@@ -4,7 +4,7 @@
 import { Agent } from 'node:http';
 import type { TLSSocket } from 'node:tls';
 
-export class KeptConnection extends Agent {
+export class KeepAliveConnection extends Agent {
   readonly #open: () => TLSSocket;
 
   /** `open`: creates a connection if there is none, or if it is in use. */

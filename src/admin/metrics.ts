@@ -9,7 +9,7 @@ import type { ServerStatus } from './status.ts';
 import { collectsNothing, verdict, type DropReport } from '../core/verdict/index.ts';
 
 /** Counts what clients have done since this process started, and what is stored for them now. */
-export type Counts = Readonly<{
+export type BrokerCounts = Readonly<{
   durableSessions: number;
   detachedSessions: number;
   queuedMessages: number;
@@ -26,7 +26,7 @@ export type Counts = Readonly<{
 }>;
 
 /** Resource usage of the process. `files` is null if the system does not report it. */
-export type Process = Readonly<{
+export type ProcessMetrics = Readonly<{
   cpuSeconds: number;
   residentBytes: number;
   startedAt: number;
@@ -34,11 +34,11 @@ export type Process = Readonly<{
 }>;
 
 /** `takeovers`: since this process started, by kind. `now`: ms since 1970. */
-export type Measured = Readonly<{
+export type MetricsSnapshot = Readonly<{
   status: ServerStatus;
-  counts: Counts;
+  counts: BrokerCounts;
   takeovers: Readonly<Record<string, number>>;
-  process: Process;
+  process: ProcessMetrics;
   now: number;
 }>;
 
@@ -49,27 +49,27 @@ export type Metric = Readonly<{
   type: 'gauge' | 'counter';
   meaning: string;
   /** Returns null if the value is not known now. The metric is then omitted. */
-  of: (it: Measured) => number | null | readonly Sample[];
+  collect: (snapshot: MetricsSnapshot) => number | null | readonly Sample[];
 }>;
 
 const STATES = ['STOPPED', 'WAITING', 'PASSIVE_SYNC', 'PASSIVE', 'ACTIVE_SYNC', 'ACTIVE', 'STANDALONE'];
 
-const gauge = (name: string, meaning: string, of: Metric['of']): Metric => ({
+const gauge = (name: string, meaning: string, collect: Metric['collect']): Metric => ({
   name: `lockstep_${name}`,
   type: 'gauge',
   meaning,
-  of,
+  collect,
 });
-const counter = (name: string, meaning: string, of: Metric['of']): Metric => ({
-  ...gauge(`${name}_total`, meaning, of),
+const counter = (name: string, meaning: string, collect: Metric['collect']): Metric => ({
+  ...gauge(`${name}_total`, meaning, collect),
   type: 'counter',
 });
 /** Uses the names that all exporters have for these metrics. */
-const ofProcess = (name: string, type: Metric['type'], meaning: string, of: Metric['of']): Metric => ({
+const processMetric = (name: string, type: Metric['type'], meaning: string, collect: Metric['collect']): Metric => ({
   name: `process_${name}`,
   type,
   meaning,
-  of,
+  collect,
 });
 
 /** The age of the oldest message, in seconds. */
@@ -80,12 +80,12 @@ const ageOf = (messages: number, oldestAt: number | null, now: number): number |
  * Returns a sample for each row that has a value, with its name as `label`, or one for each reason of its drops. Only
  * the active server has them.
  */
-const eachOf =
+const perRow =
   <Row extends Readonly<{ name: string }>>(
     label: string,
     rowsOf: (status: ServerStatus) => readonly Row[] | undefined,
   ) =>
-  (value: (row: Row, now: number) => number | DropReport | null): Metric['of'] =>
+  (value: (row: Row, now: number) => number | DropReport | null): Metric['collect'] =>
   ({ status, now }) =>
     (serves(status.state) ? (rowsOf(status) ?? []) : []).flatMap((row): Sample[] => {
       const [found, labels] = [value(row, now), { [label]: row.name }];
@@ -95,7 +95,7 @@ const eachOf =
 
 /** Metrics of each queue that clients share. */
 function queueMetrics(): readonly Metric[] {
-  const each = eachOf('queue', ({ queues }) => queues);
+  const each = perRow('queue', ({ queues }) => queues);
   return [
     gauge(
       'queue_messages',
@@ -147,7 +147,7 @@ function queueMetrics(): readonly Metric[] {
 
 /** Metrics of each forward. Only the active server forwards, so only it has them. */
 function forwardMetrics(): readonly Metric[] {
-  const each = eachOf('forward', ({ forwards }) => forwards);
+  const each = perRow('forward', ({ forwards }) => forwards);
   return [
     gauge(
       'forward_connected',
@@ -279,26 +279,26 @@ export const METRICS: readonly Metric[] = [
     ({ status }) => status.disk?.free ?? null,
   ),
   gauge('store_disk_bytes', 'Size of the disk of the store.', ({ status }) => status.disk?.size ?? null),
-  ofProcess(
+  processMetric(
     'cpu_seconds_total',
     'counter',
     'CPU time of the server, in seconds.',
     ({ process }) => process.cpuSeconds,
   ),
-  ofProcess(
+  processMetric(
     'resident_memory_bytes',
     'gauge',
     'Memory of the server, in bytes.',
     ({ process }) => process.residentBytes,
   ),
-  ofProcess(
+  processMetric(
     'start_time_seconds',
     'gauge',
     'Start time of the server, in seconds since 1970.',
     ({ process }) => process.startedAt,
   ),
-  ofProcess('open_fds', 'gauge', 'Open files and connections.', ({ process }) => process.files?.open ?? null),
-  ofProcess(
+  processMetric('open_fds', 'gauge', 'Open files and connections.', ({ process }) => process.files?.open ?? null),
+  processMetric(
     'max_fds',
     'gauge',
     'Maximum number of open files and connections.',
@@ -309,22 +309,22 @@ export const METRICS: readonly Metric[] = [
 /**
  * Returns the metrics in the text format of Prometheus. Source: prometheus.io/docs/instrumenting/exposition_formats.
  */
-export function metricsText(measured: Measured): string {
+export function metricsText(snapshot: MetricsSnapshot): string {
   const lines: string[] = [];
-  for (const { name, type, meaning, of } of METRICS) {
-    const found = of(measured);
+  for (const { name, type, meaning, collect } of METRICS) {
+    const found = collect(snapshot);
     if (found === null) continue;
     const samples: readonly Sample[] = typeof found === 'number' ? [[{}, found]] : found;
     if (samples.length > 0) lines.push(`# HELP ${name} ${meaning}`, `# TYPE ${name} ${type}`);
-    for (const [labels, value] of samples) lines.push(`${name}${labelled(labels)} ${value}`);
+    for (const [labels, value] of samples) lines.push(`${name}${formatLabels(labels)} ${value}`);
   }
   return `${lines.join('\n')}\n`;
 }
 
-function labelled(labels: Readonly<Record<string, string>>): string {
-  const parts = Object.entries(labels).map(([name, value]) => `${name}="${escaped(value)}"`);
-  return parts.length === 0 ? '' : `{${parts.join(',')}}`;
+function formatLabels(labels: Readonly<Record<string, string>>): string {
+  const pairs = Object.entries(labels).map(([name, value]) => `${name}="${escapeLabel(value)}"`);
+  return pairs.length === 0 ? '' : `{${pairs.join(',')}}`;
 }
 
-const escaped = (value: string): string =>
+const escapeLabel = (value: string): string =>
   value.replaceAll('\\', '\\\\').replaceAll('"', '\\"').replaceAll('\n', '\\n');

@@ -1,11 +1,11 @@
 /**
  * Describes the admin API in OpenAPI, for other programs. Source: OpenAPI 3.1.0; its schemas are JSON Schema 2020-12.
  */
-import { setImmediate as breath } from 'node:timers/promises';
+import { setImmediate as yieldToEventLoop } from 'node:timers/promises';
 import * as z from 'zod';
-import { fault } from './answers.ts';
-import { HEALTH } from './health.ts';
-import type { OrderShape, OrderShapes } from './order.ts';
+import { errorSchema } from './answers.ts';
+import { HEALTH_ENDPOINTS } from './health.ts';
+import type { EndpointSchema, EndpointSchemas } from './order.ts';
 import { ROLE_MEANINGS } from './roles.ts';
 
 /** Describes the data as it is sent, not as the server converts it. */
@@ -20,14 +20,14 @@ export const jsonSchema = (schema: z.ZodType): Record<string, unknown> => {
 };
 
 /** Describes the content of an answer. Bytes have no schema. Source: OpenAPI's format registry, binary. */
-const contentOf = (answer: OrderShape['answers']): unknown =>
-  answer === 'application/octet-stream'
-    ? { [answer]: {} }
-    : typeof answer === 'string'
-      ? { [answer.split(';')[0] ?? answer]: { schema: { type: 'string' } } }
-      : { 'application/json': { schema: jsonSchema(answer) } };
+const contentOf = (schema: EndpointSchema['responseSchema']): unknown =>
+  schema === 'application/octet-stream'
+    ? { [schema]: {} }
+    : typeof schema === 'string'
+      ? { [schema.split(';')[0] ?? schema]: { schema: { type: 'string' } } }
+      : { 'application/json': { schema: jsonSchema(schema) } };
 
-const operationOf = ({ meaning, role, query, takes, status, answers }: OrderShape): unknown => ({
+const operationOf = ({ meaning, role, query, requestSchema, status, responseSchema }: EndpointSchema): unknown => ({
   summary: meaning,
   description: `Role ${role}.`,
   parameters: Object.entries(query).map(([name, description]) => ({
@@ -36,24 +36,24 @@ const operationOf = ({ meaning, role, query, takes, status, answers }: OrderShap
     description,
     schema: { type: 'string' },
   })),
-  ...(takes === null
+  ...(requestSchema === null
     ? {}
-    : { requestBody: { required: true, content: { 'application/json': { schema: jsonSchema(takes) } } } }),
+    : { requestBody: { required: true, content: { 'application/json': { schema: jsonSchema(requestSchema) } } } }),
   responses: {
-    [status]: { description: 'Done, or refused with the reason.', content: contentOf(answers) },
-    default: { description: 'A fault.', content: contentOf(fault) },
+    [status]: { description: 'Done, or refused with the reason.', content: contentOf(responseSchema) },
+    default: { description: 'A fault.', content: contentOf(errorSchema) },
   },
 });
 
 /** Pauses after each endpoint, because describing all of them at once would delay clients of the broker. */
-export async function openApi(orders: OrderShapes, version: string): Promise<unknown> {
+export async function openApi(endpoints: EndpointSchemas, version: string): Promise<unknown> {
   const paths: Record<string, Record<string, unknown>> = {};
-  for (const [name, order] of Object.entries(orders)) {
+  for (const [name, endpoint] of Object.entries(endpoints)) {
     const [method = '', path = ''] = name.split(' ');
-    (paths[path] ??= {})[method.toLowerCase()] = operationOf(order);
-    await breath();
+    (paths[path] ??= {})[method.toLowerCase()] = operationOf(endpoint);
+    await yieldToEventLoop();
   }
-  for (const [path, { meaning }] of Object.entries(HEALTH))
+  for (const [path, { meaning }] of Object.entries(HEALTH_ENDPOINTS))
     paths[path] = {
       get: {
         summary: `Returns 200 if ${meaning}.`,

@@ -4,7 +4,7 @@
  */
 import { createHash, randomBytes } from 'node:crypto';
 import * as z from 'zod';
-import { ROLES, type Who } from './roles.ts';
+import { ROLES, type Principal } from './roles.ts';
 
 /** Marks tokens, so that people recognise one that has leaked. */
 const TOKEN_PREFIX = 'lst_';
@@ -21,7 +21,7 @@ const name = z
   .describe('Up to 64 letters, digits, dots, dashes, _ and @.');
 const role = z.enum(ROLES);
 /** A password that the server still has to hash. */
-export const typedPassword = z
+export const plainPassword = z
   .string()
   .describe('The password itself, over TLS or on this machine only. The server stores only its hash.');
 
@@ -36,7 +36,7 @@ export const operatorChange = z.discriminatedUnion('type', [
         salt: bytes,
         hash: bytes,
       }),
-      typedPassword,
+      plainPassword,
     ]),
   }),
   z.strictObject({
@@ -51,17 +51,17 @@ export const operatorChange = z.discriminatedUnion('type', [
   }),
   z.strictObject({ type: z.literal('remove'), name }),
 ]);
-type Asked = Readonly<z.infer<typeof operatorChange>>;
-type Person = Extract<Asked, { type: 'person' }>;
+type RequestedChange = Readonly<z.infer<typeof operatorChange>>;
+type Person = Extract<RequestedChange, { type: 'person' }>;
 /** A change in which passwords are already hashed. */
 export type OperatorChange =
-  | Exclude<Asked, Person>
+  | Exclude<RequestedChange, Person>
   | (Omit<Person, 'password'> & Readonly<{ password: Exclude<Person['password'], string> }>);
 
 export const base64 = (some: Uint8Array): string => Buffer.from(some).toString('base64');
 
 /** Authenticates operators, with data that both servers have. */
-export interface Doorkeeper {
+export interface OperatorAuthenticator {
   /** Returns null for a wrong name or password, and `wait` after too many of them or during too many logins. */
   byPassword(
     login: Readonly<{
@@ -71,6 +71,6 @@ export interface Doorkeeper {
       /** Returns true while the connection is open. */
       isWanted: () => boolean;
     }>,
-  ): Promise<Who | 'wait' | null>;
-  byToken(token: string): Who | null;
+  ): Promise<Principal | 'wait' | null>;
+  byToken(token: string): Principal | null;
 }

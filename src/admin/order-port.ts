@@ -1,6 +1,6 @@
 /**
  * Opens an HTTP port for the API, with or without TLS, and limits its idle connections. The endpoints come from the
- * server's table. Errors are `{ code, why }` with a status of 4xx or 5xx. `front` answers all other requests.
+ * server's table. Errors are `{ code, why }` with a status of 4xx or 5xx. `intercept` answers all other requests.
  */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -9,39 +9,39 @@ import type { SecureContextOptions, TlsOptions } from 'node:tls';
 import { gzipSync } from 'node:zlib';
 import { errorText, type Log } from '../base/index.ts';
 import { isSecure, TlsPort } from '../io/tls-port/index.ts';
-import { batchIn } from './batch.ts';
-import { bodyOf, CLIENT_BYTES_MAX } from './body.ts';
-import { AdminFault, adminFaults, type AdminFaultCode } from './faults.ts';
-import type { Route, Routes, Streamed } from './order.ts';
-import { Places } from './places.ts';
-import { mayAs, type Who } from './roles.ts';
+import { parseBatchHeader } from './batch.ts';
+import { readJsonBody, CLIENT_BYTES_MAX } from './body.ts';
+import { AdminError, adminErrors, type AdminErrorCode } from './faults.ts';
+import type { ApiRoute, ApiRoutes, StreamedResponse } from './order.ts';
+import { IdleConnectionLimiter } from './places.ts';
+import { hasRole, type Principal } from './roles.ts';
 
 const REQUEST_MS_MAX = 10_000;
 /** The web console polls every ten seconds. With a shorter timeout, each poll would need a new TLS connection. */
-const KEPT_MS = 30_000;
-const LOOK_MS = 2_000;
+const KEEP_ALIVE_MS = 30_000;
+const TIMEOUT_CHECK_MS = 2_000;
 const LOOPBACK = /^(::1$|(::ffff:)?127\.)/;
 
-export type OrderPortOptions = Readonly<{
+export type ApiPortOptions = Readonly<{
   host: string;
   port: number;
   tls: TlsOptions;
   /** Certificate for clients that do not know the pair's secret. */
   certificate: () => SecureContextOptions;
-  routes: Routes;
+  routes: ApiRoutes;
   /**
-   * Returns who sent the request; null if it has no valid token. Throws `AdminFault` if there is a more specific
+   * Returns who sent the request; null if it has no valid token. Throws `AdminError` if there is a more specific
    * reason.
    */
-  whoAsks: (request: IncomingMessage) => Who | null | Promise<Who | null>;
+  authenticate: (request: IncomingMessage) => Principal | null | Promise<Principal | null>;
   /** Handles a request that is not for an endpoint, and returns true. Returns false for all others. */
-  front: (path: string, request: IncomingMessage, response: ServerResponse) => boolean | Promise<boolean>;
+  intercept: (path: string, request: IncomingMessage, response: ServerResponse) => boolean | Promise<boolean>;
   /** Allows clients to log in with a name and a password. */
-  takesPasswords: boolean;
+  acceptsPasswords: boolean;
   log: Log;
 }>;
 
-export type OrderPort = Readonly<{
+export type ApiPort = Readonly<{
   /** The open port. If port 0 was requested, the system has chosen one. */
   port: number;
   /** Accepts no more requests and aborts open ones. Fulfils when the port is free. Safe to repeat. */
@@ -49,13 +49,13 @@ export type OrderPort = Readonly<{
 }>;
 
 /** Fulfils when the port is open. Rejects with the system's error. */
-export function openOrderPort(options: OrderPortOptions): Promise<OrderPort> {
+export function openApiPort(options: ApiPortOptions): Promise<ApiPort> {
   // By default, Node checks only every 30 s for requests that take too long.
   const server = createServer(
     // The URL can contain a client ID, in which each byte takes up to three.
-    { connectionsCheckingInterval: LOOK_MS, keepAlive: true, maxHeaderSize: CLIENT_BYTES_MAX },
+    { connectionsCheckingInterval: TIMEOUT_CHECK_MS, keepAlive: true, maxHeaderSize: CLIENT_BYTES_MAX },
     (request, response) => {
-      void answer({ ...options, known }, request, response);
+      void handleRequest({ ...options, keepOpen }, request, response);
     },
   );
   const port = new TlsPort(server, {
@@ -64,17 +64,17 @@ export function openOrderPort(options: OrderPortOptions): Promise<OrderPort> {
     // TLS has already informed the client.
     failed: () => undefined,
   });
-  const places = new Places(server);
-  const known = (request: IncomingMessage, response: ServerResponse): void =>
-    places.keep(port.carrierOf(request.socket), (then) => response.once('close', then));
+  const idleLimiter = new IdleConnectionLimiter(server);
+  const keepOpen = (request: IncomingMessage, response: ServerResponse): void =>
+    idleLimiter.keepOpen(port.carrierOf(request.socket), (then) => response.once('close', then));
   server.requestTimeout = REQUEST_MS_MAX;
   server.headersTimeout = REQUEST_MS_MAX;
-  server.keepAliveTimeout = KEPT_MS;
+  server.keepAliveTimeout = KEEP_ALIVE_MS;
   return new Promise((settle, reject) => {
     server.once('error', reject);
     server.listen(options.port, options.host, () => {
       const close = (): Promise<void> => {
-        const isClosed = closed(server);
+        const isClosed = closeServer(server);
         port.clear();
         return isClosed;
       };
@@ -83,82 +83,82 @@ export function openOrderPort(options: OrderPortOptions): Promise<OrderPort> {
   });
 }
 
-type Desk = OrderPortOptions &
+type PortContext = ApiPortOptions &
   Readonly<{
     /** Keeps the operator's connection open until the answer is sent. */
-    known: (request: IncomingMessage, response: ServerResponse) => void;
+    keepOpen: (request: IncomingMessage, response: ServerResponse) => void;
   }>;
 
-async function answer(desk: Desk, request: IncomingMessage, response: ServerResponse): Promise<void> {
-  const { routes, log } = desk;
+async function handleRequest(context: PortContext, request: IncomingMessage, response: ServerResponse): Promise<void> {
+  const { routes, log } = context;
   try {
-    const [path, query] = placeIn(request);
-    const isAnswered = desk.front(path, request, response);
-    if (isAnswered === true || (isAnswered !== false && (await isAnswered))) return;
-    const asked = desk.whoAsks(request);
-    const who = asked instanceof Promise ? await asked : asked;
-    if (who === null) throw fault('LS_ADMIN_TOKEN', adminFaults.LS_ADMIN_TOKEN());
-    desk.known(request, response);
+    const [path, query] = splitUrl(request);
+    const isHandled = context.intercept(path, request, response);
+    if (isHandled === true || (isHandled !== false && (await isHandled))) return;
+    const pending = context.authenticate(request);
+    const principal = pending instanceof Promise ? await pending : pending;
+    if (principal === null) throw createAdminError('LS_ADMIN_TOKEN', adminErrors.LS_ADMIN_TOKEN());
+    context.keepOpen(request, response);
     const route = routeFor(routes, path, request.method);
-    if (!mayAs(who.role, route.role))
-      throw fault('LS_ADMIN_ROLE', adminFaults.LS_ADMIN_ROLE(who.name, who.role, route.role));
-    const found = await route.act(await bodyFor(route, request), {
-      who,
+    if (!hasRole(principal.role, route.role))
+      throw createAdminError('LS_ADMIN_ROLE', adminErrors.LS_ADMIN_ROLE(principal.name, principal.role, route.role));
+    const found = await route.handle(await bodyFor(route, request), {
+      principal,
       query: new URLSearchParams(query),
-      batch: batchIn(request),
+      batch: parseBatchHeader(request),
       isPrivate: isSecure(request.socket) || LOOPBACK.test(request.socket.remoteAddress ?? ''),
-      afterwards: (act) =>
+      afterResponse: (act) =>
         response.once('finish', () => {
           act().catch((error: unknown) => {
-            const text = adminFaults.LS_ADMIN_FAULT(errorText(error));
-            log.say({ level: 'error', text, code: 'LS_ADMIN_FAULT' });
+            const text = adminErrors.LS_ADMIN_FAULT(errorText(error));
+            log.write({ level: 'error', text, code: 'LS_ADMIN_FAULT' });
           });
         }),
     });
-    if (typeof route.answers !== 'string') reply(response, route.status, found);
-    else if (isStreamed(found)) stream(response, route.answers, found);
+    if (typeof route.responseSchema !== 'string') sendJson(response, route.status, found);
+    else if (isStreamed(found)) stream(response, route.responseSchema, found);
     else {
-      response.writeHead(route.status, { 'content-type': route.answers, 'cache-control': 'no-store' });
+      response.writeHead(route.status, { 'content-type': route.responseSchema, 'cache-control': 'no-store' });
       response.end(found);
     }
   } catch (error) {
-    const known =
-      error instanceof AdminFault
+    const adminError =
+      error instanceof AdminError
         ? error
-        : fault('LS_ADMIN_FAULT', adminFaults.LS_ADMIN_FAULT(errorText(error)));
-    if (!(error instanceof AdminFault)) log.say({ level: 'error', text: known.message, code: known.code });
-    refuse(desk, request, response, known);
+        : createAdminError('LS_ADMIN_FAULT', adminErrors.LS_ADMIN_FAULT(errorText(error)));
+    if (!(error instanceof AdminError)) log.write({ level: 'error', text: adminError.message, code: adminError.code });
+    sendError(context, request, response, adminError);
   }
 }
 
-function placeIn({ url = '/' }: IncomingMessage): [path: string, query: string] {
+function splitUrl({ url = '/' }: IncomingMessage): [path: string, query: string] {
   // Some programs send the server's name too. Source: RFC 9112 §3.2.2.
   const [path = '/', query = ''] = url.replace(/^https?:\/\/[^/?]*/i, '').split('?');
   return [path, query];
 }
 
-function routeFor(routes: Routes, path: string, method = ''): Route {
+function routeFor(routes: ApiRoutes, path: string, method = ''): ApiRoute {
   const route = Object.hasOwn(routes, `${method} ${path}`) ? routes[`${method} ${path}`] : undefined;
   if (route !== undefined) return route;
   const wanted = methodsAt(routes, path);
-  if (wanted.length === 0) throw fault('LS_ADMIN_PATH', adminFaults.LS_ADMIN_PATH(path));
-  throw fault('LS_ADMIN_METHOD', adminFaults.LS_ADMIN_METHOD(path, wanted.join(' or ')));
+  if (wanted.length === 0) throw createAdminError('LS_ADMIN_PATH', adminErrors.LS_ADMIN_PATH(path));
+  throw createAdminError('LS_ADMIN_METHOD', adminErrors.LS_ADMIN_METHOD(path, wanted.join(' or ')));
 }
 
-const methodsAt = (routes: Routes, path: string): string[] =>
+const methodsAt = (routes: ApiRoutes, path: string): string[] =>
   ['GET', 'POST'].filter((method) => Object.hasOwn(routes, `${method} ${path}`));
 
-async function bodyFor({ takes, wanted, bodyBytesMax }: Route, request: IncomingMessage): Promise<unknown> {
-  if (takes === null) return null;
-  const read = takes.safeParse(await bodyOf(request, bodyBytesMax));
+async function bodyFor({ requestSchema, expectedBody, bodyBytesMax }: ApiRoute, request: IncomingMessage): Promise<unknown> {
+  if (requestSchema === null) return null;
+  const read = requestSchema.safeParse(await readJsonBody(request, bodyBytesMax));
   if (read.success) return read.data;
-  throw fault('LS_ADMIN_BODY', adminFaults.LS_ADMIN_BODY(`${wanted}, at most ${bodyBytesMax} bytes`));
+  throw createAdminError('LS_ADMIN_BODY', adminErrors.LS_ADMIN_BODY(`${expectedBody}, at most ${bodyBytesMax} bytes`));
 }
 
-const isStreamed = (found: unknown): found is Streamed =>
+const isStreamed = (found: unknown): found is StreamedResponse =>
   typeof found === 'object' && found !== null && 'bytes' in found && 'close' in found;
 
-function stream(response: ServerResponse, type: string, { bytes, close }: Streamed): void {
+function stream(response: ServerResponse, type: string, { bytes, close }: StreamedResponse): void {
   response.once('close', close);
   if (response.destroyed) {
     close();
@@ -169,7 +169,7 @@ function stream(response: ServerResponse, type: string, { bytes, close }: Stream
   pipeline(Readable.from(bytes), response, () => undefined);
 }
 
-const STATUS_OF: Readonly<Partial<Record<AdminFaultCode, number>>> = {
+const STATUS_OF: Readonly<Partial<Record<AdminErrorCode, number>>> = {
   LS_ADMIN_TOKEN: 401,
   LS_ADMIN_LOGIN: 401,
   LS_ADMIN_SITE: 403,
@@ -188,24 +188,24 @@ const STATUS_OF: Readonly<Partial<Record<AdminFaultCode, number>>> = {
   LS_ADMIN_MEMBER: 409,
 };
 
-function refuse(
-  desk: Desk,
+function sendError(
+  context: PortContext,
   request: IncomingMessage,
   response: ServerResponse,
-  { code, message }: AdminFault,
+  { code, message }: AdminError,
 ): void {
   if (response.headersSent) return;
   // Does not wait for the rest of a refused body.
   if (!request.complete) response.setHeader('connection', 'close');
   const status = STATUS_OF[code] ?? 500;
-  for (const [name, value] of Object.entries(hintsFor(desk, status, request)))
+  for (const [name, value] of Object.entries(errorHeaders(context, status, request)))
     response.setHeader(name, value);
-  reply(response, status, { code, why: message });
+  sendJson(response, status, { code, why: message });
 }
 
 /** Returns headers that help programs to correct their request. Source: RFC 9110 §10.2, §11.6.1. */
-function hintsFor(
-  { routes, takesPasswords }: Desk,
+function errorHeaders(
+  { routes, acceptsPasswords }: PortContext,
   status: number,
   request: IncomingMessage,
 ): Record<string, string | string[]> {
@@ -213,47 +213,47 @@ function hintsFor(
     case 401:
       // Asks for a password only if nobody else can read it.
       return {
-        'www-authenticate': takesPasswords && isSecure(request.socket) ? [ASKS_PASSWORD, 'Bearer'] : 'Bearer',
+        'www-authenticate': acceptsPasswords && isSecure(request.socket) ? [BASIC_CHALLENGE, 'Bearer'] : 'Bearer',
       };
     case 405:
-      return { allow: methodsAt(routes, placeIn(request)[0]).join(', ') };
+      return { allow: methodsAt(routes, splitUrl(request)[0]).join(', ') };
     case 429:
       return { 'retry-after': '60' };
     default:
       return {};
   }
 }
-const ASKS_PASSWORD = 'Basic realm="Lockstep", charset="UTF-8"';
+const BASIC_CHALLENGE = 'Basic realm="Lockstep", charset="UTF-8"';
 
 /** A shorter answer gains nothing from gzip. A longer one would keep clients waiting while it is compressed. */
-const PACKED_BYTES = { least: 1024, most: 128 * 1024 } as const;
+const GZIP_BYTES = { least: 1024, most: 128 * 1024 } as const;
 
-export function reply(response: ServerResponse, status: number, body: unknown): void {
+export function sendJson(response: ServerResponse, status: number, body: unknown): void {
   const plain = Buffer.from(`${JSON.stringify(body)}\n`);
-  const isPacked =
-    takesGzip(response.req) && plain.length >= PACKED_BYTES.least && plain.length <= PACKED_BYTES.most;
-  const bytes = isPacked ? gzipSync(plain, { level: 1 }) : plain;
+  const isCompressed =
+    acceptsGzip(response.req) && plain.length >= GZIP_BYTES.least && plain.length <= GZIP_BYTES.most;
+  const bytes = isCompressed ? gzipSync(plain, { level: 1 }) : plain;
   response.writeHead(status, {
     'content-type': 'application/json',
     'cache-control': 'no-store',
     // With this header, Node sends head and body in one piece, which is encrypted only once.
     'content-length': bytes.length,
-    ...(isPacked ? { 'content-encoding': 'gzip' } : {}),
+    ...(isCompressed ? { 'content-encoding': 'gzip' } : {}),
   });
   response.end(bytes);
 }
 
-export const takesGzip = ({ headers }: IncomingMessage): boolean =>
+export const acceptsGzip = ({ headers }: IncomingMessage): boolean =>
   /\bgzip\b(?!\s*;\s*q=0(?![.\d]*[1-9]))/.test(String(headers['accept-encoding']));
 
-export const fault = (code: AdminFaultCode, text: string): AdminFault => new AdminFault(code, text);
+export const createAdminError = (code: AdminErrorCode, text: string): AdminError => new AdminError(code, text);
 
-const portOf = (server: Server, asked: number): number => {
+const portOf = (server: Server, requested: number): number => {
   const address: AddressInfo | string | null = server.address();
-  return typeof address === 'object' && address !== null ? address.port : asked;
+  return typeof address === 'object' && address !== null ? address.port : requested;
 };
 
-function closed(server: Server): Promise<void> {
+function closeServer(server: Server): Promise<void> {
   return new Promise((settle) => {
     server.close(() => settle());
     server.closeAllConnections();

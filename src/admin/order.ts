@@ -4,50 +4,50 @@
  * text.
  */
 import type * as z from 'zod';
-import type { Batch } from './batch.ts';
-import type { Role, Who } from './roles.ts';
+import type { ChangeBatch } from './batch.ts';
+import type { OperatorRole, Principal } from './roles.ts';
 
-export type OrderShape = Readonly<{
-  role: Role;
+export type EndpointSchema = Readonly<{
+  role: OperatorRole;
   meaning: string;
   /** Query parameters with their meanings. */
   query: Readonly<Record<string, string>>;
   /** Schema of the body; null if there is none. */
-  takes: z.ZodType | null;
+  requestSchema: z.ZodType | null;
   /** Describes the body, for the error if it is wrong. */
-  wanted: string;
+  expectedBody: string;
   status: 200 | 202;
   /** Schema of the JSON, or the content type of text or bytes. */
-  answers: string | z.ZodType;
+  responseSchema: string | z.ZodType;
 }>;
 
 /** The origin of a request. */
-export type From = Readonly<{
-  who: Who;
+export type RequestContext = Readonly<{
+  principal: Principal;
   query: URLSearchParams;
-  batch: Batch | null;
+  batch: ChangeBatch | null;
   /** True if nobody else could read the request: it came over TLS, or from this machine. */
   isPrivate: boolean;
   /** Runs it once the response has been sent. */
-  afterwards: (act: () => Promise<void>) => void;
+  afterResponse: (task: () => Promise<void>) => void;
 }>;
 
-export type Route = OrderShape &
+export type ApiRoute = EndpointSchema &
   Readonly<{
     bodyBytesMax: number;
     /** Declared as a method, so that each route can take the type of its own schema. */
-    act(body: unknown, from: From): unknown;
+    handle(body: unknown, context: RequestContext): unknown;
   }>;
 
 /** Routes by method and path, for example `GET /status`. */
-export type Routes = Readonly<Record<string, Route>>;
-export type OrderShapes = Readonly<Record<string, OrderShape>>;
+export type ApiRoutes = Readonly<Record<string, ApiRoute>>;
+export type EndpointSchemas = Readonly<Record<string, EndpointSchema>>;
 
 /** `close` is called if the client disconnects. */
-export type Streamed = Readonly<{ bytes: AsyncIterable<Uint8Array>; close: () => void }>;
+export type StreamedResponse = Readonly<{ bytes: AsyncIterable<Uint8Array>; close: () => void }>;
 
-export type Body<T extends z.ZodType | null> = T extends z.ZodType ? z.infer<T> : null;
-export type Answer<A extends z.ZodType | string> = A extends z.ZodType ? z.infer<A> : string;
-export type Query<O extends OrderShape> = Readonly<
+export type ApiRequestBody<T extends z.ZodType | null> = T extends z.ZodType ? z.infer<T> : null;
+export type ApiResponseBody<A extends z.ZodType | string> = A extends z.ZodType ? z.infer<A> : string;
+export type ApiQuery<O extends EndpointSchema> = Readonly<
   Partial<Record<keyof O['query'] & string, string | number | null>>
 >;

@@ -10,37 +10,37 @@ import type { Duplex } from 'node:stream';
 /** Maximum number of idle connections with a valid token, and also of those without. */
 const IDLE_MAX = 64;
 
-export class Places {
+export class IdleConnectionLimiter {
   /** Connections that have not sent a valid token, oldest first. */
-  readonly #strangers = new Set<Duplex>();
+  readonly #unauthenticated = new Set<Duplex>();
   /** Authenticated connections that are waiting for their next request. */
-  readonly #known = new Set<Duplex>();
+  readonly #authenticated = new Set<Duplex>();
 
   constructor(server: Server) {
     server.on('connection', (socket: Socket) => {
-      socket.once('close', () => this.#leave(socket));
-      this.#enter(this.#strangers, socket);
+      socket.once('close', () => this.#remove(socket));
+      this.#markIdle(this.#unauthenticated, socket);
     });
   }
 
   /** Keeps an authenticated connection open until its request is answered. */
-  keep(socket: Duplex, answered: (then: () => void) => void): void {
-    this.#leave(socket);
-    answered(() => {
-      if (!socket.destroyed) this.#enter(this.#known, socket);
+  keepOpen(socket: Duplex, onResponse: (then: () => void) => void): void {
+    this.#remove(socket);
+    onResponse(() => {
+      if (!socket.destroyed) this.#markIdle(this.#authenticated, socket);
     });
   }
 
-  #enter(idle: Set<Duplex>, socket: Duplex): void {
+  #markIdle(idle: Set<Duplex>, socket: Duplex): void {
     idle.add(socket);
     const [oldest] = idle;
     if (idle.size <= IDLE_MAX || oldest === undefined) return;
-    this.#leave(oldest);
+    this.#remove(oldest);
     oldest.destroy();
   }
 
-  #leave(socket: Duplex): void {
-    this.#strangers.delete(socket);
-    this.#known.delete(socket);
+  #remove(socket: Duplex): void {
+    this.#unauthenticated.delete(socket);
+    this.#authenticated.delete(socket);
   }
 }

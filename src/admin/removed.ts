@@ -1,5 +1,5 @@
 /** Describes the result of removing a user: what was removed with it. */
-export type Removed = Readonly<{ rules: number; sessions: number; messages: number }>;
+export type UserRemovalResult = Readonly<{ rules: number; sessions: number; messages: number }>;
 
-export const removedText = ({ rules, sessions, messages }: Removed): string =>
+export const userRemovalText = ({ rules, sessions, messages }: UserRemovalResult): string =>
   `rules: ${rules}, sessions: ${sessions}, queued messages: ${messages}`;

@@ -1,9 +1,9 @@
 /** Defines the summary of a repository in a server's status. */
 import type { RepositoryView } from '../runtime/repositories/index.ts';
 
-export type RepositoryBrief = Pick<RepositoryView, 'name' | 'state' | 'text' | 'generation'>;
+export type RepositorySummary = Pick<RepositoryView, 'name' | 'state' | 'text' | 'generation'>;
 
-export const repositoryBrief = ({ name, state, text, generation }: RepositoryView): RepositoryBrief => ({
+export const repositorySummary = ({ name, state, text, generation }: RepositoryView): RepositorySummary => ({
   name,
   state,
   text,

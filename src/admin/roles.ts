@@ -1,8 +1,8 @@
 /** The roles of operators. Each includes the permissions of those before it. */
 export const ROLES = ['look', 'member', 'run', 'decide'] as const;
-export type Role = (typeof ROLES)[number];
+export type OperatorRole = (typeof ROLES)[number];
 
-export const ROLE_MEANINGS: Readonly<Record<Role, string>> = {
+export const ROLE_MEANINGS: Readonly<Record<OperatorRole, string>> = {
   look: 'can read everything and change nothing; for monitoring',
   member: 'can also take services of the registry; for members',
   run: 'can also do what clients hardly notice: switch over, restart a server, reload certificates and mute triggers',
@@ -11,6 +11,6 @@ export const ROLE_MEANINGS: Readonly<Record<Role, string>> = {
 };
 
 /** An operator who has logged in, or somebody who knows the pair's secret (`hasSecret`) and gives any name. */
-export type Who = Readonly<{ name: string; role: Role; hasSecret?: true }>;
+export type Principal = Readonly<{ name: string; role: OperatorRole; hasSecret?: true }>;
 
-export const mayAs = (role: Role, wanted: Role): boolean => ROLES.indexOf(role) >= ROLES.indexOf(wanted);
+export const hasRole = (role: OperatorRole, required: OperatorRole): boolean => ROLES.indexOf(role) >= ROLES.indexOf(required);

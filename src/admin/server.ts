@@ -7,17 +7,17 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { SecureContextOptions } from 'node:tls';
 import { errorText, type Log } from '../base/index.ts';
 import { keyedServer } from '../io/tls-port/index.ts';
-import { configurationAnswer, type ConfigurationSource } from './configuration.ts';
-import { entrance, MONITOR, type Entrance } from './entrance.ts';
-import { AdminFault, adminFaults } from './faults.ts';
-import { HEALTH } from './health.ts';
+import { serveConfiguration, type ConfigurationSource } from './configuration.ts';
+import { createRequestAuthenticator, MONITOR_NAME, type AuthenticatorOptions } from './entrance.ts';
+import { AdminError, adminErrors } from './faults.ts';
+import { HEALTH_ENDPOINTS } from './health.ts';
 import { openApi } from './openapi.ts';
-import type { Routes } from './order.ts';
-import { fault, openOrderPort, reply, type OrderPort } from './order-port.ts';
+import type { ApiRoutes } from './order.ts';
+import { createAdminError, openApiPort, sendJson, type ApiPort } from './order-port.ts';
 import type { ServerStatus } from './status.ts';
 import { ADMIN_KEY, ENTERPRISE_KEY } from './token.ts';
 
-export type AdminOptions = Entrance &
+export type AdminOptions = AuthenticatorOptions &
   Readonly<{
     host: string;
     port: number;
@@ -26,7 +26,7 @@ export type AdminOptions = Entrance &
      * secret.
      */
     certificate: () => SecureContextOptions;
-    routes: Routes;
+    routes: ApiRoutes;
     status: () => ServerStatus;
     /** Null if this is not an enterprise server. */
     configurations: ConfigurationSource | null;
@@ -34,62 +34,62 @@ export type AdminOptions = Entrance &
     log: Log;
   }>;
 
-/** Fulfils when the port is open. Rejects with `AdminFault` LS_ADMIN_PORT. */
-export async function openAdmin(options: AdminOptions): Promise<OrderPort> {
+/** Fulfils when the port is open. Rejects with `AdminError` LS_ADMIN_PORT. */
+export async function openAdmin(options: AdminOptions): Promise<ApiPort> {
   const { configurations, host, port, secret } = options;
-  const whoAsks = entrance(options);
+  const authenticate = createRequestAuthenticator(options);
   // Created only once, because anyone can request it without a token.
   let described: Promise<unknown> | null = null;
   const description = (): Promise<unknown> => (described ??= openApi(options.routes, options.version));
   try {
-    return await openOrderPort({
+    return await openApiPort({
       ...options,
       tls: keyedServer([
         { ...ADMIN_KEY, secret },
         ...(configurations === null ? [] : [{ ...ENTERPRISE_KEY, secret: configurations.secret }]),
       ]),
-      whoAsks: (request) => {
-        const who = whoAsks(request);
+      authenticate: (request) => {
+        const principal = authenticate(request);
         // The read-only token is not valid for commands.
-        return who !== null && 'name' in who && who.name === MONITOR && request.method !== 'GET' ? null : who;
+        return principal !== null && 'name' in principal && principal.name === MONITOR_NAME && request.method !== 'GET' ? null : principal;
       },
-      front: (path, request, response) => {
-        const health = HEALTH[path];
+      intercept: (path, request, response) => {
+        const health = HEALTH_ENDPOINTS[path];
         if (health !== undefined) {
-          tellHealth(request, response, health.of(options.status()));
+          sendHealth(request, response, health.isHealthy(options.status()));
           return true;
         }
         const other =
           path === '/openapi.json' && request.method === 'GET'
             ? description()
             : configurations !== null && path.startsWith('/peers/')
-              ? configuration(configurations, path, request)
+              ? configurationFor(configurations, path, request)
               : null;
         if (other === null) return false;
         return other.then((found) => {
-          reply(response, 200, found);
+          sendJson(response, 200, found);
           return true;
         });
       },
-      takesPasswords: true,
+      acceptsPasswords: true,
     });
   } catch (error) {
-    throw fault('LS_ADMIN_PORT', adminFaults.LS_ADMIN_PORT(`${host}:${port}`, errorText(error)));
+    throw createAdminError('LS_ADMIN_PORT', adminErrors.LS_ADMIN_PORT(`${host}:${port}`, errorText(error)));
   }
 }
 
-async function configuration(
+async function configurationFor(
   source: ConfigurationSource,
   path: string,
   { headers }: IncomingMessage,
 ): Promise<unknown> {
-  const found = await configurationAnswer(source, path, headers.authorization);
-  if (found === null) throw new AdminFault('LS_ADMIN_PATH', adminFaults.LS_ADMIN_PATH(path));
+  const found = await serveConfiguration(source, path, headers.authorization);
+  if (found === null) throw new AdminError('LS_ADMIN_PATH', adminErrors.LS_ADMIN_PATH(path));
   return found;
 }
 
 /** Answers a health check. Some load balancers use HEAD or OPTIONS. */
-function tellHealth(request: IncomingMessage, response: ServerResponse, isSo: boolean): void {
-  response.writeHead(isSo ? 200 : 503, { 'content-type': 'text/plain', 'cache-control': 'no-store' });
-  response.end(request.method === 'HEAD' ? undefined : isSo ? 'yes\n' : 'no\n');
+function sendHealth(request: IncomingMessage, response: ServerResponse, isHealthy: boolean): void {
+  response.writeHead(isHealthy ? 200 : 503, { 'content-type': 'text/plain', 'cache-control': 'no-store' });
+  response.end(request.method === 'HEAD' ? undefined : isHealthy ? 'yes\n' : 'no\n');
 }

@@ -1,10 +1,10 @@
 /** Defines the status that a server reports. */
 import { serves } from '../core/pair/index.ts';
-import type { ForwardReport, QueueReport, Standing } from '../core/verdict/index.ts';
-import type { AddressStanding, HeldService } from '../runtime/services/index.ts';
-import type { RepositoryBrief } from './repositories.ts';
+import type { ForwardReport, QueueReport, ReportedStatus } from '../core/verdict/index.ts';
+import type { FloatingAddressStatus, ServiceView } from '../runtime/services/index.ts';
+import type { RepositorySummary } from './repositories.ts';
 
-export type ServerStatus = Standing &
+export type ServerStatus = ReportedStatus &
   Readonly<{
     clients: number;
     queuedMessages: number;
@@ -31,15 +31,15 @@ export type ServerStatus = Standing &
      */
     notResponding?: readonly Readonly<{ what: string; since: number }>[];
     /** Absent if the profile has none. */
-    services?: readonly HeldService[];
-    addresses?: readonly AddressStanding[];
+    services?: readonly ServiceView[];
+    addresses?: readonly FloatingAddressStatus[];
     /** Absent if there are none. */
     forwards?: readonly ForwardReport[];
     queues?: readonly QueueReport[];
     /** The time (ms) by which forwards and queues are dated. Absent without them, and in older releases. */
     pairTime?: number;
     /** Absent if the profile has none. */
-    repositories?: readonly RepositoryBrief[];
+    repositories?: readonly RepositorySummary[];
   }>;
 
 /** Returns true if this server is active. */

@@ -1,27 +1,27 @@
 /** Classifies TLS errors by the texts of Node and OpenSSL, which show what kind of server has responded. */
 
-const wordsOf = (error: unknown): string =>
+const tlsErrorText = (error: unknown): string =>
   error instanceof Error ? `${String(Reflect.get(error, 'code'))} ${error.message}` : '';
 
 /**
  * Returns true if the server does not know the secret. The handshake then fails, or the server sends a certificate
  * instead.
  */
-export const isStranger = (error: unknown): boolean =>
+export const isWrongSecret = (error: unknown): boolean =>
   /illegal.parameter|decrypt.error|secret of this pair|SELF_SIGNED|VERIFY_LEAF|ISSUER_CERT/i.test(
-    wordsOf(error),
+    tlsErrorText(error),
   );
 
 /** Returns true if the server answers in plain HTTP. */
-export const isPlain = (error: unknown): boolean =>
-  /wrong.version.number|packet.length|http.request/i.test(wordsOf(error));
+export const isPlainHttp = (error: unknown): boolean =>
+  /wrong.version.number|packet.length|http.request/i.test(tlsErrorText(error));
 
 /**
  * Returns what is wrong with the server's certificate, for a client that must trust it. Null if something else is
  * wrong.
  */
 export function whyUntrusted(error: unknown): string | null {
-  const words = wordsOf(error);
-  if (/handshake.failure|no.shared.cipher/i.test(words)) return 'it has none';
-  return /CERT|SELF_SIGNED|VERIFY_LEAF/.test(words) ? String(Reflect.get(Object(error), 'message')) : null;
+  const text = tlsErrorText(error);
+  if (/handshake.failure|no.shared.cipher/i.test(text)) return 'it has none';
+  return /CERT|SELF_SIGNED|VERIFY_LEAF/.test(text) ? String(Reflect.get(Object(error), 'message')) : null;
 }

@@ -3,7 +3,7 @@
  * send commands, and can give a monitor the token that only allows reading.
  */
 import { createHmac } from 'node:crypto';
-import { isSameText } from '../io/tls-port/index.ts';
+import { isSameSecret } from '../io/tls-port/index.ts';
 
 /** Key for TLS between programs that know the secret. `lockstep` recognises its servers by it. */
 export const ADMIN_KEY = { use: 'admin', name: '' } as const;
@@ -15,14 +15,14 @@ export const adminToken = (secret: string): string =>
   createHmac('sha256', secret).update('lockstep admin 1').digest('hex');
 
 /** Returns the token for monitors, which can read everything but send no commands. */
-export const lookToken = (secret: string): string =>
+export const readOnlyToken = (secret: string): string =>
   createHmac('sha256', secret).update('lockstep look 1').digest('hex');
 
 /**
  * Checks whether an `authorization` header contains the token. A nearly correct token takes as long as a random one.
  */
 export function isAuthorized(header: string | undefined, token: string): boolean {
-  return isSameText(header ?? '', `Bearer ${token}`);
+  return isSameSecret(header ?? '', `Bearer ${token}`);
 }
 
 /** Header with the operator's name, for requests with the pair's own token. */

@@ -3,10 +3,10 @@ import { request, type IncomingMessage, type RequestOptions } from 'node:http';
 import { connect, type TLSSocket } from 'node:tls';
 import { errorCode } from '../base/index.ts';
 import { keyedClient } from '../io/tls-port/index.ts';
-import { BATCH_HEADER, batchText, type Batch } from './batch.ts';
-import { AdminFault, adminFaults } from './faults.ts';
-import { KeptConnection } from './kept-connection.ts';
-import { isPlain, isStranger, whyUntrusted } from './strange-tls.ts';
+import { BATCH_HEADER, formatBatchHeader, type ChangeBatch } from './batch.ts';
+import { AdminError, adminErrors } from './faults.ts';
+import { KeepAliveConnection } from './kept-connection.ts';
+import { isPlainHttp, isWrongSecret, whyUntrusted } from './strange-tls.ts';
 import { ADMIN_KEY, adminToken, NAME_HEADER } from './token.ts';
 
 /** Credentials of a client that does not know the pair's secret. */
@@ -37,13 +37,13 @@ export type AdminRequest = Readonly<{
   needsTls?: boolean;
   /** The response may take longer than the timeout, as long as data keeps arriving. */
   isLong?: boolean;
-  batch?: Batch | null;
+  batch?: ChangeBatch | null;
 }>;
 
 export class AdminTransport {
   readonly address: string;
   readonly #target: AdminAddress;
-  readonly #agent = new KeptConnection(() => this.#connect());
+  readonly #agent = new KeepAliveConnection(() => this.#connect());
   /** The credentials as last read; null if this client knows the secret. */
   #login: AdminCredentials | null = null;
 
@@ -55,15 +55,15 @@ export class AdminTransport {
 
   /** Throws LS_ADMIN_SILENT with the likely cause, unless the error already has a code. */
   throwNoResponse(error: unknown, timeoutMs: number): never {
-    if (error instanceof AdminFault) throw error;
+    if (error instanceof AdminError) throw error;
     const [why, todo] = explainNoResponse(error, timeoutMs);
-    throw new AdminFault('LS_ADMIN_SILENT', adminFaults.LS_ADMIN_SILENT(this.address, why, todo));
+    throw new AdminError('LS_ADMIN_SILENT', adminErrors.LS_ADMIN_SILENT(this.address, why, todo));
   }
 
   /** Sends a request and reads the whole response. */
   async exchange(spec: AdminRequest, body: string): Promise<Readonly<{ status: number; text: string }>> {
     const response = await this.open(spec, body);
-    return { status: response.statusCode ?? 0, text: await textOf(response) };
+    return { status: response.statusCode ?? 0, text: await readResponseText(response) };
   }
 
   /**
@@ -82,11 +82,11 @@ export class AdminTransport {
       return await this.#send(spec, body, { agent: this.#agent });
     } catch (error) {
       if (login !== undefined) throw this.#untrustedError(error) ?? error;
-      if (isStranger(error))
-        throw new AdminFault('LS_ADMIN_TOKEN', `${this.address}: ${adminFaults.LS_ADMIN_TOKEN()}`);
-      if (!isPlain(error)) throw error;
+      if (isWrongSecret(error))
+        throw new AdminError('LS_ADMIN_TOKEN', `${this.address}: ${adminErrors.LS_ADMIN_TOKEN()}`);
+      if (!isPlainHttp(error)) throw error;
       if (tls === 'required' || spec.needsTls === true)
-        throw new AdminFault('LS_ADMIN_NO_TLS', adminFaults.LS_ADMIN_NO_TLS(this.address));
+        throw new AdminError('LS_ADMIN_NO_TLS', adminErrors.LS_ADMIN_NO_TLS(this.address));
       return this.#send(spec, body, { agent: false });
     }
   }
@@ -95,18 +95,18 @@ export class AdminTransport {
     try {
       return await login();
     } catch (error) {
-      throw new AdminFault(
+      throw new AdminError(
         'LS_ADMIN_CREDENTIALS',
-        adminFaults.LS_ADMIN_CREDENTIALS(this.address, String(Reflect.get(Object(error), 'message'))),
+        adminErrors.LS_ADMIN_CREDENTIALS(this.address, String(Reflect.get(Object(error), 'message'))),
       );
     }
   }
 
-  #untrustedError(error: unknown): AdminFault | null {
+  #untrustedError(error: unknown): AdminError | null {
     const why = whyUntrusted(error);
     return why === null
       ? null
-      : new AdminFault('LS_ADMIN_UNTRUSTED', adminFaults.LS_ADMIN_UNTRUSTED(this.address, why));
+      : new AdminError('LS_ADMIN_UNTRUSTED', adminErrors.LS_ADMIN_UNTRUSTED(this.address, why));
   }
 
   #connect(): TLSSocket {
@@ -130,7 +130,7 @@ export class AdminTransport {
       const headers = {
         authorization: `Bearer ${this.#login?.token ?? adminToken(secret)}`,
         [NAME_HEADER]: encodeURIComponent(by),
-        ...(batch === null ? {} : { [BATCH_HEADER]: batchText(batch) }),
+        ...(batch === null ? {} : { [BATCH_HEADER]: formatBatchHeader(batch) }),
         ...(body === ''
           ? {}
           : { 'content-type': 'application/json', 'content-length': Buffer.byteLength(body) }),
@@ -148,7 +148,7 @@ export class AdminTransport {
       outgoing.on('close', () => clearTimeout(timer));
       outgoing.on('error', (error) => {
         // The server closed the kept connection in the meantime. It is gone now, so the next attempt opens a new one.
-        if (outgoing.reusedSocket && isBroken(error)) resolve(this.#send(spec, body, connection));
+        if (outgoing.reusedSocket && isConnectionReset(error)) resolve(this.#send(spec, body, connection));
         else reject(error);
       });
       outgoing.end(body);
@@ -156,13 +156,13 @@ export class AdminTransport {
   }
 }
 
-export async function textOf(response: IncomingMessage): Promise<string> {
+export async function readResponseText(response: IncomingMessage): Promise<string> {
   const chunks: Buffer[] = [];
   for await (const chunk of response as AsyncIterable<Buffer>) chunks.push(chunk);
   return Buffer.concat(chunks).toString('utf8');
 }
 
-const isBroken = (error: unknown): boolean => ['ECONNRESET', 'EPIPE'].includes(errorCode(error) ?? '');
+const isConnectionReset = (error: unknown): boolean => ['ECONNRESET', 'EPIPE'].includes(errorCode(error) ?? '');
 
 class RequestTimeoutError extends Error {}
 
@@ -173,7 +173,7 @@ function explainNoResponse(error: unknown, timeoutMs: number): readonly [why: st
   if (error instanceof RequestTimeoutError)
     return [`for ${timeoutMs / 1000} s`, 'the server is frozen or very busy; check its console'];
   if (code === 'ECONNREFUSED') return [why, 'the server is not running there, or uses another admin.port'];
-  if (isBroken(error))
+  if (isConnectionReset(error))
     return [
       `the connection was closed: ${why}`,
       'the server was stopping, or too many connections to its admin port are open; check `lockstep status`, and try again',

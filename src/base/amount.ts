@@ -2,7 +2,7 @@
  * Parses quantities as people write them: numbers, sizes, times, and yes or no. All parsers are here, so a profile, a
  * flag and a foreign file accept the same words.
  */
-import { plainWord } from './odd-character.ts';
+import { normaliseInput } from './odd-character.ts';
 
 type Units = Readonly<Record<string, number>>;
 
@@ -49,32 +49,32 @@ export const SIZE_UNITS: Units = {
  * Returns all possible meanings of an amount, usually one number, or none if it is not an amount. `defaultFactor`:
  * factor for a number without a unit, from `units`.
  */
-export function amountsIn(text: string, units: Units, usual: number): readonly number[] {
+export function parseQuantity(text: string, units: Units, defaultFactor: number): readonly number[] {
   const [, digits = '', unit = ''] =
-    /^(\d[\d.,'’_ ]*?)\s*([a-z]*)$/.exec(plainWord(text).toLowerCase()) ?? [];
-  const factor = unit === '' ? usual : Object.hasOwn(units, unit) ? units[unit] : undefined;
+    /^(\d[\d.,'’_ ]*?)\s*([a-z]*)$/.exec(normaliseInput(text).toLowerCase()) ?? [];
+  const factor = unit === '' ? defaultFactor : Object.hasOwn(units, unit) ? units[unit] : undefined;
   if (factor === undefined) return [];
   // So 1.1 MB is 1100000 bytes instead of 1100000.0000000001.
-  return numbersIn(digits).map((number) => Number((number * factor).toPrecision(15)));
+  return parseNumber(digits).map((number) => Number((number * factor).toPrecision(15)));
 }
 
 /**
  * Returns one or two readings. 200.000 is 200 with a decimal point, and two hundred thousand with a thousands
  * separator. 1.000.000 and 1'000 are unambiguous.
  */
-function numbersIn(text: string): readonly number[] {
-  const whole = Number(text.replace(/\D/g, ''));
-  if (/^\d+$/.test(text)) return [whole];
+function parseNumber(text: string): readonly number[] {
+  const integer = Number(text.replace(/\D/g, ''));
+  if (/^\d+$/.test(text)) return [integer];
   const fraction = /^\d+[.,]\d+$/.test(text) ? [Number(text.replace(',', '.'))] : [];
   const isGrouped = /^[1-9]\d{0,2}(?:(['’_ ])\d{3}(?:\1\d{3})*|([.,])\d{3}(?:\2\d{3})*)$/.test(text);
-  return isGrouped ? [...fraction, whole] : fraction;
+  return isGrouped ? [...fraction, integer] : fraction;
 }
 
 const YES = ['yes', 'y', 'true', 'on', '1'];
 const NO = ['no', 'n', 'false', 'off', '0'];
 
 /** Returns null if the text is neither. */
-export function yesOrNo(text: string): boolean | null {
-  const word = plainWord(text).toLowerCase();
+export function parseYesNo(text: string): boolean | null {
+  const word = normaliseInput(text).toLowerCase();
   return YES.includes(word) ? true : NO.includes(word) ? false : null;
 }

@@ -4,22 +4,22 @@
  * violations.
  */
 
-export class AssertionFault extends Error {
+export class InternalError extends Error {
   override name = 'AssertionFault';
 }
 
 /** `value`: added to the message. A template would turn it into text on every call, which is slow. */
 export function assert(condition: boolean, message: string, value?: number): asserts condition {
-  if (!condition) throw new AssertionFault(value === undefined ? message : `${message}: ${value}`);
+  if (!condition) throw new InternalError(value === undefined ? message : `${message}: ${value}`);
 }
 
 /** Ends a switch that names every case. A new case causes a compile error here. */
 export function unreachable(value: never): never {
-  throw new AssertionFault(`unreachable: ${JSON.stringify(value)}`);
+  throw new InternalError(`unreachable: ${JSON.stringify(value)}`);
 }
 
 /** Returns a value that must exist. `what` names it in the error if it doesn't. */
-export function present<T>(value: T | null | undefined, what: string): T {
-  if (value === null || value === undefined) throw new AssertionFault(`${what} is missing`);
+export function required<T>(value: T | null | undefined, what: string): T {
+  if (value === null || value === undefined) throw new InternalError(`${what} is missing`);
   return value;
 }

@@ -7,7 +7,7 @@ import { assert } from './assert.ts';
 import { putText, textSize } from './utf8.ts';
 
 /**
- * A buffer that grows as needed. `taken()` returns what was written, and later bytes follow it. In this way, many
+ * A buffer that grows as needed. `take()` returns what was written, and later bytes follow it. In this way, many
  * small results share one block of memory, which is freed with the last of them.
  */
 export class ByteWriter {
@@ -28,19 +28,19 @@ export class ByteWriter {
   }
 
   u8(value: number): this {
-    this.#room(1);
+    this.#ensureCapacity(1);
     this.#end = this.#buffer.writeUInt8(value, this.#end);
     return this;
   }
 
   u16(value: number): this {
-    this.#room(2);
+    this.#ensureCapacity(2);
     this.#end = this.#buffer.writeUInt16LE(value, this.#end);
     return this;
   }
 
   u32(value: number): this {
-    this.#room(4);
+    this.#ensureCapacity(4);
     this.#end = this.#buffer.writeUInt32LE(value, this.#end);
     return this;
   }
@@ -48,7 +48,7 @@ export class ByteWriter {
   /** Writes an integer up to 2^53 - 1 in eight bytes. */
   u64(value: number): this {
     assert(Number.isSafeInteger(value) && value >= 0, 'not a safe unsigned integer', value);
-    this.#room(8);
+    this.#ensureCapacity(8);
     this.#buffer.writeUInt32LE(value % 0x1_0000_0000, this.#end);
     this.#buffer.writeUInt32LE(Math.floor(value / 0x1_0000_0000), this.#end + 4);
     this.#end += 8;
@@ -63,13 +63,13 @@ export class ByteWriter {
   text(value: string): this {
     const size = textSize(value);
     this.u32(size);
-    this.#room(size);
+    this.#ensureCapacity(size);
     this.#end = putText(this.#buffer, value, size, this.#end);
     return this;
   }
 
   raw(value: Uint8Array): this {
-    this.#room(value.length);
+    this.#ensureCapacity(value.length);
     this.#buffer.set(value, this.#end);
     this.#end += value.length;
     return this;
@@ -81,13 +81,13 @@ export class ByteWriter {
   }
 
   /** Returns the bytes so far. Later writing does not change them. */
-  taken(): Buffer {
+  take(): Buffer {
     const bytes = this.view();
     this.#start = this.#end;
     return bytes;
   }
 
-  #room(size: number): void {
+  #ensureCapacity(size: number): void {
     if (this.#end + size <= this.#buffer.length) return;
     const { length } = this;
     const grown = Buffer.allocUnsafeSlow(Math.max(this.#capacity, length + size, length * 2));
@@ -99,7 +99,7 @@ export class ByteWriter {
 }
 
 /** The data is shorter than it announces. The caller knows where it came from. */
-export class BytesEnded extends Error {
+export class TruncatedDataError extends Error {
   override name = 'BytesEnded';
 }
 
@@ -123,38 +123,38 @@ export class ByteReader {
   }
 
   u8(): number {
-    return this.#bytes.readUInt8(this.#step(1));
+    return this.#bytes.readUInt8(this.#advance(1));
   }
 
   u16(): number {
-    return this.#bytes.readUInt16LE(this.#step(2));
+    return this.#bytes.readUInt16LE(this.#advance(2));
   }
 
   u32(): number {
-    return this.#bytes.readUInt32LE(this.#step(4));
+    return this.#bytes.readUInt32LE(this.#advance(4));
   }
 
   u64(): number {
-    const at = this.#step(8);
+    const at = this.#advance(8);
     return this.#bytes.readUInt32LE(at) + this.#bytes.readUInt32LE(at + 4) * 0x1_0000_0000;
   }
 
   bytes(): Buffer {
     const size = this.u32();
-    const at = this.#step(size);
+    const at = this.#advance(size);
     return this.#bytes.subarray(at, at + size);
   }
 
   text(): string {
     const size = this.u32();
-    const at = this.#step(size);
+    const at = this.#advance(size);
     return size === 0 ? '' : this.#bytes.toString('utf8', at, at + size);
   }
 
-  #step(size: number): number {
+  #advance(size: number): number {
     const at = this.#at;
     if (size > this.#bytes.length - at)
-      throw new BytesEnded(`${size} bytes needed at ${at}, ${this.#bytes.length - at} left`);
+      throw new TruncatedDataError(`${size} bytes needed at ${at}, ${this.#bytes.length - at} left`);
     this.#at = at + size;
     return at;
   }

@@ -13,11 +13,11 @@ export interface Clock {
    * between servers.
    */
   wall(): number;
-  /** Runs `act` once, not before `ms` milliseconds have passed. */
-  after(ms: number, act: () => void): Cancel;
+  /** Runs `callback` once, not before `ms` milliseconds have passed. */
+  after(ms: number, callback: () => void): Cancel;
   /**
-   * Runs `act` once, after everything that had arrived by the start of this turn of the event loop has been
+   * Runs `callback` once, after everything that had arrived by the start of this turn of the event loop has been
    * processed.
    */
-  soon(act: () => void): void;
+  soon(callback: () => void): void;
 }

@@ -15,5 +15,5 @@ export type LogLine = Readonly<{
 }>;
 
 export interface Log {
-  say(line: LogLine): void;
+  write(line: LogLine): void;
 }

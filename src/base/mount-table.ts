@@ -16,10 +16,10 @@ export type MountEntry = Readonly<{
  * `table`: contents of /proc/self/mountinfo, with lines like `36 35 0:45 / /share rw - nfs4 files:/
  * rw,vers=4.2`.
  */
-export const mountsIn = (table: string): MountEntry[] =>
+export const parseMounts = (table: string): MountEntry[] =>
   table.split('\n').flatMap((line) => {
     const [before = '', after] = line.split(' - ');
-    const [, , device, , point, own = ''] = before.split(' ');
+    const [, , device, , point, mountOptions = ''] = before.split(' ');
     if (after === undefined || device === undefined || point === undefined) return [];
     const [type = '', source = '', options = ''] = after.split(' ');
     return [
@@ -28,7 +28,7 @@ export const mountsIn = (table: string): MountEntry[] =>
         point: unescaped(point),
         type,
         source: unescaped(source),
-        options: [...own.split(','), ...options.split(',')],
+        options: [...mountOptions.split(','), ...options.split(',')],
       },
     ];
   });
@@ -37,7 +37,7 @@ export const mountsIn = (table: string): MountEntry[] =>
  * Returns the mount that contains a directory. Of two mounts at the same place, the later one hides the
  * other.
  */
-export function mountAbove(directory: string, mounts: readonly MountEntry[]): MountEntry | null {
+export function mountContaining(directory: string, mounts: readonly MountEntry[]): MountEntry | null {
   let best: MountEntry | null = null;
   for (const mount of mounts)
     if (isWithin(directory, mount.point) && mount.point.length >= (best?.point.length ?? 0)) best = mount;

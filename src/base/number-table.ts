@@ -21,9 +21,9 @@ const KEPT_BITS = 8;
  */
 const SPREAD = 0x9e37_79b1;
 
-export class NumberTable<Value> {
+export class IntMap<Value> {
   #bits = BITS_MIN;
-  #numbers = NO_PLACES;
+  #numbers = NO_SLOTS;
   #values: (Value | undefined)[] = [];
   #size = 0;
 
@@ -32,40 +32,40 @@ export class NumberTable<Value> {
   }
 
   has(number: number): boolean {
-    return number !== FREE && this.#numbers[this.#placeOf(number)] === number;
+    return number !== FREE && this.#numbers[this.#slotOf(number)] === number;
   }
 
   get(number: number): Value | undefined {
-    return this.#values[this.#placeOf(number)];
+    return this.#values[this.#slotOf(number)];
   }
 
   set(number: number, value: Value): void {
     assert(Number.isSafeInteger(number) && number > FREE, 'not a non-negative integer', number);
-    let place = this.#placeOf(number);
-    if (this.#numbers[place] === FREE) {
-      if (this.#numbers === NO_PLACES) this.#numbers = emptyPlaces(this.#bits);
+    let slot = this.#slotOf(number);
+    if (this.#numbers[slot] === FREE) {
+      if (this.#numbers === NO_SLOTS) this.#numbers = emptySlots(this.#bits);
       else if ((this.#size + 1) * 2 > this.#numbers.length) {
         this.#resize(this.#bits + 1);
-        place = this.#placeOf(number);
+        slot = this.#slotOf(number);
       }
       this.#size += 1;
-      this.#numbers[place] = number;
+      this.#numbers[slot] = number;
     }
-    this.#values[place] = value;
+    this.#values[slot] = value;
   }
 
   /** Returns true if the number was present. */
   delete(number: number): boolean {
-    let free = this.#placeOf(number);
+    let free = this.#slotOf(number);
     if (this.#numbers[free] === FREE) return false;
     const mask = this.#numbers.length - 1;
-    for (let place = (free + 1) & mask; this.#numbers[place] !== FREE; place = (place + 1) & mask) {
-      const other = this.#numbers[place] ?? FREE;
+    for (let slot = (free + 1) & mask; this.#numbers[slot] !== FREE; slot = (slot + 1) & mask) {
+      const other = this.#numbers[slot] ?? FREE;
       // Moves an entry only if the free slot is on the path of its search.
-      if (((place - this.#home(other)) & mask) < ((place - free) & mask)) continue;
+      if (((slot - this.#homeSlot(other)) & mask) < ((slot - free) & mask)) continue;
       this.#numbers[free] = other;
-      this.#values[free] = this.#values[place];
-      free = place;
+      this.#values[free] = this.#values[slot];
+      free = slot;
     }
     this.#numbers[free] = FREE;
     this.#values[free] = undefined;
@@ -76,39 +76,39 @@ export class NumberTable<Value> {
 
   /** Returns the entries in no particular order. Don't change the table during the iteration. */
   *entries(): Generator<readonly [number: number, value: Value]> {
-    for (const [place, number] of this.#numbers.entries())
-      if (number !== FREE) yield [number, this.#values[place] as Value];
+    for (const [slot, number] of this.#numbers.entries())
+      if (number !== FREE) yield [number, this.#values[slot] as Value];
   }
 
   clear(): void {
     this.#bits = BITS_MIN;
-    this.#numbers = NO_PLACES;
+    this.#numbers = NO_SLOTS;
     this.#values = [];
     this.#size = 0;
   }
 
   /** Returns the slot of the number, or the free slot where it would be added. */
-  #placeOf(number: number): number {
+  #slotOf(number: number): number {
     const numbers = this.#numbers;
     const mask = numbers.length - 1;
-    let place = this.#home(number);
-    while (numbers[place] !== FREE && numbers[place] !== number) place = (place + 1) & mask;
-    return place;
+    let slot = this.#homeSlot(number);
+    while (numbers[slot] !== FREE && numbers[slot] !== number) slot = (slot + 1) & mask;
+    return slot;
   }
 
-  #home(number: number): number {
+  #homeSlot(number: number): number {
     return Math.imul(number, SPREAD) >>> (32 - this.#bits);
   }
 
   #resize(bits: number): void {
-    const former = [...this.entries()];
-    this.#renew(bits);
-    for (const [number, value] of former) this.set(number, value);
+    const previous = [...this.entries()];
+    this.#allocate(bits);
+    for (const [number, value] of previous) this.set(number, value);
   }
 
-  #renew(bits: number): void {
+  #allocate(bits: number): void {
     this.#bits = bits;
-    this.#numbers = emptyPlaces(bits);
+    this.#numbers = emptySlots(bits);
     this.#values = [];
     this.#size = 0;
   }
@@ -118,6 +118,6 @@ export class NumberTable<Value> {
  * Shared by all tables that have never had an entry. There may be a hundred thousand of them, and creating an
  * array for each would take longer than everything else around it.
  */
-const NO_PLACES = new Float64Array(2 ** BITS_MIN).fill(FREE);
+const NO_SLOTS = new Float64Array(2 ** BITS_MIN).fill(FREE);
 
-const emptyPlaces = (bits: number): Float64Array<ArrayBuffer> => new Float64Array(2 ** bits).fill(FREE);
+const emptySlots = (bits: number): Float64Array<ArrayBuffer> => new Float64Array(2 ** bits).fill(FREE);

@@ -4,7 +4,7 @@
  * different texts that look the same.
  */
 
-export type OddCharacter = Readonly<{
+export type SuspiciousCharacter = Readonly<{
   /** Position in the text. */
   at: number;
   /** For example `a zero-width space (U+200B)`. */
@@ -27,15 +27,15 @@ const NAMES: Readonly<Record<number, string>> = {
 };
 
 /** All invisible characters except spaces, tabs and line ends. */
-const UNSEEN = /(?![ \t\r\n\u200c\u200d])[\p{Cc}\p{Cf}\p{Cs}\p{Z}\u115f\u1160\u3164\ufffd]/gu;
+const INVISIBLE = /(?![ \t\r\n\u200c\u200d])[\p{Cc}\p{Cf}\p{Cs}\p{Z}\u115f\u1160\u3164\ufffd]/gu;
 /** Joiners outside the scripts and emoji that need them. */
 const STRAY_JOINER = /(?<=^|[\u0000-\u007f])[\u200c\u200d]|[\u200c\u200d](?=$|[\u0000-\u007f])/gu;
 
 /** Returns the first character that is invisible or was saved in another encoding; null if there is none. */
-export function oddCharacter(text: string): OddCharacter | null {
-  const places = [UNSEEN, STRAY_JOINER].map((kind) => text.search(kind)).filter((at) => at >= 0);
-  if (places.length === 0) return null;
-  const at = Math.min(...places);
+export function findSuspiciousCharacter(text: string): SuspiciousCharacter | null {
+  const positions = [INVISIBLE, STRAY_JOINER].map((kind) => text.search(kind)).filter((at) => at >= 0);
+  if (positions.length === 0) return null;
+  const at = Math.min(...positions);
   const code = text.codePointAt(at) ?? 0;
   const byte = code - 0xdc00;
   if (byte >= 0x80 && byte <= 0xff)
@@ -56,12 +56,12 @@ const SPLIT_MAX = 8;
  * Returns the first character that is written as a letter and a mark, or in another obsolete form, although
  * it looks like a single character. Null if there is none.
  */
-export function splitCharacter(text: string): OddCharacter | null {
-  const usual = text.normalize('NFC');
-  if (usual === text) return null;
+export function findDecomposedCharacter(text: string): SuspiciousCharacter | null {
+  const normalised = text.normalize('NFC');
+  if (normalised === text) return null;
   let at = 0;
-  while (text[at] === usual[at]) at += 1;
-  const meant = String.fromCodePoint(usual.codePointAt(at) ?? 0);
+  while (text[at] === normalised[at]) at += 1;
+  const composed = String.fromCodePoint(normalised.codePointAt(at) ?? 0);
   const rest = Array.from(text.slice(at, at + SPLIT_MAX));
   const length =
     rest.findIndex(
@@ -69,14 +69,14 @@ export function splitCharacter(text: string): OddCharacter | null {
         rest
           .slice(0, n + 1)
           .join('')
-          .normalize('NFC') === meant,
+          .normalize('NFC') === composed,
     ) + 1;
   const found = rest.slice(0, Math.max(1, length));
   const codes = found.map((each) => each.codePointAt(0) ?? 0);
   return {
     at,
-    name: `${meant} made of ${codes.map((code) => `U+${hex(code, 4)}`).join(' and ')}, which only looks like ${meant}`,
-    remedy: `type ${meant} again`,
+    name: `${composed} made of ${codes.map((code) => `U+${hex(code, 4)}`).join(' and ')}, which only looks like ${composed}`,
+    remedy: `type ${composed} again`,
     escape: codes.map(escaped).join(''),
   };
 }
@@ -92,7 +92,7 @@ const ENDS = /^[\s\p{Cf}"'“”„‟‘’‚‛«»‹›`´]+|[\s\p{Cf}"'“
  * Returns the word processor's quote around a text; null if there is none. YAML, shells and clients would
  * treat it as part of the text.
  */
-export function wordQuote(text: string): string | null {
+export function typographicQuote(text: string): string | null {
   const [first = '', last = ''] = [text.at(0), text.at(-1)];
   const isQuote = (character: string): boolean =>
     character !== '' && !'"\''.includes(character) && QUOTES.includes(character);
@@ -103,10 +103,10 @@ export function wordQuote(text: string): string | null {
  * Returns the error in a text that was typed or copied, in words like `found …: take it out`; null if there
  * is none.
  */
-export function typedFault(text: string): string | null {
-  const odd = oddCharacter(text) ?? splitCharacter(text);
-  if (odd !== null) return `found ${odd.name}: ${odd.remedy}`;
-  const quote = wordQuote(text);
+export function typedTextIssue(text: string): string | null {
+  const suspicious = findSuspiciousCharacter(text) ?? findDecomposedCharacter(text);
+  if (suspicious !== null) return `found ${suspicious.name}: ${suspicious.remedy}`;
+  const quote = typographicQuote(text);
   return quote === null ? null : `found the typographic quote ${quote} around it: remove it`;
 }
 
@@ -121,10 +121,10 @@ export const trimmedText = (text: string): string => text.replace(ENDS, '');
  * Removes everything without meaning from a word or number: quotes, surrounding spaces, wide letters and
  * invisible characters.
  */
-export const plainWord = (text: string): string =>
+export const normaliseInput = (text: string): string =>
   text
     .normalize('NFKC')
-    .replace(UNSEEN, '')
+    .replace(INVISIBLE, '')
     .replace(/[\u200c\u200d]/g, '')
     .replace(ENDS, '');
 

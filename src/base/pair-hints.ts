@@ -4,7 +4,7 @@
  */
 
 /** Adds the suffix if systemctl could mistake the end of the name for one, as in `line.mount`. */
-export const unitOf = (name: string): string => `lockstep@${name}${/\.[a-z]+$/.test(name) ? '.service' : ''}`;
+export const systemdUnitOf = (name: string): string => `lockstep@${name}${/\.[a-z]+$/.test(name) ? '.service' : ''}`;
 
 /** The commands that take `--pair`. A test compares them with the program. */
 const COMMANDS = [
@@ -21,10 +21,10 @@ const COMMAND = String.raw`(?<![\w/.-])(lockstep) (?=(?:${COMMANDS})(?![\w-])(?!
 const HINT = new RegExp(`${QUOTED}|${UNIT}|${COMMAND}`, 'g');
 
 /** `name`: undefined for the first pair, whose texts stay as they are. */
-export function hintsFor(name: string | undefined, text: string): string {
+export function addInstanceToHints(name: string | undefined, text: string): string {
   if (name === undefined) return text;
   return text.replaceAll(HINT, (found, tool?: string, command?: string) => {
-    if (tool !== undefined) return `${tool} ${unitOf(name)}`;
+    if (tool !== undefined) return `${tool} ${systemdUnitOf(name)}`;
     return command === undefined ? found : `${command} --pair ${name} `;
   });
 }

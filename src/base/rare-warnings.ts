@@ -5,12 +5,12 @@
 import type { Clock } from './clock.ts';
 import type { Log } from './log.ts';
 
-const SILENCE_MS = 60_000;
+const THROTTLE_MS = 60_000;
 
-export class RareWarnings {
+export class ThrottledWarnings {
   readonly #clock: Clock;
   readonly #log: Log;
-  readonly #said = new Map<string, { at: number; unsaid: number }>();
+  readonly #lastLogged = new Map<string, { at: number; unsaid: number }>();
 
   constructor(clock: Clock, log: Log) {
     this.#clock = clock;
@@ -19,17 +19,17 @@ export class RareWarnings {
 
   /** Returns true if a warning with this code would be logged now. */
   isDue(code: string): boolean {
-    const last = this.#said.get(code);
-    return last === undefined || this.#clock.now() - last.at >= SILENCE_MS;
+    const last = this.#lastLogged.get(code);
+    return last === undefined || this.#clock.now() - last.at >= THROTTLE_MS;
   }
 
   warn(code: string, text: string): void {
-    const last = this.#said.get(code);
+    const last = this.#lastLogged.get(code);
     if (last !== undefined && !this.isDue(code)) {
       last.unsaid += 1;
       return;
     }
-    this.#said.set(code, { at: this.#clock.now(), unsaid: 0 });
-    this.#log.say({ level: 'warn', code, text, fields: { unsaid: last?.unsaid ?? 0 } });
+    this.#lastLogged.set(code, { at: this.#clock.now(), unsaid: 0 });
+    this.#log.write({ level: 'warn', code, text, fields: { unsaid: last?.unsaid ?? 0 } });
   }
 }

@@ -10,7 +10,7 @@ export const TEXT_BYTES_MAX = 1024 * 1024;
  * Returns why a file must not be opened, in words that follow its name; null if it is a file of a sensible
  * size. `stats`: from Node's `stat`.
  */
-export function whyNotRead(
+export function whyUnreadable(
   stats: Readonly<{ size: number; isFile: () => boolean; isDirectory: () => boolean; isFIFO: () => boolean }>,
   bytesMax = TEXT_BYTES_MAX,
 ): string | null {
@@ -23,10 +23,10 @@ export function whyNotRead(
 
 /**
  * Decodes a text. Bytes that are not UTF-8 have no certain meaning. Each becomes half a surrogate pair, from
- * U+DC80 for 0x80 on, which never occurs otherwise. So they do no harm in comments, and `oddCharacter` finds
+ * U+DC80 for 0x80 on, which never occurs otherwise. So they do no harm in comments, and `findSuspiciousCharacter` finds
  * them where they matter.
  */
-export function savedText(bytes: Uint8Array): string {
+export function decodeText(bytes: Uint8Array): string {
   const text = decoded(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)).replace(/^\ufeff/, '');
   return text.includes('\n') ? text : text.replaceAll('\r', '\n');
 }
@@ -35,13 +35,13 @@ export function savedText(bytes: Uint8Array): string {
  * Encodes a text as `original` is encoded, with the same mark and line ends. Returns null if that would change bytes
  * that the text does not show.
  */
-export function savedLike(former: Uint8Array, text: string): Uint8Array | null {
-  const old = Buffer.from(former.buffer, former.byteOffset, former.length);
+export function encodeTextLike(original: Uint8Array, text: string): Uint8Array | null {
+  const old = Buffer.from(original.buffer, original.byteOffset, original.length);
   const before = decoded(old);
   const mark = before.startsWith('\ufeff') ? '\ufeff' : '';
   const encode = (one: string): Buffer =>
     encoded(mark + (/\n|^[^\r]*$/.test(before) ? one : one.replaceAll('\n', '\r')), encodingOf(old));
-  return encode(savedText(old)).equals(old) ? encode(text) : null;
+  return encode(decodeText(old)).equals(old) ? encode(text) : null;
 }
 
 type Encoding = 'utf8' | 'utf16le' | 'utf16be';
@@ -72,7 +72,7 @@ function encoded(text: string, encoding: Encoding): Buffer {
       .map((part, n) =>
         n % 2 === 0
           ? Buffer.from(part)
-          : Buffer.from(Array.from(part, (half) => half.charCodeAt(0) - 0xdc00)),
+          : Buffer.from(Array.from(part, (surrogate) => surrogate.charCodeAt(0) - 0xdc00)),
       ),
   );
 }

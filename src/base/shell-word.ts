@@ -1,5 +1,5 @@
 /** Quotes a word so that a shell reads it back unchanged. */
-export const shellWord = (word: string): string =>
+export const shellQuote = (word: string): string =>
   /^[A-Za-z0-9_./%@:=+-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 
 const PART = /'([^']*)'|"((?:[^"\\]|\\.)*)"|\\(.)|([^\s'"\\]+)|(\s+)/gsy;
@@ -8,7 +8,7 @@ const PART = /'([^']*)'|"((?:[^"\\]|\\.)*)"|\\(.)|([^\s'"\\]+)|(\s+)/gsy;
  * Splits a line into words as a shell does, with single and double quotes. Other special characters have no
  * meaning. Returns null if a quote is not closed.
  */
-export function shellWords(line: string): string[] | null {
+export function shellSplit(line: string): string[] | null {
   const words: string[] = [];
   let word: string | null = null;
   let end = 0;

@@ -3,49 +3,49 @@
  * from which all commands take their defaults.
  */
 import { realpathSync } from 'node:fs';
-import { INSTANCE } from '../io/system/index.ts';
+import { INSTANCE_VARIABLE } from '../io/system/index.ts';
 import { exitCode } from './exit-codes.ts';
-import { CliFault, cliFaults } from './faults.ts';
-import { directoriesOf, hiddenFile, learnMachine, pairPlaces, type PairPlace } from './this-machine.ts';
+import { CliError, cliErrors } from './faults.ts';
+import { configDirectories, unreadableServerEnv, loadServerEnv, listInstances, type InstancePaths } from './this-machine.ts';
 
 /** Commands that apply to the machine, even in a program that a further pair has started. */
-const FOR_NO_PAIR = ['init', 'pair', 'pairs'];
+const MACHINE_COMMANDS = ['init', 'pair', 'pairs'];
 
 /** Returns the arguments with `--pair` after the command, because users may also type it in front. */
-export async function choosePair(
+export async function selectPair(
   typed: readonly string[],
   environment: NodeJS.ProcessEnv,
-  directories: readonly string[] = directoriesOf(environment),
+  directories: readonly string[] = configDirectories(environment),
 ): Promise<string[]> {
   const end = typed.includes('--') ? typed.indexOf('--') : typed.length;
-  const { values: names, rest } = parted(typed.slice(0, end), '--pair');
-  const profile = parted(rest, '--profile').values.at(-1);
+  const { values: names, rest } = extractFlag(typed.slice(0, end), '--pair');
+  const profile = extractFlag(rest, '--profile').values.at(-1);
   const [name] = names;
   if (name !== undefined && (profile !== undefined || !names.every((one) => one === name)))
-    throw new CliFault('LS_CLI_PAIR_TWICE', cliFaults.LS_CLI_PAIR_TWICE(), exitCode('usage'));
+    throw new CliError('LS_CLI_PAIR_TWICE', cliErrors.LS_CLI_PAIR_TWICE(), exitCode('usage'));
 
-  const inherited = environment[INSTANCE] ?? '';
-  if (name === undefined && FOR_NO_PAIR.includes(rest[0] ?? '')) {
+  const inherited = environment[INSTANCE_VARIABLE] ?? '';
+  if (name === undefined && MACHINE_COMMANDS.includes(rest[0] ?? '')) {
     // The store of a new pair must not end up inside that of a further one.
-    if (inherited !== '') forget(environment);
+    if (inherited !== '') clearInstanceEnv(environment);
     delete environment['LOCKSTEP_INSTANCE'];
-    learnMachine(environment);
+    loadServerEnv(environment);
     return [...typed];
   }
 
-  const wanted = name ?? (profile === undefined && inherited !== '' ? inherited : undefined);
+  const pairName = name ?? (profile === undefined && inherited !== '' ? inherited : undefined);
   // The profiles of a further pair must never be used with the store of the first.
   const path = profile ?? environment['LOCKSTEP_PROFILE'] ?? '/';
-  const place =
-    wanted === undefined
-      ? pairPlaces(directories).find(
+  const paths =
+    pairName === undefined
+      ? listInstances(directories).find(
           ({ instance, directory }) => instance !== null && realPath(directory) === realPath(path),
         )
-      : await placeOf(wanted, environment, directories);
+      : await findInstance(pairName, environment, directories);
 
   delete environment['LOCKSTEP_INSTANCE'];
-  if (place === undefined) learnMachine(environment);
-  else adopt(place, environment);
+  if (paths === undefined) loadServerEnv(environment);
+  else applyInstanceEnv(paths, environment);
   return [...rest, ...(name === undefined ? [] : ['--pair', name]), ...typed.slice(end)];
 }
 
@@ -59,45 +59,45 @@ function realPath(path: string): string {
 }
 
 /** Separates the values of a flag from all other arguments. A flag without a value stays, and is reported later. */
-function parted(words: readonly string[], flag: string): { values: string[]; rest: string[] } {
-  const [values, rest, left] = [new Array<string>(), new Array<string>(), [...words]];
-  for (let word = left.shift(); word !== undefined; word = left.shift())
-    if (word.startsWith(`${flag}=`)) values.push(word.slice(flag.length + 1));
-    else if (word === flag && left.length > 0) values.push(...left.splice(0, 1));
-    else rest.push(word);
+function extractFlag(args: readonly string[], flag: string): { values: string[]; rest: string[] } {
+  const [values, rest, left] = [new Array<string>(), new Array<string>(), [...args]];
+  for (let arg = left.shift(); arg !== undefined; arg = left.shift())
+    if (arg.startsWith(`${flag}=`)) values.push(arg.slice(flag.length + 1));
+    else if (arg === flag && left.length > 0) values.push(...left.splice(0, 1));
+    else rest.push(arg);
   return { values, rest };
 }
 
-async function placeOf(
+async function findInstance(
   name: string,
   environment: NodeJS.ProcessEnv,
   directories: readonly string[],
-): Promise<PairPlace> {
+): Promise<InstancePaths> {
   const { isNamed, localPairs } = await import('./local-pairs.ts');
   // A server of a further pair starts without reading the profile of any other pair.
-  const further = pairPlaces(directories).find(({ instance }) => isNamed(instance, name));
+  const further = listInstances(directories).find(({ instance }) => isNamed(instance, name));
   if (further !== undefined) return further;
   const pairs = await localPairs(directories);
   const first = pairs.find((pair) => isNamed(pair.name, name));
   if (first === undefined) {
     const names = pairs.map((pair) => pair.name).filter((one) => one !== '');
-    const text = cliFaults.LS_CLI_PAIR(name, names, hiddenFile(environment));
-    throw new CliFault('LS_CLI_PAIR', text, exitCode('usage'));
+    const text = cliErrors.LS_CLI_PAIR(name, names, unreadableServerEnv(environment));
+    throw new CliError('LS_CLI_PAIR', text, exitCode('usage'));
   }
   // Two units for one server would compete for its store.
-  if (environment[INSTANCE] === name)
-    throw new CliFault('LS_CLI_PAIR_FIRST', cliFaults.LS_CLI_PAIR_FIRST(name), exitCode('usage'));
+  if (environment[INSTANCE_VARIABLE] === name)
+    throw new CliError('LS_CLI_PAIR_FIRST', cliErrors.LS_CLI_PAIR_FIRST(name), exitCode('usage'));
   return first;
 }
 
 /** The pair's file takes precedence here, because variables that are already set are those of another pair. */
-function adopt({ file, instance }: PairPlace, environment: NodeJS.ProcessEnv): void {
-  forget(environment);
-  learnMachine(environment, [file]);
-  if (instance !== null) environment[INSTANCE] = instance;
+function applyInstanceEnv({ file, instance }: InstancePaths, environment: NodeJS.ProcessEnv): void {
+  clearInstanceEnv(environment);
+  loadServerEnv(environment, [file]);
+  if (instance !== null) environment[INSTANCE_VARIABLE] = instance;
 }
 
-function forget(environment: NodeJS.ProcessEnv): void {
+function clearInstanceEnv(environment: NodeJS.ProcessEnv): void {
   delete environment['LOCKSTEP_INSTANCE'];
   delete environment['LOCKSTEP_SERVER'];
   delete environment['LOCKSTEP_PROFILE'];

@@ -1,6 +1,6 @@
 /** Chooses the server for a command if both servers run on this machine, as with `lockstep pair`. */
 import { isServing } from '../admin/index.ts';
-import { isLoopback } from '../profile/index.ts';
+import { isLoopbackHost } from '../profile/index.ts';
 import { clientsOf, profileOf, type ServerName, type TargetOptions } from './target.ts';
 
 /** Time that a frozen server can delay a command, if the other one is not active. */
@@ -15,15 +15,15 @@ export async function demoServer(
   fallback?: ServerName,
 ): Promise<ServerName | undefined> {
   const profile = await profileOf('primary', options, 'look').catch(() => null);
-  if (profile === null || !isLoopback(profile.peer.host)) return undefined;
-  const answers = Object.values(clientsOf(profile)).map((client) =>
+  if (profile === null || !isLoopbackHost(profile.peer.host)) return undefined;
+  const responses = Object.values(clientsOf(profile)).map((client) =>
     client.status(TIMEOUT_MS).catch(() => null),
   );
-  const active = answers.map(async (answer) => {
-    const status = await answer;
+  const active = responses.map(async (response) => {
+    const status = await response;
     if (status === null || !isServing(status)) throw new Error('not active');
     return status;
   });
-  const found = await Promise.any(active).catch(async () => (await Promise.all(answers)).find(Boolean));
+  const found = await Promise.any(active).catch(async () => (await Promise.all(responses)).find(Boolean));
   return found?.server ?? fallback;
 }

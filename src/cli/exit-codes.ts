@@ -38,5 +38,5 @@ export const exitCodes = {
   },
 } as const;
 
-export type Ending = keyof typeof exitCodes;
-export const exitCode = (ending: Ending): number => exitCodes[ending].code;
+export type ExitReason = keyof typeof exitCodes;
+export const exitCode = (reason: ExitReason): number => exitCodes[reason].code;

@@ -1,8 +1,8 @@
 /** Defines the errors of the command line, and the exit code for each coded error. */
-import { CodedFault } from '../base/index.ts';
+import { CodedError } from '../base/index.ts';
 import { exitCode } from './exit-codes.ts';
 
-export const cliFaults = {
+export const cliErrors = {
   LS_CLI_SETTING: (found: string) =>
     `can't read the setting ${found}; use key=value, for example mqtt.qosMax=1`,
   LS_CLI_SERVER: (found: string) => `there is no server ${found}; use primary or secondary`,
@@ -35,8 +35,8 @@ export const cliFaults = {
     `${server} has stopped, but is not responding again after ${seconds} s. Check its console`,
   LS_CLI_FAULT: (why: string) => `the server stopped because of a bug: ${why}`,
   LS_CLI_RELOAD: (why: string) => `could not read the certificates: ${why}`,
-  LS_CLI_CONFIRM: (wanted: string, said: string | null) =>
-    `nothing was done, because the confirmation did not match. It must be exactly: ${wanted}${said === null ? `\nStandard input was empty. Type the confirmation in a terminal, or add --confirm "${wanted}"` : ''}`,
+  LS_CLI_CONFIRM: (expected: string, typed: string | null) =>
+    `nothing was done, because the confirmation did not match. It must be exactly: ${expected}${typed === null ? `\nStandard input was empty. Type the confirmation in a terminal, or add --confirm "${expected}"` : ''}`,
   LS_CLI_ASK: (what: string, flag: string) =>
     `nothing was done, because ${what} was not confirmed. Without a terminal, add ${flag}`,
   LS_CLI_KEPT: (found: string) =>
@@ -81,11 +81,11 @@ export const cliFaults = {
     `${server} accepted the command to stop, but its process ${pid} is still running after ${seconds} s. Check its console`,
 } as const;
 
-export class CliFault extends CodedFault<keyof typeof cliFaults> {
+export class CliError extends CodedError<keyof typeof cliErrors> {
   override name = 'CliFault';
   readonly exitCode: number;
 
-  constructor(code: keyof typeof cliFaults, text: string, exit: number) {
+  constructor(code: keyof typeof cliErrors, text: string, exit: number) {
     super(code, text);
     this.exitCode = exit;
   }
@@ -93,8 +93,8 @@ export class CliFault extends CodedFault<keyof typeof cliFaults> {
 
 /** Returns the exit code for an error, from its `LS_…` code. */
 export function exitCodeOf(error: unknown): number {
-  if (error instanceof CliFault) return error.exitCode;
-  const code = codeOf(error);
+  if (error instanceof CliError) return error.exitCode;
+  const code = lockstepCodeOf(error);
   if (code === null) return exitCode('fault');
   if (/^LS_(PROFILE|TLS)_/.test(code)) return exitCode('profile');
   if (code === 'LS_SETUP_VARIABLES') return exitCode('profile');
@@ -109,7 +109,7 @@ export function exitCodeOf(error: unknown): number {
 }
 
 /** Returns the `LS_…` code of an error; null if it has none. */
-export const codeOf = (error: unknown): string | null => {
+export const lockstepCodeOf = (error: unknown): string | null => {
   const code: unknown = typeof error === 'object' && error !== null ? Reflect.get(error, 'code') : null;
   return typeof code === 'string' && code.startsWith('LS_') ? code : null;
 };

@@ -1,10 +1,10 @@
 /** Reads the name, the server and the ports of each pair of this machine. Source: docs/PAIRS.md. */
 import { existsSync } from 'node:fs';
-import { homeDirectory, outlineOf, type Outline, type ProfileRequest } from '../profile/index.ts';
+import { homeDirectory, readProfileSummary, type ProfileSummary, type ProfileRequest } from '../profile/index.ts';
 import { memberFile, profileFile, type ServerName } from './target.ts';
-import { learnMachine, pairPlaces, type PairPlace } from './this-machine.ts';
+import { loadServerEnv, listInstances, type InstancePaths } from './this-machine.ts';
 
-export type LocalPair = PairPlace &
+export type LocalPair = InstancePaths &
   Readonly<{
     /** Empty for a member, and for a first pair whose profile can't be read. */
     name: string;
@@ -12,7 +12,7 @@ export type LocalPair = PairPlace &
     /** Returns the request for the profile of either server. */
     requestFor: (server: ServerName) => ProfileRequest;
     /** Null if the profile can't be read. */
-    outline: Outline | null;
+    summary: ProfileSummary | null;
   }>;
 
 /** Ignores case, because the name is also that of a lock file, and SMB ignores case. */
@@ -20,13 +20,13 @@ export const isNamed = (name: string | null, typed: string): boolean =>
   name !== '' && name?.toLowerCase() === typed.trim().toLowerCase();
 
 export const localPairs = (directories: readonly string[]): Promise<LocalPair[]> =>
-  Promise.all(pairPlaces(directories).map(pairAt));
+  Promise.all(listInstances(directories).map(pairAt));
 
-async function pairAt(place: PairPlace): Promise<LocalPair> {
+async function pairAt(paths: InstancePaths): Promise<LocalPair> {
   const variables: NodeJS.ProcessEnv = {};
-  learnMachine(variables, [place.file]);
-  const { LOCKSTEP_SERVER: said, LOCKSTEP_PROFILE: profile = place.directory } = variables;
-  const server = said === 'secondary' || said === 'member' ? said : 'primary';
+  loadServerEnv(variables, [paths.file]);
+  const { LOCKSTEP_SERVER: serverVariable, LOCKSTEP_PROFILE: profile = paths.directory } = variables;
+  const server = serverVariable === 'secondary' || serverVariable === 'member' ? serverVariable : 'primary';
   const home = homeDirectory(variables);
   const request = (name: ServerName, file: string): ProfileRequest => ({
     file,
@@ -40,15 +40,15 @@ async function pairAt(place: PairPlace): Promise<LocalPair> {
   // A directory may have the profiles of both kinds, and either may be running.
   const kinds = ['peer', 'enterprise'].filter((kind) => existsSync(fileOf(own, kind)));
   const files = server === 'member' ? [memberFile(profile)] : kinds.map((kind) => fileOf(own, kind));
-  const found = await Promise.all(files.map((file) => outlineOf(request(own, file))));
+  const found = await Promise.all(files.map((file) => readProfileSummary(request(own, file))));
   const [first = null] = found;
-  const name = place.instance ?? (server === 'member' ? '' : (first?.name ?? ''));
+  const name = paths.instance ?? (server === 'member' ? '' : (first?.name ?? ''));
   return {
-    ...place,
+    ...paths,
     name,
     server,
     requestFor: (one) => request(one, fileOf(one, kinds[0] ?? 'peer')),
-    outline:
+    summary:
       first === null
         ? null
         : { name, ports: found.flatMap((one) => one?.ports ?? []), floating: first.floating ?? [] },

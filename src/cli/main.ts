@@ -4,7 +4,7 @@
  * that the system allows too few.
  */
 import { exitCode } from './exit-codes.ts';
-import { cliFaults } from './faults.ts';
+import { cliErrors } from './faults.ts';
 
 try {
   const { runCommand } = await import('./command.ts');
@@ -12,6 +12,6 @@ try {
 } catch (error) {
   const isShort = error instanceof Error && 'code' in error && error.code === 'EMFILE';
   if (!isShort) throw error;
-  console.error(`lockstep: ${cliFaults.LS_CLI_OPEN_FILES()} [LS_CLI_OPEN_FILES]`);
+  console.error(`lockstep: ${cliErrors.LS_CLI_OPEN_FILES()} [LS_CLI_OPEN_FILES]`);
   process.exit(exitCode('fault'));
 }

@@ -11,13 +11,13 @@ import type { ServerStatus } from '../admin/index.ts';
  * Drops root's permissions for those of the owner of `home`, until this process ends. Returns that user's name;
  * null if nothing changed. `server`: the status of a running server, which may have more groups than its user.
  */
-export function becomeServersUser(home: string, server: ServerStatus | null): string | null {
+export function dropPrivileges(home: string, server: ServerStatus | null): string | null {
   const { setuid, setgid, setgroups } = process;
   const owner = statSync(home, { throwIfNoEntry: false })?.uid ?? 0;
   if (process.getuid?.() !== 0 || owner === 0 || !setuid || !setgid || !setgroups) return null;
-  const name = said('-nu', owner) ?? String(owner);
+  const name = runId('-nu', owner) ?? String(owner);
   const running = server?.host === hostname() ? groupsOfProcess(server.pid, owner) : null;
-  const [own = owner, ...more] = running ?? said('-G', owner)?.split(' ').map(Number) ?? [];
+  const [own = owner, ...more] = running ?? runId('-G', owner)?.split(' ').map(Number) ?? [];
   setgroups(more);
   setgid(own);
   setuid(owner);
@@ -39,7 +39,7 @@ function groupsOfProcess(pid: number, user: number): number[] | null {
 }
 
 /** Returns null if the system has no such user, for example in a container that runs as a user ID. */
-function said(option: '-nu' | '-G', user: number): string | null {
+function runId(option: '-nu' | '-G', user: number): string | null {
   try {
     return execFileSync('id', [option, String(user)], { encoding: 'utf8', stdio: 'pipe' }).trim();
   } catch {

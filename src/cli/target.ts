@@ -2,23 +2,23 @@
 import { hostname, userInfo } from 'node:os';
 import { join, resolve } from 'node:path';
 import { Argument, Command, InvalidArgumentError, type CommandOptions } from 'commander';
-import { AdminClient, type Answer, type Body } from '../admin/index.ts';
+import { AdminClient, type ApiResponseBody, type ApiRequestBody } from '../admin/index.ts';
 import {
-  endMsMax,
+  serviceStopMsMax,
   homeDirectory,
   loadProfile,
   projectDirectory,
   type Profile,
   type ProfileRequest,
 } from '../profile/index.ts';
-import type { Orders, ServerClient } from '../server/index.ts';
-import { cliFaults } from './faults.ts';
-import { hiddenFile, pairPlaces } from './this-machine.ts';
+import type { Endpoints, ServerClient } from '../server/index.ts';
+import { cliErrors } from './faults.ts';
+import { unreadableServerEnv, listInstances } from './this-machine.ts';
 
 export type ServerName = Profile['server'];
 export type { ServerClient };
-export type AnswerTo<K extends keyof Orders> = Answer<Orders[K]['answers']>;
-export type BodyOf<K extends keyof Orders> = Body<Orders[K]['takes']>;
+export type ResponseOf<K extends keyof Endpoints> = ApiResponseBody<Endpoints[K]['responseSchema']>;
+export type BodyOf<K extends keyof Endpoints> = ApiRequestBody<Endpoints[K]['requestSchema']>;
 export const otherServer = (server: ServerName): ServerName =>
   server === 'primary' ? 'secondary' : 'primary';
 
@@ -28,7 +28,7 @@ export type TargetOptions = Readonly<{ profile: string; kind: string; set: reado
  * Adds a command for one server: `<command> [primary|secondary] [--profile …] [--kind …] [--set …]`.
  * completed.ts adds a server that was left out.
  */
-export const onServer = (
+export const serverCommand = (
   program: Command,
   name: string,
   description: string,
@@ -37,40 +37,40 @@ export const onServer = (
   withProfile(program.command(name, options).description(description))
     .addArgument(
       new Argument('[server]', 'primary or secondary; default: the server on this machine').argParser(
-        serverNamed,
+        parseServerName,
       ),
     )
-    .option('--on <server>', 'same as the server argument', serverNamed)
+    .option('--on <server>', 'same as the server argument', parseServerName)
     .hook('preAction', (_, command) => {
       const [server] = command.processedArgs as (ServerName | undefined)[]; // by its parser
       const { on = server } = command.opts<{ on?: string }>();
-      if (server === undefined || on !== server) command.error(which(command));
+      if (server === undefined || on !== server) command.error(missingServerText(command));
     });
 
 /** Adds a command for this machine's server, or for the one given with `--on`. */
-export const ownServer = (program: Command, name: string, description: string): Command =>
+export const ownServerCommand = (program: Command, name: string, description: string): Command =>
   withProfile(program.command(name).description(description))
-    .option('--on <server>', 'primary or secondary; default: the server on this machine', serverNamed, own())
+    .option('--on <server>', 'primary or secondary; default: the server on this machine', parseServerName, own())
     .hook('preAction', (_, command) => {
-      if (command.opts<{ on?: ServerName }>().on === undefined) command.error(which(command));
+      if (command.opts<{ on?: ServerName }>().on === undefined) command.error(missingServerText(command));
     });
 
 /** Adds a command that only needs the addresses of both servers, which either profile has. */
-export const eitherServer = (program: Command, name: string, description: string): Command =>
+export const eitherServerCommand = (program: Command, name: string, description: string): Command =>
   withProfile(program.command(name).description(description))
-    .option('--on <server>', 'whose profile to read: primary or secondary', serverNamed, own() ?? 'primary')
+    .option('--on <server>', 'whose profile to read: primary or secondary', parseServerName, own() ?? 'primary')
     .hook('preAction', (_, command) => {
       const { servers } = command.opts<{ servers?: string }>();
       const isNamed = servers !== undefined || command.getOptionValueSource('profile') === 'cli';
       // Without this check, the command would use the shipped profile instead of this machine's pair.
-      const hasPair = hiddenFile(process.env) !== null || pairPlaces().length > 0;
-      if (!isNamed && own() === undefined && hasPair) command.error(which(command));
+      const hasPair = unreadableServerEnv(process.env) !== null || listInstances().length > 0;
+      if (!isNamed && own() === undefined && hasPair) command.error(missingServerText(command));
     });
 
-function which(command: Command): string {
+function missingServerText(command: Command): string {
   const name = command.parent?.parent ? `${command.parent.name()} ${command.name()}` : command.name();
-  const isFirstMissing = own() === undefined && typeof pairPlaces()[0]?.instance === 'string';
-  return cliFaults.LS_CLI_WHICH(name, hiddenFile(process.env), isFirstMissing);
+  const isFirstMissing = own() === undefined && typeof listInstances()[0]?.instance === 'string';
+  return cliErrors.LS_CLI_WHICH(name, unreadableServerEnv(process.env), isFirstMissing);
 }
 
 function own(): ServerName | undefined {
@@ -82,7 +82,7 @@ const withProfile = (command: Command): Command =>
   withProfiles(command).option(
     '--set <key=value>',
     'override an option of the profile for this run; repeatable',
-    gathered,
+    collect,
     [],
   );
 
@@ -98,13 +98,13 @@ export const withProfiles = (command: Command): Command =>
     )
     .option('--kind <kind>', 'kind of server: peer or enterprise', 'peer');
 
-export function serverNamed(word: string): ServerName {
-  const name = word.toLowerCase();
+export function parseServerName(arg: string): ServerName {
+  const name = arg.toLowerCase();
   if (name === 'primary' || name === 'secondary') return name;
-  throw new InvalidArgumentError(cliFaults.LS_CLI_SERVER(word));
+  throw new InvalidArgumentError(cliErrors.LS_CLI_SERVER(arg));
 }
 
-const gathered = (value: string, before: readonly string[]): readonly string[] => [...before, value];
+const collect = (value: string, before: readonly string[]): readonly string[] => [...before, value];
 
 /** Returns `profiles/<name>/<server>/<kind>.yaml`. A name with a slash is a path. */
 export function profileFile(
@@ -140,15 +140,15 @@ export const profileOf = (
 /** Returns clients for the admin APIs of both servers, whose addresses are in either profile. */
 export function clientsOf(profile: Profile): { own: ServerClient; peer: ServerClient } {
   const { admin, pair, peer, services } = profile;
-  const common = { secret: pair.secret, tls: admin.tls, by: whoTypes(), endMs: endMsMax(services) };
+  const common = { secret: pair.secret, tls: admin.tls, by: currentOperator(), endMs: serviceStopMsMax(services) };
   return {
-    own: new AdminClient<Orders>({ host: reachable(admin.host), port: admin.port, ...common }),
-    peer: new AdminClient<Orders>({ host: peer.host, port: peer.adminPort, ...common }),
+    own: new AdminClient<Endpoints>({ host: reachableHost(admin.host), port: admin.port, ...common }),
+    peer: new AdminClient<Endpoints>({ host: peer.host, port: peer.adminPort, ...common }),
   };
 }
 
 /** Returns for example `ann@srv-a`, even under sudo. */
-export function whoTypes(): string {
+export function currentOperator(): string {
   const { SUDO_USER } = process.env;
   if (SUDO_USER !== undefined && SUDO_USER !== '') return `${SUDO_USER}@${hostname()}`;
   try {
@@ -160,5 +160,5 @@ export function whoTypes(): string {
 }
 
 /** Returns the loopback address for a server that listens on all addresses. */
-export const reachable = (host: string): string =>
+export const reachableHost = (host: string): string =>
   host === '0.0.0.0' ? '127.0.0.1' : host === '::' ? '::1' : host;

@@ -11,30 +11,30 @@ import { errorCode } from '../base/index.ts';
 /** `NAME=value`, as in systemd's EnvironmentFile. */
 const LINE = /^\s*(LOCKSTEP_[A-Z]+)\s*=\s*(?:"([^"]*)"|'([^']*)'|(.*?))\s*$/;
 
-export const directoriesOf = (environment: NodeJS.ProcessEnv): readonly [user: string, machine: string] => [
+export const configDirectories = (environment: NodeJS.ProcessEnv): readonly [user: string, machine: string] => [
   join(environment['XDG_CONFIG_HOME'] ?? join(homedir(), '.config'), 'lockstep'),
   '/etc/lockstep',
 ];
 
-export const machineFiles = (environment: NodeJS.ProcessEnv): readonly string[] =>
-  directoriesOf(environment).map((directory) => join(directory, 'server.env'));
+export const serverEnvFiles = (environment: NodeJS.ProcessEnv): readonly string[] =>
+  configDirectories(environment).map((directory) => join(directory, 'server.env'));
 
 /** `file`: its server.env. `instance`: the name of a further pair; null for the first. */
-export type PairPlace = Readonly<{ directory: string; file: string; instance: string | null }>;
+export type InstancePaths = Readonly<{ directory: string; file: string; instance: string | null }>;
 
 /** Returns the directory of a further pair, below that of the first pair's files or data. */
-export const furtherIn = (directory: string, name = ''): string => join(directory, 'pairs', name);
+export const instanceDirectory = (directory: string, name = ''): string => join(directory, 'pairs', name);
 
 /** Returns the first pair, then the further ones by name. Reads no profile. */
-export function pairPlaces(directories: readonly string[] = directoriesOf(process.env)): PairPlace[] {
-  const at = (directory: string, instance: string | null): PairPlace[] => {
+export function listInstances(directories: readonly string[] = configDirectories(process.env)): InstancePaths[] {
+  const at = (directory: string, instance: string | null): InstancePaths[] => {
     const file = join(directory, 'server.env');
     return existsSync(file) ? [{ directory, file, instance }] : [];
   };
   return [
     ...directories.flatMap((directory) => at(directory, null)).slice(0, 1),
     ...[...new Set(directories)].flatMap((directory) =>
-      namesIn(furtherIn(directory)).flatMap((name) => at(furtherIn(directory, name), name)),
+      namesIn(instanceDirectory(directory)).flatMap((name) => at(instanceDirectory(directory, name), name)),
     ),
   ];
 }
@@ -48,9 +48,9 @@ function namesIn(directory: string): string[] {
 }
 
 /** Returns the directories for a new pair's files and data: system-wide for root, otherwise the user's. */
-export function newPlace(environment: NodeJS.ProcessEnv): { directory: string; home: string } {
+export function defaultDirectories(environment: NodeJS.ProcessEnv): { directory: string; home: string } {
   const isRoot = process.getuid?.() === 0;
-  const [user, machine] = directoriesOf(environment);
+  const [user, machine] = configDirectories(environment);
   const { LOCKSTEP_HOME: given, XDG_STATE_HOME: state = join(homedir(), '.local/state') } = environment;
   return {
     directory: isRoot ? machine : user,
@@ -62,7 +62,7 @@ export function newPlace(environment: NodeJS.ProcessEnv): { directory: string; h
  * Returns the command that starts the server whose files are in `directory`. A package's service has its own
  * user, who could not read files written by `lockstep serve` as root.
  */
-export const howToStart = (directory: string): string =>
+export const startCommand = (directory: string): string =>
   directory === '/etc/lockstep' && existsSync('/usr/lib/systemd/system/lockstep.service')
     ? 'systemctl enable --now lockstep'
     : 'lockstep serve';
@@ -74,7 +74,7 @@ export function ownsItsData(environment: NodeJS.ProcessEnv, home: string): boole
 }
 
 /** Adds the variables of the first existing file to `environment`, without changing those that are set. */
-export function learnMachine(environment: NodeJS.ProcessEnv, files = machineFiles(environment)): void {
+export function loadServerEnv(environment: NodeJS.ProcessEnv, files = serverEnvFiles(environment)): void {
   for (const file of files) {
     const text = textOf(file);
     if (text === null) continue;
@@ -87,8 +87,8 @@ export function learnMachine(environment: NodeJS.ProcessEnv, files = machineFile
 }
 
 /** Returns the file that names this machine's server if this user can't read it; otherwise null. */
-export function hiddenFile(environment: NodeJS.ProcessEnv): string | null {
-  const [, machine] = directoriesOf(environment);
+export function unreadableServerEnv(environment: NodeJS.ProcessEnv): string | null {
+  const [, machine] = configDirectories(environment);
   const file = join(machine, 'server.env');
   try {
     accessSync(file, constants.R_OK);

@@ -15,12 +15,12 @@ import {
   type ServerAck,
   type ServerPacket,
 } from '../core/mqtt/index.ts';
-import { PACKET_MAX, type Connection, type Endpoint } from './connection.ts';
+import { PACKET_MAX, type ServerConnection, type ServerEndpoint } from './connection.ts';
 import { Failover, KEEP_ALIVE_SECONDS, reasonText, type FailoverOptions } from './failover.ts';
-import { ClientFault, clientFaults, refusal } from './faults.ts';
+import { FailoverClientError, failoverClientErrors, refusedError } from './faults.ts';
 
 type Qos = Publish['qos'];
-export type Outgoing = Readonly<{ topic: string; payload: Uint8Array; qos: Qos; isRetained: boolean }>;
+export type OutgoingMessage = Readonly<{ topic: string; payload: Uint8Array; qos: Qos; isRetained: boolean }>;
 
 export type ClientOptions = FailoverOptions &
   Readonly<{
@@ -34,16 +34,16 @@ export type ClientOptions = FailoverOptions &
     timeoutMs: number;
   }>;
 
-export type ClientEvents = Readonly<{
+export type FailoverClientEvents = Readonly<{
   /** `isSessionLost`: the client was connected before, but the server has no session for it. */
-  connected?: (endpoint: Endpoint, isSessionLost: boolean) => void;
-  disconnected?: (endpoint: Endpoint, why: string) => void;
+  connected?: (endpoint: ServerEndpoint, isSessionLost: boolean) => void;
+  disconnected?: (endpoint: ServerEndpoint, why: string) => void;
   /** The server keeps the message until `acknowledge` is called. */
   message?: (message: Publish, acknowledge: () => void) => void;
 }>;
 
 type Pending = {
-  readonly message: Outgoing;
+  readonly message: OutgoingMessage;
   readonly done: (reason: number) => void;
   /** The reason code of its PUBREC, once that has arrived. */
   received: number | null;
@@ -58,15 +58,15 @@ const writer = packetWriter({
   isV31: false,
   packetSizeMax: null,
   wantsProblemInformation: false,
-  copies: null,
+  publishCache: null,
 });
 
 export class FailoverClient {
-  /** Rejects with a `ClientFault` when the client gives up. The promises of its methods then never settle. */
+  /** Rejects with a `FailoverClientError` when the client gives up. The promises of its methods then never settle. */
   readonly failed: Promise<never>;
   /** Whether the session existed at the first connection; null before that. */
   hadSession: boolean | null = null;
-  readonly #events: ClientEvents;
+  readonly #events: FailoverClientEvents;
   readonly #failover: Failover;
   readonly #unsent: Pending[] = [];
   readonly #inFlight = new Map<number, Pending>();
@@ -78,9 +78,9 @@ export class FailoverClient {
   #packetId = randomInt(PACKET_IDS);
   #progressAt = performance.now();
   readonly #watchdog: NodeJS.Timeout;
-  #reject: (fault: ClientFault) => void = () => undefined;
+  #reject: (error: FailoverClientError) => void = () => undefined;
 
-  constructor(options: ClientOptions, events: ClientEvents = {}) {
+  constructor(options: ClientOptions, events: FailoverClientEvents = {}) {
     const { clientId, user, keepsSession, receiveMax, timeoutMs } = options;
     this.#events = events;
     this.failed = new Promise((_, reject) => (this.#reject = reject));
@@ -98,7 +98,7 @@ export class FailoverClient {
       connected: (connection, connack) => this.#connected(connection, connack),
       packet: (packet) => this.#received(packet),
       disconnected: (endpoint, why) => events.disconnected?.(endpoint, why),
-      failed: (fault) => this.#fail(fault),
+      failed: (error) => this.#fail(error),
     });
     this.#watchdog = setInterval(() => this.#checkProgress(timeoutMs), 100);
   }
@@ -109,7 +109,7 @@ export class FailoverClient {
   }
 
   /** Fulfils with the server's reason code when the message is acknowledged or, with QoS 0, sent. */
-  publish(message: Outgoing): Promise<number> {
+  publish(message: OutgoingMessage): Promise<number> {
     return new Promise((done) => {
       this.#unsent.push({ message, done, received: null });
       this.#sendUnsent();
@@ -129,7 +129,7 @@ export class FailoverClient {
     await this.#failover.stop()?.end(endsSession ? DISCONNECT_AND_END : DISCONNECT);
   }
 
-  #connected(connection: Connection, connack: Connack): void {
+  #connected(connection: ServerConnection, connack: Connack): void {
     const isSessionLost = this.hadSession !== null && !connack.isPresent;
     this.hadSession ??= connack.isPresent;
     this.#connack = connack;
@@ -188,7 +188,7 @@ export class FailoverClient {
       case 'puback':
       case 'pubrec':
       case 'pubcomp':
-        return this.#answered(packet);
+        return this.#onAck(packet);
       case 'suback':
         return this.#subscribed(packet.reasons);
       default:
@@ -209,7 +209,7 @@ export class FailoverClient {
     this.#events.message(message, acknowledge);
   }
 
-  #answered({ type, packetId, reason, reasonString }: ServerAck): void {
+  #onAck({ type, packetId, reason, reasonString }: ServerAck): void {
     const pending = this.#inFlight.get(packetId);
     if (pending === undefined) return;
     this.#progressAt = performance.now();
@@ -247,17 +247,17 @@ export class FailoverClient {
         ? `no server accepts the connection (${whyNotConnected})`
         : `${current.endpoint.name} sends no acknowledgement`;
     this.#fail(
-      new ClientFault('LS_CLI_MQTT_TIMEOUT', clientFaults.LS_CLI_MQTT_TIMEOUT(timeoutMs / 1000, why)),
+      new FailoverClientError('LS_CLI_MQTT_TIMEOUT', failoverClientErrors.LS_CLI_MQTT_TIMEOUT(timeoutMs / 1000, why)),
     );
   }
 
   #refused(what: string, why: string): void {
-    this.#fail(refusal(this.#failover.current?.endpoint.name ?? 'the server', `refused ${what}`, why));
+    this.#fail(refusedError(this.#failover.current?.endpoint.name ?? 'the server', `refused ${what}`, why));
   }
 
   /** An open connection stays until `close`, which can then end the session. */
-  #fail(fault: ClientFault): void {
+  #fail(error: FailoverClientError): void {
     this.#unsent.length = 0;
-    this.#reject(fault);
+    this.#reject(error);
   }
 }

@@ -3,9 +3,9 @@ import { connect as connectTcp, type Socket } from 'node:net';
 import { connect as connectTls, TLSSocket, type ConnectionOptions } from 'node:tls';
 import { errorCode, errorText } from '../base/index.ts';
 import { MqttViolation, ServerDecoder, type ServerPacket } from '../core/mqtt/index.ts';
-import { ClientFault, clientFaults } from './faults.ts';
+import { FailoverClientError, failoverClientErrors } from './faults.ts';
 
-export type Endpoint = Readonly<{
+export type ServerEndpoint = Readonly<{
   /** For people, for example `10.0.0.1:1883`. */
   name: string;
   host: string;
@@ -18,8 +18,8 @@ export type Endpoint = Readonly<{
 
 export type ConnectionEvents = Readonly<{
   packet: (packet: ServerPacket) => void;
-  /** Called once, and not after `destroy` or `end`. A `ClientFault` means that another attempt would fail too. */
-  closed: (why: string | ClientFault) => void;
+  /** Called once, and not after `destroy` or `end`. A `FailoverClientError` means that another attempt would fail too. */
+  closed: (why: string | FailoverClientError) => void;
 }>;
 
 /** The longest packet that MQTT can encode. */
@@ -27,18 +27,18 @@ export const PACKET_MAX = 256 * 1024 * 1024;
 /** How long a server may take to close the connection after a DISCONNECT. */
 const CLOSE_MS = 2_000;
 
-export class Connection {
-  readonly endpoint: Endpoint;
+export class ServerConnection {
+  readonly endpoint: ServerEndpoint;
   /** When the server last sent something, or else when the attempt started, by `performance.now`. */
-  heardAt = performance.now();
+  receivedAt = performance.now();
   /** True once the server's machine has accepted the TCP connection. */
   wasReached = false;
   readonly #socket: Socket;
   readonly #events: ConnectionEvents;
   readonly #decoder = new ServerDecoder(PACKET_MAX, 5);
-  #isOver = false;
+  #isClosed = false;
 
-  constructor(endpoint: Endpoint, connect: Buffer, events: ConnectionEvents) {
+  constructor(endpoint: ServerEndpoint, connect: Buffer, events: ConnectionEvents) {
     const { host, port, tls, isBehindProxy } = endpoint;
     this.endpoint = endpoint;
     this.#events = events;
@@ -59,7 +59,7 @@ export class Connection {
 
   /** Sends the last packet, and fulfils when the connection is closed. */
   end(disconnect: Buffer): Promise<void> {
-    this.#isOver = true;
+    this.#isClosed = true;
     const timer = setTimeout(() => this.#socket.destroy(), CLOSE_MS);
     return new Promise<void>((resolve) =>
       this.#socket.once('close', () => resolve()).end(disconnect),
@@ -67,22 +67,22 @@ export class Connection {
   }
 
   destroy(): void {
-    this.#isOver = true;
+    this.#isClosed = true;
     this.#socket.destroy();
   }
 
   /** Closes the connection, and reports that. */
-  fail(why: string | ClientFault): void {
-    if (this.#isOver) return;
+  fail(why: string | FailoverClientError): void {
+    if (this.#isClosed) return;
     this.destroy();
     this.#events.closed(why);
   }
 
   #read(bytes: Buffer): void {
-    this.heardAt = performance.now();
+    this.receivedAt = performance.now();
     this.#decoder.push(bytes);
     try {
-      while (!this.#isOver) {
+      while (!this.#isClosed) {
         const packet = this.#decoder.next();
         if (packet === null) return;
         this.#events.packet(packet);
@@ -93,12 +93,12 @@ export class Connection {
     }
   }
 
-  #explained(error: Error): string | ClientFault {
+  #explained(error: Error): string | FailoverClientError {
     // Node's type is wrong: the field is null unless the certificate was rejected.
     if (this.#socket instanceof TLSSocket && (this.#socket.authorizationError as unknown) !== null)
-      return new ClientFault(
+      return new FailoverClientError(
         'LS_CLI_MQTT_CERTIFICATE',
-        clientFaults.LS_CLI_MQTT_CERTIFICATE(this.endpoint.name, error.message.trim()),
+        failoverClientErrors.LS_CLI_MQTT_CERTIFICATE(this.endpoint.name, error.message.trim()),
       );
     const code = errorCode(error) ?? '';
     // OpenSSL's errors have a short `reason` beside a long message.

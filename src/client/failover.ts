@@ -3,26 +3,26 @@
  * tried whenever the current one is not responding. That is harmless, because a standby accepts no clients.
  */
 import { PINGREQ, REASON, REASONS, type Connack, type ServerPacket } from '../core/mqtt/index.ts';
-import { Connection, type Endpoint } from './connection.ts';
-import { refusal, type ClientFault } from './faults.ts';
+import { ServerConnection, type ServerEndpoint } from './connection.ts';
+import { refusedError, type FailoverClientError } from './faults.ts';
 
 export type FailoverOptions = Readonly<{
-  endpoints: readonly Endpoint[];
+  endpoints: readonly ServerEndpoint[];
   /** The other server is tried if the current one has sent nothing for this long. */
   suspectMs: number;
 }>;
 
 export type FailoverEvents = Readonly<{
-  connected: (connection: Connection, connack: Connack) => void;
+  connected: (connection: ServerConnection, connack: Connack) => void;
   packet: (packet: ServerPacket) => void;
-  disconnected: (endpoint: Endpoint, why: string) => void;
+  disconnected: (endpoint: ServerEndpoint, why: string) => void;
   /** Another attempt would fail too. */
-  failed: (fault: ClientFault) => void;
+  failed: (error: FailoverClientError) => void;
 }>;
 
 export const KEEP_ALIVE_SECONDS = 20;
 /** A connection that is silent for this long is replaced, even by one to the same server. */
-const SILENCE_MS = KEEP_ALIVE_SECONDS * 1_500;
+const KEEP_ALIVE_TIMEOUT_MS = KEEP_ALIVE_SECONDS * 1_500;
 const CONNECT_MS = 5_000;
 /** Pause between two attempts. */
 const RETRY_MS = 20;
@@ -57,14 +57,14 @@ export function reasonText(reason: number, explanation: string): string {
 
 export class Failover {
   /** Null while no server has accepted the client. */
-  current: Connection | null = null;
+  current: ServerConnection | null = null;
   readonly #options: FailoverOptions;
   readonly #connect: Buffer;
   readonly #events: FailoverEvents;
-  readonly #attempts = new Map<Endpoint, Connection>();
+  readonly #attempts = new Map<ServerEndpoint, ServerConnection>();
   /** The last failure of each server, and the earliest time for its next attempt. */
-  readonly #failures = new Map<Endpoint, Readonly<{ why: string; retryAt: number }>>();
-  #turn = 0;
+  readonly #failures = new Map<ServerEndpoint, Readonly<{ why: string; retryAt: number }>>();
+  #nextEndpoint = 0;
   #pingedAt = 0;
   /** When an attempt that had reached a server was last cancelled. */
   #cancelledAt = -Infinity;
@@ -86,7 +86,7 @@ export class Failover {
   }
 
   /** Makes no more attempts. Returns the current connection, which the caller must end. */
-  stop(): Connection | null {
+  stop(): ServerConnection | null {
     clearTimeout(this.#timer);
     this.#cancelAttempts();
     const { current } = this;
@@ -98,16 +98,16 @@ export class Failover {
     const { suspectMs } = this.#options;
     const now = performance.now();
     for (const attempt of this.#attempts.values())
-      if (now - attempt.heardAt > CONNECT_MS) attempt.fail('it is not responding');
+      if (now - attempt.receivedAt > CONNECT_MS) attempt.fail('it is not responding');
     const { current } = this;
     if (current !== null && now - this.#pingedAt >= suspectMs / 3) {
       this.#pingedAt = now;
       current.write(PINGREQ);
     }
-    const silentMs = now - (current?.heardAt ?? -Infinity);
+    const silentMs = now - (current?.receivedAt ?? -Infinity);
     if (silentMs > suspectMs) this.#tryNext(now);
     this.#checkIn(silentMs > suspectMs ? RETRY_MS : suspectMs / 6);
-    if (silentMs > SILENCE_MS) current?.fail('it is not responding');
+    if (silentMs > KEEP_ALIVE_TIMEOUT_MS) current?.fail('it is not responding');
   }
 
   #checkIn(ms: number): void {
@@ -122,16 +122,16 @@ export class Failover {
         !this.#attempts.has(one) &&
         now >= (this.#failures.get(one)?.retryAt ?? 0),
     );
-    const endpoint = free[this.#turn++ % free.length];
+    const endpoint = free[this.#nextEndpoint++ % free.length];
     if (endpoint === undefined) return;
-    const connection: Connection = new Connection(endpoint, this.#connect, {
+    const connection: ServerConnection = new ServerConnection(endpoint, this.#connect, {
       packet: (packet) => this.#received(connection, packet),
       closed: (why) => this.#closed(connection, why),
     });
     this.#attempts.set(endpoint, connection);
   }
 
-  #received(connection: Connection, packet: ServerPacket): void {
+  #received(connection: ServerConnection, packet: ServerPacket): void {
     if (packet.type === 'disconnect') this.#refused(connection, packet.reason, packet.reasonString);
     else if (connection === this.current) this.#events.packet(packet);
     else if (packet.type !== 'connack') connection.fail('it sent no CONNACK');
@@ -139,7 +139,7 @@ export class Failover {
     else this.#accepted(connection, packet);
   }
 
-  #accepted(connection: Connection, connack: Connack): void {
+  #accepted(connection: ServerConnection, connack: Connack): void {
     this.#attempts.delete(connection.endpoint);
     this.#failures.delete(connection.endpoint);
     this.#cancelAttempts();
@@ -148,18 +148,18 @@ export class Failover {
     this.#events.connected(connection, connack);
   }
 
-  #refused(connection: Connection, reason: number, explanation: string): void {
+  #refused(connection: ServerConnection, reason: number, explanation: string): void {
     const why = reasonText(reason, explanation);
     // Both addresses may lead to the same server, where this client then replaces its own connection.
-    const hasRival =
+    const hasOtherAttempt =
       performance.now() - this.#cancelledAt < CONNECT_MS ||
       [...this.#attempts.values()].some(({ wasReached }) => wasReached);
-    const isTemporary = TEMPORARY.includes(reason) || (reason === REASON.sessionTakenOver && hasRival);
+    const isTemporary = TEMPORARY.includes(reason) || (reason === REASON.sessionTakenOver && hasOtherAttempt);
     const what = connection === this.current ? 'ended the connection' : 'refused the connection';
-    connection.fail(isTemporary ? why : refusal(connection.endpoint.name, what, why));
+    connection.fail(isTemporary ? why : refusedError(connection.endpoint.name, what, why));
   }
 
-  #closed(connection: Connection, why: string | ClientFault): void {
+  #closed(connection: ServerConnection, why: string | FailoverClientError): void {
     const { endpoint, wasReached } = connection;
     const wasCurrent = connection === this.current;
     if (wasCurrent) this.current = null;

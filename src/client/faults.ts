@@ -1,7 +1,7 @@
 /** The errors after which the client gives up. */
-import { CodedFault } from '../base/index.ts';
+import { CodedError } from '../base/index.ts';
 
-export const clientFaults = {
+export const failoverClientErrors = {
   LS_CLI_MQTT_TIMEOUT: (seconds: number, why: string) =>
     `gave up after ${seconds} s: ${why}. Run \`lockstep\` to see the status of the pair`,
   LS_CLI_MQTT_REFUSED: (server: string, what: string, why: string) => `${server} ${what}: ${why}`,
@@ -9,10 +9,10 @@ export const clientFaults = {
     `the certificate of ${server} is not trusted: ${why}. Name its authority with --ca-file, or a host in the certificate with --servers`,
 } as const;
 
-export class ClientFault extends CodedFault<keyof typeof clientFaults> {
+export class FailoverClientError extends CodedError<keyof typeof failoverClientErrors> {
   override name = 'ClientFault';
 }
 
 /** `server`: its address. `what`: for example "refused the message". */
-export const refusal = (server: string, what: string, why: string): ClientFault =>
-  new ClientFault('LS_CLI_MQTT_REFUSED', clientFaults.LS_CLI_MQTT_REFUSED(server, what, why));
+export const refusedError = (server: string, what: string, why: string): FailoverClientError =>
+  new FailoverClientError('LS_CLI_MQTT_REFUSED', failoverClientErrors.LS_CLI_MQTT_REFUSED(server, what, why));

@@ -16,9 +16,9 @@ const SUSPECT_MS = 300;
 const START_MS_MAX = 5_000;
 const FINISH_MS_MAX = 30_000;
 
-export type Tally = Readonly<{ acknowledged: number; delivered: number }>;
+export type DrillCounts = Readonly<{ acknowledged: number; delivered: number }>;
 
-export class Probe {
+export class DrillClient {
   readonly #client: FailoverClient;
   readonly #topic: string;
   readonly #acknowledged = new Set<number>();
@@ -68,7 +68,7 @@ export class Probe {
     return null;
   }
 
-  get tally(): Tally {
+  get counts(): DrillCounts {
     const delivered = [...this.#acknowledged].filter((number) => this.#delivered.has(number)).length;
     return { acknowledged: this.#acknowledged.size, delivered };
   }
@@ -84,7 +84,7 @@ export class Probe {
   async finish(): Promise<void> {
     clearInterval(this.#timer);
     const end = performance.now() + FINISH_MS_MAX;
-    while (this.tally.delivered < this.#sent && this.failure === '' && performance.now() < end)
+    while (this.counts.delivered < this.#sent && this.failure === '' && performance.now() < end)
       await sleep(TICK_MS);
   }
 

@@ -3,21 +3,21 @@
  * finds is one of the shortest. The search runs the shipped core. The world around it is in this directory. Source:
  * PROTOCOL.md.
  */
-import { assert, present } from '../base/index.ts';
-import { Judge } from './judge.ts';
+import { assert, required } from '../base/index.ts';
+import { InvariantChecker } from './judge.ts';
 import type { Model } from './moves/index.ts';
-import { noBounds, type Setting } from './setting.ts';
+import { noBounds, type ExplorerSettings } from './setting.ts';
 import { NumberList } from './states/tuples.ts';
-import { Worlds, type Named, type Origin } from './states/worlds.ts';
+import { Worlds, type NamedMove, type Origin } from './states/worlds.ts';
 import { Machines } from './world/machines.ts';
-import { Pool } from './world/pool.ts';
+import { Interner } from './world/pool.ts';
 import { newWorld, type Frame, type World } from './world/world.ts';
 
 export type Violation = Readonly<{
-  sentence: string;
+  statement: string;
   what: string;
   /** The moves from the first world to the one with the violation. */
-  trace: readonly Named[];
+  trace: readonly NamedMove[];
 }>;
 
 export type Exploration = Readonly<{
@@ -52,20 +52,20 @@ const PROGRESS_EVERY = 1 << 16;
 export class Explorer {
   readonly model: Model;
   readonly worlds: Worlds;
-  readonly #judge: Judge;
+  readonly #checker: InvariantChecker;
   /** For each world, the one from which it was first reached. */
   readonly #parents = new NumberList();
   /** Moves that are not faults, as pairs of worlds. Only stored for the liveness check. */
-  readonly #ways: { from: NumberList; to: NumberList } | null;
+  readonly #edges: { from: NumberList; to: NumberList } | null;
   #expanded = 0;
 
-  constructor(setting: Setting, keepsWays = false) {
-    this.model = { setting, machines: new Machines(setting.lock === 'witness'), frames: new Pool<Frame>() };
-    this.#ways = keepsWays ? { from: new NumberList(), to: new NumberList() } : null;
+  constructor(settings: ExplorerSettings, keepsEdges = false) {
+    this.model = { settings, machines: new Machines(settings.lock === 'witness'), frames: new Interner<Frame>() };
+    this.#edges = keepsEdges ? { from: new NumberList(), to: new NumberList() } : null;
     this.worlds = new Worlds(this.model);
-    this.#judge = new Judge(this.worlds, this.model.machines);
+    this.#checker = new InvariantChecker(this.worlds, this.model.machines);
     const first = newWorld((server) => this.model.machines.first(server), noBounds);
-    this.worlds.put(STARTS[setting.start](first, this.model));
+    this.worlds.put(STARTS[settings.start](first, this.model));
     this.#parents.push(0);
   }
 
@@ -78,8 +78,8 @@ export class Explorer {
     return this.#expanded;
   }
 
-  get ways(): Readonly<{ from: NumberList; to: NumberList }> {
-    return present(this.#ways, 'the ways between worlds');
+  get edges(): Readonly<{ from: NumberList; to: NumberList }> {
+    return required(this.#edges, 'the ways between worlds');
   }
 
   explore({ statesMax, onProgress }: Limits): Exploration {
@@ -92,13 +92,13 @@ export class Explorer {
       moves += 1;
       const before = worlds.count;
       const number = worlds.add();
-      if (!isFault && this.#ways !== null) {
-        this.#ways.from.push(this.#expanded);
-        this.#ways.to.push(number);
+      if (!isFault && this.#edges !== null) {
+        this.#edges.from.push(this.#expanded);
+        this.#edges.to.push(number);
       }
       if (number !== before) return;
       this.#parents.push(this.#expanded);
-      if (!this.#judge.holds(number)) broken.push(number);
+      if (!this.#checker.holds(number)) broken.push(number);
     };
     while (this.#expanded < worlds.count && worlds.count < statesMax && broken.length === 0) {
       if (this.#expanded === levelEnd) {
@@ -128,21 +128,21 @@ export class Explorer {
   }
 
   #violationIn(number: number): Violation {
-    const { sentence, what } = present(this.#judge.brokenIn(number), 'what the world breaks');
-    return { sentence, what, trace: this.trace(number) };
+    const { statement, what } = required(this.#checker.brokenIn(number), 'what the world breaks');
+    return { statement, what, trace: this.trace(number) };
   }
 
   /** Returns the moves by which a world was first reached. */
-  trace(number: number): Named[] {
+  trace(number: number): NamedMove[] {
     const path = [number];
     for (let at = number; at !== 0; path.unshift(at)) at = this.#parents.at(at);
     return path.slice(1).map((to, n) => {
-      const from = present(path[n], 'the world before');
+      const from = required(path[n], 'the world before');
       const found: Origin[] = [];
       this.worlds.expand(from, (_, origin) => {
         if (this.worlds.add() === to) found.push(origin);
       });
-      return this.worlds.explain(from, present(found[0], 'the move between two worlds'));
+      return this.worlds.explain(from, required(found[0], 'the move between two worlds'));
     });
   }
 }
@@ -153,7 +153,7 @@ export class Explorer {
  */
 function protectedWorld(first: World, model: Model): World {
   const bounds = { ...noBounds, claims: 100, rewrites: Infinity };
-  const worlds = new Worlds({ ...model, setting: { ...model.setting, bounds, without: new Set() } });
+  const worlds = new Worlds({ ...model, settings: { ...model.settings, bounds, without: new Set() } });
   let at = worlds.put(first);
   for (let n = 0; n < 1000; n += 1) {
     const followers: number[] = [];
@@ -163,7 +163,7 @@ function protectedWorld(first: World, model: Model): World {
     const [next] = followers;
     if (next === undefined || isProtected(worlds, at, model)) {
       const world = worlds.world(at);
-      return { ...world, ledger: { ...world.ledger, happened: noBounds } };
+      return { ...world, counters: { ...world.counters, happened: noBounds } };
     }
     at = next;
   }
@@ -172,18 +172,18 @@ function protectedWorld(first: World, model: Model): World {
 }
 
 function clonedWorld(first: World, model: Model): World {
-  const { primary, share, ledger } = protectedWorld(first, model);
+  const { primary, share, counters } = protectedWorld(first, model);
   const { store } = primary;
   return {
     ...first,
     primary: { ...first.primary, store },
     secondary: { ...first.secondary, store },
-    share: { ...share, isFormer: { primary: true, secondary: true }, holders: [] },
-    ledger,
+    share: { ...share, isPrevious: { primary: true, secondary: true }, holders: [] },
+    counters,
   };
 }
 
-const STARTS: Readonly<Record<Setting['start'], (first: World, model: Model) => World>> = {
+const STARTS: Readonly<Record<ExplorerSettings['start'], (first: World, model: Model) => World>> = {
   new: (first) => first,
   protected: protectedWorld,
   cloned: clonedWorld,

@@ -8,6 +8,6 @@
  */
 export { Explorer, type Exploration, type Progress, type Violation } from './explore.ts';
 export { rounds, type Round } from './rounds.ts';
-export { CLAUSES, noBounds, type Bounds, type Clause, type Setting } from './setting.ts';
+export { CLAUSES, noBounds, type Bounds, type Clause, type ExplorerSettings } from './setting.ts';
 export { transcript } from './transcript.ts';
-export { wayBack, type WayBack } from './way-back.ts';
+export { checkLiveness, type LivenessResult } from './way-back.ts';

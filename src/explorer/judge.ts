@@ -1,14 +1,14 @@
 /** Checks the invariants for every new world. The part of a server is only checked once. */
-import { present } from '../base/index.ts';
+import { required } from '../base/index.ts';
 import type { ServerName } from '../core/pair/index.ts';
 import {
-  anActiveAndItsPassiveAreBothInTheRecord,
+  protectedPair,
   commitsAlone,
   invariants,
-  noTwoServersCanCommit,
-  type Judged,
+  noSplitBrain,
+  type InvariantInput,
 } from './invariants/index.ts';
-import { LEDGER, PRIMARY, SECONDARY, SHARE } from './states/parts.ts';
+import { COUNTERS, PRIMARY, SECONDARY, SHARE } from './states/parts.ts';
 import { Tuples } from './states/tuples.ts';
 import type { Worlds } from './states/worlds.ts';
 import type { Machines } from './world/machines.ts';
@@ -16,12 +16,12 @@ import type { Machines } from './world/machines.ts';
 /** The result for one server. */
 const [HOLDS, HOLDS_AND_COMMITS_ALONE, BROKEN] = [0, 1, 2];
 
-export class Judge {
+export class InvariantChecker {
   readonly #worlds: Worlds;
-  readonly #asked = new Tuples(4);
-  readonly #verdicts: number[] = [];
+  readonly #index = new Tuples(4);
+  readonly #results: number[] = [];
   readonly #pairs = new Tuples(3);
-  readonly #pairVerdicts: boolean[] = [];
+  readonly #pairResults: boolean[] = [];
   readonly #machines: Machines;
 
   constructor(worlds: Worlds, machines: Machines) {
@@ -30,26 +30,26 @@ export class Judge {
   }
 
   holds(number: number): boolean {
-    const primary = this.#verdict(number, 'primary');
-    const secondary = this.#verdict(number, 'secondary');
+    const primary = this.#resultFor(number, 'primary');
+    const secondary = this.#resultFor(number, 'secondary');
     const areBothAlone = primary === HOLDS_AND_COMMITS_ALONE && secondary === HOLDS_AND_COMMITS_ALONE;
     return primary !== BROKEN && secondary !== BROKEN && !areBothAlone && this.#pairHolds(number);
   }
 
   /** Describes the violations of a world. */
-  brokenIn(number: number): Readonly<{ sentence: string; what: string }> | null {
+  brokenIn(number: number): Readonly<{ statement: string; what: string }> | null {
     for (const me of ['primary', 'secondary'] as const)
-      for (const { sentence, broken } of invariants) {
-        const what = broken(this.#judged(number, me));
-        if (what !== null) return { sentence, what };
+      for (const { statement, broken } of invariants) {
+        const what = broken(this.#inputFor(number, me));
+        if (what !== null) return { statement, what };
       }
-    const { sentence, broken } = noTwoServersCanCommit;
+    const { statement, broken } = noSplitBrain;
     const { primary, secondary } = this.#worlds.world(number);
     const what = broken(primary, secondary);
-    if (what !== null) return { sentence, what };
-    const unprotected = anActiveAndItsPassiveAreBothInTheRecord;
+    if (what !== null) return { statement, what };
+    const unprotected = protectedPair;
     const why = unprotected.broken(this.#worlds.world(number), this.#machines);
-    return why === null ? null : { sentence: unprotected.sentence, what: why };
+    return why === null ? null : { statement: unprotected.statement, what: why };
   }
 
   #pairHolds(number: number): boolean {
@@ -58,33 +58,33 @@ export class Judge {
     next[1] = this.#worlds.part(number, SECONDARY);
     next[2] = this.#worlds.part(number, SHARE);
     const before = this.#pairs.count;
-    const asked = this.#pairs.add();
-    if (asked === before) {
-      const { broken } = anActiveAndItsPassiveAreBothInTheRecord;
-      this.#pairVerdicts.push(broken(this.#worlds.world(number), this.#machines) === null);
+    const index = this.#pairs.add();
+    if (index === before) {
+      const { broken } = protectedPair;
+      this.#pairResults.push(broken(this.#worlds.world(number), this.#machines) === null);
     }
-    return present(this.#pairVerdicts[asked], 'a verdict');
+    return required(this.#pairResults[index], 'a verdict');
   }
 
-  #verdict(number: number, me: ServerName): number {
-    const { next } = this.#asked;
+  #resultFor(number: number, me: ServerName): number {
+    const { next } = this.#index;
     next[0] = me === 'primary' ? 0 : 1;
     next[1] = this.#worlds.part(number, me === 'primary' ? PRIMARY : SECONDARY);
     next[2] = this.#worlds.part(number, SHARE);
-    next[3] = this.#worlds.part(number, LEDGER);
-    const before = this.#asked.count;
-    const asked = this.#asked.add();
-    if (asked === before) this.#verdicts.push(verdictOn(this.#judged(number, me)));
-    return present(this.#verdicts[asked], 'a verdict');
+    next[3] = this.#worlds.part(number, COUNTERS);
+    const before = this.#index.count;
+    const index = this.#index.add();
+    if (index === before) this.#results.push(evaluate(this.#inputFor(number, me)));
+    return required(this.#results[index], 'a verdict');
   }
 
-  #judged(number: number, me: ServerName): Judged {
-    const { share, ledger, [me]: own } = this.#worlds.world(number);
-    return { me, own, share, ledger };
+  #inputFor(number: number, me: ServerName): InvariantInput {
+    const { share, counters, [me]: own } = this.#worlds.world(number);
+    return { me, own, share, counters };
   }
 }
 
-function verdictOn(judged: Judged): number {
-  if (invariants.some(({ broken }) => broken(judged) !== null)) return BROKEN;
-  return commitsAlone(judged.own) ? HOLDS_AND_COMMITS_ALONE : HOLDS;
+function evaluate(input: InvariantInput): number {
+  if (invariants.some(({ broken }) => broken(input) !== null)) return BROKEN;
+  return commitsAlone(input.own) ? HOLDS_AND_COMMITS_ALONE : HOLDS;
 }

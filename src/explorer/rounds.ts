@@ -3,22 +3,22 @@
  * happens. `quick` rounds take seconds, and run with every change. `long` rounds take minutes. `large` rounds
  * take hours and much memory. Some of them are not completed, and report this.
  */
-import { noBounds, type Bounds, type Setting } from './setting.ts';
+import { noBounds, type Bounds, type ExplorerSettings } from './setting.ts';
 
 export type Round = Readonly<{
   /** The name for `--round`. */
   name: string;
   title: string;
   size: 'quick' | 'long' | 'large';
-  setting: Setting;
+  settings: ExplorerSettings;
   /**
    * Also checks liveness. This makes no sense if locks don't exclude or are never freed, or if
    * stores are wiped, because the pair may then need an operator.
    */
-  wantsWayBack: boolean;
+  checksLiveness: boolean;
 }>;
 
-type Start = Readonly<{ at?: Setting['start']; lock?: Setting['lock']; copies?: Setting['copies'] }>;
+type Start = Readonly<{ at?: ExplorerSettings['start']; lock?: ExplorerSettings['lock']; copies?: ExplorerSettings['copies'] }>;
 
 const round = (
   title: string,
@@ -29,20 +29,20 @@ const round = (
   name,
   title,
   size,
-  setting: {
+  settings: {
     start: at,
     lock,
     copies,
     bounds: { ...noBounds, rewrites: Infinity, ...bounds },
     without: new Set(),
   },
-  wantsWayBack:
+  checksLiveness:
     size !== 'large' && (lock === 'exclusive' || lock === 'witness') && bounds.wipes === undefined,
 });
 
 /** Crashes and failures that can happen any number of times. */
 const faults = { crashes: Infinity, cuts: Infinity, revocations: Infinity };
-const asked = { operations: 2, claims: 3, ...faults };
+const largeBounds = { operations: 2, claims: 3, ...faults };
 
 const WITNESS: Start = { lock: 'witness' };
 
@@ -156,8 +156,8 @@ export const rounds: readonly Round[] = [
     operations: 1,
     crashes: Infinity,
   }),
-  round('two operations, three claims; unlimited crashes, cuts and lost locks', ['large', 'all'], asked),
-  round('the same, and a store is lost', ['large', 'all-wiped'], { ...asked, wipes: 1 }),
-  round('the same, and a switchover', ['large', 'all-switchover'], { ...asked, switchovers: 1 }),
-  round('the same, and locks lie', ['large', 'all-lies'], asked, { lock: 'lying' }),
+  round('two operations, three claims; unlimited crashes, cuts and lost locks', ['large', 'all'], largeBounds),
+  round('the same, and a store is lost', ['large', 'all-wiped'], { ...largeBounds, wipes: 1 }),
+  round('the same, and a switchover', ['large', 'all-switchover'], { ...largeBounds, switchovers: 1 }),
+  round('the same, and locks lie', ['large', 'all-lies'], largeBounds, { lock: 'lying' }),
 ];

@@ -63,7 +63,7 @@ export const CLAUSES = {
 } as const;
 export type Clause = keyof typeof CLAUSES;
 
-export type Setting = Readonly<{
+export type ExplorerSettings = Readonly<{
   /**
    * `new`: two virgin stores. `protected`: ACTIVE and PASSIVE, reached without faults and not counted in the
    * bounds. `cloned`: the same, but both servers are off, and the secondary's machine was restored from an

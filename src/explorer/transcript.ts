@@ -1,15 +1,15 @@
 /** Prints the transcript of a run, with one line for each step of a state machine, and for each move without one. */
 import type { Violation } from './explore.ts';
-import type { Named } from './states/worlds.ts';
+import type { NamedMove } from './states/worlds.ts';
 
-export function transcript({ sentence, what, trace }: Violation): string[] {
-  return [`Broken after ${trace.length} moves: ${sentence}.`, `  ${what}`, '', ...trace.flatMap(linesOf)];
+export function transcript({ statement, what, trace }: Violation): string[] {
+  return [`Broken after ${trace.length} moves: ${statement}.`, `  ${what}`, '', ...trace.flatMap(linesOf)];
 }
 
 /** For example `12 primary    hears hello                    | channelUp: WAITING.met → WAITING.resting`. */
-function linesOf(move: Named, n: number): string[] {
+function linesOf(move: NamedMove, n: number): string[] {
   const head = `${String(n + 1).padStart(4)} ${(move.server ?? '').padEnd(9)} ${move.isFault ? '✗' : ' '} ${move.what}`;
-  const steps = move.told.map(({ server, fact, before, after }) => {
+  const steps = move.steps.map(({ server, fact, before, after }) => {
     const who = server === move.server ? '' : `${server} `;
     return `${who}${fact}: ${before}${before === after ? '' : ` → ${after}`}`;
   });

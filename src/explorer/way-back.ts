@@ -4,40 +4,40 @@
  * §3; REASONS.md B.
  */
 import { assert } from '../base/index.ts';
-import { LEDGER } from './states/parts.ts';
+import { COUNTERS } from './states/parts.ts';
 import { isProtected, type Explorer, type Violation } from './explore.ts';
 
-export type WayBack = Readonly<{
+export type LivenessResult = Readonly<{
   /** Number of worlds that were checked: those with claims left. */
-  asked: number;
+  checked: number;
   violation: Violation | null;
 }>;
 
 /** One claim, and one that fails. */
 const CLAIMS_TO_SPARE = 2;
 
-export function wayBack(explorer: Explorer): WayBack {
+export function checkLiveness(explorer: Explorer): LivenessResult {
   assert(explorer.expanded === explorer.states, 'the search for the way back needs a complete exploration');
-  const canReturn = returning(explorer);
-  const { bounds } = explorer.model.setting;
-  let asked = 0;
+  const canRecover = recoverable(explorer);
+  const { bounds } = explorer.model.settings;
+  let checked = 0;
   for (let number = 0; number < explorer.states; number += 1) {
     if (claimsIn(explorer, number) > bounds.claims - CLAIMS_TO_SPARE) continue;
-    asked += 1;
-    if (canReturn[number] === 1) continue;
-    const sentence = 'from every world ACTIVE with PASSIVE can be reached once faults stop';
+    checked += 1;
+    if (canRecover[number] === 1) continue;
+    const statement = 'from every world ACTIVE with PASSIVE can be reached once faults stop';
     const what = 'it cannot be reached from here';
-    return { asked, violation: { sentence, what, trace: explorer.trace(number) } };
+    return { checked, violation: { statement, what, trace: explorer.trace(number) } };
   }
-  return { asked, violation: null };
+  return { checked, violation: null };
 }
 
 const claimsIn = ({ worlds }: Explorer, number: number): number =>
-  worlds.parts.ledgers.at(worlds.part(number, LEDGER)).happened.claims;
+  worlds.parts.counterSets.at(worlds.part(number, COUNTERS)).happened.claims;
 
 /** 1 for each world from which the pair can become protected. */
-function returning(explorer: Explorer): Uint8Array {
-  const { states, ways, model } = explorer;
+function recoverable(explorer: Explorer): Uint8Array {
+  const { states, edges, model } = explorer;
   const { starts, sources } = backwards(explorer);
   const found = new Uint8Array(states);
   const left: number[] = [];
@@ -49,20 +49,20 @@ function returning(explorer: Explorer): Uint8Array {
   for (let number = 0; number < states; number += 1)
     if (isProtected(explorer.worlds, number, model)) find(number);
   for (let to = left.pop(); to !== undefined; to = left.pop())
-    for (let n = starts[to] ?? 0; n < (starts[to + 1] ?? ways.to.length); n += 1) find(sources[n] ?? 0);
+    for (let n = starts[to] ?? 0; n < (starts[to + 1] ?? edges.to.length); n += 1) find(sources[n] ?? 0);
   return found;
 }
 
 /** For each world, those that lead to it: `sources` from `starts[it]` to `starts[it + 1]`. */
-function backwards({ states, ways }: Explorer): { starts: Uint32Array; sources: Uint32Array } {
+function backwards({ states, edges }: Explorer): { starts: Uint32Array; sources: Uint32Array } {
   const starts = new Uint32Array(states + 1);
-  for (let n = 0; n < ways.to.length; n += 1) add(starts, ways.to.at(n) + 1);
+  for (let n = 0; n < edges.to.length; n += 1) add(starts, edges.to.at(n) + 1);
   for (let n = 1; n <= states; n += 1) starts[n] = (starts[n] ?? 0) + (starts[n - 1] ?? 0);
   const next = starts.slice();
-  const sources = new Uint32Array(ways.to.length);
-  for (let n = 0; n < ways.to.length; n += 1) {
-    const to = ways.to.at(n);
-    sources[next[to] ?? 0] = ways.from.at(n);
+  const sources = new Uint32Array(edges.to.length);
+  for (let n = 0; n < edges.to.length; n += 1) {
+    const to = edges.to.at(n);
+    sources[next[to] ?? 0] = edges.from.at(n);
     add(next, to);
   }
   return { starts, sources };

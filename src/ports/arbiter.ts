@@ -75,7 +75,7 @@ export interface Arbiter {
    * the lock is already held, returns the same hold with a new reading. `relief`: if the lock file is refused, takes
    * the relief file of this epoch instead, if there is one.
    */
-  lock(patienceMs: number, relief?: Epoch): Promise<LockOutcome>;
+  lock(timeoutMs: number, relief?: Epoch): Promise<LockOutcome>;
   /** Executes rule Write. The record is durable on the share if the result is `written`. */
   write(request: WriteRequest): Promise<WriteOutcome>;
   /** Releases the lock. Has no effect if it isn't held. `lockLost` is not called. */

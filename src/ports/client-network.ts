@@ -1,12 +1,12 @@
 /** The network from which clients connect, as seen from this machine. Source: PROTOCOL.md §2 Yield. */
 
 /** `description`: what was found out about the interfaces for clients, for example `eth0 has no link`. */
-export type Link = Readonly<{
+export type LinkStatus = Readonly<{
   /** Clients can connect through at least one of the interfaces. */
   isUp: boolean;
-  sight: string;
+  description: string;
   /** Whether clients can connect through each of the interfaces; null if there is only one. */
-  each: Readonly<{ isUp: boolean; sight: string }> | null;
+  each: Readonly<{ isUp: boolean; description: string }> | null;
 }>;
 
 export interface ClientNetwork {
@@ -15,10 +15,10 @@ export interface ClientNetwork {
    * a name or address of this server. Returns null if there is no such interface or the system doesn't report
    * its link. Never rejects.
    */
-  link(host: string): Promise<Link | null>;
+  link(host: string): Promise<LinkStatus | null>;
   /**
    * Returns the address that must respond, and whether it does; null if the profile names none. Never
    * rejects.
    */
-  answer(): Promise<Readonly<{ host: string; answers: boolean }> | null>;
+  probeHost(): Promise<Readonly<{ host: string; isReachable: boolean }> | null>;
 }

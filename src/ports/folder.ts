@@ -4,11 +4,11 @@
  * rejects with a plain reason.
  */
 import type { Cancel } from '../base/index.ts';
-import type { Former, Row, Seen, Sight } from '../core/repositories/index.ts';
+import type { FileOrigin, ManifestEntry, FileStat, ScanResult } from '../core/repositories/index.ts';
 import type { Bytes } from './peer-questions.ts';
 
 /** Stored in the directory itself, so a disk that is not mounted has none. */
-export type Mark = Readonly<{
+export type DirectoryMarker = Readonly<{
   /**
    * The lists that the directory last matched: one, or two while the second is being published. Any changes
    * since then were made by people or other programs.
@@ -24,90 +24,90 @@ export type Mark = Readonly<{
 }>;
 
 /** A file that was replaced or removed. */
-export type SetAside = Readonly<{
+export type SetAsideFile = Readonly<{
   path: string;
   /** Identifies the installation that set the file aside. */
   batch: string;
-  former: Former;
+  former: FileOrigin;
   /** Wall clock in milliseconds. */
   at: number;
   size: number;
-  /** See `Row`. */
+  /** See `ManifestEntry`. */
   rights: string;
 }>;
 
-export interface Folder {
+export interface SyncedDirectory {
   /**
    * Returns the mark, and creates it the first time this server uses the directory. Rejects if there was a
    * mark and it is gone, because then a disk is missing, not its files.
    */
-  mark(): Promise<Mark>;
+  marker(): Promise<DirectoryMarker>;
   /** Durable when it resolves. */
-  setMark(mark: Mark): Promise<void>;
+  setMarker(marker: DirectoryMarker): Promise<void>;
   /** Creates the mark if it is missing, because the directory is a new one. */
   renew(): Promise<void>;
   /**
    * Leaves a token in the directory. If the other server finds it, both use the very same directory, on a
    * share.
    */
-  leaveWord(word: string): Promise<void>;
-  word(): Promise<string | null>;
+  writeToken(token: string): Promise<void>;
+  token(): Promise<string | null>;
 
   /**
-   * Scans the whole directory. `anew`: include parts for which the system has reported no changes. Changes
+   * Scans the whole directory. `isFull`: include parts for which the system has reported no changes. Changes
    * made after the scan has started are reported to `watch`.
    */
-  look(anew: boolean): Promise<Sight>;
+  scan(isFull: boolean): Promise<ScanResult>;
   /** Calls `changed` after a change, immediately or a little later, and sometimes without need. */
   watch(changed: () => void): Cancel;
   /** Returns the hash of the file's content; null if the file has changed since it was seen. */
-  digest(path: string, seen: Seen): Promise<string | null>;
+  digest(path: string, stat: FileStat): Promise<string | null>;
   /** Returns the present content of a file. */
-  read(path: string): Promise<Content>;
+  read(path: string): Promise<FileContent>;
 
   /** Stores the text of a list durably and returns its hash. */
-  keepList(text: Bytes): Promise<string>;
+  storeManifest(text: Bytes): Promise<string>;
   /** Returns null if the list is not stored here. */
-  list(hash: string): Promise<Bytes | null>;
+  readManifest(hash: string): Promise<Bytes | null>;
 
   /** Returns the hashes of the contents held for an installation. */
-  held(): Promise<ReadonlySet<string>>;
+  stagedHashes(): Promise<ReadonlySet<string>>;
   /**
    * Stores content for an installation and returns its hash. `hash`: the expected one; null: accept any. If
-   * the content has a different hash, it is dropped and the result is null. Durable after `settle`.
+   * the content has a different hash, it is dropped and the result is null. Durable after `flush`.
    */
-  hold(hash: string | null, bytes: Bytes): Promise<string | null>;
+  stage(hash: string | null, bytes: Bytes): Promise<string | null>;
   /** Returns content held for an installation; null if there is none. */
-  readHeld(hash: string): Promise<Content | null>;
+  readStaged(hash: string): Promise<FileContent | null>;
   /** Returns the free space in bytes. */
-  room(): Promise<number>;
+  freeSpace(): Promise<number>;
 
   /**
    * Installs held content in place of the present file, which is set aside in `batch` as `former`, even if it
    * has only just appeared. There is a file at every moment. `isLast`: the held content is not needed any
-   * more. Durable after `settle`. Returns the file's fingerprint, as a scan will.
+   * more. Durable after `flush`. Returns the file's fingerprint, as a scan will.
    */
-  place(row: Row, aside: Aside, isLast: boolean): Promise<string>;
+  install(row: ManifestEntry, aside: AsideTarget, isLast: boolean): Promise<string>;
   /**
    * Gives a directory the permissions of its entry, and creates it if it is missing. Returns null if
    * successful; otherwise the reason.
    */
-  placeFolder(row: Row): Promise<string | null>;
-  /** Sets a file aside, and removes the directories that are empty then. Durable after `settle`. */
-  remove(path: string, aside: Aside): Promise<void>;
+  installDirectory(row: ManifestEntry): Promise<string | null>;
+  /** Sets a file aside, and removes the directories that are empty then. Durable after `flush`. */
+  remove(path: string, aside: AsideTarget): Promise<void>;
   /**
    * Makes changes durable. `changed`: files that were created or removed by others; these become durable too,
    * with their names.
    */
-  settle(changed?: readonly string[]): Promise<void>;
+  flush(changed?: readonly string[]): Promise<void>;
 
   /** Deletes held contents, all lists except these, and files that have been set aside long enough. */
-  tidy(lists: readonly string[]): Promise<void>;
+  cleanUp(lists: readonly string[]): Promise<void>;
   /** Returns the files set aside, newest first. */
-  aside(): Promise<readonly SetAside[]>;
-  readAside(batch: string, path: string): Promise<Content>;
+  listAside(): Promise<readonly SetAsideFile[]>;
+  readAside(batch: string, path: string): Promise<FileContent>;
 }
 
-export type Content = Readonly<{ size: number; bytes: Bytes }>;
+export type FileContent = Readonly<{ size: number; bytes: Bytes }>;
 /** `former`: null if there was no file a moment ago. */
-export type Aside = Readonly<{ batch: string; former: Former | null }>;
+export type AsideTarget = Readonly<{ batch: string; former: FileOrigin | null }>;

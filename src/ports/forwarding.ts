@@ -2,12 +2,12 @@
  * The port through which forwards reach their destinations. A new kind of destination needs a scheme for
  * `destinationKindOf`, and a `BatchDestination` that `openForwarding` creates.
  */
-import type { Position, Trouble } from '../core/forwards/index.ts';
+import type { ForwardPosition, ForwardFailure } from '../core/forwards/index.ts';
 import type { Forward } from '../core/forwards/options.ts';
 import type { ByteStream, StreamEvents } from './listener.ts';
 
 /** One address of a forward. */
-export type Target = Readonly<{
+export type ForwardTarget = Readonly<{
   /** The name of the forward. */
   name: string;
   forward: Forward;
@@ -16,8 +16,8 @@ export type Target = Readonly<{
 }>;
 
 /** A message for a database or an HTTP service. */
-export type Outbound = Readonly<{
-  position: Position;
+export type OutboundMessage = Readonly<{
+  position: ForwardPosition;
   /** The position with the pair's identifier before it. The same for every repetition, from both servers. */
   id: string;
   /** Time at which the message arrived here (ms since 1970). */
@@ -35,10 +35,10 @@ export type Outbound = Readonly<{
  * The messages that the other system has. `through`: the last position; null if it does not know. `refused`:
  * earlier messages that it does not have, because it has refused them.
  */
-export type FarPosition = Readonly<{
+export type DestinationPosition = Readonly<{
   kind: 'open';
-  through: Position | null;
-  refused: readonly Position[];
+  through: ForwardPosition | null;
+  refused: readonly ForwardPosition[];
 }>;
 
 /**
@@ -47,48 +47,48 @@ export type FarPosition = Readonly<{
  * it has confirmed nevertheless.
  */
 export type PutResult =
-  Readonly<{ kind: 'taken' | 'moved' }> | (Trouble & Readonly<{ stored?: readonly number[] }>);
+  Readonly<{ kind: 'taken' | 'moved' }> | (ForwardFailure & Readonly<{ stored?: readonly number[] }>);
 
 /** `warnings`: sentences about things that work, but may not do what the operator expects. */
-export type TestResult = Readonly<{ kind: 'works'; warnings: readonly string[] }> | Trouble;
+export type ConnectionTestResult = Readonly<{ kind: 'works'; warnings: readonly string[] }> | ForwardFailure;
 
 /** A destination that takes batches. No call rejects, and each settles within `forward.ackTimeout`. */
-export interface FarSide {
+export interface BatchDestination {
   /** Connects if necessary. The failure is never `message`. */
-  open(): Promise<FarPosition | Trouble>;
+  open(): Promise<DestinationPosition | ForwardFailure>;
   /**
    * Sends the messages in this order. `after`: the destination's position before them, as it last reported. `refused`:
    * earlier messages that it has refused and that are still in the queue here; it keeps the list for the other server.
    */
-  put(batch: readonly Outbound[], after: Position | null, refused: readonly Position[]): Promise<PutResult>;
+  put(batch: readonly OutboundMessage[], after: ForwardPosition | null, refused: readonly ForwardPosition[]): Promise<PutResult>;
   /**
    * Answers like `put`, but stores nothing. A destination that keeps a position has this, because its position must
    * not pass a message that is still to be sent.
    */
-  dryRun?(message: Outbound): Promise<PutResult>;
+  dryRun?(message: OutboundMessage): Promise<PutResult>;
   /** For `lockstep forward try`: checks as much as possible without sending a message. */
-  test(): Promise<TestResult>;
+  test(): Promise<ConnectionTestResult>;
   close(): Promise<void>;
 }
 
 /** The details that a client sends to an MQTT broker when it connects. */
-export type Credentials = Readonly<{
+export type ForwardCredentials = Readonly<{
   user: string | null;
   password: Buffer | null;
   /** Time (ms since 1970) at which the password expires, because it is a token; null if it does not. */
-  endsAt: number | null;
+  expiresAt: number | null;
 }>;
 
 export interface Forwarding {
   /** Opens a connection to an MQTT broker. Reloads certificates and authorities. Never rejects. */
-  dial(target: Target, events: StreamEvents): Promise<ByteStream | Trouble>;
+  dial(target: ForwardTarget, events: StreamEvents): Promise<ByteStream | ForwardFailure>;
   /** Reloads the password of an MQTT forward, or creates a token. Never rejects. */
-  credentials(target: Target): Promise<Credentials | Trouble>;
+  credentials(target: ForwardTarget): Promise<ForwardCredentials | ForwardFailure>;
   /** The database or HTTP service at this address. */
-  farSide(target: Target): FarSide;
+  batchDestination(target: ForwardTarget): BatchDestination;
   /**
    * Checks whether this server could reach the address, without sending anything. Returns null if it can, otherwise
    * the reason. Never rejects.
    */
-  reach(target: Target): Promise<string | null>;
+  checkReachable(target: ForwardTarget): Promise<string | null>;
 }

@@ -7,5 +7,5 @@ export interface Gateway {
    * Returns true if one of `gatewayProbes` was answered within `gatewayTimeout`. A refused connection counts
    * as an answer.
    */
-  answers(): Promise<boolean>;
+  isReachable(): Promise<boolean>;
 }

@@ -12,11 +12,11 @@ export type TakenFile = Readonly<{
 export interface Inbox {
   /**
    * Takes the next file under this token: first those that earlier servers have left, then the oldest
-   * complete one. `isResting`: returns true for names to skip at the moment. Returns null if there is no
+   * complete one. `isBackingOff`: returns true for names to skip at the moment. Returns null if there is no
    * file. Rejects if the directory can't be read. If some files can't be taken and there are no others,
    * rejects once.
    */
-  take(token: number, isResting?: (name: string) => boolean): Promise<TakenFile | null>;
+  take(token: number, isBackingOff?: (name: string) => boolean): Promise<TakenFile | null>;
   /**
    * Returns null if another server has the file by now, or if a program is still writing to it; then the file
    * is put back into the directory. Rejects if it can't be read.

@@ -7,12 +7,12 @@ export {
   type WriteOutcome,
   type WriteRequest,
 } from './arbiter.ts';
-export { type ClientNetwork, type Link } from './client-network.ts';
+export { type ClientNetwork, type LinkStatus } from './client-network.ts';
 export { type Channel, type ChannelEvents } from './channel.ts';
-export { type Aside, type Content, type Folder, type Mark, type SetAside } from './folder.ts';
+export { type AsideTarget, type FileContent, type SyncedDirectory, type DirectoryMarker, type SetAsideFile } from './folder.ts';
 export { type Gateway } from './gateway.ts';
 export { type Inbox, type TakenFile } from './inbox.ts';
-export { JournalFailure, type CutTail, type Journal } from './journal.ts';
+export { JournalError, type CutTail, type Journal } from './journal.ts';
 export {
   type ByteStream,
   type Listener,
@@ -22,20 +22,20 @@ export {
   type Transport,
 } from './listener.ts';
 export {
-  type Credentials,
-  type FarPosition,
-  type FarSide,
+  type ForwardCredentials,
+  type DestinationPosition,
+  type BatchDestination,
   type Forwarding,
-  type Outbound,
+  type OutboundMessage,
   type PutResult,
-  type TestResult,
-  type Target,
+  type ConnectionTestResult,
+  type ForwardTarget,
 } from './forwarding.ts';
-export { type Delivery, type Messenger, type Outgoing } from './messenger.ts';
+export { type SendResult, type Notifier, type AlertMessage } from './messenger.ts';
 export { type PasswordHashing } from './password-hashing.ts';
-export { type Answer, type Answerer, type Bytes, type PeerQuestions } from './peer-questions.ts';
-export { type HeldAddress, type Program, type ProgramEvents, type Programs } from './programs.ts';
-export { type Registry } from './registry.ts';
-export { type OpenFiles, type Room } from './resources.ts';
-export { type Change, type Snapshot, type StateStore } from './state-store.ts';
-export { type Identity, type JournalOrigin, type Store, type StoreRoot } from './store.ts';
+export { type RpcResult, type RpcHandler, type Bytes, type PeerRpc } from './peer-questions.ts';
+export { type InterfaceAddress, type ProgramSpec, type ProgramEvents, type Programs } from './programs.ts';
+export { type ServiceRegistry } from './registry.ts';
+export { type OpenFiles, type DiskSpace } from './resources.ts';
+export { type StateChange, type Snapshot, type StateStore } from './state-store.ts';
+export { type StoreIdentity, type JournalOrigin, type Store, type StoreRoot } from './store.ts';

@@ -11,7 +11,7 @@ export type CutTail = Readonly<{ file: string; entries: number; firstSeq: Seq; l
  * An append, sync or cut has failed. The state of the tail is unknown, and nothing is ever retried. Source:
  * PROTOCOL.md §2 Ack.
  */
-export class JournalFailure extends Error {
+export class JournalError extends Error {
   override name = 'JournalFailure';
 }
 
@@ -26,7 +26,7 @@ export interface Journal {
   /**
    * Appends complete entries and syncs them. They must have been sealed or checked, and must follow `last`
    * without a gap. Durable when it resolves. Call this again only after the last call has settled. Rejects
-   * with `JournalFailure`. `mayBlock`: only the caller needs this thread in the meantime, so a short write
+   * with `JournalError`. `mayBlock`: only the caller needs this thread in the meantime, so a short write
    * may block it instead of waking another thread.
    */
   append(entries: Uint8Array, mayBlock?: boolean): Promise<void>;
@@ -44,7 +44,7 @@ export interface Journal {
    * Waits for operations in progress. When it resolves, everything up to `last` is durable, including the
    * names of the files.
    */
-  rest(): Promise<void>;
+  quiesce(): Promise<void>;
   /**
    * Moves everything after `after` to a file of its own; null if there is nothing to cut. Durable when it
    * resolves.
@@ -55,7 +55,7 @@ export interface Journal {
    * `everything`: deletes that too, because disk space is short.
    */
   trim(through: Seq, how?: 'everything'): Promise<void>;
-  /** Reserves disk space for an entry as short as a claim's. Rejects with `JournalFailure`. */
+  /** Reserves disk space for an entry as short as a claim's. Rejects with `JournalError`. */
   reserve(): Promise<void>;
   close(): Promise<void>;
 }

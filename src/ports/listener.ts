@@ -2,7 +2,7 @@
  * Listeners and their clients' byte streams, over any transport. The ports are open only while this server is active.
  */
 
-import type { Sight } from '../core/pair/index.ts';
+import type { CheckResult } from '../core/pair/index.ts';
 
 /** The transport of a stream: TCP, TLS, WebSocket, WebSocket over TLS. */
 export type Transport = 'tcp' | 'tls' | 'ws' | 'wss';
@@ -75,7 +75,7 @@ export interface Listener {
    * Checks whether the port is open or could be opened now, without opening it. `isMet` is null if the system
    * doesn't report this. Never rejects.
    */
-  look(): Promise<Sight>;
+  checkPort(): Promise<CheckResult>;
   /**
    * Binds the port without reporting clients that connect. They wait for `open`, and nothing is read from
    * them. If the wait takes longer than a claim, they are disconnected, and so are clients that connect

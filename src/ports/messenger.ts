@@ -1,6 +1,6 @@
 /** The notifier, which sends alerts to operators. Failures are returned as values. */
 
-export type Outgoing = Readonly<
+export type AlertMessage = Readonly<
   | { way: 'email'; id: string; to: readonly string[]; subject: string; text: string }
   /** `command`: a program and its arguments. `input`: JSON for the program. */
   | {
@@ -13,7 +13,7 @@ export type Outgoing = Readonly<
   | { way: 'webhook'; id: string; url: string; caFile: string; body: string }
 >;
 
-export type Delivery = Readonly<
+export type SendResult = Readonly<
   | { kind: 'sent' }
   /** Sending failed but may be retried. `left`: the recipients who have not got it; absent if none has. */
   | { kind: 'failed'; why: string; left?: readonly string[] }
@@ -21,11 +21,11 @@ export type Delivery = Readonly<
   | { kind: 'refused'; why: string }
 >;
 
-export interface Messenger {
+export interface Notifier {
   /**
    * Never rejects. An e-mail may take a quarter of an hour; everything else settles within 30 s. If something
    * is sent twice with the same id, recipients can recognise the repeat, provided that the channel supports
    * this.
    */
-  send(outgoing: Outgoing): Promise<Delivery>;
+  send(message: AlertMessage): Promise<SendResult>;
 }

@@ -7,7 +7,7 @@
 /** To cancel the transfer, stop iterating. */
 export type Bytes = AsyncIterable<Uint8Array>;
 
-export type Answer<T> = Readonly<
+export type RpcResult<T> = Readonly<
   | { kind: 'answered'; value: T }
   /** The other server knows the subject but refuses, and gives a reason. */
   | { kind: 'refused'; why: string }
@@ -21,18 +21,18 @@ export type Answer<T> = Readonly<
  * Gets the request as parsed JSON. Returns a JSON value or `Bytes`. An error that it throws is sent as the
  * reason of a refusal.
  */
-export type Answerer = (question: unknown) => Promise<unknown>;
+export type RpcHandler = (body: unknown) => Promise<unknown>;
 
-export interface PeerQuestions {
+export interface PeerRpc {
   /** Registers the handler for a subject. Call this before the pair starts. */
-  answer(subject: string, answerer: Answerer): void;
+  handle(subject: string, handler: RpcHandler): void;
   /**
    * Never rejects. `timeoutMs`: timeout for the start of the response, and then for each of its parts; 10 s by
    * default.
    */
-  ask(subject: string, question: unknown, msMax?: number): Promise<Answer<unknown>>;
+  request(subject: string, body: unknown, timeoutMs?: number): Promise<RpcResult<unknown>>;
   /**
    * The same for a response in bytes, which the caller reads. If the transfer is interrupted, the iteration rejects.
    */
-  fetch(subject: string, question: unknown, msMax?: number): Promise<Answer<Bytes>>;
+  fetch(subject: string, body: unknown, timeoutMs?: number): Promise<RpcResult<Bytes>>;
 }

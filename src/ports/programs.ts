@@ -3,9 +3,9 @@
  * the server exits or when its permitted time is over. The same applies to addresses of this machine. Source:
  * docs/SERVICES.md.
  */
-import type { Ended } from '../core/services/index.ts';
+import type { ProcessExit } from '../core/services/index.ts';
 
-export type Program = Readonly<{
+export type ProgramSpec = Readonly<{
   name: string;
   /** The program to run or, with `undo`, a command to execute once. Uses absolute paths and no shell. */
   command: readonly string[];
@@ -18,20 +18,20 @@ export type Program = Readonly<{
 }>;
 
 /** An address with its prefix length, and the interface that gets it. */
-export type HeldAddress = Readonly<{ name: string; address: string; interface: string }>;
+export type InterfaceAddress = Readonly<{ name: string; address: string; interface: string }>;
 
 export type ProgramEvents = Readonly<{
   /**
-   * Programs can be started. `weakness`: why a hidden program could survive; null if none could. Reported again
+   * Programs can be started. `isolationWarning`: why a hidden program could survive; null if none could. Reported again
    * after `lost`.
    */
-  ready: (weakness: string | null) => void;
-  begun: (name: string) => void;
-  ended: (name: string, ending: Ended) => void;
+  ready: (isolationWarning: string | null) => void;
+  started: (name: string) => void;
+  exited: (name: string, exit: ProcessExit) => void;
   /** The program did not stop when it should. Stopping it will be retried. */
-  hangs: (name: string, why: string) => void;
+  stuck: (name: string, why: string) => void;
   /** A line of the program's output. */
-  said: (name: string, line: string) => void;
+  output: (name: string, line: string) => void;
   /**
    * `is`: `here`, `gone`, `foreign` if another machine has the address too, or `failed` if this machine can't
    * get it.
@@ -47,20 +47,20 @@ export interface Programs {
    * `undoable`.
    */
   open(
-    given: Readonly<{ undoable: readonly Program[]; addresses: readonly HeldAddress[] }>,
+    given: Readonly<{ undoable: readonly ProgramSpec[]; addresses: readonly InterfaceAddress[] }>,
     events: ProgramEvents,
   ): void;
   /** The time for `until`, from a clock that continues while the machine sleeps. */
   now(): number;
   /** Sets the time until which each program may run. Programs without one can't start. */
-  allow(until: Readonly<Record<string, number>>): void;
+  setLeases(until: Readonly<Record<string, number>>): void;
   /** Sets the time until which this machine has the addresses. It may be reduced. */
-  hold(until: number): void;
-  begin(program: Program): void;
-  /** Sends SIGTERM. After `patienceMs`, kills everything that the program has started. */
-  end(name: string, patienceMs: number): void;
+  holdAddresses(until: number): void;
+  start(program: ProgramSpec): void;
+  /** Sends SIGTERM. After `timeoutMs`, kills everything that the program has started. */
+  stop(name: string, timeoutMs: number): void;
   /** Returns null if the program exited with 0 within `msMax`; otherwise the reason. */
-  check(program: Program, msMax: number): Promise<string | null>;
+  healthCheck(program: ProgramSpec, msMax: number): Promise<string | null>;
   /** Stops all programs. */
   close(): Promise<void>;
 }

@@ -3,20 +3,20 @@
  * the row as it was read, so a server with an outdated row changes nothing. Rejects if the registry does not
  * respond in time. Then the change may or may not have been made.
  */
-import type { Row } from '../core/services/index.ts';
+import type { RegistryRow } from '../core/services/index.ts';
 
-export interface Registry {
+export interface ServiceRegistry {
   /**
    * Registers this server under its name. Returns null if successful. Otherwise another process uses the
    * name, and the result says so.
    */
   join(services: readonly string[]): Promise<string | null>;
-  read(): Promise<ReadonlyMap<string, Row>>;
+  read(): Promise<ReadonlyMap<string, RegistryRow>>;
   /** Returns the new token, which is higher than all earlier ones; null if another server was faster. */
-  take(service: string, seen: Row): Promise<number | null>;
+  acquire(service: string, expected: RegistryRow): Promise<number | null>;
   /** Returns false if this server does not have the service any more. */
-  keep(service: string, token: number): Promise<boolean>;
+  renew(service: string, token: number): Promise<boolean>;
   /** Releases the service after its program has stopped. */
-  free(service: string, token: number): Promise<void>;
+  release(service: string, token: number): Promise<void>;
   close(): Promise<void>;
 }

@@ -4,7 +4,7 @@
 export type OpenFiles = Readonly<{ open: number; max: number }>;
 
 /** The space on the disk of a store, in bytes. */
-export type Room = Readonly<{
+export type DiskSpace = Readonly<{
   /** The directory of the store. */
   place: string;
   /** Free on the disk, for anything that is stored. */

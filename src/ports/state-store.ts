@@ -3,7 +3,7 @@ import type { StateReader } from '../core/broker/index.ts';
 import type { Seq } from '../core/pair/index.ts';
 
 /** A key of the state with its new value; null deletes it. The value may be computed when it is read. */
-export type Change = Readonly<{ key: Uint8Array; value: Uint8Array | null }>;
+export type StateChange = Readonly<{ key: Uint8Array; value: Uint8Array | null }>;
 
 /**
  * Reads the state as of the last checkpoint that has resolved. Changes of a checkpoint in progress may
@@ -24,7 +24,7 @@ export interface StateStore extends StateReader {
    * be read. It reads the value of each change once and in order, over as many turns of the event loop as
    * this takes. Only one checkpoint at a time. Rejects if the disk fails.
    */
-  checkpoint(changes: Iterable<Change>, appliedSeq: Seq): Promise<void>;
+  checkpoint(changes: Iterable<StateChange>, appliedSeq: Seq): Promise<void>;
   /**
    * Returns a consistent copy of the last checkpoint, in encoded chunks of about `chunkBytes`. Later
    * checkpoints do not change it. Call `close` to release it.

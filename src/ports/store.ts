@@ -11,10 +11,10 @@ import type {
   StoreId,
 } from '../core/pair/index.ts';
 import type { Journal } from './journal.ts';
-import type { Room } from './resources.ts';
+import type { DiskSpace } from './resources.ts';
 import type { StateStore } from './state-store.ts';
 
-export type Identity = Readonly<{
+export type StoreIdentity = Readonly<{
   storeId: StoreId;
   pairId: PairId | null;
   isComplete: boolean;
@@ -25,13 +25,13 @@ export type Identity = Readonly<{
 export type JournalOrigin = Readonly<{ last: Stamp; chain: number; epochs: readonly EpochStart[] }>;
 
 export interface Store {
-  readonly identity: Identity;
+  readonly identity: StoreIdentity;
   /** The formats that anything in the store may use. Source: PROTOCOL.md §2 Formats. */
   readonly uses: StoreFormats;
   readonly journal: Journal;
   readonly state: StateStore;
   /** Replaces the identity, durably when it resolves. `storeId` never changes. */
-  saveIdentity(identity: Identity): Promise<void>;
+  saveIdentity(identity: StoreIdentity): Promise<void>;
   /** Durable when it resolves. Only then may data of a newer format be written. The numbers never decrease. */
   saveUses(uses: StoreFormats): Promise<void>;
   /**
@@ -40,7 +40,7 @@ export interface Store {
    */
   reserveClaim(): Promise<void>;
   /** Returns null if the system does not report it. */
-  room(): Promise<Room | null>;
+  diskSpace(): Promise<DiskSpace | null>;
   close(): Promise<void>;
 }
 
@@ -56,7 +56,7 @@ export interface StoreRoot {
    * Replaces the present store with `next`, which must be complete and synced, in one step. Durable when it
    * resolves. The old store is closed. It is deleted, or set aside for operators if `keep` gives a reason.
    */
-  swap(former: Store, next: Store, keep: string | null): Promise<void>;
+  swap(previous: Store, next: Store, keep: string | null): Promise<void>;
   /** Deletes a store created by `begin` that is not needed any more. */
   abandon(next: Store): Promise<void>;
 }

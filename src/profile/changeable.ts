@@ -7,17 +7,17 @@
 import type { AnyOption, OptionTree } from '../base/index.ts';
 
 /** Marks a whole section, except for its paths and secrets. */
-export function changeable<T extends OptionTree>(section: T): T {
+export function editable<T extends OptionTree>(section: T): T {
   const marked = Object.entries(section).map(([name, node]) => [
     name,
-    isLeaf(node) ? one(node) : changeable(node),
+    isLeaf(node) ? editableOption(node) : editable(node),
   ]);
   return Object.fromEntries(marked) as T; // The same names, each with the same option.
 }
 
-function one(option: AnyOption): AnyOption {
+function editableOption(option: AnyOption): AnyOption {
   if (option.kind === 'named')
-    return { ...option, of: isLeaf(option.of) ? one(option.of) : changeable(option.of) };
+    return { ...option, of: isLeaf(option.of) ? editableOption(option.of) : editable(option.of) };
   return { ...option, isChangeable: option.kind !== 'text' || option.form === 'plain' };
 }
 

@@ -4,13 +4,13 @@
  * through its arguments.
  */
 import type * as z from 'zod/mini';
-import { profileFaults, type ProfileFault } from './faults.ts';
+import { profileErrors, type ProfileIssue } from './faults.ts';
 import { schemaOf } from './schema-of-options.ts';
-import { isOption, leaves, profileOptions } from './keys.ts';
+import { isOption, profileKeys, profileOptions } from './keys.ts';
 import { type ProfileSource } from './source.ts';
 import { isRecord, valueAt } from './yaml-text.ts';
-import { nearest, wantedOf } from './words.ts';
-import { foundText, fault } from './issue.ts';
+import { nearestKey, expectedText } from './words.ts';
+import { foundText, profileIssue } from './issue.ts';
 import { isBelowNames, nodeAt } from './key-tree.ts';
 import { crossKeyIssues } from './cross-key-rules.ts';
 import { sectionIssues } from './section-checks.ts';
@@ -22,66 +22,66 @@ const NAMES_WANTED = {
   topic: 'up to 200 characters without + and #',
 };
 
-export type Checked = Readonly<{ values: unknown; faults: readonly ProfileFault[] }>;
+export type CheckedSource = Readonly<{ values: unknown; issues: readonly ProfileIssue[] }>;
 
 let schema: z.ZodMiniType | undefined;
 
-/** If `faults` is empty, `values` has the form of `profileOptions`. */
-export function checkSource(source: ProfileSource): Checked {
-  if (!source.isReadable) return { values: null, faults: source.faults };
+/** If `issues` is empty, `values` has the form of `profileOptions`. */
+export function checkSource(source: ProfileSource): CheckedSource {
+  if (!source.isReadable) return { values: null, issues: source.issues };
   schema ??= schemaOf(profileOptions);
   const parsed = schema.safeParse(source.values);
-  const faults = [
-    ...source.faults,
-    ...(parsed.error?.issues ?? []).flatMap((issue) => issueFaults(source, issue)),
+  const issues = [
+    ...source.issues,
+    ...(parsed.error?.issues ?? []).flatMap((issue) => schemaIssues(source, issue)),
     ...crossKeyIssues(source),
     ...sectionIssues(source),
   ];
-  return { values: parsed.data, faults };
+  return { values: parsed.data, issues };
 }
 
-function issueFaults(source: ProfileSource, issue: z.core.$ZodIssue): ProfileFault[] {
+function schemaIssues(source: ProfileSource, issue: z.core.$ZodIssue): ProfileIssue[] {
   // An error within a list is reported for its item.
   const inList = issue.path.findIndex((name) => typeof name === 'number');
   const path = (inList === -1 ? issue.path : issue.path.slice(0, inList)).map(String);
-  const place = Array.isArray(valueAt(source.values, path)) ? issue.path.map(String) : path;
+  const itemPath = Array.isArray(valueAt(source.values, path)) ? issue.path.map(String) : path;
   if (issue.code === 'unrecognized_keys') return unknownKeys(source, path, issue.keys);
   const key = path.join('.');
-  if (source.judged.has(key)) return [];
+  if (source.reportedKeys.has(key)) return [];
   if (issue.code === 'invalid_key') {
     const named = nodeAt(path.slice(0, -1));
     const isTopic = named !== null && isOption(named) && named.kind === 'named' && named.names === 'topic';
-    const text = profileFaults.LS_PROFILE_VALUE(key, 'that name', NAMES_WANTED[isTopic ? 'topic' : 'word']);
-    return [fault(source.where(path, 'key'), 'LS_PROFILE_VALUE', text, key)];
+    const text = profileErrors.LS_PROFILE_VALUE(key, 'that name', NAMES_WANTED[isTopic ? 'topic' : 'word']);
+    return [profileIssue(source.where(path, 'key'), 'LS_PROFILE_VALUE', text, key)];
   }
   const node = nodeAt(path);
-  const found = valueAt(source.values, place);
+  const found = valueAt(source.values, itemPath);
   if (node !== null && isOption(node) && node.kind === 'list' && issue.code === 'too_big') {
     const count = Array.isArray(found) ? found.length : 0;
-    const text = profileFaults.LS_PROFILE_VALUE(key, `a list of ${count}`, `at most ${node.countMax}`);
-    return [fault(source.where(path, 'key'), 'LS_PROFILE_VALUE', text, key)];
+    const text = profileErrors.LS_PROFILE_VALUE(key, `a list of ${count}`, `at most ${node.countMax}`);
+    return [profileIssue(source.where(path, 'key'), 'LS_PROFILE_VALUE', text, key)];
   }
   const wanted =
     node === null || !isOption(node)
       ? 'a section with keys'
-      : node.kind === 'list' && place !== path && isRecord(found)
+      : node.kind === 'list' && itemPath !== path && isRecord(found)
         ? `${node.of}: put it in quotes if the colon is part of it`
-        : wantedOf(node);
+        : expectedText(node);
   if (found === undefined)
     return [
-      fault(
+      profileIssue(
         source.where(path, 'key'),
         'LS_PROFILE_MISSING',
-        profileFaults.LS_PROFILE_MISSING(key, wanted),
+        profileErrors.LS_PROFILE_MISSING(key, wanted),
         key,
       ),
     ];
-  const where = source.where(place, 'value');
+  const where = source.where(itemPath, 'value');
   const shown =
     node !== null && isOption(node) && node.kind === 'text' && node.form === 'secret'
       ? 'something else'
       : foundText(found);
-  return [fault(where, 'LS_PROFILE_VALUE', profileFaults.LS_PROFILE_VALUE(key, shown, wanted), key)];
+  return [profileIssue(where, 'LS_PROFILE_VALUE', profileErrors.LS_PROFILE_VALUE(key, shown, wanted), key)];
 }
 
 /** Reports unknown keys one by one, up to a limit that keeps the output readable. */
@@ -89,15 +89,15 @@ function unknownKeys(
   source: ProfileSource,
   path: readonly string[],
   names: readonly string[],
-): ProfileFault[] {
-  const faults = names.slice(0, UNKNOWN_MAX).flatMap((name) => unknownFaults(source, [...path, name]));
+): ProfileIssue[] {
+  const issues = names.slice(0, UNKNOWN_MAX).flatMap((name) => unknownKeyIssues(source, [...path, name]));
   const next = names[UNKNOWN_MAX];
-  if (next === undefined) return faults;
-  const text = profileFaults.LS_PROFILE_UNKNOWN(`${names.length - UNKNOWN_MAX} more`, null);
-  return [...faults, fault(whereGiven(source, [...path, next]), 'LS_PROFILE_UNKNOWN', text)];
+  if (next === undefined) return issues;
+  const text = profileErrors.LS_PROFILE_UNKNOWN(`${names.length - UNKNOWN_MAX} more`, null);
+  return [...issues, profileIssue(whereGiven(source, [...path, next]), 'LS_PROFILE_UNKNOWN', text)];
 }
 
-function unknownFaults(source: ProfileSource, path: readonly string[]): ProfileFault[] {
+function unknownKeyIssues(source: ProfileSource, path: readonly string[]): ProfileIssue[] {
   const key = path.join('.');
   const above = path.slice(0, -1);
   const section = nodeAt(above);
@@ -107,15 +107,15 @@ function unknownFaults(source: ProfileSource, path: readonly string[]): ProfileF
     if (name.includes('.') && nodeAt(key.split('.')) !== null) return key;
     // Below names that operators choose, only the keys of that section can be meant.
     if (section !== null && !isOption(section) && isBelowNames(above)) {
-      const own = nearest(name, Object.keys(section));
+      const own = nearestKey(name, Object.keys(section));
       return own === null ? null : [...above, own].join('.');
     }
-    const known = [...leaves().map((leaf) => leaf.key), ...Object.keys(profileOptions)];
+    const known = [...profileKeys().map((leaf) => leaf.key), ...Object.keys(profileOptions)];
     // A key that belongs in a section is best found by its own name, wherever it is.
-    return nearest(key, known) ?? leaves().find((leaf) => leaf.path.at(-1) === name)?.key ?? null;
+    return nearestKey(key, known) ?? profileKeys().find((leaf) => leaf.path.at(-1) === name)?.key ?? null;
   };
   return [
-    fault(whereGiven(source, path), 'LS_PROFILE_UNKNOWN', profileFaults.LS_PROFILE_UNKNOWN(key, near())),
+    profileIssue(whereGiven(source, path), 'LS_PROFILE_UNKNOWN', profileErrors.LS_PROFILE_UNKNOWN(key, near())),
   ];
 }
 

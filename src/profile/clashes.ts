@@ -1,18 +1,18 @@
 /** Finds conflicts: the ports and files that the servers of two pairs on one machine both use. */
-import { openListeners } from '../io/net/options.ts';
-import { mayMeet } from './cross-key-rules.ts';
+import { enabledListeners } from '../io/net/options.ts';
+import { hostsMayOverlap } from './cross-key-rules.ts';
 import type { Profile } from './keys.ts';
 
 /** `key`: the option in the first profile. */
-export type Clash = Readonly<{ key: string; kind: 'port' | 'path'; value: string }>;
+export type ResourceConflict = Readonly<{ key: string; kind: 'port' | 'path'; value: string }>;
 
-export function clashesOf(own: Profile, other: Profile): Clash[] {
+export function resourceConflicts(own: Profile, other: Profile): ResourceConflict[] {
   const [sockets, paths] = [Object.values(socketsOf(other)), Object.values(pathsOf(other))];
   return [
     ...Object.entries(socketsOf(own))
       .filter(
         ([, { host, port }]) =>
-          port !== 0 && sockets.some((one) => one.port === port && mayMeet(one.host, host)),
+          port !== 0 && sockets.some((one) => one.port === port && hostsMayOverlap(one.host, host)),
       )
       .map(([key, { port }]) => ({ key: `${key}.port`, kind: 'port', value: String(port) }) as const),
     ...Object.entries(pathsOf(own))
@@ -24,7 +24,7 @@ export function clashesOf(own: Profile, other: Profile): Clash[] {
 type Socket = Readonly<{ host: string; port: number }>;
 
 const socketsOf = ({ listeners, backchannel, admin, web }: Profile): Record<string, Socket> => ({
-  ...Object.fromEntries(openListeners(listeners).map((one) => [`listeners.${one.name}`, one])),
+  ...Object.fromEntries(enabledListeners(listeners).map((one) => [`listeners.${one.name}`, one])),
   backchannel,
   admin,
   web,

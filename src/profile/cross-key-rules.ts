@@ -1,13 +1,13 @@
 /** Checks the rules that concern several keys of a profile: timing, secrets, ports and web addresses. */
 import { isIP } from 'node:net';
 import { checkPairOptions, type PairOptions } from '../core/pair/options.ts';
-import { profileFaults, type ProfileFault } from './faults.ts';
-import { addressFrom } from './host.ts';
+import { profileErrors, type ProfileIssue } from './faults.ts';
+import { parseHostAndPort } from './host.ts';
 import { schemaOf } from './schema-of-options.ts';
-import { isOption, leavesOf, profileOptions, type Leaf } from './keys.ts';
+import { isOption, profileKeysOf, profileOptions, type ProfileKey } from './keys.ts';
 import { type ProfileSource } from './source.ts';
 import { isRecord, valueAt } from './yaml-text.ts';
-import { foundText, fault } from './issue.ts';
+import { foundText, profileIssue } from './issue.ts';
 import { nodeAt } from './key-tree.ts';
 
 /**
@@ -19,10 +19,10 @@ export const SHIPPED_SECRET = 'shipped-with-lockstep-change-me';
 /** Shorter secrets can be found within minutes by trying them all. */
 const SECRET_LENGTH_MIN = 6;
 
-export const crossKeyIssues = (source: ProfileSource): ProfileFault[] =>
-  [timingFaults, secretFaults, portFaults, webAddressFaults].flatMap((check) => check(source));
+export const crossKeyIssues = (source: ProfileSource): ProfileIssue[] =>
+  [timingIssues, secretIssues, portIssues, webAddressIssues].flatMap((check) => check(source));
 
-function timingFaults(source: ProfileSource): ProfileFault[] {
+function timingIssues(source: ProfileSource): ProfileIssue[] {
   const given = source.values['timing'];
   // Unknown keys have been reported already. They must not prevent the check of the known ones.
   const known = isRecord(given)
@@ -33,16 +33,16 @@ function timingFaults(source: ProfileSource): ProfileFault[] {
   // The schema and `PairOptions` are made from the same options.
   const values = timing.data as PairOptions;
   return checkPairOptions(values).map(({ key, wanted }) =>
-    fault(
+    profileIssue(
       source.where(['timing', key], 'value'),
       'LS_PROFILE_VALUE',
-      profileFaults.LS_PROFILE_VALUE(`timing.${key}`, String(values[key]), wanted),
+      profileErrors.LS_PROFILE_VALUE(`timing.${key}`, String(values[key]), wanted),
       `timing.${key}`,
     ),
   );
 }
 
-function secretFaults(source: ProfileSource): ProfileFault[] {
+function secretIssues(source: ProfileSource): ProfileIssue[] {
   const url = valueAt(source.values, ['enterprise', 'primaryUrl']);
   const hosts = [
     ...[
@@ -52,46 +52,46 @@ function secretFaults(source: ProfileSource): ProfileFault[] {
     ].map((host) => valueAt(source.values, host)),
     typeof url === 'string' ? /^https?:\/\/([^/:]+)/.exec(url)?.[1] : undefined,
   ];
-  if (hosts.every((host) => host === undefined || isLoopback(host))) return [];
+  if (hosts.every((host) => host === undefined || isLoopbackHost(host))) return [];
   return ['pair.secret', 'enterprise.secret'].flatMap((key) => {
     const path = key.split('.');
     const secret = valueAt(source.values, path);
-    if (typeof secret !== 'string' || secret === '' || source.judged.has(key)) return [];
+    if (typeof secret !== 'string' || secret === '' || source.reportedKeys.has(key)) return [];
     const isShort = secret.length < SECRET_LENGTH_MIN;
     if (secret !== SHIPPED_SECRET && !isShort) return [];
-    const text = profileFaults.LS_PROFILE_SECRET(key, isShort ? secret.length : null);
-    return [fault(source.where(path, 'value'), 'LS_PROFILE_SECRET', text, key)];
+    const text = profileErrors.LS_PROFILE_SECRET(key, isShort ? secret.length : null);
+    return [profileIssue(source.where(path, 'value'), 'LS_PROFILE_SECRET', text, key)];
   });
 }
 
-function webAddressFaults(source: ProfileSource): ProfileFault[] {
+function webAddressIssues(source: ProfileSource): ProfileIssue[] {
   return ['web.address', 'peer.webAddress'].flatMap((key) => {
     const path = key.split('.');
     const address = valueAt(source.values, path);
     try {
-      if (typeof address === 'string' && address !== '') addressFrom(address, 1);
+      if (typeof address === 'string' && address !== '') parseHostAndPort(address, 1);
       return [];
     } catch {
       const wanted = 'a host and its port, for example localhost:8380';
-      const text = profileFaults.LS_PROFILE_VALUE(key, JSON.stringify(address), wanted);
-      return [fault(source.where(path, 'value'), 'LS_PROFILE_VALUE', text, key)];
+      const text = profileErrors.LS_PROFILE_VALUE(key, JSON.stringify(address), wanted);
+      return [profileIssue(source.where(path, 'value'), 'LS_PROFILE_VALUE', text, key)];
     }
   });
 }
 
-export const isLoopback = (host: unknown): boolean =>
+export const isLoopbackHost = (host: unknown): boolean =>
   typeof host === 'string' && (host === 'localhost' || host === '::1' || host.startsWith('127.'));
 
 /** Checks that no two listeners share an address and port. Disabled ones are ignored. */
-function portFaults(source: ProfileSource): ProfileFault[] {
-  const own = leavesOf(source.values).filter(
+function portIssues(source: ProfileSource): ProfileIssue[] {
+  const own = profileKeysOf(source.values).filter(
     ({ path, key }) =>
       (path[0] === 'listeners' && path.at(-1) === 'port' && isEnabled(source, path.slice(0, -1))) ||
       ['backchannel.port', 'admin.port'].includes(key) ||
       // The default port never prevents a start: if it is taken, the server runs without a web console.
       (key === 'web.port' && (valueAt(source.values, path) ?? 0) !== 0),
   );
-  const hostOf = ({ path }: Leaf): unknown => {
+  const hostOf = ({ path }: ProfileKey): unknown => {
     const host = [...path.slice(0, -1), 'host'];
     const node = nodeAt(host);
     return valueAt(source.values, host) ?? (node !== null && isOption(node) ? node.default : null);
@@ -104,14 +104,14 @@ function portFaults(source: ProfileSource): ProfileFault[] {
       .find(
         (one) =>
           (valueAt(source.values, one.path) ?? one.option.default) === port &&
-          mayMeet(hostOf(one), hostOf(leaf)),
+          hostsMayOverlap(hostOf(one), hostOf(leaf)),
       );
     if (other === undefined) return [];
     // If only one of the two ports is in the profile, report that one.
     const [wrong, right] = given === undefined ? [other, leaf] : [leaf, other];
     const wanted = `a different port, because ${right.key} uses this one`;
-    const text = profileFaults.LS_PROFILE_VALUE(wrong.key, foundText(port), wanted);
-    return [fault(source.where(wrong.path, 'value'), 'LS_PROFILE_VALUE', text, wrong.key)];
+    const text = profileErrors.LS_PROFILE_VALUE(wrong.key, foundText(port), wanted);
+    return [profileIssue(source.where(wrong.path, 'value'), 'LS_PROFILE_VALUE', text, wrong.key)];
   });
 }
 
@@ -119,7 +119,7 @@ function portFaults(source: ProfileSource): ProfileFault[] {
  * Returns true unless the two addresses are certainly different: both are numeric, and neither stands for all
  * addresses.
  */
-export function mayMeet(one: unknown, other: unknown): boolean {
+export function hostsMayOverlap(one: unknown, other: unknown): boolean {
   const isSingle = (host: unknown): boolean =>
     typeof host === 'string' && isIP(host) !== 0 && host !== '0.0.0.0' && host !== '::';
   return one === other || !isSingle(one) || !isSingle(other);

@@ -3,18 +3,18 @@
  * docs/ERRORS.md.
  */
 
-import { shownKey, withoutAccess } from './without-access.ts';
+import { redactKey, redactCredentials } from './without-access.ts';
 
 const valueText = (key: string, found: string, wanted: string): string =>
-  `${shownKey(key)}: found ${withoutAccess(found)}, expected ${wanted}`;
+  `${redactKey(key)}: found ${redactCredentials(found)}, expected ${wanted}`;
 
-export const profileFaults = {
+export const profileErrors = {
   LS_PROFILE_FILE: (file: string, why: string) => `${file} can't be read (${why}). Nothing was started`,
-  LS_PROFILE_SYNTAX: (why: string) => `invalid YAML: ${withoutAccess(why)}`,
+  LS_PROFILE_SYNTAX: (why: string) => `invalid YAML: ${redactCredentials(why)}`,
   LS_PROFILE_SET: (found: string) =>
     `found ${found}, expected key=value, for example timing.pingInterval=250`,
   LS_PROFILE_UNKNOWN: (key: string, near: string | null) =>
-    `${shownKey(key)}: unknown key; ${
+    `${redactKey(key)}: unknown key; ${
       near === null
         ? '`lockstep options` lists all keys'
         : near === key
@@ -27,7 +27,7 @@ export const profileFaults = {
     `${key}: a member has no such section, because it has no broker and no other server. Its sections are ${sections}`,
   LS_PROFILE_LOCK_KIND: (key: string, owner: string, kind: string) =>
     `${key}: this key is only for lock.kind ${owner}, but lock.kind is ${kind}. Remove this line, or set lock.kind to ${owner}`,
-  LS_PROFILE_MISSING: (key: string, wanted: string) => `${shownKey(key)}: missing, expected ${wanted}`,
+  LS_PROFILE_MISSING: (key: string, wanted: string) => `${redactKey(key)}: missing, expected ${wanted}`,
   LS_PROFILE_VALUE: valueText,
   LS_PROFILE_MEANING: valueText,
   LS_PROFILE_PAIR: ({ key, found, wanted, other }: Record<'key' | 'found' | 'wanted' | 'other', string>) =>
@@ -51,18 +51,18 @@ export const profileFaults = {
     `nothing was saved, because the ${other} can't save ${keys}: ${why}`,
   LS_PROFILE_LOCK_DIRECTORY: (file: string, why: string) =>
     `lock.file: found ${file}, whose directory ${why}, expected a file on a mounted share`,
-  LS_PROFILE_INSIDE: (key: string, path: string, around: string) =>
-    `${key}: found ${path}, inside ${around}, where an upgrade would delete it. Set LOCKSTEP_HOME to a directory elsewhere, or use an absolute path`,
+  LS_PROFILE_INSIDE: (key: string, path: string, parent: string) =>
+    `${key}: found ${path}, inside ${parent}, where an upgrade would delete it. Set LOCKSTEP_HOME to a directory elsewhere, or use an absolute path`,
   LS_PROFILE_LEFT_BEHIND: (key: string, from: string, move: string) =>
     `${key}: its files are still in ${from}, where an upgrade would delete them. Stop the servers on this machine, then run: ${move}`,
 } as const;
 
-export type ProfileFaultCode = keyof typeof profileFaults;
+export type ProfileErrorCode = keyof typeof profileErrors;
 
 /** One error. `where` is `file:line:column`, or `--set`. */
-export type ProfileFault = Readonly<{
+export type ProfileIssue = Readonly<{
   where: string;
-  code: ProfileFaultCode;
+  code: ProfileErrorCode;
   text: string;
   /** The key whose value is wrong. Absent if the error concerns the whole file. */
   key?: string | undefined;
@@ -71,22 +71,22 @@ export type ProfileFault = Readonly<{
 }>;
 
 /** A warning about a value that works, but may not mean what was typed. `profiles check` still succeeds. */
-export const meaningWarning = (where: string, key: string, found: string, wanted: string): ProfileFault => ({
+export const meaningWarning = (where: string, key: string, found: string, wanted: string): ProfileIssue => ({
   where,
   code: 'LS_PROFILE_MEANING',
-  text: profileFaults.LS_PROFILE_MEANING(key, found, wanted),
+  text: profileErrors.LS_PROFILE_MEANING(key, found, wanted),
   key,
   isWarning: true,
 });
 
 /** A profile that was refused, with everything that is wrong with it. Nothing was started. */
-export class ProfileRefused extends Error {
+export class InvalidProfileError extends Error {
   override name = 'ProfileRefused';
   readonly code = 'LS_PROFILE_REFUSED';
-  readonly faults: readonly ProfileFault[];
+  readonly issues: readonly ProfileIssue[];
 
-  constructor(faults: readonly ProfileFault[]) {
-    super(faults.map(({ where, code, text }) => `${where}: ${text} [${code}]`).join('\n'));
-    this.faults = faults;
+  constructor(issues: readonly ProfileIssue[]) {
+    super(issues.map(({ where, code, text }) => `${where}: ${text} [${code}]`).join('\n'));
+    this.issues = issues;
   }
 }

@@ -7,7 +7,7 @@ import { isIP } from 'node:net';
 const LABEL = /^[a-z0-9_]([a-z0-9_-]{0,61}[a-z0-9_])?$/;
 
 /** Returns a name in lower case, or an address in its usual form. */
-export function hostFrom(typed: string): string {
+export function parseHost(typed: string): string {
   const text = typed
     .trim()
     .replace(/\/+$/, '')
@@ -33,15 +33,15 @@ export function hostFrom(typed: string): string {
   return text;
 }
 
-export type Address = Readonly<{ host: string; port: number }>;
+export type HostAndPort = Readonly<{ host: string; port: number }>;
 
 /** Reads a host with or without a port. An IPv6 address with a port is in brackets. */
-export function addressFrom(typed: string, usualPort: number): Address {
-  const [, host = typed, port = usualPort] = /^\s*(\[.+\]|[^:]+):(\d+)\s*$/.exec(typed) ?? [];
+export function parseHostAndPort(typed: string, defaultPort: number): HostAndPort {
+  const [, host = typed, port = defaultPort] = /^\s*(\[.+\]|[^:]+):(\d+)\s*$/.exec(typed) ?? [];
   if (Number(port) < 1 || Number(port) > 65_535)
     throw new Error(`found port ${port}, expected a port from 1 to 65535`);
-  return { host: hostFrom(host), port: Number(port) };
+  return { host: parseHost(host), port: Number(port) };
 }
 
-export const addressText = ({ host, port }: Address): string =>
+export const hostAndPortText = ({ host, port }: HostAndPort): string =>
   `${isIP(host) === 6 ? `[${host}]` : host}:${port}`;

@@ -3,42 +3,42 @@
  * the directory whose code uses it. This directory collects the options, reads and checks profiles, and
  * prints options for profiles, the manual and `lockstep options`.
  */
-export { endMsMax } from '../core/services/options.ts';
-export { isLoopback, SHIPPED_SECRET } from './cross-key-rules.ts';
+export { serviceStopMsMax } from '../core/services/options.ts';
+export { isLoopbackHost, SHIPPED_SECRET } from './cross-key-rules.ts';
 export { isSection } from './key-tree.ts';
-export { openListeners } from '../io/net/options.ts';
-export { clashesOf } from './clashes.ts';
-export { drafted, hashOf, type Draft } from './draft.ts';
-export { profileFaults, ProfileRefused, type ProfileFault } from './faults.ts';
-export { addressFrom, addressText, hostFrom, type Address } from './host.ts';
-export { lockSite, witnessAddress } from './lock.ts';
+export { enabledListeners } from '../io/net/options.ts';
+export { resourceConflicts } from './clashes.ts';
+export { draftProfile, hashOf, type ProfileDraft } from './draft.ts';
+export { profileErrors, InvalidProfileError, type ProfileIssue } from './faults.ts';
+export { parseHostAndPort, hostAndPortText, parseHost, type HostAndPort } from './host.ts';
+export { lockLocation, witnessAddress } from './lock.ts';
 export { WITNESS_PORT } from './options.ts';
-export { configurationNames, keepConfiguration, keptConfiguration, type Configuration } from './layers.ts';
+export { configurationNames, cacheConfiguration, readCachedConfiguration, type Configuration } from './layers.ts';
 export {
   enterpriseIn,
-  examined,
-  isRefused,
+  validateProfile,
+  isFatalIssue,
   isSetIn,
   loadProfile,
   profileIn,
   whyNoDirectory,
   type ProfileRequest,
 } from './load.ts';
-export { outlineOf, type Outline } from './outline.ts';
-export { pairDifferences, pairDoubts, pairFaults, type Difference } from './pair.ts';
-export { homeDirectory, places, projectDirectory } from './places.ts';
+export { readProfileSummary, type ProfileSummary } from './outline.ts';
+export { pairDifferences, pairWarnings, pairIssues, type ProfileDifference } from './pair.ts';
+export { homeDirectory, installPaths, projectDirectory } from './places.ts';
 export { optionsManual, optionsText, profileText, shortProfileText } from './print.ts';
-export { storeWeakness, weaknessesOf, type Weakness } from './weaknesses.ts';
+export { storePermissionWarnings, securityWarnings, type SecurityWarning } from './weaknesses.ts';
 export { addressesIn } from './member.ts';
 export { memberKey, ownMemberKey } from './member-key.ts';
-export { isManifold, misfits, sayingsOf, type Misfit, type Sayings } from './relations.ts';
-export { LARGE_FILE_BYTES_MAX, textIn } from './text-file.ts';
-export { counterpartOf, optionAt, settingsIn, type Setting } from './settings.ts';
-export { changedText, type Change } from './write.ts';
-export { isRecord, yamlIn } from './yaml-text.ts';
-export { meantBy } from './meaning.ts';
-export { withoutAccess } from './without-access.ts';
-export { nearest } from './words.ts';
-export { leaves, profileOptions, type Profile } from './keys.ts';
+export { isCollection, pairMismatches, effectiveValuesOf, type PairMismatch, type EffectiveValues } from './relations.ts';
+export { LARGE_FILE_BYTES_MAX, readTextFile } from './text-file.ts';
+export { counterpartOf, optionAt, settingsIn, type ProfileSetting } from './settings.ts';
+export { applyChanges, type ProfileChange } from './write.ts';
+export { isRecord, parseYaml } from './yaml-text.ts';
+export { coerceValue } from './meaning.ts';
+export { redactCredentials } from './without-access.ts';
+export { nearestKey } from './words.ts';
+export { profileKeys, profileOptions, type Profile } from './keys.ts';
 export { version } from './version.ts';
 export { SHORT_TIMEOUTS } from '../core/pair/options.ts';

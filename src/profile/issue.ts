@@ -1,13 +1,13 @@
 /** Builds the report of one issue in a profile, without secrets. */
-import type { ProfileFault, ProfileFaultCode } from './faults.ts';
+import type { ProfileIssue, ProfileErrorCode } from './faults.ts';
 import { isRecord } from './yaml-text.ts';
-import { shownKey, withoutAccess } from './without-access.ts';
+import { redactKey, redactCredentials } from './without-access.ts';
 
-export const fault = (where: string, code: ProfileFaultCode, text: string, key?: string): ProfileFault => ({
+export const profileIssue = (where: string, code: ProfileErrorCode, text: string, key?: string): ProfileIssue => ({
   where,
   code,
   text,
-  key: key === undefined ? key : shownKey(key),
+  key: key === undefined ? key : redactKey(key),
 });
 
 export function foundText(value: unknown): string {
@@ -17,6 +17,6 @@ export function foundText(value: unknown): string {
     const count = Object.keys(value).length;
     return `a section with ${count} ${count === 1 ? 'key' : 'keys'}`;
   }
-  const text = JSON.stringify(typeof value === 'string' ? withoutAccess(value) : value);
+  const text = JSON.stringify(typeof value === 'string' ? redactCredentials(value) : value);
   return text.length > 80 ? `${text.slice(0, 77)}...` : text;
 }

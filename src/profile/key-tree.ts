@@ -1,6 +1,6 @@
 /** Finds a key or a section in the tree of all profile keys. */
 import type { OptionTree } from '../base/index.ts';
-import { isOption, profileOptions, type Leaf } from './keys.ts';
+import { isOption, profileOptions, type ProfileKey } from './keys.ts';
 
 export const isBelowNames = (path: readonly string[]): boolean =>
   path.some((_, depth) => {
@@ -8,15 +8,15 @@ export const isBelowNames = (path: readonly string[]): boolean =>
     return node !== null && isOption(node) && node.kind === 'named';
   });
 
-export function nodeAt(path: readonly string[]): Leaf['option'] | OptionTree | null {
-  let node: Leaf['option'] | OptionTree = profileOptions;
+export function nodeAt(path: readonly string[]): ProfileKey['option'] | OptionTree | null {
+  let node: ProfileKey['option'] | OptionTree = profileOptions;
   for (const name of path) {
     if (isOption(node)) {
       if (node.kind !== 'named') return null;
       node = node.of;
       continue;
     }
-    const below: Leaf['option'] | OptionTree | undefined = Object.hasOwn(node, name) ? node[name] : undefined;
+    const below: ProfileKey['option'] | OptionTree | undefined = Object.hasOwn(node, name) ? node[name] : undefined;
     if (below === undefined) return null;
     node = below;
   }

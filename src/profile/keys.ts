@@ -19,7 +19,7 @@ import { listenerOptions, tlsOptions } from '../io/net/options.ts';
 import { accessOptions } from '../runtime/access/options.ts';
 import { mqttOptions } from '../runtime/connections/mqtt/options.ts';
 import { queuesOption } from '../runtime/queues/options.ts';
-import { changeable } from './changeable.ts';
+import { editable } from './changeable.ts';
 import {
   adminOptions,
   clientNetworkOptions,
@@ -43,16 +43,16 @@ export const profileOptions = {
   lock: lockOptions,
   gateway: gatewayOptions,
   store: storeOptions,
-  journal: changeable(journalOptions),
-  listeners: changeable(listenerOptions),
+  journal: editable(journalOptions),
+  listeners: editable(listenerOptions),
   clientNetwork: clientNetworkOptions,
-  tls: changeable(tlsOptions),
-  mqtt: changeable(mqttOptions),
-  access: changeable(accessOptions),
+  tls: editable(tlsOptions),
+  mqtt: editable(mqttOptions),
+  access: editable(accessOptions),
   admin: adminOptions,
   web: webOptions,
-  log: changeable(logOptions),
-  timing: changeable({ ...pairOptions, ...serviceTimeOptions }),
+  log: editable(logOptions),
+  timing: editable({ ...pairOptions, ...serviceTimeOptions }),
   services: servicesOption,
   addresses: addressesOption,
   registry: registryOptions,
@@ -62,11 +62,11 @@ export const profileOptions = {
   forwards: forwardsOption,
   repositories: repositoriesOption,
   swaps: swapsOption,
-  synchronisation: changeable(synchronisationOptions),
+  synchronisation: editable(synchronisationOptions),
 } as const;
 
 /** The headings of the sections. */
-export const sectionMeanings: Readonly<Record<string, string>> = {
+export const sectionDescriptions: Readonly<Record<string, string>> = {
   pair: 'Name and secret with which the two servers authenticate each other.',
   enterprise: "Source of a peer server's configuration. docs/ENTERPRISE.md shows how to set it up.",
   peer: 'The other server of the pair: its addresses for this server and for clients.',
@@ -97,38 +97,38 @@ export type Profile = ValuesOf<typeof profileOptions>;
 
 export const isOption = (node: AnyOption | OptionTree): node is AnyOption => typeof node.kind === 'string';
 
-export type Leaf = Readonly<{ path: readonly string[]; key: string; option: AnyOption }>;
+export type ProfileKey = Readonly<{ path: readonly string[]; key: string; option: AnyOption }>;
 
 /**
  * Returns every key, including those below names chosen by operators. `values`: a profile as written.
  */
-export const leavesOf = (values: unknown): Leaf[] =>
-  leaves().flatMap((leaf) => [leaf, ...belowNames(leaf, values)]);
+export const profileKeysOf = (values: unknown): ProfileKey[] =>
+  profileKeys().flatMap((leaf) => [leaf, ...belowNames(leaf, values)]);
 
-function belowNames({ path, option }: Leaf, values: unknown): Leaf[] {
+function belowNames({ path, option }: ProfileKey, values: unknown): ProfileKey[] {
   const { of, countMax } = option.kind === 'named' ? option : { of: null, countMax: 0 };
-  const names = path.reduce<unknown>((at, name) => (isThings(at) ? at[name] : null), values);
+  const names = path.reduce<unknown>((at, name) => (isMapping(at) ? at[name] : null), values);
   // If there are too many, the whole section is rejected.
-  if (of === null || !isThings(names) || Object.keys(names).length > countMax) return [];
+  if (of === null || !isMapping(names) || Object.keys(names).length > countMax) return [];
   return Object.keys(names)
     .map((name) => [...path, name])
     .flatMap((below) =>
-      isOption(of) ? [{ path: below, key: below.join('.'), option: of }] : leavesBelow(of, below),
+      isOption(of) ? [{ path: below, key: below.join('.'), option: of }] : keysBelow(of, below),
     )
     .flatMap((leaf) => [leaf, ...belowNames(leaf, values)]);
 }
 
-const isThings = (value: unknown): value is Record<string, unknown> =>
+const isMapping = (value: unknown): value is Record<string, unknown> =>
   typeof value === 'object' && value !== null && !Array.isArray(value);
 
-const ALL_LEAVES = leavesBelow(profileOptions, []);
+const ALL_KEYS = keysBelow(profileOptions, []);
 
 /** Returns every option with its path, in the order of the profile. */
-export const leaves = (): readonly Leaf[] => ALL_LEAVES;
+export const profileKeys = (): readonly ProfileKey[] => ALL_KEYS;
 
-export function leavesBelow(tree: OptionTree, above: readonly string[]): Leaf[] {
+export function keysBelow(tree: OptionTree, above: readonly string[]): ProfileKey[] {
   return Object.entries(tree).flatMap(([name, node]) => {
     const path = [...above, name];
-    return isOption(node) ? [{ path, key: path.join('.'), option: node }] : leavesBelow(node, path);
+    return isOption(node) ? [{ path, key: path.join('.'), option: node }] : keysBelow(node, path);
   });
 }

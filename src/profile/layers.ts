@@ -6,17 +6,17 @@
  */
 import { mkdir, rename, rm, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import { profileFaults, type ProfileFault } from './faults.ts';
-import { leaves, type Profile } from './keys.ts';
+import { profileErrors, type ProfileIssue } from './faults.ts';
+import { profileKeys, type Profile } from './keys.ts';
 import { readSource, type ProfileSource } from './source.ts';
-import { textIn } from './text-file.ts';
+import { readTextFile } from './text-file.ts';
 import { isRecord, valueAt } from './yaml-text.ts';
 
 /** The files from an enterprise server, most specific first. */
 export type Configuration = readonly Readonly<{ name: string; text: string }>[];
 
 /** What a peer server needs to know in order to ask. */
-export type Enterprise = Readonly<{
+export type EnterpriseSource = Readonly<{
   urls: readonly string[];
   secret: string;
   pair: string;
@@ -33,7 +33,7 @@ export const configurationNames = (server: Profile['server']): readonly string[]
 ];
 
 /** Returns null if the server's own file contains everything. */
-export function enterpriseOf({ values }: ProfileSource, home: string): Enterprise | null {
+export function enterpriseOf({ values }: ProfileSource, home: string): EnterpriseSource | null {
   const at = (key: string): string => {
     const found = valueAt(values, key.split('.'));
     return typeof found === 'string' ? found : '';
@@ -51,20 +51,20 @@ export function enterpriseOf({ values }: ProfileSource, home: string): Enterpris
 }
 
 /** Returns the last configuration that was stored; empty if there is none. */
-export async function keptConfiguration(
-  { directory }: Enterprise,
+export async function readCachedConfiguration(
+  { directory }: EnterpriseSource,
   server: Profile['server'],
 ): Promise<Configuration> {
   const files = await Promise.all(
     configurationNames(server).map(async (name) => ({
       name,
-      text: await textIn(join(directory, name)).catch(() => null),
+      text: await readTextFile(join(directory, name)).catch(() => null),
     })),
   );
   return files.flatMap(({ name, text }) => (text === null ? [] : [{ name, text }]));
 }
 
-export async function keepConfiguration({ directory }: Enterprise, files: Configuration): Promise<void> {
+export async function cacheConfiguration({ directory }: EnterpriseSource, files: Configuration): Promise<void> {
   // It may contain addresses with which anyone can send messages.
   await mkdir(directory, { recursive: true, mode: 0o700 });
   for (const { name, text } of files) {
@@ -79,29 +79,29 @@ export async function keepConfiguration({ directory }: Enterprise, files: Config
  * Combines the server's own file and the files below it into one profile. Each error is reported at its own
  * place: errors in files from an enterprise server must be corrected there.
  */
-export function layered(own: ProfileSource, files: Configuration, { pair }: Enterprise): ProfileSource {
+export function mergeLayers(own: ProfileSource, files: Configuration, { pair }: EnterpriseSource): ProfileSource {
   const below = files.map(({ name, text }) => readSource(`enterprise server: ${pair}/${name}`, text, []));
   const all = [own, ...below];
   const layerOf = (path: readonly string[]): ProfileSource =>
     all.find(({ values }) => valueAt(values, path) !== undefined) ?? own;
   return {
     values: all.reduceRight<Record<string, unknown>>((under, { values }) => merged(values, under), {}),
-    faults: [...all.flatMap(({ faults }) => faults), ...below.flatMap(strangers)],
-    judged: new Set(all.flatMap(({ judged }) => [...judged])),
+    issues: [...all.flatMap(({ issues }) => issues), ...below.flatMap(forbiddenKeyIssues)],
+    reportedKeys: new Set(all.flatMap(({ reportedKeys }) => [...reportedKeys])),
     isReadable: all.every(({ isReadable }) => isReadable),
     where: (path, what) => layerOf(path).where(path, what),
   };
 }
 
-function strangers({ values, where }: ProfileSource): ProfileFault[] {
-  const secrets = leaves().filter(({ option }) => option.kind === 'text' && option.form === 'secret');
+function forbiddenKeyIssues({ values, where }: ProfileSource): ProfileIssue[] {
+  const secrets = profileKeys().filter(({ option }) => option.kind === 'text' && option.form === 'secret');
   const paths = [...OWN_SECTIONS.map((name) => [name]), ...secrets.map(({ path }) => path)];
   return paths
     .filter((path) => valueAt(values, path) !== undefined)
     .map((path) => ({
       where: where(path, 'key'),
       code: 'LS_PROFILE_NOT_HERE',
-      text: profileFaults.LS_PROFILE_NOT_HERE(path.join('.')),
+      text: profileErrors.LS_PROFILE_NOT_HERE(path.join('.')),
     }));
 }
 

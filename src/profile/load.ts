@@ -6,20 +6,20 @@ import { execFile } from 'node:child_process';
 import { constants } from 'node:fs';
 import { access, readdir } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
-import { errorText, present, shellWord, shellWords } from '../base/index.ts';
+import { errorText, required, shellQuote, shellSplit } from '../base/index.ts';
 import { checkSource } from './check.ts';
-import { profileFaults, ProfileRefused, type ProfileFault } from './faults.ts';
-import { enterpriseOf, keptConfiguration, layered, type Configuration, type Enterprise } from './layers.ts';
+import { profileErrors, InvalidProfileError, type ProfileIssue } from './faults.ts';
+import { enterpriseOf, readCachedConfiguration, mergeLayers, type Configuration, type EnterpriseSource } from './layers.ts';
 import { foreignKind, withLock } from './lock.ts';
 import { isMember, memberSource } from './member.ts';
-import { places, type Places } from './places.ts';
-import { leavesOf, type Profile } from './keys.ts';
-import { textIn } from './text-file.ts';
+import { installPaths, type InstallPaths } from './places.ts';
+import { profileKeysOf, type Profile } from './keys.ts';
+import { readTextFile } from './text-file.ts';
 import { readSource, type ProfileSource } from './source.ts';
 import { isRecord, valueAt } from './yaml-text.ts';
 
 /** Timeout for the share's directory, so that a share that hangs doesn't block the check. */
-const SHARE_PATIENCE_MS = 5_000;
+const SHARE_TIMEOUT_MS = 5_000;
 
 export type ProfileRequest = Readonly<{
   file: string;
@@ -29,7 +29,7 @@ export type ProfileRequest = Readonly<{
   /** Entries like `key=value`. Each overrides one key for this run. */
   sets: readonly string[];
   /**
-   * `run`: the server will start, so the lock file's directory must exist. `look`: the profile is only read,
+   * `run`: the server will start, so the lock file's directory must exist. `script`: the profile is only read,
    * or used to connect to the server.
    */
   purpose: 'run' | 'look';
@@ -38,28 +38,28 @@ export type ProfileRequest = Readonly<{
   /** The configuration just received from an enterprise server; by default, the last one stored. */
   configuration?: Configuration;
   /** The locations of program and data. Tests use others. */
-  where?: Places;
+  paths?: InstallPaths;
 }>;
 
 /** A profile as written, with everything that is wrong with it. */
-export type Examined = Readonly<{
+export type ValidatedSource = Readonly<{
   source: ProfileSource;
   /** Has the form of a profile if there are no issues. */
   values: unknown;
-  faults: readonly ProfileFault[];
+  issues: readonly ProfileIssue[];
 }>;
 
-/** Rejects with `ProfileRefused`, which lists all errors. */
+/** Rejects with `InvalidProfileError`, which lists all errors. */
 export async function loadProfile(request: ProfileRequest): Promise<Profile> {
-  return profileIn(await examined(request), request.home);
+  return profileIn(await validateProfile(request), request.home);
 }
 
-/** Throws `ProfileRefused` if a server would not start with it. */
-export function profileIn({ source, values, faults }: Examined, home: string): Profile {
-  if (faults.some(isRefused)) throw new ProfileRefused(faults);
+/** Throws `InvalidProfileError` if a server would not start with it. */
+export function profileIn({ source, values, issues }: ValidatedSource, home: string): Profile {
+  if (issues.some(isFatalIssue)) throw new InvalidProfileError(issues);
   resolvePaths(values, home);
   // The schema and the type are made from the same options.
-  const profile = frozen(values) as Profile;
+  const profile = deepFreeze(values) as Profile;
   written.set(profile, source.values);
   return profile;
 }
@@ -75,69 +75,69 @@ export const isSetIn = (profile: Profile, path: readonly string[]): boolean =>
   valueAt(written.get(profile), path) !== undefined;
 
 /** Returns true if the error prevents a server from starting. */
-export const isRefused = ({ isWarning }: ProfileFault): boolean => isWarning !== true;
+export const isFatalIssue = ({ isWarning }: ProfileIssue): boolean => isWarning !== true;
 
-/** Rejects with `ProfileRefused` only if the file can't be read. */
-export async function examined(request: ProfileRequest): Promise<Examined> {
-  const { file, server, home, sets, purpose, where = places } = request;
+/** Rejects with `InvalidProfileError` only if the file can't be read. */
+export async function validateProfile(request: ProfileRequest): Promise<ValidatedSource> {
+  const { file, server, home, sets, purpose, paths = installPaths } = request;
   const own = readSource(file, request.text ?? (await textOf(file)), sets);
-  const { source, faults: ofLock } = withLock(await whole(own, request));
-  const { values, faults } = checkSource(source);
+  const { source, issues: lockIssues } = withLock(await withAllLayers(own, request));
+  const { values, issues } = checkSource(source);
   const all = [
-    ...faults,
-    ...ofLock,
-    ...serverFaults(source, server),
+    ...issues,
+    ...lockIssues,
+    ...serverNameIssues(source, server),
     ...(purpose === 'run'
       ? [
-          ...placeFaults(source, home, where),
-          ...(isMember(source) ? [] : await lockFaults(source, home)),
-          ...(await programFaults(source)),
-          ...(await secretFileFaults(source, request)),
+          ...dataPathIssues(source, home, paths),
+          ...(isMember(source) ? [] : await lockDirectoryIssues(source, home)),
+          ...(await programIssues(source)),
+          ...(await secretFileIssues(source, request)),
         ]
       : []),
   ];
-  return { source, values, faults: all.sort((a, b) => placeOf(a) - placeOf(b)) };
+  return { source, values, issues: all.sort((a, b) => positionOf(a) - positionOf(b)) };
 }
 
 /** Adds the configuration from the enterprise server, if the file names one. */
-async function whole(
+async function withAllLayers(
   own: ProfileSource,
   { home, server, configuration }: ProfileRequest,
 ): Promise<ProfileSource> {
   if (isMember(own)) return memberSource(own);
   const enterprise = own.isReadable ? enterpriseOf(own, home) : null;
   if (enterprise === null) return own;
-  const files = configuration ?? (await keptConfiguration(enterprise, server));
-  return layered(own, files, enterprise);
+  const files = configuration ?? (await readCachedConfiguration(enterprise, server));
+  return mergeLayers(own, files, enterprise);
 }
 
 /**
- * Returns the enterprise servers that the file names; null if there are none. Rejects with `ProfileRefused`
+ * Returns the enterprise servers that the file names; null if there are none. Rejects with `InvalidProfileError`
  * if the file can't be read.
  */
-export async function enterpriseIn({ file, sets, home }: ProfileRequest): Promise<Enterprise | null> {
+export async function enterpriseIn({ file, sets, home }: ProfileRequest): Promise<EnterpriseSource | null> {
   return enterpriseOf(readSource(file, await textOf(file), sets), home);
 }
 
 /** Sorts by line and column. Values from `--set` come last. */
-function placeOf({ where }: ProfileFault): number {
+function positionOf({ where }: ProfileIssue): number {
   const [, line, column] = /:(\d+):(\d+)$/.exec(where) ?? [];
   return line === undefined ? Number.MAX_SAFE_INTEGER : Number(line) * 10_000 + Number(column);
 }
 
 async function textOf(file: string): Promise<string> {
   try {
-    return await textIn(file);
+    return await readTextFile(file);
   } catch (error) {
-    const text = profileFaults.LS_PROFILE_FILE(file, errorText(error));
-    throw new ProfileRefused([{ where: file, code: 'LS_PROFILE_FILE', text }]);
+    const text = profileErrors.LS_PROFILE_FILE(file, errorText(error));
+    throw new InvalidProfileError([{ where: file, code: 'LS_PROFILE_FILE', text }]);
   }
 }
 
-function serverFaults(source: ProfileSource, server: Profile['server']): ProfileFault[] {
+function serverNameIssues(source: ProfileSource, server: Profile['server']): ProfileIssue[] {
   const found = valueAt(source.values, ['server']);
   if ((found !== 'primary' && found !== 'secondary') || found === server) return [];
-  const text = profileFaults.LS_PROFILE_VALUE(
+  const text = profileErrors.LS_PROFILE_VALUE(
     'server',
     `"${found}"`,
     `${server}, because this profile is for that server`,
@@ -149,26 +149,26 @@ function serverFaults(source: ProfileSource, server: Profile['server']): Profile
  * Reports paths inside the program's directory, where an upgrade would delete the data. Also reports data
  * that an earlier release has left there, so that the server doesn't start with an empty store.
  */
-function placeFaults(source: ProfileSource, home: string, where: Places): ProfileFault[] {
-  return ['store.path', 'lock.file'].flatMap((key): ProfileFault[] => {
+function dataPathIssues(source: ProfileSource, home: string, where: InstallPaths): ProfileIssue[] {
+  return ['store.path', 'lock.file'].flatMap((key): ProfileIssue[] => {
     const value = valueAt(source.values, key.split('.'));
     if (typeof value !== 'string' || value === '') return [];
     const path = resolve(home, value);
     const at = source.where(key.split('.'), 'value');
-    const around = where.packageAround(path);
-    if (around !== null) {
-      const text = profileFaults.LS_PROFILE_INSIDE(key, path, around);
+    const packageDirectory = where.enclosingPackage(path);
+    if (packageDirectory !== null) {
+      const text = profileErrors.LS_PROFILE_INSIDE(key, path, packageDirectory);
       return [{ where: at, code: 'LS_PROFILE_INSIDE', text }];
     }
-    const from = where.leftBehind(path, home);
+    const from = where.legacyDataDirectory(path, home);
     if (from === null) return [];
-    const move = `mkdir -p ${shellWord(home)} && mv ${shellWord(from)}/* ${shellWord(home)}/`;
-    const text = profileFaults.LS_PROFILE_LEFT_BEHIND(key, from, move);
+    const move = `mkdir -p ${shellQuote(home)} && mv ${shellQuote(from)}/* ${shellQuote(home)}/`;
+    const text = profileErrors.LS_PROFILE_LEFT_BEHIND(key, from, move);
     return [{ where: at, code: 'LS_PROFILE_LEFT_BEHIND', text }];
   });
 }
 
-async function lockFaults(source: ProfileSource, home: string): Promise<ProfileFault[]> {
+async function lockDirectoryIssues(source: ProfileSource, home: string): Promise<ProfileIssue[]> {
   const file = valueAt(source.values, ['lock', 'file']);
   if (typeof file !== 'string' || file === '' || foreignKind(['lock', 'file'], source.values) !== null)
     return [];
@@ -180,7 +180,7 @@ async function lockFaults(source: ProfileSource, home: string): Promise<ProfileF
   if (why === null) return [];
   const where = source.where(['lock', 'file'], 'value');
   return [
-    { where, code: 'LS_PROFILE_LOCK_DIRECTORY', text: profileFaults.LS_PROFILE_LOCK_DIRECTORY(path, why) },
+    { where, code: 'LS_PROFILE_LOCK_DIRECTORY', text: profileErrors.LS_PROFILE_LOCK_DIRECTORY(path, why) },
   ];
 }
 
@@ -195,9 +195,9 @@ async function hasStore(source: ProfileSource, home: string): Promise<boolean> {
  * Checks that all programs exist and can be executed. Otherwise one might turn out to be missing at night,
  * when nobody reads the log.
  */
-async function programFaults(source: ProfileSource): Promise<ProfileFault[]> {
-  const faults: ProfileFault[] = [];
-  for (const path of programPlaces(source)) {
+async function programIssues(source: ProfileSource): Promise<ProfileIssue[]> {
+  const issues: ProfileIssue[] = [];
+  for (const path of programKeyPaths(source)) {
     const given = valueAt(source.values, path);
     const program: unknown = Array.isArray(given) ? given[0] : given;
     if (typeof program !== 'string' || !program.startsWith('/')) continue;
@@ -207,17 +207,17 @@ async function programFaults(source: ProfileSource): Promise<ProfileFault[]> {
     );
     // A program in a repository arrives with the first copy.
     if (why === null || (why === 'ENOENT' && isInRepository(source, program))) continue;
-    const words = Array.isArray(given) ? [program] : (shellWords(program) ?? program.split(' '));
+    const words = Array.isArray(given) ? [program] : (shellSplit(program) ?? program.split(' '));
     const wanted =
       words.length === 1
         ? 'an existing program that this user has permission to execute'
         : program.trim().includes('\n') || words.some((word) => /^(?:[|&;<>]+|.+;)$/.test(word))
           ? "a single program, because no shell is used. Put this line in a script and use the script's path"
-          : `a program and its arguments as separate words: [${words.map(yamlWord).join(', ')}]`;
-    const text = profileFaults.LS_PROFILE_VALUE(path.join('.'), JSON.stringify(program), wanted);
-    faults.push({ where: source.where(path, 'value'), code: 'LS_PROFILE_VALUE', text });
+          : `a program and its arguments as separate words: [${words.map(yamlQuote).join(', ')}]`;
+    const text = profileErrors.LS_PROFILE_VALUE(path.join('.'), JSON.stringify(program), wanted);
+    issues.push({ where: source.where(path, 'value'), code: 'LS_PROFILE_VALUE', text });
   }
-  return faults;
+  return issues;
 }
 
 function isInRepository(source: ProfileSource, file: string): boolean {
@@ -225,38 +225,38 @@ function isInRepository(source: ProfileSource, file: string): boolean {
   return (
     isRecord(repositories) &&
     Object.keys(repositories).some((name) => {
-      const folder = valueAt(source.values, ['repositories', name, 'path']);
-      return typeof folder === 'string' && file.startsWith(`${folder.replace(/\/+$/, '')}/`);
+      const repositoryPath = valueAt(source.values, ['repositories', name, 'path']);
+      return typeof repositoryPath === 'string' && file.startsWith(`${repositoryPath.replace(/\/+$/, '')}/`);
     })
   );
 }
 
-const yamlWord = (word: string): string => (/^[\w/-][\w./:=@+-]*$/.test(word) ? word : JSON.stringify(word));
+const yamlQuote = (word: string): string => (/^[\w/-][\w./:=@+-]*$/.test(word) ? word : JSON.stringify(word));
 
 /**
  * Checks password files and certificate authorities now. They are read only when they are needed, and nobody
  * may notice an error then.
  */
-async function secretFileFaults(
+async function secretFileIssues(
   source: ProfileSource,
   { server, home }: ProfileRequest,
-): Promise<ProfileFault[]> {
+): Promise<ProfileIssue[]> {
   // The other server's files may exist only on its machine.
   const { LOCKSTEP_SERVER: here = server } = process.env;
   if (here !== server) return [];
-  const files = leavesOf(source.values).filter(
+  const files = profileKeysOf(source.values).filter(
     ({ path, key, option }) =>
       /\.(?:passwordFile|caFile)$/.test(key) ||
       (path[0] === 'forwards' && option.kind === 'text' && option.form === 'path'),
   );
-  const faults = files.map(async ({ path, key }): Promise<ProfileFault[]> => {
+  const issues = files.map(async ({ path, key }): Promise<ProfileIssue[]> => {
     const file = valueAt(source.values, path);
     if (typeof file !== 'string' || file === '') return [];
     const isThere = await access(resolve(home, file), constants.R_OK).then(
       () => true,
       () => false,
     );
-    const text = profileFaults.LS_PROFILE_VALUE(
+    const text = profileErrors.LS_PROFILE_VALUE(
       key,
       JSON.stringify(file),
       'an existing file that this user has permission to read',
@@ -265,13 +265,13 @@ async function secretFileFaults(
       ? []
       : [{ where: source.where(path, 'value'), code: 'LS_PROFILE_VALUE', text, isWarning: true }];
   });
-  return (await Promise.all(faults)).flat();
+  return (await Promise.all(issues)).flat();
 }
 
 /** Keys that contain a program, below each name chosen by the operator. */
 const PROGRAM_KEYS = { triggers: ['script'], services: ['command', 'up', 'down', 'check'] } as const;
 
-const programPlaces = (source: ProfileSource): string[][] =>
+const programKeyPaths = (source: ProfileSource): string[][] =>
   Object.entries(PROGRAM_KEYS).flatMap(([section, keys]) => {
     const given = valueAt(source.values, [section]);
     return isRecord(given)
@@ -284,31 +284,31 @@ const programPlaces = (source: ProfileSource): string[][] =>
  * does the check, because a process that accesses a hanging share can't exit before the share responds.
  */
 export async function whyNoDirectory(directory: string): Promise<string | null> {
-  const look = 'process.exitCode = require("node:fs").statSync(process.argv[1]).isDirectory() ? 0 : 3';
-  const patience = { timeout: SHARE_PATIENCE_MS, killSignal: 'SIGKILL' } as const;
+  const script = 'process.exitCode = require("node:fs").statSync(process.argv[1]).isDirectory() ? 0 : 3';
+  const limits = { timeout: SHARE_TIMEOUT_MS, killSignal: 'SIGKILL' } as const;
   return new Promise((settle) => {
-    execFile(process.execPath, ['-e', look, directory], patience, (failure, _, said) => {
+    execFile(process.execPath, ['-e', script, directory], limits, (failure, _, stderr) => {
       if (failure === null) settle(null);
-      else if (failure.killed) settle(`has not responded for ${SHARE_PATIENCE_MS / 1000} s`);
+      else if (failure.killed) settle(`has not responded for ${SHARE_TIMEOUT_MS / 1000} s`);
       else if (failure.code === 3) settle('is not a directory');
-      else if (said.includes('ENOENT')) settle('is missing');
-      else settle(`can't be reached (${/Error: (.*)/.exec(said)?.[1] ?? failure.message})`);
+      else if (stderr.includes('ENOENT')) settle('is missing');
+      else settle(`can't be reached (${/Error: (.*)/.exec(stderr)?.[1] ?? failure.message})`);
     });
   });
 }
 
 function resolvePaths(values: unknown, home: string): void {
-  for (const { path, option } of leavesOf(values)) {
+  for (const { path, option } of profileKeysOf(values)) {
     if (option.kind !== 'text' || option.form !== 'path') continue;
     const section = valueAt(values, path.slice(0, -1));
-    const name = present(path.at(-1), 'the name of an option');
+    const name = required(path.at(-1), 'the name of an option');
     if (!isRecord(section)) continue;
     const value = section[name];
     if (typeof value === 'string' && value !== '') section[name] = resolve(home, value);
   }
 }
 
-function frozen(value: unknown): unknown {
-  if (isRecord(value)) for (const below of Object.values(value)) frozen(below);
+function deepFreeze(value: unknown): unknown {
+  if (isRecord(value)) for (const below of Object.values(value)) deepFreeze(below);
   return Object.freeze(value);
 }

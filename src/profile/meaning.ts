@@ -5,52 +5,52 @@
  */
 import { homedir } from 'node:os';
 import {
-  amountsIn,
+  parseQuantity,
   filterWarning,
-  oddCharacter,
-  plainWord,
+  findSuspiciousCharacter,
+  normaliseInput,
   SIZE_UNITS,
-  splitCharacter,
+  findDecomposedCharacter,
   text,
   TIME_UNITS,
-  wordQuote,
-  yesOrNo,
+  typographicQuote,
+  parseYesNo,
   type AnyOption,
 } from '../base/index.ts';
-import { wantedOf } from './words.ts';
+import { expectedText } from './words.ts';
 
 /**
  * `value`: as YAML reads it. `typed`: as written, with quotes and escapes. `behind`: the rest of the line.
  */
-export type Written = Readonly<{ value: unknown; typed: string; behind?: string }>;
+export type RawValue = Readonly<{ value: unknown; typed: string; behind?: string }>;
 
 /** `at`: position in the typed text. */
-export type Wrong = Readonly<{ at: number; found: string; wanted: string }>;
+export type CoercionIssue = Readonly<{ at: number; found: string; wanted: string }>;
 
 /**
- * `doubt`: a warning, because earlier releases accepted the value although it may mean something else. `remark`: a
+ * `warning`: a warning, because earlier releases accepted the value although it may mean something else. `remark`: a
  * warning with which `profiles check` still succeeds.
  */
-export type Meant = Readonly<{ value: unknown; doubt?: Wrong; remark?: Wrong }> | Wrong;
+export type CoercedValue = Readonly<{ value: unknown; warning?: CoercionIssue; remark?: CoercionIssue }> | CoercionIssue;
 
 /** Returns values that are impossible for this option unchanged, so that the schema reports them. */
-export function meantBy(option: AnyOption, written: Written): Meant {
-  const { value, typed } = written;
+export function coerceValue(option: AnyOption, raw: RawValue): CoercedValue {
+  const { value, typed } = raw;
   if (value === null || typeof value === 'object') return { value };
   switch (option.kind) {
     case 'number':
-      return numberMeant(option, written);
+      return coerceNumber(option, raw);
     case 'flag':
-      return { value: yesOrNo(typed) ?? value };
+      return { value: parseYesNo(typed) ?? value };
     case 'choice': {
-      const word = plainWord(typed).toLowerCase();
+      const word = normaliseInput(typed).toLowerCase();
       return { value: option.choices.find((choice) => choice.toLowerCase() === word) ?? value };
     }
     case 'text':
-      return textMeant(option, written);
+      return coerceText(option, raw);
     case 'list':
     case 'condition':
-      return { value: wordOf(written) };
+      return { value: listItemOf(raw) };
     case 'named':
       return { value };
   }
@@ -59,17 +59,17 @@ export function meantBy(option: AnyOption, written: Written): Meant {
 /**
  * Returns an item of a list as it was typed, so that a phone number keeps its plus sign, and 3.10 its zero.
  */
-export const wordOf = ({ value, typed }: Written): unknown =>
+export const listItemOf = ({ value, typed }: RawValue): unknown =>
   typeof value === 'number' || typeof value === 'boolean' ? typed : value;
 
 /** Returns why an item of a list is not what it looks like; null if it is. */
-export function wordFault(written: Written): Wrong | null {
-  const meant = textMeant(WORD, { ...written, value: String(written.value) });
-  return 'value' in meant ? null : meant;
+export function listItemIssue(raw: RawValue): CoercionIssue | null {
+  const coerced = coerceText(LIST_ITEM, { ...raw, value: String(raw.value) });
+  return 'value' in coerced ? null : coerced;
 }
 
 /** Returns a warning if YAML has taken the wildcard `#` of a topic filter for the start of a comment, or null. */
-export function cutFilter({ typed, behind = '' }: Written): Wrong | null {
+export function truncatedFilterIssue({ typed, behind = '' }: RawValue): CoercionIssue | null {
   if (/^["'|>]|#$/.test(typed) || !(typed.endsWith('/') ? /^\s+#/ : /^\s+#\s*$/).test(behind)) return null;
   return {
     at: typed.length,
@@ -79,7 +79,7 @@ export function cutFilter({ typed, behind = '' }: Written): Wrong | null {
 }
 
 /** Returns a warning if YAML has joined what looks like several topic filters, or null. Quotes show that it is one. */
-export function joinedFilters({ value, typed }: Written): Wrong | null {
+export function joinedFiltersIssue({ value, typed }: RawValue): CoercionIssue | null {
   const filter = String(value);
   const words = filter.split(/ +/);
   // Separators, line ends and spaces around a level have warnings of their own.
@@ -92,11 +92,11 @@ export function joinedFilters({ value, typed }: Written): Wrong | null {
   };
 }
 
-const WORD = text('', 'A word of a list.', { isEmptyAllowed: true });
+const LIST_ITEM = text('', 'A word of a list.', { isEmptyAllowed: true });
 
 /** Reads the number with which an event's field is compared. */
-export function boundMeant({ value, typed }: Written): Meant {
-  const amounts = amountsIn(typed, SIZE_UNITS, 1);
+export function coerceBound({ value, typed }: RawValue): CoercedValue {
+  const amounts = parseQuantity(typed, SIZE_UNITS, 1);
   const [first, second] = amounts;
   if (second !== undefined)
     return {
@@ -113,11 +113,11 @@ const YEAR_MS = 365 * 86_400_000;
 type NumberOption = Extract<AnyOption, { kind: 'number' }>;
 type TextOption = Extract<AnyOption, { kind: 'text' }>;
 
-function numberMeant(option: NumberOption, { value, typed }: Written): Meant {
+function coerceNumber(option: NumberOption, { value, typed }: RawValue): CoercedValue {
   const { unit, min, max } = option;
   const all = { ms: [TIME_UNITS, 1], s: [TIME_UNITS, 1_000], bytes: [SIZE_UNITS, 1] } as const;
-  const [units, usual] = unit === 'port' || unit === 'count' ? ([{}, 1] as const) : all[unit];
-  const amounts = amountsIn(typed, units, usual).map((amount) =>
+  const [units, defaultUnit] = unit === 'port' || unit === 'count' ? ([{}, 1] as const) : all[unit];
+  const amounts = parseQuantity(typed, units, defaultUnit).map((amount) =>
     unit === 'bytes' ? Math.round(amount) : unit === 's' ? amount / 1_000 : amount,
   );
   const possible = amounts.filter((amount) => Number.isInteger(amount) && amount >= min && amount <= max);
@@ -126,38 +126,38 @@ function numberMeant(option: NumberOption, { value, typed }: Written): Meant {
     return {
       at: 0,
       found: `${typed}, which can mean ${first} or ${second}`,
-      wanted: `${wantedOf(option)}: write ${first} or ${second}`,
+      wanted: `${expectedText(option)}: write ${first} or ${second}`,
     };
   if (amounts.length === 0 && typeof value === 'string' && /\d/.test(typed) && unit in UNIT_NAMES)
     return {
       at: 0,
       found: JSON.stringify(typed),
-      wanted: `${wantedOf(option)}, written as one number with one of the units ${UNIT_NAMES[unit as keyof typeof UNIT_NAMES]}`,
+      wanted: `${expectedText(option)}, written as one number with one of the units ${UNIT_NAMES[unit as keyof typeof UNIT_NAMES]}`,
     };
   // YAML has additional forms for numbers.
-  const meant = typeof value === 'number' && amounts.length < 2 ? value : (first ?? value);
+  const coerced = typeof value === 'number' && amounts.length < 2 ? value : (first ?? value);
   // For systemd and Grafana, M is a month.
-  const minutes = units === TIME_UNITS ? /^(.*\d) ?M$/.exec(plainWord(typed))?.[1] : undefined;
+  const minutes = units === TIME_UNITS ? /^(.*\d) ?M$/.exec(normaliseInput(typed))?.[1] : undefined;
   if (minutes !== undefined && first !== undefined) {
     const wanted = `${minutes} min if that is right. For months, write days, for example 30 d`;
-    return { value: meant, remark: { at: 0, found: `${typed}, which is read as minutes`, wanted } };
+    return { value: coerced, remark: { at: 0, found: `${typed}, which is read as minutes`, wanted } };
   }
   // Other programs take such long times in seconds. Whole minutes are probably meant as milliseconds.
   const isLongTime = unit === 'ms' && max >= YEAR_MS;
   if (isLongTime && first !== undefined && first % 60_000 !== 0 && !/[a-z]/i.test(typed)) {
     const found = `${typed}, which is read as milliseconds (${first / 1_000} s)`;
     return {
-      value: meant,
+      value: coerced,
       remark: { at: 0, found, wanted: `a unit: ${first} s, or ${first} ms if that is right` },
     };
   }
   // The other reading is out of bounds but may still be what the author meant.
   if (unit !== 'bytes' || amounts.length < 2 || first === undefined || !/[a-z]/i.test(typed))
-    return { value: meant };
+    return { value: coerced };
   const found = `${typed}, which can mean ${amounts.join(' or ')} and is read as ${first}`;
   return {
-    value: meant,
-    doubt: { at: 0, found, wanted: `${wantedOf(option)}: write ${first} if that is right` },
+    value: coerced,
+    warning: { at: 0, found, wanted: `${expectedText(option)}: write ${first} if that is right` },
   };
 }
 
@@ -167,21 +167,21 @@ const UNIT_NAMES = {
   bytes: 'KB, MB, GB, KiB, MiB and GiB',
 } as const;
 
-function textMeant(option: TextOption, { value, typed, behind = '' }: Written): Meant {
-  const wanted = wantedOf(option);
+function coerceText(option: TextOption, { value, typed, behind = '' }: RawValue): CoercedValue {
+  const wanted = expectedText(option);
   if (typeof value !== 'string') {
     const found = typeof value === 'number' ? 'a number' : `${String(value)}, which is not text in YAML`;
     return { at: 0, found, wanted: `${wanted}: put it in quotes` };
   }
   // Paths must match existing names on this machine exactly.
   const isCompared = option.relation === 'same' && option.form !== 'path';
-  const odd = oddCharacter(typed) ?? (isCompared ? splitCharacter(typed) : null);
-  if (odd !== null) {
-    const { at, name, remedy, escape } = odd;
-    const meant = escape === null ? '' : `; if you need this character, write "${escape}"`;
-    return { at, found: name, wanted: `${wanted}: ${remedy}${meant}` };
+  const suspicious = findSuspiciousCharacter(typed) ?? (isCompared ? findDecomposedCharacter(typed) : null);
+  if (suspicious !== null) {
+    const { at, name, remedy, escape } = suspicious;
+    const coerced = escape === null ? '' : `; if you need this character, write "${escape}"`;
+    return { at, found: name, wanted: `${wanted}: ${remedy}${coerced}` };
   }
-  const quote = wordQuote(typed);
+  const quote = typographicQuote(typed);
   if (quote !== null)
     return {
       at: 0,
@@ -191,7 +191,7 @@ function textMeant(option: TextOption, { value, typed, behind = '' }: Written): 
   const next = /^[^"'|>].*\n\s*([\w.]+:)/s.exec(typed)?.[1];
   if (next !== undefined)
     return { at: 0, found: `a text that continues on the next line with ${next}`, wanted };
-  const wrong = option.form === 'path' ? pathFault(value) : null;
+  const wrong = option.form === 'path' ? pathIssue(value) : null;
   if (wrong !== null) return { at: 0, found: `"${value}"`, wanted: `${wanted}: ${wrong}` };
   const isTemplate = option.default.includes('{{');
   // Spaces around an address or a single word are never intended, except in a password. Values that must be the
@@ -205,7 +205,7 @@ function textMeant(option: TextOption, { value, typed, behind = '' }: Written): 
   if (isCut && (isTemplate || option.form === 'secret'))
     return {
       value,
-      doubt: {
+      warning: {
         at: typed.length,
         found: 'a # after it, which starts a comment in YAML',
         wanted: `${wanted}: put the whole text in quotes or, if this is a comment, add a space after the #`,
@@ -223,7 +223,7 @@ const toLineEnds = (signs: string): string => signs.replaceAll('\\n', '\n');
  * Returns the error in a path that only a shell or another operating system would understand. Otherwise it
  * would create a directory of that name.
  */
-function pathFault(path: string): string | null {
+function pathIssue(path: string): string | null {
   if (/^~(?=\/|$)/.test(path))
     return `~ works only in a shell. Write ${path.replace('~', homedir())}, or ./${path} if the directory has that name`;
   if (/^\$\{?\w+\}?(?=\/|$)/.test(path))

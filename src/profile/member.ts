@@ -3,7 +3,7 @@
  * in here, so that the rest of the program can use one form of profile. They are rejected if the file
  * contains them.
  */
-import { profileFaults, type ProfileFault } from './faults.ts';
+import { profileErrors, type ProfileIssue } from './faults.ts';
 import type { ProfileSource } from './source.ts';
 import { isRecord, valueAt } from './yaml-text.ts';
 
@@ -47,20 +47,20 @@ export function memberSource(own: ProfileSource): ProfileSource {
         ]),
       ),
     },
-    faults: [...own.faults, ...strangers(own), ...lacks(own, services)],
+    issues: [...own.issues, ...forbiddenSectionIssues(own), ...memberValueIssues(own, services)],
   };
 }
 
-const strangers = ({ values, where }: ProfileSource): ProfileFault[] =>
+const forbiddenSectionIssues = ({ values, where }: ProfileSource): ProfileIssue[] =>
   Object.keys(values)
     .filter((name) => !SECTIONS.includes(name))
     .map((name) => ({
       where: where([name], 'key'),
       code: 'LS_PROFILE_MEMBER',
-      text: profileFaults.LS_PROFILE_MEMBER(name, SECTIONS.join(', ')),
+      text: profileErrors.LS_PROFILE_MEMBER(name, SECTIONS.join(', ')),
     }));
 
-function lacks(own: ProfileSource, services: Record<string, unknown>): ProfileFault[] {
+function memberValueIssues(own: ProfileSource, services: Record<string, unknown>): ProfileIssue[] {
   const at = (...path: string[]): unknown => valueAt(own.values, path);
   const found: (readonly [path: readonly string[], found: string, wanted: string])[] = [];
   if (Object.keys(services).length === 0)
@@ -93,6 +93,6 @@ function lacks(own: ProfileSource, services: Record<string, unknown>): ProfileFa
   return found.map(([path, what, wanted]) => ({
     where: own.where(path, 'value'),
     code: 'LS_PROFILE_VALUE',
-    text: profileFaults.LS_PROFILE_VALUE(path.join('.'), what, wanted),
+    text: profileErrors.LS_PROFILE_VALUE(path.join('.'), what, wanted),
   }));
 }

@@ -3,20 +3,20 @@
  * because its server may still be running.
  */
 import { valueAt } from './yaml-text.ts';
-import { ProfileRefused } from './faults.ts';
-import { hostFrom } from './host.ts';
-import { leavesOf } from './keys.ts';
-import { examined, type ProfileRequest } from './load.ts';
+import { InvalidProfileError } from './faults.ts';
+import { parseHost } from './host.ts';
+import { profileKeysOf } from './keys.ts';
+import { validateProfile, type ProfileRequest } from './load.ts';
 
 /** `ports`: those of both servers, including disabled listeners. */
-export type Outline = Readonly<{ name: string; ports: readonly number[]; floating?: readonly string[] }>;
+export type ProfileSummary = Readonly<{ name: string; ports: readonly number[]; floating?: readonly string[] }>;
 
 const PORT = /^(?:(?:listeners\..+|backchannel|admin|web|peer)\.port|peer\.\w+Port)$/;
 
 /** Returns null if the file can't be read or is not YAML. */
-export async function outlineOf(request: ProfileRequest): Promise<Outline | null> {
-  const found = await examined(request).catch((error: unknown) => {
-    if (error instanceof ProfileRefused) return null;
+export async function readProfileSummary(request: ProfileRequest): Promise<ProfileSummary | null> {
+  const found = await validateProfile(request).catch((error: unknown) => {
+    if (error instanceof InvalidProfileError) return null;
     throw error;
   });
   if (found?.source.isReadable !== true) return null;
@@ -24,11 +24,11 @@ export async function outlineOf(request: ProfileRequest): Promise<Outline | null
   const name = valueAt(values, ['pair', 'name']);
   return {
     name: typeof name === 'string' ? name : '',
-    ports: leavesOf(values)
+    ports: profileKeysOf(values)
       .filter(({ key }) => PORT.test(key))
       .map(({ path, option }) => Number(valueAt(values, path) ?? option.default))
       .filter((port) => port > 0),
-    floating: leavesOf(values)
+    floating: profileKeysOf(values)
       .filter(({ key }) => /^addresses\..+\.address$/.test(key))
       .flatMap(({ path }) => hostsIn(valueAt(values, path))),
   };
@@ -37,7 +37,7 @@ export async function outlineOf(request: ProfileRequest): Promise<Outline | null
 /** Returns an address without its prefix length, in its usual form; nothing if it is invalid. */
 function hostsIn(address: unknown): string[] {
   try {
-    return [hostFrom(String(address).replace(/\/.*/, ''))];
+    return [parseHost(String(address).replace(/\/.*/, ''))];
   } catch {
     return [];
   }

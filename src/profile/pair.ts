@@ -4,43 +4,43 @@
  */
 import { resolve } from 'node:path';
 import type { AnyOption } from '../base/index.ts';
-import { openListeners } from '../io/net/options.ts';
-import { isLoopback } from './cross-key-rules.ts';
+import { enabledListeners } from '../io/net/options.ts';
+import { isLoopbackHost } from './cross-key-rules.ts';
 import { valueAt } from './yaml-text.ts';
-import { profileFaults, type ProfileFault } from './faults.ts';
-import { examined, type Examined, type ProfileRequest } from './load.ts';
-import { isManifold, isSecret, misfits, saying, type Misfit, type Sayings } from './relations.ts';
-import { leaves, type Profile } from './keys.ts';
+import { profileErrors, type ProfileIssue } from './faults.ts';
+import { validateProfile, type ValidatedSource, type ProfileRequest } from './load.ts';
+import { isCollection, isSecret, pairMismatches, effectiveValue, type PairMismatch, type EffectiveValues } from './relations.ts';
+import { profileKeys, type Profile } from './keys.ts';
 
 type ServerName = Profile['server'];
-type Side = Examined & Readonly<{ home: string }>;
+type Side = ValidatedSource & Readonly<{ home: string }>;
 type NamedSide = Side & Readonly<{ server: ServerName }>;
 
 /**
- * Returns all errors in both profiles, each with its place. Rejects with `ProfileRefused` if a file is
+ * Returns all errors in both profiles, each with its place. Rejects with `InvalidProfileError` if a file is
  * missing.
  */
-export async function pairFaults(
+export async function pairIssues(
   fileOf: (server: ServerName) => string,
   more: Pick<ProfileRequest, 'home' | 'purpose'>,
-): Promise<ProfileFault[]> {
+): Promise<ProfileIssue[]> {
   const sideOf = async (server: ServerName): Promise<NamedSide> => ({
-    ...(await examined({ file: fileOf(server), server, sets: [], ...more })),
+    ...(await validateProfile({ file: fileOf(server), server, sets: [], ...more })),
     server,
     home: more.home,
   });
   const primary = await sideOf('primary');
   const secondary = await sideOf('secondary');
-  const own = [...primary.faults, ...secondary.faults];
+  const own = [...primary.issues, ...secondary.issues];
   if (!primary.source.isReadable || !secondary.source.isReadable) return own;
-  const [first, second] = [sayingsIn(primary), sayingsIn(secondary)];
+  const [first, second] = [effectiveValuesIn(primary), effectiveValuesIn(secondary)];
   return [
     ...own,
-    ...misfits(first, second).map((misfit) => faultOf(misfit, primary, secondary)),
-    ...misfits(second, first)
+    ...pairMismatches(first, second).map((mismatch) => mismatchIssue(mismatch, primary, secondary)),
+    ...pairMismatches(second, first)
       // Options that must be the same have been compared already.
       .filter(({ leaf }) => leaf.option.relation !== 'same' && leaf.option.relation !== 'names')
-      .map((misfit) => faultOf(misfit, secondary, primary)),
+      .map((mismatch) => mismatchIssue(mismatch, secondary, primary)),
   ];
 }
 
@@ -48,11 +48,11 @@ export async function pairFaults(
  * Returns warnings about settings that are valid but usually a mistake: a pair on two machines that accepts
  * clients only from its own machines.
  */
-export function pairDoubts(primary: Profile, secondary: Profile): string[] {
-  if (isLoopback(primary.peer.host)) return [];
+export function pairWarnings(primary: Profile, secondary: Profile): string[] {
+  if (isLoopbackHost(primary.peer.host)) return [];
   return [primary, secondary].flatMap(({ server, listeners }) => {
-    const open = openListeners(listeners);
-    if (open.some(({ host }) => !isLoopback(host))) return [];
+    const open = enabledListeners(listeners);
+    if (open.some(({ host }) => !isLoopbackHost(host))) return [];
     const keys = open.map(({ name }) => `listeners.${name}.host`).join(', ');
     return [
       `clients on other machines can't reach the ${server}, because ${keys} is a loopback address. To listen on all addresses, use "0.0.0.0"`,
@@ -60,23 +60,23 @@ export function pairDoubts(primary: Profile, secondary: Profile): string[] {
   });
 }
 
-function faultOf({ leaf, there, mine, theirs }: Misfit, side: Side, other: NamedSide): ProfileFault {
+function mismatchIssue({ leaf, there, mine, theirs }: PairMismatch, side: Side, other: NamedSide): ProfileIssue {
   const { key, path, option } = leaf;
   // Secrets and whole lists are not shown.
   const shown = (value: unknown): string =>
-    isManifold(option) ? 'others' : isSecret(option) ? 'a text' : JSON.stringify(value);
-  const text = profileFaults.LS_PROFILE_PAIR({
+    isCollection(option) ? 'others' : isSecret(option) ? 'a text' : JSON.stringify(value);
+  const text = profileErrors.LS_PROFILE_PAIR({
     key,
     found: shown(mine),
-    wanted: isManifold(option) ? 'the same ones' : isSecret(option) ? 'the same one' : shown(theirs),
+    wanted: isCollection(option) ? 'the same ones' : isSecret(option) ? 'the same one' : shown(theirs),
     other: `${there.key} of the ${other.server}, ${other.source.where(there.path, 'value')}`,
   });
   return { where: side.source.where(path, 'value'), code: 'LS_PROFILE_PAIR', text };
 }
 
 /** Contains secrets. */
-export const sayingsIn = (side: Side): Sayings =>
-  Object.fromEntries(leaves().map(({ key, path, option }) => [key, valueIn(side, path, option)]));
+export const effectiveValuesIn = (side: Side): EffectiveValues =>
+  Object.fromEntries(profileKeys().map(({ key, path, option }) => [key, valueIn(side, path, option)]));
 
 function valueIn({ source, home }: Side, path: readonly string[], option: AnyOption): unknown {
   const given = valueAt(source.values, path) ?? (option.isRequired ? undefined : option.default);
@@ -84,10 +84,10 @@ function valueIn({ source, home }: Side, path: readonly string[], option: AnyOpt
   if (given === undefined || (path[0] === 'lock' && given === '')) return undefined;
   return option.kind === 'text' && option.form === 'path' && typeof given === 'string'
     ? resolve(home, given)
-    : saying(option, given);
+    : effectiveValue(option, given);
 }
 
-export type Difference = Readonly<{
+export type ProfileDifference = Readonly<{
   key: string;
   /**
    * `same`: must be the same in both profiles. `own`: may differ. Otherwise the key in the other profile that
@@ -100,22 +100,22 @@ export type Difference = Readonly<{
 
 /**
  * Returns the differences between the two profiles, in the order of the profile. Secrets are not shown.
- * Rejects as `pairFaults` does.
+ * Rejects as `pairIssues` does.
  */
 export async function pairDifferences(
   fileOf: (server: ServerName) => string,
   home: string,
-): Promise<Difference[]> {
+): Promise<ProfileDifference[]> {
   const sides = await Promise.all(
     (['primary', 'secondary'] as const).map(async (server): Promise<NamedSide> => ({
-      ...(await examined({ file: fileOf(server), server, sets: [], home, purpose: 'look' })),
+      ...(await validateProfile({ file: fileOf(server), server, sets: [], home, purpose: 'look' })),
       server,
       home,
     })),
   );
-  const said = sides.map(sayingsIn);
-  return leaves()
-    .filter(({ key }) => said[0]?.[key] !== said[1]?.[key])
+  const effective = sides.map(effectiveValuesIn);
+  return profileKeys()
+    .filter(({ key }) => effective[0]?.[key] !== effective[1]?.[key])
     .map(({ key, path, option }) => ({
       key,
       relation: typeof option.relation === 'string' ? option.relation : option.relation.crosses,
@@ -123,9 +123,9 @@ export async function pairDifferences(
         server,
         value: isSecret(option)
           ? 'a secret'
-          : isManifold(option)
+          : isCollection(option)
             ? 'a list'
-            : JSON.stringify(said[n]?.[key] ?? null),
+            : JSON.stringify(effective[n]?.[key] ?? null),
         where: source.where(path, 'value'),
       })),
     }));

@@ -10,28 +10,28 @@ import { fileURLToPath } from 'node:url';
 type Environment = Readonly<Record<string, string | undefined>>;
 
 const isBelow = (path: string, directory: string): boolean => {
-  const way = relative(directory, path);
-  return way !== '..' && !way.startsWith(`..${sep}`);
+  const relativePath = relative(directory, path);
+  return relativePath !== '..' && !relativePath.startsWith(`..${sep}`);
 };
 
-export class Places {
+export class InstallPaths {
   /** Contains `dist/` and `profiles/`. */
   readonly program: string;
   readonly isCheckout: boolean;
   /** Where a checkout keeps its data. The first release always kept it there. */
-  readonly #inside: string;
+  readonly #checkoutData: string;
 
   constructor(program: string) {
     this.program = program;
     this.isCheckout = existsSync(join(program, 'src'));
-    this.#inside = join(program, 'run');
+    this.#checkoutData = join(program, 'run');
   }
 
   /** The directory to which a profile's relative paths refer. */
   home(environment: Environment): string {
     const { LOCKSTEP_HOME: given, STATE_DIRECTORY: ofService, XDG_STATE_HOME: ofUser } = environment;
     if (given !== undefined) return resolve(given);
-    if (this.isCheckout) return this.#inside;
+    if (this.isCheckout) return this.#checkoutData;
     return resolve(ofService ?? join(ofUser ?? join(homedir(), '.local/state'), 'lockstep'));
   }
 
@@ -39,7 +39,7 @@ export class Places {
    * Returns the directory of the program or of packages that contains a path, which would be lost with an
    * upgrade; null if the path is safe.
    */
-  packageAround(path: string): string | null {
+  enclosingPackage(path: string): string | null {
     if (!this.isCheckout && isBelow(path, this.program)) return this.program;
     const parts = path.split(sep);
     const at = parts.lastIndexOf('node_modules');
@@ -50,14 +50,14 @@ export class Places {
    * Returns the directory inside the program where the first release has left a file that is missing in
    * `home`; null if there is none.
    */
-  leftBehind(path: string, home: string): string | null {
-    if (this.isCheckout || home === this.#inside || !isBelow(path, home) || existsSync(path)) return null;
-    const former = join(this.#inside, relative(home, path));
-    return existsSync(former) ? this.#inside : null;
+  legacyDataDirectory(path: string, home: string): string | null {
+    if (this.isCheckout || home === this.#checkoutData || !isBelow(path, home) || existsSync(path)) return null;
+    const previous = join(this.#checkoutData, relative(home, path));
+    return existsSync(previous) ? this.#checkoutData : null;
   }
 }
 
-export const places = new Places(fileURLToPath(new URL('../../', import.meta.url)));
+export const installPaths = new InstallPaths(fileURLToPath(new URL('../../', import.meta.url)));
 
-export const projectDirectory = places.program;
-export const homeDirectory = (environment: Environment): string => places.home(environment);
+export const projectDirectory = installPaths.program;
+export const homeDirectory = (environment: Environment): string => installPaths.home(environment);

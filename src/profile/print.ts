@@ -3,8 +3,8 @@
  * every key. All three use the same definitions.
  */
 import { parseDocument, stringify } from 'yaml';
-import { isOption, leaves, leavesBelow, profileOptions, sectionMeanings, type Leaf } from './keys.ts';
-import { defaultOf, wantedOf } from './words.ts';
+import { isOption, profileKeys, keysBelow, profileOptions, sectionDescriptions, type ProfileKey } from './keys.ts';
+import { defaultOf, expectedText } from './words.ts';
 import type { AnyOption, OptionTree } from '../base/index.ts';
 import { nodeAt } from './key-tree.ts';
 import { valueAt } from './yaml-text.ts';
@@ -14,11 +14,11 @@ const WIDTH = 100;
 
 /** `docs/OPTIONS.md`. */
 export function optionsManual(): string {
-  const rows = leaves()
+  const rows = profileKeys()
     .flatMap(withNamed)
     .map(
       ({ key, option }) =>
-        `| \`${key}\` | ${cell(option.meaning)} | ${cell(wantedOf(option))} | ${defaultCell(option)} | ${relationCell(option)} |`,
+        `| \`${key}\` | ${cell(option.meaning)} | ${cell(expectedText(option))} | ${defaultCell(option)} | ${relationCell(option)} |`,
     );
   return [
     '# Options',
@@ -37,21 +37,21 @@ export function optionsManual(): string {
 }
 
 /** Adds the options below each name that operators choose. */
-function withNamed(leaf: Leaf): Leaf[] {
+function withNamed(leaf: ProfileKey): ProfileKey[] {
   const { option } = leaf;
   if (option.kind !== 'named') return [leaf];
   const path = [...leaf.path, '<name>'];
   const below = isOption(option.of)
     ? [{ path, key: path.join('.'), option: option.of }]
-    : leavesBelow(option.of, path);
+    : keysBelow(option.of, path);
   return [leaf, ...below.flatMap(withNamed)];
 }
 
 /** The output of `lockstep options`. */
 export const optionsText = (): string =>
-  leaves()
+  profileKeys()
     .flatMap(withNamed)
-    .map(({ key, option }) => [key, ...wrapped(optionWords(option), '    ')].join('\n'))
+    .map(({ key, option }) => [key, ...wrap(describeOption(option), '    ')].join('\n'))
     .join('\n\n');
 
 /**
@@ -60,7 +60,7 @@ export const optionsText = (): string =>
  */
 export function profileText(title: string, source: string): string {
   const given: unknown = parseDocument(source).toJS();
-  const head = wrapped(
+  const head = wrap(
     `${title} Each key has a comment that explains it; \`lockstep options\` lists all keys. Relative paths start at LOCKSTEP_HOME (default: run/ in the project directory). Edit only the values: scripts/docs.ts generates the comments.`,
     '# ',
   );
@@ -72,7 +72,7 @@ export function profileText(title: string, source: string): string {
  * defaults.
  */
 export function shortProfileText(title: string, given: unknown): string {
-  const head = wrapped(
+  const head = wrap(
     `${title} All other keys have their defaults; \`lockstep options\` lists them. Relative paths start at LOCKSTEP_HOME, which is set in server.env.`,
     '# ',
   );
@@ -101,7 +101,7 @@ function sectionLines(tree: OptionTree, above: readonly string[], given: unknown
       const gap = above.length === 0 ? [''] : [];
       return [
         ...gap,
-        ...wrapped(optionWords(node), `${indent}# `),
+        ...wrap(describeOption(node), `${indent}# `),
         ...written.split('\n').map((line) => `${indent}${line}`),
       ];
     }
@@ -110,9 +110,9 @@ function sectionLines(tree: OptionTree, above: readonly string[], given: unknown
       const written =
         node.kind === 'text' || value === '' ? stringify(value, { lineWidth: 0 }).trim() : String(value);
       const gap = above.length === 0 ? [''] : [];
-      return [...gap, ...wrapped(optionWords(node), `${indent}# `), `${indent}${name}: ${written}`];
+      return [...gap, ...wrap(describeOption(node), `${indent}# `), `${indent}${name}: ${written}`];
     }
-    const heading = above.length === 0 ? ['', ...wrapped(sectionMeanings[name] ?? '', '# ')] : [];
+    const heading = above.length === 0 ? ['', ...wrap(sectionDescriptions[name] ?? '', '# ')] : [];
     return [...heading, `${indent}${name}:`, ...sectionLines(node, path, given, isShort)];
   });
 }
@@ -125,13 +125,13 @@ const scalarOf = (value: unknown): string | number | boolean | null =>
  * Describes an option in one paragraph: its meaning, unit and range, its default, and its relation to the
  * other profile.
  */
-function optionWords(option: AnyOption): string {
-  const usual = defaultOf(option);
-  const ending = usual === null ? 'Required.' : usual === '' ? 'Default: empty.' : `Default: ${usual}.`;
-  return `${option.meaning} ${capital(wantedOf(option))}. ${ending}${relationWords(option)}`;
+function describeOption(option: AnyOption): string {
+  const defaultValue = defaultOf(option);
+  const defaultText = defaultValue === null ? 'Required.' : defaultValue === '' ? 'Default: empty.' : `Default: ${defaultValue}.`;
+  return `${option.meaning} ${capital(expectedText(option))}. ${defaultText}${describeRelation(option)}`;
 }
 
-function relationWords(option: AnyOption): string {
+function describeRelation(option: AnyOption): string {
   const { relation } = option;
   if (relation === 'own') return '';
   if (relation === 'names') return ' Must have the same names on both servers.';
@@ -152,11 +152,11 @@ const hasOwnFiles = (option: AnyOption): boolean => option.kind === 'named' && o
 const capital = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1);
 const cell = (text: string): string => text.replaceAll('|', '\\|');
 const defaultCell = (option: AnyOption): string => {
-  const usual = defaultOf(option);
-  return usual === null ? 'required' : usual === '' ? 'empty' : `\`${usual.replaceAll('\n', '\\n')}\``;
+  const defaultValue = defaultOf(option);
+  return defaultValue === null ? 'required' : defaultValue === '' ? 'empty' : `\`${defaultValue.replaceAll('\n', '\\n')}\``;
 };
 
-function wrapped(text: string, indent: string): string[] {
+function wrap(text: string, indent: string): string[] {
   const lines: string[] = [];
   let line = '';
   for (const word of text.split(/\s+/)) {

@@ -5,8 +5,8 @@
 import { createHash } from 'node:crypto';
 import { isIP } from 'node:net';
 import type { AnyOption, OptionTree } from '../base/index.ts';
-import { isLoopback } from './cross-key-rules.ts';
-import { isOption, leaves, type Leaf, type Profile } from './keys.ts';
+import { isLoopbackHost } from './cross-key-rules.ts';
+import { isOption, profileKeys, type ProfileKey, type Profile } from './keys.ts';
 import { foreignKind } from './lock.ts';
 import { counterpart } from './words.ts';
 import { isRecord, valueAt } from './yaml-text.ts';
@@ -15,28 +15,28 @@ import { isRecord, valueAt } from './yaml-text.ts';
  * Values as a server uses them: with defaults, sizes in bytes and absolute paths. Lists and named things are
  * represented by a digest. Missing values are not compared.
  */
-export type Sayings = Readonly<Record<string, unknown>>;
+export type EffectiveValues = Readonly<Record<string, unknown>>;
 
-export type Misfit = Readonly<{
-  leaf: Leaf;
+export type PairMismatch = Readonly<{
+  leaf: ProfileKey;
   /** The corresponding key in the other profile. */
-  there: Leaf;
+  there: ProfileKey;
   mine: unknown;
   theirs: unknown;
 }>;
 
 /** Contains no secrets, so it may be sent to the other server. */
-export const sayingsOf = (profile: Profile): Sayings =>
+export const effectiveValuesOf = (profile: Profile): EffectiveValues =>
   Object.fromEntries(
-    leaves()
+    profileKeys()
       .filter(({ option }) => !isSecret(option))
       .filter(({ path }) => foreignKind(path, profile) === null)
-      .map(({ key, path, option }) => [key, saying(option, valueAt(profile, path))]),
+      .map(({ key, path, option }) => [key, effectiveValue(option, valueAt(profile, path))]),
   );
 
-export function saying(option: AnyOption, value: unknown): unknown {
+export function effectiveValue(option: AnyOption, value: unknown): unknown {
   if (option.relation === 'names') return namesIn(option, value);
-  if (!isManifold(option)) return value;
+  if (!isCollection(option)) return value;
   const compared = option.kind === 'named' && option.hasOwnFiles ? withoutPaths(option, value) : value;
   return createHash('sha256')
     .update(JSON.stringify(sorted(compared)))
@@ -68,31 +68,31 @@ function namesIn(option: AnyOption, value: unknown): string {
     ([, below]) => isOption(below) && below.relation === 'same',
   );
   const texts = Object.entries(value).map(([name, given]) => {
-    const said = shared.flatMap(([key, below]) => {
+    const settings = shared.flatMap(([key, below]) => {
       const one = valueAt(given, [key]);
       return one === undefined || one === below.default
         ? []
         : [`${key} ${typeof one === 'string' ? one : JSON.stringify(one)}`];
     });
-    return said.length === 0 ? name : `${name} (${said.join(', ')})`;
+    return settings.length === 0 ? name : `${name} (${settings.join(', ')})`;
   });
   return texts.sort().join(', ') || 'none';
 }
 
 /** Returns the values in `mine` that don't match those in `theirs`. */
-export const misfits = (mine: Sayings, theirs: Sayings): Misfit[] =>
-  leaves().flatMap((leaf) => {
+export const pairMismatches = (mine: EffectiveValues, theirs: EffectiveValues): PairMismatch[] =>
+  profileKeys().flatMap((leaf) => {
     const { key, option } = leaf;
-    const there = leaves().find((other) => other.key === counterpart(key, option.relation));
+    const there = profileKeys().find((other) => other.key === counterpart(key, option.relation));
     if (there === undefined || !isUsed(there, theirs)) return [];
     const [here, other] = [mine[key], theirs[there.key]];
     // A missing value is either reported separately or unknown to the other server's release.
-    return here === undefined || other === undefined || fits(key, here, other)
+    return here === undefined || other === undefined || valuesMatch(key, here, other)
       ? []
       : [{ leaf, there, mine: here, theirs: other }];
   });
 
-export const isManifold = ({ kind, relation }: AnyOption): boolean =>
+export const isCollection = ({ kind, relation }: AnyOption): boolean =>
   (kind === 'named' || kind === 'list') && relation !== 'names';
 export const isSecret = (option: AnyOption): boolean => option.kind === 'text' && option.form === 'secret';
 
@@ -109,18 +109,18 @@ const sorted = (value: unknown): unknown =>
       : value;
 
 /** Returns false for a disabled listener, which has no port. */
-function isUsed({ path }: Leaf, sayings: Sayings): boolean {
+function isUsed({ path }: ProfileKey, values: EffectiveValues): boolean {
   if (path[0] !== 'listeners' || path.at(-1) === 'enabled') return true;
-  return (sayings[[...path.slice(0, -1), 'enabled'].join('.')] ?? true) === true;
+  return (values[[...path.slice(0, -1), 'enabled'].join('.')] ?? true) === true;
 }
 
 /**
  * Returns false only for hosts that certainly don't match: a name may stand for any address, and a server
  * that listens on every address has them all.
  */
-function fits(key: string, mine: unknown, theirs: unknown): boolean {
+function valuesMatch(key: string, mine: unknown, theirs: unknown): boolean {
   if (mine === theirs || !key.endsWith('.host')) return mine === theirs;
   if (typeof mine !== 'string' || typeof theirs !== 'string') return false;
-  if (isLoopback(theirs) !== isLoopback(mine)) return theirs === '0.0.0.0' || theirs === '::';
+  if (isLoopbackHost(theirs) !== isLoopbackHost(mine)) return theirs === '0.0.0.0' || theirs === '::';
   return isIP(mine) !== isIP(theirs) || isIP(mine) === 0 || theirs === '0.0.0.0' || theirs === '::';
 }

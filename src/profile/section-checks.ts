@@ -5,15 +5,15 @@ import { checkAddresses, checkRegistry, checkServices } from '../core/services/o
 import { checkTriggers } from '../core/triggers/options.ts';
 import { checkListeners } from '../io/net/options.ts';
 import { checkQueues, queueWarnings } from '../runtime/queues/options.ts';
-import { meaningWarning, profileFaults, type ProfileFault } from './faults.ts';
+import { meaningWarning, profileErrors, type ProfileIssue } from './faults.ts';
 import { schemaOf } from './schema-of-options.ts';
 import { profileOptions, type Profile } from './keys.ts';
 import { type ProfileSource } from './source.ts';
 import { isRecord, valueAt } from './yaml-text.ts';
-import { foundText, fault } from './issue.ts';
+import { foundText, profileIssue } from './issue.ts';
 
-export const sectionIssues = (source: ProfileSource): ProfileFault[] =>
-  [listenerFaults, triggerFaults, serviceFaults, repositoryFaults, forwardFaults, queueFaults].flatMap(
+export const sectionIssues = (source: ProfileSource): ProfileIssue[] =>
+  [listenerIssues, triggerIssues, serviceIssues, repositoryIssues, forwardIssues, queueIssues].flatMap(
     (check) => check(source),
   );
 
@@ -30,16 +30,16 @@ function parsed<K extends keyof typeof profileOptions & keyof Profile>(
   return result.success ? (result.data as Pick<Profile, K>) : null;
 }
 
-function listenerFaults(source: ProfileSource): ProfileFault[] {
+function listenerIssues(source: ProfileSource): ProfileIssue[] {
   const values = parsed(source, ['listeners', 'tls']);
   if (values === null) return [];
   return checkListeners(values.listeners, values.tls).map(({ key, found, wanted }) => {
-    const text = profileFaults.LS_PROFILE_VALUE(key, foundText(found), wanted);
-    return fault(source.where(key.split('.'), 'value'), 'LS_PROFILE_VALUE', text, key);
+    const text = profileErrors.LS_PROFILE_VALUE(key, foundText(found), wanted);
+    return profileIssue(source.where(key.split('.'), 'value'), 'LS_PROFILE_VALUE', text, key);
   });
 }
 
-function triggerFaults(source: ProfileSource): ProfileFault[] {
+function triggerIssues(source: ProfileSource): ProfileIssue[] {
   const values = parsed(source, ['triggers', 'mail']);
   if (values === null) return [];
   const named = (section: string): string[] => {
@@ -52,10 +52,10 @@ function triggerFaults(source: ProfileSource): ProfileFault[] {
     repository: named('repositories'),
     forward: named('forwards'),
   };
-  return checkTriggers(values.triggers, values.mail, names).map((found) => valueFault(source, found));
+  return checkTriggers(values.triggers, values.mail, names).map((found) => valueIssue(source, found));
 }
 
-function serviceFaults(source: ProfileSource): ProfileFault[] {
+function serviceIssues(source: ProfileSource): ProfileIssue[] {
   const values = parsed(source, ['services', 'addresses', 'registry', 'timing']);
   if (values === null) return [];
   const given = source.values['repositories'];
@@ -64,42 +64,42 @@ function serviceFaults(source: ProfileSource): ProfileFault[] {
     ...checkServices(values.services, values.timing, repositories),
     ...checkAddresses(values.addresses),
     ...checkRegistry(values.registry),
-  ].map((found) => valueFault(source, found));
+  ].map((found) => valueIssue(source, found));
 }
 
-function valueFault(
+function valueIssue(
   source: ProfileSource,
-  { path, found, wanted, isWarning = false }: ValueFault,
-): ProfileFault {
+  { path, found, wanted, isWarning = false }: ValueIssue,
+): ProfileIssue {
   const shown = foundText(found ?? valueAt(source.values, path));
-  const text = profileFaults.LS_PROFILE_VALUE(path.join('.'), shown, wanted);
-  return { ...fault(source.where(path, 'value'), 'LS_PROFILE_VALUE', text, path.join('.')), isWarning };
+  const text = profileErrors.LS_PROFILE_VALUE(path.join('.'), shown, wanted);
+  return { ...profileIssue(source.where(path, 'value'), 'LS_PROFILE_VALUE', text, path.join('.')), isWarning };
 }
 
-type ValueFault = Readonly<{ path: readonly string[]; found?: unknown; wanted: string; isWarning?: boolean }>;
+type ValueIssue = Readonly<{ path: readonly string[]; found?: unknown; wanted: string; isWarning?: boolean }>;
 
-function repositoryFaults(source: ProfileSource): ProfileFault[] {
+function repositoryIssues(source: ProfileSource): ProfileIssue[] {
   const values = parsed(source, ['repositories', 'swaps']);
   if (values === null) return [];
   const own = ['store.path', 'lock.file', 'log.file'].map((key) => [
     key,
     valueAt(source.values, key.split('.')),
   ]);
-  const faults = [
+  const issues = [
     ...checkRepositories(values.repositories, Object.fromEntries(own) as Record<string, unknown>),
     ...checkSwaps(values.swaps, values.repositories),
   ];
-  return faults.map((found) => valueFault(source, found));
+  return issues.map((found) => valueIssue(source, found));
 }
 
-function forwardFaults(source: ProfileSource): ProfileFault[] {
+function forwardIssues(source: ProfileSource): ProfileIssue[] {
   const values = parsed(source, ['forwards']);
   if (values === null) return [];
   const isSet = (path: readonly string[]): boolean => valueAt(source.values, path) !== undefined;
   return withWarnings(source, checkForwards(values.forwards), forwardWarnings(values.forwards, isSet));
 }
 
-function queueFaults(source: ProfileSource): ProfileFault[] {
+function queueIssues(source: ProfileSource): ProfileIssue[] {
   const values = parsed(source, ['queues']);
   if (values === null) return [];
   return withWarnings(source, checkQueues(values.queues), queueWarnings(values.queues));
@@ -108,12 +108,12 @@ function queueFaults(source: ProfileSource): ProfileFault[] {
 /** Omits the warnings for keys that have an error. */
 const withWarnings = (
   source: ProfileSource,
-  faults: readonly ValueFault[],
-  warnings: readonly ValueFault[],
-): ProfileFault[] => [
-  ...faults.map((found) => valueFault(source, found)),
+  issues: readonly ValueIssue[],
+  warnings: readonly ValueIssue[],
+): ProfileIssue[] => [
+  ...issues.map((found) => valueIssue(source, found)),
   ...warnings
-    .filter(({ path }) => !faults.some((other) => other.path.join('.') === path.join('.')))
+    .filter(({ path }) => !issues.some((other) => other.path.join('.') === path.join('.')))
     .map(({ path, found = valueAt(source.values, path), wanted }) =>
       meaningWarning(source.where(path, 'value'), path.join('.'), foundText(found), wanted),
     ),

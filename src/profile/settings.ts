@@ -3,16 +3,16 @@ import { isDeepStrictEqual } from 'node:util';
 import type { AnyOption } from '../base/index.ts';
 import { nodeAt } from './key-tree.ts';
 import { valueAt } from './yaml-text.ts';
-import { isRefused, profileIn, type Examined } from './load.ts';
+import { isFatalIssue, profileIn, type ValidatedSource } from './load.ts';
 import { foreignKind } from './lock.ts';
 import { isSecret } from './relations.ts';
-import { isOption, leaves, leavesOf, type Leaf, type Profile } from './keys.ts';
+import { isOption, profileKeys, profileKeysOf, type ProfileKey, type Profile } from './keys.ts';
 import type { ProfileSource } from './source.ts';
-import { valueText } from './value-text.ts';
-import { withoutAccess } from './without-access.ts';
-import { defaultOf, wantedOf } from './words.ts';
+import { optionValueText } from './value-text.ts';
+import { redactCredentials } from './without-access.ts';
+import { defaultOf, expectedText } from './words.ts';
 
-export type Setting = Readonly<{
+export type ProfileSetting = Readonly<{
   key: string;
   meaning: string;
   /** Description of the valid values. */
@@ -34,11 +34,11 @@ export type Setting = Readonly<{
 }>;
 
 /** `running`: the profile with which the server has started. */
-export function settingsIn(found: Examined, running: Profile, home: string): Setting[] {
+export function settingsIn(found: ValidatedSource, running: Profile, home: string): ProfileSetting[] {
   const { source } = found;
   // A file with errors is shown as it is written, without a comparison.
-  const now = found.faults.some(isRefused) ? null : profileIn(found, home);
-  return leavesOf(source.values)
+  const now = found.issues.some(isFatalIssue) ? null : profileIn(found, home);
+  return profileKeysOf(source.values)
     .filter(({ key, path }) => path[0] === 'listeners' || topKeys().has(key))
     .filter(({ path }) => foreignKind(path, source.values) === null)
     .map((leaf) => {
@@ -46,16 +46,16 @@ export function settingsIn(found: Examined, running: Profile, home: string): Set
       const value = valueAt(now ?? source.values, path) ?? option.default;
       const shown = (one: unknown): string => {
         if (isSecret(option)) return one === '' ? '' : 'set';
-        const text = valueText(option, one);
-        return option.isChangeable === true ? text : withoutAccess(text);
+        const text = optionValueText(option, one);
+        return option.isChangeable === true ? text : redactCredentials(text);
       };
       const before = valueAt(running, path);
       return {
         key,
         meaning: option.meaning,
-        wanted: wantedOf(option),
+        wanted: expectedText(option),
         choices: option.kind === 'choice' ? option.choices : option.kind === 'flag' ? ['true', 'false'] : [],
-        usual: defaultOf(option) === null ? null : valueText(option, option.default),
+        usual: defaultOf(option) === null ? null : optionValueText(option, option.default),
         isUsual: !option.isRequired && isDeepStrictEqual(value, option.default),
         isShared: option.relation === 'same',
         writtenAs: counterpartOf(key),
@@ -67,7 +67,7 @@ export function settingsIn(found: Examined, running: Profile, home: string): Set
 }
 
 /** Omits settings below names that operators choose: services and triggers have pages of their own. */
-const topKeys = (): ReadonlySet<string> => new Set(leaves().map(({ key }) => key));
+const topKeys = (): ReadonlySet<string> => new Set(profileKeys().map(({ key }) => key));
 
 /** Returns the option of a key; null if there is none. */
 export function optionAt(key: string): AnyOption | null {
@@ -77,11 +77,11 @@ export function optionAt(key: string): AnyOption | null {
 
 /** Returns the key of the other profile that must have this key's value; null if there is none. */
 export const counterpartOf = (key: string): string | null =>
-  leaves().find(({ option: { relation } }) => typeof relation === 'object' && relation.crosses === key)
+  profileKeys().find(({ option: { relation } }) => typeof relation === 'object' && relation.crosses === key)
     ?.key ?? null;
 
 /** Returns why the setting can't be changed here, as a phrase that follows its name. */
-export function whyFixed({ path, option }: Leaf, { where }: ProfileSource): string | null {
+export function whyFixed({ path, option }: ProfileKey, { where }: ProfileSource): string | null {
   if (where(path, 'value') === '--set') return 'is set by --set, in the command that started the server';
   if (option.isChangeable === true) return null;
   if (isSecret(option)) return 'is a secret, which can only be changed in the file';

@@ -3,24 +3,24 @@
  * is converted to what its author means. It is validated elsewhere.
  */
 import { isMap, isScalar, isSeq, parse, type Document } from 'yaml';
-import { meaningWarning, profileFaults, type ProfileFault } from './faults.ts';
+import { meaningWarning, profileErrors, type ProfileIssue } from './faults.ts';
 import {
-  boundMeant,
-  cutFilter,
-  joinedFilters,
-  meantBy,
-  wordFault,
-  wordOf,
-  type Written,
-  type Wrong,
+  coerceBound,
+  truncatedFilterIssue,
+  joinedFiltersIssue,
+  coerceValue,
+  listItemIssue,
+  listItemOf,
+  type RawValue,
+  type CoercionIssue,
 } from './meaning.ts';
-import { leaves, leavesOf, type Leaf } from './keys.ts';
+import { profileKeys, profileKeysOf, type ProfileKey } from './keys.ts';
 import {
   isRecord,
   otherKeysAt,
   scalarAt,
   scalarsAt,
-  yamlIn,
+  parseYaml,
   valueAt,
   type Scalar,
   type Yaml,
@@ -29,9 +29,9 @@ import {
 export type ProfileSource = Readonly<{
   /** Plain values, including those from `--set`. */
   values: Record<string, unknown>;
-  faults: readonly ProfileFault[];
+  issues: readonly ProfileIssue[];
   /** Keys whose values have already been reported. */
-  judged: ReadonlySet<string>;
+  reportedKeys: ReadonlySet<string>;
   /** False if the YAML is broken, so that checking its values would be misleading. */
   isReadable: boolean;
   /** The `file:line:column` of a key or its value, or `--set`. */
@@ -42,120 +42,120 @@ export type ProfileSource = Readonly<{
 let last: Readonly<{ text: string; yaml: Yaml }> | null = null;
 
 export function readSource(file: string, text: string, sets: readonly string[]): ProfileSource {
-  if (last?.text !== text) last = { text, yaml: yamlIn(text, '`server: primary`') };
-  const { document, counter, doubled, broken } = last.yaml;
+  if (last?.text !== text) last = { text, yaml: parseYaml(text, '`server: primary`') };
+  const { document, counter, duplicates, broken } = last.yaml;
   const tree = structuredClone(last.yaml.tree);
-  const place = (offset: number): string => {
+  const position = (offset: number): string => {
     const { line, col } = counter.linePos(offset);
     return `${file}:${line}:${col}`;
   };
   const values = isRecord(tree) ? tree : {};
-  const faults = (broken === null ? doubled : [broken]).map(({ at, why }) =>
-    fault(place(at), 'LS_PROFILE_SYNTAX', profileFaults.LS_PROFILE_SYNTAX(why)),
+  const issues = (broken === null ? duplicates : [broken]).map(({ at, why }) =>
+    profileIssue(position(at), 'LS_PROFILE_SYNTAX', profileErrors.LS_PROFILE_SYNTAX(why)),
   );
-  const judged = new Set<string>();
-  const take = ({ path, key, option }: Leaf, written: Written, placeOf: (at: number) => string): void => {
-    const meant = meantBy(option, written);
-    if ('value' in meant) {
-      if (meant.doubt !== undefined) warn(key, placeOf(meant.doubt.at), meant.doubt);
-      if (meant.remark !== undefined) remark(key, placeOf(meant.remark.at), meant.remark);
-      return put(values, path, meant.value);
+  const reportedKeys = new Set<string>();
+  const coerceKey = ({ path, key, option }: ProfileKey, raw: RawValue, positionOf: (at: number) => string): void => {
+    const coerced = coerceValue(option, raw);
+    if ('value' in coerced) {
+      if (coerced.warning !== undefined) warn(key, positionOf(coerced.warning.at), coerced.warning);
+      if (coerced.remark !== undefined) remark(key, positionOf(coerced.remark.at), coerced.remark);
+      return put(values, path, coerced.value);
     }
-    const wrong = profileFaults.LS_PROFILE_VALUE(key, meant.found, meant.wanted);
-    faults.push(fault(placeOf(meant.at), 'LS_PROFILE_VALUE', wrong, key));
-    judged.add(key);
-    put(values, path, written.value);
+    const wrong = profileErrors.LS_PROFILE_VALUE(key, coerced.found, coerced.wanted);
+    issues.push(profileIssue(positionOf(coerced.at), 'LS_PROFILE_VALUE', wrong, key));
+    reportedKeys.add(key);
+    put(values, path, raw.value);
   };
-  const writtenAs = ({ value, range: [from, end] }: Scalar): Written => ({
+  const rawValueOf = ({ value, range: [from, end] }: Scalar): RawValue => ({
     value,
     typed: text.slice(from, end),
     behind: text.slice(end).split('\n', 1)[0] ?? '',
   });
-  const warn = (key: string, where: string, { found, wanted }: Wrong): void => {
-    const wrong = profileFaults.LS_PROFILE_VALUE(key, found, wanted);
-    faults.push({ ...fault(where, 'LS_PROFILE_VALUE', wrong, key), isWarning: true });
+  const warn = (key: string, where: string, { found, wanted }: CoercionIssue): void => {
+    const wrong = profileErrors.LS_PROFILE_VALUE(key, found, wanted);
+    issues.push({ ...profileIssue(where, 'LS_PROFILE_VALUE', wrong, key), isWarning: true });
   };
-  const remark = (key: string, where: string, { found, wanted }: Omit<Wrong, 'at'>): void =>
-    void faults.push(meaningWarning(where, key, found, wanted));
+  const remark = (key: string, where: string, { found, wanted }: Omit<CoercionIssue, 'at'>): void =>
+    void issues.push(meaningWarning(where, key, found, wanted));
   /** A name such as 0815 is a number in YAML, and becomes 815. */
-  const checkNames = ({ key, path }: Leaf): void => {
+  const checkNames = ({ key, path }: ProfileKey): void => {
     const reserved = [...path, '__proto__'];
     if (valueAt(values, reserved) !== undefined)
-      remark(key, place(offsetOf(document, reserved, 'key')), {
+      remark(key, position(offsetOf(document, reserved, 'key')), {
         found: 'the name __proto__, which is ignored',
         wanted: 'another name',
       });
     for (const name of otherKeysAt(document, path)) {
-      const [{ typed }, read] = [writtenAs(name), String(name.value)];
+      const [{ typed }, read] = [rawValueOf(name), String(name.value)];
       if (typed === read || name.value === null) continue;
-      remark(key, place(name.range[0]), {
+      remark(key, position(name.range[0]), {
         found: `the name ${typed}, which YAML reads as ${read}`,
         wanted: `${read} if that is right. Otherwise put it in quotes: "${typed}"`,
       });
     }
   };
   /** Reads lists and conditions for an event's field: each item as it was typed. */
-  const takeWords = (leaf: Leaf): void => {
+  const coerceItems = (leaf: ProfileKey): void => {
     const list = scalarsAt(document, leaf.path);
     const one = scalarAt(document, leaf.path);
-    for (const word of list ?? (one === null || one.value === null ? [] : [one])) {
-      const wrong = wordFault(writtenAs(word));
-      if (wrong !== null) warn(leaf.key, place(word.range[0] + wrong.at), wrong);
+    for (const scalar of list ?? (one === null || one.value === null ? [] : [one])) {
+      const wrong = listItemIssue(rawValueOf(scalar));
+      if (wrong !== null) warn(leaf.key, position(scalar.range[0] + wrong.at), wrong);
       const isFilter = leaf.option.kind === 'list' && leaf.option.of === 'a topic filter';
-      const cut = isFilter ? (cutFilter(writtenAs(word)) ?? joinedFilters(writtenAs(word))) : null;
-      if (cut !== null) remark(leaf.key, place(word.range[0] + cut.at), cut);
+      const cut = isFilter ? (truncatedFilterIssue(rawValueOf(scalar)) ?? joinedFiltersIssue(rawValueOf(scalar))) : null;
+      if (cut !== null) remark(leaf.key, position(scalar.range[0] + cut.at), cut);
     }
     if (list !== null)
       put(
         values,
         leaf.path,
-        list.map((word) => wordOf(writtenAs(word))),
+        list.map((scalar) => listItemOf(rawValueOf(scalar))),
       );
     for (const side of leaf.option.kind === 'condition' ? ['above', 'below'] : []) {
       const path = [...leaf.path, side];
       const bound = scalarAt(document, path);
       if (bound === null) continue;
-      const meant = boundMeant(writtenAs(bound));
-      if ('value' in meant) put(values, path, meant.value);
-      else if (typeof bound.value === 'number') warn(leaf.key, place(bound.range[0] + meant.at), meant);
+      const coerced = coerceBound(rawValueOf(bound));
+      if ('value' in coerced) put(values, path, coerced.value);
+      else if (typeof bound.value === 'number') warn(leaf.key, position(bound.range[0] + coerced.at), coerced);
       else {
-        const wrong = profileFaults.LS_PROFILE_VALUE(`${leaf.key}.${side}`, meant.found, meant.wanted);
-        faults.push(fault(place(bound.range[0]), 'LS_PROFILE_VALUE', wrong, leaf.key));
-        judged.add(leaf.key);
+        const wrong = profileErrors.LS_PROFILE_VALUE(`${leaf.key}.${side}`, coerced.found, coerced.wanted);
+        issues.push(profileIssue(position(bound.range[0]), 'LS_PROFILE_VALUE', wrong, leaf.key));
+        reportedKeys.add(leaf.key);
       }
     }
   };
-  for (const leaf of broken === null ? leavesOf(tree) : []) {
-    if (leaf.option.kind === 'list' || leaf.option.kind === 'condition') takeWords(leaf);
+  for (const leaf of broken === null ? profileKeysOf(tree) : []) {
+    if (leaf.option.kind === 'list' || leaf.option.kind === 'condition') coerceItems(leaf);
     if (leaf.option.kind === 'named') checkNames(leaf);
     const found = scalarAt(document, leaf.path);
-    if (found !== null) take(leaf, writtenAs(found), (at) => place(found.range[0] + at));
+    if (found !== null) coerceKey(leaf, rawValueOf(found), (at) => position(found.range[0] + at));
   }
   const given = new Set<string>();
   for (const set of sets) {
     const [, key, value] = /^([^=\s]+)=(.*)$/s.exec(set) ?? [];
     if (key === undefined || value === undefined) {
       const found = JSON.stringify(set.split('=')[0]);
-      faults.push(fault('--set', 'LS_PROFILE_SET', profileFaults.LS_PROFILE_SET(found)));
+      issues.push(profileIssue('--set', 'LS_PROFILE_SET', profileErrors.LS_PROFILE_SET(found)));
       continue;
     }
     given.add(key);
-    const leaf = leaves().find((each) => each.key === key);
+    const leaf = profileKeys().find((each) => each.key === key);
     // Text is used as it is, so that paths and secrets need no quotes except the shell's.
-    const written = { value: leaf?.option.kind === 'text' ? value : valueFrom(value), typed: value };
-    if (leaf === undefined) put(values, key.split('.'), written.value);
-    else take(leaf, written, () => '--set');
+    const raw = { value: leaf?.option.kind === 'text' ? value : valueFrom(value), typed: value };
+    if (leaf === undefined) put(values, key.split('.'), raw.value);
+    else coerceKey(leaf, raw, () => '--set');
   }
   return {
     values,
-    faults,
-    judged,
+    issues,
+    reportedKeys,
     isReadable: broken === null,
-    where: (path, what) => (given.has(path.join('.')) ? '--set' : place(offsetOf(document, path, what))),
+    where: (path, what) => (given.has(path.join('.')) ? '--set' : position(offsetOf(document, path, what))),
   };
 }
 
-const fault = (where: string, code: ProfileFault['code'], text: string, key?: string): ProfileFault => ({
+const profileIssue = (where: string, code: ProfileIssue['code'], text: string, key?: string): ProfileIssue => ({
   where,
   code,
   text,

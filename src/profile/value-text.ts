@@ -1,17 +1,17 @@
 /** Formats values of a profile for people, in a form that the profile also accepts. */
 import type { AnyOption } from '../base/index.ts';
-import { sizeText } from './sizes.ts';
+import { profileSizeText } from './sizes.ts';
 import { isRecord } from './yaml-text.ts';
 
 const TIMES = { d: 86_400_000, h: 3_600_000, min: 60_000, s: 1_000 } as const;
 
 /** Returns for example `64 MiB` or `2.5 s`. Lists show their words, and named things only their names. */
-export function valueText(option: AnyOption, value: unknown): string {
+export function optionValueText(option: AnyOption, value: unknown): string {
   if (value === null || value === undefined) return '';
   if (Array.isArray(value)) return value.join(', ');
   if (isRecord(value)) return Object.keys(value).join(', ');
   if (option.kind === 'number' && typeof value === 'number') {
-    if (option.unit === 'bytes') return sizeText(value);
+    if (option.unit === 'bytes') return profileSizeText(value);
     if (option.unit === 'ms') return timeText(value);
     if (option.unit === 's') return timeText(value * 1_000);
   }

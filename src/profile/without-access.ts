@@ -5,7 +5,7 @@ const ADDRESS = /([a-z][a-z\d+.-]{1,30}:\/+(?!\/))((?:\\.|[^\s"])+)/gi;
 /** A value in a connection string or a query. */
 const SECRET = /((?:password|pwd|secret|token|key|code|sig)=)(?:\\.|[^"])*/gi;
 
-export const withoutAccess = (text: string): string =>
+export const redactCredentials = (text: string): string =>
   text
     .replaceAll(ADDRESS, (_, start: string, rest: string) => start + hostIn(rest))
     .replaceAll(SECRET, '$1…');
@@ -18,4 +18,4 @@ function hostIn(text: string): string {
 }
 
 /** The same for a key. In braces, YAML makes a key of whatever follows a comma in an address. */
-export const shownKey = (key: string): string => withoutAccess(key).replace(/=.+/s, '=…');
+export const redactKey = (key: string): string => redactCredentials(key).replace(/=.+/s, '=…');

@@ -3,13 +3,13 @@
  * stand for.
  */
 import { unreachable, type AnyOption, type Relation } from '../base/index.ts';
-import { sizeText } from './sizes.ts';
+import { profileSizeText } from './sizes.ts';
 
 /** Returns for example `a number of milliseconds from 100 to 600000`. */
-export function wantedOf(option: AnyOption): string {
+export function expectedText(option: AnyOption): string {
   switch (option.kind) {
     case 'number':
-      return numberWanted(option);
+      return expectedNumberText(option);
     case 'text':
       return { plain: 'text', path: 'a path', secret: 'a secret text' }[option.form];
     case 'choice':
@@ -29,14 +29,14 @@ export function wantedOf(option: AnyOption): string {
   }
 }
 
-function numberWanted({ unit, min, max }: Extract<AnyOption, { kind: 'number' }>): string {
+function expectedNumberText({ unit, min, max }: Extract<AnyOption, { kind: 'number' }>): string {
   switch (unit) {
     case 'ms':
       return `a number of milliseconds from ${min} to ${max}`;
     case 's':
       return `a number of seconds from ${min} to ${max}`;
     case 'bytes':
-      return `a size from ${sizeText(min)} to ${sizeText(max)}`;
+      return `a size from ${profileSizeText(min)} to ${profileSizeText(max)}`;
     case 'port':
       return `a port from ${min} to ${max}`;
     case 'count':
@@ -50,7 +50,7 @@ function numberWanted({ unit, min, max }: Extract<AnyOption, { kind: 'number' }>
 export function defaultOf(option: AnyOption): string | null {
   if (option.isRequired) return null;
   if (option.kind === 'list' || option.kind === 'condition' || option.kind === 'named') return '';
-  if (option.kind === 'number' && option.unit === 'bytes') return sizeText(option.default);
+  if (option.kind === 'number' && option.unit === 'bytes') return profileSizeText(option.default);
   return String(option.default);
 }
 
@@ -59,7 +59,7 @@ export const counterpart = (key: string, relation: Relation): string | null =>
   relation === 'own' ? null : typeof relation === 'string' ? key : relation.crosses;
 
 /** Returns the known key that an unknown one most likely stands for; null if none is similar. */
-export function nearest(key: string, known: readonly string[]): string | null {
+export function nearestKey(key: string, known: readonly string[]): string | null {
   const [best] = known
     .map((candidate) => ({ candidate, distance: distance(key.toLowerCase(), candidate.toLowerCase()) }))
     .sort((a, b) => a.distance - b.distance);

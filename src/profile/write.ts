@@ -5,16 +5,16 @@
 import { isDeepStrictEqual } from 'node:util';
 import { isAlias, isMap, isScalar, parse, stringify, type Pair, type YAMLMap } from 'yaml';
 import type { AnyOption } from '../base/index.ts';
-import { profileFaults, type ProfileFault } from './faults.ts';
+import { profileErrors, type ProfileIssue } from './faults.ts';
 import { missingLines } from './print.ts';
 import { optionAt } from './settings.ts';
-import { isRecord, yamlIn, type Yaml } from './yaml-text.ts';
+import { isRecord, parseYaml, type Yaml } from './yaml-text.ts';
 
 /** `value`: as it would be typed into the file, without quotes. */
-export type Change = Readonly<{ key: string; value: string }>;
+export type ProfileChange = Readonly<{ key: string; value: string }>;
 
 /** Returns the new text, or the first value that can't be written. `file`: its name, for the error. */
-export function changedText(file: string, text: string, changes: readonly Change[]): string | ProfileFault {
+export function applyChanges(file: string, text: string, changes: readonly ProfileChange[]): string | ProfileIssue {
   let now = text;
   for (const { key, value } of changes) {
     const path = key.split('.');
@@ -23,8 +23,8 @@ export function changedText(file: string, text: string, changes: readonly Change
     const written = option === null ? '' : scalarText(option, value);
     const next = written === '' || before.broken !== null ? null : withValue(now, path, written);
     if (next === null || !isOnlyChange(before.tree, read(next), path, parse(written))) {
-      const { line, col } = before.counter.linePos(lastSeen(before, path));
-      const why = profileFaults.LS_PROFILE_BY_HAND(key, line);
+      const { line, col } = before.counter.linePos(nearestOffset(before, path));
+      const why = profileErrors.LS_PROFILE_BY_HAND(key, line);
       return { where: `${file}:${line}:${col}`, code: 'LS_PROFILE_BY_HAND', text: why, key };
     }
     now = next;
@@ -32,7 +32,7 @@ export function changedText(file: string, text: string, changes: readonly Change
   return now;
 }
 
-const read = (text: string): Yaml => yamlIn(text, '`server: primary`');
+const read = (text: string): Yaml => parseYaml(text, '`server: primary`');
 
 /** Returns the value with the quotes that it needs, even inside braces. */
 function scalarText({ kind }: AnyOption, value: string): string {
@@ -139,16 +139,16 @@ function lineEnd(text: string, at: number): number {
 }
 
 /** Returns the start of the key, or of the last section above it that the text has. */
-function lastSeen({ document }: Yaml, path: readonly string[]): number {
+function nearestOffset({ document }: Yaml, path: readonly string[]): number {
   let section: unknown = document.contents;
-  let seen = 0;
+  let offset = 0;
   for (const name of path) {
     const pair = isMap(section) ? pairIn(section, name) : undefined;
     if (pair === undefined) break;
-    [seen] = rangeOf(pair.key);
+    [offset] = rangeOf(pair.key);
     section = pair.value;
   }
-  return seen;
+  return offset;
 }
 
 /** Compares the values before and after: an anchor, for example, also changes lines that refer to it. */
@@ -161,11 +161,11 @@ function isOnlyChange(
   if (broken !== null) return false;
   const changed = JSON.stringify(path);
   const now = valuesIn(tree);
-  const others = valuesIn(before).filter(([place]) => place !== changed);
+  const others = valuesIn(before).filter(([keyPath]) => keyPath !== changed);
   return (
-    isDeepStrictEqual(now.find(([place]) => place === changed)?.[1], value ?? undefined) &&
+    isDeepStrictEqual(now.find(([keyPath]) => keyPath === changed)?.[1], value ?? undefined) &&
     isDeepStrictEqual(
-      Object.fromEntries(now.filter(([place]) => place !== changed)),
+      Object.fromEntries(now.filter(([keyPath]) => keyPath !== changed)),
       Object.fromEntries(others),
     )
   );

@@ -5,17 +5,17 @@
 import type { ErrorCode } from 'yaml';
 
 /** `at`: the position of the error in the text. */
-export type YamlFault = Readonly<{ at: number; why: string }>;
+export type YamlIssue = Readonly<{ at: number; why: string }>;
 
-export function yamlFault(
+export function yamlIssue(
   text: string,
   error: Readonly<{ code: ErrorCode; pos: readonly number[]; message: string }>,
-): YamlFault {
+): YamlIssue {
   const [at = 0] = error.pos;
   const start = text.lastIndexOf('\n', at - 1) + 1;
   const line = text.slice(start).split('\n', 1)[0] ?? '';
   return (
-    lineFault(line, start) ?? {
+    lineIssue(line, start) ?? {
       at,
       why: whyOf(error.code, text.slice(at, start + line.length)) ?? error.message,
     }
@@ -23,7 +23,7 @@ export function yamlFault(
 }
 
 /** Finds mistakes that are visible in the line itself, regardless of what the parser reports. */
-function lineFault(line: string, start: number): YamlFault | null {
+function lineIssue(line: string, start: number): YamlIssue | null {
   const tab = /^ *\t/.exec(line);
   if (tab !== null)
     return { at: start + tab[0].length - 1, why: 'the line starts with a tab; use spaces instead' };

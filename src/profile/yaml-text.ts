@@ -15,8 +15,8 @@ import {
   type CST,
   type Document,
 } from 'yaml';
-import { oddCharacter, present } from '../base/index.ts';
-import { yamlFault, type YamlFault } from './yaml-faults.ts';
+import { findSuspiciousCharacter, required } from '../base/index.ts';
+import { yamlIssue, type YamlIssue } from './yaml-faults.ts';
 
 export type Yaml = Readonly<{
   /** The text that was read, which may have been repaired. */
@@ -25,9 +25,9 @@ export type Yaml = Readonly<{
   counter: LineCounter;
   tree: unknown;
   /** Keys that occur twice in one section. The last one applies. */
-  doubled: readonly YamlFault[];
+  duplicates: readonly YamlIssue[];
   /** Null if the text is YAML with keys and values. */
-  broken: YamlFault | null;
+  broken: YamlIssue | null;
 }>;
 
 /**
@@ -37,36 +37,36 @@ export type Yaml = Readonly<{
 const ODD_SPACES = /^[ \p{Zs}]*\p{Zs}|(?<=^[ \p{Zs}]*[\w.]+:)[ \p{Zs}]+/gmu;
 
 /** `example`: shows the expected form if the text has another. */
-export function yamlIn(text: string, example: string): Yaml {
-  const read = readAsItIs(text, example);
+export function parseYaml(text: string, example: string): Yaml {
+  const read = parseStrictly(text, example);
   if (read.broken === null) return read;
   // Only texts that are not valid YAML are repaired, because the meaning of others must not change.
-  const mended = text.replace(ODD_SPACES, (spaces) => ' '.repeat(spaces.length));
-  const again = mended === text ? read : readAsItIs(mended, example);
+  const repaired = text.replace(ODD_SPACES, (spaces) => ' '.repeat(spaces.length));
+  const again = repaired === text ? read : parseStrictly(repaired, example);
   return again.broken === null ? again : read;
 }
 
-function readAsItIs(text: string, example: string): Yaml {
+function parseStrictly(text: string, example: string): Yaml {
   const counter = new LineCounter();
   const tokens = tokensIn(text, counter);
-  // The composer would compare each key with all others, so `doubled` is faster.
+  // The composer would compare each key with all others, so `duplicates` is faster.
   const [first, second] = new Composer({ uniqueKeys: false }).compose(tokens ?? [], true, text.length);
-  const document = present(first, 'the document of a YAML text');
-  const read = { text, document, counter, tree: null, doubled: [] };
+  const document = required(first, 'the document of a YAML text');
+  const read = { text, document, counter, tree: null, duplicates: [] };
   if (tokens === null) return { ...read, broken: { at: 0, why: 'the lists are nested too deeply' } };
   const error =
     document.errors[0] ?? (second && ({ code: 'MULTIPLE_DOCS', pos: second.range, message: '' } as const));
   // Later errors are usually consequences of the first.
-  if (error !== undefined) return { ...read, broken: yamlFault(text, error) };
+  if (error !== undefined) return { ...read, broken: yamlIssue(text, error) };
   try {
-    const broken = meaningless(document);
+    const broken = unintendedSyntax(document);
     if (broken !== null) return { ...read, broken };
     const tree: unknown = document.toJS();
     if (tree === null || isRecord(tree))
-      return { ...read, tree, doubled: doubledKeys(document, counter), broken: null };
+      return { ...read, tree, duplicates: duplicateKeys(document, counter), broken: null };
     const at = document.contents?.range[0] ?? 0;
     const message = `expected keys and values, for example ${example}`;
-    return { ...read, broken: yamlFault(text, { code: 'IMPOSSIBLE', pos: [at], message }) };
+    return { ...read, broken: yamlIssue(text, { code: 'IMPOSSIBLE', pos: [at], message }) };
   } catch {
     return { ...read, broken: { at: 0, why: 'it contains too many aliases (`*`)' } };
   }
@@ -93,8 +93,8 @@ function tokensIn(text: string, counter: LineCounter): CST.Token[] | null {
  * Finds characters with a meaning in YAML that the author did not intend, such as a value that starts with
  * `*` or `!`.
  */
-function meaningless(document: Document.Parsed): YamlFault | null {
-  const found: YamlFault[] = [];
+function unintendedSyntax(document: Document.Parsed): YamlIssue | null {
+  const found: YamlIssue[] = [];
   visit(document, {
     Map: (_, { items, range }) => {
       if (items.some(({ key }) => isMap(key)))
@@ -103,7 +103,7 @@ function meaningless(document: Document.Parsed): YamlFault | null {
           why: '`{{` has a special meaning in YAML; put the value in quotes',
         });
       for (const { key } of items) {
-        const odd = isScalar(key) && key.type === 'PLAIN' ? oddCharacter(String(key.value)) : null;
+        const odd = isScalar(key) && key.type === 'PLAIN' ? findSuspiciousCharacter(String(key.value)) : null;
         if (odd?.at === 0)
           found.push({
             at: (key as Scalar).range[0],
@@ -125,8 +125,8 @@ function meaningless(document: Document.Parsed): YamlFault | null {
 }
 
 /** Finds keys that occur twice in one section. */
-function doubledKeys(document: Document.Parsed, counter: LineCounter): YamlFault[] {
-  const faults: YamlFault[] = [];
+function duplicateKeys(document: Document.Parsed, counter: LineCounter): YamlIssue[] {
+  const issues: YamlIssue[] = [];
   visit(document, {
     Map: (_, { items }) => {
       const first = new Map<string, number>();
@@ -136,14 +136,14 @@ function doubledKeys(document: Document.Parsed, counter: LineCounter): YamlFault
         const before = first.get(name);
         if (before === undefined) first.set(name, at);
         else
-          faults.push({
+          issues.push({
             at,
             why: `\`${name}\` is already set in line ${counter.linePos(before).line}. Keep one of them, and move the settings of the other one there`,
           });
       }
     },
   });
-  return faults;
+  return issues;
 }
 
 /** A value that is neither a list nor a section, with its place in the text. */

@@ -13,7 +13,7 @@ import { crc32 } from 'node:zlib';
 import * as z from 'zod';
 import { claimId, epoch, pairId, seq } from '../core/pair/index.ts';
 import type { Bytes } from '../ports/index.ts';
-import { RescueFault, rescueFaults } from './faults.ts';
+import { RescueError, rescueErrors } from './faults.ts';
 
 const TITLE = Buffer.from('LOCKSTEP BACKUP 1\n');
 /** The first bytes of every backup, complete or not. */
@@ -23,23 +23,23 @@ const [HEAD, CHUNK, END] = [1, 2, 3] as const;
 /** A chunk ends with the key and value that fill it, and the value may be a message of any size. */
 const BODY_BYTES_MAX = 600 * 1024 * 1024;
 
-const whole = z.int().nonnegative();
+const integer = z.int().nonnegative();
 const headSchema = z.object({
   /** The time of the backup (ms since 1970), followed by the pair, server and release that it came from. */
-  at: whole,
+  at: integer,
   pair: z.string(),
   server: z.enum(['primary', 'secondary']),
   program: z.string(),
-  uses: z.object({ journal: whole, store: whole }),
+  uses: z.object({ journal: integer, store: integer }),
   pairId: z.string().min(1).transform(pairId),
   origin: z.object({
-    last: z.object({ epoch: whole.transform(epoch), seq: whole.transform(seq) }),
-    chain: whole,
+    last: z.object({ epoch: integer.transform(epoch), seq: integer.transform(seq) }),
+    chain: integer,
     epochs: z.array(
       z.object({
-        epoch: whole.transform(epoch),
+        epoch: integer.transform(epoch),
         claimId: z.string().transform(claimId),
-        firstSeq: whole.transform(seq),
+        firstSeq: integer.transform(seq),
       }),
     ),
   }),
@@ -71,8 +71,8 @@ export async function readArchive(
   bytes: Bytes,
   take: (chunk: Buffer, head: BackupHead) => Promise<void>,
 ): Promise<BackupHead> {
-  const damaged = (why: string): RescueFault =>
-    new RescueFault('LS_BACKUP_DAMAGED', rescueFaults.LS_BACKUP_DAMAGED(file, why));
+  const damaged = (why: string): RescueError =>
+    new RescueError('LS_BACKUP_DAMAGED', rescueErrors.LS_BACKUP_DAMAGED(file, why));
   const reader = new PartReader(bytes);
   const title = await reader.next(TITLE.length);
   if (title === null || !title.equals(TITLE)) throw damaged('it does not start like a backup');

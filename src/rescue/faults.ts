@@ -1,7 +1,7 @@
 /** Error messages about a backup and about the directory to which it is restored. */
-import { CodedFault } from '../base/index.ts';
+import { CodedError } from '../base/index.ts';
 
-export const rescueFaults = {
+export const rescueErrors = {
   LS_BACKUP_DAMAGED: (file: string, why: string) =>
     `${file} is not a complete backup: ${why}. Nothing was changed. Use another backup`,
   LS_BACKUP_FILE: (file: string, why: string) =>
@@ -12,6 +12,6 @@ export const rescueFaults = {
     `${root} already has a store with ${entries} entries. Nothing was changed. To set that store aside and restore the backup in its place, add --replace`,
 } as const;
 
-export class RescueFault extends CodedFault<keyof typeof rescueFaults> {
+export class RescueError extends CodedError<keyof typeof rescueErrors> {
   override name = 'RescueFault';
 }

@@ -3,13 +3,13 @@
  * a server is running.
  */
 export { archiveOf, BACKUP_START, readArchive, type BackupHead } from './archive.ts';
-export { RescueFault, rescueFaults } from './faults.ts';
+export { RescueError, rescueErrors } from './faults.ts';
 export {
-  isLater,
-  isOfTopic,
-  readKeptMessages,
-  type KeptMessage,
-  type KeptSource,
-  type KeptStory,
+  isLaterOp,
+  matchesTopicFilter,
+  salvageMessages,
+  type SalvagedMessage,
+  type SalvageSource,
+  type SalvageSummary,
 } from './kept-messages.ts';
 export { restoreBackup } from './restore.ts';

@@ -4,18 +4,18 @@
  * because the pair has the earlier ones. Source: PROTOCOL.md §2 Tail, Force.
  */
 import { join } from 'node:path';
-import { matches, storedMessages, type Place } from '../core/broker/index.ts';
+import { topicMatches, storedMessages, type OpId } from '../core/broker/index.ts';
 import { claimId, seq, type ClaimId, type EpochStart } from '../core/pair/index.ts';
 import { claimIdIn, endOf, sharedEpochs } from '../core/replication/index.ts';
-import { JournalDamage, keptSegmentStart, readKeptSegment } from '../io/journal/index.ts';
+import { JournalCorruptError, archivedSegmentStart, readArchivedSegment } from '../io/journal/index.ts';
 import { readdir, readFile } from '../io/side/index.ts';
-import { openLmdbState, StoreFault } from '../io/store/index.ts';
-import { isOwn, Publications, type Publication } from './publications.ts';
+import { openLmdbState, StoreError } from '../io/store/index.ts';
+import { isInternalAddress, JournalMessageReader, type JournalMessage } from './publications.ts';
 
 /** `claimId` and `place` identify a message permanently, whichever file contains it. */
-export type KeptMessage = Publication & Readonly<{ claimId: ClaimId }>;
+export type SalvagedMessage = JournalMessage & Readonly<{ claimId: ClaimId }>;
 
-export type KeptStory = Readonly<{
+export type SalvageSummary = Readonly<{
   /** True if the entries show that clients got acknowledgements for their messages. */
   isAcknowledged: boolean;
   times: Readonly<{ first: number; last: number }> | null;
@@ -23,24 +23,24 @@ export type KeptStory = Readonly<{
   unreadable: number;
 }>;
 
-export type KeptSource = Readonly<{ kind: 'tail' | 'store' | 'journal'; path: string }>;
-type Take = (messages: readonly KeptMessage[]) => Promise<void>;
+export type SalvageSource = Readonly<{ kind: 'tail' | 'store' | 'journal'; path: string }>;
+type BatchHandler = (messages: readonly SalvagedMessage[]) => Promise<void>;
 
 /**
  * Passes the messages to `take` in batches, in the order of publication. `root`: the directory of the server's
  * stores.
  */
-export async function readKeptMessages(source: KeptSource, root: string, take: Take): Promise<KeptStory> {
+export async function salvageMessages(source: SalvageSource, root: string, take: BatchHandler): Promise<SalvageSummary> {
   const { kind, path } = source;
   const files = kind === 'tail' ? [path] : await segmentsIn(kind === 'store' ? join(path, 'journal') : path);
-  const parted = kind === 'tail' ? 0 : await partingOf(files, root);
-  const found = new Publications();
-  const story = { isAcknowledged: kind === 'store', damaged: 0 };
+  const divergedAt = kind === 'tail' ? 0 : await divergenceOf(files, root);
+  const found = new JournalMessageReader();
+  const summary = { isAcknowledged: kind === 'store', damaged: 0 };
   if (kind === 'store') {
-    const waiting = await onlyInState(path, files, parted).catch((failure: unknown) => {
+    const waiting = await onlyInState(path, files, divergedAt).catch((failure: unknown) => {
       // The journal may still be intact.
-      if (!(failure instanceof StoreFault)) throw failure;
-      story.damaged += 1;
+      if (!(failure instanceof StoreError)) throw failure;
+      summary.damaged += 1;
       return [];
     });
     await take(waiting);
@@ -49,72 +49,72 @@ export async function readKeptMessages(source: KeptSource, root: string, take: T
     // The claim that wrote the current entry.
     let claim: ClaimId | null = null;
     try {
-      await readKeptSegment(file, async (entries, start) => {
-        const messages: KeptMessage[] = [];
+      await readArchivedSegment(file, async (entries, start) => {
+        const messages: SalvagedMessage[] = [];
         for (const entry of entries) {
           claim = entry.kind === 'claim' ? claimIdIn(entry) : (claim ?? claimAt(start.epochs, entry.seq));
-          if (entry.seq <= parted) continue;
+          if (entry.seq <= divergedAt) continue;
           // The other server does not have this entry, so it was committed by this server alone.
-          if (kind === 'tail' && entry.committed > start.last.seq) story.isAcknowledged = true;
-          for (const one of found.in(entry)) messages.push({ ...one, claimId: claim });
+          if (kind === 'tail' && entry.committed > start.last.seq) summary.isAcknowledged = true;
+          for (const one of found.read(entry)) messages.push({ ...one, claimId: claim });
         }
         await take(messages);
       });
     } catch (failure) {
-      if (!(failure instanceof JournalDamage)) throw failure;
-      story.damaged += 1;
+      if (!(failure instanceof JournalCorruptError)) throw failure;
+      summary.damaged += 1;
     }
   }
   return {
-    isAcknowledged: story.isAcknowledged,
+    isAcknowledged: summary.isAcknowledged,
     times: found.times,
-    unreadable: story.damaged + found.unreadable,
+    unreadable: summary.damaged + found.unreadable,
   };
 }
 
-export const isOfTopic = ({ content }: KeptMessage, filter: string): boolean =>
-  matches(filter, content.address);
+export const matchesTopicFilter = ({ content }: SalvagedMessage, filter: string): boolean =>
+  topicMatches(filter, content.address);
 
-export const isLater = (a: Place, b: Place): boolean =>
+export const isLaterOp = (a: OpId, b: OpId): boolean =>
   a.seq > b.seq || (a.seq === b.seq && a.index > b.index);
 
 /** Returns queued messages that are still in the state but no longer in the journal. */
-async function onlyInState(path: string, files: readonly string[], parted: number): Promise<KeptMessage[]> {
-  const first = files[0] === undefined ? Infinity : (await keptSegmentStart(files[0])).last.seq;
+async function onlyInState(path: string, files: readonly string[], divergedAt: number): Promise<SalvagedMessage[]> {
+  const first = files[0] === undefined ? Infinity : (await archivedSegmentStart(files[0])).last.seq;
   const epochs = (await historyOf(files)).epochs;
   const state = await openLmdbState(join(path, 'state'));
   try {
-    const found = new Map<string, KeptMessage>();
+    const found = new Map<string, SalvagedMessage>();
     for (const message of storedMessages(state)) {
-      const { place, address } = message;
-      if (place.seq <= parted || place.seq > first || isOwn(address)) continue;
+      const { opId, address } = message;
+      if (opId.seq <= divergedAt || opId.seq > first || isInternalAddress(address)) continue;
       message.compact();
       const { qos, isRetained, expiresAt, payload, properties } = message;
-      found.set(`${place.seq}.${place.index}`, {
-        place,
+      found.set(`${opId.seq}.${opId.index}`, {
+        place: opId,
         content: { address, qos, isRetained, expiresAt, payload, properties },
         after: null,
-        claimId: claimAt(epochs, place.seq),
+        claimId: claimAt(epochs, opId.seq),
       });
     }
-    return [...found.values()].sort((a, b) => (isLater(a.place, b.place) ? 1 : -1));
+    return [...found.values()].sort((a, b) => (isLaterOp(a.place, b.place) ? 1 : -1));
   } finally {
     await state.close();
   }
 }
 
 /** Returns the last entry that these segments and the current store have in common. */
-async function partingOf(files: readonly string[], root: string): Promise<number> {
+async function divergenceOf(files: readonly string[], root: string): Promise<number> {
   const current = (await readFile(join(root, 'current'), 'utf8').catch(() => '')).trim();
   if (current === '') return 0;
-  const [kept, present] = [
+  const [kept, live] = [
     await historyOf(files),
     await historyOf(await segmentsIn(join(root, current, 'journal'))),
   ];
-  const shared = sharedEpochs(kept.epochs, present.epochs);
+  const shared = sharedEpochs(kept.epochs, live.epochs);
   return Math.min(
     endOf(kept.epochs, shared - 1, seq(kept.last)),
-    endOf(present.epochs, shared - 1, seq(present.last)),
+    endOf(live.epochs, shared - 1, seq(live.last)),
   );
 }
 
@@ -122,7 +122,7 @@ async function partingOf(files: readonly string[], root: string): Promise<number
 async function historyOf(files: readonly string[]): Promise<{ epochs: readonly EpochStart[]; last: number }> {
   const newest = files.at(-1);
   if (newest === undefined) return { epochs: [], last: 0 };
-  const { epochs, last } = await readKeptSegment(newest, () => Promise.resolve());
+  const { epochs, last } = await readArchivedSegment(newest, () => Promise.resolve());
   return { epochs, last: last.seq };
 }
 

@@ -2,12 +2,12 @@
  * Reads the messages that journal entries published, as far as the entries alone show what the broker would do. It
  * misses wills that were registered before the first entry.
  */
-import { decodeOps, type Content, type Op, type Place, type Will } from '../core/broker/index.ts';
+import { decodeOps, type MessageContent, type Op, type OpId, type Will } from '../core/broker/index.ts';
 import type { Entry } from '../core/replication/index.ts';
 
-export type Publication = Readonly<{
-  place: Place;
-  content: Content;
+export type JournalMessage = Readonly<{
+  place: OpId;
+  content: MessageContent;
   /**
    * The last time (ms since 1970) found in an operation up to this one; null if there was none. Entries have no
    * timestamp of their own.
@@ -16,10 +16,10 @@ export type Publication = Readonly<{
 }>;
 
 /** Internal messages have addresses that clients can't use, or are below `$SYS`. */
-export const isOwn = (address: string): boolean =>
+export const isInternalAddress = (address: string): boolean =>
   address.startsWith('$\u0000') || address.startsWith('$SYS/');
 
-export class Publications {
+export class JournalMessageReader {
   /** QoS 2 messages that may be sent again, by client ID and packet ID. */
   readonly #received = new Set<string>();
   readonly #wills = new Map<string, Will>();
@@ -30,16 +30,16 @@ export class Publications {
   /** The earliest and latest time found in the entries so far. */
   times: Readonly<{ first: number; last: number }> | null = null;
 
-  in({ kind, body, seq }: Entry): Publication[] {
+  read({ kind, body, seq }: Entry): JournalMessage[] {
     if (kind !== 'batch') return [];
-    const found: Publication[] = [];
+    const found: JournalMessage[] = [];
     let index = -1;
     try {
       for (const op of decodeOps(body)) {
         index += 1;
-        if ('at' in op) this.#note(op.at);
+        if ('at' in op) this.#recordTime(op.at);
         const content = this.#contentOf(op);
-        if (content !== null && !isOwn(content.address))
+        if (content !== null && !isInternalAddress(content.address))
           found.push({ place: { seq, index }, content, after: this.#after });
       }
     } catch {
@@ -48,7 +48,7 @@ export class Publications {
     return found;
   }
 
-  #contentOf(op: Op): Content | null {
+  #contentOf(op: Op): MessageContent | null {
     switch (op.type) {
       case 'publish':
         return op;
@@ -80,7 +80,7 @@ export class Publications {
     }
   }
 
-  #note(at: number): void {
+  #recordTime(at: number): void {
     this.#after = at;
     const { first, last } = this.times ?? { first: at, last: at };
     this.times = { first: Math.min(first, at), last: Math.max(last, at) };

@@ -10,7 +10,7 @@ import type { JournalOptions } from '../io/journal/index.ts';
 import { openStoreRoot } from '../io/store/index.ts';
 import { SystemRandom } from '../io/system/index.ts';
 import { readArchive, type BackupHead } from './archive.ts';
-import { RescueFault, rescueFaults } from './faults.ts';
+import { RescueError, rescueErrors } from './faults.ts';
 
 export type RestoreRequest = Readonly<{
   file: string;
@@ -37,23 +37,23 @@ export async function restoreBackup({
   log,
 }: RestoreRequest): Promise<BackupHead & Readonly<{ isKept: boolean }>> {
   await access(file, constants.R_OK).catch((error: unknown) => {
-    throw new RescueFault('LS_BACKUP_FILE', rescueFaults.LS_BACKUP_FILE(file, errorText(error)));
+    throw new RescueError('LS_BACKUP_FILE', rescueErrors.LS_BACKUP_FILE(file, errorText(error)));
   });
   // Check the whole backup before changing anything.
   const head = await readArchive(file, createReadStream(file), () => Promise.resolve());
   if (!covers(FORMATS.knows, head.uses))
-    throw new RescueFault('LS_BACKUP_NEWER', rescueFaults.LS_BACKUP_NEWER(file, head.program));
+    throw new RescueError('LS_BACKUP_NEWER', rescueErrors.LS_BACKUP_NEWER(file, head.program));
   const root = openStoreRoot(path, {
     random: new SystemRandom(),
     log,
     journal,
     program: { program, knows: FORMATS.knows },
   });
-  const former = await root.open();
+  const previous = await root.open();
   try {
-    const entries = former.journal.last.seq;
+    const entries = previous.journal.last.seq;
     if (entries > 0 && !replaces)
-      throw new RescueFault('LS_RESTORE_THERE', rescueFaults.LS_RESTORE_THERE(path, entries));
+      throw new RescueError('LS_RESTORE_THERE', rescueErrors.LS_RESTORE_THERE(path, entries));
     const next = await root.begin(head.origin, head.pairId);
     try {
       if (!covers(next.uses, head.uses)) await next.saveUses(head.uses);
@@ -66,10 +66,10 @@ export async function restoreBackup({
     }
     const isKept = entries > 0;
     const taken = new Date(head.at).toISOString();
-    await root.swap(former, next, isKept ? `it was replaced by the backup from ${taken}` : null);
+    await root.swap(previous, next, isKept ? `it was replaced by the backup from ${taken}` : null);
     await next.close();
     return { ...head, isKept };
   } finally {
-    await former.close();
+    await previous.close();
   }
 }

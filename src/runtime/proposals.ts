@@ -3,7 +3,7 @@
  * part of a journal entry, is committed (rule Ack) and is applied. Only then does its proposer get the outcome.
  * Source: PROTOCOL.md §2 Ack.
  */
-import type { Op, Outcome } from '../core/broker/index.ts';
+import type { Op, OpOutcome } from '../core/broker/index.ts';
 
 export interface Proposals {
   /**
@@ -11,21 +11,21 @@ export interface Proposals {
    * proposals. It is never called if this server stops being active first, because nothing may be acknowledged
    * then. Many operations share one entry and one sync.
    */
-  propose(op: Op, done: ((outcome: Outcome) => void) | null): void;
+  propose(op: Op, done: ((outcome: OpOutcome) => void) | null): void;
   /**
    * Like `propose`, for a client that proposes so rarely that a few milliseconds do not matter. If entries are
    * being written in a steady stream, the operation waits for others of its kind.
    */
-  proposeWithOthers(op: Op, done: ((outcome: Outcome) => void) | null): void;
+  proposeBatched(op: Op, done: ((outcome: OpOutcome) => void) | null): void;
   /** Like `propose`, for a client that connects. While many connect, each waits up to 20 ms for the next ones. */
-  proposeInCrowd(op: Op, done: ((outcome: Outcome) => void) | null): void;
+  proposeConnect(op: Op, done: ((outcome: OpOutcome) => void) | null): void;
   /**
    * Like `propose`, for an operation that no client waits for and that can be repeated after a failover. It joins
    * the next batch, or gets its own after a while, so that client messages don't wait for an extra sync.
    */
-  proposeLater(op: Op, done: (outcome: Outcome) => void): void;
+  proposeLater(op: Op, done: (outcome: OpOutcome) => void): void;
   /** Starts a batch now for the operations that are waiting for one. */
-  hurry(): void;
+  flushPending(): void;
   /** Bytes proposed and not yet committed. This determines when proposers are paused. */
   pendingBytes(): number;
   /** True if the disk can't keep up with the committed entries. Callers should propose nothing more for now. */
@@ -34,7 +34,7 @@ export interface Proposals {
    * True if this server or the peer has no space for more messages, so publishers wait or get an error. Other
    * operations may still be proposed, and they free space.
    */
-  lacksRoom(): boolean;
+  isDiskFull(): boolean;
 }
 
 /** Adds the methods that only the servers themselves need. */
@@ -43,7 +43,7 @@ export interface Pipeline extends Proposals {
    * Proposes several operations in one entry, so that either all or none are committed. `done` gets an outcome for
    * each.
    */
-  proposeTogether(ops: readonly Op[], done: (outcomes: readonly Outcome[]) => void): void;
+  proposeTogether(ops: readonly Op[], done: (outcomes: readonly OpOutcome[]) => void): void;
   /** Resolves when everything proposed so far is committed, or this server is no longer active. */
   idle(): Promise<void>;
 }

@@ -3,33 +3,33 @@
  * know.
  */
 import type { SecureContextOptions } from 'node:tls';
-import { openAdmin, type OrderPort } from '../admin/index.ts';
+import { openAdmin, type ApiPort } from '../admin/index.ts';
 import { version } from '../profile/index.ts';
 import { configurationsOf } from './configurations.ts';
 import { routesOf } from './orders/orders.ts';
-import { statusOf } from './orders/status.ts';
-import { ownCertificate } from './own-certificate.ts';
-import type { ServerParts } from './parts.ts';
-import { openWeb } from './web/web.ts';
+import { serverStatusOf } from './orders/status.ts';
+import { selfSignedCertificate } from './own-certificate.ts';
+import type { ServerContext } from './parts.ts';
+import { openWebServer } from './web/web.ts';
 
-export async function openServerPorts(server: ServerParts): Promise<readonly OrderPort[]> {
+export async function openAdminPorts(server: ServerContext): Promise<readonly ApiPort[]> {
   const { profile, operators, certificates, log } = server;
   // The certificates in section `tls` come first.
-  const [shown] = certificates;
-  const own = shown === undefined ? await ownCertificate(profile) : null;
-  const certificate = (): SecureContextOptions => shown?.current.usual ?? own ?? {};
+  const [configured] = certificates;
+  const selfSigned = configured === undefined ? await selfSignedCertificate(profile) : null;
+  const certificate = (): SecureContextOptions => configured?.current.usual ?? selfSigned ?? {};
   const routes = routesOf(server);
   const admin = await openAdmin({
     ...profile.admin,
     secret: profile.pair.secret,
-    doorkeeper: operators,
+    operatorAuthenticator: operators,
     certificate,
     routes,
-    status: () => statusOf(server),
+    status: () => serverStatusOf(server),
     configurations: configurationsOf(profile),
     version,
     log,
   });
-  const web = await openWeb(server, routes, certificate);
+  const web = await openWebServer(server, routes, certificate);
   return web === null ? [admin] : [admin, web];
 }

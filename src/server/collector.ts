@@ -11,19 +11,19 @@ import type { Cancel, Clock } from '../base/index.ts';
 const GROWTH_PERCENT = 150;
 /** Includes garbage. */
 const SMALL_HEAP_BYTES = 192 * 1024 * 1024;
-const LOOK_MS = 10_000;
+const POLL_MS = 10_000;
 
 /** Checks the size of the heap regularly until it is cancelled. V8 then keeps the last setting. */
-export function easeCollector(clock: Clock): Cancel {
+export function tuneGc(clock: Clock): Cancel {
   // After one burst, V8 would create the objects of later messages directly in the old space, where they are far
   // more expensive to collect.
   setFlagsFromString('--no-allocation-site-pretenuring');
   let cancel: Cancel = () => undefined;
-  const look = (): void => {
+  const poll = (): void => {
     const isSmall = getHeapStatistics().used_heap_size < SMALL_HEAP_BYTES;
     setFlagsFromString(`--heap-growing-percent=${isSmall ? GROWTH_PERCENT : 0}`);
-    cancel = clock.after(LOOK_MS, look);
+    cancel = clock.after(POLL_MS, poll);
   };
-  look();
+  poll();
   return () => cancel();
 }

@@ -9,12 +9,12 @@ const ROUNDS = 5;
  * Returns a function that must be called at each step of the pair. The simulation runs once, as soon as this server
  * is the standby. Each turn of the event loop has one round, so that the server keeps responding to the active one.
  */
-export function dryRunsOf(pair: () => PairDriver | null, log: Log): () => void {
-  let hasBegun = false;
+export function createTakeoverWarmUp(pair: () => PairDriver | null, log: Log): () => void {
+  let hasStarted = false;
   return () => {
     const driver = pair();
-    if (hasBegun || driver?.state !== 'PASSIVE') return;
-    hasBegun = true;
+    if (hasStarted || driver?.state !== 'PASSIVE') return;
+    hasStarted = true;
     const run = (round: number): void => {
       if (round === ROUNDS || driver.state !== 'PASSIVE') return;
       try {
@@ -22,7 +22,7 @@ export function dryRunsOf(pair: () => PairDriver | null, log: Log): () => void {
         setImmediate(run, round + 1);
       } catch (failure) {
         // A failed simulation must not stop the server.
-        log.say({ level: 'debug', text: `A dry run of a takeover failed: ${String(failure)}` });
+        log.write({ level: 'debug', text: `A dry run of a takeover failed: ${String(failure)}` });
       }
     };
     setImmediate(run, 0);

@@ -1,18 +1,18 @@
 /** Defines the errors of a server's endpoints and resources. */
-import { CodedFault } from '../base/index.ts';
+import { CodedError } from '../base/index.ts';
 import type { ServerName, StateName } from '../core/pair/index.ts';
 
-export const resourceFaults = {
+export const resourceErrors = {
   LS_OPEN_FILES_LIMIT: (clients: number, wanted: number) =>
     `the limit for open files (ulimit -n) allows only ${clients} clients, but mqtt.connectionsMax is ${wanted}. The server will refuse further clients. Raise the limit, or lower mqtt.connectionsMax`,
 } as const;
 
-export const webFaults = {
+export const webErrors = {
   LS_WEB_PORT: (address: string, why: string) =>
     `the web console is not available at ${address} (${why}). Change web.port, or set it to 0 for no web console`,
 } as const;
 
-export const salvageFaults = {
+export const salvageErrors = {
   LS_SALVAGE_TOPIC: (topic: string) => `can't publish to the topic ${topic}`,
   LS_SALVAGE_ROOM: () =>
     'publishing stopped because a disk of the pair is almost full. Free some space and run the command again; it continues where it stopped',
@@ -20,22 +20,22 @@ export const salvageFaults = {
     'the messages may or may not have been published, because this server is no longer active, or is waiting for its disk or the other server. Run the command again; no message is published twice',
 } as const;
 
-export const clientOrderFaults = {
+export const clientApiErrors = {
   LS_CLIENT_UNKNOWN: (clientId: string) =>
     `client ${clientId} has no session that outlives its connection; \`lockstep clients list\` shows all such sessions`,
   LS_CLIENT_AWAY: (clientId: string) => `client ${clientId} is not connected`,
 } as const;
 
-export const memberFaults = {
+export const memberErrors = {
   LS_MEMBER_BUSY: (why: string) =>
     `the member was not started: ${why}. Give each member its own registry.name`,
 } as const;
 
-export class MemberFault extends CodedFault<keyof typeof memberFaults> {
+export class MemberError extends CodedError<keyof typeof memberErrors> {
   override name = 'MemberFault';
 }
 
-export const serviceOrderFaults = {
+export const serviceApiErrors = {
   LS_SERVICE_ELSEWHERE: (me: string, name: string) =>
     `${name} is not running on ${me}, or always runs on the active server. To move such a service, use \`lockstep switchover\``,
   LS_REGISTRY_ELSEWHERE: (pair: string) =>
@@ -45,28 +45,28 @@ export const serviceOrderFaults = {
     `the profile of this server has no service ${name}; \`lockstep service list\` shows all services`,
 } as const;
 
-export const queueOrderFaults = {
+export const queueApiErrors = {
   LS_QUEUE_UNKNOWN: (name: string) =>
     `there is no queue ${name}; \`lockstep queue list\` shows all queues that clients share`,
   LS_QUEUE_IN_PROFILE: (name: string) =>
     `the queue ${name} is in the profile. Remove it there on both servers and restart them, then run this command again`,
 } as const;
 
-export const dropFaults = {
+export const dropErrors = {
   LS_QUEUE_DROPPED: (queue: string, messages: string, why: string, todo: string) =>
     `queue ${JSON.stringify(queue)} dropped ${messages} (${why}). ${todo}`,
 } as const;
 
-export const triggerOrderFaults = {
+export const triggerApiErrors = {
   LS_TRIGGER_UNKNOWN: (name: string) =>
     `the profile of this server has no trigger ${name}; \`lockstep trigger list\` shows all triggers`,
 } as const;
 
-export const forwardOrderFaults = {
+export const forwardApiErrors = {
   LS_FORWARD_ORDER: (why: string) => why,
 } as const;
 
-export const accessOrderFaults = {
+export const accessApiErrors = {
   LS_ACCESS_ELSEWHERE: (me: ServerName, state: StateName, other: ServerName) =>
     `the ${me} is ${state} and can't make this change. Send it to the ${other} if that server is active`,
   LS_ACCESS_UNCONFIRMED: () =>
@@ -76,7 +76,7 @@ export const accessOrderFaults = {
   LS_ACCESS_NO_USER: (name: string) => `there is no user ${name}`,
   LS_ACCESS_USER_THERE: (name: string) =>
     `user ${name} already exists; to change the password, use lockstep user passwd`,
-  LS_ACCESS_NO_RULE: (words: string) => `this rule does not exist: ${words}`,
+  LS_ACCESS_NO_RULE: (rule: string) => `this rule does not exist: ${rule}`,
   LS_ACCESS_FULL: (what: string) => `the limit of ${what} is reached`,
   LS_OPERATOR_GUESSED: (name: string, address: string) =>
     `five wrong passwords for the operator ${name}, the last one from ${address}. From now on, this server checks only one per minute`,

@@ -1,7 +1,7 @@
 /** Keeps the top `max` items in a sorted list. An item that comes after all of them costs one comparison. */
-export function addInOrder<T>(list: T[], item: T, isBefore: (a: T, b: T) => boolean, max: number): void {
-  const place = list.findLastIndex((other) => !isBefore(item, other)) + 1;
-  if (place >= max) return;
-  list.splice(place, 0, item);
+export function addToTopN<T>(list: T[], item: T, isBefore: (a: T, b: T) => boolean, max: number): void {
+  const index = list.findLastIndex((other) => !isBefore(item, other)) + 1;
+  if (index >= max) return;
+  list.splice(index, 0, item);
   if (list.length > max) list.pop();
 }

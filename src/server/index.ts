@@ -1,9 +1,9 @@
 /** Combines a profile and the parts of `io` into a running server. */
-export { examinedAlone } from './doctor/index.ts';
-export { tellCertificates } from './clients/listeners.ts';
-export type { Orders, ServerClient } from './orders/orders.ts';
+export { examineWithoutServer } from './doctor/index.ts';
+export { checkCertificates } from './clients/listeners.ts';
+export type { Endpoints, ServerClient } from './orders/orders.ts';
 export { runMember } from './member/member.ts';
 export { ProfileThread } from './settings/profile-thread.ts';
 export { savePair } from './settings/save-pair.ts';
-export type { FirstPage } from './web/page-files.ts';
+export type { InitialPageRenderer } from './web/page-files.ts';
 export { runServer, type RunningServer, type ServerRequest } from './server.ts';

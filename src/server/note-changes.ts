@@ -2,34 +2,34 @@
  * Updates the metadata that both servers store. Updates of one key run one after the other, so that two operators at
  * the same time don't undo each other's changes.
  */
-import type { Refusal } from '../admin/index.ts';
+import type { ApiRefusal } from '../admin/index.ts';
 import type { Clock } from '../base/index.ts';
-import type { SharedNotes } from '../runtime/notes/index.ts';
-import { inTime, unconfirmed } from './commits.ts';
+import type { ReplicatedMetadata } from '../runtime/notes/index.ts';
+import { withCommitTimeout, unconfirmedResult } from './commits.ts';
 
-export class NoteChanges {
-  readonly #notes: Pick<SharedNotes, 'write'>;
+export class MetadataUpdates {
+  readonly #metadata: Pick<ReplicatedMetadata, 'write'>;
   readonly #clock: Clock;
   readonly #last = new Map<string, Promise<unknown>>();
 
-  constructor(notes: Pick<SharedNotes, 'write'>, clock: Clock) {
-    this.#notes = notes;
+  constructor(metadata: Pick<ReplicatedMetadata, 'write'>, clock: Clock) {
+    this.#metadata = metadata;
     this.#clock = clock;
   }
 
   /** Runs `change`, which reads and writes the value, after every earlier one for that key. */
-  inTurn<T>(note: string, change: () => Promise<T>): Promise<T> {
-    const changed = (this.#last.get(note) ?? Promise.resolve()).then(change);
+  serialised<T>(key: string, change: () => Promise<T>): Promise<T> {
+    const changed = (this.#last.get(key) ?? Promise.resolve()).then(change);
     this.#last.set(
-      note,
+      key,
       changed.catch(() => undefined),
     );
     return changed;
   }
 
-  /** Returns null when both servers have stored the text. `forMs`: see `SharedNotes`. */
-  async write(note: string, text: string, forMs: number | null = null): Promise<Refusal | null> {
-    const written = new Promise<void>((done) => this.#notes.write(note, text, forMs, done));
-    return (await inTime(this.#clock, written)) === 'unconfirmed' ? unconfirmed() : null;
+  /** Returns null when both servers have stored the text. `forMs`: see `ReplicatedMetadata`. */
+  async write(key: string, text: string, forMs: number | null = null): Promise<ApiRefusal | null> {
+    const written = new Promise<void>((done) => this.#metadata.write(key, text, forMs, done));
+    return (await withCommitTimeout(this.#clock, written)) === 'unconfirmed' ? unconfirmedResult() : null;
   }
 }

@@ -1,9 +1,9 @@
 /** Creates a client for the other server's admin API, which uses the pair's secret. */
-import { AdminClient, type OrderShapes } from '../admin/index.ts';
-import { endMsMax, type Profile } from '../profile/index.ts';
+import { AdminClient, type EndpointSchemas } from '../admin/index.ts';
+import { serviceStopMsMax, type Profile } from '../profile/index.ts';
 
 /** `by`: the operator, for the log and the event log of that server. */
-export const otherServerClient = <O extends OrderShapes = OrderShapes>(
+export const peerAdminClient = <O extends EndpointSchemas = EndpointSchemas>(
   { admin, pair, peer, services }: Profile,
   by = '',
 ): AdminClient<O> =>
@@ -12,6 +12,6 @@ export const otherServerClient = <O extends OrderShapes = OrderShapes>(
     port: peer.adminPort,
     secret: pair.secret,
     tls: admin.tls,
-    endMs: endMsMax(services),
+    endMs: serviceStopMsMax(services),
     by,
   });

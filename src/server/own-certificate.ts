@@ -7,7 +7,7 @@ import { hostname } from 'node:os';
 import { join } from 'node:path';
 import type { SecureContextOptions } from 'node:tls';
 import * as z from 'zod';
-import { newAuthority, serverCertificate, type Issued } from '../io/certificates/index.ts';
+import { newAuthority, serverCertificate, type IssuedCertificate } from '../io/certificates/index.ts';
 import { readFile, writeDurably } from '../io/side/index.ts';
 import type { Profile } from '../profile/index.ts';
 
@@ -15,7 +15,7 @@ import type { Profile } from '../profile/index.ts';
 const LEFT_MS_MIN = 90 * 86_400_000;
 const schema = z.object({ hosts: z.array(z.string()), certificate: z.string(), key: z.string() });
 
-export async function ownCertificate({
+export async function selfSignedCertificate({
   admin,
   web,
   pair,
@@ -24,20 +24,20 @@ export async function ownCertificate({
 }: Profile): Promise<SecureContextOptions> {
   const hosts = [...new Set([admin.host, web.host, hostname(), 'localhost', '127.0.0.1'])];
   const file = join(store.path, 'certificate.json');
-  const kept = await keptIn(file, hosts);
-  if (kept !== null) return { cert: kept.certificate, key: kept.key };
-  const made = serverCertificate(newAuthority(`${pair.name} ${server}`), pair.name, hosts);
+  const stored = await readStored(file, hosts);
+  if (stored !== null) return { cert: stored.certificate, key: stored.key };
+  const issued = serverCertificate(newAuthority(`${pair.name} ${server}`), pair.name, hosts);
   // Without the file, browsers ask again after the next start.
-  await writeDurably(file, JSON.stringify({ hosts, ...made })).catch(() => undefined);
-  return { cert: made.certificate, key: made.key };
+  await writeDurably(file, JSON.stringify({ hosts, ...issued })).catch(() => undefined);
+  return { cert: issued.certificate, key: issued.key };
 }
 
 /** Returns null if there is none for these hosts, or if it expires soon. */
-async function keptIn(file: string, hosts: readonly string[]): Promise<Issued | null> {
+async function readStored(file: string, hosts: readonly string[]): Promise<IssuedCertificate | null> {
   try {
     const found = schema.parse(JSON.parse(await readFile(file, 'utf8')));
-    const endsAt = Date.parse(new X509Certificate(found.certificate).validTo);
-    return found.hosts.join() === hosts.join() && endsAt - Date.now() > LEFT_MS_MIN ? found : null;
+    const expiresAt = Date.parse(new X509Certificate(found.certificate).validTo);
+    return found.hosts.join() === hosts.join() && expiresAt - Date.now() > LEFT_MS_MIN ? found : null;
   } catch {
     return null;
   }

@@ -7,28 +7,28 @@ import { PAGING } from '../core/broker/index.ts';
 import { FORMATS, stepPair } from '../core/pair/index.ts';
 import { holdTimes } from '../core/witness/index.ts';
 import { KeeperArbiter, keeperProgram, type LockSettings } from '../io/arbitration/index.ts';
-import { WsChannel, type HttpQuestions } from '../io/channel/index.ts';
+import { WsChannel, type HttpPeerRpc } from '../io/channel/index.ts';
 import { openStoreRoot } from '../io/store/index.ts';
 import { witnessKey } from '../io/witness-client/index.ts';
-import { lockSite, version, witnessAddress, type Profile } from '../profile/index.ts';
+import { lockLocation, version, witnessAddress, type Profile } from '../profile/index.ts';
 import { queuesFrom } from '../runtime/queues/index.ts';
-import { ROOM_BOUNDS } from '../runtime/replication/index.ts';
+import { DISK_RESERVE } from '../runtime/replication/index.ts';
 import type { ServerPorts, ServerSettings } from '../runtime/server/index.ts';
-import type { PauseWatch } from './doctor/index.ts';
+import type { PauseMonitor } from './doctor/index.ts';
 import { clientAddressesOf, clientNetworkOf, gatewayAt } from './clients/client-network.ts';
 
 /** Maximum time and number of applied bytes between two checkpoints. */
 const CHECKPOINT = { intervalMs: 5_000, bytesMax: 64 * 1024 * 1024, freshBytesMax: 32 * 1024 * 1024 };
 
-type Surroundings = Readonly<{ profile: Profile; clock: Clock; random: Random; log: Log }>;
+type AdapterContext = Readonly<{ profile: Profile; clock: Clock; random: Random; log: Log }>;
 
 export function channelOf({
   profile,
-  ...parts
-}: Surroundings & Readonly<{ questions: HttpQuestions }> & Pick<ServerSettings, 'incarnation'>): WsChannel {
+  ...deps
+}: AdapterContext & Readonly<{ rpc: HttpPeerRpc }> & Pick<ServerSettings, 'incarnation'>): WsChannel {
   const { server, pair, backchannel, peer } = profile;
   return new WsChannel({
-    ...parts,
+    ...deps,
     server,
     pairName: pair.name,
     secret: pair.secret,
@@ -42,16 +42,16 @@ export function channelOf({
 export function portsOf({
   profile,
   pauses,
-  ...parts
-}: Surroundings &
+  ...deps
+}: AdapterContext &
   Pick<ServerPorts, 'channel' | 'listeners'> &
-  Readonly<{ pauses?: PauseWatch }>): ServerPorts {
+  Readonly<{ pauses?: PauseMonitor }>): ServerPorts {
   const { server, store, journal, timing, gateway } = profile;
-  const { random, log } = parts;
+  const { random, log } = deps;
   return {
-    ...parts,
-    channel: pauses?.watched(parts.channel) ?? parts.channel,
-    appended: (ms) => pauses?.note('disk', ms),
+    ...deps,
+    channel: pauses?.instrument(deps.channel) ?? deps.channel,
+    appended: (ms) => pauses?.record('disk', ms),
     root: openStoreRoot(store.path, {
       random,
       log,
@@ -66,7 +66,7 @@ export function portsOf({
         timing,
         program: keeperProgram(),
         events,
-        paused: (kind, ms) => pauses?.note(kind, ms),
+        paused: (kind, ms) => pauses?.record(kind, ms),
         log,
       }),
     gateway: gatewayAt(gateway, timing),
@@ -92,12 +92,12 @@ function lockOf({ lock, pair, timing }: Profile): LockSettings {
   }
 }
 
-type Own = Pick<
+type OwnSettings = Pick<
   ServerSettings,
   'incarnation' | 'answers' | 'mayFoundAlone' | 'access' | 'clients' | 'plugins'
 >;
 
-export function settingsOf(profile: Profile, own: Own): ServerSettings {
+export function settingsOf(profile: Profile, own: OwnSettings): ServerSettings {
   const { server, timing, mqtt, queues } = profile;
   return {
     ...own,
@@ -108,11 +108,11 @@ export function settingsOf(profile: Profile, own: Own): ServerSettings {
     program: version,
     formats: FORMATS,
     step: stepPair,
-    site: lockSite(profile.lock),
+    site: lockLocation(profile.lock),
     addresses: clientAddressesOf(profile),
     paging: PAGING,
     checkpoint: CHECKPOINT,
-    room: { ...ROOM_BOUNDS, comingBytesMax: mqtt.pendingSizeMax + mqtt.packetSizeMax },
+    diskReserve: { ...DISK_RESERVE, inFlightBytesMax: mqtt.pendingSizeMax + mqtt.packetSizeMax },
     queues: queuesFrom(queues),
   };
 }

@@ -3,10 +3,10 @@ import { NO_PROPERTIES } from '../core/broker/index.ts';
 import type { Replication } from '../runtime/replication/index.ts';
 
 /** `done`: called when the message is committed; never called if this server stops being active first. */
-export type Publish = (topic: string, payload: Uint8Array, done: () => void) => void;
+export type InternalPublish = (topic: string, payload: Uint8Array, done: () => void) => void;
 
-export const publishing =
-  ({ pipeline }: Pick<Replication, 'pipeline'>): Publish =>
+export const createInternalPublish =
+  ({ pipeline }: Pick<Replication, 'pipeline'>): InternalPublish =>
   (address, payload, done) =>
     pipeline.propose(
       {

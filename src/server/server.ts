@@ -6,30 +6,30 @@ import { createHmac } from 'node:crypto';
 import { getHeapStatistics } from 'node:v8';
 import type { Log } from '../base/index.ts';
 import type { Broker } from '../core/broker/index.ts';
-import { incarnation, serves, type Sight } from '../core/pair/index.ts';
-import { HttpQuestions, type WsChannel } from '../io/channel/index.ts';
+import { incarnation, serves, type CheckResult } from '../core/pair/index.ts';
+import { HttpPeerRpc, type WsChannel } from '../io/channel/index.ts';
 import { NodeScrypt } from '../io/passwords/index.ts';
 import { stopWaiting } from '../io/side/index.ts';
-import { askForStopTime, SystemClock, SystemRandom, warmsUp, withSources } from '../io/system/index.ts';
-import { endMsMax, version, type Profile, type ProfileRequest } from '../profile/index.ts';
-import { AccessGate, HashPlaces } from '../runtime/access/index.ts';
-import type { SelfKnowledge } from '../runtime/connections/index.ts';
-import { Server } from '../runtime/server/index.ts';
-import { openServerPorts } from './admin.ts';
+import { extendSystemdTimeout, SystemClock, SystemRandom, isWarmUpEnabled, withSources } from '../io/system/index.ts';
+import { serviceStopMsMax, version, type Profile, type ProfileRequest } from '../profile/index.ts';
+import { AccessController, HashSemaphore } from '../runtime/access/index.ts';
+import type { SysInfoSource } from '../runtime/connections/index.ts';
+import { ServerCore } from '../runtime/server/index.ts';
+import { openAdminPorts } from './admin.ts';
 import { assemble } from './assemble.ts';
 import { forwardsPluginOf } from './watch/open-forwards.ts';
-import { reload } from './orders/reload.ts';
-import type { ServerParts } from './parts.ts';
-import { easeCollector } from './collector.ts';
-import { clientSide } from './clients/listeners.ts';
-import { PauseWatch } from './doctor/index.ts';
-import { dryRunsOf } from './dry-runs.ts';
-import { watchOpenFiles } from './watch/open-files.ts';
+import { reloadCertificates } from './orders/reload.ts';
+import type { ServerContext } from './parts.ts';
+import { tuneGc } from './collector.ts';
+import { createClientListeners } from './clients/listeners.ts';
+import { PauseMonitor } from './doctor/index.ts';
+import { createTakeoverWarmUp } from './dry-runs.ts';
+import { monitorOpenFiles } from './watch/open-files.ts';
 import { peerReference } from './clients/peer-reference.ts';
 import { channelOf, portsOf, settingsOf } from './ports.ts';
-import { rehearse } from './rehearsal/index.ts';
-import { beginLife } from './watch/life-sign.ts';
-import { yieldsPlace } from './services/yields-place.ts';
+import { warmUpServer } from './rehearsal/index.ts';
+import { startCrashMarker } from './watch/life-sign.ts';
+import { autoSwitchover } from './services/yields-place.ts';
 
 /**
  * Timeout for a clean stop, which writes a last checkpoint and stops the lock keeper. After that, the process exits
@@ -38,7 +38,7 @@ import { yieldsPlace } from './services/yields-place.ts';
 const STOP_MS_MAX = 20_000;
 
 /** Exit codes of `lockstep serve`. The command line has the table of all exit codes. */
-const ENDED = { done: 0, stopped: 7, again: 142 } as const;
+const EXIT_CODES = { done: 0, stopped: 7, again: 142 } as const;
 
 export type ServerRequest = Readonly<{
   profile: Profile;
@@ -82,33 +82,33 @@ class ServerProcess {
   readonly #clock = new SystemClock();
   readonly #random = new SystemRandom();
   readonly #incarnation = incarnation(this.#random.id());
-  readonly #questions: HttpQuestions;
+  readonly #rpc: HttpPeerRpc;
   readonly #channel: WsChannel;
   readonly #opened: (() => Promise<void>)[] = [];
   /** Limits how many passwords of clients and operators are hashed at the same time. */
-  readonly #places = new HashPlaces();
+  readonly #semaphore = new HashSemaphore();
   /** Set during the start, before the pair takes its first step. */
-  #parts: ServerParts | null = null;
+  #context: ServerContext | null = null;
   #end: (code: number) => void = () => undefined;
   readonly done: Promise<number> = new Promise((resolve) => (this.#end = resolve));
-  #ending: Promise<void> | null = null;
+  #stopping: Promise<void> | null = null;
 
   constructor(request: ServerRequest) {
     this.#request = request;
     const { pair, peer } = request.profile;
-    this.#questions = new HttpQuestions({
+    this.#rpc = new HttpPeerRpc({
       incarnation: this.#incarnation,
       pairName: pair.name,
       secret: pair.secret,
       peer: { host: peer.host, port: peer.port },
-      known: () => {
-        const hello = this.#parts?.pair.peerHello ?? null;
+      peerInfo: () => {
+        const hello = this.#context?.pair.peerHello ?? null;
         return hello === null ? null : { incarnation: hello.incarnation, answers: hello.answers ?? [] };
       },
     });
     this.#channel = channelOf({
       profile: request.profile,
-      questions: this.#questions,
+      rpc: this.#rpc,
       incarnation: this.#incarnation,
       clock: this.#clock,
       random: this.#random,
@@ -119,20 +119,20 @@ class ServerProcess {
   async start(): Promise<void> {
     const { profile, log } = this.#request;
     const [clock, random] = [this.#clock, this.#random];
-    this.#closeLater(easeCollector(clock));
-    const clients = await clientSide({ profile, clock, log });
+    this.#closeLater(tuneGc(clock));
+    const clients = await createClientListeners({ profile, clock, log });
     const { listeners, limits } = clients;
-    const dryRuns = warmsUp() ? dryRunsOf(() => this.#parts?.pair ?? null, log) : null;
-    const pauses = new PauseWatch({ profile, clock, state: () => this.#parts?.pair.state ?? 'STOPPED' });
+    const takeoverWarmUp = isWarmUpEnabled() ? createTakeoverWarmUp(() => this.#context?.pair ?? null, log) : null;
+    const pauses = new PauseMonitor({ profile, clock, state: () => this.#context?.pair.state ?? 'STOPPED' });
     this.#closeLater(() => pauses.close());
     const forwards = forwardsPluginOf(
       profile,
-      () => this.#parts?.replication.replica.store.identity.pairId ?? '',
+      () => this.#context?.replication.replica.store.identity.pairId ?? '',
     );
-    const opened = await Server.open(
+    const opened = await ServerCore.open(
       settingsOf(profile, {
         incarnation: this.#incarnation,
-        answers: () => this.#questions.subjects,
+        answers: () => this.#rpc.subjects,
         plugins: [forwards],
         mayFoundAlone: this.#request.newPair,
         access: (users) => this.#access(users),
@@ -140,41 +140,41 @@ class ServerProcess {
       }),
       portsOf({ profile, clock, random, log, channel: this.#channel, listeners, pauses }),
       {
-        stepped: () => {
-          this.#parts?.services.stepped();
-          this.#parts?.standing.stepped();
-          dryRuns?.();
+        onTransition: () => {
+          this.#context?.services.onTransition();
+          this.#context?.status.onTransition();
+          takeoverWarmUp?.();
         },
         yields: (why) => {
-          if (this.#parts !== null) void yieldsPlace(this.#parts, why);
+          if (this.#context !== null) void autoSwitchover(this.#context, why);
         },
-        failed: (why, over) => this.#stopForGood(why, over),
+        failed: (why, over) => this.#stopOnFatalError(why, over),
       },
     );
     const { pair } = opened;
-    const parts = assemble(opened, {
+    const context = assemble(opened, {
       ...{ profile, clients, pauses, clock, random, log },
       source: this.#request.source,
       forwards: forwards.admin,
-      questions: this.#questions,
-      places: this.#places,
+      rpc: this.#rpc,
+      semaphore: this.#semaphore,
       backlog: () => this.#channel.backlog(),
       stop: (why, again) => this.stop(why, again),
       closeLater: (close) => this.#closeLater(close),
     });
-    this.#parts = parts;
-    const { chronicle } = parts;
-    this.#closeLater(await beginLife({ directory: profile.store.path, version, clock, chronicle }));
-    for (const port of await openServerPorts(parts)) this.#closeLater(() => port.close());
-    const noted = (sight: Sight): void => pair.looks.note('descriptors', sight);
-    this.#closeLater(await watchOpenFiles({ limits, clock, log, noted }));
+    this.#context = context;
+    const { recorder } = context;
+    this.#closeLater(await startCrashMarker({ directory: profile.store.path, version, clock, recorder }));
+    for (const port of await openAdminPorts(context)) this.#closeLater(() => port.close());
+    const onResult = (result: CheckResult): void => pair.health.record('descriptors', result);
+    this.#closeLater(await monitorOpenFiles({ limits, clock, log, onResult }));
     await pair.start();
     // Rehearses only while this server is still looking for the other one.
-    const goesOn = (): boolean => this.#ending === null && !serves(pair.state);
-    if (!goesOn() || !warmsUp()) return;
-    const rehearsed = rehearse({ profile, goesOn, clock, random, log });
+    const shouldContinue = (): boolean => this.#stopping === null && !serves(pair.state);
+    if (!shouldContinue() || !isWarmUpEnabled()) return;
+    const warmedUp = warmUpServer({ profile, shouldContinue, clock, random, log });
     // Waits for the rehearsal, so that its temporary stores are removed before this server stops.
-    this.#closeLater(() => rehearsed.then(() => undefined));
+    this.#closeLater(() => warmedUp.then(() => undefined));
   }
 
   #closeLater(close: () => void | Promise<void>): void {
@@ -182,12 +182,12 @@ class ServerProcess {
   }
 
   stop(why: string, again = false): Promise<void> {
-    this.#ending ??= this.#stopCleanly(why, again);
-    return this.#ending;
+    this.#stopping ??= this.#stopCleanly(why, again);
+    return this.#stopping;
   }
 
   async reload(why: string): Promise<void> {
-    if (this.#parts !== null) await reload(this.#parts, why);
+    if (this.#context !== null) await reloadCertificates(this.#context, why);
   }
 
   async closeAll(): Promise<void> {
@@ -197,36 +197,36 @@ class ServerProcess {
   async #stopCleanly(why: string, again: boolean): Promise<void> {
     const began = this.#clock.now();
     stopWaiting();
-    this.#parts?.chronicle.tell({ type: 'server', fields: { what: 'stopping', version, why } });
-    const endMs = endMsMax(this.#request.profile.services);
-    if (endMs > 0) askForStopTime(endMs + STOP_MS_MAX * 2);
-    await this.#parts?.services.leave();
+    this.#context?.recorder.emit({ type: 'server', fields: { what: 'stopping', version, why } });
+    const endMs = serviceStopMsMax(this.#request.profile.services);
+    if (endMs > 0) extendSystemdTimeout(endMs + STOP_MS_MAX * 2);
+    await this.#context?.services.stopAll();
     const clean = (async () => {
-      await this.#parts?.pair.stop(why);
+      await this.#context?.pair.stop(why);
       await this.closeAll();
     })();
     await Promise.race([clean, this.#after(STOP_MS_MAX)]);
-    this.#request.log.say({
+    this.#request.log.write({
       level: 'info',
       text: `Stopped after ${Math.round(this.#clock.now() - began)} ms: clients disconnected, lock released, store closed`,
     });
-    this.#end(again ? ENDED.again : ENDED.done);
+    this.#end(again ? EXIT_CODES.again : EXIT_CODES.done);
   }
 
   /**
    * Stops this process after a failure from which it can't recover. The lock is released, and the store stays as it
    * is.
    */
-  #stopForGood(why: string, over: Promise<void>): void {
-    this.#request.log.say({
+  #stopOnFatalError(why: string, over: Promise<void>): void {
+    this.#request.log.write({
       level: 'error',
       code: 'LS_SERVER_STOPPED',
       text: `This server stops to protect the messages: ${withSources(why)}`,
     });
-    this.#ending ??= over.then(() => this.#end(ENDED.stopped));
+    this.#stopping ??= over.then(() => this.#end(EXIT_CODES.stopped));
   }
 
-  #self(): SelfKnowledge {
+  #self(): SysInfoSource {
     return {
       version,
       // Includes buffers, because they contain the messages and are not in V8's heap.
@@ -235,17 +235,17 @@ class ServerProcess {
         const { used_heap_size: heap, external_memory: buffers } = getHeapStatistics();
         return heap + buffers;
       },
-      pair: () => this.#parts?.standing.pairSight() ?? null,
+      pair: () => this.#context?.status.sysPairView() ?? null,
     };
   }
 
-  #access(broker: Broker): AccessGate {
+  #access(broker: Broker): AccessController {
     const { profile } = this.#request;
-    return new AccessGate({
+    return new AccessController({
       state: () => broker.access,
       options: profile.access,
       hashing: new NodeScrypt(),
-      places: this.#places,
+      semaphore: this.#semaphore,
       key: Buffer.from(this.#random.id() + this.#random.id(), 'hex'),
       decoyKey: createHmac('sha256', profile.pair.secret).update('lockstep scram 1').digest(),
       nonce: () => this.#random.id(),

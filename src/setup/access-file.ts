@@ -9,10 +9,10 @@
  *       - allow ann both plant/#
  */
 import { isMap, isScalar, isSeq, stringify, type Node } from 'yaml';
-import { shellWord, shellWords, text, typedFault } from '../base/index.ts';
-import { ACCESS_MAX, faultInName, faultInRule, ruleWords, type Rule } from '../core/access/index.ts';
-import { meantBy, yamlIn, type Profile } from '../profile/index.ts';
-import { setupFaults, SetupFault } from './faults.ts';
+import { shellQuote, shellSplit, text, typedTextIssue } from '../base/index.ts';
+import { ACCESS_MAX, userNameIssue, ruleIssue, ruleArguments, type Rule } from '../core/access/index.ts';
+import { coerceValue, parseYaml, type Profile } from '../profile/index.ts';
+import { setupErrors, SetupError } from './faults.ts';
 
 export type NewUser = Readonly<{
   name: string;
@@ -25,7 +25,7 @@ export type AccessFile = Readonly<{ users: readonly NewUser[]; rules: readonly R
 export function accessText({ users, rules }: AccessFile, head: readonly string[]): string {
   const content = {
     users: Object.fromEntries(users.map(({ name, password }) => [name, password])),
-    rules: rules.map((rule) => ruleWords(rule).map(shellWord).join(' ')),
+    rules: rules.map((rule) => ruleArguments(rule).map(shellQuote).join(' ')),
   };
   return `${head.map((line) => `# ${line}\n`).join('')}${stringify(content, { lineWidth: 0, nullStr: '' })}`;
 }
@@ -34,19 +34,19 @@ const SECRET = text('', 'A password.', { form: 'secret', relation: 'same' });
 const NAME = text('', 'A name.', { relation: 'same' });
 
 /**
- * Throws a `SetupFault` that lists all errors with their places. `file`: the name to show in these places.
+ * Throws a `SetupError` that lists all errors with their places. `file`: the name to show in these places.
  */
-export function accessIn(file: string, content: string): AccessFile {
-  const { document, counter, doubled, broken } = yamlIn(content, '`users:` and `rules:`');
-  const wrong: { at: number; why: string }[] = broken === null ? [...doubled] : [broken];
-  const meant = (option: typeof SECRET, node: Node): string => {
+export function parseAccessFile(file: string, content: string): AccessFile {
+  const { document, counter, duplicates, broken } = parseYaml(content, '`users:` and `rules:`');
+  const issues: { at: number; why: string }[] = broken === null ? [...duplicates] : [broken];
+  const coerce = (option: typeof SECRET, node: Node): string => {
     const [at, end] = node.range ?? [0, 0];
     const value: unknown = isScalar(node) ? node.value : {};
-    const found = meantBy(option, { value, typed: content.slice(at, end) });
+    const found = coerceValue(option, { value, typed: content.slice(at, end) });
     if (!('value' in found))
-      wrong.push({ at: at + found.at, why: `found ${found.found}, expected ${found.wanted}` });
+      issues.push({ at: at + found.at, why: `found ${found.found}, expected ${found.wanted}` });
     else if (typeof found.value === 'string') return found.value;
-    else wrong.push({ at, why: 'expected text' });
+    else issues.push({ at, why: 'expected text' });
     return '';
   };
   const users: NewUser[] = [];
@@ -54,63 +54,63 @@ export function accessIn(file: string, content: string): AccessFile {
   const sections =
     broken === null && isMap<Node, Node | null>(document.contents) ? document.contents.items : [];
   for (const { key, value } of sections) {
-    const name = meant(NAME, key);
+    const name = coerce(NAME, key);
     const isNothing = isNull(value);
     if (name === 'users' && isMap<Node, Node | null>(value))
       for (const user of value.items) {
         const [at, end] = user.key.range;
-        const userName = meant(NAME, user.key);
+        const userName = coerce(NAME, user.key);
         // YAML ends a text block after `|` with a line end.
         const password =
-          user.value === null || isNull(user.value) ? null : meant(SECRET, user.value).replace(/\n+$/, '');
+          user.value === null || isNull(user.value) ? null : coerce(SECRET, user.value).replace(/\n+$/, '');
         const why =
-          cutPassword(content, end, user.value) ??
+          truncatedPasswordIssue(content, end, user.value) ??
           (/\p{Cc}/u.test(password ?? '')
             ? 'the password contains a line end, a tab or a similar character. In "double quotes", a \\ starts such a character, so use \'single quotes\''
             : null) ??
           (password === '' && isEmptyText(user.value)
             ? 'the password is empty. For a user with a certificate and no password, leave out the quotes'
-            : userFault(userName));
-        if (why !== null) wrong.push({ at, why });
+            : userIssue(userName));
+        if (why !== null) issues.push({ at, why });
         users.push({ name: userName, password });
       }
     else if (name === 'rules' && isSeq<Node>(value))
       for (const node of value.items) {
-        const rule = ruleIn(meant(NAME, node));
+        const rule = parseRule(coerce(NAME, node));
         if (typeof rule !== 'string') rules.push(rule);
-        else wrong.push({ at: node.range[0], why: rule });
+        else issues.push({ at: node.range[0], why: rule });
       }
     else if (name === 'users' && isSeq<Node>(value) && value.items[0] !== undefined)
-      wrong.push({ at: value.items[0].range[0], why: 'users are not a list; leave out the dashes' });
+      issues.push({ at: value.items[0].range[0], why: 'users are not a list; leave out the dashes' });
     else if (name === 'rules' && !isNothing)
-      wrong.push({
+      issues.push({
         at: value?.range[0] ?? key.range[0],
         why: 'rules are a list. Start each with a dash and a space, for example `- allow ann both plant/#`',
       });
     else if (!isNothing || !['users', 'rules'].includes(name)) {
       const glued = isScalar(value) ? /^([^\s:]+):\S/.exec(String(value.value))?.[1] : undefined;
-      wrong.push(
+      issues.push(
         name === 'users' && glued !== undefined
           ? { at: value?.range[0] ?? 0, why: `a space is missing after the colon of \`${glued}\`` }
           : { at: key.range[0], why: 'expected `users:` with names and passwords, or `rules:` with a list' },
       );
     }
   }
-  if (wrong.length === 0) return { users, rules };
-  const lines = wrong.map(({ at, why }) => {
+  if (issues.length === 0) return { users, rules };
+  const lines = issues.map(({ at, why }) => {
     const { line, col } = counter.linePos(at);
     return `${file}:${line}:${col}: ${why}`;
   });
-  throw new SetupFault('LS_SETUP_ACCESS', setupFaults.LS_SETUP_ACCESS(lines));
+  throw new SetupError('LS_SETUP_ACCESS', setupErrors.LS_SETUP_ACCESS(lines));
 }
 
-type There = Readonly<{ users: readonly Readonly<{ name: string }>[]; rules: readonly Rule[] }>;
+type ExistingAccess = Readonly<{ users: readonly Readonly<{ name: string }>[]; rules: readonly Rule[] }>;
 
-/** Throws a `SetupFault` if the pair would exceed its limits, given what is already `there`. */
-export function checkRoom(file: string, { users, rules }: AccessFile, there: There): void {
+/** Throws a `SetupError` if the pair would exceed its limits, given what is already `existing`. */
+export function checkAccessLimits(file: string, { users, rules }: AccessFile, existing: ExistingAccess): void {
   const counts = {
-    users: new Set([...there.users, ...users].map(({ name }) => name)).size,
-    rules: new Set([...there.rules, ...rules].map((rule) => JSON.stringify(ruleWords(rule)))).size,
+    users: new Set([...existing.users, ...users].map(({ name }) => name)).size,
+    rules: new Set([...existing.rules, ...rules].map((rule) => JSON.stringify(ruleArguments(rule)))).size,
   };
   const lines = (['users', 'rules'] as const)
     .filter((what) => counts[what] > ACCESS_MAX[what])
@@ -118,22 +118,22 @@ export function checkRoom(file: string, { users, rules }: AccessFile, there: The
       (what) =>
         `${file}: the pair would have ${counts[what]} ${what}, but the maximum is ${ACCESS_MAX[what]}`,
     );
-  if (lines.length > 0) throw new SetupFault('LS_SETUP_ACCESS', setupFaults.LS_SETUP_ACCESS(lines));
+  if (lines.length > 0) throw new SetupError('LS_SETUP_ACCESS', setupErrors.LS_SETUP_ACCESS(lines));
 }
 
 type Names = Pick<Profile['access'], 'anonymousName' | 'certificateNames'>;
 
 /**
  * Returns names in rules that belong to no user. They may be names of certificates, or of users to be added
- * later. Throws a `SetupFault` if one is probably a misspelt user name, or a list of several names.
+ * later. Throws a `SetupError` if one is probably a misspelt user name, or a list of several names.
  */
 export function unknownNames(
   file: string,
   { users, rules }: AccessFile,
-  there: There,
+  existing: ExistingAccess,
   { anonymousName, certificateNames }: Names,
 ): string[] {
-  const known = new Set(['*', anonymousName, ...[...there.users, ...users].map(({ name }) => name)]);
+  const known = new Set(['*', anonymousName, ...[...existing.users, ...users].map(({ name }) => name)]);
   const inAnyCase = new Map([...known].map((name) => [name.toLowerCase(), name]));
   const unknown = rules.filter(({ who }) => !known.has(who));
   const lines = unknown.flatMap((rule) => {
@@ -147,9 +147,9 @@ export function unknownNames(
         : near !== undefined && !isAnyName
           ? `there is no user ${who}; did you mean ${near}?`
           : null;
-    return why === null ? [] : [`${file}: ${ruleWords(rule).map(shellWord).join(' ')}: ${why}`];
+    return why === null ? [] : [`${file}: ${ruleArguments(rule).map(shellQuote).join(' ')}: ${why}`];
   });
-  if (lines.length > 0) throw new SetupFault('LS_SETUP_ACCESS', setupFaults.LS_SETUP_ACCESS(lines));
+  if (lines.length > 0) throw new SetupError('LS_SETUP_ACCESS', setupErrors.LS_SETUP_ACCESS(lines));
   return [...new Set(unknown.map(({ who }) => who))];
 }
 
@@ -159,8 +159,8 @@ const isEmptyText = (node: Node | null): boolean => isScalar(node) && node.value
 /**
  * Returns the error in a name that no client could send or no server would accept; null if the name is valid.
  */
-function userFault(name: string): string | null {
-  const odd = name === '' ? null : (typedFault(name) ?? faultInName(name));
+function userIssue(name: string): string | null {
+  const odd = name === '' ? null : (typedTextIssue(name) ?? userNameIssue(name));
   return odd === null ? null : `the name ${odd}`;
 }
 
@@ -168,7 +168,7 @@ function userFault(name: string): string | null {
  * Detects a password that YAML has cut off at ` #`, or in which it treats `&` or `!` as its own sign. `from`:
  * the end of the name. Comments start with a space after the #.
  */
-function cutPassword(content: string, from: number, node: Node | null): string | null {
+function truncatedPasswordIssue(content: string, from: number, node: Node | null): string | null {
   if (isScalar(node) && ['QUOTE_DOUBLE', 'QUOTE_SINGLE'].includes(node.type ?? '')) return null;
   const end = isScalar(node) && node.value !== null ? (node.range?.[1] ?? from) : from;
   const [behind = ''] = content.slice(end).split('\n', 1);
@@ -179,8 +179,8 @@ function cutPassword(content: string, from: number, node: Node | null): string |
 }
 
 /** Returns the rule, or a sentence that describes the error. */
-function ruleIn(line: string): Rule | string {
-  const words = shellWords(line);
+function parseRule(line: string): Rule | string {
+  const words = shellSplit(line);
   if (words === null) return 'a quote is not closed';
   const [effect, who = '', action, filter, flag, clientId, ...more] = words;
   if (effect !== 'allow' && effect !== 'deny') return 'a rule must start with allow or deny';
@@ -191,15 +191,15 @@ function ruleIn(line: string): Rule | string {
   if (more.length > 0 || (flag !== undefined && (flag !== '--client-id' || clientId === undefined)))
     return "the rule has too many words. If the filter contains a space, put the filter in 'quotes'";
   const rule: Rule = { effect, who, action, filter, clientId: clientId ?? null };
-  const odd = [who, filter, clientId ?? ''].map(typedFault).find((fault) => fault !== null);
-  return odd ?? faultInRule(rule) ?? starFault(filter) ?? rule;
+  const odd = [who, filter, clientId ?? ''].map(typedTextIssue).find((issue) => issue !== null);
+  return odd ?? ruleIssue(rule) ?? starWildcardIssue(filter) ?? rule;
 }
 
 /**
  * Warns about `*`, which matches any topic in other programs. In MQTT it is an ordinary character, so the
  * rule would have no effect. Returns null if there is no level `*`.
  */
-export const starFault = (filter: string): string | null =>
+export const starWildcardIssue = (filter: string): string | null =>
   /(^|\/)\*(\/|$)/.test(filter)
     ? '* is not a wildcard in topic filters. Use + for one level, or # for all following levels'
     : null;

@@ -2,125 +2,125 @@
  * Collects the answers from flags and a terminal. Without a terminal, all missing or wrong answers are
  * reported at once.
  */
-import { errorText, trimmedText, typedFault } from '../base/index.ts';
-import type { Outline } from '../profile/index.ts';
-import type { Alike } from './alike.ts';
-import { setupFaults, SetupFault } from './faults.ts';
+import { errorText, trimmedText, typedTextIssue } from '../base/index.ts';
+import type { ProfileSummary } from '../profile/index.ts';
+import type { SuggestedDefaults } from './alike.ts';
+import { setupErrors, SetupError } from './faults.ts';
 import { floatingHere, floatingIn } from './floating.ts';
 import { isHere, type Machine } from './machine.ts';
-import type { Foundation } from './plan.ts';
+import type { PairSeed } from './plan.ts';
 import {
   FLAGS,
-  HOW_TO_OPEN,
+  SHARE_PERMISSION_REMEDY,
   OPTIONAL_FLAGS,
   questionsFor,
   serverFrom,
   witnessFrom,
   type Answers,
   type Flag,
-  type Question,
+  type InitQuestion,
 } from './questions.ts';
 
-export interface Person {
+export interface Prompter {
   /** Returns what the user typed; empty to accept the default. */
-  asked(question: Question, usual: string | null): Promise<string>;
-  told(sentence: string): void;
+  ask(question: InitQuestion, defaultAnswer: string | null): Promise<string>;
+  showError(message: string): void;
 }
 
 export type AnswersRequest = Readonly<{
   given: Readonly<Partial<Record<Flag, string>>>;
   machine: Machine;
   /** Null if there is no terminal. */
-  person: Person | null;
+  prompter: Prompter | null;
   /** Defaults from a pair that the machine already has. They are checked like typed answers. */
-  alike?: Alike | undefined;
+  suggested?: SuggestedDefaults | undefined;
 }>;
 
-export async function answersFor({ given, machine, person, alike }: AnswersRequest): Promise<Answers> {
+export async function collectAnswers({ given, machine, prompter, suggested }: AnswersRequest): Promise<Answers> {
   if (given.share !== undefined && given.witness !== undefined)
-    throw refusal(['--share, --witness: a pair has a share or a witness. Use only one of the two']);
+    throw answersError(['--share, --witness: a pair has a share or a witness. Use only one of the two']);
   const empty = FLAGS.filter((flag) => !OPTIONAL_FLAGS.some((one) => one === flag)).map((flag) => [flag, '']);
   const answers = Object.fromEntries(empty) as { -readonly [F in keyof Answers]: Answers[F] };
-  const wrong = new Map<Flag, string>();
+  const issues = new Map<Flag, string>();
   let hasAsked = false;
   for (const question of questionsFor(given)) {
     const { flag, isExtra = false } = question;
     const isAlwaysAsked: boolean = question.isAlwaysAsked && (hasAsked || !isExtra);
     const isGiven = given[flag] !== undefined;
     // Later defaults depend on the missing answer, so errors in them would only repeat it.
-    if (wrong.size > 0 && !isAlwaysAsked && !isGiven) continue;
-    const inherited = alike?.(flag, answers, given);
-    const usual = inherited ?? (await question.usual(answers, machine));
-    let said: string | null = given[flag] ?? (isAlwaysAsked ? null : usual);
+    if (issues.size > 0 && !isAlwaysAsked && !isGiven) continue;
+    const inherited = suggested?.(flag, answers, given);
+    const defaultAnswer = inherited ?? (await question.defaultAnswer(answers, machine));
+    let input: string | null = given[flag] ?? (isAlwaysAsked ? null : defaultAnswer);
     for (;;) {
-      hasAsked ||= said === null;
-      said ??= person === null ? '' : await person.asked(question, usual);
+      hasAsked ||= input === null;
+      input ??= prompter === null ? '' : await prompter.ask(question, defaultAnswer);
       try {
-        const typed = trimmedText(said) || (inherited ?? '');
+        const typed = trimmedText(input) || (inherited ?? '');
         // Directories must match existing names exactly.
-        const odd = typedFault(flag === 'share' ? typed.normalize('NFC') : typed);
+        const odd = typedTextIssue(flag === 'share' ? typed.normalize('NFC') : typed);
         if (odd !== null) throw new Error(odd);
         if (typed !== '')
           answers[question.either?.flagOf(typed) ?? flag] = await question.read(typed, answers, machine);
-        else if (usual !== null) answers[flag] = usual;
-        else throw new Error(person === null ? `missing. ${question.text}` : 'an answer is required');
+        else if (defaultAnswer !== null) answers[flag] = defaultAnswer;
+        else throw new Error(prompter === null ? `missing. ${question.text}` : 'an answer is required');
         break;
       } catch (error) {
-        const sentence = errorText(error);
-        if (person === null) {
-          wrong.set(flag, sentence);
+        const message = errorText(error);
+        if (prompter === null) {
+          issues.set(flag, message);
           break;
         }
-        person.told(sentence);
-        said = null;
+        prompter.showError(message);
+        input = null;
       }
     }
-    if (isExtra && answers[flag] === usual) Reflect.deleteProperty(answers, flag);
+    if (isExtra && answers[flag] === defaultAnswer) Reflect.deleteProperty(answers, flag);
   }
-  if (wrong.size === 0) return answers;
-  throw refusal([...wrong].map(([flag, sentence]) => `--${flag}: ${sentence}`));
+  if (issues.size === 0) return answers;
+  throw answersError([...issues].map(([flag, message]) => `--${flag}: ${message}`));
 }
 
-const refusal = (wrong: readonly string[]): SetupFault =>
-  new SetupFault('LS_SETUP_ANSWERS', setupFaults.LS_SETUP_ANSWERS(wrong));
+const answersError = (issues: readonly string[]): SetupError =>
+  new SetupError('LS_SETUP_ANSWERS', setupErrors.LS_SETUP_ANSWERS(issues));
 
 /**
  * Checks that the answers given on the other machine are valid on this one too. Returns the floating addresses with
- * this machine's interfaces. Rejects with `SetupFault`.
+ * this machine's interfaces. Rejects with `SetupError`.
  */
-export async function checkCarried(
-  { server, answers }: Foundation,
+export async function checkSeed(
+  { server, answers }: PairSeed,
   machine: Machine,
 ): Promise<string | undefined> {
-  const wrong: string[] = [];
+  const issues: string[] = [];
   const host = answers[server];
   const why = await serverFrom(host, machine).then(() => null, errorText);
-  if (why !== null) wrong.push(why);
+  if (why !== null) issues.push(why);
   else if (!(await isHere(host, machine)))
-    wrong.push(
+    issues.push(
       `${host}, the address of the ${server}, is not an address of this machine. Its addresses are ${machine.addresses.join(', ')}`,
     );
-  const place =
+  const lockIssue =
     answers.witness === undefined
       ? await whyNoShare(answers.share, machine)
       : await witnessFrom(answers.witness, { ...answers, on: server }, machine).then(
           () => null,
           (error: unknown) => `the witness: ${errorText(error)}`,
         );
-  if (place !== null) wrong.push(place);
-  if (wrong.length > 0) throw refusal(wrong);
+  if (lockIssue !== null) issues.push(lockIssue);
+  if (issues.length > 0) throw answersError(issues);
   if (answers.floating === undefined) return undefined;
   return floatingHere({ ...answers, on: server }, machine).catch((error: unknown) => {
-    throw refusal([`the floating address: ${errorText(error)}`]);
+    throw answersError([`the floating address: ${errorText(error)}`]);
   });
 }
 
-/** Throws a `SetupFault` if another pair of this machine has one of the floating addresses. */
-export function checkFloatingFree({ floating }: Answers, pairs: readonly Outline[]): void {
+/** Throws a `SetupError` if another pair of this machine has one of the floating addresses. */
+export function checkFloatingFree({ floating }: Answers, pairs: readonly ProfileSummary[]): void {
   for (const { address } of floatingIn(floating)) {
     const owner = pairs.find((pair) => pair.floating?.includes(address));
     if (owner !== undefined)
-      throw refusal([
+      throw answersError([
         `--floating: ${address} belongs to the pair ${owner.name}. Each pair needs its own floating address`,
       ]);
   }
@@ -130,5 +130,5 @@ async function whyNoShare(share: string, machine: Machine): Promise<string | nul
   const missing = await machine.whyNoDirectory(share);
   if (missing !== null) return `the share: ${share} ${missing}. Mount it as on the other machine`;
   const closed = await machine.whyNotWritable(share);
-  return closed === null ? null : `the share: ${share} ${closed}. ${HOW_TO_OPEN}`;
+  return closed === null ? null : `the share: ${share} ${closed}. ${SHARE_PERMISSION_REMEDY}`;
 }

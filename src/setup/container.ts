@@ -12,18 +12,18 @@ import * as z from 'zod';
 import { errorText, nullIfMissing, trimmedText } from '../base/index.ts';
 import { witnessKey } from '../io/witness-client/index.ts';
 import {
-  addressFrom,
-  addressText,
-  hostFrom,
+  parseHostAndPort,
+  hostAndPortText,
+  parseHost,
   isRecord,
   isSection,
-  withoutAccess,
+  redactCredentials,
   WITNESS_PORT,
-  yamlIn,
+  parseYaml,
 } from '../profile/index.ts';
-import { setupFaults, SetupFault } from './faults.ts';
-import { writeOver } from './files.ts';
-import { otherOf, type PlannedFile, type ServerName } from './plan.ts';
+import { setupErrors, SetupError } from './faults.ts';
+import { overwriteFiles } from './files.ts';
+import { otherServerName, type PlannedFile, type ServerName } from './plan.ts';
 import { Variables, type Environment } from './variables.ts';
 
 type Tree = Record<string, unknown>;
@@ -37,7 +37,7 @@ const PROFILE_VARIABLES = [
 ].map((name) => `LOCKSTEP_${name}`);
 
 /** Starts the first line of a profile. That line lists the keys, so that the next start can remove old ones. */
-const MARK = '# Each start of the container sets these keys from its environment: ';
+const HEADER = '# Each start of the container sets these keys from its environment: ';
 const markedPaths = z.array(z.array(z.string()));
 
 /** Returns the lines of an environment file with a new secret, and the witness's key for it. */
@@ -46,7 +46,7 @@ export function newSecrets(): string[] {
   return [`LOCKSTEP_SECRET=${secret}`, `LOCKSTEP_WITNESS_KEY=${witnessKey(secret)}`];
 }
 
-/** Returns null if the environment has no pair for the witness. Rejects with `SetupFault`. */
+/** Returns null if the environment has no pair for the witness. Rejects with `SetupError`. */
 export async function witnessPairFrom(
   environment: Environment,
 ): Promise<Readonly<{ name: string; key: string }> | null> {
@@ -66,7 +66,7 @@ export const hasProfileVariables = (environment: Environment): boolean =>
 
 /**
  * Writes the profiles of both servers. Keeps the keys that an operator has added since the last start, for
- * example in the web console. Returns warnings. Rejects with `SetupFault`.
+ * example in the web console. Returns warnings. Rejects with `SetupError`.
  */
 export async function writeProfilesFrom(
   environment: Environment,
@@ -78,7 +78,7 @@ export async function writeProfilesFrom(
     SERVERS.map((server) => updated(join(directory, server, 'peer.yaml'), wanted[server])),
   );
   for (const { path } of files) await mkdir(dirname(path), { recursive: true, mode: 0o750 });
-  await writeOver(files);
+  await overwriteFiles(files);
   return variables.warnings;
 }
 
@@ -88,8 +88,8 @@ async function profilesFrom(variables: Variables): Promise<Record<ServerName, Tr
     throw new Error(`found "${text}", expected primary or secondary`);
   });
   const hosts = {
-    primary: await variables.required('LOCKSTEP_PRIMARY', "the primary's name or address", hostFrom),
-    secondary: await variables.required('LOCKSTEP_SECONDARY', "the secondary's name or address", hostFrom),
+    primary: await variables.required('LOCKSTEP_PRIMARY', "the primary's name or address", parseHost),
+    secondary: await variables.required('LOCKSTEP_SECONDARY', "the secondary's name or address", parseHost),
   };
   const pair = {
     name: await variables.pairName(),
@@ -104,16 +104,16 @@ async function profilesFrom(variables: Variables): Promise<Record<ServerName, Tr
     'lock' in shared && !variables.has('LOCKSTEP_WITNESS')
       ? null
       : await variables.required('LOCKSTEP_WITNESS', "the witness's name or address", (text) =>
-          addressText(addressFrom(text, WITNESS_PORT)),
+          hostAndPortText(parseHostAndPort(text, WITNESS_PORT)),
         );
   variables.check();
   const of = (server: ServerName): Tree => {
     // A container's address changes, and is often not the one that the other server connects to.
     const host = isIP(hosts[server]) === 6 ? '::' : '0.0.0.0';
-    const usual = {
+    const defaults = {
       server,
       pair,
-      peer: { host: hosts[otherOf(server)] },
+      peer: { host: hosts[otherServerName(server)] },
       backchannel: { host, tls: 'required' },
       ...(at === null ? {} : { lock: { kind: 'witness', at } }),
       store: { path: `${server}/store` },
@@ -122,7 +122,7 @@ async function profilesFrom(variables: Variables): Promise<Record<ServerName, Tr
       admin: { host, tls: 'required' },
       web: { host },
     };
-    return merged(merged(usual, shared), own[server] ?? {});
+    return merged(merged(defaults, shared), own[server] ?? {});
   };
   return { primary: of('primary'), secondary: of('secondary') };
 }
@@ -130,7 +130,7 @@ async function profilesFrom(variables: Variables): Promise<Record<ServerName, Tr
 /** `docker run --env-file` passes the quotes around a value, and the line ends of Windows. */
 function settingsIn(typed: string): Tree {
   const text = typed.replaceAll(/\r\n?/g, '\n');
-  const isQuoted = /^\s*["'“„‘]/.test(text) && yamlIn(text, '').broken !== null;
+  const isQuoted = /^\s*["'“„‘]/.test(text) && parseYaml(text, '').broken !== null;
   return treeIn(isQuoted ? unquoted(text.trim()) : text);
 }
 
@@ -147,10 +147,10 @@ function unquoted(text: string): string {
 
 /** Keeps every value as the text that was typed, so that a password such as 007 is not taken for a number. */
 function treeIn(typed: string): Tree {
-  const { text, broken, doubled, counter } = yamlIn(typed, '`log: { level: debug }`');
-  const fault = broken ?? doubled[0];
-  if (fault !== undefined)
-    throw new Error(`line ${counter.linePos(fault.at).line}: ${withoutAccess(fault.why)}`);
+  const { text, broken, duplicates, counter } = parseYaml(typed, '`log: { level: debug }`');
+  const issue = broken ?? duplicates[0];
+  if (issue !== undefined)
+    throw new Error(`line ${counter.linePos(issue.at).line}: ${redactCredentials(issue.why)}`);
   // The parser's own errors and warnings would quote the text, which may contain passwords.
   const options = { schema: 'failsafe', prettyErrors: false, logLevel: 'error' } as const;
   const tree: unknown = parse(text, { ...options, customTags: ['null'] });
@@ -172,17 +172,17 @@ async function updated(path: string, wanted: Tree): Promise<PlannedFile> {
   try {
     const text = await readFile(path, 'utf8').catch(nullIfMissing);
     if (text !== null) {
-      if (!text.startsWith(MARK))
+      if (!text.startsWith(HEADER))
         throw new Error('it was not written from the environment. Remove either this file or the variables');
-      const former = markedPaths.parse(JSON.parse(text.slice(MARK.length, text.indexOf('\n'))));
-      kept = without(treeIn(text), former);
+      const previousKeys = markedPaths.parse(JSON.parse(text.slice(HEADER.length, text.indexOf('\n'))));
+      kept = without(treeIn(text), previousKeys);
     }
   } catch (error) {
     const why = `can't be set from the environment: ${errorText(error)}`;
-    throw new SetupFault('LS_SETUP_FILE', setupFaults.LS_SETUP_FILE(path, why));
+    throw new SetupError('LS_SETUP_FILE', setupErrors.LS_SETUP_FILE(path, why));
   }
   const values = stringify(merged(merged(wanted, kept), wanted), { lineWidth: 0 });
-  return { path, text: `${MARK}${JSON.stringify(pathsOf(wanted))}\n${values}`, mode: 0o600 };
+  return { path, text: `${HEADER}${JSON.stringify(pathsOf(wanted))}\n${values}`, mode: 0o600 };
 }
 
 /** The values of `over` take precedence. Lists are replaced as a whole. */

@@ -1,9 +1,9 @@
 /** Why no pair was set up. In each case nothing was written. See docs/ERRORS.md. */
-import { CodedFault } from '../base/index.ts';
+import { CodedError } from '../base/index.ts';
 
-export const setupFaults = {
-  LS_SETUP_ANSWERS: (wrong: readonly string[]) =>
-    `nothing was written, because these answers are missing or wrong:\n${wrong.map((line) => `  ${line}`).join('\n')}`,
+export const setupErrors = {
+  LS_SETUP_ANSWERS: (issues: readonly string[]) =>
+    `nothing was written, because these answers are missing or wrong:\n${issues.map((line) => `  ${line}`).join('\n')}`,
   LS_SETUP_ENDED: () => 'nothing was written, because the questions were not completed',
   LS_SETUP_THERE: (files: readonly string[], directory: string | null, pair?: string) =>
     `nothing was written, because this machine already has files of ${pair === undefined || pair === '' ? 'a pair' : `the pair ${pair}`}: ${files.join(', ')}. Edit these files or, to start again, ${directory === null ? 'remove the pair (docs/PAIRS.md)' : `move ${directory} away`}${pair === undefined ? '' : '. To add another pair, run lockstep init --name <new name>'}`,
@@ -17,14 +17,14 @@ export const setupFaults = {
     `no certificate was created, because ${files.join(', ')} would be overwritten and did not come from this pair's authority. Get new ones from their issuer, then run: lockstep reload. To use certificates from the pair's own authority instead, move these files away first`,
   LS_SETUP_NO_TLS: () =>
     'no certificate was created, because neither profile names one. Set tls.certificateFile and tls.keyFile first',
-  LS_SETUP_ACCESS: (wrong: readonly string[]) =>
-    `nothing was changed, because the file of users and rules has errors:\n${wrong.map((line) => `  ${line}`).join('\n')}`,
-  LS_SETUP_VARIABLES: (wrong: readonly string[]) =>
-    `nothing was started, because these environment variables are missing or wrong:\n${wrong.map((line) => `  ${line}`).join('\n')}`,
+  LS_SETUP_ACCESS: (issues: readonly string[]) =>
+    `nothing was changed, because the file of users and rules has errors:\n${issues.map((line) => `  ${line}`).join('\n')}`,
+  LS_SETUP_VARIABLES: (issues: readonly string[]) =>
+    `nothing was started, because these environment variables are missing or wrong:\n${issues.map((line) => `  ${line}`).join('\n')}`,
   LS_SETUP_MOSQUITTO: (why: string) => `nothing was written: ${why}`,
   LS_SETUP_FILE: (file: string, why: string) => `${file} ${why}. Nothing was written`,
 } as const;
 
-export class SetupFault extends CodedFault<keyof typeof setupFaults> {
+export class SetupError extends CodedError<keyof typeof setupErrors> {
   override name = 'SetupFault';
 }

@@ -3,8 +3,8 @@
  * Throws one sentence if an address can't work. Source: docs/SERVICES.md, "Floating IP addresses".
  */
 import { BlockList, isIP } from 'node:net';
-import { yesOrNo } from '../base/index.ts';
-import { addressFrom, hostFrom, isLoopback } from '../profile/index.ts';
+import { parseYesNo } from '../base/index.ts';
+import { parseHostAndPort, parseHost, isLoopbackHost } from '../profile/index.ts';
 import type { Machine, Network } from './machine.ts';
 
 /** The answers of `lockstep init` that a floating address depends on. */
@@ -12,7 +12,7 @@ type Answers = Readonly<
   Record<'primary' | 'secondary' | 'on' | 'clients' | 'gateway', string> &
     Partial<Record<'witness' | 'floating', string | undefined>>
 >;
-type Typed = { address: string; prefix?: number; interface?: string };
+type TypedAddress = { address: string; prefix?: number; interface?: string };
 
 /** Words of `ip address add` and `ifconfig`, and words that join two addresses. */
 const FILLERS = new Set(['dev', 'on', 'interface', 'netmask', 'mask', 'inet', 'inet6', 'and']);
@@ -21,39 +21,39 @@ const ADDRESSES_MAX = 16;
 
 /** Returns the addresses in the form `10.0.0.10/24 dev eth0, fd00::10/64 dev eth0`, or `none`. */
 export async function floatingFrom(typed: string, before: Answers, machine: Machine): Promise<string> {
-  if (/^(?:none|-|n)$/i.test(typed) || yesOrNo(typed) === false) return 'none';
-  const addresses = typedIn(typed);
+  if (/^(?:none|-|n)$/i.test(typed) || parseYesNo(typed) === false) return 'none';
+  const addresses = parseAddresses(typed);
   // Without the servers, nothing can be checked, and their own errors are reported.
   if ([before.primary, before.secondary, before.clients, before.on].includes('')) return typed;
-  return textOf(await Promise.all(addresses.map((one) => placed(one, before, machine))));
+  return textOf(await Promise.all(addresses.map((one) => resolveFloating(one, before, machine))));
 }
 
 /** Does the same on the second machine, whose interfaces may have other names. */
 export async function floatingHere(answers: Answers, machine: Machine): Promise<string> {
-  const addresses = typedIn(answers.floating ?? '').map(({ interface: there, ...one }) => {
+  const addresses = parseAddresses(answers.floating ?? '').map(({ interface: there, ...one }) => {
     const names = machine.networks.filter((own) => contains(own, one.address)).map((own) => own.interface);
     return there === undefined || (names.length > 0 && !names.includes(there))
       ? one
       : { ...one, interface: there };
   });
-  return textOf(await Promise.all(addresses.map((one) => placed(one, answers, machine))));
+  return textOf(await Promise.all(addresses.map((one) => resolveFloating(one, answers, machine))));
 }
 
 /** Returns the addresses of an answer that `floatingFrom` has returned. */
 export const floatingIn = (answer: string | undefined): Network[] =>
-  answer === undefined ? [] : typedIn(answer).map((one) => ({ prefix: 0, interface: '', ...one }));
+  answer === undefined ? [] : parseAddresses(answer).map((one) => ({ prefix: 0, interface: '', ...one }));
 
 const textOf = (addresses: readonly Network[]): string =>
   addresses.map((one) => `${one.address}/${one.prefix} dev ${one.interface}`).join(', ');
 
-function typedIn(typed: string): Typed[] {
-  const found: Typed[] = [];
+function parseAddresses(typed: string): TypedAddress[] {
+  const found: TypedAddress[] = [];
   const words = typed.replaceAll(/\s*\/\s*/g, ' /').split(/[\s,;%]+/);
   for (const word of words.filter((one) => one !== '' && !FILLERS.has(one.toLowerCase()))) {
     const [last, bare] = [found.at(-1), word.replace(/^\[(.*)\]$/, '$1')];
     if (last !== undefined && last.prefix === undefined && /^(?:\/|255\.|\d+$)/.test(word))
       last.prefix = prefixFrom(word.replace(/^\//, ''), last.address);
-    else if (isIP(bare) !== 0) found.push({ address: hostFrom(bare) });
+    else if (isIP(bare) !== 0) found.push({ address: parseHost(bare) });
     else if (last !== undefined && last.interface === undefined && /^[a-z][\w.-]{0,14}$/i.test(word))
       last.interface = word;
     else throw new Error(`found "${word}", expected none or an IP address without a port, ${EXAMPLE}`);
@@ -77,7 +77,7 @@ function prefixFrom(typed: string, address: string): number {
 }
 
 /** Adds the prefix length and the interface, and checks that either server can have the address. */
-async function placed(typed: Typed, answers: Answers, machine: Machine): Promise<Network> {
+async function resolveFloating(typed: TypedAddress, answers: Answers, machine: Machine): Promise<Network> {
   const { address } = typed;
   const resolved = async (host = ''): Promise<string> => (await machine.addressOf(host)) ?? '';
   const clients = answers.clients.split(' ');
@@ -89,14 +89,14 @@ async function placed(typed: Typed, answers: Answers, machine: Machine): Promise
     })),
   );
   const [own, other] = answers.on === 'secondary' ? [secondary, primary] : [primary, secondary];
-  if (own === undefined || other === undefined || isLoopback(own.client))
+  if (own === undefined || other === undefined || isLoopbackHost(own.client))
     throw new Error("a pair on one machine can't have a floating address");
   const third = [answers.witness ?? '', answers.gateway].filter((one) => one !== '');
   const taken: (readonly [string, readonly string[]])[] = [
     ...[own, other].map(({ name, host, client }) => [`the ${name}`, [host, client]] as const),
     [
       answers.witness === undefined ? 'the gateway' : 'the witness or the gateway',
-      await Promise.all(third.map((one) => resolved(addressFrom(one, 1).host))),
+      await Promise.all(third.map((one) => resolved(parseHostAndPort(one, 1).host))),
     ],
     ['this machine', machine.addresses],
   ];
@@ -128,7 +128,7 @@ async function placed(typed: Typed, answers: Answers, machine: Machine): Promise
 }
 
 /** `own`, `other`: the servers' addresses for clients. */
-function networkOf(typed: Typed, { networks }: Machine, own: string, other: string): Network {
+function networkOf(typed: TypedAddress, { networks }: Machine, own: string, other: string): Network {
   const { address } = typed;
   // The address alone, as keepalived writes it, says nothing about its network.
   const prefix = typed.prefix === sizeOf(address) ? undefined : typed.prefix;

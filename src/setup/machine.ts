@@ -4,11 +4,11 @@ import { lookup } from 'node:dns/promises';
 import { networkInterfaces } from 'node:os';
 import { existsSync, readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
-import { isLoopback, whyNoDirectory } from '../profile/index.ts';
-import { gatewayOf, type Gateway } from './mount.ts';
+import { isLoopbackHost, whyNoDirectory } from '../profile/index.ts';
+import { gatewayOf, type GatewayAddress } from './mount.ts';
 import { serviceUser } from './service-user.ts';
 
-const PATIENCE_MS = 5_000;
+const TIMEOUT_MS = 5_000;
 
 /** An address on an interface, with the prefix length of its network. */
 export type Network = Readonly<{ address: string; prefix: number; interface: string }>;
@@ -27,9 +27,9 @@ export interface Machine {
    * returns the reason, in words that follow the directory's name.
    */
   whyNotWritable(directory: string): Promise<string | null>;
-  isThere(file: string): boolean;
+  exists(file: string): boolean;
   /** Returns null if the directory is not on a share. */
-  gatewayOf(directory: string): Gateway | null;
+  gatewayOf(directory: string): GatewayAddress | null;
 }
 
 const networks = Object.entries(networkInterfaces()).flatMap(([label, found = []]) =>
@@ -56,22 +56,22 @@ export const thisMachine: Machine = {
   whyNoDirectory,
   whyNotWritable: async (directory) => {
     const user = await serviceUser();
-    const look = ['test', '-w', directory];
-    const [program = '', ...words] =
+    const command = ['test', '-w', directory];
+    const [program = '', ...args] =
       user === null
-        ? look
-        : ['setpriv', `--reuid=${user.uid}`, `--regid=${user.gid}`, '--init-groups', ...look];
+        ? command
+        : ['setpriv', `--reuid=${user.uid}`, `--regid=${user.gid}`, '--init-groups', ...command];
     // Another process does the check, because a share may hang. `test` prints nothing when it refuses, unlike
     // a program that can't run it.
     const isRefused = await new Promise<boolean>((settle) => {
-      execFile(program, words, { timeout: PATIENCE_MS, killSignal: 'SIGKILL' }, (failure, _, said) =>
-        settle(failure?.code === 1 && said === ''),
+      execFile(program, args, { timeout: TIMEOUT_MS, killSignal: 'SIGKILL' }, (failure, _, stderr) =>
+        settle(failure?.code === 1 && stderr === ''),
       );
     });
     const who = user === null ? 'this user' : "the server's user, lockstep,";
     return isRefused ? `can't be used: ${who} has no permission to create files there` : null;
   },
-  isThere: existsSync,
+  exists: existsSync,
   gatewayOf: (directory) => {
     try {
       return gatewayOf(directory, readFileSync('/proc/self/mountinfo', 'utf8'));
@@ -84,5 +84,5 @@ export const thisMachine: Machine = {
 /** Returns true if the host is this machine. */
 export async function isHere(host: string, machine: Machine): Promise<boolean> {
   const address = (await machine.addressOf(host)) ?? '';
-  return isLoopback(address) || machine.addresses.includes(address);
+  return isLoopbackHost(address) || machine.addresses.includes(address);
 }

@@ -1,7 +1,7 @@
 /** Finds the machine that hosts a directory mounted here. Source: nfs(5), mount.cifs(8). */
-import { mountAbove, mountOption, mountsIn } from '../base/index.ts';
+import { mountContaining, mountOption, parseMounts } from '../base/index.ts';
 
-export type Gateway = Readonly<{ host: string; port: number }>;
+export type GatewayAddress = Readonly<{ host: string; port: number }>;
 
 /** The file servers' default ports, by type of file system. */
 const PORTS: Readonly<Record<string, number>> = { nfs: 2049, nfs4: 2049, cifs: 445, smb3: 445 };
@@ -10,8 +10,8 @@ const PORTS: Readonly<Record<string, number>> = { nfs: 2049, nfs4: 2049, cifs: 4
  * Returns null if the directory is not on another machine's share. `mounts`: contents of
  * /proc/self/mountinfo.
  */
-export function gatewayOf(directory: string, mounts: string): Gateway | null {
-  const mount = mountAbove(directory, mountsIn(mounts));
+export function gatewayOf(directory: string, mounts: string): GatewayAddress | null {
+  const mount = mountContaining(directory, parseMounts(mounts));
   const port = PORTS[mount?.type ?? ''];
   if (mount === null || port === undefined) return null;
   const { source } = mount;

@@ -1,6 +1,6 @@
 /**
  * Plans a new pair from a few answers: the profiles of both servers, the environment of each machine, and
- * newly generated secrets. Both machines write their files from a `Foundation`. The other machine gets its
+ * newly generated secrets. Both machines write their files from a `PairSeed`. The other machine gets its
  * own as a file that the operator copies there. Nothing is written here.
  */
 import { createPrivateKey, randomBytes, X509Certificate } from 'node:crypto';
@@ -8,19 +8,19 @@ import { isIP } from 'node:net';
 import { join } from 'node:path';
 import { parse, stringify } from 'yaml';
 import * as z from 'zod';
-import { isLoopback, SHORT_TIMEOUTS, shortProfileText, type Profile } from '../profile/index.ts';
-import { newAuthority, serverCertificate, type Issued } from '../io/certificates/index.ts';
-import { setupFaults, SetupFault } from './faults.ts';
+import { isLoopbackHost, SHORT_TIMEOUTS, shortProfileText, type Profile } from '../profile/index.ts';
+import { newAuthority, serverCertificate, type IssuedCertificate } from '../io/certificates/index.ts';
+import { setupErrors, SetupError } from './faults.ts';
 import { floatingIn } from './floating.ts';
 import { PORT_OFFSET_MAX, portsAt } from './ports.ts';
 import { FLAGS, lockFileIn, PAIR_NAME, type Answers } from './questions.ts';
 
 export type ServerName = Profile['server'];
 const SERVERS = ['primary', 'secondary'] as const satisfies readonly ServerName[];
-export const otherOf = (server: ServerName): ServerName => (server === 'primary' ? 'secondary' : 'primary');
+export const otherServerName = (server: ServerName): ServerName => (server === 'primary' ? 'secondary' : 'primary');
 
 const issued = z.strictObject({ certificate: z.string(), key: z.string() });
-const foundation = z.strictObject({
+const pairSeedSchema = z.strictObject({
   /** The server of the machine that this is for. */
   server: z.enum(SERVERS),
   answers: z.strictObject({
@@ -38,22 +38,22 @@ const foundation = z.strictObject({
   /** Null if clients don't use TLS. `own`: this server's certificate. */
   tls: z.strictObject({ authority: z.string(), own: issued }).nullable(),
 });
-export type Foundation = Readonly<z.infer<typeof foundation>>;
+export type PairSeed = Readonly<z.infer<typeof pairSeedSchema>>;
 
 /**
- * Returns the `Foundation` of each machine. `authority`: null without TLS. Its key stays where the pair was
+ * Returns the `PairSeed` of each machine. `authority`: null without TLS. Its key stays where the pair was
  * set up.
  */
 export function newPair(
   answers: Answers,
   portOffset = 0,
-): Readonly<{ for: Record<ServerName, Foundation>; authority: Issued | null }> {
+): Readonly<{ for: Record<ServerName, PairSeed>; authority: IssuedCertificate | null }> {
   const { name, clients, primary, secondary } = answers;
   const floating = floatingIn(answers.floating).map(({ address }) => address);
   const hosts = certificateHosts(clients.split(' '), [primary, secondary, ...floating]);
   const secret = randomBytes(24).toString('base64url');
   const authority = answers.tls === 'yes' ? newAuthority(`${name} servers`) : null;
-  const of = (server: ServerName): Foundation => ({
+  const of = (server: ServerName): PairSeed => ({
     server,
     answers,
     secret,
@@ -79,7 +79,7 @@ export const certificateHosts = (clients: readonly string[], servers: readonly s
 
 /** `mode`: the file's permissions. */
 export type PlannedFile = Readonly<{ path: string; text: string; mode: number }>;
-export type Folders = Readonly<{ directory: string; home: string }>;
+export type PairDirectories = Readonly<{ directory: string; home: string }>;
 
 const SECRET = 0o600;
 const OPEN = 0o644;
@@ -89,17 +89,17 @@ const OPEN = 0o644;
  * pair. `floating`: the floating addresses with this machine's interfaces.
  */
 export function filesFor(
-  ground: Foundation,
-  { directory, home }: Folders,
-  floating = ground.answers.floating,
+  seed: PairSeed,
+  { directory, home }: PairDirectories,
+  floating = seed.answers.floating,
 ): PlannedFile[] {
-  const { server, answers, tls } = ground;
-  const here = { ...ground, answers: { ...answers, floating } };
+  const { server, answers, tls } = seed;
+  const here = { ...seed, answers: { ...answers, floating } };
   const profiles = SERVERS.map((name) => ({
     path: join(directory, name, 'peer.yaml'),
     text: shortProfileText(
       `Profile of the ${name} in the pair ${answers.name}. Both machines have the profiles of both servers, so that every command works on either machine.`,
-      merged(profileOf(name, name === server ? here : ground, directory), portValues(ground.portOffset ?? 0)),
+      merged(profileOf(name, name === server ? here : seed, directory), portValues(seed.portOffset ?? 0)),
     ),
     mode: SECRET,
   }));
@@ -113,7 +113,7 @@ export function filesFor(
   return [
     ...profiles,
     ...certificates,
-    { path: join(directory, 'server.env'), text: machineText(server, { directory, home }), mode: OPEN },
+    { path: join(directory, 'server.env'), text: serverEnvText(server, { directory, home }), mode: OPEN },
   ];
 }
 
@@ -125,13 +125,13 @@ const certificatePaths = (server: ServerName, directory: string): CertificatePat
 
 export const certificateFiles = (
   { certificateFile, keyFile }: CertificatePaths,
-  { certificate, key }: Issued,
+  { certificate, key }: IssuedCertificate,
 ): PlannedFile[] => [
   { path: certificateFile, text: certificate, mode: OPEN },
   { path: keyFile, text: key, mode: SECRET },
 ];
 
-const machineText = (server: ServerName, { directory, home }: Folders): string =>
+const serverEnvText = (server: ServerName, { directory, home }: PairDirectories): string =>
   [
     '# The server on this machine, and the directories of its profiles and data. The service and every lockstep command read this file.',
     `LOCKSTEP_SERVER=${server}`,
@@ -143,12 +143,12 @@ const machineText = (server: ServerName, { directory, home }: Folders): string =
 /** Returns only values that were asked for or differ from the defaults. */
 function profileOf(
   server: ServerName,
-  { answers, secret, tls, portOffset }: Foundation,
+  { answers, secret, tls, portOffset }: PairSeed,
   directory: string,
 ): Values {
   const [clients, others] = clientHosts(server, answers);
   const [, gatewayHost = '', gatewayPort = ''] = /^\[?(.+?)\]?:(\d+)$/.exec(answers.gateway) ?? [];
-  const other = answers[otherOf(server)];
+  const other = answers[otherServerName(server)];
   const floating = floatingIn(answers.floating);
   const host = listeningHost(
     clients,
@@ -181,7 +181,7 @@ function profileOf(
     access: { anonymous: 'deny' },
     admin: { host: answers[server], tls: 'required' },
     // Two servers on one machine can't share a web port that the profile names.
-    ...(isLoopback(host) && portOffset === undefined ? {} : { web: { host } }),
+    ...(isLoopbackHost(host) && portOffset === undefined ? {} : { web: { host } }),
   };
 }
 
@@ -230,27 +230,27 @@ export function clientHosts(server: ServerName, { clients }: Answers): [string, 
  * share its ports.
  */
 const listeningHost = (client: string, floating: readonly string[]): string =>
-  isLoopback(client) ? client : [client, ...floating].some((host) => isIP(host) === 6) ? '::' : '0.0.0.0';
+  isLoopbackHost(client) ? client : [client, ...floating].some((host) => isIP(host) === 6) ? '::' : '0.0.0.0';
 
 /** Returns the text of the file to copy to the other machine. */
-export const carriedText = (ground: Foundation): string =>
-  `# For the ${ground.server} of the pair ${ground.answers.name}. This file contains the pair's secret. On that machine, run lockstep init --from <this file>, then delete the file.\n${stringify(ground, { lineWidth: 0 })}`;
+export const seedFileText = (seed: PairSeed): string =>
+  `# For the ${seed.server} of the pair ${seed.answers.name}. This file contains the pair's secret. On that machine, run lockstep init --from <this file>, then delete the file.\n${stringify(seed, { lineWidth: 0 })}`;
 
-export function carriedFrom(file: string, text: string): Foundation {
+export function parseSeedFile(file: string, text: string): PairSeed {
   try {
     // The file has no empty lines, but programs that copy text may have added some.
-    const found = foundation.parse(parse(text.replaceAll(/\n\s*\n/g, '\n')));
+    const found = pairSeedSchema.parse(parse(text.replaceAll(/\n\s*\n/g, '\n')));
     // The name is also used for a directory.
     if (!PAIR_NAME.test(found.answers.name)) throw new Error('not a name');
-    if (!isWhole(found)) throw new Error('an incomplete certificate or key');
+    if (!hasValidCertificates(found)) throw new Error('an incomplete certificate or key');
     return found;
   } catch {
     const why = 'is not the complete file that `lockstep init` wrote for the other machine';
-    throw new SetupFault('LS_SETUP_FILE', setupFaults.LS_SETUP_FILE(file, why));
+    throw new SetupError('LS_SETUP_FILE', setupErrors.LS_SETUP_FILE(file, why));
   }
 }
 
-function isWhole({ answers, tls }: Foundation): boolean {
+function hasValidCertificates({ answers, tls }: PairSeed): boolean {
   if (tls === null) return answers.tls !== 'yes';
   const { certificate, key } = tls.own;
   return (

@@ -4,8 +4,8 @@
  */
 import { createServer } from 'node:net';
 import { errorCode } from '../base/index.ts';
-import { isLoopback, profileOptions, WITNESS_PORT, type Outline } from '../profile/index.ts';
-import { setupFaults, SetupFault } from './faults.ts';
+import { isLoopbackHost, profileOptions, WITNESS_PORT, type ProfileSummary } from '../profile/index.ts';
+import { setupErrors, SetupError } from './faults.ts';
 
 const STEP = 10;
 /** Keeps all ports below those that Linux gives to outgoing connections. */
@@ -28,7 +28,7 @@ export function portsAt(offset: number): Readonly<Record<Use, number>> {
 
 export type Neighbours = Readonly<{
   /** The other pairs of this machine, running or not. */
-  pairs: readonly Outline[];
+  pairs: readonly ProfileSummary[];
   isListening: (port: number) => Promise<boolean>;
 }>;
 
@@ -36,33 +36,33 @@ export type Neighbours = Readonly<{
 export async function freeOffset(neighbours: Neighbours): Promise<number> {
   for (let offset = STEP; offset <= PORT_OFFSET_MAX; offset += STEP) {
     const ports = Object.values(portsAt(offset));
-    if (!ports.includes(WITNESS_PORT) && (await taken(ports, neighbours)).length === 0) return offset;
+    if (!ports.includes(WITNESS_PORT) && (await takenPortLines(ports, neighbours)).length === 0) return offset;
   }
   const remedy = 'No other ports are free either. Use another machine';
-  throw new SetupFault('LS_SETUP_PORTS', setupFaults.LS_SETUP_PORTS([], remedy));
+  throw new SetupError('LS_SETUP_PORTS', setupErrors.LS_SETUP_PORTS([], remedy));
 }
 
 /**
- * Rejects if a port that the new pair opens is taken. `isCarried`: the other machine has chosen the ports. A
+ * Rejects if a port that the new pair opens is taken. `isFromSeed`: the other machine has chosen the ports. A
  * machine's only pair always gets the default ports, because it may be about to replace another broker.
  */
 export async function checkPorts(
-  { offset, hasTls, isCarried }: Readonly<{ offset: number; hasTls: boolean; isCarried: boolean }>,
+  { offset, hasTls, isFromSeed }: Readonly<{ offset: number; hasTls: boolean; isFromSeed: boolean }>,
   neighbours: Neighbours,
 ): Promise<void> {
   if (offset === 0 && neighbours.pairs.length === 0) return;
   const { mqtt, mqtts, backchannel, admin, web } = portsAt(offset);
-  const found = await taken([hasTls ? mqtts : mqtt, backchannel, admin, web], neighbours);
+  const found = await takenPortLines([hasTls ? mqtts : mqtt, backchannel, admin, web], neighbours);
   if (found.length === 0) return;
   const flag = `--port-offset ${await freeOffset(neighbours)}`;
-  const remedy = isCarried
+  const remedy = isFromSeed
     ? `Free these ports, or remove the new pair on the other machine (docs/PAIRS.md) and run lockstep init there again with ${flag}, whose ports are free here`
     : `Use ${flag}, whose ports are free`;
-  throw new SetupFault('LS_SETUP_PORTS', setupFaults.LS_SETUP_PORTS(found, remedy));
+  throw new SetupError('LS_SETUP_PORTS', setupErrors.LS_SETUP_PORTS(found, remedy));
 }
 
 /** Returns a line for each port that is taken. */
-async function taken(ports: readonly number[], { pairs, isListening }: Neighbours): Promise<string[]> {
+async function takenPortLines(ports: readonly number[], { pairs, isListening }: Neighbours): Promise<string[]> {
   const lines: string[] = [];
   for (const port of ports) {
     const owner = pairs.find((pair) => pair.ports.includes(port));
@@ -78,7 +78,7 @@ export const listeningAt =
   (host: string): Neighbours['isListening'] =>
   (port) =>
     new Promise((settle) => {
-      const trial = createServer((socket) => socket.destroy());
-      trial.once('error', (error) => settle(errorCode(error) === 'EADDRINUSE'));
-      trial.listen({ port, ...(isLoopback(host) ? { host } : {}) }, () => trial.close(() => settle(false)));
+      const probe = createServer((socket) => socket.destroy());
+      probe.once('error', (error) => settle(errorCode(error) === 'EADDRINUSE'));
+      probe.listen({ port, ...(isLoopbackHost(host) ? { host } : {}) }, () => probe.close(() => settle(false)));
     });

@@ -5,8 +5,8 @@
  */
 import { isIP } from 'node:net';
 import { resolve } from 'node:path';
-import { yesOrNo } from '../base/index.ts';
-import { addressFrom, addressText, hostFrom, isLoopback, WITNESS_PORT } from '../profile/index.ts';
+import { parseYesNo } from '../base/index.ts';
+import { parseHostAndPort, hostAndPortText, parseHost, isLoopbackHost, WITNESS_PORT } from '../profile/index.ts';
 import { floatingFrom } from './floating.ts';
 import { isHere, type Machine } from './machine.ts';
 
@@ -39,14 +39,14 @@ export type Answers = Readonly<
 /** The answers to earlier questions. The others are empty. */
 type Before = Answers;
 
-export type Question = Readonly<{
+export type InitQuestion = Readonly<{
   flag: Flag;
   /** For a question with two flags: its prompt, and the flag to which an answer belongs. */
   either?: Readonly<{ prompt: string; flagOf: (answer: string) => Flag }>;
   /** The question and its explanation. */
   text: string;
   /** Returns the default; null if there can't be one. */
-  usual: (before: Before, machine: Machine) => string | null | Promise<string | null>;
+  defaultAnswer: (before: Before, machine: Machine) => string | null | Promise<string | null>;
   /** If false, the question is asked only if there is no default. */
   isAlwaysAsked: boolean;
   /** If true, the question is asked only after others, so a complete command line never waits for it. */
@@ -55,10 +55,10 @@ export type Question = Readonly<{
   read: (typed: string, before: Before, machine: Machine) => string | Promise<string>;
 }>;
 
-const share: Question = {
+const share: InitQuestion = {
   flag: 'share',
   text: 'Directory on the share, mounted at the same path on both servers, for example /mnt/lockstep. A lock file in it determines which server may be active.',
-  usual: () => null,
+  defaultAnswer: () => null,
   isAlwaysAsked: true,
   read: async (typed, { name }, machine) => {
     const given = typed.trim();
@@ -70,8 +70,8 @@ const share: Question = {
     const why = await machine.whyNoDirectory(directory);
     if (why !== null) throw new Error(`${directory} ${why}. Mount the share, and create the directory on it`);
     const closed = await machine.whyNotWritable(directory);
-    if (closed !== null) throw new Error(`${directory} ${closed}. ${HOW_TO_OPEN}`);
-    if (machine.isThere(lockFileIn(directory, name)))
+    if (closed !== null) throw new Error(`${directory} ${closed}. ${SHARE_PERMISSION_REMEDY}`);
+    if (machine.exists(lockFileIn(directory, name)))
       throw new Error(
         `${lockFileIn(directory, name)} already exists and belongs to another pair or an older one. Use another directory or another --name`,
       );
@@ -79,10 +79,10 @@ const share: Question = {
   },
 };
 
-const witness: Question = {
+const witness: InitQuestion = {
   flag: 'witness',
   text: `In place of a share: address of a third machine that will run \`lockstep witness\`, for example 10.0.0.9. Add a port if it is not ${WITNESS_PORT}.`,
-  usual: () => null,
+  defaultAnswer: () => null,
   isAlwaysAsked: true,
   read: witnessFrom,
 };
@@ -90,33 +90,33 @@ const witness: Question = {
 const isDirectory = (typed: string): boolean => /[/\\]/.test(typed);
 
 /** One question for both kinds, so that a script that types the answers for a share still works. */
-const shareOrWitness: Question = {
+const shareOrWitness: InitQuestion = {
   flag: 'share',
   either: { prompt: 'witness or share', flagOf: (answer) => (isDirectory(answer) ? 'share' : 'witness') },
   text: 'A third machine determines which server may be active: with a share, or with a witness. If both servers mount a share, enter a directory on it, for example /mnt/lockstep. If you have no share, enter the address of any third machine, for example 10.0.0.9 (flag --witness). It will run `lockstep witness`.',
-  usual: () => null,
+  defaultAnswer: () => null,
   isAlwaysAsked: true,
   read: (typed, ...more) => (isDirectory(typed) ? share : witness).read(typed, ...more),
 };
 
 /** Returns the questions to answer: of share and witness, only the one that is given, or one for both. */
-export function questionsFor(given: Readonly<Partial<Record<Flag, string>>>): Question[] {
-  const place = given.witness !== undefined ? witness : given.share !== undefined ? share : shareOrWitness;
-  return questions.filter((one) => one !== witness).map((one) => (one === share ? place : one));
+export function questionsFor(given: Readonly<Partial<Record<Flag, string>>>): InitQuestion[] {
+  const lockQuestion = given.witness !== undefined ? witness : given.share !== undefined ? share : shareOrWitness;
+  return questions.filter((one) => one !== witness).map((one) => (one === share ? lockQuestion : one));
 }
 
-export const questions: readonly Question[] = [
+export const questions: readonly InitQuestion[] = [
   {
     flag: 'primary',
     text: 'Address of the first server, the primary, in the network between the two servers, for example 10.0.0.1. A dedicated network is best, because no other traffic slows it down.',
-    usual: () => null,
+    defaultAnswer: () => null,
     isAlwaysAsked: true,
     read: (typed, _, machine) => serverFrom(typed, machine),
   },
   {
     flag: 'secondary',
     text: 'Address of the second server, the secondary, in the same network, for example 10.0.0.2.',
-    usual: () => null,
+    defaultAnswer: () => null,
     isAlwaysAsked: true,
     read: async (typed, { primary }, machine) => {
       const host = await serverFrom(typed, machine);
@@ -124,43 +124,43 @@ export const questions: readonly Question[] = [
         throw new Error(
           `${host} is already the primary. A pair needs two machines. To try a pair on this machine: lockstep pair`,
         );
-      reachedAlike([primary, host]);
+      checkAllOrNoneLoopback([primary, host]);
       return host;
     },
   },
   {
     flag: 'on',
     text: "Server on this machine: primary or secondary. Needed only if its addresses don't show this.",
-    usual: async ({ primary, secondary }, machine) => {
+    defaultAnswer: async ({ primary, secondary }, machine) => {
       const [first, second] = [await isHere(primary, machine), await isHere(secondary, machine)];
       return first === second ? null : first ? 'primary' : 'secondary';
     },
     isAlwaysAsked: false,
-    read: (typed) => wordFrom(typed, ['primary', 'secondary']),
+    read: (typed) => parseChoice(typed, ['primary', 'secondary']),
   },
   {
     flag: 'clients',
     text: "Addresses of the two servers for clients, the primary's first, for example 192.168.1.11 192.168.1.12. They differ from the addresses above only if clients are in another network.",
-    usual: ({ primary, secondary }) => `${primary} ${secondary}`,
+    defaultAnswer: ({ primary, secondary }) => `${primary} ${secondary}`,
     isAlwaysAsked: true,
     read: (typed, { primary }) => {
-      const hosts = typed.split(/[\s,]+/).filter((word) => word !== '');
+      const hosts = typed.split(/[\s,]+/).filter((choice) => choice !== '');
       const [first, second, ...more] = hosts;
       if (first === undefined || second === undefined || more.length > 0)
         throw new Error(`found ${hosts.length}, expected two: the primary's and the secondary's`);
-      const clients = [hostFrom(first), hostFrom(second)];
+      const clients = [parseHost(first), parseHost(second)];
       if (clients[0] === clients[1])
         throw new Error(
           `${clients.join(' and ')} are the same. Clients need a separate address for each server, so that they can fail over`,
         );
-      reachedAlike([primary, ...clients]);
+      checkAllOrNoneLoopback([primary, ...clients]);
       return clients.join(' ');
     },
   },
   {
     flag: 'name',
     text: 'Name of the pair, for example plant-a. Alerts and screens start with it.',
-    usual: () => 'lockstep',
+    defaultAnswer: () => 'lockstep',
     isAlwaysAsked: true,
     read: (typed) => {
       const name = typed.trim();
@@ -176,28 +176,28 @@ export const questions: readonly Question[] = [
   {
     flag: 'gateway',
     text: "Machine that hosts the share, with its port, for example 10.0.0.9:2049. It should be a third machine: if the servers lose their connection, they check whether they can reach it. Needed only for a share whose mount doesn't show this.",
-    usual: (before, machine) => {
+    defaultAnswer: (before, machine) => {
       if (before.witness !== undefined) return '';
       const gateway = machine.gatewayOf(before.share);
-      return gateway === null ? null : addressText(gateway);
+      return gateway === null ? null : hostAndPortText(gateway);
     },
     isAlwaysAsked: false,
-    read: (typed) => addressText(addressFrom(typed, 2049)),
+    read: (typed) => hostAndPortText(parseHostAndPort(typed, 2049)),
   },
   {
     flag: 'tls',
     text: 'TLS for clients: yes or no. Without it, anyone on the network path can read messages and passwords. With it, each client needs the file ca.crt to verify the servers.',
-    usual: () => 'yes',
+    defaultAnswer: () => 'yes',
     isAlwaysAsked: true,
     read: (typed) => {
-      const said = yesOrNo(typed);
-      return said === null ? wordFrom(typed, ['yes', 'no']) : said ? 'yes' : 'no';
+      const isYes = parseYesNo(typed);
+      return isYes === null ? parseChoice(typed, ['yes', 'no']) : isYes ? 'yes' : 'no';
     },
   },
   {
     flag: 'floating',
     text: "Floating IP address (recommended): a free IPv4 or IPv6 address in the clients' network, for example 192.168.1.10, or none. The active server always has it, so clients need only this address and are back in seconds after a power cut. Prefix length and interface are optional: 192.168.1.10/24 dev eth0.",
-    usual: () => 'none',
+    defaultAnswer: () => 'none',
     isAlwaysAsked: true,
     isExtra: true,
     read: floatingFrom,
@@ -205,19 +205,19 @@ export const questions: readonly Question[] = [
   {
     flag: 'timeouts',
     text: 'Timeouts: default or short. The short ones replace a dead machine in about 1.3 s with a witness, instead of 3.5 s (with a share: 2 s instead of 5.5 s). But then a pause of 0.8 s, for example for a snapshot of a virtual machine, can cause a failover. You can change this later.',
-    usual: () => 'default',
+    defaultAnswer: () => 'default',
     isAlwaysAsked: true,
     isExtra: true,
-    read: (typed) => wordFrom(typed, ['default', 'short']),
+    read: (typed) => parseChoice(typed, ['default', 'short']),
   },
 ];
 
 /** Checks the address of a server, at which it must listen and the other server must find it. */
 export async function serverFrom(typed: string, machine: Machine): Promise<string> {
-  const host = hostFrom(typed);
+  const host = parseHost(typed);
   const address = await machine.addressOf(host);
   if (address === null) throw new Error(`this machine can't resolve ${host}. Use the address instead`);
-  if (isLoopback(address) && isIP(host) === 0)
+  if (isLoopbackHost(address) && isIP(host) === 0)
     throw new Error(
       `${host} is ${address} on this machine (see /etc/hosts), which other machines can't reach. Use its address in the network`,
     );
@@ -226,7 +226,7 @@ export async function serverFrom(typed: string, machine: Machine): Promise<strin
 
 /** Checks the address of a witness, which must survive the failure of either server. */
 export async function witnessFrom(typed: string, before: Before, machine: Machine): Promise<string> {
-  const { host, port } = addressFrom(typed, WITNESS_PORT);
+  const { host, port } = parseHostAndPort(typed, WITNESS_PORT);
   const address = await machine.addressOf(await serverFrom(host, machine));
   const [first = '', second = ''] = before.clients.split(' ');
   const servers = { primary: [before.primary, first], secondary: [before.secondary, second] };
@@ -239,26 +239,26 @@ export async function witnessFrom(typed: string, before: Before, machine: Machin
         `${host} is the machine of the ${server}. If it failed, the witness would fail too, and the other server could not take over. Use a third machine`,
       );
   }
-  if (before.primary !== '') reachedAlike([before.primary, host]);
-  return addressText({ host, port });
+  if (before.primary !== '') checkAllOrNoneLoopback([before.primary, host]);
+  return hostAndPortText({ host, port });
 }
 
 /** Checks that either all hosts are on one machine, for a test, or none are. */
-function reachedAlike(hosts: readonly string[]): void {
-  const near = hosts.find((host) => isLoopback(host));
-  if (near !== undefined && !hosts.every((host) => isLoopback(host)))
+function checkAllOrNoneLoopback(hosts: readonly string[]): void {
+  const near = hosts.find((host) => isLoopbackHost(host));
+  if (near !== undefined && !hosts.every((host) => isLoopbackHost(host)))
     throw new Error(`${near} can be reached only from its own machine. Use an address in the network`);
 }
 
-function wordFrom(typed: string, words: readonly string[]): string {
+function parseChoice(typed: string, choices: readonly string[]): string {
   const given = typed.trim().toLowerCase();
-  const word = words.find((each) => given !== '' && each.startsWith(given));
-  if (word === undefined) throw new Error(`found "${given}", expected ${words.join(' or ')}`);
-  return word;
+  const choice = choices.find((each) => given !== '' && each.startsWith(given));
+  if (choice === undefined) throw new Error(`found "${given}", expected ${choices.join(' or ')}`);
+  return choice;
 }
 
 /** The remedy if the server can't write to the share. */
-export const HOW_TO_OPEN =
+export const SHARE_PERMISSION_REMEDY =
   'Give this permission to the users of both servers, through a common group or the mount options';
 
 export const lockFileIn = (share: string, name: string): string => resolve(share, `${name}.lck`);

@@ -8,14 +8,14 @@ import { join } from 'node:path';
 import { errorCode } from '../base/index.ts';
 import type { Profile } from '../profile/index.ts';
 import { serverCertificate } from '../io/certificates/index.ts';
-import { setupFaults, SetupFault } from './faults.ts';
+import { setupErrors, SetupError } from './faults.ts';
 import { certificateFiles, certificateHosts, type PlannedFile } from './plan.ts';
 
 /**
  * Returns the files at the paths in the profiles. `directory`: contains the authority. Rejects if an existing
  * file there was issued by another authority.
  */
-export async function renewedFiles(
+export async function renewedCertificateFiles(
   directory: string,
   { primary, secondary }: Readonly<Record<Profile['server'], Profile>>,
 ): Promise<PlannedFile[]> {
@@ -24,10 +24,10 @@ export async function renewedFiles(
     contentOf(join(directory, 'ca.key')),
   ]);
   const named = [primary, secondary].filter(({ tls }) => tls.certificateFile !== '' && tls.keyFile !== '');
-  if (named.length === 0) throw new SetupFault('LS_SETUP_NO_TLS', setupFaults.LS_SETUP_NO_TLS());
+  if (named.length === 0) throw new SetupError('LS_SETUP_NO_TLS', setupErrors.LS_SETUP_NO_TLS());
   const foreign = await Promise.all(named.map(({ tls }) => foreignFiles(tls, certificate)));
   if (foreign.flat().length > 0)
-    throw new SetupFault('LS_SETUP_FOREIGN', setupFaults.LS_SETUP_FOREIGN([...new Set(foreign.flat())]));
+    throw new SetupError('LS_SETUP_FOREIGN', setupErrors.LS_SETUP_FOREIGN([...new Set(foreign.flat())]));
   // Each profile has the addresses under which clients and operators reach the other server.
   const peers = [secondary.peer, primary.peer];
   // Addresses that move with the active server lead to either server.
@@ -85,6 +85,6 @@ async function contentOf(file: string): Promise<string> {
   try {
     return await readFile(file, 'utf8');
   } catch {
-    throw new SetupFault('LS_SETUP_AUTHORITY', setupFaults.LS_SETUP_AUTHORITY(file));
+    throw new SetupError('LS_SETUP_AUTHORITY', setupErrors.LS_SETUP_AUTHORITY(file));
   }
 }

@@ -1,7 +1,7 @@
 /** Reads the environment variables with which a container is set up. Source: docs/CONTAINERS.md. */
 import { errorText, trimmedText } from '../base/index.ts';
-import { textIn } from '../profile/index.ts';
-import { setupFaults, SetupFault } from './faults.ts';
+import { readTextFile } from '../profile/index.ts';
+import { setupErrors, SetupError } from './faults.ts';
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -16,7 +16,7 @@ export class Variables {
   /** About values that are used although they contain more than was probably intended. They show no value. */
   readonly warnings: string[] = [];
   readonly #environment: Environment;
-  readonly #wrong: string[] = [];
+  readonly #issues: string[] = [];
 
   constructor(environment: Environment) {
     this.#environment = environment;
@@ -36,16 +36,16 @@ export class Variables {
     const [text = '', file = ''] = [this.#environment[name], this.#environment[`${name}_FILE`]?.trim()];
     try {
       if (file !== '' && text.trim() !== '') throw new Error(`${name} is set too. Use only one of the two`);
-      return convert(file === '' ? text : await textIn(file));
+      return convert(file === '' ? text : await readTextFile(file));
     } catch (error) {
-      this.#wrong.push(`${file === '' ? name : `${name}_FILE`}: ${errorText(error)}`);
+      this.#issues.push(`${file === '' ? name : `${name}_FILE`}: ${errorText(error)}`);
       return null;
     }
   }
 
   /** The same for one line of text. `wanted`: what to set it to. Returns an empty text after an error. */
   async required(name: string, wanted: string, convert = (text: string): string => text): Promise<string> {
-    if (!this.has(name)) this.#wrong.push(`${name}: missing. Set it to ${wanted}`);
+    if (!this.has(name)) this.#issues.push(`${name}: missing. Set it to ${wanted}`);
     return (await this.optional(name, (text) => convert(this.#line(name, text)))) ?? '';
   }
 
@@ -63,9 +63,9 @@ export class Variables {
     return line;
   }
 
-  /** Throws a `SetupFault` if any variable was missing or wrong. */
+  /** Throws a `SetupError` if any variable was missing or wrong. */
   check(): void {
-    if (this.#wrong.length > 0)
-      throw new SetupFault('LS_SETUP_VARIABLES', setupFaults.LS_SETUP_VARIABLES(this.#wrong));
+    if (this.#issues.length > 0)
+      throw new SetupError('LS_SETUP_VARIABLES', setupErrors.LS_SETUP_VARIABLES(this.#issues));
   }
 }

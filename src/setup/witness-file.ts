@@ -2,8 +2,8 @@
 import { stringify } from 'yaml';
 import * as z from 'zod';
 import { witnessKey } from '../io/witness-client/index.ts';
-import { yamlIn, type Profile } from '../profile/index.ts';
-import { setupFaults, SetupFault } from './faults.ts';
+import { parseYaml, type Profile } from '../profile/index.ts';
+import { setupErrors, SetupError } from './faults.ts';
 import type { PlannedFile } from './plan.ts';
 
 export const WITNESS_FILE = 'for-witness.yaml';
@@ -20,15 +20,15 @@ export function witnessFile(path: string, { name, secret }: Profile['pair']): Pl
 /** A later release may add keys. */
 const form = z.object({ pair: z.string().min(1), key: z.string().regex(/^[0-9a-f]{64}$/) });
 
-/** Throws a `SetupFault` that never quotes the text. */
+/** Throws a `SetupError` that never quotes the text. */
 export function witnessPairIn(file: string, text: string): Readonly<{ name: string; key: string }> {
   // E-mails and chats indent lines, and replace spaces.
   const lines = text.replaceAll(/[\u200b\ufeff]/g, '').split('\n');
   const plain = lines.map((line) => line.replaceAll('\u00a0', ' ').trim()).join('\n');
-  const found = form.safeParse(yamlIn(plain, '`pair: plant-a`').tree);
+  const found = form.safeParse(parseYaml(plain, '`pair: plant-a`').tree);
   if (found.success) return { name: found.data.pair, key: found.data.key };
   const why = /^secret:/m.test(plain)
     ? `is for a server, and contains the pair's secret, which the witness must not have. Delete it here, and use ${WITNESS_FILE}`
     : `is not a complete ${WITNESS_FILE}, which has the lines "pair:" and "key:". To get it again, run lockstep witness file on a server of the pair`;
-  throw new SetupFault('LS_SETUP_FILE', setupFaults.LS_SETUP_FILE(file, why));
+  throw new SetupError('LS_SETUP_FILE', setupErrors.LS_SETUP_FILE(file, why));
 }

@@ -1,7 +1,7 @@
 /** Finds the active server, and the state of each server. */
-import type { AnswerTo } from './answers.ts';
+import type { ResponseTo } from './answers.ts';
 
-type Pair = AnswerTo<'GET /pair'>;
+type Pair = ResponseTo<'GET /pair'>;
 
 const ACTIVE = ['ACTIVE', 'ACTIVE_SYNC', 'STANDALONE'];
 
@@ -12,8 +12,8 @@ export const isActive = (state: string | null | undefined): boolean => ACTIVE.in
  * while the server's status is missing.
  */
 export function stateIn(pair: Pick<Pair, 'primary' | 'secondary'>, server: Pair['from']): string | null {
-  const seen = pair[server === 'primary' ? 'secondary' : 'primary']?.peer;
-  const state = pair[server]?.state ?? (seen?.missedHeartbeats === undefined ? seen?.state : undefined);
+  const peer = pair[server === 'primary' ? 'secondary' : 'primary']?.peer;
+  const state = pair[server]?.state ?? (peer?.missedHeartbeats === undefined ? peer?.state : undefined);
   return state === undefined || state === 'DEAD' ? null : state;
 }
 

@@ -1,5 +1,5 @@
 /** The types of the servers' responses. */
-import type { Answer } from '../admin/index.ts';
-import type { Orders } from '../server/index.ts';
+import type { ApiResponseBody } from '../admin/index.ts';
+import type { Endpoints } from '../server/index.ts';
 
-export type AnswerTo<K extends keyof Orders> = Answer<Orders[K]['answers']>;
+export type ResponseTo<K extends keyof Endpoints> = ApiResponseBody<Endpoints[K]['responseSchema']>;

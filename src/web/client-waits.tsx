@@ -1,34 +1,34 @@
 /** How long the connected clients would wait after a power cut, for the pages Now and Clients. */
 import type { JSX } from 'preact';
-import type { AnswerTo } from './answers.ts';
-import { get, Refused } from './api.ts';
-import { hinted } from './hinted.ts';
-import { Sheet } from './parts/index.ts';
+import type { ResponseTo } from './answers.ts';
+import { get, ApiError } from './api.ts';
+import { withInstanceHint } from './hinted.ts';
+import { Card } from './parts/index.ts';
 import { activeServer } from './state.ts';
-import { SELDOM_MS, useAnswer } from './use-answer.ts';
+import { SLOW_POLL_MS, usePolling } from './use-answer.ts';
 
 /** The route of the list of clients that would notice a power cut late. */
 export const SLOW_CLIENTS = 'clients//slow';
 
 /** Returns null if the active server's release is older. */
-const ask = (): Promise<AnswerTo<'GET /client-waits'> | null> =>
+const fetchWaits = (): Promise<ResponseTo<'GET /client-waits'> | null> =>
   get('/client-waits', { on: 'active' }).catch((error: unknown) => {
-    if (error instanceof Refused && error.code === 'LS_ADMIN_OLD') return null;
+    if (error instanceof ApiError && error.code === 'LS_ADMIN_OLD') return null;
     throw error;
   });
 
 /** Null if no client is connected. `isBrief`: leaves out the remedies. */
-export function ClientWaits({ isBrief = false }: Readonly<{ isBrief?: boolean }>): JSX.Element | null {
-  const { answer, isOld } = useAnswer(activeServer.value ?? '', ask, SELDOM_MS);
-  if (answer === null || answer.clients === 0) return null;
+export function ClientWaitsCard({ isBrief = false }: Readonly<{ isBrief?: boolean }>): JSX.Element | null {
+  const { data, isStale } = usePolling(activeServer.value ?? '', fetchWaits, SLOW_POLL_MS);
+  if (data === null || data.clients === 0) return null;
   const link = <a href={`#${SLOW_CLIENTS}`}>{isBrief ? 'slow clients and remedy' : 'slow clients'}</a>;
   return (
-    <Sheet title="After a power cut" aside={answer.slow === 0 ? null : link} isOld={isOld}>
-      {answer.findings.map(({ text, remedy }) => (
+    <Card title="After a power cut" aside={data.slow === 0 ? null : link} isStale={isStale}>
+      {data.findings.map(({ text, remedy }) => (
         <p key={text}>
-          {text} {isBrief ? null : <span class="soft">{hinted(remedy)}</span>}
+          {text} {isBrief ? null : <span class="soft">{withInstanceHint(remedy)}</span>}
         </p>
       ))}
-    </Sheet>
+    </Card>
   );
 }

@@ -2,38 +2,38 @@
 import { signal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { useEffect } from 'preact/hooks';
-import type { PairWord } from '../core/verdict/index.ts';
-import { Verdict } from './parts/index.ts';
-import { heardAt, isOld, type ServerName } from './state.ts';
+import type { PairCondition } from '../core/verdict/index.ts';
+import { VerdictBanner } from './parts/index.ts';
+import { receivedAt, isStale, type ServerName } from './state.ts';
 
 const EVERY_MS = 1_500;
 
-type First = Readonly<{ name: string; word: PairWord; means: string; active: ServerName }>;
-const shown = signal(firstIn(document));
-export const firstName = (): string => shown.value.name;
+type InitialState = Readonly<{ name: string; word: PairCondition; means: string; active: ServerName }>;
+const shown = signal(initialStateIn(document));
+export const initialPairName = (): string => shown.value.name;
 
-export function FirstVerdict(): JSX.Element {
+export function InitialVerdict(): JSX.Element {
   useEffect(() => {
-    const timer = setInterval(() => void lookAgain(), EVERY_MS);
+    const timer = setInterval(() => void poll(), EVERY_MS);
     return () => clearInterval(timer);
   }, []);
   const { active, ...verdict } = shown.value;
-  return <Verdict verdict={verdict} active={active} age={isOld.value ? 'not responding' : undefined} />;
+  return <VerdictBanner verdict={verdict} active={active} age={isStale.value ? 'not responding' : undefined} />;
 }
 
-async function lookAgain(): Promise<void> {
+async function poll(): Promise<void> {
   const response = await fetch('/', { credentials: 'omit', cache: 'no-store' }).catch(() => null);
   if (response?.ok !== true) return;
-  shown.value = firstIn(new DOMParser().parseFromString(await response.text(), 'text/html'));
-  heardAt.value = Date.now();
+  shown.value = initialStateIn(new DOMParser().parseFromString(await response.text(), 'text/html'));
+  receivedAt.value = Date.now();
 }
 
-function firstIn(page: Document): First {
+function initialStateIn(page: Document): InitialState {
   const text = (selector: string): string => page.querySelector(selector)?.textContent ?? '';
   return {
     name: text('.head strong'),
     // As src/web/first.tsx writes them.
-    word: text('.verdict h1') as PairWord,
+    word: text('.verdict h1') as PairCondition,
     active: (page.body.dataset['active'] ?? 'primary') as ServerName,
     means: text('.verdict p'),
   };

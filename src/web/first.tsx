@@ -3,16 +3,16 @@
  * signing in and before any script runs.
  */
 import { renderToString } from 'preact-render-to-string';
-import type { FirstPage } from '../server/index.ts';
-import { Verdict } from './parts/verdict.tsx';
+import type { InitialPageRenderer } from '../server/index.ts';
+import { VerdictBanner } from './parts/verdict.tsx';
 import { activeIn } from './active.ts';
 
 /** Two servers in a rack. */
 const ICON =
   "data:image/svg+xml,<svg xmlns='http://www.w3.org/2000/svg' viewBox='0 0 32 32'><rect width='32' height='14' rx='4' fill='%230d6b44'/><rect y='18' width='32' height='14' rx='4' fill='%230d6b44'/><circle cx='7' cy='7' r='2' fill='white'/><circle cx='7' cy='25' r='2' fill='white'/></svg>";
 
-export const firstPage: FirstPage = (sight, { script, styles }, instance) => {
-  const { name, verdict } = sight;
+export const firstPage: InitialPageRenderer = (pair, { script, styles }, instance) => {
+  const { name, verdict } = pair;
   const page = renderToString(
     <html lang="en">
       <head>
@@ -23,14 +23,14 @@ export const firstPage: FirstPage = (sight, { script, styles }, instance) => {
         <style dangerouslySetInnerHTML={{ __html: styles }} />
         <script type="module" dangerouslySetInnerHTML={{ __html: script }} />
       </head>
-      <body data-active={activeIn(sight)} data-instance={instance}>
+      <body data-active={activeIn(pair)} data-instance={instance}>
         <header class="head">
           <div>
             <strong>{name}</strong>
           </div>
         </header>
         <main>
-          <Verdict verdict={verdict} active={activeIn(sight)} />
+          <VerdictBanner verdict={verdict} active={activeIn(pair)} />
           <noscript>
             <p>
               The other parts of this page need JavaScript. `lockstep status` shows the same on the servers.

@@ -2,35 +2,35 @@
 import type { JSX } from 'preact';
 import { forwardNotes, forwardStateText } from '../core/verdict/index.ts';
 import { activeIn } from './active.ts';
-import { Is, Sheet, Table, type Column } from './parts/index.ts';
-import { isOld, otherOf, type Sight, type Status } from './state.ts';
-import { countText, spanText } from './words.ts';
+import { StateLabel, Card, DataTable, type TableColumn } from './parts/index.ts';
+import { isStale, otherOf, type PairResponse, type ServerOverview } from './state.ts';
+import { countText, shortSpanText } from './words.ts';
 
-type Row = NonNullable<Status['forwards']>[number];
+type Row = NonNullable<ServerOverview['forwards']>[number];
 
 /** Null if there are none. */
-export function Forwards({ sight: found }: Readonly<{ sight: Sight }>): JSX.Element | null {
-  const active = activeIn(found);
+export function ForwardsCard({ pair }: Readonly<{ pair: PairResponse }>): JSX.Element | null {
+  const active = activeIn(pair);
   const standby = otherOf(active);
-  const rows = (found[active]?.forwards ?? []).map((forward): Row => ({
+  const rows = (pair[active]?.forwards ?? []).map((forward): Row => ({
     ...forward,
-    blocked: found[standby]?.forwards?.find(({ name }) => name === forward.name)?.unreachable ?? undefined,
+    blocked: pair[standby]?.forwards?.find(({ name }) => name === forward.name)?.unreachable ?? undefined,
   }));
   if (rows.length === 0) return null;
   return (
-    <Sheet title="Forwards" aside="to other systems" isOld={isOld.value}>
-      <Table columns={columnsFor(standby)} rows={rows} keyOf={({ name }) => name} />
-    </Sheet>
+    <Card title="Forwards" aside="to other systems" isStale={isStale.value}>
+      <DataTable columns={columnsFor(standby)} rows={rows} keyOf={({ name }) => name} />
+    </Card>
   );
 }
 
-const columnsFor = (standby: string): readonly Column<Row>[] => [
+const columnsFor = (standby: string): readonly TableColumn<Row>[] => [
   { name: 'name', cell: ({ name }) => name },
   {
     name: 'state',
     cell: (forward) => (
       <>
-        <Is shape={SHAPES[forward.state]}>{stateText(forward)}</Is>
+        <StateLabel shape={SHAPES[forward.state]}>{stateText(forward)}</StateLabel>
         {forwardNotes(forward).map((note) => (
           <p class="soft" key={note}>
             {note}
@@ -46,7 +46,7 @@ const columnsFor = (standby: string): readonly Column<Row>[] => [
   },
   {
     name: 'space for',
-    cell: ({ state, roomMs }) => (state === 'runs' || roomMs === null ? '' : spanText(roomMs)),
+    cell: ({ state, roomMs }) => (state === 'runs' || roomMs === null ? '' : shortSpanText(roomMs)),
   },
   { name: 'set aside', kind: 'n', cell: ({ aside }) => (aside === 0 ? '' : countText(aside)) },
   { name: 'queued', kind: 'n', cell: ({ waiting }) => countText(waiting) },

@@ -2,11 +2,11 @@
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { activeIn } from './active.ts';
-import { firstName } from './first-verdict.tsx';
-import { PAGES } from './pages/index.ts';
-import { Word } from './parts/index.ts';
-import { me, signedOut } from './session.ts';
-import { isOld, route, sight } from './state.ts';
+import { initialPairName } from './first-verdict.tsx';
+import { WEB_PAGES } from './pages/index.ts';
+import { VerdictBadge } from './parts/index.ts';
+import { currentUser, endWebSession } from './session.ts';
+import { isStale, route, latestPair } from './state.ts';
 
 const COLOURS = 'lockstep colours';
 const CHOICES = { system: 'system default', light: 'light', dark: 'dark' } as const;
@@ -17,46 +17,46 @@ export function setColours(chosen = localStorage.getItem(COLOURS) ?? 'system'): 
   localStorage.setItem(COLOURS, chosen);
 }
 
-export function Head(): JSX.Element {
-  const found = sight.value;
+export function Header(): JSX.Element {
+  const pair = latestPair.value;
   const page = route.value.split('/')[0];
   return (
     <header class="head">
       <div>
-        <strong>{found?.name ?? firstName()}</strong>
-        {me.value === null ? null : (
+        <strong>{pair?.name ?? initialPairName()}</strong>
+        {currentUser.value === null ? null : (
           <nav aria-label="Pages">
-            {PAGES.map(({ name, title }) => (
+            {WEB_PAGES.map(({ name, title }) => (
               <a key={name} href={`#${name}`} aria-current={name === page ? 'page' : undefined}>
                 {title}
               </a>
             ))}
           </nav>
         )}
-        {found === null || page === 'now' || me.value === null ? null : (
+        {pair === null || page === 'now' || currentUser.value === null ? null : (
           <a class="bare" href="#now" title="Now">
-            <Word word={isOld.value ? 'NO ANSWER' : found.verdict.word} active={activeIn(found)} />
+            <VerdictBadge word={isStale.value ? 'NO ANSWER' : pair.verdict.word} active={activeIn(pair)} />
           </a>
         )}
-        {me.value === null ? null : <Me />}
+        {currentUser.value === null ? null : <UserMenu />}
       </div>
     </header>
   );
 }
 
-function Me(): JSX.Element {
+function UserMenu(): JSX.Element {
   const colours = useSignal((document.documentElement.dataset['colours'] ?? 'system') as Colours); // From `setColours`.
   return (
     <>
       <button type="button" class="plain" popovertarget="me">
-        {me.value?.name}{' '}
+        {currentUser.value?.name}{' '}
         <svg viewBox="0 0 10 6" width="10" height="6" aria-hidden="true">
           <path d="M1 1l4 4 4-4" fill="none" stroke="currentColor" stroke-width="1.6" />
         </svg>
       </button>
       <div id="me" popover="auto">
         <p>
-          <b>{me.value?.name}</b>, role {me.value?.role}
+          <b>{currentUser.value?.name}</b>, role {currentUser.value?.role}
         </p>
         <fieldset>
           <legend class="soft">Colours</legend>
@@ -75,7 +75,7 @@ function Me(): JSX.Element {
             </label>
           ))}
         </fieldset>
-        <button type="button" onClick={signedOut}>
+        <button type="button" onClick={endWebSession}>
           Sign out
         </button>
       </div>

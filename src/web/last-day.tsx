@@ -2,22 +2,22 @@
 import type { JSX } from 'preact';
 import { get } from './api.ts';
 import { EventList } from './pages/history.tsx';
-import { Day, periodOf, Sheet } from './parts/index.ts';
-import { HISTORY_MS, news } from './state.ts';
-import { useAnswer } from './use-answer.ts';
+import { TimelineChart, periodOf, Card } from './parts/index.ts';
+import { HISTORY_MS, historyKey } from './state.ts';
+import { usePolling } from './use-answer.ts';
 
 const EVENTS = 3;
 
-export function LastDay(): JSX.Element {
-  const { answer, isOld } = useAnswer(news.value, () => get('/history'), HISTORY_MS);
+export function LastDayCard(): JSX.Element {
+  const { data, isStale } = usePolling(historyKey.value, () => get('/history'), HISTORY_MS);
   return (
-    <Sheet
-      title={answer === null ? 'Last 24 hours' : periodOf(answer).title}
+    <Card
+      title={data === null ? 'Last 24 hours' : periodOf(data).title}
       aside={<a href="#history">history</a>}
-      isOld={isOld}
+      isStale={isStale}
     >
-      {answer === null ? <p class="soft">Not known yet.</p> : <Day to={answer.to} parts={answer.parts} />}
-      <EventList events={answer?.events.slice(0, EVENTS) ?? []} />
-    </Sheet>
+      {data === null ? <p class="soft">Not known yet.</p> : <TimelineChart to={data.to} parts={data.parts} />}
+      <EventList events={data?.events.slice(0, EVENTS) ?? []} />
+    </Card>
   );
 }

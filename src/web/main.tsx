@@ -1,29 +1,29 @@
 /** The web console. It replaces the initial HTML, which has the same header and verdict. */
 import { effect } from '@preact/signals';
 import { render, type JSX } from 'preact';
-import { FirstVerdict } from './first-verdict.tsx';
-import { Head, setColours } from './head.tsx';
+import { InitialVerdict } from './first-verdict.tsx';
+import { Header, setColours } from './head.tsx';
 import './look.css';
-import { PAGES } from './pages/index.ts';
-import { followLink, SignIn } from './sign-in.tsx';
+import { WEB_PAGES } from './pages/index.ts';
+import { logInByLink, LoginForm } from './sign-in.tsx';
 import { sessionToken } from './session.ts';
 import { route } from './state.ts';
-import { watchPair } from './watch.ts';
+import { followPairFeed } from './watch.ts';
 
-function Console(): JSX.Element {
+function WebConsole(): JSX.Element {
   const name = route.value.split('/')[0];
-  const page = PAGES.find((one) => one.name === name) ?? PAGES[0];
-  const isKnown = sessionToken.value !== null && page !== undefined;
+  const page = WEB_PAGES.find((one) => one.name === name) ?? WEB_PAGES[0];
+  const isLoggedIn = sessionToken.value !== null && page !== undefined;
   return (
     <>
-      <Head />
+      <Header />
       <main>
-        {isKnown ? (
+        {isLoggedIn ? (
           <page.show key={page.name} />
         ) : (
           <>
-            <FirstVerdict />
-            <SignIn />
+            <InitialVerdict />
+            <LoginForm />
           </>
         )}
       </main>
@@ -33,14 +33,14 @@ function Console(): JSX.Element {
 
 async function start(): Promise<void> {
   setColours();
-  await followLink();
-  addEventListener('hashchange', () => void followLink());
+  await logInByLink();
+  addEventListener('hashchange', () => void logInByLink());
   effect(() => {
-    const ending = new AbortController();
-    if (sessionToken.value !== null) void watchPair(ending.signal);
-    return () => ending.abort();
+    const controller = new AbortController();
+    if (sessionToken.value !== null) void followPairFeed(controller.signal);
+    return () => controller.abort();
   });
   document.body.replaceChildren();
-  render(<Console />, document.body);
+  render(<WebConsole />, document.body);
 }
 void start();

@@ -2,24 +2,24 @@
 import type { JSX } from 'preact';
 import { notCollectedText, queueNotes } from '../core/verdict/index.ts';
 import { activeIn } from './active.ts';
-import { Sheet, Table, type Column } from './parts/index.ts';
-import { isOld, type Sight, type Status } from './state.ts';
-import { countText, dateText, shortText } from './words.ts';
+import { Card, DataTable, type TableColumn } from './parts/index.ts';
+import { isStale, type PairResponse, type ServerOverview } from './state.ts';
+import { countText, localDateText, shortText } from './words.ts';
 
-type Row = NonNullable<Status['queues']>[number];
+type Row = NonNullable<ServerOverview['queues']>[number];
 
 /** Null if there are none. */
-export function NamedQueues({ sight: found }: Readonly<{ sight: Sight }>): JSX.Element | null {
-  const rows = found[activeIn(found)]?.queues ?? [];
+export function NamedQueuesCard({ pair }: Readonly<{ pair: PairResponse }>): JSX.Element | null {
+  const rows = pair[activeIn(pair)]?.queues ?? [];
   if (rows.length === 0) return null;
   return (
-    <Sheet title="Queues" aside="shared by their readers" isOld={isOld.value}>
-      <Table columns={COLUMNS} rows={rows} keyOf={({ name }) => name} />
-    </Sheet>
+    <Card title="Queues" aside="shared by their readers" isStale={isStale.value}>
+      <DataTable columns={COLUMNS} rows={rows} keyOf={({ name }) => name} />
+    </Card>
   );
 }
 
-const COLUMNS: readonly Column<Row>[] = [
+const COLUMNS: readonly TableColumn<Row>[] = [
   { name: 'name', cell: ({ name }) => shortText(name) },
   {
     name: 'state',
@@ -48,5 +48,5 @@ function stateText({ state, fill, oldestAt, whyNot }: Row): string {
   if (state === 'leftOver') return 'no longer in any profile';
   return oldestAt === null
     ? 'empty'
-    : `${Math.floor(fill * 100)}\u00a0% full, the oldest since ${dateText(oldestAt)}`;
+    : `${Math.floor(fill * 100)}\u00a0% full, the oldest since ${localDateText(oldestAt)}`;
 }

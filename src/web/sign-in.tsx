@@ -1,21 +1,21 @@
 /** The login, with a password, a token, or the link that `lockstep web` prints. */
 import { signal, useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
-import { Refused, send } from './api.ts';
-import { Field, Sheet } from './parts/index.ts';
-import { sessionToken, signedIn, type Me } from './session.ts';
-import { hinted } from './hinted.ts';
+import { ApiError, apiFetch } from './api.ts';
+import { TextField, Card } from './parts/index.ts';
+import { sessionToken, startWebSession, type CurrentUser } from './session.ts';
+import { withInstanceHint } from './hinted.ts';
 
-type Asked = Readonly<{ name: string; password: string } | { token: string } | { link: string }>;
+type Credentials = Readonly<{ name: string; password: string } | { token: string } | { link: string }>;
 
 /** Returns the reason if it was refused. */
-export async function signIn(asked: Asked): Promise<string | null> {
+export async function logIn(credentials: Credentials): Promise<string | null> {
   try {
-    const response = await send(location.origin, '/sign-in', { method: 'POST', body: JSON.stringify(asked) });
-    signedIn((await response.json()) as { pass: string } & Me); // As src/server/web/web.ts answers.
+    const response = await apiFetch(location.origin, '/sign-in', { method: 'POST', body: JSON.stringify(credentials) });
+    startWebSession((await response.json()) as { pass: string } & CurrentUser); // As src/server/web/web.ts answers.
     return null;
   } catch (error) {
-    return error instanceof Refused
+    return error instanceof ApiError
       ? error.message
       : 'The server is not responding. Try again, or open the page of the other server.';
   }
@@ -25,16 +25,16 @@ export async function signIn(asked: Asked): Promise<string | null> {
 const why = signal('');
 
 /** Signs in with the link in the address, even if it was opened in a tab that shows the page already. */
-export async function followLink(): Promise<void> {
+export async function logInByLink(): Promise<void> {
   const [, link] = /^#in=(.+)$/.exec(location.hash) ?? [];
   if (link === undefined) return;
   // The code works once, so it must not stay in the history of the browser.
   history.replaceState(null, '', '#now');
-  const refused = await signIn({ link });
+  const refused = await logIn({ link });
   if (sessionToken.value === null) why.value = refused ?? '';
 }
 
-export function SignIn(): JSX.Element {
+export function LoginForm(): JSX.Element {
   const [name, password] = [useSignal(''), useSignal('')];
   const isBusy = useSignal(false);
   const submit = async (event: Event): Promise<void> => {
@@ -43,16 +43,16 @@ export function SignIn(): JSX.Element {
     // A token identifies its owner, so it needs no name.
     const isToken = password.value.startsWith('lst_');
     why.value =
-      (await signIn(
+      (await logIn(
         isToken ? { token: password.value.trim() } : { name: name.value, password: password.value },
       )) ?? '';
     isBusy.value = false;
   };
   return (
-    <Sheet title="Sign in">
+    <Card title="Sign in">
       <form class="form" onSubmit={(event) => void submit(event)}>
-        <Field name="Operator" value={name.value} set={(value) => (name.value = value)} />
-        <Field
+        <TextField name="Operator" value={name.value} set={(value) => (name.value = value)} />
+        <TextField
           name="Password or token"
           type="password"
           value={password.value}
@@ -67,10 +67,10 @@ export function SignIn(): JSX.Element {
           </button>
         </div>
         <p class="soft">
-          No operators yet? Run <code>{hinted('lockstep web')}</code> on a server, or{' '}
+          No operators yet? Run <code>{withInstanceHint('lockstep web')}</code> on a server, or{' '}
           <code>scripts/server.sh primary web</code> in a checkout. It prints a link that signs you in.
         </p>
       </form>
-    </Sheet>
+    </Card>
   );
 }

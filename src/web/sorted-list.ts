@@ -6,14 +6,14 @@ export const keptOf = <T>(shown: readonly T[], present: readonly T[]): readonly 
 
 /** Returns how many items were added, removed or moved. */
 export function changesBetween(shown: readonly string[], present: readonly string[]): number {
-  const places = new Map(shown.map((name, place) => [name, place]));
-  const common = present.flatMap((name) => places.get(name) ?? []);
+  const positions = new Map(shown.map((name, position) => [name, position]));
+  const common = present.flatMap((name) => positions.get(name) ?? []);
   // The last position of each increasing subsequence. The length of this list is the number of items that kept
   // their order.
   const rising: number[] = [];
-  for (const place of common) {
-    const at = rising.findIndex((last) => last > place);
-    rising[at === -1 ? rising.length : at] = place;
+  for (const position of common) {
+    const at = rising.findIndex((last) => last > position);
+    rising[at === -1 ? rising.length : at] = position;
   }
   return shown.length + present.length - common.length - rising.length;
 }

@@ -1,30 +1,30 @@
 /** The state that all pages share: the last status of the pair, and which page is open. */
 import { computed, signal } from '@preact/signals';
 import { activeIn } from './active.ts';
-import type { AnswerTo } from './answers.ts';
+import type { ResponseTo } from './answers.ts';
 
-export type Sight = AnswerTo<'GET /pair'>;
-export type Status = NonNullable<Sight['primary']>;
-export type ServerName = Sight['from'];
+export type PairResponse = ResponseTo<'GET /pair'>;
+export type ServerOverview = NonNullable<PairResponse['primary']>;
+export type ServerName = PairResponse['from'];
 export const SERVERS = ['primary', 'secondary'] as const;
 export const otherOf = (server: ServerName): ServerName => (server === 'primary' ? 'secondary' : 'primary');
 
 /** The address of the server that this page talks to; the page's own at first. */
-export const place = signal(location.origin);
+export const serverOrigin = signal(location.origin);
 /** The last state of the pair; null before the first answer. */
-export const sight = signal<Sight | null>(null);
+export const latestPair = signal<PairResponse | null>(null);
 /** Null before the first answer. */
-export const activeServer = computed(() => (sight.value === null ? null : activeIn(sight.value)));
-/** When `sight` arrived, by this browser's clock. */
-export const heardAt = signal(Date.now());
+export const activeServer = computed(() => (latestPair.value === null ? null : activeIn(latestPair.value)));
+/** When `latestPair` arrived, by this browser's clock. */
+export const receivedAt = signal(Date.now());
 /** Updated every second. */
 export const now = signal(Date.now());
-/** True if `sight` is more than two seconds old, and so may be out of date. */
-export const isOld = computed(() => now.value - heardAt.value > 2_000);
+/** True if `latestPair` is more than two seconds old, and so may be out of date. */
+export const isStale = computed(() => now.value - receivedAt.value > 2_000);
 
 /** Changes with each event, so the history is asked for only then. Older releases only show a new verdict. */
-export const news = computed(() =>
-  [sight.value?.verdict.word, ...SERVERS.map((server) => sight.value?.[server]?.lastEventAt)].join(' '),
+export const historyKey = computed(() =>
+  [latestPair.value?.verdict.word, ...SERVERS.map((server) => latestPair.value?.[server]?.lastEventAt)].join(' '),
 );
 /** Some events are written late. */
 export const HISTORY_MS = 60_000;

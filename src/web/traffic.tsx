@@ -1,14 +1,14 @@
 /** Client traffic in the last ten minutes, for the Now page. */
 import type { JSX } from 'preact';
-import type { AnswerTo } from './answers.ts';
-import { get, Silent } from './api.ts';
-import { Numbers, Sheet } from './parts/index.ts';
+import type { ResponseTo } from './answers.ts';
+import { get, NoResponseError } from './api.ts';
+import { NumberTiles, Card } from './parts/index.ts';
 import { activeIn } from './active.ts';
-import { activeServer, SERVERS, sight, type ServerName } from './state.ts';
-import { SELDOM_MS, useAnswer } from './use-answer.ts';
+import { activeServer, SERVERS, latestPair, type ServerName } from './state.ts';
+import { SLOW_POLL_MS, usePolling } from './use-answer.ts';
 import { countText } from './words.ts';
 
-type Trend = AnswerTo<'GET /trends'>['trends'][number];
+type Trend = ResponseTo<'GET /trends'>['trends'][number];
 const SHOWN_MS = 600_000;
 const NUMBERS = {
   received: 'received per second',
@@ -17,27 +17,27 @@ const NUMBERS = {
   clients: 'clients',
 } as const;
 
-export function Traffic(): JSX.Element {
-  const { answer, isOld } = useAnswer(activeServer.value ?? '', trendsOfBoth, SELDOM_MS);
-  const trends = answer ?? [];
+export function TrafficCard(): JSX.Element {
+  const { data, isStale } = usePolling(activeServer.value ?? '', trendsOfBoth, SLOW_POLL_MS);
+  const trends = data ?? [];
   const last = trends.at(-1);
   const start = (last?.at ?? 0) - SHOWN_MS;
   return (
-    <Sheet title="Messages and clients" aside="last 10 minutes" isOld={isOld}>
-      <Numbers
+    <Card title="Messages and clients" aside="last 10 minutes" isStale={isStale}>
+      <NumberTiles
         rows={(['received', 'delivered', 'queued', 'clients'] as const).map((key) => ({
           name: NUMBERS[key],
           value: valueText(key, last),
           line: trends.map((trend) => ({ at: (trend.at - start) / SHOWN_MS, value: trend[key] })),
         }))}
       />
-    </Sheet>
+    </Card>
   );
 }
 
 /** `last`: undefined in the first ten seconds of a server. */
 export function valueText(key: keyof typeof NUMBERS, last: Trend | undefined): string {
-  const status = sight.value?.[activeIn(sight.value)] ?? null;
+  const status = latestPair.value?.[activeIn(latestPair.value)] ?? null;
   // The same numbers as in the box of the active server, which are newer than the chart.
   if (status !== null && key === 'clients') return countText(status.clients);
   if (status !== null && key === 'queued') return countText(status.queuedMessages);
@@ -53,12 +53,12 @@ let lastActive: ServerName | null = null;
  */
 export async function trendsOfBoth(): Promise<readonly Trend[]> {
   const active = activeServer.value;
-  const asked = active === null || active !== lastActive ? SERVERS : [active];
-  const answers = await Promise.allSettled(asked.map((on) => get('/trends', { on })));
+  const servers = active === null || active !== lastActive ? SERVERS : [active];
+  const responses = await Promise.allSettled(servers.map((on) => get('/trends', { on })));
   // The old numbers stay until one of them answers.
-  if (answers.every(({ status }) => status === 'rejected')) throw new Silent('no server has answered');
+  if (responses.every(({ status }) => status === 'rejected')) throw new NoResponseError('no server has answered');
   lastActive = active;
-  const found = answers.flatMap((one) => (one.status === 'fulfilled' ? one.value.trends : []));
+  const found = responses.flatMap((one) => (one.status === 'fulfilled' ? one.value.trends : []));
   const times = new Set(found.map(({ at }) => at));
   const all = [...known.filter(({ at }) => !times.has(at)), ...found].sort((a, b) => a.at - b.at);
   known = all.filter(({ at }) => at > (all.at(-1)?.at ?? 0) - SHOWN_MS);

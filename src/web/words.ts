@@ -10,7 +10,7 @@ export function sizeText(bytes: number): string {
 }
 
 /** For example `3.1 s`, `4 min`, `3 h 12 min` or `2 d 4 h`. */
-export function spanText(ms: number): string {
+export function shortSpanText(ms: number): string {
   if (ms < 100) return `${Math.max(0, Math.round(ms))}\u00a0ms`;
   if (ms < 9_950) return `${(ms / 1_000).toFixed(1)}\u00a0s`;
   const seconds = Math.round(ms / 1_000);
@@ -25,7 +25,7 @@ const time = new Intl.DateTimeFormat('en-GB', { hour: '2-digit', minute: '2-digi
 const seconds = new Intl.DateTimeFormat('en-GB', { hour: '2-digit', minute: '2-digit', second: '2-digit' });
 const day = new Intl.DateTimeFormat('en-GB', { weekday: 'short', day: 'numeric', month: 'short' });
 
-export const timeOfDay = (at: number): string => time.format(at);
+export const hourMinuteText = (at: number): string => time.format(at);
 export const timeText = (at: number): string => seconds.format(at);
 
 const weekday = new Intl.DateTimeFormat('en-GB', { weekday: 'short', hour: '2-digit', minute: '2-digit' });
@@ -35,12 +35,12 @@ export const eventTimeText = (at: number): string =>
   day.format(at) === day.format(Date.now()) ? seconds.format(at) : weekday.format(at);
 
 /** For example `21:04` today, and `Wed 16 Dec, 21:04` before that. */
-export const dateText = (at: number): string =>
+export const localDateText = (at: number): string =>
   day.format(at) === day.format(Date.now()) ? time.format(at) : `${day.format(at)}, ${time.format(at)}`;
 
 /** With a capital letter and a full stop. */
-export const sentence = (words: string): string =>
-  `${words.charAt(0).toUpperCase()}${words.slice(1)}${/[.!?]$/.test(words) ? '' : '.'}`;
+export const asSentence = (text: string): string =>
+  `${text.charAt(0).toUpperCase()}${text.slice(1)}${/[.!?]$/.test(text) ? '' : '.'}`;
 
 /** Cuts names that clients have chosen. A client ID may have 64 KiB. */
 export const shortText = (text: string): string => (text.length > 100 ? `${text.slice(0, 100)}…` : text);

@@ -2,10 +2,10 @@
  * The other parts that the admin API needs in tests: access only with the secret, and its own certificate.
  */
 import { newAuthority, serverCertificate } from '../../src/io/certificates/index.ts';
-import type { AdminOptions, From, Routes } from '../../src/admin/index.ts';
+import type { AdminOptions, RequestContext, ApiRoutes } from '../../src/admin/index.ts';
 import type { BodyOf } from '../../src/cli/target.ts';
-import { orders, type Orders } from '../../src/server/orders/orders.ts';
-import type { ServerParts } from '../../src/server/parts.ts';
+import { endpoints, type Endpoints } from '../../src/server/orders/orders.ts';
+import type { ServerContext } from '../../src/server/parts.ts';
 import { passive } from '../core/verdict/standings.ts';
 
 export const SECRET = 'a-secret-for-this-test';
@@ -13,14 +13,14 @@ export const authority = newAuthority('tests');
 const { certificate, key } = serverCertificate(authority, 'server', ['127.0.0.1']);
 
 /** Keyed by request, for example `POST /stop`. */
-export type Acts = { [K in keyof Orders]?: (body: BodyOf<K>, from: From) => unknown };
+export type Acts = { [K in keyof Endpoints]?: (body: BodyOf<K>, from: RequestContext) => unknown };
 
 export const adminOptions = (acts: Acts, more: Partial<AdminOptions> = {}): AdminOptions => ({
   host: '127.0.0.1',
   port: 0,
   tls: 'offered',
   secret: SECRET,
-  doorkeeper: { byPassword: async () => null, byToken: () => null },
+  operatorAuthenticator: { byPassword: async () => null, byToken: () => null },
   certificate: () => own,
   routes: routesOf({ ...stored, ...acts }),
   status: () => passive,
@@ -31,13 +31,13 @@ export const adminOptions = (acts: Acts, more: Partial<AdminOptions> = {}): Admi
 });
 
 /** The API needs only this part of the server, to limit the size of a body. */
-const server = { profile: { mqtt: { packetSizeMax: 1024 * 1024 } } } as ServerParts;
+const server = { profile: { mqtt: { packetSizeMax: 1024 * 1024 } } } as ServerContext;
 
-const routesOf = (acts: Acts): Routes =>
+const routesOf = (acts: Acts): ApiRoutes =>
   Object.fromEntries(
-    Object.entries(orders).map(([name, order]) => [
+    Object.entries(endpoints).map(([name, order]) => [
       name,
-      { ...order.route(server), act: Reflect.get(acts, name) ?? notHere },
+      { ...order.route(server), handle: Reflect.get(acts, name) ?? notHere },
     ]),
   );
 const notHere = (): never => {

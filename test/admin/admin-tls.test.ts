@@ -9,33 +9,33 @@ import { connect, createServer as createRelay, type AddressInfo, type Socket } f
 import { expect, onTestFinished, test } from 'vitest';
 import { AdminClient, openAdmin, type AdminOptions } from '../../src/admin/index.ts';
 import { keyedServer, TlsPort } from '../../src/io/tls-port/index.ts';
-import type { Orders } from '../../src/server/orders/orders.ts';
+import type { Endpoints } from '../../src/server/orders/orders.ts';
 import { freePort } from '../ports.ts';
 import { adminOptions, authority, SECRET, type Acts } from './admin-rig.ts';
 import { passive } from '../core/verdict/standings.ts';
 
 const askers: string[] = [];
 const acts: Acts = {
-  'GET /status': (_, { who }) => {
-    askers.push(who.name);
+  'GET /status': (_, { principal }) => {
+    askers.push(principal.name);
     return passive;
   },
-  'POST /reload': (_, { who }) => {
-    askers.push(who.name);
+  'POST /reload': (_, { principal }) => {
+    askers.push(principal.name);
     return { kind: 'done' };
   },
   'POST /stop': () => ({ pid: process.pid }),
 };
 
 const ann = { name: 'ann', role: 'run' } as const;
-const doorkeeper: AdminOptions['doorkeeper'] = {
+const operatorAuthenticator: AdminOptions['operatorAuthenticator'] = {
   byPassword: async ({ name, password }) =>
     name === 'bob' ? 'wait' : name === 'ann' && password === 'pass:word' ? ann : null,
   byToken: (token) => (token === 'lst_right' ? { name: 'grafana', role: 'look' } : null),
 };
 
 async function open(tls: 'offered' | 'required' = 'offered'): Promise<number> {
-  const admin = await openAdmin(adminOptions(acts, { tls, doorkeeper }));
+  const admin = await openAdmin(adminOptions(acts, { tls, operatorAuthenticator }));
   onTestFinished(() => admin.close());
   return admin.port;
 }
@@ -209,7 +209,7 @@ test('a backup comes piece by piece over TLS, and is given to nobody who only lo
 
 test('messages to be published again may be as long as clients\u2019 messages, and other bodies may not', async () => {
   const port = await open();
-  const client = new AdminClient<Orders>({ host: '127.0.0.1', port, secret: SECRET });
+  const client = new AdminClient<Endpoints>({ host: '127.0.0.1', port, secret: SECRET });
   const message = {
     place: { seq: 7, index: 0 },
     topic: 'a',
@@ -252,7 +252,7 @@ test('what an earlier release can not do is said with what to do instead, and no
   await new Promise<void>((resolve) => old.listen(0, '127.0.0.1', resolve));
   onTestFinished(() => void old.close());
   const { port } = old.address() as AddressInfo; // It listens on a port.
-  const client = new AdminClient<Orders>({ host: '127.0.0.1', port, secret: SECRET });
+  const client = new AdminClient<Endpoints>({ host: '127.0.0.1', port, secret: SECRET });
   await expect(
     client.post('/restart', { why: 'an upgrade' }, { ifOld: 'stop it and start it as before' }),
   ).rejects.toThrow(/runs an older release that does not support this: stop it and start it as before/);
@@ -280,7 +280,7 @@ test('questions go by one connection, which may end between two of them; an orde
     relay.close();
     await admin.close();
   });
-  const client = new AdminClient<Orders>({ host: '127.0.0.1', port, secret: SECRET });
+  const client = new AdminClient<Endpoints>({ host: '127.0.0.1', port, secret: SECRET });
   for (let n = 0; n < 3; n += 1) expect(await client.status()).toEqual(passive);
   expect(connections).toBe(1);
   await client.post('/reload', { why: 'new ones' });

@@ -5,14 +5,14 @@
 import { once } from 'node:events';
 import { connect, createServer, type AddressInfo } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
-import { AdminClient, openAdmin, type OrderPort } from '../../src/admin/index.ts';
+import { AdminClient, openAdmin, type ApiPort } from '../../src/admin/index.ts';
 import type { LogLine } from '../../src/base/index.ts';
 import type { AccessChange } from '../../src/cli/access/access.ts';
-import type { Orders, ServerClient } from '../../src/server/orders/orders.ts';
+import type { Endpoints, ServerClient } from '../../src/server/orders/orders.ts';
 import { adminOptions, SECRET, type Acts } from './admin-rig.ts';
 
 type Rig = Readonly<{
-  admin: OrderPort;
+  admin: ApiPort;
   client: ServerClient;
   asked: string[];
   changes: AccessChange[];
@@ -32,16 +32,16 @@ async function rig(more: Acts = {}): Promise<Rig> {
       asked.push(`switchover ${why}`);
       return { kind: 'done', clientsWaitedMs: 12, nowServing: 'secondary' };
     },
-    'POST /stop': ({ why }, { afterwards }) => {
-      afterwards(async () => void asked.push(`stop ${why}`));
+    'POST /stop': ({ why }, { afterResponse }) => {
+      afterResponse(async () => void asked.push(`stop ${why}`));
       return { pid: process.pid };
     },
     'POST /reload': ({ why }) => {
       asked.push(`reload ${why}`);
       return { kind: 'done' };
     },
-    'POST /force-active': ({ why }, { who }) => {
-      asked.push(`force ${who.name} ${why}`);
+    'POST /force-active': ({ why }, { principal }) => {
+      asked.push(`force ${principal.name} ${why}`);
       return { kind: 'refused', code: 'LS_TEST', why: 'the other server serves' };
     },
     'GET /access': () => ({ isServing: true, users: [], rules: [] }),
@@ -51,11 +51,11 @@ async function rig(more: Acts = {}): Promise<Rig> {
     },
     ...more,
   };
-  const log = { say: (line: LogLine) => void lines.push(line) };
+  const log = { write: (line: LogLine) => void lines.push(line) };
   const admin = await openAdmin(adminOptions(acts, { log }));
   onTestFinished(() => admin.close());
   const { adminToken } = await import('../../src/admin/token.ts');
-  const client = new AdminClient<Orders>({ host: '127.0.0.1', port: admin.port, secret: SECRET, by: 'ann' });
+  const client = new AdminClient<Endpoints>({ host: '127.0.0.1', port: admin.port, secret: SECRET, by: 'ann' });
   return { admin, client, asked, changes, lines, token: adminToken(SECRET) };
 }
 
@@ -86,7 +86,7 @@ test('orders reach the server, and its report comes back', async () => {
 
 test('a request without the secret is refused and has no effect', async () => {
   const made = await rig();
-  const stranger = new AdminClient<Orders>({ host: '127.0.0.1', port: made.admin.port, secret: 'another' });
+  const stranger = new AdminClient<Endpoints>({ host: '127.0.0.1', port: made.admin.port, secret: 'another' });
   await expect(stranger.post('/switchover', { why: 'mischief' })).rejects.toMatchObject({
     code: 'LS_ADMIN_TOKEN',
   });
@@ -97,11 +97,11 @@ test('a request without the secret is refused and has no effect', async () => {
 });
 
 test('the answer to a stop is out before the stop begins', async () => {
-  let admin: OrderPort | null = null;
+  let admin: ApiPort | null = null;
   const stopped = new Promise<void>((settle) => {
     void rig({
-      'POST /stop': (_, { afterwards }) => {
-        afterwards(async () => {
+      'POST /stop': (_, { afterResponse }) => {
+        afterResponse(async () => {
           await admin?.close();
           settle();
         });
@@ -174,7 +174,7 @@ test('those who come at once are all heard, however many have asked before and k
   const asking = (count: number) =>
     Promise.all(
       Array.from({ length: count }, () =>
-        new AdminClient<Orders>({ host: '127.0.0.1', port: admin.port, secret: SECRET }).get('/access'),
+        new AdminClient<Endpoints>({ host: '127.0.0.1', port: admin.port, secret: SECRET }).get('/access'),
       ),
     );
   for (let n = 0; n < 10; n += 1) await asking(10);
@@ -186,7 +186,7 @@ test('a connection that is closed without an answer ends in a sentence that says
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   onTestFinished(() => void server.close());
   const { port } = server.address() as AddressInfo; // It listens on a port.
-  const client = new AdminClient<Orders>({ host: '127.0.0.1', port, secret: SECRET });
+  const client = new AdminClient<Endpoints>({ host: '127.0.0.1', port, secret: SECRET });
   await expect(client.post('/reload', { why: 'x' })).rejects.toMatchObject({
     code: 'LS_ADMIN_SILENT',
     message: expect.stringMatching(/127.0.0.1:\d+ is not responding \(.+\): .+try again/) as string,

@@ -6,19 +6,19 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import {
-  lookToken,
+  readOnlyToken,
   METRICS,
   metricsText,
   openAdmin,
-  type Measured,
+  type MetricsSnapshot,
   type ServerStatus,
 } from '../../src/admin/index.ts';
 import { projectDirectory } from '../../src/profile/index.ts';
 import { adminOptions, SECRET } from './admin-rig.ts';
 import { CONNECTED, dropped, ORDERS } from '../forward-sight.ts';
-import { active, alone, look, passive } from '../core/verdict/standings.ts';
+import { active, alone, healthResult, passive } from '../core/verdict/standings.ts';
 
-const measured = (status: ServerStatus): Measured => ({
+const measured = (status: ServerStatus): MetricsSnapshot => ({
   status,
   counts: {
     durableSessions: 30,
@@ -60,7 +60,7 @@ test('health is told without a token, in the ways that balancers ask', async () 
   expect(await health(active)).toEqual([200, 200, 200, 200]);
   expect(await health(passive)).toEqual([200, 200, 503, 200]);
   expect(await health(alone)).toEqual([200, 200, 200, 503]);
-  expect(await health({ ...active, looks: [look('share', { why: 'it hangs', remedy: 'mend it' })] })).toEqual(
+  expect(await health({ ...active, looks: [healthResult('share', { why: 'it hangs', remedy: 'mend it' })] })).toEqual(
     [200, 200, 200, 503],
   );
   const ask = await server(active);
@@ -71,7 +71,7 @@ test('health is told without a token, in the ways that balancers ask', async () 
 
 test('a monitor reads with its own token, which gives no order', async () => {
   const ask = await server(active);
-  const headers = { authorization: `Bearer ${lookToken(SECRET)}` };
+  const headers = { authorization: `Bearer ${readOnlyToken(SECRET)}` };
   expect((await ask('/metrics')).status).toBe(401);
   const answer = await ask('/metrics', { headers });
   expect(answer.status).toBe(200);

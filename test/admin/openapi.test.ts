@@ -1,7 +1,7 @@
 /** Compares the description of the admin API with the server. */
 import { expect, onTestFinished, test } from 'vitest';
 import { openAdmin } from '../../src/admin/index.ts';
-import { orders } from '../../src/server/orders/orders.ts';
+import { endpoints } from '../../src/server/orders/orders.ts';
 import { adminToken } from '../../src/admin/token.ts';
 import { adminOptions, SECRET } from './admin-rig.ts';
 import { active, alone, passive } from '../core/verdict/standings.ts';
@@ -24,5 +24,5 @@ test('every route that is described is there, and takes no other method', async 
 
 test('a status has no field that is not described', () => {
   for (const status of [active, passive, alone])
-    expect(orders['GET /status'].answers.parse(status)).toEqual(status);
+    expect(endpoints['GET /status'].responseSchema.parse(status)).toEqual(status);
 });

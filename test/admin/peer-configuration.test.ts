@@ -4,12 +4,12 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { createServer as createPort, connect, type AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { askConfiguration, openAdmin } from '../../src/admin/index.ts';
-import { configurationAnswer } from '../../src/admin/configuration.ts';
+import { fetchConfiguration, openAdmin } from '../../src/admin/index.ts';
+import { serveConfiguration } from '../../src/admin/configuration.ts';
 import type { LogLine } from '../../src/base/index.ts';
 import type { Profile } from '../../src/profile/index.ts';
 import { configurationsOf } from '../../src/server/configurations.ts';
-import { scratch } from '../scratch.ts';
+import { scratchDirectory } from '../scratch.ts';
 import { adminOptions } from './admin-rig.ts';
 
 const HOOK = 'https://chat.example.org/hooks/a-secret-address';
@@ -20,7 +20,7 @@ const portOf = (server: { address: () => unknown }): number => (server.address()
 
 async function enterprise(): Promise<{ port: number; lines: LogLine[] }> {
   const lines: LogLine[] = [];
-  const log = { say: (line: LogLine) => void lines.push(line) };
+  const log = { write: (line: LogLine) => void lines.push(line) };
   const { port, close } = await openAdmin(adminOptions({}, { configurations: source, log }));
   onTestFinished(close);
   return { port, lines };
@@ -42,25 +42,25 @@ test('nobody on the way can read a configuration', async () => {
   });
   await new Promise<void>((settle) => way.listen(0, '127.0.0.1', settle));
   onTestFinished(() => void way.close());
-  const given = await askConfiguration(`http://127.0.0.1:${portOf(way)}/`, source.secret, ASKED);
+  const given = await fetchConfiguration(`http://127.0.0.1:${portOf(way)}/`, source.secret, ASKED);
   expect(given).toEqual({ files: FILES, isEncrypted: true });
   const bytes = Buffer.concat(seen).toString('latin1');
   expect(bytes.length).toBeGreaterThan(200);
   for (const secret of ['hooks', 'site', source.secret]) expect(bytes).not.toContain(secret);
-  await expect(askConfiguration(`http://127.0.0.1:${port}`, 'another', ASKED)).rejects.toThrow(
+  await expect(fetchConfiguration(`http://127.0.0.1:${port}`, 'another', ASKED)).rejects.toThrow(
     /another enterprise\.secret/,
   );
 });
 
 test('an enterprise server of an earlier release, which has plain HTTP only, is heard all the same', async () => {
   const server = createServer((request, response) => {
-    void configurationAnswer(source, request.url ?? '', request.headers.authorization).then((found) =>
+    void serveConfiguration(source, request.url ?? '', request.headers.authorization).then((found) =>
       response.end(JSON.stringify(found)),
     );
   });
   await new Promise<void>((settle) => server.listen(0, '127.0.0.1', settle));
   onTestFinished(() => void server.close());
-  const given = await askConfiguration(`http://127.0.0.1:${portOf(server)}`, source.secret, ASKED);
+  const given = await fetchConfiguration(`http://127.0.0.1:${portOf(server)}`, source.secret, ASKED);
   expect(given).toEqual({ files: FILES, isEncrypted: false });
 });
 
@@ -108,7 +108,7 @@ test('what lies beside configurations and is none does not matter', async () => 
 
 /** Creates the directory of a site on an enterprise server, and returns what its primary gets. */
 async function site() {
-  const peers = await scratch('peers');
+  const peers = await scratchDirectory('peers');
   const folder = join(peers, 'site');
   await mkdir(folder);
   const profile = {

@@ -1,13 +1,13 @@
 /** A map by numbers. Source: src/base/number-table.ts. */
 import { expect, test } from 'vitest';
-import { NumberTable } from '../../src/base/index.ts';
+import { IntMap } from '../../src/base/index.ts';
 import { SimRandom } from '../../src/simulator/time/sim-random.ts';
 
 /** The number of packet identifiers in MQTT. */
 const NUMBERS = 0xffff;
 
 /** Compares all entries. */
-function expectEqual(table: NumberTable<object>, model: ReadonlyMap<number, object>): void {
+function expectEqual(table: IntMap<object>, model: ReadonlyMap<number, object>): void {
   expect(table.size).toBe(model.size);
   expect(new Map(table.entries())).toEqual(model);
   expect([...model].filter(([number, value]) => table.get(number) !== value)).toEqual([]);
@@ -20,7 +20,7 @@ test.each([
   ['nearly all of some', 700, 690],
 ])('gives what a Map gives, whatever comes and goes: %s', (_, numbers, sizeMax) => {
   const random = new SimRandom(7);
-  const table = new NumberTable<object>();
+  const table = new IntMap<object>();
   const model = new Map<number, object>();
   const differing: number[] = [];
   for (let step = 0; step < 60_000; step += 1) {
@@ -42,7 +42,7 @@ test.each([
 });
 
 test('numbers in a row, round and round, with one that is never answered', () => {
-  const table = new NumberTable<object>();
+  const table = new IntMap<object>();
   const unanswered = {};
   const model = new Map<number, object>([[77, unanswered]]);
   table.set(77, unanswered);
@@ -61,7 +61,7 @@ test('numbers in a row, round and round, with one that is never answered', () =>
 });
 
 test('every one of many at once finds its place, and what is no number from 0 on is refused', () => {
-  const table = new NumberTable<number>();
+  const table = new IntMap<number>();
   const all = Array.from({ length: NUMBERS }, (_, number) => number);
   for (const number of all) table.set(number, -number);
   expect(table.size).toBe(NUMBERS);

@@ -1,7 +1,7 @@
 /** Text in all the forms that people type and programs save. Source: Unicode 15, YAML 1.2.2 §5.2. */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { amountsIn, savedText, SIZE_UNITS, TIME_UNITS, typedFault, yesOrNo } from '../../src/base/index.ts';
+import { parseQuantity, decodeText, SIZE_UNITS, TIME_UNITS, typedTextIssue, parseYesNo } from '../../src/base/index.ts';
 
 test.each([
   ['Werk Süd, Jörg & Søn', null],
@@ -16,43 +16,43 @@ test.each([
   ['it’s', null],
   ['"straight"', null],
 ])('%j: %s', (text, fault) => {
-  expect(typedFault(text)).toBe(fault);
+  expect(typedTextIssue(text)).toBe(fault);
 });
 
 test('bytes that are no UTF-8 are kept apart from all text', () => {
-  const text = savedText(Buffer.from('ok ü\nM\xfcller\n', 'latin1'));
+  const text = decodeText(Buffer.from('ok ü\nM\xfcller\n', 'latin1'));
   expect(text).toBe('ok \udcfc\nM\udcfcller\n');
-  expect(savedText(Buffer.from('ok ü\n'))).toBe('ok ü\n');
-  expect(typedFault(text)).toBe('found the byte 0xFC, which is not UTF-8: save it as UTF-8');
+  expect(decodeText(Buffer.from('ok ü\n'))).toBe('ok ü\n');
+  expect(typedTextIssue(text)).toBe('found the byte 0xFC, which is not UTF-8: save it as UTF-8');
 });
 
 test('an empty file, one letter and half a character are texts', () => {
   expect(
     [Buffer.alloc(0), Buffer.from('a'), Buffer.from('\ufeff'), Buffer.from([0xff, 0xfe, 0x61])].map(
-      savedText,
+      decodeText,
     ),
   ).toEqual(['', 'a', '', '']);
 });
 
 test('an amount may mean two numbers, one or none', () => {
-  expect(amountsIn('1.500 GB', SIZE_UNITS, 1)).toEqual([1_500_000_000, 1_500_000_000_000]);
-  expect(amountsIn('1,1 MB', SIZE_UNITS, 1)).toEqual([1_100_000]);
-  expect(amountsIn('12 345 678', {}, 1)).toEqual([12_345_678]);
-  expect(amountsIn('90', TIME_UNITS, 1000)).toEqual([90_000]);
+  expect(parseQuantity('1.500 GB', SIZE_UNITS, 1)).toEqual([1_500_000_000, 1_500_000_000_000]);
+  expect(parseQuantity('1,1 MB', SIZE_UNITS, 1)).toEqual([1_100_000]);
+  expect(parseQuantity('12 345 678', {}, 1)).toEqual([12_345_678]);
+  expect(parseQuantity('90', TIME_UNITS, 1000)).toEqual([90_000]);
   expect(
     ['5 parsecs', '1.2.3', '12,34,56', '-5', '', 'constructor'].flatMap((text) =>
-      amountsIn(text, TIME_UNITS, 1),
+      parseQuantity(text, TIME_UNITS, 1),
     ),
   ).toEqual([]);
 });
 
 test('yes and no have a few forms each, and nothing else is either', () => {
-  expect(['yes', 'Y', 'TRUE', ' on ', '1', '“yes”'].map(yesOrNo)).not.toContain(false);
-  expect(['no', 'N', 'False', 'off', '0'].map(yesOrNo)).toEqual([false, false, false, false, false]);
-  expect(['maybe', '', '2'].map(yesOrNo)).toEqual([null, null, null]);
+  expect(['yes', 'Y', 'TRUE', ' on ', '1', '“yes”'].map(parseYesNo)).not.toContain(false);
+  expect(['no', 'N', 'False', 'off', '0'].map(parseYesNo)).toEqual([false, false, false, false, false]);
+  expect(['maybe', '', '2'].map(parseYesNo)).toEqual([null, null, null]);
 });
 
 test('a file of the first release, whatever it was, is read as before', () => {
   const file = new URL('../../profiles/haprofile1/primary/peer.yaml', import.meta.url);
-  expect(savedText(readFileSync(file))).toBe(readFileSync(file, 'utf8'));
+  expect(decodeText(readFileSync(file))).toBe(readFileSync(file, 'utf8'));
 });

@@ -4,10 +4,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Command } from 'commander';
 import { afterAll, expect, test } from 'vitest';
-import { hintsFor } from '../../src/base/index.ts';
-import { choosePair } from '../../src/cli/chosen-pair.ts';
-import { lockstep } from '../../src/cli/program.ts';
-import { pairPlaces } from '../../src/cli/this-machine.ts';
+import { addInstanceToHints } from '../../src/base/index.ts';
+import { selectPair } from '../../src/cli/chosen-pair.ts';
+import { createProgram } from '../../src/cli/program.ts';
+import { listInstances } from '../../src/cli/this-machine.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'lockstep-chosen-'));
 afterAll(() => rmSync(root, { recursive: true }));
@@ -25,7 +25,7 @@ symlinkSync(FURTHER, join(root, 'link'));
 
 async function chosen(line: string, variables: NodeJS.ProcessEnv = {}): Promise<unknown[]> {
   const environment: NodeJS.ProcessEnv = { XDG_CONFIG_HOME: root, ...variables };
-  await choosePair(
+  await selectPair(
     line.replace('FURTHER', FURTHER).replace('LINK', join(root, 'link')).split(' '),
     environment,
     [FIRST],
@@ -73,7 +73,7 @@ test('an empty LOCKSTEP_INSTANCE counts as not set', async () => {
 });
 
 test('a directory that is both the user’s and the machine’s has each pair once', () => {
-  expect(pairPlaces([FIRST, FIRST]).map(({ instance }) => instance)).toEqual([null, 'line-2']);
+  expect(listInstances([FIRST, FIRST]).map(({ instance }) => instance)).toEqual([null, 'line-2']);
 });
 
 test('hints name the pair in exactly the commands that take --pair', async () => {
@@ -81,8 +81,8 @@ test('hints name the pair in exactly the commands that take --pair', async () =>
     command.commands.length === 0
       ? command.options.some(({ long }) => long === '--pair')
       : command.commands.every(takesPair);
-  const { commands } = await lockstep();
-  const hinted = commands.filter((one) => hintsFor('x', `run lockstep ${one.name()}`).includes('--pair x'));
+  const { commands } = await createProgram();
+  const hinted = commands.filter((one) => addInstanceToHints('x', `run lockstep ${one.name()}`).includes('--pair x'));
   expect(hinted.map((one) => one.name())).toEqual(commands.filter(takesPair).map((one) => one.name()));
 });
 
@@ -95,9 +95,9 @@ test.each([
   ['line-2', 'run systemctl restart lockstep.', 'run systemctl restart lockstep@line-2.'],
   ['a.mount', 'journalctl -u lockstep', 'journalctl -u lockstep@a.mount.service'],
 ])('a hint for %s: %s', (name, text, hinted) => {
-  expect(hintsFor(name, text)).toBe(hinted);
-  expect(hintsFor(name, hinted)).toBe(hinted);
-  expect(hintsFor(undefined, text)).toBe(text);
+  expect(addInstanceToHints(name, text)).toBe(hinted);
+  expect(addInstanceToHints(name, hinted)).toBe(hinted);
+  expect(addInstanceToHints(undefined, text)).toBe(text);
 });
 
 test.each([
@@ -106,5 +106,5 @@ test.each([
   String.raw`QoS 1  try/it  'it'\''s lockstep status'`,
   JSON.stringify({ payload: 'a "b" lockstep status' }),
 ])('%s stays as it is', (text) => {
-  expect(hintsFor('line-2', text)).toBe(text);
+  expect(addInstanceToHints('line-2', text)).toBe(text);
 });

@@ -2,14 +2,14 @@
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
-import { completed, isForMember, turned } from '../../src/cli/completed.ts';
-import { lockstep } from '../../src/cli/program.ts';
-import { serverNamed } from '../../src/cli/target.ts';
-import { learnMachine } from '../../src/cli/this-machine.ts';
-import { scratch } from '../scratch.ts';
+import { withDefaultServer, isForMember, moveServerToFlag } from '../../src/cli/completed.ts';
+import { createProgram } from '../../src/cli/program.ts';
+import { parseServerName } from '../../src/cli/target.ts';
+import { loadServerEnv } from '../../src/cli/this-machine.ts';
+import { scratchDirectory } from '../scratch.ts';
 
 const typed = async (line: string, own?: string): Promise<string> =>
-  completed(await lockstep(), line.split(' '), own).join(' ');
+  withDefaultServer(await createProgram(), line.split(' '), own).join(' ');
 
 test.each([
   ['status primary --json', 'status primary --json'],
@@ -29,9 +29,9 @@ test.each([
 test.each(['status', 'status primary --on secondary'])(
   '"%s", where nobody has said which server this machine is, asks for one',
   async (line) => {
-    const program = await lockstep();
+    const program = await createProgram();
     for (const command of program.commands) command.configureOutput({ writeErr: () => undefined });
-    const words = completed(await lockstep(), line.split(' '), undefined);
+    const words = withDefaultServer(await createProgram(), line.split(' '), undefined);
     await expect(program.parseAsync(words, { from: 'user' })).rejects.toThrow(
       /Name primary or secondary once/,
     );
@@ -51,14 +51,14 @@ test.each([
 );
 
 test('the machine remembers which server it is, and the environment counts more', async () => {
-  const directory = await scratch('machine');
+  const directory = await scratchDirectory('machine');
   const file = join(directory, 'server.env');
   await writeFile(
     file,
     '# made by lockstep init\r\nLOCKSTEP_SERVER=secondary\r\n LOCKSTEP_PROFILE = "/etc/lock step"\nLOCKSTEP_HOME=\'/data\'\nPATH=/x\n',
   );
   const environment: NodeJS.ProcessEnv = { LOCKSTEP_HOME: '/mine' };
-  learnMachine(environment, [join(directory, 'none'), file]);
+  loadServerEnv(environment, [join(directory, 'none'), file]);
   expect(environment).toEqual({
     LOCKSTEP_SERVER: 'secondary',
     LOCKSTEP_PROFILE: '/etc/lock step',
@@ -67,16 +67,16 @@ test('the machine remembers which server it is, and the environment counts more'
 });
 
 test('a server may stand first, and in capital letters', () => {
-  expect(turned(['Primary', 'status'])).toEqual(['status', '--on', 'primary']);
-  expect(turned(['status', 'primary'])).toEqual(['status', 'primary']);
-  expect(serverNamed('Secondary')).toBe('secondary');
+  expect(moveServerToFlag(['Primary', 'status'])).toEqual(['status', '--on', 'primary']);
+  expect(moveServerToFlag(['status', 'primary'])).toEqual(['status', 'primary']);
+  expect(parseServerName('Secondary')).toBe('secondary');
 });
 
 test('the help leaves out `tails`, which still works', async () => {
-  const program = await lockstep();
+  const program = await createProgram();
   expect(program.helpInformation()).toMatch(/^ +salvage /m);
   expect(program.helpInformation()).not.toMatch(/^ +tails /m);
-  const store = await scratch('tails');
+  const store = await scratchDirectory('tails');
   const log = vi.spyOn(console, 'log').mockImplementation(() => undefined);
   try {
     await program.parseAsync(['tails', 'primary', '--store', store], { from: 'user' });
@@ -87,7 +87,7 @@ test('the help leaves out `tails`, which still works', async () => {
 });
 
 test('the tables of the registry are those of the database that the profile names', async () => {
-  const directory = await scratch('registry');
+  const directory = await scratchDirectory('registry');
   await mkdir(join(directory, 'primary'));
   const profile = await readFile('profiles/haprofile1/primary/peer.yaml', 'utf8');
   const over = (kind: string, url: string): string =>
@@ -96,7 +96,7 @@ test('the tables of the registry are those of the database that the profile name
     const told: string[] = [];
     const write = vi.spyOn(process.stdout, 'write').mockImplementation((text) => told.push(String(text)) > 0);
     try {
-      await (await lockstep()).parseAsync(['registry', 'sql', ...words], { from: 'user' });
+      await (await createProgram()).parseAsync(['registry', 'sql', ...words], { from: 'user' });
     } finally {
       write.mockRestore();
     }

@@ -1,16 +1,16 @@
 /** The input of `lockstep pub` and `lockstep sub`, as people type it. */
 import { Readable } from 'node:stream';
 import { expect, test } from 'vitest';
-import { endpointsIn } from '../../src/cli/messages/endpoints.ts';
+import { parseEndpoints } from '../../src/cli/messages/endpoints.ts';
 import { linesOf } from '../../src/cli/messages/lines.ts';
-import { lockstep } from '../../src/cli/program.ts';
+import { createProgram } from '../../src/cli/program.ts';
 
 test.each([
   ['a,b:1884', 'a:1883 b:1884'],
   [' A ; b, a:1883,', 'a:1883 b:1883 a:1883'],
   ['mqtts://a/ tcp://[fd00::1]:7', 'TLS a:8883 [fd00::1]:7'],
 ])('--servers "%s" means %s', (typed, meant) => {
-  const found = endpointsIn(typed, {}).map(({ name, tls }) => `${tls === null ? '' : 'TLS '}${name}`);
+  const found = parseEndpoints(typed, {}).map(({ name, tls }) => `${tls === null ? '' : 'TLS '}${name}`);
   expect(found.join(' ')).toBe(meant);
 });
 
@@ -29,7 +29,7 @@ test.each([
   [['pub', 'a', 'x', '-P', 'secret'], /^(?!.*secret).*--password-file/],
   [['pub', 'a', 'x', '--ca-file', ''], /127.0.0.1:1883 is not encrypted/],
 ])('lockstep %j is refused before it connects', async (words, why) => {
-  const parsed = (await lockstep(words[0])).parseAsync([...words, '--profile', 'haprofile1'], {
+  const parsed = (await createProgram(words[0])).parseAsync([...words, '--profile', 'haprofile1'], {
     from: 'user',
   });
   await expect(parsed).rejects.toMatchObject({ exitCode: 2, message: expect.stringMatching(why) });

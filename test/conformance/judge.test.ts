@@ -2,9 +2,9 @@
 import { generate } from 'mqtt-packet';
 import { expect, test } from 'vitest';
 import {
-  Breach,
+  SpecViolation,
   hex,
-  judge,
+  checkPackets,
   packet,
   propertiesBytes,
   text,
@@ -12,7 +12,7 @@ import {
   u8,
   v3,
   v5,
-  words,
+  describePacket,
 } from './harness/index.ts';
 
 test.each<[string, 4 | 5, string, string]>([
@@ -85,14 +85,14 @@ test.each<[string, 4 | 5, string, string]>([
   ['no topic and no alias', 5, '30 03 0000 00', 'MQTT-4.7.3-1, MQTT5-4.7.3-1: an empty topic name'],
 ])('%s is a breach', (_, level, digits, words) => {
   const [statements = '', what = ''] = words.split(': ');
-  const breach = new Breach(`${statements}: the server sent ${what}`);
-  expect(() => judge(level, hex(digits))).toThrow(breach);
+  const breach = new SpecViolation(`${statements}: the server sent ${what}`);
+  expect(() => checkPackets(level, hex(digits))).toThrow(breach);
 });
 
 test('packets that another implementation made are read as it meant them', () => {
   const said = (level: 4 | 5, ...packets: Parameters<typeof generate>[0][]): string[] =>
-    judge(level, Buffer.concat(packets.map((one) => generate(one, { protocolVersion: level })))).map((one) =>
-      words(level, one),
+    checkPackets(level, Buffer.concat(packets.map((one) => generate(one, { protocolVersion: level })))).map((one) =>
+      describePacket(level, one),
     );
   expect(
     said(
@@ -135,7 +135,7 @@ test('properties are read in their order, with their values', () => {
     ['topicAlias', 9],
   ] as const;
   const bytes = packet(0x30, text('t'), propertiesBytes(properties), Buffer.from('m'));
-  expect(judge(5, bytes)[0]?.properties).toEqual(properties);
+  expect(checkPackets(5, bytes)[0]?.properties).toEqual(properties);
 });
 
 test('the builders make what another implementation makes', () => {

@@ -10,7 +10,7 @@ import { statements5 } from './statements-5.ts';
 /** Reasons by citation. */
 export type Reasons = Readonly<Record<string, string>>;
 
-export type Ledger = Readonly<{
+export type StatementCoverage = Readonly<{
   statements: ReadonlyMap<string, Statement>;
   notApplicable: Reasons;
 }>;
@@ -23,7 +23,7 @@ export const specifications: Readonly<Record<Version, readonly Statement[]>> = {
 const cited = (version: Version): [string, Statement][] =>
   specifications[version].map((statement) => [citationOf(version, statement), statement]);
 
-export const ledger: Ledger = {
+export const coverage: StatementCoverage = {
   statements: new Map([...cited('3.1.1'), ...cited('5.0')]),
   notApplicable,
 };

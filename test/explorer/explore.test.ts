@@ -8,10 +8,10 @@ import {
   noBounds,
   rounds,
   transcript,
-  wayBack,
+  checkLiveness,
   type Bounds,
   type Clause,
-  type Setting,
+  type ExplorerSettings,
   type Violation,
 } from '../../src/explorer/index.ts';
 
@@ -21,11 +21,11 @@ const STATES_MAX = 300_000;
 vi.setConfig({ testTimeout: 120_000 });
 
 const setting = (
-  where: `${Setting['start']}, ${Setting['lock']}`,
+  where: `${ExplorerSettings['start']}, ${ExplorerSettings['lock']}`,
   bounds: Partial<Bounds>,
   without: readonly Clause[] = [],
-): Setting => {
-  const [start, lock] = where.split(', ') as [Setting['start'], Setting['lock']];
+): ExplorerSettings => {
+  const [start, lock] = where.split(', ') as [ExplorerSettings['start'], ExplorerSettings['lock']];
   return {
     start,
     lock,
@@ -35,21 +35,21 @@ const setting = (
   };
 };
 
-const violationIn = (of: Setting): Violation | null =>
+const violationIn = (of: ExplorerSettings): Violation | null =>
   new Explorer(of).explore({ statesMax: STATES_MAX }).violation;
 
 const quick = rounds.filter(({ size }) => size === 'quick');
 
-test.each(quick)('$title: in every run all that must hold holds (§2)', ({ setting: of, wantsWayBack }) => {
-  const explorer = new Explorer(of, wantsWayBack);
+test.each(quick)('$title: in every run all that must hold holds (§2)', ({ settings: of, checksLiveness }) => {
+  const explorer = new Explorer(of, checksLiveness);
   const { violation, isExhausted } = explorer.explore({ statesMax: STATES_MAX });
 
   expect(violation === null ? [] : transcript(violation)).toEqual([]);
   expect(isExhausted).toBe(true);
-  if (!wantsWayBack) return;
-  const back = wayBack(explorer);
+  if (!checksLiveness) return;
+  const back = checkLiveness(explorer);
   expect(back.violation === null ? [] : transcript(back.violation)).toEqual([]);
-  expect(back.asked > 0).toBe(of.bounds.claims > 0);
+  expect(back.checked > 0).toBe(of.bounds.claims > 0);
 });
 
 const ALONE = 'a server that is not in the record never serves and commits alone';
@@ -58,7 +58,7 @@ const APPLIED = 'nothing is applied that was not committed';
 const CUT = 'nothing applied is ever cut';
 
 /** A clause, the runs without it, and what then fails. */
-const LEFT_OUT: [string, Setting, string][] = [
+const LEFT_OUT: [string, ExplorerSettings, string][] = [
   [
     'the second look (rule Write 3)',
     setting('protected, lying', { claims: 1, cuts: 1 }, ['secondLook']),
@@ -136,7 +136,7 @@ for (const [clause, of, sentence] of LEFT_OUT)
     () => {
       const violation = violationIn(of);
 
-      expect(violation?.sentence).toBe(sentence);
+      expect(violation?.statement).toBe(sentence);
       const lines = violation === null ? [] : transcript(violation);
       expect(lines.length).toBeGreaterThan(10);
       expect(lines.join('\n')).toMatch(/(channelUp|channelLost|handedOver): .* → /);
@@ -155,7 +155,7 @@ test('a state that changed between hello and meeting, told to nobody, leaves bot
   );
   expect(explorer.explore({ statesMax: STATES_MAX }).violation).toBeNull();
 
-  expect(wayBack(explorer).violation?.sentence).toBe(
+  expect(checkLiveness(explorer).violation?.statement).toBe(
     'from every world ACTIVE with PASSIVE can be reached once faults stop',
   );
 });

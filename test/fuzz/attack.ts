@@ -8,10 +8,10 @@ import { readFile } from 'node:fs/promises';
 import { SimRandom } from '../../src/simulator/time/sim-random.ts';
 import { corpusFrom } from '../core/mqtt/mutations.ts';
 import type { PairUnderTest, ServerUnderTest } from '../system/pair.ts';
-import { Ear } from './ear.ts';
+import { ResponseChecker } from './ear.ts';
 import { RealBystanders } from './real-bystanders.ts';
 import { SocketWire } from './socket-wire.ts';
-import { emptyTally, Talker, type TalkTally } from './talker.ts';
+import { emptyTotals, FuzzClient, type FuzzTotals } from './talker.ts';
 
 /**
  * The limits are small, so that all of them are reached and old sessions end soon. The timeouts are long,
@@ -31,7 +31,7 @@ const SOCKETS = 16;
 const PAUSE_MS = 4;
 const INNER_FAULT = /unhandled|uncaught|assert|LS_INTERNAL|\bat .*\.js:\d+/i;
 
-export type AttackTally = TalkTally & {
+export type AttackTally = FuzzTotals & {
   bystanding: number;
   /** Resident set of the server (MiB). */
   resident: Readonly<{ before: number; after: number }>;
@@ -40,7 +40,7 @@ export type AttackTally = TalkTally & {
 
 /** `packets`: minimum number of corrupt packets for the active server. */
 export async function attack(
-  parts: Readonly<{
+  deps: Readonly<{
     pair: PairUnderTest;
     server: ServerUnderTest;
     seed: number;
@@ -48,18 +48,18 @@ export async function attack(
     progress?: (tally: AttackTally) => void;
   }>,
 ): Promise<AttackTally> {
-  const { pair, server, seed, packets, progress } = parts;
-  const address = { host: pair.places[server.name].host, port: pair.ports[server.name].mqtt };
+  const { pair, server, seed, packets, progress } = deps;
+  const address = { host: pair.hosts[server.name].host, port: pair.ports[server.name].mqtt };
   const before = await resident(server);
   const tally: AttackTally = {
-    ...emptyTally(),
+    ...emptyTotals(),
     bystanding: 0,
     resident: { before, after: before },
     findings: [],
   };
   const from = server.lines.length;
   const finding = (what: string): void => void tally.findings.push(what);
-  const isOver = (): boolean => tally.mutated >= packets || tally.findings.length > 0;
+  const isStopped = (): boolean => tally.mutated >= packets || tally.findings.length > 0;
   void server.ended.then((code) => finding(`the server has stopped: ${code}`));
 
   const bystanders = new RealBystanders(address, finding);
@@ -68,20 +68,20 @@ export async function attack(
   const lane = async (n: number): Promise<void> => {
     const random = new SimRandom(seed + n);
     const corpus = corpusFrom(seed + n);
-    while (!isOver()) {
-      const ear = new Ear(PACKET_SIZE_MAX, new Set());
+    while (!isStopped()) {
+      const checker = new ResponseChecker(PACKET_SIZE_MAX, new Set());
       const wake = { now: (): void => undefined };
       const hear = (bytes: Buffer): void => {
         try {
-          talker.hear(bytes);
+          talker.receive(bytes);
         } catch (failure) {
           finding(String(failure));
         }
         wake.now();
       };
       const wire = new SocketWire(address, random.chance(0.15) ? null : hear);
-      const talker: Talker = new Talker({ random, wire, ear, corpus, tally });
-      while (wire.isOpen && !isOver()) {
+      const talker: FuzzClient = new FuzzClient({ random, wire, checker, corpus, tally });
+      while (wire.isOpen && !isStopped()) {
         talker.act();
         await new Promise<void>((resolve) => {
           const timer = setTimeout(resolve, PAUSE_MS);

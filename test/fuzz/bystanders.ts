@@ -6,11 +6,11 @@
 import { v3, v5, type Packets } from '../conformance/harness/packets.ts';
 import {
   Bystander,
-  BystandingConsumer,
-  BystandingPublisher,
+  BystanderConsumer,
+  BystanderPublisher,
   BYSTANDER,
   BYSTANDERS_TOPIC,
-  Disturbed,
+  BystanderError,
 } from './bystander.ts';
 import type { MemoryWire } from './memory-wire.ts';
 
@@ -24,9 +24,9 @@ const ROUNDS_AWAY_MAX = 10;
 export class Bystanders {
   readonly #dial: () => MemoryWire;
   readonly #packetSizeMax: number;
-  readonly #publishers: readonly BystandingPublisher[];
-  readonly #consumers: readonly BystandingConsumer[];
-  readonly #visitor: BystandingConsumer;
+  readonly #publishers: readonly BystanderPublisher[];
+  readonly #consumers: readonly BystanderConsumer[];
+  readonly #visitor: BystanderConsumer;
   #left: readonly MemoryWire[] = [];
   /** By consumer and topic: the last number received. */
   readonly #last = new Map<string, number>();
@@ -40,8 +40,8 @@ export class Bystanders {
     this.#dial = dial;
     this.#packetSizeMax = packetSizeMax;
     this.#publishers = [
-      new BystandingPublisher(v3, { clientId: `${BYSTANDER}p-3` }, packetSizeMax),
-      new BystandingPublisher(v5, { clientId: `${BYSTANDER}p-5` }, packetSizeMax),
+      new BystanderPublisher(v3, { clientId: `${BYSTANDER}p-3` }, packetSizeMax),
+      new BystanderPublisher(v5, { clientId: `${BYSTANDER}p-5` }, packetSizeMax),
     ];
     const all = (packets: Packets, name: string, more: Parameters<typeof v5.connect>[0] = {}) =>
       this.#consumer(packets, name, EVERYTHING, more);
@@ -89,7 +89,7 @@ export class Bystanders {
   }
 
   ping(): void {
-    for (const each of this.#all) if (each.isWatched) each.say(each.packets.pingreq());
+    for (const each of this.#all) if (each.isWatched) each.send(each.packets.pingreq());
   }
 
   /** The consumer that comes and goes does this. */
@@ -108,23 +108,23 @@ export class Bystanders {
     return wires.map((wire) => wire.deliver()).includes(true);
   }
 
-  hear(): boolean {
-    return this.#all.map((each) => each.hear()).includes(true);
+  receive(): boolean {
+    return this.#all.map((each) => each.receive()).includes(true);
   }
 
   get isVisited(): boolean {
     return this.#visitor.wire !== null;
   }
 
-  /** Throws `Disturbed` if messages are missing. */
+  /** Throws `BystanderError` if messages are missing. */
   check(): void {
     for (const publisher of this.#publishers) {
-      if (!publisher.isSettled) throw new Disturbed(`${publisher.clientId} was not answered`);
+      if (!publisher.isSettled) throw new BystanderError(`${publisher.clientId} was not answered`);
       for (const [topic, number] of publisher.published) this.#checkTopic(topic, number);
     }
     for (const each of this.#consumers)
       if (!each.isSubscribed || each.isPresent === null)
-        throw new Disturbed(`${each.clientId} is not subscribed`);
+        throw new BystanderError(`${each.clientId} is not subscribed`);
   }
 
   get #all(): readonly Bystander[] {
@@ -134,35 +134,35 @@ export class Bystanders {
   #checkTopic(topic: string, number: number): void {
     if (topic.endsWith('/shared')) {
       const taken = this.#shared.get(topic) ?? 0;
-      if (taken !== number) throw new Disturbed(`of ${number} on ${topic} those that share took ${taken}`);
+      if (taken !== number) throw new BystanderError(`of ${number} on ${topic} those that share took ${taken}`);
       return;
     }
     for (const each of this.#consumers) {
       if (each.clientId.includes('shared')) continue;
       if (each === this.#visitor && (!this.isVisited || topic.endsWith('/0'))) continue;
       const last = this.#last.get(`${each.clientId} ${topic}`) ?? 0;
-      if (last !== number) throw new Disturbed(`${each.clientId} has ${last} on ${topic} and not ${number}`);
+      if (last !== number) throw new BystanderError(`${each.clientId} has ${last} on ${topic} and not ${number}`);
     }
   }
 
-  #took(topic: string, number: number, { clientId }: BystandingConsumer): void {
+  #took(topic: string, number: number, { clientId }: BystanderConsumer): void {
     this.taken += 1;
     if (topic.endsWith('/shared')) {
       // Each message goes to one of them, in order on each connection.
       this.#shared.set(topic, (this.#shared.get(topic) ?? 0) + 1);
       const own = `${clientId} ${topic}`;
       const last = this.#last.get(own) ?? 0;
-      if (number <= last) throw new Disturbed(`${clientId} took ${number} on ${topic} after ${last}`);
+      if (number <= last) throw new BystanderError(`${clientId} took ${number} on ${topic} after ${last}`);
       this.#last.set(own, number);
       return;
     }
     const key = `${clientId} ${topic}`;
     const last = this.#last.get(key) ?? 0;
-    if (number !== last + 1) throw new Disturbed(`${clientId} took ${number} on ${topic} after ${last}`);
+    if (number !== last + 1) throw new BystanderError(`${clientId} took ${number} on ${topic} after ${last}`);
     this.#last.set(key, number);
   }
 
-  #sharing(packets: Packets, name: string, more: Parameters<typeof v5.connect>[0] = {}): BystandingConsumer {
+  #sharing(packets: Packets, name: string, more: Parameters<typeof v5.connect>[0] = {}): BystanderConsumer {
     return this.#consumer(packets, name, SHARED, more);
   }
 
@@ -171,8 +171,8 @@ export class Bystanders {
     name: string,
     filters: readonly (readonly [string, number])[],
     more: Parameters<typeof v5.connect>[0] = {},
-  ): BystandingConsumer {
-    return new BystandingConsumer({
+  ): BystanderConsumer {
+    return new BystanderConsumer({
       packets,
       fields: { ...more, clientId: `${BYSTANDER}${name}` },
       packetSizeMax: this.#packetSizeMax,

@@ -1,21 +1,21 @@
 /**
  * Whole conversations of many fuzzing clients with an active server, while bystanders publish and subscribe.
- * `World` and `Ear` describe the findings. After each season, all clients leave, and nothing of them may
+ * `FuzzServer` and `ResponseChecker` describe the findings. After each season, all clients leave, and nothing of them may
  * remain. Season n uses seed + n, so it can be repeated alone.
  */
 import { SimRandom } from '../../src/simulator/time/sim-random.ts';
 import { corpusFrom, type Corpus } from '../core/mqtt/mutations.ts';
-import { Ear } from './ear.ts';
+import { ResponseChecker } from './ear.ts';
 import type { MemoryWire } from './memory-wire.ts';
-import { emptyTally, Talker, type TalkTally } from './talker.ts';
-import { World } from './world.ts';
+import { emptyTotals, FuzzClient, type FuzzTotals } from './talker.ts';
+import { FuzzServer } from './world.ts';
 
 /** Number of corrupt packets in a season. */
 export const SEASON_PACKETS = 5_000;
 const TALKERS_MAX = 24;
 const MOVES = 1_000;
 
-export type ConversationTally = TalkTally & {
+export type ConversationTotals = FuzzTotals & {
   seasons: number;
   /** Number of messages that bystanders received. */
   bystanding: number;
@@ -24,17 +24,17 @@ export type ConversationTally = TalkTally & {
   findings: string[];
 };
 
-type Guest = Readonly<{ talker: Talker; wire: MemoryWire }>;
+type Guest = Readonly<{ talker: FuzzClient; wire: MemoryWire }>;
 
 /** `packets`: minimum number of corrupt packets. `progress`: called after each season. */
-export async function converse(
+export async function fuzzConversations(
   seed: number,
   packets: number,
-  progress: (tally: ConversationTally) => void = () => undefined,
-): Promise<ConversationTally> {
-  const world = await World.create();
-  const tally: ConversationTally = {
-    ...emptyTally(),
+  progress: (tally: ConversationTotals) => void = () => undefined,
+): Promise<ConversationTotals> {
+  const world = await FuzzServer.create();
+  const tally: ConversationTotals = {
+    ...emptyTotals(),
     seasons: 0,
     bystanding: 0,
     warnings: world.warnings,
@@ -59,11 +59,11 @@ export async function converse(
 class Season {
   readonly #random: SimRandom;
   readonly #corpus: Corpus;
-  readonly #world: World;
-  readonly #tally: ConversationTally;
+  readonly #world: FuzzServer;
+  readonly #tally: ConversationTotals;
   #guests: Guest[] = [];
 
-  constructor(seed: number, world: World, tally: ConversationTally) {
+  constructor(seed: number, world: FuzzServer, tally: ConversationTotals) {
     this.#random = new SimRandom(seed);
     this.#corpus = corpusFrom(seed);
     this.#world = world;
@@ -87,7 +87,7 @@ class Season {
     if (this.#random.chance(0.3)) world.bystanders.move();
     world.bystanders.publish();
     for (let n = 0; n < MOVES; n += 1) this.#move();
-    if (this.#random.chance(0.3)) await world.pass(this.#random.oneOf([1, 900, 2_000, 16_000, 70_000]));
+    if (this.#random.chance(0.3)) await world.advance(this.#random.oneOf([1, 900, 2_000, 16_000, 70_000]));
     await world.settle(this.#wires);
     this.#hear();
     this.#guests = this.#guests.filter(({ wire }) => !wire.isGone);
@@ -105,9 +105,9 @@ class Season {
     } else if (draw < 80) guest.wire.deliver();
     else if (draw < 90) world.commit();
     else if (draw < 94) this.#hear();
-    else if (draw < 97) guest.wire.takes(random.below(9_000));
+    else if (draw < 97) guest.wire.readBytes(random.below(9_000));
     else if (draw === 97) world.bystanders.deliver();
-    else if (draw === 98) world.bystanders.hear();
+    else if (draw === 98) world.bystanders.receive();
     else if (random.chance(0.5)) world.hold();
     else world.release();
   }
@@ -115,14 +115,14 @@ class Season {
   #invite(): void {
     const wire = this.#world.dial();
     wire.isDeaf = this.#random.chance(0.15);
-    const ear = new Ear(this.#world.packetSizeMax, this.#world.topics);
-    const talker = new Talker({ random: this.#random, wire, ear, corpus: this.#corpus, tally: this.#tally });
+    const checker = new ResponseChecker(this.#world.packetSizeMax, this.#world.topics);
+    const talker = new FuzzClient({ random: this.#random, wire, checker, corpus: this.#corpus, tally: this.#tally });
     this.#guests.push({ talker, wire });
   }
 
   #hear(): void {
     for (const { talker, wire } of this.#guests) {
-      for (const bytes of wire.heard()) talker.hear(bytes);
+      for (const bytes of wire.takeReceived()) talker.receive(bytes);
       if (wire.isGone) talker.ended();
     }
   }

@@ -3,20 +3,20 @@
  * be valid (as in the conformance tests) and respect the client's version and limits, including the number of
  * messages in flight. The shipped decoder reads the client's own packets, even corrupt ones.
  */
-import { Decoder, MqttViolation, type Connect, type Level, type Packet } from '../../src/core/mqtt/index.ts';
-import { Bounds } from '../conformance/harness/bounds.ts';
+import { Decoder, MqttViolation, type Connect, type ProtocolLevel, type Packet } from '../../src/core/mqtt/index.ts';
+import { ConnectionRules } from '../conformance/harness/bounds.ts';
 import type { PropertyName } from '../conformance/harness/fields.ts';
-import { judge, type Heard } from '../conformance/harness/judge.ts';
-import { Breach, demand } from '../conformance/harness/reader.ts';
+import { checkPackets, type ReceivedPacket } from '../conformance/harness/judge.ts';
+import { SpecViolation, requireRule } from '../conformance/harness/reader.ts';
 
 const NOTHING = Buffer.alloc(0);
 
-export class Ear {
+export class ResponseChecker {
   readonly #decoder: Decoder;
   readonly #topics: Set<string>;
   #isUnread = false;
-  #level: Level | null = null;
-  #bounds: Bounds | null = null;
+  #level: ProtocolLevel | null = null;
+  #rules: ConnectionRules | null = null;
   #receiveMax = 65_535;
   #rest: Buffer = NOTHING;
   readonly #unacknowledged = new Set<number>();
@@ -33,7 +33,7 @@ export class Ear {
   }
 
   /** Handles data from the client. */
-  said(bytes: Buffer): void {
+  onSent(bytes: Buffer): void {
     try {
       if (!this.#isUnread) this.#decoder.push(bytes);
       while (!this.#isUnread) {
@@ -48,40 +48,40 @@ export class Ear {
     }
   }
 
-  /** Handles data from the server, and returns the complete packets. Throws `Breach`. */
-  heard(bytes: Uint8Array): readonly Heard[] {
+  /** Handles data from the server, and returns the complete packets. Throws `SpecViolation`. */
+  onReceived(bytes: Uint8Array): readonly ReceivedPacket[] {
     this.#rest = this.#rest.length === 0 ? Buffer.from(bytes) : Buffer.concat([this.#rest, bytes]);
-    const end = wholePackets(this.#rest);
+    const end = completePackets(this.#rest);
     if (end === 0) return [];
     const whole = this.#rest.subarray(0, end);
     this.#rest = this.#rest.subarray(end);
-    this.#bounds ??= new Bounds({});
-    const bounds = this.#bounds;
+    this.#rules ??= new ConnectionRules({});
+    const rules = this.#rules;
     try {
-      return this.#judged(whole).map((one) => {
+      return this.#check(whole).map((one) => {
         if (one.type === 'publish' && one.id !== null) this.#delivered(one.id);
-        return bounds.check(one);
+        return rules.check(one);
       });
     } catch (failure) {
-      if (!(failure instanceof Breach)) throw failure;
+      if (!(failure instanceof SpecViolation)) throw failure;
       const to = this.#level === null ? 'a client of no known version' : `a client of level ${this.#level}`;
-      throw new Breach(`${failure.message}, to ${to}: ${whole.toString('hex')}`, { cause: failure });
+      throw new SpecViolation(`${failure.message}, to ${to}: ${whole.toString('hex')}`, { cause: failure });
     }
   }
 
   /** The server has closed the connection after its last packet. */
-  ended(): void {
-    demand(this.#rest.length === 0, 'MQTT 2.2.3', 'a packet that is not whole');
+  onClosed(): void {
+    requireRule(this.#rest.length === 0, 'MQTT 2.2.3', 'a packet that is not whole');
   }
 
   /** If the client's version is not clear, the answer may be in either. */
-  #judged(whole: Buffer): readonly Heard[] {
-    if (this.#level !== null) return judge(this.#level, whole);
+  #check(whole: Buffer): readonly ReceivedPacket[] {
+    if (this.#level !== null) return checkPackets(this.#level, whole);
     try {
-      return judge(4, whole);
+      return checkPackets(4, whole);
     } catch (failure) {
-      if (!(failure instanceof Breach)) throw failure;
-      return judge(5, whole);
+      if (!(failure instanceof SpecViolation)) throw failure;
+      return checkPackets(5, whole);
     }
   }
 
@@ -116,7 +116,7 @@ export class Ear {
     this.#receiveMax = connect.receiveMax;
     const size: [PropertyName, number][] =
       packetSizeMax === null ? [] : [['maximumPacketSize', packetSizeMax]];
-    this.#bounds = new Bounds({
+    this.#rules = new ConnectionRules({
       properties: [
         ...size,
         ['topicAliasMaximum', aliasMax],
@@ -128,14 +128,14 @@ export class Ear {
 
   #delivered(id: number): void {
     if (this.#foretold.has(id)) return;
-    demand(
+    requireRule(
       !this.#unacknowledged.has(id),
       'MQTT-2.3.1-4, MQTT5-2.2.1-4',
       `identifier ${id} while it is in use`,
     );
     this.#unacknowledged.add(id);
     const { size } = this.#unacknowledged;
-    demand(
+    requireRule(
       size <= this.#receiveMax,
       'MQTT5-3.3.4-9',
       `${size} messages to a client that takes ${this.#receiveMax}`,
@@ -144,7 +144,7 @@ export class Ear {
 }
 
 /** Returns the end of the last complete packet. */
-function wholePackets(bytes: Buffer): number {
+function completePackets(bytes: Buffer): number {
   let end = 0;
   for (;;) {
     let size = 0;

@@ -12,10 +12,10 @@ export class MemoryWire implements ByteStream, Wire {
   readonly certificateName = null;
   readonly #events: StreamEvents;
   readonly #unsent: Buffer[] = [];
-  readonly #unheard: Uint8Array[] = [];
+  readonly #unread: Uint8Array[] = [];
   #isFinished = false;
   #isPaused = false;
-  #isToldClosed = false;
+  #isCloseReported = false;
   #backlog = 0;
   isOpen = true;
   /** The client reads nothing. */
@@ -27,7 +27,7 @@ export class MemoryWire implements ByteStream, Wire {
 
   /** The server knows that the connection has ended. */
   get isGone(): boolean {
-    return this.#isToldClosed;
+    return this.#isCloseReported;
   }
 
   send(bytes: Buffer): void {
@@ -44,12 +44,12 @@ export class MemoryWire implements ByteStream, Wire {
   }
 
   /** Returns what the server has written since the last call. */
-  heard(): readonly Uint8Array[] {
-    return this.#unheard.splice(0);
+  takeReceived(): readonly Uint8Array[] {
+    return this.#unread.splice(0);
   }
 
   /** The network accepts this much data for a client that does not read. */
-  takes(bytes: number): void {
+  readBytes(bytes: number): void {
     const before = this.#backlog;
     this.#backlog = Math.max(0, before - bytes);
     if (this.isOpen && before > 0 && this.#backlog === 0) this.#events.drained();
@@ -57,7 +57,7 @@ export class MemoryWire implements ByteStream, Wire {
 
   /** Passes the sent data to the server. Returns false if there was none. */
   deliver(): boolean {
-    if (this.#isToldClosed) return false;
+    if (this.#isCloseReported) return false;
     let isNews = false;
     while (this.isOpen && !this.#isPaused) {
       const next = this.#unsent.shift();
@@ -67,15 +67,15 @@ export class MemoryWire implements ByteStream, Wire {
     }
     if (this.#isFinished && !this.#isPaused && this.#unsent.length === 0) this.isOpen = false;
     if (this.isOpen) return isNews;
-    this.#isToldClosed = true;
+    this.#isCloseReported = true;
     this.#events.closed();
     return true;
   }
 
   write(bytes: Uint8Array): void {
-    if (this.#isToldClosed) throw new Error('the server writes to a stream that it knows to be closed');
+    if (this.#isCloseReported) throw new Error('the server writes to a stream that it knows to be closed');
     if (!this.isOpen) return;
-    this.#unheard.push(Uint8Array.from(bytes));
+    this.#unread.push(Uint8Array.from(bytes));
     if (this.isDeaf) this.#backlog += bytes.length;
   }
 

@@ -40,7 +40,7 @@ const CONNECT: Drawn = [
   ['userProperty', [['k', 'v']]],
 ];
 
-export class Phrases {
+export class PacketGenerator {
   readonly #random: SimRandom;
   readonly packets: Packets;
 
@@ -72,19 +72,19 @@ export class Phrases {
     return this.packets.connect(fields);
   }
 
-  /** `answers`: what the server is waiting for, if anything. */
-  any(answers: readonly Buffer[]): Buffer {
+  /** `responses`: what the server is waiting for, if anything. */
+  any(responses: readonly Buffer[]): Buffer {
     const random = this.#random;
     const { packets } = this;
     const draw = random.below(100);
-    if (draw < 30 && answers.length > 0) return random.oneOf(answers);
+    if (draw < 30 && responses.length > 0) return random.oneOf(responses);
     if (draw < 58) return this.#publish();
     if (draw < 66) return packets.pubrel(this.#id(), this.#code([0x92]));
-    if (draw < 76) return this.#answer();
+    if (draw < 76) return this.#response();
     if (draw < 88) return this.subscribe();
     if (draw < 93) return packets.unsubscribe(this.#id(), this.#filters());
     if (draw < 95) return packets.pingreq();
-    if (draw < 97) return this.farewell();
+    if (draw < 97) return this.disconnect();
     if (draw < 99)
       return packets.auth(random.oneOf([0x18, 0x19, 0]), [
         ['authenticationMethod', 'SCRAM-SHA-256'],
@@ -93,7 +93,7 @@ export class Phrases {
     return this.connect();
   }
 
-  farewell(): Buffer {
+  disconnect(): Buffer {
     const random = this.#random;
     if (this.packets.level === 4) return this.packets.disconnect();
     return this.packets.disconnect(
@@ -107,7 +107,7 @@ export class Phrases {
   #code = (others: readonly number[]): number | undefined =>
     this.packets.level === 5 && this.#random.chance(0.3) ? this.#random.oneOf([0, ...others]) : undefined;
 
-  #answer(): Buffer {
+  #response(): Buffer {
     const { packets } = this;
     const random = this.#random;
     const id = random.chance(0.5) ? 1 + random.below(12) : this.#id();

@@ -4,7 +4,7 @@
  * losing a connection counts as a disturbance.
  */
 import mqtt, { type IClientOptions, type MqttClient } from 'mqtt';
-import { Disturbed } from './bystander.ts';
+import { BystanderError } from './bystander.ts';
 
 const WAIT_MS = 30_000;
 const LEVELS = [4, 5] as const;
@@ -16,7 +16,7 @@ export class RealBystanders {
   readonly #finding: (what: string) => void;
   readonly #url: string;
   #published = 0;
-  #isOver = false;
+  #isStopped = false;
   #changed: () => void = () => undefined;
   taken = 0;
 
@@ -44,7 +44,7 @@ export class RealBystanders {
     const publishers = LEVELS.map(
       (level) => [level, this.#client(`by-p-${level}`, { protocolVersion: level })[1]] as const,
     );
-    while (!this.#isOver) {
+    while (!this.#isStopped) {
       this.#published += 1;
       for (const [level, client] of publishers)
         for (const qos of [0, 1, 2] as const)
@@ -63,7 +63,7 @@ export class RealBystanders {
 
   /** Stops publishing. `run` then resolves when everything has arrived. */
   stop(): void {
-    this.#isOver = true;
+    this.#isStopped = true;
   }
 
   async end(): Promise<void> {
@@ -92,7 +92,7 @@ export class RealBystanders {
   #inTime<T>(what: string, promise: Promise<T>): Promise<T> {
     let timer: NodeJS.Timeout | undefined;
     const late = new Promise<never>((_resolve, reject) => {
-      timer = setTimeout(() => reject(new Disturbed(`not within ${WAIT_MS} ms: ${what}`)), WAIT_MS);
+      timer = setTimeout(() => reject(new BystanderError(`not within ${WAIT_MS} ms: ${what}`)), WAIT_MS);
     });
     return Promise.race([promise, late]).finally(() => clearTimeout(timer));
   }

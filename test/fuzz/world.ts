@@ -1,7 +1,7 @@
 /**
  * An active server in memory (with the real connections, sessions and broker), with bystanders, for fuzzing
  * clients. It checks everything after each round. Errors are thrown as the runtime's own exception, a
- * `Breach` or a `Disturbed`.
+ * `Breach` or a `BystanderError`.
  */
 import { pbkdf2Sync, scryptSync } from 'node:crypto';
 import { Broker } from '../../src/core/broker/index.ts';
@@ -10,8 +10,8 @@ import { credentialFrom } from '../../src/io/passwords/index.ts';
 import type { PasswordHashing } from '../../src/ports/index.ts';
 import { v3 } from '../conformance/harness/packets.ts';
 import { pagedBroker } from '../core/broker/entries.ts';
-import { Serving } from '../runtime/serving.ts';
-import { BYSTANDER, Disturbed } from './bystander.ts';
+import { ConnectionHarness } from '../runtime/serving.ts';
+import { BYSTANDER, BystanderError } from './bystander.ts';
 import { Bystanders } from './bystanders.ts';
 import { MemoryWire } from './memory-wire.ts';
 import { FUZZ_USER } from './phrases.ts';
@@ -49,17 +49,17 @@ const HASHES_MAX = 100;
 
 /** The bystander with a keep-alive sends something more often than this. */
 const STRIDE_MS = 200_000;
-const PATIENCE_MS = 5_000;
+const TIMEOUT_MS = 5_000;
 const DAY_MS = 25 * 3_600_000;
 
-export class World {
+export class FuzzServer {
   readonly packetSizeMax = OPTIONS.packetSizeMax;
   readonly bystanders: Bystanders;
   /** Topics that fuzzing clients may have published to. */
   readonly topics = new Set<string>();
   /** The warnings in the log: how often each code occurred. */
   readonly warnings = new Map<string, number>();
-  readonly #serving: Serving;
+  readonly #serving: ConnectionHarness;
   /**
    * Pages are so small, and have so little memory, that queued messages are constantly read from the store.
    */
@@ -69,12 +69,12 @@ export class World {
   #storedAtRest = '';
 
   private constructor() {
-    this.#serving = new Serving(OPTIONS, this.#paged.broker, { hashing: hashing() });
+    this.#serving = new ConnectionHarness(OPTIONS, this.#paged.broker, { hashing: hashing() });
     this.bystanders = new Bystanders(() => this.dial(), OPTIONS.packetSizeMax);
   }
 
-  static async create(): Promise<World> {
-    const world = new World();
+  static async create(): Promise<FuzzServer> {
+    const world = new FuzzServer();
     const { connections, proposals } = world.#serving;
     await connections.open();
     const credential = await credentialFrom({
@@ -115,9 +115,9 @@ export class World {
   }
 
   /** Lets time pass. The bystanders stay active. */
-  async pass(ms: number): Promise<void> {
+  async advance(ms: number): Promise<void> {
     // If the server commits nothing for longer, it may lose its clients.
-    if (ms > PATIENCE_MS) {
+    if (ms > TIMEOUT_MS) {
       this.release();
       await this.#calm([]);
     }
@@ -151,7 +151,7 @@ export class World {
       const login = user === null ? {} : { username: user, password: FUZZ_USER.password };
       await this.#once(v3.connect({ clientId, ...login }));
     }
-    await this.pass(DAY_MS);
+    await this.advance(DAY_MS);
     const clearing = [...this.topics].filter((topic) => topic !== '' && !/[#+]/.test(topic));
     this.topics.clear();
     for (const topic of clearing)
@@ -169,7 +169,7 @@ export class World {
     const wire = this.dial();
     wire.send(Buffer.concat([...packets, v3.disconnect()]));
     await this.#calm([wire]);
-    if (!wire.isGone) throw new Disturbed('a client that has said its farewell is still connected');
+    if (!wire.isGone) throw new BystanderError('a client that has said its farewell is still connected');
   }
 
   async #begin(): Promise<void> {
@@ -189,13 +189,13 @@ export class World {
     const { proposals } = this.#serving;
     for (let quiet = 0, turns = 0; quiet < 2; turns += 1) {
       // Bystanders and others must make progress within a limited time, whatever other clients do.
-      if (turns > 10_000) throw new Disturbed('the server does not come to rest');
+      if (turns > 10_000) throw new BystanderError('the server does not come to rest');
       let isNews = false;
       for (const wire of wires) isNews = wire.deliver() || isNews;
       isNews = this.bystanders.deliver() || isNews;
       isNews = proposals.ops.length > 0 || isNews;
       this.commit();
-      isNews = this.bystanders.hear() || isNews;
+      isNews = this.bystanders.receive() || isNews;
       // Password checks return promises.
       if (!isNews) await new Promise((resolve) => setImmediate(resolve));
       quiet = isNews ? 0 : quiet + 1;
@@ -215,7 +215,7 @@ export class World {
     }
     for (const paged of [this.#paged, this.#second])
       do paged.store.checkpoint(paged.broker);
-      while (paged.broker.hasLeftovers);
+      while (paged.broker.hasOrphanedPages);
     const digest = broker.digest();
     if (this.#second.broker.digest() !== digest)
       throw new Error('a second server that applies the same has another state');

@@ -8,7 +8,7 @@ import mqtt from 'mqtt';
 import { generate } from 'mqtt-packet';
 
 const EVERY_MS = 100;
-const PATIENCE_MS = 1_000;
+const TIMEOUT_MS = 1_000;
 const [host = '', port = ''] = process.argv.slice(2);
 
 function knock(number: number): void {
@@ -19,7 +19,7 @@ function knock(number: number): void {
     socket.removeAllListeners('data').destroy();
     console.log(line);
   };
-  const timer = setTimeout(() => end(`none ${begun}`), PATIENCE_MS);
+  const timer = setTimeout(() => end(`none ${begun}`), TIMEOUT_MS);
   socket.on('error', () => undefined);
   socket.on('connect', () =>
     socket.write(

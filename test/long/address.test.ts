@@ -8,19 +8,19 @@
 import { readdirSync, readlinkSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
 import type { ServerName } from '../../src/core/pair/index.ts';
-import { neighbour, ownNetwork, type Machine } from '../io/programs/own-network.ts';
-import { paced } from '../pace.ts';
+import { neighbour, isolatedNetwork, type Machine } from '../io/programs/own-network.ts';
+import { scaledTimeout } from '../pace.ts';
 import type { PairUnderTest } from '../system/pair.ts';
-import { Program } from '../system/program.ts';
+import { ClientProcess } from '../system/program.ts';
 import { freshPair } from '../system/traffic.ts';
-import { shippedTimes } from './shipped.ts';
+import { defaultTiming } from './shipped.ts';
 
 const HOSTS = { primary: '10.77.0.2', secondary: '10.77.0.3' } as const;
 const MOVING = '10.77.0.10';
 const PORT = 1883;
 const CLIENT = new URL('address-client.ts', import.meta.url).pathname;
 /** Maximum wait for the new active server after a takeover, and between two answers in normal operation. */
-const SHORT_MS = paced(1_000);
+const SHORT_MS = scaledTimeout(1_000);
 /** A dead machine keeps the address for five seconds, by the clock of its kernel. */
 const FOREIGN_MS = 6_000;
 const HALF_MINUTE_MS = 30_000;
@@ -70,11 +70,11 @@ class Watched {
   }
 
   static async open(): Promise<Watched> {
-    const { first, second, client } = await ownNetwork();
+    const { first, second, client } = await isolatedNetwork();
     const machines = { primary: first, secondary: second };
     const quiet = await neighbour(client, '10.77.0.4/24');
     const pair = await freshPair([
-      ...shippedTimes,
+      ...defaultTiming,
       `addresses={ site: { address: ${MOVING}/24, interface: eth0 } }`,
       'gateway.host=10.77.0.1',
       'listeners.mqtt.host=0.0.0.0',
@@ -84,8 +84,8 @@ class Watched {
     for (const server of ['primary', 'secondary'] as const) {
       const host = HOSTS[server];
       machines[server].run('ip', 'addr', 'add', `${host}/24`, 'dev', 'eth0');
-      pair.places[server] = {
-        ...pair.places[server],
+      pair.hosts[server] = {
+        ...pair.hosts[server],
         host,
         adminHost: host,
         command: machines[server].inside,
@@ -98,11 +98,11 @@ class Watched {
   async watch(): Promise<void> {
     const { inside } = this.#client;
     const programs = [
-      new Program([...inside, 'ping', '-D', '-i', '0.1', MOVING]),
-      new Program([...inside, process.execPath, '--import', 'tsx', CLIENT, MOVING, String(PORT)]),
+      new ClientProcess([...inside, 'ping', '-D', '-i', '0.1', MOVING]),
+      new ClientProcess([...inside, process.execPath, '--import', 'tsx', CLIENT, MOVING, String(PORT)]),
     ];
     for (const program of programs)
-      program.each((line) => {
+      program.onLine((line) => {
         for (const [kind, reading] of Object.entries(answers)) {
           const time = reading(line);
           if (time !== null) this.#times[kind as keyof typeof answers].push(time);
@@ -125,7 +125,7 @@ class Watched {
     return this.pair.until(
       'a new connection',
       async () => this.#times['new connections'].find((time) => time >= moment) ?? null,
-      Math.max(moment - Date.now(), 0) + paced(30_000),
+      Math.max(moment - Date.now(), 0) + scaledTimeout(30_000),
     );
   }
 

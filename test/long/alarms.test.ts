@@ -68,12 +68,12 @@ test('a cable that flaps twenty times in two minutes makes one e-mail, one with 
   const begun = Date.now();
   for (let flap = 1; flap <= FLAPS; flap += 1) {
     cable.cut('primary', 'secondary');
-    await pair.reaches(active, 'STANDALONE');
+    await pair.waitForState(active, 'STANDALONE');
     await pause(SETTLED_MS);
     // The last time, the cable stays out until the count has been reported.
     if (flap === FLAPS) break;
     cable.heal();
-    await pair.reaches(active, 'ACTIVE');
+    await pair.waitForState(active, 'ACTIVE');
     await pause(SETTLED_MS);
     await pause(begun + (flap * TWO_MINUTES_MS) / FLAPS - Date.now());
   }
@@ -123,10 +123,10 @@ test('a mail server that says 451 for five minutes gets the e-mail from the othe
   pair.server(passive).kill('SIGKILL');
   await pair.until('an attempt', async () => (mail.refused.length > 0 ? true : null));
   pair.start(passive);
-  await pair.protected();
+  await pair.waitUntilProtected();
   await pause(FIVE_MINUTES_MS / 2);
   pair.server(active).kill('SIGKILL');
-  await pair.reaches(passive, 'STANDALONE');
+  await pair.waitForState(passive, 'STANDALONE');
   const tries = mail.refused.length;
   await pause(begun + FIVE_MINUTES_MS - Date.now());
   expect(mail.refused.length).toBeGreaterThan(tries);
@@ -134,7 +134,7 @@ test('a mail server that says 451 for five minutes gets the e-mail from the othe
 
   // The mail server has the e-mail, but the server that sent it dies before it gets the answer.
   pair.start(active);
-  await pair.protected();
+  await pair.waitUntilProtected();
   mail.refuse(false);
   mail.beforeAnswer(() => pair.server(passive).kill('SIGKILL'));
   await pair.until('the e-mail', async () => (mail.mails.length > 0 ? true : null), NEXT_TRY_MS);
@@ -148,7 +148,7 @@ test('a mail server that says 451 for five minutes gets the e-mail from the othe
     NEXT_TRY_MS,
   );
   pair.start(passive);
-  await pair.protected();
+  await pair.waitUntilProtected();
   await pair.until('the end', async () =>
     mail.mails.some((one) => gist(one).startsWith('over')) ? true : null,
   );

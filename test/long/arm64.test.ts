@@ -15,7 +15,7 @@ import { GLIBC } from '../../scripts/package/root.ts';
 import { makeRpm } from '../../scripts/package/rpm.ts';
 import { run } from '../../scripts/package/run.ts';
 import { makeNpmPackage, stageTree } from '../../scripts/package/tree.ts';
-import { askWitness, witnessKey } from '../../src/io/witness-client/index.ts';
+import { requestWitnessInfo, witnessKey } from '../../src/io/witness-client/index.ts';
 import { witnessFile } from '../../src/setup/index.ts';
 import { workplace } from '../system/installable.ts';
 
@@ -94,7 +94,7 @@ describe.runIf(mayEmulate)('on 64-bit Arm', () => {
     const [first] = (await once(createInterface(witness.stdout), 'line')) as [string];
     const port = Number(/listening on port (\d+)/.exec(first)?.[1]);
     const access = { host: '127.0.0.1', port, pair: 'a', key: witnessKey('secret') };
-    expect(await askWitness(access, { timeoutMs: 120_000, measures: true })).toMatchObject({
+    expect(await requestWitnessInfo(access, { timeoutMs: 120_000, measures: true })).toMatchObject({
       kind: 'answered',
       storeMs: expect.any(Number) as number,
       pair: { name: 'a' },

@@ -7,7 +7,7 @@ import { machine, type Machine } from '../io/programs/own-network.ts';
 const SECONDS_MAX = 3_600;
 const NETWORK = '10.78.0';
 
-export class Cables {
+export class SwitchedNetwork {
   /** The machine with the switch, which all others can reach. */
   readonly middle: Machine;
   readonly address = `${NETWORK}.1`;
@@ -18,7 +18,7 @@ export class Cables {
     this.#machines = machines;
   }
 
-  static async to(names: readonly string[]): Promise<Cables> {
+  static async to(names: readonly string[]): Promise<SwitchedNetwork> {
     const middle = await machine(SECONDS_MAX);
     middle.run('ip', 'link', 'set', 'lo', 'up');
     middle.run('ip', 'link', 'add', 'switch', 'type', 'bridge');
@@ -35,7 +35,7 @@ export class Cables {
       there.run('ip', 'link', 'set', 'eth0', 'up');
       machines.set(name, there);
     }
-    return new Cables(middle, machines);
+    return new SwitchedNetwork(middle, machines);
   }
 
   /** The start of the command line of a program on that machine. */
@@ -45,7 +45,7 @@ export class Cables {
     this.middle.run('ip', 'link', 'set', name, 'down');
   }
 
-  mend(name: string): void {
+  heal(name: string): void {
     this.middle.run('ip', 'link', 'set', name, 'up');
   }
 }

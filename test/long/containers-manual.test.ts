@@ -9,7 +9,7 @@ import { basename, join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { makeImage } from '../../scripts/package/image/image.ts';
 import { version } from '../../src/profile/index.ts';
-import { lastingMachine, plug, plugged, putSwitch } from '../io/programs/own-network.ts';
+import { persistentMachine, plug, plugged, createSwitch } from '../io/programs/own-network.ts';
 import { DebianMachine } from '../system/debian.ts';
 import { stagedTree, workplace } from '../system/installable.ts';
 import { HOSTS, mayBoot } from '../system/two-machines.ts';
@@ -64,7 +64,7 @@ async function losesNothing(
   { login, before, after }: Readonly<Record<'login' | 'before' | 'after', string>>,
   blow: () => Promise<unknown>,
 ): Promise<void> {
-  const there = (command: string): Promise<string> => client.does(`cd /root; ${command}`);
+  const there = (command: string): Promise<string> => client.runOrThrow(`cd /root; ${command}`);
   const acknowledged = async (): Promise<string[]> => (await there('cat acknowledged')).match(/\d+/g) ?? [];
   const twentyMore = async (): Promise<void> => {
     const { length } = await acknowledged();
@@ -92,7 +92,7 @@ describe.runIf(mayBoot)('by the manual alone', { timeout: 600_000 }, () => {
 
   describe.each(['docker', 'podman'] as const)('one machine with %s', (engine) => {
     let machine: DebianMachine;
-    const there = (command: string): Promise<string> => machine.does(`set -e; cd /root/lockstep; ${command}`);
+    const there = (command: string): Promise<string> => machine.runOrThrow(`set -e; cd /root/lockstep; ${command}`);
     const inspected = async (service: string, format: string): Promise<string> =>
       (await there(`docker inspect -f '${format}' lockstep_${service}_1`)).trim();
     const protectedAgain = (): Promise<string> =>
@@ -107,7 +107,7 @@ describe.runIf(mayBoot)('by the manual alone', { timeout: 600_000 }, () => {
     test('a new user has a protected pair within five minutes, and a message survives a kill', async () => {
       const began = performance.now();
       const steps = [1, 2, 3, 4, 5, 6].map((number) => typed(FIRST, number));
-      const output = await machine.does(
+      const output = await machine.runOrThrow(
         `set -e; cd /root\n${steps.join('\n')}\necho "$PASSWORD" >../password`,
       );
       expect(performance.now() - began).toBeLessThan(300_000);
@@ -203,7 +203,7 @@ describe.runIf(mayBoot)('by the manual alone', { timeout: 600_000 }, () => {
   test('two machines and a witness: nothing acknowledged is lost when a machine dies', async ({
     onTestFinished,
   }) => {
-    const room = await lastingMachine(3_600);
+    const room = await persistentMachine(3_600);
     onTestFinished(room.end);
     const [primary, secondary, witness] = await Promise.all([
       boot('srv-a', 'docker'),
@@ -216,14 +216,14 @@ describe.runIf(mayBoot)('by the manual alone', { timeout: 600_000 }, () => {
       120_000,
     );
     const follow = (machine: DebianMachine, number: number): Promise<string> =>
-      machine.does(`set -e; cd /root\n${typed(REAL, number)}`);
+      machine.runOrThrow(`set -e; cd /root\n${typed(REAL, number)}`);
     const carry = (file: string, to: DebianMachine): Promise<void> =>
       copyFile(join(primary.root, 'root', file), join(to.root, 'root', file));
-    putSwitch(room, plugged(primary.pid), plugged(secondary.pid));
+    createSwitch(room, plugged(primary.pid), plugged(secondary.pid));
     plug(room, 'witness', plugged(witness.pid));
-    await primary.does(`ip address add ${HOSTS.primary}/24 dev eth0`);
-    await secondary.does(`ip address add ${HOSTS.secondary}/24 dev eth0`);
-    await witness.does('ip address add 10.77.0.9/24 dev eth0');
+    await primary.runOrThrow(`ip address add ${HOSTS.primary}/24 dev eth0`);
+    await secondary.runOrThrow(`ip address add ${HOSTS.secondary}/24 dev eth0`);
+    await witness.runOrThrow('ip address add 10.77.0.9/24 dev eth0');
 
     await Promise.all([...running].map((machine) => follow(machine, 1)));
     for (const number of [2, 3, 4]) await follow(primary, number);
@@ -233,10 +233,10 @@ describe.runIf(mayBoot)('by the manual alone', { timeout: 600_000 }, () => {
     for (const number of [6, 3]) await follow(secondary, number);
     const [password = ''] = /^[a-z0-9]{20,}$/m.exec(await follow(primary, 7)) ?? [];
 
-    expect(await primary.does('docker exec lockstep lockstep web')).toContain('https://srv-a:8380/');
-    await primary.does('docker exec lockstep lockstep backup --output /var/lib/lockstep/today.backup');
+    expect(await primary.runOrThrow('docker exec lockstep lockstep web')).toContain('https://srv-a:8380/');
+    await primary.runOrThrow('docker exec lockstep lockstep backup --output /var/lib/lockstep/today.backup');
     const health = "docker inspect -f '{{.State.Health.Status}}' lockstep";
-    await expect.poll(() => secondary.does(health)).toBe('healthy\n');
+    await expect.poll(() => secondary.runOrThrow(health)).toBe('healthy\n');
     const login = `-p 8883 --cafile ca.crt -u ann -P ${password}`;
     await losesNothing(
       witness,

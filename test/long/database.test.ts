@@ -9,10 +9,10 @@ import { existsSync, readdirSync, writeFileSync } from 'node:fs';
 import { cp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { ownDatabase, type Database } from '../io/registry/database.ts';
+import { startDatabase, type Database } from '../io/registry/database.ts';
 import { freshPair } from '../system/traffic.ts';
-import { Cables } from './cables.ts';
-import { overDatabase, Site } from './site.ts';
+import { SwitchedNetwork } from './cables.ts';
+import { databaseRegistry, ServiceSite } from './site.ts';
 
 const SERVICES = ['scan', 'report', 'archive'];
 const isRoot = process.getuid?.() === 0;
@@ -24,12 +24,12 @@ const REST_MS = 2_000;
 const pause = (ms: number): Promise<void> => new Promise((settle) => setTimeout(settle, ms));
 
 test('PostgreSQL is stopped for 8 s and nothing moves; for 40 s, and every service ends by its lease and runs once again afterwards', async () => {
-  const database = await ownDatabase();
-  const site = await Site.of(
+  const database = await startDatabase();
+  const site = await ServiceSite.of(
     await freshPair(),
     ['m1', 'm2', 'm3', 'm4', 'm5'],
     SERVICES,
-    overDatabase(database),
+    databaseRegistry(database),
   );
   const offFor = async (ms: number): Promise<number> => {
     const stoppedAt = Date.now();
@@ -40,30 +40,30 @@ test('PostgreSQL is stopped for 8 s and nothing moves; for 40 s, and every servi
   };
   await offFor(8_000);
   await pause(LEASE_MS + REST_MS);
-  for (const service of SERVICES) expect(await site.turns(service)).toHaveLength(1);
+  for (const service of SERVICES) expect(await site.runs(service)).toHaveLength(1);
 
   const stoppedAt = await offFor(40_000);
   for (const service of SERVICES) {
     const [first, second] = await site.until(`${service} again`, async () => {
-      const turns = await site.turns(service);
+      const turns = await site.runs(service);
       return turns.length > 1 ? turns : null;
     });
     expect((first?.to ?? 0) - stoppedAt).toBeLessThan(LEASE_MS + REST_MS);
     expect(second?.from).toBeGreaterThan(stoppedAt + 40_000);
   }
   await pause(LEASE_MS + REST_MS);
-  for (const service of SERVICES) expect(await site.turns(service)).toHaveLength(2);
-  await site.judge();
+  for (const service of SERVICES) expect(await site.runs(service)).toHaveLength(2);
+  await site.expectNoOverlap();
 });
 
 test.runIf(isRoot)(
   'packets between an owner and PostgreSQL are lost: its services end, another has them, and it comes back by a new connection',
   async () => {
-    const cables = await Cables.to(['m1', 'm2']);
+    const cables = await SwitchedNetwork.to(['m1', 'm2']);
     const { middle, address: host } = cables;
-    const database = await ownDatabase('postgres', [], { inside: middle.inside, host });
-    const registry = `${overDatabase(database)}, heartbeat: 1000, lease: 5000`;
-    const site = await Site.of(await freshPair(), ['m1', 'm2'], ['scan'], registry, cables.inside);
+    const database = await startDatabase('postgres', [], { inside: middle.inside, host });
+    const registry = `${databaseRegistry(database)}, heartbeat: 1000, lease: 5000`;
+    const site = await ServiceSite.of(await freshPair(), ['m1', 'm2'], ['scan'], registry, cables.inside);
     const { server, token } = await site.owner('scan');
     const connections = async (): Promise<string[]> =>
       (
@@ -76,7 +76,7 @@ test.runIf(isRoot)(
     expect(next.server).not.toBe(server);
     // To the database, the old connection is still open.
     expect(await connections()).toEqual(expect.arrayContaining(before));
-    cables.mend(server);
+    cables.heal(server);
     await site.until('a new connection', async () =>
       (await connections()).some((pid) => !before.includes(pid)) ? true : null,
     );
@@ -87,15 +87,15 @@ test.runIf(isRoot)(
     );
     expect((await site.members.run(next.server, 'service move scan')).code).toBe(0);
     expect((await site.owner('scan', next.token)).server).toBe(server);
-    await site.judge();
+    await site.expectNoOverlap();
   },
 );
 
 test('PostgreSQL is restored from an earlier day: whom its rows do not name ends, and each service runs once again with a token above all others', async () => {
-  const database = await ownDatabase();
+  const database = await startDatabase();
   const saved = `${database.data}-saved`;
   const keep = { recursive: true, preserveTimestamps: true };
-  const site = await Site.of(await freshPair(), ['m1', 'm2', 'm3'], SERVICES, overDatabase(database));
+  const site = await ServiceSite.of(await freshPair(), ['m1', 'm2', 'm3'], SERVICES, databaseRegistry(database));
   await database.stop();
   await cp(database.data, saved, keep);
   owned(saved);
@@ -124,11 +124,11 @@ test('PostgreSQL is restored from an earlier day: whom its rows do not name ends
   await pause(LEASE_MS + REST_MS);
   const after = await site.owners();
   for (const service of moving) {
-    const since = (await site.turns(service)).filter(({ from }) => from > restoredAt);
+    const since = (await site.runs(service)).filter(({ from }) => from > restoredAt);
     expect(since, site.members.lines.slice(-100).join('\n')).toHaveLength(1);
     expect(after.get(service)).toMatchObject({ token: since[0]?.token });
   }
-  await site.judge();
+  await site.expectNoOverlap();
 });
 
 /** Copied files belong to the user who copies, but PostgreSQL requires its own. */
@@ -158,7 +158,7 @@ test.runIf(faketime !== undefined)(
     };
     writeFileSync(clock, '+0');
     execFileSync('chmod', ['755', pair.home]);
-    const database = await ownDatabase('postgres', [], {
+    const database = await startDatabase('postgres', [], {
       environment: [
         `LD_PRELOAD=${faketime}`,
         `FAKETIME_TIMESTAMP_FILE=${clock}`,
@@ -166,11 +166,11 @@ test.runIf(faketime !== undefined)(
         'FAKETIME_DONT_FAKE_MONOTONIC=1',
       ],
     });
-    const site = await Site.of(pair, ['m1', 'm2', 'm3'], SERVICES, overDatabase(database));
+    const site = await ServiceSite.of(pair, ['m1', 'm2', 'm3'], SERVICES, databaseRegistry(database));
     for (const by of ['+3600', '+0']) {
       await isSet(database, by);
       await pause(2 * LEASE_MS);
-      for (const service of SERVICES) expect(await site.turns(service)).toHaveLength(1);
+      for (const service of SERVICES) expect(await site.runs(service)).toHaveLength(1);
     }
     const { server, token } = await site.owner('scan');
     site.members.signal(server, 'SIGKILL');
@@ -178,6 +178,6 @@ test.runIf(faketime !== undefined)(
     const next = await site.owner('scan', token);
     console.log(`replaced ${next.from - killedAt} ms after it was killed`);
     expect(next.server).not.toBe(server);
-    await site.judge();
+    await site.expectNoOverlap();
   },
 );

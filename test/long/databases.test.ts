@@ -10,17 +10,17 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { serverCertificate } from '../../src/io/certificates/index.ts';
-import type { Row } from '../../src/core/services/index.ts';
+import type { RegistryRow } from '../../src/core/services/index.ts';
 import { DatabaseRegistry } from '../../src/io/registry/index.ts';
-import type { Registry } from '../../src/ports/index.ts';
-import { DATABASE_KINDS, ownDatabase, type Database, type DatabaseKind } from '../io/registry/database.ts';
-import { paced } from '../pace.ts';
+import type { ServiceRegistry } from '../../src/ports/index.ts';
+import { DATABASE_KINDS, startDatabase, type Database, type DatabaseKind } from '../io/registry/database.ts';
+import { scaledTimeout } from '../pace.ts';
 import { authority } from '../system/certified.ts';
-import { Diary, overlaps, type Turn } from '../system/diary.ts';
+import { TestService, overlaps, type ServiceRun } from '../system/diary.ts';
 import { Members } from '../system/members.ts';
 import { freshPair } from '../system/traffic.ts';
 
-const LEASE_MS = paced(3_000);
+const LEASE_MS = scaledTimeout(3_000);
 const NAMES = ['m1', 'm2'];
 
 /** With a certificate of the test authority, and a user who is only accepted with TLS. */
@@ -40,7 +40,7 @@ async function encrypted(kind: DatabaseKind): Promise<Readonly<{ database: Datab
     const rules = file('rules', 'hostssl all tls 127.0.0.1/32 trust\nhost all lockstep 127.0.0.1/32 trust\n');
     if (process.getuid?.() === 0) execFileSync('chown', ['nobody:nogroup', rules]);
     const words = ['ssl=on', `ssl_cert_file=${own}`, `ssl_key_file=${secret}`, `hba_file=${rules}`];
-    const database = await ownDatabase(
+    const database = await startDatabase(
       kind,
       words.flatMap((word) => ['-c', word]),
     );
@@ -48,7 +48,7 @@ async function encrypted(kind: DatabaseKind): Promise<Readonly<{ database: Datab
     const url = database.url.replace('lockstep@127.0.0.1', 'tls@localhost');
     return { database, url: `${url}?sslmode=verify-full&sslrootcert=${ca}` };
   }
-  const database = await ownDatabase(kind, [`--ssl-cert=${own}`, `--ssl-key=${secret}`]);
+  const database = await startDatabase(kind, [`--ssl-cert=${own}`, `--ssl-key=${secret}`]);
   await database.run(`create user tls identified by 'sesame' require ssl; grant all on site.* to tls`);
   const url = database.url.replace('root@127.0.0.1', 'tls:sesame@localhost');
   return { database, url: `${url}?ssl-mode=VERIFY_IDENTITY&ssl-ca=${ca}` };
@@ -59,15 +59,15 @@ test.each(DATABASE_KINDS)(
   async (kind) => {
     const { database, url } = await encrypted(kind);
     const pair = await freshPair();
-    const diary = await Diary.open(pair, 'scan');
-    const registry = `kind: ${kind}, url: "${url}", heartbeat: ${paced(300)}, lease: ${LEASE_MS}`;
+    const diary = await TestService.open(pair, 'scan');
+    const registry = `kind: ${kind}, url: "${url}", heartbeat: ${scaledTimeout(300)}, lease: ${LEASE_MS}`;
     const services = `{ scan: { command: [${diary.program}, ${diary.file}] } }`;
     const members = await Members.of(pair, NAMES, { registry, services });
     for (const name of NAMES) members.start(name);
-    const after = (token: number): Promise<Turn> =>
+    const after = (token: number): Promise<ServiceRun> =>
       pair.until(
         `somebody after ${token}\n${members.lines.join('\n')}`,
-        async () => (await diary.turns()).find((turn) => turn.token > token) ?? null,
+        async () => (await diary.runs()).find((turn) => turn.token > token) ?? null,
       );
     const first = await after(0);
     members.signal(first.server, 'SIGKILL');
@@ -77,19 +77,19 @@ test.each(DATABASE_KINDS)(
 
     database.freeze();
     const frozenAt = Date.now();
-    const { to } = await diary.falls(second.server, second.token);
+    const { to } = await diary.waitForSilence(second.server, second.token);
     expect(to - frozenAt).toBeLessThan(LEASE_MS + 1_000);
     // No member takes it while the registry is unavailable.
     await new Promise((settle) => setTimeout(settle, LEASE_MS + 3_000));
-    expect(await diary.turns()).toHaveLength(2);
+    expect(await diary.runs()).toHaveLength(2);
     database.thaw();
     const third = await after(second.token);
     await pair.until('it goes on', async () =>
-      (await diary.turns()).some((turn) => turn.token === third.token && turn.to > third.from + LEASE_MS * 2)
+      (await diary.runs()).some((turn) => turn.token === third.token && turn.to > third.from + LEASE_MS * 2)
         ? true
         : null,
     );
-    const turns = await diary.turns();
+    const turns = await diary.runs();
     expect(turns).toHaveLength(3);
     expect(overlaps(turns)).toEqual([]);
     console.log(`${kind}: ${members.lines.filter((line) => /registry/.test(line)).join('\n')}`);
@@ -99,7 +99,7 @@ test.each(DATABASE_KINDS)(
 test.each(DATABASE_KINDS)(
   '%s: of forty that take, renew and free at once none is in another one’s way',
   async (kind) => {
-    const { url } = await ownDatabase(kind);
+    const { url } = await startDatabase(kind);
     const services = ['scan', 'report', 'archive'];
     const all = Array.from(
       { length: 40 },
@@ -111,25 +111,25 @@ test.each(DATABASE_KINDS)(
           caFile: '',
           name: `m${number}`,
           run: 'one',
-          place: { host: '127.0.0.1', port: 8301, pair: 'test' },
-          heartbeatMs: paced(5_000),
-          leaseMs: paced(60_000),
+          location: { host: '127.0.0.1', port: 8301, pair: 'test' },
+          heartbeatMs: scaledTimeout(5_000),
+          leaseMs: scaledTimeout(60_000),
         }),
     );
     onTestFinished(() => Promise.all(all.map((one) => one.close())).then(() => undefined));
     await all[0]?.join(services);
     await Promise.all(all.map((one) => one.join(services)));
-    const owners = new Map<string, Registry>();
+    const owners = new Map<string, ServiceRegistry>();
     let turns = 0;
-    const turn = async (me: Registry, service: string): Promise<void> => {
-      const row = (await me.read()).get(service) as Row;
-      const token = row.owner === null ? await me.take(service, row) : null;
+    const turn = async (me: ServiceRegistry, service: string): Promise<void> => {
+      const row = (await me.read()).get(service) as RegistryRow;
+      const token = row.owner === null ? await me.acquire(service, row) : null;
       if (token === null) return;
       expect(owners.has(service)).toBe(false);
       owners.set(service, me);
-      for (let times = 0; times < 3; times += 1) expect(await me.keep(service, token)).toBe(true);
+      for (let times = 0; times < 3; times += 1) expect(await me.renew(service, token)).toBe(true);
       owners.delete(service);
-      await me.free(service, token);
+      await me.release(service, token);
       turns += 1;
     };
     for (let round = 0; round < 100; round += 1)

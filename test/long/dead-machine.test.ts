@@ -9,14 +9,14 @@ import { ConnectedClients } from '../system/client-waits.ts';
 import { mqttJs } from '../system/devices.ts';
 import { PowerCutSite } from '../system/power-cut.ts';
 import { freshPair } from '../system/traffic.ts';
-import { shippedTimes } from './shipped.ts';
+import { defaultTiming } from './shipped.ts';
 
 const RUNS = 5;
 
 test.runIf(process.getuid?.() === 0)(
   'clients that know the moving address are served again while the file server still keeps the lock of a dead machine',
   async () => {
-    const site = await PowerCutSite.start(await freshPair(shippedTimes), 'share');
+    const site = await PowerCutSite.start(await freshPair(defaultTiming), 'share');
     const clients = new ConnectedClients(site, [mqttJs('floating address')]);
     for (let run = 0; run < RUNS; run += 1) {
       if (run > 0) await site.restore();

@@ -8,11 +8,11 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { newAuthority, serverCertificate } from '../../src/io/certificates/index.ts';
-import { paced } from '../pace.ts';
-import { scratch } from '../scratch.ts';
+import { scaledTimeout } from '../pace.ts';
+import { scratchDirectory } from '../scratch.ts';
 import { ConnectedClients, type Device } from '../system/client-waits.ts';
 import { BOTH_ROLES, mosquitto, mqttJs, paho, usedBlocks } from '../system/devices.ts';
-import { lastingSubscribers } from '../system/manual-clients.ts';
+import { durableSubscribers } from '../system/manual-clients.ts';
 import { FLOATING, PowerCutSite } from '../system/power-cut.ts';
 import { freshPair } from '../system/traffic.ts';
 import { ManualPage } from './manual.ts';
@@ -26,7 +26,7 @@ import {
   ownCommands,
   pahoC,
 } from './more-devices.ts';
-import { shippedTimes } from './shipped.ts';
+import { defaultTiming } from './shipped.ts';
 
 const PASSWORD = 'a-password-of-the-tests';
 const authority = newAuthority('tests');
@@ -36,10 +36,10 @@ const { certificate, key } = serverCertificate(authority, 'both', [FLOATING.four
  * How much longer than a new connection a client may wait. The limits separate the manual's settings from the clients'
  * defaults, with which they would wait for most of a minute.
  */
-const AFTER_RESET_MS = 4_000 + paced(500);
-const AFTER_KEEP_ALIVE_MS = 20_000 + paced(500);
+const AFTER_RESET_MS = 4_000 + scaledTimeout(500);
+const AFTER_KEEP_ALIVE_MS = 20_000 + scaledTimeout(500);
 
-const ELSEWHERE = lastingSubscribers().map(({ page, line }): Device => ({
+const ELSEWHERE = durableSubscribers().map(({ page, line }): Device => ({
   name: `${page}: ${line}`,
   roles: ['subscriber'],
   files: () => ({
@@ -77,11 +77,11 @@ const GROUPS = [
 
 /** With TLS on the manual's ports, and the manual's user. */
 async function startedSite(): Promise<PowerCutSite> {
-  const directory = await scratch('devices');
+  const directory = await scratchDirectory('devices');
   await writeFile(join(directory, 'crt'), certificate);
   await writeFile(join(directory, 'key'), key, { mode: 0o600 });
   const pair = await freshPair([
-    ...shippedTimes,
+    ...defaultTiming,
     ...[`tls.certificateFile=${directory}/crt`, `tls.keyFile=${directory}/key`],
     ...['mqtts', 'wss'].flatMap((name) => [`listeners.${name}.enabled=true`, `listeners.${name}.host=::`]),
     ...['listeners.mqtts.port=8883', 'peer.clientMqttsPort=8883'],
@@ -90,9 +90,9 @@ async function startedSite(): Promise<PowerCutSite> {
   const site = await PowerCutSite.start(pair, 'witness');
   const words = pair.arguments('user add', 'primary', ['ann', '--password-stdin']);
   const add = site.run(site.machines.primary, [process.execPath, ...words], pair.environment);
-  add.tell(PASSWORD);
-  add.hush();
-  expect(await add.ended, add.complaints).toBe(0);
+  add.writeLine(PASSWORD);
+  add.closeInput();
+  expect(await add.ended, add.stderr).toBe(0);
   return site;
 }
 

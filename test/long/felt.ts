@@ -4,7 +4,7 @@ import { connected, Publisher, Subscriber } from '../system/clients.ts';
 import type { PairUnderTest } from '../system/pair.ts';
 
 /** Statistics of these times in milliseconds. */
-export type Felt = Readonly<{ messages: number; median: number; p99: number; longest: number }>;
+export type ClientLatency = Readonly<{ messages: number; median: number; p99: number; longest: number }>;
 
 class TimedPublisher extends Publisher {
   readonly sentAt = new Map<number, number>();
@@ -16,7 +16,7 @@ class TimedPublisher extends Publisher {
   }
 }
 
-export class FeltLoad {
+export class LatencyLoad {
   readonly publisher: TimedPublisher;
   readonly subscriber: Subscriber;
 
@@ -25,10 +25,10 @@ export class FeltLoad {
     this.subscriber = subscriber;
   }
 
-  static async start(pair: PairUnderTest, perSecond: number): Promise<FeltLoad> {
+  static async start(pair: PairUnderTest, perSecond: number): Promise<LatencyLoad> {
     const subscriber = await Subscriber.subscribe(pair);
     const publisher = new TimedPublisher(pair, 'publisher');
-    const load = new FeltLoad(publisher, subscriber);
+    const load = new LatencyLoad(publisher, subscriber);
     onTestFinished(() => load.end());
     await connected(publisher.client);
     publisher.start(perSecond);
@@ -36,22 +36,22 @@ export class FeltLoad {
   }
 
   /** Resolves when this many more messages are acknowledged. */
-  async takes(pair: PairUnderTest, messages: number, ms?: number): Promise<void> {
+  async waitForAcks(pair: PairUnderTest, messages: number, ms?: number): Promise<void> {
     const { acked } = this.publisher;
     const wanted = acked.size + messages;
     await pair.until(`${messages} more messages`, async () => (acked.size >= wanted ? true : null), ms);
   }
 
-  #isOver = false;
+  #isStopped = false;
   async end(): Promise<void> {
-    if (this.#isOver) return;
-    this.#isOver = true;
+    if (this.#isStopped) return;
+    this.#isStopped = true;
     await this.publisher.end();
     await this.subscriber.end();
   }
 
   /** For messages that were sent in this period, by `performance.now`. */
-  between(from: number, to = Infinity): Felt {
+  between(from: number, to = Infinity): ClientLatency {
     const waits: number[] = [];
     for (const [number, at] of this.publisher.sentAt) {
       const acked = this.publisher.acked.get(number);

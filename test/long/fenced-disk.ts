@@ -56,8 +56,8 @@ export async function attachFencedDisk(both: TwoMachines, path: string): Promise
       run('losetup', '--detach', upper, lower);
     });
     const node = (device: string): string => run('stat', '--format=b 0x%t 0x%T', device);
-    await both.each((each) => each.does(`mknod /dev/path-${name} ${node(lower)}`));
-    await machine.does(`mkdir -p ${dirname(path)} && mknod ${path} ${node(upper)}`);
+    await both.each((each) => each.runOrThrow(`mknod /dev/path-${name} ${node(lower)}`));
+    await machine.runOrThrow(`mkdir -p ${dirname(path)} && mknod ${path} ${node(upper)}`);
     await put(machine, '/usr/local/bin/sg_persist', [SG_PERSIST]);
   });
 }

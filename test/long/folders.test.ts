@@ -11,16 +11,16 @@ import { SimRandom } from '../../src/simulator/time/sim-random.ts';
 import { killedInBuilds } from '../system/builds.ts';
 import type { PairUnderTest } from '../system/pair.ts';
 import {
-  becomes,
+  waitForContents,
   contents,
   filesAsideOn,
-  folderOf,
-  pairWith,
+  directoryOf,
+  pairWithRepository,
   repositoriesOn,
   save,
   savedAsByVim,
 } from '../system/folders.ts';
-import { paced } from '../pace.ts';
+import { scaledTimeout } from '../pace.ts';
 
 const MIB = 1024 * 1024;
 
@@ -40,25 +40,25 @@ async function traces(top: string): Promise<Record<string, string>> {
 const IDLE_MS = 600_000;
 
 test('after two switchovers with an edit between them nobody writes a file for ten minutes, however often the folders are looked through', async () => {
-  const pair = await pairWith('', ['synchronisation.scanInterval=5000']);
+  const pair = await pairWithRepository('', ['synchronisation.scanInterval=5000']);
   await save(pair, 'primary', 'report.sh', 'echo one');
   await save(pair, 'primary', 'application/settings', 'a: 1');
   const { active, passive } = await pair.startBoth();
-  await becomes(pair, passive, { 'application/settings': 'a: 1', 'report.sh': 'echo one' });
+  await waitForContents(pair, passive, { 'application/settings': 'a: 1', 'report.sh': 'echo one' });
   expect((await pair.run('switchover', active)).code).toBe(0);
-  await pair.protected();
+  await pair.waitUntilProtected();
   await save(pair, passive, 'report.sh', 'echo two');
   const all = { 'application/settings': 'a: 1', 'report.sh': 'echo two' };
-  await becomes(pair, active, all);
+  await waitForContents(pair, active, all);
   expect((await pair.run('switchover', active)).code).toBe(0);
-  await pair.protected();
+  await pair.waitUntilProtected();
   // When this ends, both servers know their new roles.
   expect(await pair.run('repository sync', active, ['scripts'])).toMatchObject({ code: 0 });
 
   const now = async () => ({
     generation: await generationOf(pair),
-    primary: await traces(folderOf(pair, 'primary')),
-    secondary: await traces(folderOf(pair, 'secondary')),
+    primary: await traces(directoryOf(pair, 'primary')),
+    secondary: await traces(directoryOf(pair, 'secondary')),
   });
   const before = await now();
   const checkedAt = async () => (await repositoriesOn(pair, active))[0]?.checkedAt;
@@ -69,7 +69,7 @@ test('after two switchovers with an edit between them nobody writes a file for t
     expect(await now()).toEqual(before);
   }
   expect(looked.size).toBeGreaterThan(10);
-  expect(await contents(folderOf(pair, active))).toEqual(all);
+  expect(await contents(directoryOf(pair, active))).toEqual(all);
 });
 
 const EDITS = 30;
@@ -77,12 +77,12 @@ const SETTLE_MS = 1_000;
 const PUT_BACK_MS = 2_000;
 
 test('whatever is edited on the server that stands by is set aside and put back within two seconds of being finished, and both consoles say so', async () => {
-  const pair = await pairWith('', [`synchronisation.settleTime=${SETTLE_MS}`]);
+  const pair = await pairWithRepository('', [`synchronisation.settleTime=${SETTLE_MS}`]);
   const files = { 'application/settings': 'a: 1', 'report.sh': 'echo one' };
   for (const [path, text] of Object.entries(files)) await save(pair, 'primary', path, text);
   const { active, passive } = await pair.startBoth();
-  await becomes(pair, passive, files);
-  const folder = folderOf(pair, passive);
+  await waitForContents(pair, passive, files);
+  const folder = directoryOf(pair, passive);
   const edits: readonly ((text: string) => Promise<string>)[] = [
     async (text) => (await save(pair, passive, 'report.sh', text), 'report.sh'),
     async (text) => (await savedAsByVim(folder, 'report.sh', text), 'report.sh'),
@@ -95,7 +95,7 @@ test('whatever is edited on the server that stands by is set aside and put back 
     const text = `edit ${edit}`;
     const path = await edits[edit % edits.length]?.(text);
     const began = performance.now();
-    await becomes(pair, passive, files);
+    await waitForContents(pair, passive, files);
     longest = Math.max(longest, performance.now() - began);
     if (path === '') continue;
     for (const server of [active, passive])
@@ -104,8 +104,8 @@ test('whatever is edited on the server that stands by is set aside and put back 
     expect(kept).toMatchObject({ former: 'foreign', size: text.length });
   }
   console.log(`put back after ${longest.toFixed(0)} ms at most, ${SETTLE_MS} ms of which an edit must rest`);
-  expect(longest).toBeLessThan(SETTLE_MS + paced(PUT_BACK_MS));
-  expect(await contents(folderOf(pair, active))).toEqual(files);
+  expect(longest).toBeLessThan(SETTLE_MS + scaledTimeout(PUT_BACK_MS));
+  expect(await contents(directoryOf(pair, active))).toEqual(files);
 });
 
 const KILLS = 200;
@@ -131,15 +131,15 @@ const SLOW_BYTES = 200 * MIB;
 const PIECE_BYTES = 256 * 1024;
 
 test('while 200 MB are copied into the folder slowly, each save of an editor is one generation, and the other server never shows half a file', async () => {
-  const pair = await pairWith();
+  const pair = await pairWithRepository();
   const { active, passive } = await pair.startBoth();
-  const [here, there] = [folderOf(pair, active), folderOf(pair, passive)];
+  const [here, there] = [directoryOf(pair, active), directoryOf(pair, passive)];
   await pair.until('the folder', () => readdir(here).catch(() => null));
   /** Each name with each size or text that readers could have found. */
   const seen = new Set<string>();
-  let isOver = false;
+  let isStopped = false;
   const looking = (async () => {
-    while (!isOver) {
+    while (!isStopped) {
       for (const name of await readdir(there).catch(() => []))
         if (name === 'large.iso') seen.add(`${name} ${(await lstat(join(there, name))).size}`);
         else if (name !== '.lockstep') seen.add(`${name} ${await readFile(join(there, name), 'utf8')}`);
@@ -158,7 +158,7 @@ test('while 200 MB are copied into the folder slowly, each save of an editor is 
     await large.close();
   })();
   onTestFinished(async () => {
-    [isOver, isSaving] = [true, false];
+    [isStopped, isSaving] = [true, false];
     await Promise.all([looking, copying]);
   });
   const wanted: string[] = [];

@@ -22,7 +22,7 @@ async function type(machine: DebianMachine, commands: readonly string[], times =
   const before = `${SUDO}; cd /tmp; export PASSWORD='${PASSWORD}' PGPASSWORD='${PASSWORD}'`;
   let output = '';
   for (const command of commands.map((line) => line.replace(/^\$ /, '')))
-    output += await machine.does(`${before}; yes "$PASSWORD" | head -${times} | {\n${command}\n}`);
+    output += await machine.runOrThrow(`${before}; yes "$PASSWORD" | head -${times} | {\n${command}\n}`);
   return output;
 }
 
@@ -34,7 +34,7 @@ describe.runIf(mayBoot)('by the manual alone', () => {
     both = await TwoMachines.boot();
     office = await both.another('office', OFFICE, ['mosquitto', 'mosquitto-clients', 'postgresql']);
     for (const machine of [both.primary, both.secondary, office])
-      await machine.does(`echo '${OFFICE} office.example.org db.example.org' >> /etc/hosts`);
+      await machine.runOrThrow(`echo '${OFFICE} office.example.org db.example.org' >> /etc/hosts`);
     await both.setUp();
     await type(both.primary, ['lockstep user add ann --password-stdin'], 1);
     return async () => {
@@ -54,9 +54,9 @@ describe.runIf(mayBoot)('by the manual alone', () => {
 
   /** As in docs/OPERATING.md. The examples publish to the primary, which is active again after the second restart. */
   async function apply(): Promise<void> {
-    await both.primary.does('lockstep profiles check');
-    for (const machine of [both.primary, both.secondary]) await machine.does('lockstep restart');
-    await both.primary.does('lockstep wait protected --for 5m');
+    await both.primary.runOrThrow('lockstep profiles check');
+    for (const machine of [both.primary, both.secondary]) await machine.runOrThrow('lockstep restart');
+    await both.primary.runOrThrow('lockstep wait protected --for 5m');
     expect(await both.active()).toBe('primary');
   }
 
@@ -82,7 +82,7 @@ describe.runIf(mayBoot)('by the manual alone', () => {
       'lockstep forward list',
       /office.example.org:1883 refuses connections; 1 queued/,
     );
-    await office.does('systemctl start mosquitto');
+    await office.runOrThrow('systemctl start mosquitto');
     expect(await type(office, [`${lasting} -C 1`])).toBe('plant/3/value 22\n');
   });
 
@@ -90,7 +90,7 @@ describe.runIf(mayBoot)('by the manual alone', () => {
     const step = (number: number): string[] => PAGE.code('To PostgreSQL', number);
     const [createUser = '', createDatabase = '', allowed = ''] = step(1);
     await type(office, [createUser, createDatabase], 2);
-    await office.does(`cd /etc/postgresql/*/main && echo "listen_addresses = '*'" >> postgresql.conf &&
+    await office.runOrThrow(`cd /etc/postgresql/*/main && echo "listen_addresses = '*'" >> postgresql.conf &&
       echo '${allowed}' >> pg_hba.conf && systemctl restart postgresql`);
     const writePassword = PAGE.code('To another MQTT broker', 2).map((line) =>
       line.replace('office', 'historian'),

@@ -7,7 +7,7 @@
 import { test } from 'vitest';
 import { renewedCertificates } from '../system/forwarding/certificates.ts';
 import { strictClouds } from '../system/forwarding/clouds.ts';
-import { badService, changedTable, killedInTurn, restoredDatabase } from '../system/forwarding/far-faults.ts';
+import { badService, changedTable, killedAlternately, restoredDatabase } from '../system/forwarding/far-faults.ts';
 import * as faults from '../system/forwarding/pair-faults.ts';
 import { openSite } from '../system/forwarding/site.ts';
 import { overfilled, smallSite, warnedInTime } from '../system/forwarding/small-disk.ts';
@@ -15,7 +15,7 @@ import { twoPairs } from '../system/forwarding/two-pairs.ts';
 import { canMount } from '../system/small-disks.ts';
 
 test('20 rounds of a cut line, a killed server, a frozen one and a switchover lose nothing, and QoS 2 repeats nothing', async () =>
-  faults.faultsInTurn(await openSite(), 20));
+  faults.faultSequence(await openSite(), 20));
 
 test('switchovers with a good line repeat nothing', async () => faults.switchovers(await openSite(), 10));
 
@@ -37,13 +37,13 @@ test('after a restore of the pair, no new message is taken for a repeat', async 
 test('two pairs forward to each other while both active servers are killed', () => twoPairs(8));
 
 test('commands arrive once through failovers, and a lost session is reported', async () =>
-  faults.commandsBack(await openSite(), 8));
+  faults.inboundCommands(await openSite(), 8));
 
 test('expired certificates stop a forward until they are renewed', renewedCertificates);
 
 test('PostgreSQL and the active server are killed in turn for ten minutes; then the database is restored', async () => {
   const site = await openSite();
-  await killedInTurn(site, Number(process.env['KILL_MINUTES'] ?? 10) * 60_000);
+  await killedAlternately(site, Number(process.env['KILL_MINUTES'] ?? 10) * 60_000);
   await restoredDatabase(site);
 });
 

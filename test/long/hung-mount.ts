@@ -55,8 +55,8 @@ export async function hungMount(pair: PairUnderTest): Promise<HungMount> {
   await mkdir(path);
   const script = `exec 3<>/dev/fuse
     mount -i -t fuse hung '${path}' -o fd=3,rootmode=40000,user_id=0,group_id=0 && exec '${process.execPath}' -e "$0"`;
-  const words = ['--mount', '--propagation', 'private', 'sh', '-c', script, SILENT_SERVER];
-  const holder = spawn('unshare', words, { stdio: ['ignore', 'pipe', 'inherit'] });
+  const args = ['--mount', '--propagation', 'private', 'sh', '-c', script, SILENT_SERVER];
+  const holder = spawn('unshare', args, { stdio: ['ignore', 'pipe', 'inherit'] });
   const end = async (): Promise<void> => {
     if (holder.exitCode !== null || holder.signalCode !== null) return;
     holder.kill('SIGKILL');

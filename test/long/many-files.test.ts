@@ -9,11 +9,11 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import type { ServerName } from '../../src/core/pair/index.ts';
-import { judge } from '../system/clients.ts';
-import { folderOf, pairWith, repositoriesOn, save } from '../system/folders.ts';
+import { checkDelivery } from '../system/clients.ts';
+import { directoryOf, pairWithRepository, repositoriesOn, save } from '../system/folders.ts';
 import type { PairUnderTest } from '../system/pair.ts';
 import { freshPair } from '../system/traffic.ts';
-import { FeltLoad } from './felt.ts';
+import { LatencyLoad } from './felt.ts';
 
 const [FOLDERS, FILES_EACH] = [5_000, 20];
 const WATCHES = 1_000;
@@ -30,8 +30,8 @@ const LOOP_DELAY = new URL('../../scripts/bench/loop-delay.mjs', import.meta.url
 function confine(pair: PairUnderTest): void {
   const few = `echo ${WATCHES} > /proc/sys/user/max_inotify_watches && exec "$0" "$@"`;
   for (const name of BOTH)
-    pair.places[name] = {
-      ...pair.places[name],
+    pair.hosts[name] = {
+      ...pair.hosts[name],
       flags: ['--import', LOOP_DELAY],
       command: ['unshare', '--user', '--map-root-user', 'sh', '-c', few],
     };
@@ -41,7 +41,7 @@ function confine(pair: PairUnderTest): void {
 async function felt(
   what: string,
   pair: PairUnderTest,
-  load: FeltLoad,
+  load: LatencyLoad,
   act: () => Promise<unknown>,
 ): Promise<void> {
   const lines = BOTH.map((name) => pair.server(name).lines.length);
@@ -68,19 +68,19 @@ async function withoutFolder(): Promise<void> {
   const pair = await freshPair();
   confine(pair);
   await pair.startBoth();
-  const load = await FeltLoad.start(pair, PER_SECOND);
-  await load.takes(pair, MESSAGES_FIRST);
-  await felt('without a repository', pair, load, () => load.takes(pair, MESSAGES_AT_REST, COPY_MS_MAX));
+  const load = await LatencyLoad.start(pair, PER_SECOND);
+  await load.waitForAcks(pair, MESSAGES_FIRST);
+  await felt('without a repository', pair, load, () => load.waitForAcks(pair, MESSAGES_AT_REST, COPY_MS_MAX));
   await load.publisher.finish();
   await load.end();
   await pair.close();
 }
 
 test('100,000 files in more folders than the system tells of are copied, their changes are found by looking, and messages go on all the while', async () => {
-  const pair = await pairWith('', ['synchronisation.settleTime=1000', 'synchronisation.scanInterval=20000']);
+  const pair = await pairWithRepository('', ['synchronisation.settleTime=1000', 'synchronisation.scanInterval=20000']);
   confine(pair);
   for (let folder = 0; folder < FOLDERS; folder += 1) {
-    const path = join(folderOf(pair, 'primary'), `application-${folder}`);
+    const path = join(directoryOf(pair, 'primary'), `application-${folder}`);
     mkdirSync(path, { recursive: true });
     for (let file = 0; file < FILES_EACH; file += 1)
       writeFileSync(join(path, `file-${file}`), `${file} of ${folder}`);
@@ -89,7 +89,7 @@ test('100,000 files in more folders than the system tells of are copied, their c
 
   await pair.startBoth();
   const from = BOTH.map((name) => pair.server(name).lines.length);
-  const load = await FeltLoad.start(pair, PER_SECOND);
+  const load = await LatencyLoad.start(pair, PER_SECOND);
   const active = pair.server('primary');
   const view = async () => (await repositoriesOn(pair, 'primary'))[0];
   await felt('while it is copied', pair, load, () =>
@@ -123,7 +123,7 @@ test('100,000 files in more folders than the system tells of are copied, their c
       'the changes',
       async () => {
         const texts = await Promise.all(
-          changed.map((path) => readFile(join(folderOf(pair, 'secondary'), path), 'utf8')),
+          changed.map((path) => readFile(join(directoryOf(pair, 'secondary'), path), 'utf8')),
         );
         return texts.every((text) => text === 'another one') ? true : null;
       },
@@ -132,7 +132,7 @@ test('100,000 files in more folders than the system tells of are copied, their c
   );
   await load.publisher.finish();
   await load.subscriber.drained([load.publisher]);
-  expect(judge([load.publisher], load.subscriber)).toMatchObject({ lost: 0, unexpected: 0, outOfOrder: 0 });
+  expect(checkDelivery([load.publisher], load.subscriber)).toMatchObject({ lost: 0, unexpected: 0, outOfOrder: 0 });
   // No server considered the other one dead.
   for (const [place, name] of BOTH.entries()) expect(pair.server(name).states(from[place])).toEqual([]);
   await load.end();

@@ -5,10 +5,10 @@
  * @module-tag long
  */
 import { expect, test } from 'vitest';
-import { ownDatabase } from '../io/registry/database.ts';
+import { startDatabase } from '../io/registry/database.ts';
 import { freshPair } from '../system/traffic.ts';
-import { Cables } from './cables.ts';
-import { overDatabase, overPair, Site } from './site.ts';
+import { SwitchedNetwork } from './cables.ts';
+import { databaseRegistry, pairRegistry, ServiceSite } from './site.ts';
 
 const MEMBERS = ['m1', 'm2', 'm3', 'm4', 'm5'];
 const SERVICES = ['scan', 'report', 'archive'];
@@ -18,20 +18,20 @@ const TIMES = 'heartbeat: 500, lease: 2500';
 test.runIf(process.getuid?.() === 0).each(['postgres', 'pair'] as const)(
   `five members, three services, a registry of kind %s: ${ROUNDS} times an owner is killed or its cable is cut, and exactly one other takes what it had`,
   async (kind) => {
-    const cables = await Cables.to(MEMBERS);
+    const cables = await SwitchedNetwork.to(MEMBERS);
     const { middle, address: host } = cables;
     const pair = await freshPair(['registry.heartbeat=500', 'registry.lease=2500']);
     const place = { host, adminHost: host, command: middle.inside };
     const where =
       kind === 'pair'
-        ? await overPair(pair, host)
-        : overDatabase(await ownDatabase('postgres', [], { inside: middle.inside, host }));
+        ? await pairRegistry(pair, host)
+        : databaseRegistry(await startDatabase('postgres', [], { inside: middle.inside, host }));
     if (kind === 'pair')
       for (const server of ['primary', 'secondary'] as const) {
-        pair.places[server] = { ...pair.places[server], ...place };
+        pair.hosts[server] = { ...pair.hosts[server], ...place };
         pair.start(server);
       }
-    const site = await Site.of(pair, MEMBERS, SERVICES, `${where}, ${TIMES}`, cables.inside);
+    const site = await ServiceSite.of(pair, MEMBERS, SERVICES, `${where}, ${TIMES}`, cables.inside);
     const { members } = site;
 
     const moved = { cut: 0, killed: 0 };
@@ -46,10 +46,10 @@ test.runIf(process.getuid?.() === 0).each(['postgres', 'pair'] as const)(
         expect((await site.owner(service, token)).server).not.toBe(victim);
         moved[how] += 1;
       }
-      if (how === 'cut') cables.mend(victim);
+      if (how === 'cut') cables.heal(victim);
       else members.start(victim);
     }
-    await site.judge();
+    await site.expectNoOverlap();
     console.log(
       `${kind}: services moved ${moved.cut} times for a cable, ${moved.killed} times for a killed owner`,
     );

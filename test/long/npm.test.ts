@@ -8,7 +8,7 @@ import { lstat, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { projectDirectory } from '../../src/profile/index.ts';
-import { Folder, isUp, packed } from '../system/npm-folder.ts';
+import { NpmProject, waitUntilUp, packed } from '../system/npm-folder.ts';
 
 const SOURCES = {
   'a git URL': async (): Promise<string> => `git+file://${projectDirectory.replace(/\/$/, '')}`,
@@ -20,22 +20,22 @@ const SOURCES = {
 };
 
 test.each(Object.entries(SOURCES))('from %s into a project', async (_, source) => {
-  const folder = await Folder.create();
+  const folder = await NpmProject.create();
   await folder.install(await source());
-  await isUp(folder.pair());
-  await folder.takes('one');
-  await folder.gives('one');
+  await waitUntilUp(folder.pair());
+  await folder.publish('one');
+  await folder.expectDelivery('one');
 });
 
 test.each(Object.entries(SOURCES))('from %s with --global, and again over that', async (_, source) => {
-  const folder = await Folder.create();
+  const folder = await NpmProject.create();
   const prefix = join(folder.path, 'all');
   for (const round of ['first', 'second']) {
     await folder.install('--global', '--prefix', prefix, await source());
     expect((await lstat(join(prefix, 'lib/node_modules/lockstep-mq'))).isDirectory()).toBe(true);
     const pair = folder.pair([join(prefix, 'bin/lockstep')]);
-    await isUp(pair);
-    await (round === 'first' ? folder.takes('one') : folder.gives('one'));
+    await waitUntilUp(pair);
+    await (round === 'first' ? folder.publish('one') : folder.expectDelivery('one'));
     pair.kill('SIGTERM');
     await pair.ended;
   }

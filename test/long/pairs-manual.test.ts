@@ -33,7 +33,7 @@ const directoryOf = (name: Name): string => `/etc/lockstep${name === 'plant-a' ?
 async function follow(machine: DebianMachine, heading: string, number: number, page = PAGE): Promise<string> {
   let output = '';
   for (const command of page.code(heading, number))
-    output += await machine.does(
+    output += await machine.runOrThrow(
       `cd /root; ${command}${command.includes('doctor') ? ' || [ $? = 12 ]' : ''}`,
     );
   return output;
@@ -48,7 +48,7 @@ describe.runIf(mayBoot)('by the manual alone', () => {
   let before = '';
 
   const firstPair = (): Promise<string> =>
-    a.does(`systemctl show --property=MainPID lockstep
+    a.runOrThrow(`systemctl show --property=MainPID lockstep
       cd /etc/lockstep && sha256sum server.env ca.* primary/* secondary/*`);
 
   /** Runs a client of a pair on the machine with the switch. */
@@ -65,7 +65,7 @@ describe.runIf(mayBoot)('by the manual alone', () => {
 
   /** Leaves 20 acknowledged messages queued for a reader. */
   async function publish(name: Name, host: string): Promise<void> {
-    await b.does(`echo password-of-${name} | lockstep user add ann --password-stdin --pair ${name}`);
+    await b.runOrThrow(`echo password-of-${name} | lockstep user add ann --password-stdin --pair ${name}`);
     await client('mosquitto_sub', name, host, `${READER} -E`);
     await client('mosquitto_pub', name, host, `-t try/it -m ${name} --repeat 20`);
   }
@@ -78,7 +78,7 @@ describe.runIf(mayBoot)('by the manual alone', () => {
 
   /** Cuts the cable first, so that no other machine sees a connection close. */
   async function powerOff(machine: DebianMachine): Promise<void> {
-    await machine.does('ip link set eth0 down');
+    await machine.runOrThrow('ip link set eth0 down');
     await machine.end();
   }
 
@@ -98,7 +98,7 @@ describe.runIf(mayBoot)('by the manual alone', () => {
   }, 1_800_000);
 
   test('a first pair is protected', async () => {
-    await Promise.all([witness, c].map((machine) => machine.does('dpkg --force-unsafe-io -i /root/*.deb')));
+    await Promise.all([witness, c].map((machine) => machine.runOrThrow('dpkg --force-unsafe-io -i /root/*.deb')));
     await follow(a, 'Set up', 2, FIRST);
     await carry(a, 'plant-a', 'for-secondary.yaml', b);
     await carry(a, 'plant-a', 'for-witness.yaml', witness);
@@ -117,10 +117,10 @@ describe.runIf(mayBoot)('by the manual alone', () => {
     await addToWitness(a, 'line-2');
     await follow(b, ADD, 4);
     expect(await follow(a, ADD, 5)).toMatch(/READY +line-2\n[^]*0 things to repair/);
-    expect(await a.does('ls /var/lib/lockstep/pairs/line-2/primary/store')).toContain('current');
-    expect(await a.does('find /etc/lockstep/pairs /var/lib/lockstep ! -user lockstep')).toBe('');
-    expect(await a.does('journalctl -u lockstep@line-2')).toContain('Primary Server switched to');
-    await a.does('systemctl reload lockstep@line-2');
+    expect(await a.runOrThrow('ls /var/lib/lockstep/pairs/line-2/primary/store')).toContain('current');
+    expect(await a.runOrThrow('find /etc/lockstep/pairs /var/lib/lockstep ! -user lockstep')).toBe('');
+    expect(await a.runOrThrow('journalctl -u lockstep@line-2')).toContain('Primary Server switched to');
+    await a.runOrThrow('systemctl reload lockstep@line-2');
     expect((await a.run('lockstep serve --pair line-2')).output).toContain(
       '(systemctl start lockstep@line-2)',
     );
@@ -139,16 +139,16 @@ describe.runIf(mayBoot)('by the manual alone', () => {
 
   test('the first pair is unchanged, and commands without --pair apply to it', async () => {
     expect(await firstPair()).toBe(before);
-    await a.does('lockstep user add only-first --generate');
-    expect(await b.does('lockstep user list --pair plant-a')).toContain('only-first');
-    expect(await b.does('lockstep user list --pair line-2')).not.toContain('only-first');
+    await a.runOrThrow('lockstep user add only-first --generate');
+    expect(await b.runOrThrow('lockstep user list --pair plant-a')).toContain('only-first');
+    expect(await b.runOrThrow('lockstep user list --pair line-2')).not.toContain('only-first');
   });
 
   test('the unit of a pair that is unknown or the first one stops, and its console shows why', async () => {
     for (const [name, code] of Object.entries({ line2: 'LS_CLI_PAIR', 'plant-a': 'LS_CLI_PAIR_FIRST' })) {
       await a.run(`systemctl start lockstep@${name}`);
       await a.until(`systemctl is-active lockstep@${name}`, /failed/);
-      await expect.poll(() => a.does(`journalctl -u lockstep@${name}`)).toContain(`[${code}]`);
+      await expect.poll(() => a.runOrThrow(`journalctl -u lockstep@${name}`)).toContain(`[${code}]`);
     }
   });
 
@@ -172,11 +172,11 @@ describe.runIf(mayBoot)('by the manual alone', () => {
     await copyFile(file, join(a.root, 'root', basename(file)));
     await rm(work, { recursive: true });
     const upgrade = async (): Promise<string[] | null> =>
-      (await a.does(`dpkg --force-unsafe-io -i /root/${basename(file)}`)).match(/(?<=run: ).*/g);
+      (await a.runOrThrow(`dpkg --force-unsafe-io -i /root/${basename(file)}`)).match(/(?<=run: ).*/g);
 
     const commands = ['lockstep restart', 'lockstep restart --pair line-2', 'lockstep restart --pair line-3'];
     expect(await upgrade()).toEqual(commands);
-    expect(await a.does('lockstep restart --pair line-3')).toContain('version 99.0.0 instead of');
+    expect(await a.runOrThrow('lockstep restart --pair line-3')).toContain('version 99.0.0 instead of');
     expect(await upgrade()).toEqual(commands.slice(0, 2));
     expect(await firstPair()).toBe(before);
   });
@@ -187,7 +187,7 @@ describe.runIf(mayBoot)('by the manual alone', () => {
     await powerOff(a);
     for (const name of THREE) await expectOnB(name);
     expect((await b.run('lockstep')).output).toMatch(/^ALONE +plant-a/);
-    await b.does('lockstep wait protected --pair line-4');
+    await b.runOrThrow('lockstep wait protected --pair line-4');
   });
 
   test('a second machine dies, and the shared standby takes over its pair too', async () => {
@@ -198,7 +198,7 @@ describe.runIf(mayBoot)('by the manual alone', () => {
   test('a pair is removed, and the others stay in service', async () => {
     await follow(b, 'Remove a pair', 1);
     await follow(witness, 'Remove a pair', 2);
-    expect((await b.does('lockstep pairs')).match(/^\S+(?=.*, active)/gm)).toEqual([
+    expect((await b.runOrThrow('lockstep pairs')).match(/^\S+(?=.*, active)/gm)).toEqual([
       'plant-a',
       'line-3',
       'line-4',
@@ -209,12 +209,12 @@ describe.runIf(mayBoot)('by the manual alone', () => {
     const refused = await b.run('dpkg -r lockstep');
     const [stop = ''] = /systemctl stop [^)]*/.exec(refused.output) ?? [];
     expect(stop).toBe('systemctl stop lockstep lockstep@line-3.service lockstep@line-4.service');
-    await b.does(stop);
-    expect(await b.does('dpkg -P lockstep')).toContain('still in /var/lib/lockstep/pairs/line-3');
+    await b.runOrThrow(stop);
+    expect(await b.runOrThrow('dpkg -P lockstep')).toContain('still in /var/lib/lockstep/pairs/line-3');
     // The permission for the floating address is the operator's own file.
-    expect(await b.does("find /etc/systemd/system -name 'lockstep*'")).toBe(
+    expect(await b.runOrThrow("find /etc/systemd/system -name 'lockstep*'")).toBe(
       '/etc/systemd/system/lockstep.service.d\n',
     );
-    await b.does('test -e /var/lib/lockstep/pairs/line-3/primary/store/current -a ! -e /etc/lockstep');
+    await b.runOrThrow('test -e /var/lib/lockstep/pairs/line-3/primary/store/current -a ! -e /etc/lockstep');
   });
 });

@@ -39,7 +39,7 @@ export class Recipe {
       await both.end();
     });
     // Services get their PID namespaces only if a /proc is fully visible, and these machines cover a file of theirs.
-    await both.each((machine) => machine.does('mkdir /run/proc && mount -t proc proc /run/proc'));
+    await both.each((machine) => machine.runOrThrow('mkdir /run/proc && mount -t proc proc /run/proc'));
     await both.setUp();
     return new Recipe(both, heading);
   }
@@ -54,7 +54,7 @@ export class Recipe {
     for (const command of typeof step === 'number' ? this.code(step) : step) {
       // These machines have no terminal, so Lockstep does not ask.
       const line = command.replace(/^lockstep user add .*/, 'head -1 | $& --password-stdin');
-      output += await machine.does(
+      output += await machine.runOrThrow(
         `export PATH=/usr/local/bin:$PATH PASSWORD='${PASSWORD}'; yes "$PASSWORD" | head -2 | {\n${line}\n}`,
       );
     }
@@ -71,16 +71,16 @@ export class Recipe {
     const lines = SERVICES.block('Floating IP addresses', '[Service]');
     await this.both.each(async (machine) => {
       await put(machine, '/etc/systemd/system/lockstep.service.d/override.conf', lines);
-      await machine.does('systemctl daemon-reload');
+      await machine.runOrThrow('systemctl daemon-reload');
     });
   }
 
   /** Adds the lines of a step to the profiles, and restarts both servers. The primary is active afterwards. */
   async apply(step: number): Promise<void> {
     await this.both.change(this.code(step).join('\n'));
-    await this.both.primary.does('lockstep wait protected --for 5m');
+    await this.both.primary.runOrThrow('lockstep wait protected --for 5m');
     expect(await this.both.active()).toBe('primary');
-    expect(await this.both.primary.does('journalctl --unit lockstep')).not.toContain('LS_SERVICE_OPEN');
+    expect(await this.both.primary.runOrThrow('journalctl --unit lockstep')).not.toContain('LS_SERVICE_OPEN');
   }
 
   /** Kills the active server. Resolves when it is back as the standby. */
@@ -95,7 +95,7 @@ export class Recipe {
   /** The last state on a server's console. */
   async state(server: ServerName): Promise<string> {
     const pattern = `'(?<=${server} Server switched to )\\w+'`;
-    return this.both[server].does(`journalctl --unit lockstep | grep -ioP ${pattern} | tail -1`);
+    return this.both[server].runOrThrow(`journalctl --unit lockstep | grep -ioP ${pattern} | tail -1`);
   }
 
   /** Runs a command on the third machine, where the clients are. */

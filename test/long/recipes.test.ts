@@ -10,7 +10,7 @@ import { describe, expect, test } from 'vitest';
 import { otherServer } from '../../src/core/pair/index.ts';
 import { projectDirectory } from '../../src/profile/index.ts';
 import type { DebianMachine } from '../system/debian.ts';
-import { Program } from '../system/program.ts';
+import { ClientProcess } from '../system/program.ts';
 import { mayBoot } from '../system/two-machines.ts';
 import { attachFencedDisk } from './fenced-disk.ts';
 import { installedByNpm } from './npm-program.ts';
@@ -79,17 +79,17 @@ describe.runIf(mayBoot)('by the manual alone', () => {
         return read('-W 2 || true');
       };
       await expect.poll(probe, SLOWLY).toContain(`${topic} probe`);
-      await both.primary.does('lockstep repository sync flows');
+      await both.primary.runOrThrow('lockstep repository sync flows');
     };
     await deploy('plant/copy');
     await read('-E');
     await copiesTo('plant/copy');
 
     // While the service is stopped, Node-RED is certain to miss the message.
-    await both.primary.does('lockstep service stop node-red');
+    await both.primary.runOrThrow('lockstep service stop node-red');
     await both.primary.until('journalctl --unit lockstep --lines 10', /Service node-red has ended here/);
     await publish('missed');
-    await both.primary.does('lockstep service start node-red');
+    await both.primary.runOrThrow('lockstep service start node-red');
     expect(await read('-C 1 -W 120')).toBe('plant/copy missed\n');
 
     const killed = recipe.kill('primary');
@@ -97,11 +97,11 @@ describe.runIf(mayBoot)('by the manual alone', () => {
     await expect.poll(() => publish('meanwhile'), SLOWLY).toBe('');
     await killed;
     expect(await read('-C 1 -W 120')).toBe('plant/copy meanwhile\n');
-    expect(await both.primary.does('cat /proc/[0-9]*/comm || true')).not.toContain('node-red');
+    expect(await both.primary.runOrThrow('cat /proc/[0-9]*/comm || true')).not.toContain('node-red');
 
     await deploy('plant/changed');
     await copiesTo('plant/changed');
-    await both.secondary.does('lockstep switchover');
+    await both.secondary.runOrThrow('lockstep switchover');
     await expect.poll(() => publish('back'), SLOWLY).toBe('');
     expect(await read('-C 1 -W 120')).toBe('plant/changed back\n');
   });
@@ -171,12 +171,12 @@ describe.runIf(mayBoot)('by the manual alone', () => {
     await isRecorded(third, both.secondary);
 
     // Both servers are off for more than a day. They return with the variant that records the night first.
-    for (const machine of [both.primary, both.secondary]) await machine.does('systemctl stop lockstep');
+    for (const machine of [both.primary, both.secondary]) await machine.runOrThrow('systemctl stop lockstep');
     await itIs(`${fifth}T08:00:00`);
     const recordFirst = (text: string): string => text.replace(/(.*nightly\.sh.*\n)(.*_pub.*\n)/, '$2$1');
     await both.each((machine) => recipe.write(machine, 3, recordFirst));
-    await both.each((machine) => machine.does('systemctl start lockstep'));
-    await both.primary.does('lockstep wait protected --for 5m');
+    await both.each((machine) => machine.runOrThrow('systemctl start lockstep'));
+    await both.primary.runOrThrow('lockstep wait protected --for 5m');
     const active = await both.active();
     await follows(`${fifth} starts on ${active}`, `${fifth} is complete`);
 
@@ -215,11 +215,11 @@ describe.runIf(mayBoot)('by the manual alone', () => {
     // Prints each number whose transaction was committed.
     const inserts = `n=0; while sleep 0.2; do n=$((n + 1))
       timeout 10 ${psql} -qc "insert into numbers values ($n)" 2>/dev/null && echo $n; done`;
-    const writer = new Program([...both.third.inside, 'env', `PGPASSWORD=${PASSWORD}`, 'sh', '-c', inserts]);
+    const writer = new ClientProcess([...both.third.inside, 'env', `PGPASSWORD=${PASSWORD}`, 'sh', '-c', inserts]);
     const hasEveryRowOn = async (machine: DebianMachine): Promise<void> => {
       const { length } = writer.lines;
       await expect.poll(() => writer.lines.length, SLOWLY).toBeGreaterThan(length + 5);
-      await machine.does('mountpoint /data');
+      await machine.runOrThrow('mountpoint /data');
       const committed = [...writer.lines];
       expect((await ask('select n from numbers')).split('\n')).toEqual(expect.arrayContaining(committed));
     };
@@ -229,34 +229,34 @@ describe.runIf(mayBoot)('by the manual alone', () => {
 
     // The machine is paused with the disk mounted. Commands of the test still run there.
     const write = 'dd if=/dev/zero of=/data/probe bs=4096 count=1 oflag=direct conv=notrunc';
-    await secondary.does(`${write} && sync /data/probe`);
+    await secondary.runOrThrow(`${write} && sync /data/probe`);
     both.third.run('ip', 'link', 'set', 'port2', 'down');
-    await secondary.does('echo 1 >/sys/fs/cgroup/cgroup.freeze');
+    await secondary.runOrThrow('echo 1 >/sys/fs/cgroup/cgroup.freeze');
     await hasEveryRowOn(primary);
     // The fence also holds while no machine uses the disk.
-    await primary.does('lockstep service stop disk');
+    await primary.runOrThrow('lockstep service stop disk');
     await primary.until('mountpoint /data; systemctl is-active disk@down', /not a mountpoint\ninactive/);
     expect((await secondary.run(write)).output).toMatch(/Input\/output error|Read-only file system/);
-    await primary.does('lockstep service start disk');
+    await primary.runOrThrow('lockstep service start disk');
     await hasEveryRowOn(primary);
-    await secondary.does('echo 0 >/sys/fs/cgroup/cgroup.freeze');
+    await secondary.runOrThrow('echo 0 >/sys/fs/cgroup/cgroup.freeze');
     both.third.run('ip', 'link', 'set', 'port2', 'up');
     await secondary.until('mountpoint /data', /not a mountpoint/);
-    await primary.does('lockstep wait protected --for 5m');
+    await primary.runOrThrow('lockstep wait protected --for 5m');
 
     // A client that stays connected does not keep PostgreSQL from a clean shutdown.
     const idle = ask('select pg_sleep(600)').catch((error: unknown) => String(error));
     await expect.poll(() => ask('select wait_event from pg_stat_activity'), SLOWLY).toContain('PgSleep');
-    await primary.does('lockstep switchover');
+    await primary.runOrThrow('lockstep switchover');
     expect(await idle).toContain('terminating connection due to administrator command');
     await hasEveryRowOn(secondary);
 
-    await secondary.does('lockstep service stop database');
+    await secondary.runOrThrow('lockstep service stop database');
     await secondary.until('ls /data/postgres/postmaster.pid', /No such file/);
-    await secondary.does('/usr/lib/postgresql/15/bin/pg_checksums /data/postgres');
-    await secondary.does('lockstep service stop disk');
+    await secondary.runOrThrow('/usr/lib/postgresql/15/bin/pg_checksums /data/postgres');
+    await secondary.runOrThrow('lockstep service stop disk');
     await secondary.until('mountpoint /data; systemctl is-active disk@down', /not a mountpoint\ninactive/);
-    await secondary.does(`e2fsck -fn ${disk}`);
+    await secondary.runOrThrow(`e2fsck -fn ${disk}`);
   });
 
   test("a client with Telegraf's settings finds the new active server, and the queue has all its metrics", async () => {
@@ -279,7 +279,7 @@ describe.runIf(mayBoot)('by the manual alone', () => {
         const number = String(++last);
         client.publish(${topic}, number, { qos: ${setting('qos')} }, (error) => error || console.log(number));
       }, 50);`;
-    const telegraf = new Program([...recipe.both.third.inside, process.execPath, '-e', standIn]);
+    const telegraf = new ClientProcess([...recipe.both.third.inside, process.execPath, '-e', standIn]);
     const sendsMore = (): Promise<void> =>
       expect.poll(() => telegraf.lines.length, SLOWLY).toBeGreaterThan(telegraf.lines.length + 20);
     await sendsMore();

@@ -7,10 +7,10 @@ import { appendFileSync } from 'node:fs';
 import { chmod, mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { ownDatabase } from '../io/registry/database.ts';
+import { startDatabase } from '../io/registry/database.ts';
 import { Members } from '../system/members.ts';
 import { freshPair } from '../system/traffic.ts';
-import { overDatabase } from './site.ts';
+import { databaseRegistry } from './site.ts';
 
 const MEMBERS = ['m1', 'm2', 'm3'];
 const FILES = 1_000;
@@ -38,7 +38,7 @@ test(`a scanner writes ${PAGES} pages slowly, then ${FILES} files come while own
   await writeFile(ledger, '');
   await writeFile(program, TAKE);
   await chmod(program, 0o755);
-  const registry = `${overDatabase(await ownDatabase())}, heartbeat: 500, lease: 2500`;
+  const registry = `${databaseRegistry(await startDatabase())}, heartbeat: 500, lease: 2500`;
   const services = `{ scans: { folder: ${folder}, command: [${program}, ${ledger}] } }`;
   const members = await Members.of(pair, MEMBERS, { registry, services });
   for (const name of MEMBERS) members.start(name);

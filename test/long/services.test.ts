@@ -8,12 +8,12 @@ import { chmod, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { otherServer, type ServerName } from '../../src/core/pair/index.ts';
-import { paced } from '../pace.ts';
-import { Diary, overlaps } from '../system/diary.ts';
+import { scaledTimeout } from '../pace.ts';
+import { TestService, overlaps } from '../system/diary.ts';
 import type { PairUnderTest } from '../system/pair.ts';
 import { freshPair, Traffic } from '../system/traffic.ts';
 import { canHang, hungMount } from './hung-mount.ts';
-import { shippedTimes } from './shipped.ts';
+import { defaultTiming } from './shipped.ts';
 
 const BOTH = ['primary', 'secondary'] as const satisfies readonly ServerName[];
 /** `timing.serviceLease` of a new profile, and the second from SIGTERM to SIGKILL. */
@@ -26,49 +26,49 @@ const median = (numbers: readonly number[]): number =>
   [...numbers].sort((a, b) => a - b)[Math.floor(numbers.length / 2)] ?? 0;
 
 async function pairWith(service: (pair: PairUnderTest) => Promise<string>): Promise<PairUnderTest> {
-  const pair = await freshPair(shippedTimes);
+  const pair = await freshPair(defaultTiming);
   const line = `services={ report: { ${await service(pair)} } }`;
-  for (const server of BOTH) pair.own[server].push(line);
+  for (const server of BOTH) pair.serverSettings[server].push(line);
   return pair;
 }
 
 test('a service ends within two seconds of the death of its server, and at the lease of a frozen one, with a daemon that has hidden; it begins once on the other', async () => {
-  let diary!: Diary;
+  let diary!: TestService;
   const pair = await pairWith(async (own) => {
-    diary = await Diary.open(own);
+    diary = await TestService.open(own);
     return `command: [${diary.program}, ${diary.file}]`;
   });
   let { active } = await pair.startBoth();
-  let turn = await diary.begins(active);
+  let turn = await diary.waitForStart(active);
   const servers: string[] = [active];
   for (let round = 0; round < ROUNDS; round += 1) {
     const killedAt = Date.now();
     pair.server(active).kill('SIGKILL');
-    const dead = await diary.falls(active, turn.token);
-    expect(dead.to - killedAt).toBeLessThan(paced(2_000));
-    turn = await diary.begins(otherServer(active), turn.token);
+    const dead = await diary.waitForSilence(active, turn.token);
+    expect(dead.to - killedAt).toBeLessThan(scaledTimeout(2_000));
+    turn = await diary.waitForStart(otherServer(active), turn.token);
     console.log(`killed: over after ${dead.to - killedAt} ms, begins after ${turn.from - killedAt} ms`);
     pair.start(active);
     active = otherServer(active);
     servers.push(active);
-    await pair.protected();
+    await pair.waitUntilProtected();
 
     const frozenAt = Date.now();
     const frozen = pair.server(active);
     const { length } = frozen.lines;
     frozen.kill('SIGSTOP');
-    const over = await diary.falls(active, turn.token);
-    expect(over.to - frozenAt).toBeLessThan(LEASE_MS + paced(500));
-    turn = await diary.begins(otherServer(active), turn.token);
+    const over = await diary.waitForSilence(active, turn.token);
+    expect(over.to - frozenAt).toBeLessThan(LEASE_MS + scaledTimeout(500));
+    turn = await diary.waitForStart(otherServer(active), turn.token);
     console.log(`frozen: over after ${over.to - frozenAt} ms, begins after ${turn.from - frozenAt} ms`);
     await pause(frozenAt + FROZEN_MS - Date.now());
     frozen.kill('SIGCONT');
     await frozen.line(new RegExp(`${active} Server switched to PASSIVE `, 'i'), length);
     active = otherServer(active);
     servers.push(active);
-    expect(await pair.protected()).toMatchObject({ active });
+    expect(await pair.waitUntilProtected()).toMatchObject({ active });
   }
-  const turns = await diary.turns();
+  const turns = await diary.runs();
   expect(overlaps(turns)).toEqual([]);
   expect(turns.map(({ server }) => server)).toEqual(servers);
 });
@@ -95,13 +95,13 @@ done
 `;
 
 test('where server and warden are frozen again and again and the program is not, each guarded step is done once', async () => {
-  const pair = await freshPair(shippedTimes);
+  const pair = await freshPair(defaultTiming);
   for (const server of BOTH) {
     const program = join(pair.home, `${server}.sh`);
     const holds = [process.execPath, ...pair.arguments('service holds report --on', server)];
     await writeFile(program, steps(pair.home, holds));
     await chmod(program, 0o755);
-    pair.own[server].push(`services={ report: { command: [${program}] } }`);
+    pair.serverSettings[server].push(`services={ report: { command: [${program}] } }`);
   }
   const linesOf = async (file: string): Promise<string[]> =>
     (await readFile(join(pair.home, file), 'utf8').catch(() => '')).split('\n').slice(0, -1);
@@ -141,7 +141,7 @@ test('where server and warden are frozen again and again and the program is not,
     await former.line(/Service report has ended here/, length);
     done.push(`${step} ${successor}`);
     active = successor;
-    expect(await pair.protected()).toMatchObject({ active });
+    expect(await pair.waitUntilProtected()).toMatchObject({ active });
   }
   expect((await linesOf('unguarded')).length).toBe(2 * ROUNDS);
   expect(await linesOf('held')).toEqual(done);
@@ -150,9 +150,9 @@ test('where server and warden are frozen again and again and the program is not,
 });
 
 test('clients wait no longer at a switchover for a service that takes eight seconds to end, and it begins elsewhere only after that', async () => {
-  let diary!: Diary;
+  let diary!: TestService;
   const pair = await pairWith(async (own) => {
-    diary = await Diary.open(own);
+    diary = await TestService.open(own);
     return `command: [${diary.program}, ${diary.file}, "sleep 8"]`;
   });
   let { active } = await pair.startBoth();
@@ -168,47 +168,47 @@ test('clients wait no longer at a switchover for a service that takes eight seco
       expect(code, output).toBe(0);
       const took = Date.now() - asked;
       active = otherServer(active);
-      expect(await pair.protected()).toMatchObject({ active });
-      await traffic.flows();
+      expect(await pair.waitUntilProtected()).toMatchObject({ active });
+      await traffic.waitForAcks();
       const gap = publisher?.longestGap(since) ?? Infinity;
       console.log(`${what}: ${output}; the publisher ${Math.round(gap)} ms; the order took ${took} ms`);
       gaps.push(gap);
       if (what === 'with it') {
         expect(took).toBeGreaterThan(8_000);
-        await diary.begins(active, (await diary.turns()).at(-2)?.token);
+        await diary.waitForStart(active, (await diary.runs()).at(-2)?.token);
       }
     }
     return median(gaps);
   };
-  await diary.begins(active);
+  await diary.waitForStart(active);
   const withIt = await waits('with it');
   expect((await pair.run('service stop report --on', active)).code).toBe(0);
-  await diary.falls(active, (await diary.turns()).at(-1)?.token ?? 0);
+  await diary.waitForSilence(active, (await diary.runs()).at(-1)?.token ?? 0);
   const withoutIt = await waits('without it');
-  expect(withIt).toBeLessThan(withoutIt + paced(500));
-  const turns = await diary.turns();
+  expect(withIt).toBeLessThan(withoutIt + scaledTimeout(500));
+  const turns = await diary.runs();
   expect(turns).toHaveLength(ROUNDS + 1);
   expect(turns.every(({ words }) => words.has('end'))).toBe(true);
   expect(overlaps(turns)).toEqual([]);
-  await traffic.judged();
+  await traffic.expectNothingLost();
 });
 
 test('a service that takes no SIGTERM is killed after stopTimeout, and begins elsewhere then', async () => {
-  let diary!: Diary;
+  let diary!: TestService;
   const pair = await pairWith(async (own) => {
-    diary = await Diary.open(own);
+    diary = await TestService.open(own);
     return `command: [${diary.program}, ${diary.file}, "sleep 600"]`;
   });
   const { active, passive } = await pair.startBoth();
-  const { token } = await diary.begins(active);
+  const { token } = await diary.waitForStart(active);
   const asked = Date.now();
   const { code, output } = await pair.run('switchover', active);
   expect({ code, output }).toEqual({
     code: 0,
     output: expect.not.stringContaining('could not be ended') as string,
   });
-  await diary.begins(passive, token);
-  const turns = await diary.turns();
+  await diary.waitForStart(passive, token);
+  const turns = await diary.runs();
   expect(turns[0]?.words).not.toContain('end');
   expect((turns[0]?.to ?? 0) - asked).toBeGreaterThan(10_000);
   expect(overlaps(turns)).toEqual([]);
@@ -217,14 +217,14 @@ test('a service that takes no SIGTERM is killed after stopTimeout, and begins el
 test.runIf(canHang)(
   'a service that hangs in the kernel counts as stuck: the switchover says so, and it begins elsewhere only when the kernel lets it go',
   async () => {
-    const pair = await freshPair(shippedTimes);
+    const pair = await freshPair(defaultTiming);
     const hung = await hungMount(pair);
     const diary = join(pair.home, 'diary');
     const program = join(pair.home, 'hangs.sh');
     await writeFile(program, `#!/bin/sh\necho "$LOCKSTEP_SERVER" >> ${diary}\ncat ${hung.file}\nsleep 600\n`);
     await chmod(program, 0o755);
-    for (const server of BOTH) pair.own[server].push(`services={ report: { command: [${program}] } }`);
-    pair.places.primary = { ...pair.places.primary, command: hung.command };
+    for (const server of BOTH) pair.serverSettings[server].push(`services={ report: { command: [${program}] } }`);
+    pair.hosts.primary = { ...pair.hosts.primary, command: hung.command };
     const begins = async (): Promise<string[]> =>
       (await readFile(diary, 'utf8').catch(() => '')).split('\n').slice(0, -1);
     expect(await pair.startBoth()).toMatchObject({ active: 'primary' });
@@ -234,7 +234,7 @@ test.runIf(canHang)(
     console.log(output);
     expect(code).toBe(0);
     expect(output).toContain('not running, because they could not be stopped on the other server: report');
-    await pair.protected();
+    await pair.waitUntilProtected();
     await pause(FROZEN_MS);
     expect(await begins()).toEqual(['primary']);
     const { output: list } = await pair.run('service list --on', 'secondary');

@@ -14,7 +14,7 @@ import mqtt from 'mqtt';
 import { expect, onTestFinished, test } from 'vitest';
 import { parse } from 'yaml';
 import { connect, connected } from '../system/clients.ts';
-import { Program } from '../system/program.ts';
+import { ClientProcess } from '../system/program.ts';
 import { freshPair } from '../system/traffic.ts';
 import { freePort } from '../ports.ts';
 import { ManualPage } from './manual.ts';
@@ -51,12 +51,12 @@ async function startActiveMq(directory: string, mqttPort: number, stompPort: num
   for (const library of LIBRARIES) await symlink(library, join(directory, 'lib', basename(library)));
   const places = [`home=${HOME}`, `base=${directory}`];
   const java = ['java', '-XX:TieredStopAtLevel=1', ...places.map((place) => `-Dactivemq.${place}`)];
-  const broker = new Program([...java, '-jar', `${HOME}/bin/activemq.jar`, 'start', `xbean:file:${file}`]);
+  const broker = new ClientProcess([...java, '-jar', `${HOME}/bin/activemq.jar`, 'start', `xbean:file:${file}`]);
   const listens = async (): Promise<string> => {
     const socket = connectTo(stompPort, '127.0.0.1');
     const result = await once(socket, 'connect').then(
       () => 'listens',
-      () => broker.lines.join('\n') + broker.complaints,
+      () => broker.lines.join('\n') + broker.stderr,
     );
     socket.destroy();
     return result;
@@ -97,7 +97,7 @@ test.runIf(hasActiveMq)(
       unknown
     >;
     const pair = await freshPair([`queues=${JSON.stringify(queues)}`]);
-    for (const own of Object.values(pair.own)) own.push(`forwards=${JSON.stringify(forwards)}`);
+    for (const own of Object.values(pair.serverSettings)) own.push(`forwards=${JSON.stringify(forwards)}`);
     await startActiveMq(pair.home, mqttPort, stompPort);
     const { active, passive } = await pair.startBoth();
     const list = async (): Promise<string> => (await pair.run('forward list --on', passive)).output;
@@ -133,7 +133,7 @@ test.runIf(hasActiveMq)(
     await expect.poll(list, { interval: 1_000 }).toContain('nothing queued');
     pair.server(passive).kill('SIGTERM');
     await pair.server(passive).ended;
-    for (const own of Object.values(pair.own)) own.pop();
+    for (const own of Object.values(pair.serverSettings)) own.pop();
     await pair.startBoth();
     const [end = '', unsubscribe = ''] = PAGE.code(STEPS, 5);
     expect(await pair.run(`${end.replace('lockstep ', '')} --on`, active, ['--yes'])).toMatchObject({

@@ -5,9 +5,9 @@
  * @module-tag long
  */
 import { expect, test } from 'vitest';
-import { Diary, overlaps } from '../system/diary.ts';
+import { TestService, overlaps } from '../system/diary.ts';
 import { freshPair } from '../system/traffic.ts';
-import { overPair, Site } from './site.ts';
+import { pairRegistry, ServiceSite } from './site.ts';
 
 const SERVICES = ['scan', 'archive', 'index'];
 const MEMBERS = ['m1', 'm2', 'm3', 'm4'];
@@ -20,39 +20,39 @@ const pause = (ms: number): Promise<void> => new Promise((settle) => setTimeout(
 
 test('the active of the pair is killed every 20 s for ten minutes, and no service of its members moves', async () => {
   const pair = await freshPair();
-  const registry = await overPair(pair);
+  const registry = await pairRegistry(pair);
   await pair.startBoth();
-  const site = await Site.of(pair, MEMBERS, SERVICES, registry);
+  const site = await ServiceSite.of(pair, MEMBERS, SERVICES, registry);
   const end = Date.now() + FOR_MS;
   let kills = 0;
   while (Date.now() < end) {
     const next = Date.now() + KILL_EVERY_MS;
-    const { active } = await pair.protected();
+    const { active } = await pair.waitUntilProtected();
     pair.server(active).kill('SIGKILL');
     await pair.server(active).ended;
     pair.start(active);
     kills += 1;
     await pause(next - Date.now());
     for (const service of SERVICES)
-      expect(await site.turns(service), site.members.lines.join('\n')).toHaveLength(1);
+      expect(await site.runs(service), site.members.lines.join('\n')).toHaveLength(1);
   }
-  await pair.protected();
-  await site.judge();
+  await pair.waitUntilProtected();
+  await site.expectNoOverlap();
   console.log(`${kills} takeovers`);
 });
 
 test('a passive machine goes silent and comes back, and then an old owner does: no service is interrupted, and none moves back', async () => {
   const pair = await freshPair();
-  const report = await Diary.open(pair, 'report');
+  const report = await TestService.open(pair, 'report');
   for (const server of ['primary', 'secondary'] as const)
-    pair.own[server].push(`services={ report: { command: [${report.program}, ${report.file}] } }`);
-  const registry = await overPair(pair);
+    pair.serverSettings[server].push(`services={ report: { command: [${report.program}, ${report.file}] } }`);
+  const registry = await pairRegistry(pair);
   const { active, passive } = await pair.startBoth();
-  const first = await report.begins(active);
-  const site = await Site.of(pair, ['m1', 'm2'], ['scan'], registry);
+  const first = await report.waitForStart(active);
+  const site = await ServiceSite.of(pair, ['m1', 'm2'], ['scan'], registry);
   const turns = async (): Promise<number[]> => [
-    (await report.turns()).length,
-    (await site.turns('scan')).length,
+    (await report.runs()).length,
+    (await site.runs('scan')).length,
   ];
 
   const machine = pair.server(passive);
@@ -60,11 +60,11 @@ test('a passive machine goes silent and comes back, and then an old owner does: 
     (pid) => pid !== null,
   );
   for (const pid of all) process.kill(pid, 'SIGSTOP');
-  await pair.reaches(active, 'STANDALONE');
+  await pair.waitForState(active, 'STANDALONE');
   await pause(2 * LEASE_MS);
   expect(await turns()).toEqual([1, 1]);
   for (const pid of all) process.kill(pid, 'SIGCONT');
-  await pair.protected();
+  await pair.waitUntilProtected();
   await pause(LEASE_MS);
   expect(await turns()).toEqual([1, 1]);
 
@@ -72,13 +72,13 @@ test('a passive machine goes silent and comes back, and then an old owner does: 
   const owner = await site.owner('scan');
   pair.server(active).kill('SIGKILL');
   site.members.signal(owner.server, 'SIGKILL');
-  await report.begins(passive, first.token);
+  await report.waitForStart(passive, first.token);
   expect((await site.owner('scan', owner.token)).server).not.toBe(owner.server);
   pair.start(active);
   site.members.start(owner.server);
-  await pair.protected();
+  await pair.waitUntilProtected();
   await pause(2 * LEASE_MS);
   expect(await turns()).toEqual([2, 2]);
-  expect(overlaps(await report.turns())).toEqual([]);
-  await site.judge();
+  expect(overlaps(await report.runs())).toEqual([]);
+  await site.expectNoOverlap();
 });

@@ -18,7 +18,7 @@ const PAGE = new ManualPage('WITNESS.md');
 async function follow(machine: DebianMachine, heading: string, number: number): Promise<string> {
   let output = '';
   for (const command of PAGE.code(heading, number))
-    output += await machine.does(
+    output += await machine.runOrThrow(
       `cd /root; ${command}${command.endsWith('doctor') ? ' || [ $? = 12 ]' : ''}`,
     );
   return output;
@@ -32,12 +32,12 @@ describe.runIf(mayBoot)('by the manual alone', () => {
   let witness: DebianMachine;
   const look = async (): Promise<string> =>
     (await both.primary.run('lockstep')).output.replaceAll(/\s+/g, ' ');
-  const protectedAgain = (): Promise<string> => both.primary.does('lockstep wait protected --for 5m');
+  const protectedAgain = (): Promise<string> => both.primary.runOrThrow('lockstep wait protected --for 5m');
   /** The last console line of each server with these words. */
   const states = (words = 'switched to'): Promise<string[]> =>
     Promise.all(
       [both.primary, both.secondary].map((machine) =>
-        machine.does(`journalctl -u lockstep | grep '${words}' | tail -1`),
+        machine.runOrThrow(`journalctl -u lockstep | grep '${words}' | tail -1`),
       ),
     );
 
@@ -71,8 +71,8 @@ describe.runIf(mayBoot)('by the manual alone', () => {
     expect(await follow(witness, 'Set up', 7)).toMatch(
       /^plant-a +the \w+ has the lock, epoch \d+, both in sync/,
     );
-    await primary.does('lockstep user add ann --generate');
-    const all = await primary.does('lockstep; lockstep status; lockstep doctor --all; lockstep log');
+    await primary.runOrThrow('lockstep user add ann --generate');
+    const all = await primary.runOrThrow('lockstep; lockstep status; lockstep doctor --all; lockstep log');
     expect(all).toContain('Both servers use the same witness');
     expect(all.replaceAll(/\s+/g, ' ')).toContain('On both servers: After a takeover, this server resets');
     await both[await both.active()].until('ip address show eth0', /10\.77\.0\.10\/32/);
@@ -88,10 +88,10 @@ describe.runIf(mayBoot)('by the manual alone', () => {
         /a machine loses power +[34](\.\d)? s/,
       ],
     ] as const) {
-      await both.primary.does(change);
+      await both.primary.runOrThrow(change);
       const active = await both.active();
       for (const name of [active === 'primary' ? 'secondary' : 'primary', active] as const)
-        await both[name].does(page.code(heading, 3).join());
+        await both[name].runOrThrow(page.code(heading, 3).join());
       const { output } = await both.primary.run('lockstep doctor');
       expect(output).toContain('0 things to repair');
       expect(output).toMatch(wait);
@@ -99,16 +99,16 @@ describe.runIf(mayBoot)('by the manual alone', () => {
   });
 
   test('the service is valid, and its files belong to its own user', async () => {
-    expect(await witness.does('systemd-analyze verify lockstep-witness.service')).toBe('');
-    expect(await witness.does('find /var/lib/lockstep-witness ! -user lockstep-witness -o -perm /077')).toBe(
+    expect(await witness.runOrThrow('systemd-analyze verify lockstep-witness.service')).toBe('');
+    expect(await witness.runOrThrow('find /var/lib/lockstep-witness ! -user lockstep-witness -o -perm /077')).toBe(
       '',
     );
   });
 
   test('the witness is back after it was killed or upgraded, and neither server changes its state', async () => {
     const before = await states();
-    const pid = (): Promise<string> => witness.does('systemctl show --property=MainPID lockstep-witness');
-    await witness.does('systemctl kill --signal=KILL lockstep-witness');
+    const pid = (): Promise<string> => witness.runOrThrow('systemctl show --property=MainPID lockstep-witness');
+    await witness.runOrThrow('systemctl kill --signal=KILL lockstep-witness');
     await witness.until('systemctl show --property=NRestarts lockstep-witness', /=1/);
     await witness.until('lockstep witness', /has the lock/);
     const former = await pid();
@@ -121,7 +121,7 @@ describe.runIf(mayBoot)('by the manual alone', () => {
   });
 
   test('while the witness is away, lockstep says what a failure would mean and what to do', async () => {
-    await witness.does('systemctl stop lockstep-witness');
+    await witness.runOrThrow('systemctl stop lockstep-witness');
     await expect.poll(look).toMatch(/^AT RISK .* If either server fails now, service stops/);
     expect(await look()).toMatch(/Do now: Start lockstep-witness/);
     expect((await both.primary.run('lockstep doctor')).code).toBe(13);
@@ -143,10 +143,10 @@ describe.runIf(mayBoot)('by the manual alone', () => {
   test("doctor finds a second witness on a server's machine, and the pair is not protected", async () => {
     const name = (await both.active()) === 'primary' ? 'secondary' : 'primary';
     const standby = both[name];
-    await standby.does('lockstep witness file - | LOCKSTEP_SERVER= lockstep witness add -');
-    await standby.does('systemctl start lockstep-witness');
-    await standby.does(`sed -i 's/at: ${WITNESS}/at: ${HOSTS[name]}/' /etc/lockstep/${name}/peer.yaml`);
-    await standby.does('systemctl restart lockstep');
+    await standby.runOrThrow('lockstep witness file - | LOCKSTEP_SERVER= lockstep witness add -');
+    await standby.runOrThrow('systemctl start lockstep-witness');
+    await standby.runOrThrow(`sed -i 's/at: ${WITNESS}/at: ${HOSTS[name]}/' /etc/lockstep/${name}/peer.yaml`);
+    await standby.runOrThrow('systemctl restart lockstep');
     await expect.poll(async () => (await states('different witness')).join()).toContain('different witness');
     const { code, output } = await standby.run('lockstep doctor');
     const text = output.replaceAll(/\s+/g, ' ');
@@ -154,32 +154,32 @@ describe.runIf(mayBoot)('by the manual alone', () => {
     expect(text).toContain(`REPAIR On the ${name}: The witness runs on this server's machine`);
     expect(text).toContain('REPAIR The two servers use different witnesses');
     expect(await look()).not.toMatch(/^PROTECTED/);
-    await standby.does('systemctl stop lockstep-witness');
+    await standby.runOrThrow('systemctl stop lockstep-witness');
   });
 
   test('a pair moves from a share to the witness, and keeps its data', async () => {
     const wipe = 'systemctl stop lockstep; rm -r /etc/lockstep/* /var/lib/lockstep/*';
-    await both.each((machine) => machine.does(wipe));
-    await witness.does('lockstep witness remove plant-a --yes');
+    await both.each((machine) => machine.runOrThrow(wipe));
+    await witness.runOrThrow('lockstep witness remove plant-a --yes');
     await both.setUp();
-    await both.primary.does('lockstep user add bea --generate');
+    await both.primary.runOrThrow('lockstep user add bea --generate');
 
     await follow(both.primary, 'Replace the witness', 2);
     await carry(both.primary, 'root/for-witness.yaml', witness);
     await follow(witness, 'Replace the witness', 3);
     const [line = ''] = /lock: \{.*/.exec(PAGE.step('Move the witness', 2)) ?? [];
     const edit = `sed -i -E '/^(lock|gateway):/,/^$/d' $each && echo '${line}' >>$each`;
-    await both.each((machine) => machine.does(`for each in /etc/lockstep/*/peer.yaml; do ${edit}; done`));
+    await both.each((machine) => machine.runOrThrow(`for each in /etc/lockstep/*/peer.yaml; do ${edit}; done`));
     const active = await both.active();
     for (const name of [active === 'primary' ? 'secondary' : 'primary', active] as const)
       await follow(both[name], 'Move the witness', 3);
     await both.each((machine) => follow(machine, 'Move the witness', 4));
     await follow(both.primary, 'Move the witness', 5);
-    await both.primary.does('rm /srv/lockstep/plant-a.lck*');
+    await both.primary.runOrThrow('rm /srv/lockstep/plant-a.lck*');
 
-    expect(await witness.does('lockstep witness')).toMatch(/has the lock.*both in sync/);
-    await both.primary.does('lockstep switchover');
+    expect(await witness.runOrThrow('lockstep witness')).toMatch(/has the lock.*both in sync/);
+    await both.primary.runOrThrow('lockstep switchover');
     await protectedAgain();
-    expect(await both.primary.does('lockstep user list')).toContain('bea');
+    expect(await both.primary.runOrThrow('lockstep user list')).toContain('bea');
   });
 });

@@ -5,8 +5,8 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { examined, loadProfile, pairFaults, type Profile } from '../../src/profile/index.ts';
-import { scratch } from '../scratch.ts';
+import { validateProfile, loadProfile, pairIssues, type Profile } from '../../src/profile/index.ts';
+import { scratchDirectory } from '../scratch.ts';
 
 const HEAD = `server: primary
 pair: { name: test, secret: not-for-anybody-else }
@@ -18,18 +18,18 @@ forwards:
 `;
 
 async function load(forwards: string, sets: readonly string[] = []): Promise<Profile> {
-  const home = await scratch('forwards');
+  const home = await scratchDirectory('forwards');
   const file = join(home, 'peer.yaml');
   await writeFile(file, HEAD + forwards);
   return loadProfile({ file, server: 'primary', home, sets, purpose: 'look' });
 }
 
 async function faults(forwards: string, purpose: 'look' | 'run' = 'look'): Promise<string> {
-  const home = await scratch('forwards');
+  const home = await scratchDirectory('forwards');
   const file = join(home, 'peer.yaml');
   await writeFile(file, HEAD + forwards);
-  const found = await examined({ file, server: 'primary', home, sets: [], purpose });
-  return found.faults.map(({ where, text }) => `${where.replace(/^.*peer\.yaml:/, '')} ${text}`).join('\n');
+  const found = await validateProfile({ file, server: 'primary', home, sets: [], purpose });
+  return found.issues.map(({ where, text }) => `${where.replace(/^.*peer\.yaml:/, '')} ${text}`).join('\n');
 }
 
 test('a forward takes numbers, single topics and units as people write them', async () => {
@@ -334,14 +334,14 @@ test('missing files are reported at the start', async () => {
 });
 
 test('files may be elsewhere on the other server, and everything else must be the same', async () => {
-  const home = await scratch('forwards');
+  const home = await scratchDirectory('forwards');
   const differing = async (primary: string, secondary: string): Promise<string> => {
     await writeFile(join(home, 'primary'), `${HEAD}  x: { ${TLS}, ${primary} }\n`);
     await writeFile(
       join(home, 'secondary'),
       `${HEAD.replace('server: primary', 'server: secondary')}  x: { ${TLS}, ${secondary} }\n`,
     );
-    const found = await pairFaults((server) => join(home, server), { home, purpose: 'look' });
+    const found = await pairIssues((server) => join(home, server), { home, purpose: 'look' });
     return found.map(({ text }) => text).join('\n');
   };
   expect(await differing('passwordFile: /a', 'passwordFile: /b')).not.toContain('forwards');

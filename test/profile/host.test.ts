@@ -1,14 +1,14 @@
 /** Hosts as people type them. */
 import { expect, test } from 'vitest';
 import { addressBytes } from '../../src/io/certificates/index.ts';
-import { hostFrom } from '../../src/profile/host.ts';
+import { parseHost } from '../../src/profile/host.ts';
 
 test.each([
   [' 10.0.0.1/ ', '10.0.0.1'],
   ['SRV-A.Example.ORG.', 'srv-a.example.org'],
   ['[FD00:0:0::1]', 'fd00::1'],
   ['srv_a', 'srv_a'],
-])('"%s" is %s', (typed, host) => expect(hostFrom(typed)).toBe(host));
+])('"%s" is %s', (typed, host) => expect(parseHost(typed)).toBe(host));
 
 test.each([
   ['', /empty/],
@@ -19,7 +19,7 @@ test.each([
   ['srv-a srv-b', /more than a host/],
   ['fe80::1%eth0', /the local link/],
   ['-a', /neither/],
-])('"%s" gets a sentence', (typed, sentence) => expect(() => hostFrom(typed)).toThrow(sentence));
+])('"%s" gets a sentence', (typed, sentence) => expect(() => parseHost(typed)).toThrow(sentence));
 
 test('an address in bytes', () => {
   expect(addressBytes('10.0.0.1').toString('hex')).toBe('0a000001');

@@ -6,9 +6,9 @@ import { chmod, mkdtemp, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { keepConfiguration, keptConfiguration } from '../../src/profile/layers.ts';
-import { examined, isSetIn, loadProfile } from '../../src/profile/load.ts';
-import { scratch } from '../scratch.ts';
+import { cacheConfiguration, readCachedConfiguration } from '../../src/profile/layers.ts';
+import { validateProfile, isSetIn, loadProfile } from '../../src/profile/load.ts';
+import { scratchDirectory } from '../scratch.ts';
 
 const OWN = `server: primary
 pair: { name: site, secret: only-a-test }
@@ -23,11 +23,11 @@ log: { level: error, format: json }
 `;
 
 async function read(files: Record<string, string>) {
-  const home = await scratch('layers');
+  const home = await scratchDirectory('layers');
   const file = join(home, 'peer.yaml');
   await writeFile(file, OWN);
   const configuration = Object.entries(files).map(([name, text]) => ({ name, text }));
-  const { values, faults } = await examined({
+  const { values, issues } = await validateProfile({
     file,
     server: 'primary',
     home,
@@ -35,7 +35,7 @@ async function read(files: Record<string, string>) {
     purpose: 'look',
     configuration,
   });
-  return { values, faults: faults.map(({ where, text }) => `${where.replace(home, '')}: ${text}`) };
+  return { values, faults: issues.map(({ where, text }) => `${where.replace(home, '')}: ${text}`) };
 }
 
 test("the server's own file counts more than its configuration, and that more than what is common", async () => {
@@ -52,7 +52,7 @@ test("the server's own file counts more than its configuration, and that more th
 });
 
 test('a key counts as set in whichever layer it is, even with its default', async () => {
-  const home = await scratch('layers');
+  const home = await scratchDirectory('layers');
   const file = join(home, 'peer.yaml');
   const forward = 'from: a/#, to: "http://127.0.0.1:9/"';
   await writeFile(file, `${OWN}forwards: { own: { inFlightMax: 100 } }\n`);
@@ -98,11 +98,11 @@ test('only its own user reads the configuration that a server keeps, whatever th
   const enterprise = { urls: [], secret: '', pair: 'site', directory: join(home, 'configuration') };
   // The file of an earlier release can be read by every user.
   const files = [{ name: 'common.yaml', text: GOOD }];
-  await keepConfiguration(enterprise, files);
+  await cacheConfiguration(enterprise, files);
   await chmod(join(enterprise.directory, 'common.yaml'), 0o644);
-  await keepConfiguration(enterprise, files);
+  await cacheConfiguration(enterprise, files);
   const modeOf = async (path: string): Promise<string> => ((await stat(path)).mode & 0o777).toString(8);
   expect(await modeOf(enterprise.directory)).toBe('700');
   expect(await modeOf(join(enterprise.directory, 'common.yaml'))).toBe('600');
-  expect(await keptConfiguration(enterprise, 'primary')).toEqual(files);
+  expect(await readCachedConfiguration(enterprise, 'primary')).toEqual(files);
 });

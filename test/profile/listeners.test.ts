@@ -4,8 +4,8 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { loadProfile, pairFaults, ProfileRefused, type Profile } from '../../src/profile/index.ts';
-import { scratch } from '../scratch.ts';
+import { loadProfile, pairIssues, InvalidProfileError, type Profile } from '../../src/profile/index.ts';
+import { scratchDirectory } from '../scratch.ts';
 
 type Server = 'primary' | 'secondary';
 
@@ -24,7 +24,7 @@ async function written(
   primary: string,
   secondary = primary,
 ): Promise<{ home: string; fileOf: (server: Server) => string }> {
-  const home = await scratch('listeners');
+  const home = await scratchDirectory('listeners');
   await mkdir(join(home, 'share'));
   const fileOf = (server: Server): string => join(home, `${server}.yaml`);
   await writeFile(fileOf('primary'), profile('primary', primary));
@@ -39,13 +39,13 @@ async function load(more: string): Promise<Profile> {
 
 async function faults(more: string): Promise<string[]> {
   const error: unknown = await load(more).catch((reason: unknown) => reason);
-  if (!(error instanceof ProfileRefused)) throw new Error('not refused');
-  return error.faults.map(({ text }) => text);
+  if (!(error instanceof InvalidProfileError)) throw new Error('not refused');
+  return error.issues.map(({ text }) => text);
 }
 
 async function misfits(primary: string, secondary: string): Promise<string[]> {
   const { home, fileOf } = await written(primary, secondary);
-  return (await pairFaults(fileOf, { home, purpose: 'look' })).map(({ text }) =>
+  return (await pairIssues(fileOf, { home, purpose: 'look' })).map(({ text }) =>
     text.replace(/, \S+yaml.*/, ''),
   );
 }

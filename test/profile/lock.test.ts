@@ -2,22 +2,22 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { examined, loadProfile, pairFaults, witnessAddress } from '../../src/profile/index.ts';
+import { validateProfile, loadProfile, pairIssues, witnessAddress } from '../../src/profile/index.ts';
 import type { ProfileRequest } from '../../src/profile/index.ts';
-import { scratch } from '../scratch.ts';
+import { scratchDirectory } from '../scratch.ts';
 
 const rest = (server: string): string =>
   `server: ${server}\npair: { name: a, secret: b }\npeer: { host: 127.0.0.1 }\nstore: { path: s }\n`;
 
 async function request(text: string, sets: string[] = []): Promise<ProfileRequest> {
-  const home = await scratch('lock');
+  const home = await scratchDirectory('lock');
   const file = join(home, 'peer.yaml');
   await writeFile(file, `${text}\n${rest('primary')}`);
   return { file, server: 'primary', home, sets, purpose: 'look' };
 }
 
 const faults = async (text: string): Promise<string[]> =>
-  (await examined(await request(text))).faults.map(
+  (await validateProfile(await request(text))).issues.map(
     (fault) => `${fault.where.replace(/.*peer\.yaml:/, '')} ${fault.text}`,
   );
 
@@ -62,11 +62,11 @@ test.each([
 });
 
 test('both profiles must name the same witness, however they write it', async () => {
-  const home = await scratch('lock');
+  const home = await scratchDirectory('lock');
   const misfits = async (at: string): Promise<string[]> => {
     await writeFile(join(home, 'primary'), `lock: { kind: witness, at: pi }\n${rest('primary')}`);
     await writeFile(join(home, 'secondary'), `lock: { kind: witness, at: ${at} }\n${rest('secondary')}`);
-    const found = await pairFaults((server) => join(home, server), { home, purpose: 'run' });
+    const found = await pairIssues((server) => join(home, server), { home, purpose: 'run' });
     return found.map(({ text }) => text).filter((text) => text.startsWith('lock'));
   };
   expect(await misfits('PI:8303')).toEqual([]);

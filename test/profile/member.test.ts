@@ -5,8 +5,8 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { addressesIn, loadProfile, ProfileRefused, type Profile } from '../../src/profile/index.ts';
-import { scratch } from '../scratch.ts';
+import { addressesIn, loadProfile, InvalidProfileError, type Profile } from '../../src/profile/index.ts';
+import { scratchDirectory } from '../scratch.ts';
 
 const HEAD = `kind: member
 registry:
@@ -18,7 +18,7 @@ const overMariadb = (url: string): string =>
   `kind: member\nregistry: { kind: mariadb, url: "${url}" }\nservices: { a: {} }\n`;
 
 async function load(text: string): Promise<Profile> {
-  const home = await scratch('member');
+  const home = await scratchDirectory('member');
   const file = join(home, 'member.yaml');
   await writeFile(file, text);
   return loadProfile({ file, server: 'primary', home, sets: [], purpose: 'run' });
@@ -28,8 +28,8 @@ const faults = (text: string): Promise<string[]> =>
   load(text).then(
     () => [],
     (error: unknown) =>
-      error instanceof ProfileRefused
-        ? error.faults.map(({ where, text: why }) => `${where.replace(/^.*\.yaml:/, '')} ${why}`)
+      error instanceof InvalidProfileError
+        ? error.issues.map(({ where, text: why }) => `${where.replace(/^.*\.yaml:/, '')} ${why}`)
         : Promise.reject(error as Error),
   );
 

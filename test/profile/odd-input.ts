@@ -6,8 +6,8 @@ import fc from 'fast-check';
 import { generate, parser } from 'mqtt-packet';
 import pg from 'pg';
 import { onTestFinished } from 'vitest';
-import { examined } from '../../src/profile/index.ts';
-import type { Examined } from '../../src/profile/load.ts';
+import { validateProfile } from '../../src/profile/index.ts';
+import type { ValidatedSource } from '../../src/profile/load.ts';
 
 /** Stands for a password or a token in an address. Nothing may show it. */
 export const TOKEN = 't0ken';
@@ -217,8 +217,8 @@ export const profileWith = (sections: object, server = 'primary'): string =>
     ...sections,
   });
 
-export const checked = (sections: object): Promise<Examined> =>
-  examined({
+export const checked = (sections: object): Promise<ValidatedSource> =>
+  validateProfile({
     file: 'peer.yaml',
     server: 'primary',
     home: '/',

@@ -4,15 +4,15 @@
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { leaves, loadProfile, pairDoubts, pairFaults, projectDirectory } from '../../src/profile/index.ts';
-import { scratch } from '../scratch.ts';
+import { profileKeys, loadProfile, pairWarnings, pairIssues, projectDirectory } from '../../src/profile/index.ts';
+import { scratchDirectory } from '../scratch.ts';
 
 type Server = 'primary' | 'secondary';
 type Changes = readonly Readonly<{ server: Server; from: string | RegExp; to: string }>[];
 
 /** The shipped pair with some changed lines. */
 async function changed(changes: Changes): Promise<{ home: string; fileOf: (server: Server) => string }> {
-  const home = await scratch('pair');
+  const home = await scratchDirectory('pair');
   await mkdir(join(home, 'share'));
   for (const server of ['primary', 'secondary'] as const) {
     let text = await readFile(join(projectDirectory, 'profiles/haprofile1', server, 'peer.yaml'), 'utf8');
@@ -27,7 +27,7 @@ async function changed(changes: Changes): Promise<{ home: string; fileOf: (serve
 
 const faultsOf = async (changes: Changes): Promise<string[]> => {
   const { home, fileOf } = await changed(changes);
-  const faults = await pairFaults(fileOf, { home, purpose: 'run' });
+  const faults = await pairIssues(fileOf, { home, purpose: 'run' });
   return faults.map(({ where, text }) => `${where} ${text}`.replaceAll(`${home}/`, ''));
 };
 
@@ -101,15 +101,15 @@ test('a pair on two machines whose clients must be on one of them is doubted', a
     ),
   );
   if (primary === undefined || secondary === undefined) throw new Error('two were asked for');
-  expect(pairDoubts(primary, secondary)).toEqual([
+  expect(pairWarnings(primary, secondary)).toEqual([
     expect.stringMatching(/can't reach the primary, because listeners\.mqtt\.host is a loopback address/),
     expect.stringMatching(/can't reach the secondary/),
   ]);
-  expect(pairDoubts({ ...primary, peer: { ...primary.peer, host: '127.0.0.1' } }, secondary)).toEqual([]);
+  expect(pairWarnings({ ...primary, peer: { ...primary.peer, host: '127.0.0.1' } }, secondary)).toEqual([]);
 });
 
 test('whatever crosses names an option that there is, of the same kind', () => {
-  const all = leaves();
+  const all = profileKeys();
   for (const { key, option } of all) {
     if (typeof option.relation === 'string') continue;
     const { crosses } = option.relation;

@@ -3,14 +3,14 @@ import { mkdir } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { Places } from '../../src/profile/places.ts';
-import { loadProfile, projectDirectory, type ProfileRefused } from '../../src/profile/index.ts';
-import { scratch } from '../scratch.ts';
+import { InstallPaths } from '../../src/profile/places.ts';
+import { loadProfile, projectDirectory, type InvalidProfileError } from '../../src/profile/index.ts';
+import { scratchDirectory } from '../scratch.ts';
 
-async function program(...inside: readonly string[]): Promise<Places> {
-  const directory = await scratch('places');
+async function program(...inside: readonly string[]): Promise<InstallPaths> {
+  const directory = await scratchDirectory('places');
   for (const path of inside) await mkdir(join(directory, path), { recursive: true });
-  return new Places(directory);
+  return new InstallPaths(directory);
 }
 
 test('a checkout keeps its data beside the source; what is installed, in a directory of its service or its user', async () => {
@@ -23,14 +23,14 @@ test('a checkout keeps its data beside the source; what is installed, in a direc
     expect(places.home({ LOCKSTEP_HOME: '/data', STATE_DIRECTORY: '/other' })).toBe('/data');
 });
 
-const faultsOf = async (where: Places, home: string, sets: readonly string[] = []): Promise<string[]> => {
+const faultsOf = async (paths: InstallPaths, home: string, sets: readonly string[] = []): Promise<string[]> => {
   const file = join(projectDirectory, 'profiles/haprofile1/primary/peer.yaml');
-  const request = { file, server: 'primary', home, sets, purpose: 'run', where } as const;
+  const request = { file, server: 'primary', home, sets, purpose: 'run', paths } as const;
   const refusal: unknown = await loadProfile(request).then(
     () => null,
     (error: unknown) => error,
   );
-  return (refusal as ProfileRefused).faults
+  return (refusal as InvalidProfileError).issues
     .filter(({ code }) => code !== 'LS_PROFILE_LOCK_DIRECTORY')
     .map(({ code, text }) => `${code} ${text}`);
 };

@@ -3,18 +3,18 @@
  */
 import { readFile } from 'node:fs/promises';
 import { expect, test } from 'vitest';
-import { madeFiles } from '../../scripts/docs.ts';
+import { generatedFiles } from '../../scripts/docs.ts';
 import {
-  leaves,
+  profileKeys,
   optionsManual,
   optionsText,
   profileText,
   projectDirectory,
 } from '../../src/profile/index.ts';
-import { sizeText } from '../../src/profile/sizes.ts';
-import { nearest } from '../../src/profile/words.ts';
+import { profileSizeText } from '../../src/profile/sizes.ts';
+import { nearestKey } from '../../src/profile/words.ts';
 
-const made = [...madeFiles(projectDirectory)].map(
+const made = [...generatedFiles(projectDirectory)].map(
   ([file, text]) => [file.slice(projectDirectory.length), file, text] as const,
 );
 
@@ -26,7 +26,7 @@ test.each(made)(
 );
 
 test('every option is in the manual and in `lockstep options`, with a meaning', () => {
-  for (const { key, option } of leaves()) {
+  for (const { key, option } of profileKeys()) {
     expect(option.meaning).toMatch(/\S.*\.$/s);
     expect(optionsManual()).toContain(`| \`${key}\` |`);
     expect(optionsText()).toMatch(new RegExp(`^${key.replaceAll('.', '\\.')}$`, 'm'));
@@ -42,12 +42,12 @@ test('a profile made anew keeps the values that were given, and comes out the sa
 });
 
 test('sizes are written in whole units', () => {
-  expect([0, 1000, 65_536, 2 ** 31].map(sizeText)).toEqual(['0', '1000', '64 KiB', '2 GiB']);
+  expect([0, 1000, 65_536, 2 ** 31].map(profileSizeText)).toEqual(['0', '1000', '64 KiB', '2 GiB']);
 });
 
 test('the nearest key is one that is near', () => {
   const known = ['timing.pingInterval', 'peer.port', 'log'];
-  expect(nearest('timing.pingintervall', known)).toBe('timing.pingInterval');
-  expect(nearest('peer.prot', known)).toBe('peer.port');
-  expect(nearest('foo', known)).toBeNull();
+  expect(nearestKey('timing.pingintervall', known)).toBe('timing.pingInterval');
+  expect(nearestKey('peer.prot', known)).toBe('peer.port');
+  expect(nearestKey('foo', known)).toBeNull();
 });

@@ -5,8 +5,8 @@
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { loadProfile, ProfileRefused, projectDirectory, type Profile } from '../../src/profile/index.ts';
-import { scratch } from '../scratch.ts';
+import { loadProfile, InvalidProfileError, projectDirectory, type Profile } from '../../src/profile/index.ts';
+import { scratchDirectory } from '../scratch.ts';
 
 const GOOD = `
 server: primary
@@ -25,7 +25,7 @@ async function load({
   sets = [],
   purpose = 'look',
 }: Asked): Promise<{ profile: Profile; home: string }> {
-  const home = await scratch('profile');
+  const home = await scratchDirectory('profile');
   await mkdir(join(home, 'share'));
   const file = join(home, 'peer.yaml');
   await writeFile(file, text);
@@ -38,8 +38,8 @@ async function faultsOf(asked: Asked): Promise<string[]> {
     () => null,
     (reason: unknown) => reason,
   );
-  if (!(error instanceof ProfileRefused)) throw new Error(`not refused: ${String(error)}`);
-  return error.faults.map(({ where, text }) => `${where.replace(/^.*peer\.yaml:/, '')} ${text}`);
+  if (!(error instanceof InvalidProfileError)) throw new Error(`not refused: ${String(error)}`);
+  return error.issues.map(({ where, text }) => `${where.replace(/^.*peer\.yaml:/, '')} ${text}`);
 }
 
 test.each(['haprofile1', 'haprofile2'])(

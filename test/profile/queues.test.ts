@@ -2,9 +2,9 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { loadProfile, pairFaults, ProfileRefused, type Profile } from '../../src/profile/index.ts';
+import { loadProfile, pairIssues, InvalidProfileError, type Profile } from '../../src/profile/index.ts';
 import { queuesFrom } from '../../src/runtime/queues/index.ts';
-import { scratch } from '../scratch.ts';
+import { scratchDirectory } from '../scratch.ts';
 
 type Server = 'primary' | 'secondary';
 
@@ -21,7 +21,7 @@ async function written(
   primary: string,
   secondary = primary,
 ): Promise<{ home: string; fileOf: (server: Server) => string }> {
-  const home = await scratch('queues');
+  const home = await scratchDirectory('queues');
   await mkdir(join(home, 'share'));
   const fileOf = (server: Server): string => join(home, `${server}.yaml`);
   await writeFile(fileOf('primary'), profile('primary', primary));
@@ -36,8 +36,8 @@ async function load(queues: string): Promise<Profile> {
 
 async function faults(queues: string): Promise<string[]> {
   const error: unknown = await load(queues).catch((reason: unknown) => reason);
-  if (!(error instanceof ProfileRefused)) throw new Error('not refused');
-  return error.faults.map(({ text }) => text);
+  if (!(error instanceof InvalidProfileError)) throw new Error('not refused');
+  return error.issues.map(({ text }) => text);
 }
 
 test('a queue has defaults, and its name can be almost any text', async () => {
@@ -45,7 +45,7 @@ test('a queue has defaults, and its name can be almost any text', async () => {
   expect(queuesFrom(queues)).toEqual([
     {
       name: 'Aufträge für Halle 7/neu',
-      terms: {
+      settings: {
         readers: 'clients',
         filters: [],
         qos: 1,
@@ -53,7 +53,7 @@ test('a queue has defaults, and its name can be almost any text', async () => {
         failuresMax: 20,
       },
     },
-    { name: 'b.c', terms: expect.objectContaining({ filters: ['plant/#'] }) as unknown },
+    { name: 'b.c', settings: expect.objectContaining({ filters: ['plant/#'] }) as unknown },
   ]);
 });
 
@@ -73,7 +73,7 @@ test.each([
 test('both servers have the same queues', async () => {
   const misfits = async (primary: string, secondary: string): Promise<string[]> => {
     const { home, fileOf } = await written(primary, secondary);
-    return (await pairFaults(fileOf, { home, purpose: 'look' })).map(({ text }) => text);
+    return (await pairIssues(fileOf, { home, purpose: 'look' })).map(({ text }) => text);
   };
   expect(await misfits('{ q: { messagesMax: 5 }, r: {} }', '{ r: {}, q: { messagesMax: 5 } }')).toEqual([]);
   expect(await misfits('{ q: { messagesMax: 5 } }', '{ q: {} }')).toEqual([

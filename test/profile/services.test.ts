@@ -5,9 +5,9 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { leaseMsOf } from '../../src/core/services/index.ts';
-import { loadProfile, ProfileRefused, type Profile } from '../../src/profile/index.ts';
-import { scratch } from '../scratch.ts';
+import { serviceLeaseMs } from '../../src/core/services/index.ts';
+import { loadProfile, InvalidProfileError, type Profile } from '../../src/profile/index.ts';
+import { scratchDirectory } from '../scratch.ts';
 
 const HEAD = `server: primary
 pair: { name: test, secret: not-for-anybody-else }
@@ -18,7 +18,7 @@ store: { path: store }
 `;
 
 async function load(text: string, purpose: 'look' | 'run' = 'look'): Promise<Profile> {
-  const home = await scratch('services');
+  const home = await scratchDirectory('services');
   const file = join(home, 'peer.yaml');
   await writeFile(file, HEAD + text);
   return loadProfile({ file, server: 'primary', home, sets: [], purpose });
@@ -29,8 +29,8 @@ async function faults(text: string, purpose: 'look' | 'run' = 'look'): Promise<s
     () => null,
     (reason: unknown) => reason,
   );
-  if (!(error instanceof ProfileRefused)) throw new Error(`not refused: ${String(error)}`);
-  return error.faults.map(({ where, text: why }) => `${where.replace(/^.*peer\.yaml:/, '')} ${why}`);
+  if (!(error instanceof InvalidProfileError)) throw new Error(`not refused: ${String(error)}`);
+  return error.issues.map(({ where, text: why }) => `${where.replace(/^.*peer\.yaml:/, '')} ${why}`);
 }
 
 test('a service is a program, something done and undone, or only held', async () => {
@@ -46,7 +46,7 @@ test('a service is a program, something done and undone, or only held', async ()
     autostart: true,
   });
   expect(services['nightly']).toMatchObject({ command: [], stopTimeout: 10_000 });
-  expect(leaseMsOf(timing)).toBe(6_000);
+  expect(serviceLeaseMs(timing)).toBe(6_000);
 });
 
 test('the words of a command reach the program as they were typed', async () => {

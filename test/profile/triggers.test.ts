@@ -5,10 +5,10 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { present } from '../../src/base/index.ts';
-import { Alarm } from '../../src/core/triggers/index.ts';
-import { examined, loadProfile, ProfileRefused, type Profile } from '../../src/profile/index.ts';
-import { scratch } from '../scratch.ts';
+import { required } from '../../src/base/index.ts';
+import { AlertPolicy } from '../../src/core/triggers/index.ts';
+import { validateProfile, loadProfile, InvalidProfileError, type Profile } from '../../src/profile/index.ts';
+import { scratchDirectory } from '../scratch.ts';
 
 const HEAD = `server: primary
 pair: { name: test, secret: not-for-anybody-else }
@@ -21,7 +21,7 @@ triggers:
 `;
 
 async function load(triggers: string, head = HEAD, purpose: 'look' | 'run' = 'look'): Promise<Profile> {
-  const home = await scratch('triggers');
+  const home = await scratchDirectory('triggers');
   const file = join(home, 'peer.yaml');
   await writeFile(file, head + triggers);
   return loadProfile({ file, server: 'primary', home, sets: [], purpose });
@@ -32,8 +32,8 @@ async function faults(triggers: string, head = HEAD, purpose: 'look' | 'run' = '
     () => null,
     (reason: unknown) => reason,
   );
-  if (!(error instanceof ProfileRefused)) throw new Error(`not refused: ${String(error)}`);
-  return error.faults.map(({ where, text }) => `${where.replace(/^.*peer\.yaml:/, '')} ${text}`);
+  if (!(error instanceof InvalidProfileError)) throw new Error(`not refused: ${String(error)}`);
+  return error.issues.map(({ where, text }) => `${where.replace(/^.*peer\.yaml:/, '')} ${text}`);
 }
 
 test('a trigger has what was given, and its defaults for the rest', async () => {
@@ -179,7 +179,7 @@ test('letter case does not matter, and words reach a program as they were typed'
   expect(triggers['a']?.script).toEqual(['/x', '+491701234567', '01701234567', '3.10', 'yes']);
   expect(triggers['b']?.when).toEqual({ waiting: { above: 50_000 }, bytes: { above: 100_000_000 } });
   const event = { type: 'verdict', server: 'primary', at: 1, fields: FIELDS } as const;
-  expect(new Alarm(present(triggers['a'], 'the trigger')).matches(event)).toBe(true);
+  expect(new AlertPolicy(required(triggers['a'], 'the trigger')).matches(event)).toBe(true);
 });
 
 const FIELDS = { word: 'ALONE', former: 'PROTECTED', means: '', why: '', todo: '' };
@@ -223,21 +223,21 @@ test.each([
   const on = events[condition.split(':')[0] ?? ''] ?? 'verdict';
   const trigger = `  a: { on: ${on}, when: { ${condition} }, script: /x }\n`;
   await load(trigger);
-  const home = await scratch('triggers');
+  const home = await scratchDirectory('triggers');
   const file = join(home, 'peer.yaml');
   await writeFile(file, `services: { report: {} }\n${HEAD}${trigger}`);
-  const { faults: found } = await examined({ file, server: 'primary', home, sets: [], purpose: 'look' });
+  const { issues: found } = await validateProfile({ file, server: 'primary', home, sets: [], purpose: 'look' });
   expect(found).toEqual([
     expect.objectContaining({ isWarning: true, text: expect.stringMatching(wanted) as string }),
   ]);
 });
 
 test('a mail server with its port, and a password file that is not there, are warnings at the start', async () => {
-  const home = await scratch('triggers');
+  const home = await scratchDirectory('triggers');
   const file = join(home, 'peer.yaml');
   const head = HEAD.replace('host: mail.example.org', 'host: "mail.example.org:587"');
   await writeFile(file, `${head}  a: { email: { to: ops@example.org } }\n`);
-  const { faults: found } = await examined({ file, server: 'primary', home, sets: [], purpose: 'run' });
+  const { issues: found } = await validateProfile({ file, server: 'primary', home, sets: [], purpose: 'run' });
   expect(found.filter(({ isWarning }) => isWarning).map(({ text }) => text)).toEqual([
     'mail.host: found "mail.example.org:587", expected only the host: mail.example.org, with the port in mail.port: 587',
     'mail.passwordFile: found "secrets/mail", expected an existing file that this user has permission to read',

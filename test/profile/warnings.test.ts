@@ -1,7 +1,7 @@
 /** Values that work keep their meaning, and get a warning if they may not mean what was typed. No message shows a secret. */
 import { expect, test } from 'vitest';
-import { examined, profileIn } from '../../src/profile/index.ts';
-import type { Examined } from '../../src/profile/load.ts';
+import { validateProfile, profileIn } from '../../src/profile/index.ts';
+import type { ValidatedSource } from '../../src/profile/load.ts';
 
 const HEAD = `server: primary
 pair: { name: test, secret: not-for-anybody-else }
@@ -11,8 +11,8 @@ gateway: { host: 127.0.0.1 }
 store: { path: store }
 `;
 
-const read = (text: string): Promise<Examined> =>
-  examined({ file: 'p', server: 'primary', home: '/', sets: [], purpose: 'look', text: `${HEAD}${text}\n` });
+const read = (text: string): Promise<ValidatedSource> =>
+  validateProfile({ file: 'p', server: 'primary', home: '/', sets: [], purpose: 'look', text: `${HEAD}${text}\n` });
 
 const forward = (keys: string): string => `forwards: { x: { from: a/#, ${keys} } }`;
 const TABLE = 'sql: { table: t, columns: { a: time } }';
@@ -100,11 +100,11 @@ test.each([
   [to('mqtts://b:1883'), /expected mqtt:\/\/ or another port/],
   [to('http://b:443/s3cret'), /expected https:\/\/ or another port/],
 ])('%s gets a warning', async (text, warning) => {
-  const { faults } = await read(text);
-  expect(faults).toMatchObject([
+  const { issues } = await read(text);
+  expect(issues).toMatchObject([
     { code: 'LS_PROFILE_MEANING', isWarning: true, text: expect.stringMatching(warning) as unknown },
   ]);
-  expect(JSON.stringify(faults)).not.toMatch(/s3cret|2024/);
+  expect(JSON.stringify(issues)).not.toMatch(/s3cret|2024/);
 });
 
 test.each([
@@ -125,7 +125,7 @@ test.each([
   to('mqtts://b:8883', 'topic: devices/d/messages/events/, mqtt: { dialect: azure-iot-hub, clientId: d }'),
   'queues: { q: { from: ["home/living room/lamp", plant/line 1] } }',
 ])('%s gets none', async (text) => {
-  expect((await read(text)).faults).toEqual([]);
+  expect((await read(text)).issues).toEqual([]);
 });
 
 test('a value with a warning keeps its meaning', async () => {
@@ -162,7 +162,7 @@ test.each([
   [to('https://b', 'caFile: "https://b/s3cret"'), /this is an address/],
   ['forwards:\n  x:\n    to: >https://b/s3cret', /invalid YAML/],
 ] as const)('error %#', async (text, error) => {
-  const { faults } = await read(text);
-  expect(faults.find(({ isWarning }) => isWarning !== true)?.text).toMatch(error);
-  expect(JSON.stringify(faults)).not.toMatch(/s3cret|2024/);
+  const { issues } = await read(text);
+  expect(issues.find(({ isWarning }) => isWarning !== true)?.text).toMatch(error);
+  expect(JSON.stringify(issues)).not.toMatch(/s3cret|2024/);
 });

@@ -5,14 +5,14 @@ import { expect, test } from 'vitest';
 import {
   loadProfile,
   SHIPPED_SECRET,
-  storeWeakness,
-  weaknessesOf,
+  storePermissionWarnings,
+  securityWarnings,
   type Profile,
 } from '../../src/profile/index.ts';
-import { scratch } from '../scratch.ts';
+import { scratchDirectory } from '../scratch.ts';
 
 async function weaknesses(secret: string, host = '192.0.2.7', modes = [0o755, 0o600]): Promise<string[]> {
-  const home = await scratch('weak');
+  const home = await scratchDirectory('weak');
   const directory = join(home, 'primary');
   await mkdir(directory);
   const file = join(directory, 'peer.yaml');
@@ -30,7 +30,7 @@ store: { path: store }
   await chmod(directory, modes[0] ?? 0);
   await chmod(file, modes[1] ?? 0);
   const profile = await loadProfile({ file, server: 'primary', home, sets: [], purpose: 'look' });
-  return (await weaknessesOf(profile, file)).map(({ code }) => code);
+  return (await securityWarnings(profile, file)).map(({ code }) => code);
 }
 
 const GOOD = 'Rk3vL0q9Zx7Tb2Wm5Yc8Nd1H';
@@ -51,7 +51,7 @@ test('a profile that every user of the machine can read is told of; a group may 
 });
 
 test('a secret that is not in the profile itself does not make its file a private one', async () => {
-  const home = await scratch('weak');
+  const home = await scratchDirectory('weak');
   await chmod(home, 0o755);
   const file = join(home, 'peer.yaml');
   const keys =
@@ -59,16 +59,16 @@ test('a secret that is not in the profile itself does not make its file a privat
   await writeFile(file, `server: primary\npair: { name: a, secret: ${SHIPPED_SECRET} }\n${keys}`);
   const sets = [`pair.secret=${GOOD}`];
   const profile = await loadProfile({ file, server: 'primary', home, sets, purpose: 'look' });
-  expect(await weaknessesOf(profile, file)).toEqual([]);
+  expect(await securityWarnings(profile, file)).toEqual([]);
 });
 
 test('a store that every user of the machine can read is found before its server closes it', async () => {
-  const path = await scratch('weak');
+  const path = await scratchDirectory('weak');
   await chmod(path, 0o755);
   const profile = { store: { path } } as Profile; // No other field is read.
-  expect(await storeWeakness(profile)).toEqual([]);
+  expect(await storePermissionWarnings(profile)).toEqual([]);
   await writeFile(join(path, 'current'), 'a store\n', { mode: 0o644 });
-  expect(await storeWeakness(profile)).toMatchObject([{ code: 'LS_PROFILE_READABLE' }]);
+  expect(await storePermissionWarnings(profile)).toMatchObject([{ code: 'LS_PROFILE_READABLE' }]);
   await chmod(join(path, 'current'), 0o600);
-  expect(await storeWeakness(profile)).toEqual([]);
+  expect(await storePermissionWarnings(profile)).toEqual([]);
 });

@@ -2,10 +2,10 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
-import { savedLike, savedText } from '../../src/base/index.ts';
+import { encodeTextLike, decodeText } from '../../src/base/index.ts';
 import { shortProfileText } from '../../src/profile/index.ts';
-import { leavesOf } from '../../src/profile/keys.ts';
-import { changedText, type Change } from '../../src/profile/write.ts';
+import { profileKeysOf } from '../../src/profile/keys.ts';
+import { applyChanges, type ProfileChange } from '../../src/profile/write.ts';
 
 const MADE = shortProfileText('The profile of the primary.', {
   server: 'primary',
@@ -16,8 +16,8 @@ const MADE = shortProfileText('The profile of the primary.', {
 });
 const SHIPPED = readFileSync(new URL('../../profiles/haprofile1/primary/peer.yaml', import.meta.url), 'utf8');
 
-const changed = (text: string, ...changes: Change[]): string => {
-  const found = changedText('peer.yaml', text, changes);
+const changed = (text: string, ...changes: ProfileChange[]): string => {
+  const found = applyChanges('peer.yaml', text, changes);
   if (typeof found !== 'string') throw new Error(`${found.where} ${found.text}`);
   return found;
 };
@@ -40,7 +40,7 @@ test('a value in a shipped profile is replaced, and nothing else', () => {
 });
 
 test('each option of the console can be written into a shipped profile and into one that init made', () => {
-  const keys = leavesOf(parse(SHIPPED)).filter(({ option }) => option.isChangeable);
+  const keys = profileKeysOf(parse(SHIPPED)).filter(({ option }) => option.isChangeable);
   expect(keys.length).toBeGreaterThan(70);
   for (const { key, path, option } of keys) {
     const value = option.kind === 'text' ? 'a: b # c, {d}' : '7';
@@ -152,12 +152,12 @@ test.each([
 ])('%s: the file keeps its encoding', (_, encoded) => {
   const text = '# Größe\nmqtt:\n  qosMax: 1\n';
   const bytes = encoded(text);
-  expect(savedLike(bytes, one(savedText(bytes), 'mqtt.qosMax', '2'))).toEqual(
+  expect(encodeTextLike(bytes, one(decodeText(bytes), 'mqtt.qosMax', '2'))).toEqual(
     encoded(text.replace('1', '2')),
   );
 });
 
 test('a file whose encoding would not survive is not written', () => {
   const half = Buffer.concat([Buffer.from(`${MARK}a: 1\n`, 'utf16le'), Buffer.from([0x20])]);
-  expect(savedLike(half, 'a: 2\n')).toBe(null);
+  expect(encodeTextLike(half, 'a: 2\n')).toBe(null);
 });

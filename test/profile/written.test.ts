@@ -8,8 +8,8 @@ import { execFileSync } from 'node:child_process';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { examined, loadProfile, ProfileRefused, type Profile } from '../../src/profile/index.ts';
-import { scratch } from '../scratch.ts';
+import { validateProfile, loadProfile, InvalidProfileError, type Profile } from '../../src/profile/index.ts';
+import { scratchDirectory } from '../scratch.ts';
 
 const GOOD = `# Anlage Süd
 server: primary
@@ -32,7 +32,7 @@ mqtt:
 `;
 
 async function load(content: string | Buffer, sets: readonly string[] = []): Promise<Profile> {
-  const home = await scratch('written');
+  const home = await scratchDirectory('written');
   const file = join(home, 'peer.yaml');
   await writeFile(file, content);
   return loadProfile({ file, server: 'primary', home, sets, purpose: 'look' });
@@ -44,18 +44,18 @@ async function faultsOf(content: string | Buffer, sets: readonly string[] = []):
     () => null,
     (reason: unknown) => reason,
   );
-  if (!(error instanceof ProfileRefused)) throw new Error(`not refused: ${String(error)}`);
-  return error.faults.map(({ where, text }) => `${where.replace(/^.*peer\.yaml:/, '')} ${text}`);
+  if (!(error instanceof InvalidProfileError)) throw new Error(`not refused: ${String(error)}`);
+  return error.issues.map(({ where, text }) => `${where.replace(/^.*peer\.yaml:/, '')} ${text}`);
 }
 
 /** Returns a server's warnings at its start. */
 async function warningsOf(content: string | Buffer): Promise<string[]> {
-  const home = await scratch('written');
+  const home = await scratchDirectory('written');
   const file = join(home, 'peer.yaml');
   await writeFile(file, content);
-  const { faults } = await examined({ file, server: 'primary', home, sets: [], purpose: 'look' });
-  expect(faults.filter(({ isWarning }) => !isWarning)).toEqual([]);
-  return faults.map(({ where, text }) => `${where.replace(/^.*peer\.yaml:/, '')} ${text}`);
+  const { issues } = await validateProfile({ file, server: 'primary', home, sets: [], purpose: 'look' });
+  expect(issues.filter(({ isWarning }) => !isWarning)).toEqual([]);
+  return issues.map(({ where, text }) => `${where.replace(/^.*peer\.yaml:/, '')} ${text}`);
 }
 
 const utf16be = (text: string): Buffer => Buffer.from(text, 'utf16le').swap16();
@@ -329,7 +329,7 @@ test('aliases that grow without end, and lists in lists, are refused in a senten
 });
 
 test('what is no file, or too much of one, is named and not waited for', async () => {
-  const home = await scratch('written');
+  const home = await scratchDirectory('written');
   const refusal = (name: string): Promise<unknown> =>
     loadProfile({ file: join(home, name), server: 'primary', home, sets: [], purpose: 'look' }).then(
       () => 'taken',

@@ -3,9 +3,9 @@
  * and the test writes and reads the bytes of the clients.
  */
 import { ByteWriter, type Log, type LogLine } from '../../src/base/index.ts';
-import { Broker, encodeOp, type Op, type Outcome } from '../../src/core/broker/index.ts';
+import { Broker, encodeOp, type Op, type OpOutcome } from '../../src/core/broker/index.ts';
 import { Decoder, type Packet } from '../../src/core/mqtt/index.ts';
-import { met } from '../../src/core/pair/index.ts';
+import { checkPassed } from '../../src/core/pair/index.ts';
 import { NodeScrypt } from '../../src/io/passwords/index.ts';
 import type {
   ByteStream,
@@ -16,17 +16,17 @@ import type {
 } from '../../src/ports/index.ts';
 import {
   Connections,
-  speakMqtt,
+  mqttProtocol,
   mqttOptions,
-  type ConnectionsParts,
+  type ConnectionsDeps,
   type MqttOptions,
-  type MqttParts,
+  type MqttProtocolDeps,
 } from '../../src/runtime/connections/index.ts';
 import { queueRefusals } from '../../src/runtime/queues/index.ts';
-import { PIECES } from '../../src/runtime/connections/mqtt/recaller.ts';
-import { AccessGate, type AccessOptions } from '../../src/runtime/access/index.ts';
+import { REPLAY_BATCH } from '../../src/runtime/connections/mqtt/recaller.ts';
+import { AccessController, type AccessOptions } from '../../src/runtime/access/index.ts';
 import type { Proposals } from '../../src/runtime/proposals.ts';
-import type { PairSight } from '../../src/runtime/sys/index.ts';
+import type { SysPairView } from '../../src/runtime/sys/index.ts';
 import { SimClock } from '../../src/simulator/time/sim-clock.ts';
 import { SimRandom } from '../../src/simulator/time/sim-random.ts';
 
@@ -35,12 +35,12 @@ export const defaultOptions = Object.fromEntries(
 ) as MqttOptions; // the same keys, each with its default
 
 /** Keeps proposals until `commit`. */
-export class HeldProposals implements Proposals {
+export class ManualProposals implements Proposals {
   readonly #broker: Broker;
   #seq: number;
   /** The committed operations, in order. */
   readonly bodies: Buffer[] = [];
-  #pending: { op: Op; done: ((outcome: Outcome) => void) | null }[] = [];
+  #pending: { op: Op; done: ((outcome: OpOutcome) => void) | null }[] = [];
   applied: () => void = () => undefined;
   /** Commits automatically, by default at the end of the turn. */
   isImmediate = false;
@@ -55,24 +55,24 @@ export class HeldProposals implements Proposals {
     return this.#pending.map(({ op }) => op.type);
   }
 
-  propose(op: Op, done: ((outcome: Outcome) => void) | null): void {
+  propose(op: Op, done: ((outcome: OpOutcome) => void) | null): void {
     this.#pending.push({ op, done });
     if (this.isImmediate && this.#pending.length === 1) this.later(() => this.commitOnce());
   }
 
-  proposeInCrowd(op: Op, done: ((outcome: Outcome) => void) | null): void {
+  proposeConnect(op: Op, done: ((outcome: OpOutcome) => void) | null): void {
     this.propose(op, done);
   }
 
-  proposeWithOthers(op: Op, done: ((outcome: Outcome) => void) | null): void {
+  proposeBatched(op: Op, done: ((outcome: OpOutcome) => void) | null): void {
     this.propose(op, done);
   }
 
-  proposeLater(op: Op, done: (outcome: Outcome) => void): void {
+  proposeLater(op: Op, done: (outcome: OpOutcome) => void): void {
     this.propose(op, done);
   }
 
-  hurry(): void {
+  flushPending(): void {
     return;
   }
 
@@ -88,17 +88,17 @@ export class HeldProposals implements Proposals {
   }
 
   /** Set by tests. */
-  isDiskFull = false;
+  hasNoSpace = false;
 
-  lacksRoom(): boolean {
-    return this.isDiskFull;
+  isDiskFull(): boolean {
+    return this.hasNoSpace;
   }
 
   /** Returns the pending operations as the body of an entry. */
   pendingBody(): Buffer {
     const writer = new ByteWriter();
     for (const { op } of this.#pending) encodeOp(writer, op);
-    return writer.taken();
+    return writer.take();
   }
 
   /** Commits all pending operations in one entry, or only this many. Applies them and reports the results. */
@@ -184,7 +184,7 @@ export class MemoryClient implements ByteStream {
   }
 
   /** The network accepts this many of the waiting bytes. */
-  takes(bytes: number): void {
+  readBytes(bytes: number): void {
     this.#backlog -= bytes;
   }
 
@@ -200,7 +200,7 @@ export class MemoryClient implements ByteStream {
   }
 
   /** The network fails. */
-  lose(): void {
+  dropConnection(): void {
     this.#closed();
   }
 
@@ -269,8 +269,8 @@ export const accessTo = (
   broker: Broker,
   options: Partial<AccessOptions> = {},
   hashing: PasswordHashing = new NodeScrypt(),
-): AccessGate =>
-  new AccessGate({
+): AccessController =>
+  new AccessController({
     state: () => broker.access,
     options: {
       anonymous: 'allow',
@@ -285,45 +285,45 @@ export const accessTo = (
     nonce: () => 'nonce',
   });
 
-/** What a test of `Serving` can replace. */
-export type ServingParts = Pick<ConnectionsParts, 'companions'> &
+/** What a test of `ConnectionHarness` can replace. */
+export type ConnectionHarnessDeps = Pick<ConnectionsDeps, 'plugins'> &
   Readonly<{
     access: Partial<AccessOptions>;
     hashing: PasswordHashing;
-    pieces: MqttParts['pieces'];
+    pieces: MqttProtocolDeps['replayBatch'];
     clock: SimClock;
     /** The label of the pair. */
     label: string;
   }>;
 
 /** Everything together. Call `open` next, and then connect clients. */
-export class Serving {
+export class ConnectionHarness {
   readonly broker: Broker;
   readonly clock: SimClock;
   readonly lines: LogLine[] = [];
-  readonly proposals: HeldProposals;
+  readonly proposals: ManualProposals;
   readonly connections: Connections;
   /** The server's own data for its topics. */
   heapBytes = 1000;
-  pair: PairSight | null = null;
+  pair: SysPairView | null = null;
   events: ListenerEvents | null = null;
   /** For a port whose clients have a topic prefix. */
   officeEvents: ListenerEvents | null = null;
   /** Resolves when the port is about to be bound. */
   readonly isOpening: Promise<void>;
 
-  constructor(options: Partial<MqttOptions> = {}, broker = new Broker(), more: Partial<ServingParts> = {}) {
-    const { access, hashing, pieces = PIECES, clock = new SimClock(), label = '', companions = [] } = more;
+  constructor(options: Partial<MqttOptions> = {}, broker = new Broker(), more: Partial<ConnectionHarnessDeps> = {}) {
+    const { access, hashing, pieces: replayBatch = REPLAY_BATCH, clock = new SimClock(), label = '', plugins = [] } = more;
     this.broker = broker;
     this.clock = clock;
-    this.proposals = new HeldProposals(broker);
+    this.proposals = new ManualProposals(broker);
     let opening: () => void = () => undefined;
     this.isOpening = new Promise((resolve) => (opening = resolve));
     const listener: Listener = {
       name: 'mqtt',
       protocol: 'mqtt',
       topicPrefix: '',
-      look: async () => met('free'),
+      checkPort: async () => checkPassed('free'),
       bind: async () => undefined,
       open: async (events) => {
         opening();
@@ -341,7 +341,7 @@ export class Serving {
       open: async (events) => void (this.officeEvents = events),
       close: async () => void (this.officeEvents = null),
     };
-    const log: Log = { say: (line) => void this.lines.push(line) };
+    const log: Log = { write: (line) => void this.lines.push(line) };
     // Without this, simulated years would consist of updates below $SYS/.
     const chosen = { ...defaultOptions, sysInterval: 0, ...options };
     this.connections = new Connections({
@@ -353,14 +353,14 @@ export class Serving {
       random: new SimRandom(1),
       log,
       options: chosen,
-      companions,
+      plugins,
       protocols: {
-        mqtt: speakMqtt({
+        mqtt: mqttProtocol({
           options: chosen,
           pair: () => label,
           queueRefusal: queueRefusals(broker, []),
           peerReference: ({ transport }) => `peer.example:${transport}`,
-          pieces,
+          replayBatch,
           self: { version: '1.2.3', heapBytes: () => this.heapBytes, pair: () => this.pair },
         }),
       },
@@ -443,7 +443,7 @@ export const unsubscribePacket = (packetId: number, filter: string): Buffer =>
   packetOf(0xa2, number(packetId), field(filter));
 
 export const pubackPacket = (packetId: number): Buffer => packetOf(0x40, number(packetId));
-export const exactPacket = (topic: string, text: string, packetId: number, isRetained = false): Buffer =>
+export const qos2Packet = (topic: string, text: string, packetId: number, isRetained = false): Buffer =>
   publishPacket(topic, text, packetId, isRetained, 2);
 export const pubrecPacket = (packetId: number): Buffer => packetOf(0x50, number(packetId));
 export const pubrelPacket = (packetId: number): Buffer => packetOf(0x62, number(packetId));

@@ -7,52 +7,52 @@ import { nothingLost } from '../../src/simulator/checkers/nothing-lost.ts';
 import { nothingUnexpected } from '../../src/simulator/checkers/nothing-unexpected.ts';
 import { publisherOrder } from '../../src/simulator/checkers/publisher-order.ts';
 import type { Checker } from '../../src/simulator/checkers/checker.ts';
-import { Consumer } from '../../src/simulator/clients/consumer.ts';
-import { Publisher } from '../../src/simulator/clients/publisher.ts';
-import type { SimClientParts } from '../../src/simulator/clients/sim-client.ts';
-import { Traffic } from '../../src/simulator/clients/traffic.ts';
+import { SimConsumer } from '../../src/simulator/clients/consumer.ts';
+import { SimPublisher } from '../../src/simulator/clients/publisher.ts';
+import type { SimClientDeps } from '../../src/simulator/clients/sim-client.ts';
+import { SimTraffic } from '../../src/simulator/clients/traffic.ts';
 import { SimRandom } from '../../src/simulator/time/sim-random.ts';
-import { LONG_MS, type TwoServers } from './two-servers.ts';
+import { LONG_MS, type TestPair } from './two-servers.ts';
 
 export class SteadyTraffic {
-  readonly #pair: TwoServers;
-  readonly #traffic: Traffic;
-  readonly #publisher: Publisher;
+  readonly #pair: TestPair;
+  readonly #traffic: SimTraffic;
+  readonly #publisher: SimPublisher;
   readonly #checkers: readonly Checker[];
   readonly #faults: string[] = [];
 
-  private constructor(pair: TwoServers, intervalMs: number) {
+  private constructor(pair: TestPair, intervalMs: number) {
     this.#pair = pair;
-    this.#traffic = new Traffic({
+    this.#traffic = new SimTraffic({
       note: () => undefined,
       received: (received) => {
-        for (const checker of this.#checkers) this.#note(checker.received?.(received));
+        for (const checker of this.#checkers) this.#note(checker.onReceived?.(received));
       },
-      broken: (what) => this.#note(what),
+      reportViolation: (what) => this.#note(what),
     });
     this.#checkers = [
       nothingLost({
         pair,
         traffic: this.#traffic,
-        mortals: [],
+        willClients: [],
         queues: [],
         forwards: [],
-        hasLackedSpace: () => false,
+        wasDiskFull: () => false,
       }),
       nothingUnexpected(),
       publisherOrder(),
     ];
-    new Consumer(this.#client('durable', false, 1), this.#traffic).start();
-    this.#publisher = new Publisher(this.#client('publisher', true, 2), this.#traffic, intervalMs);
+    new SimConsumer(this.#client('durable', false, 1), this.#traffic).start();
+    this.#publisher = new SimPublisher(this.#client('publisher', true, 2), this.#traffic, intervalMs);
   }
 
   /** Resolves when messages flow, on average one every `intervalMs`. */
-  static async start(pair: TwoServers, intervalMs = 10): Promise<SteadyTraffic> {
+  static async start(pair: TestPair, intervalMs = 10): Promise<SteadyTraffic> {
     const steady = new SteadyTraffic(pair, intervalMs);
     const consumers = steady.#traffic.consumers;
     await pair.until(() => consumers.every(({ subscribedAt }) => subscribedAt !== null), LONG_MS);
     steady.#publisher.start();
-    await steady.flows();
+    await steady.waitForAcks();
     return steady;
   }
 
@@ -61,7 +61,7 @@ export class SteadyTraffic {
   }
 
   /** Resolves when `more` further messages have been acknowledged. Rejects if they are not. */
-  async flows(more = 20, ms = LONG_MS): Promise<void> {
+  async waitForAcks(more = 20, ms = LONG_MS): Promise<void> {
     const goal = this.acknowledged + more;
     if (!(await this.#pair.until(() => this.acknowledged >= goal, ms)))
       throw new Error(`${this.#pair.states}: not ${more} more acknowledgements within ${ms} ms`);
@@ -71,11 +71,11 @@ export class SteadyTraffic {
    * Ends the traffic, and checks that nothing acknowledged was lost, that every received message was sent,
    * and that the publisher's order was kept.
    */
-  async judged(): Promise<void> {
+  async expectNothingLost(): Promise<void> {
     this.#publisher.finish();
     const isDrained = await this.#pair.until(() => this.#publisher.isDrained, LONG_MS);
     await this.#pair.run(5_000);
-    for (const checker of this.#checkers) this.#note(checker.ended?.());
+    for (const checker of this.#checkers) this.#note(checker.onEnd?.());
     expect({ isDrained, faults: this.#faults }).toEqual({ isDrained: true, faults: [] });
   }
 
@@ -83,7 +83,7 @@ export class SteadyTraffic {
     if (typeof fault === 'string') this.#faults.push(fault);
   }
 
-  #client(clientId: string, isClean: boolean, seed: number): SimClientParts {
+  #client(clientId: string, isClean: boolean, seed: number): SimClientDeps {
     const { clock, primary, secondary } = this.#pair;
     return {
       clientId,

@@ -1,14 +1,14 @@
 /** Two simulated servers for tests, with their logs, and a client whose acknowledgements the test checks. */
 import type { LogLine } from '../../src/base/index.ts';
 import type { ServerName } from '../../src/core/pair/index.ts';
-import { SimClient, type Delivery } from '../../src/simulator/clients/sim-client.ts';
+import { SimClient, type SimDelivery } from '../../src/simulator/clients/sim-client.ts';
 import { SimPair, type SimPairOptions } from '../../src/simulator/pair/sim-pair.ts';
 import { SimRandom } from '../../src/simulator/time/sim-random.ts';
 
 /** Longer than any timeout of the pair. */
 export const LONG_MS = 60_000;
 
-export class TwoServers extends SimPair {
+export class TestPair extends SimPair {
   readonly lines: LogLine[];
   /** Servers whose process has stopped by itself. */
   readonly ended: ServerName[];
@@ -31,16 +31,16 @@ export class TwoServers extends SimPair {
   }
 
   /** Starts both, and waits for ACTIVE/PASSIVE with the primary active. */
-  static async together(options: Partial<SimPairOptions> & { seed?: number } = {}): Promise<TwoServers> {
-    const pair = new TwoServers(options);
+  static async startProtected(options: Partial<SimPairOptions> & { seed?: number } = {}): Promise<TestPair> {
+    const pair = new TestPair(options);
     pair.primary.start();
     pair.secondary.start();
-    await pair.reaches('ACTIVE/PASSIVE');
+    await pair.waitForStates('ACTIVE/PASSIVE');
     return pair;
   }
 
   /** Waits for these states. Otherwise throws an error with the current ones. */
-  async reaches(states: string, ms = LONG_MS): Promise<void> {
+  async waitForStates(states: string, ms = LONG_MS): Promise<void> {
     if (!(await this.until(() => this.states === states, ms)))
       throw new Error(`${this.states} after ${ms} ms, not ${states}`);
   }
@@ -69,7 +69,7 @@ export class TwoServers extends SimPair {
 
 export class TestClient {
   readonly acknowledged = new Set<number>();
-  readonly delivered: Delivery[] = [];
+  readonly delivered: SimDelivery[] = [];
   readonly #pair: SimPair;
   /** If false, delivered messages stay unsettled. */
   isSettling = true;
@@ -100,13 +100,13 @@ export class TestClient {
     );
   }
 
-  async connects(ms = LONG_MS): Promise<this> {
+  async connect(ms = LONG_MS): Promise<this> {
     this.#client.start();
     if (!(await this.#pair.until(() => this.#client.isConnected, ms))) throw new Error('no server answers');
     return this;
   }
 
-  async subscribes(filter: string): Promise<void> {
+  async subscribe(filter: string): Promise<void> {
     this.#client.subscribe(filter);
     if (!(await this.#pair.until(() => this.#isSubscribed, LONG_MS))) throw new Error('no SUBACK');
   }
@@ -122,7 +122,7 @@ export class TestClient {
   }
 
   /** Disconnects permanently. */
-  leaves(): void {
+  disconnect(): void {
     this.#client.stop();
   }
 
@@ -136,7 +136,7 @@ export class TestClient {
   }
 
   /** Returns whether all of them arrive within `ms`. */
-  gets(payloads: readonly string[], ms = LONG_MS): Promise<boolean> {
+  receivesAll(payloads: readonly string[], ms = LONG_MS): Promise<boolean> {
     const missing = new Set(payloads);
     let seen = 0;
     return this.#pair.until(() => {

@@ -1,6 +1,6 @@
 /** MQTT 5 clients in memory, whose packets are written and read by the independent library mqtt-packet. */
 import { generate, parser, type IConnectPacket, type Packet } from 'mqtt-packet';
-import type { MemoryClient, Serving } from './serving.ts';
+import type { MemoryClient, ConnectionHarness } from './serving.ts';
 
 const VERSION = { protocolVersion: 5 } as const;
 
@@ -69,7 +69,7 @@ export function packetsOf(client: MemoryClient): Packet[] {
  * Returns the same as text: `puback #1 0x10`. A message is `topic=payload`, with q1 or q2 for the QoS, and r
  * and d for the flags.
  */
-export const heardBy = (client: MemoryClient): string[] => packetsOf(client).map(textOf);
+export const receivedBy = (client: MemoryClient): string[] => packetsOf(client).map(textOf);
 
 function textOf(packet: Packet): string {
   if (packet.cmd === 'publish') {
@@ -100,7 +100,7 @@ function codesOf(packet: Packet): number[] {
 const isCode = (value: unknown): value is number => typeof value === 'number';
 
 /** Returns an MQTT 5 client whose CONNECT is committed and whose CONNACK was read. */
-export function connected(server: Serving, clientId: string, more: ConnectMore = {}): MemoryClient {
+export function connected(server: ConnectionHarness, clientId: string, more: ConnectMore = {}): MemoryClient {
   const client = server.client();
   client.send(connect(clientId, more));
   server.proposals.commit();
@@ -110,7 +110,7 @@ export function connected(server: Serving, clientId: string, more: ConnectMore =
 
 /** The same with a subscription to one filter. */
 export function subscribed(
-  server: Serving,
+  server: ConnectionHarness,
   clientId: string,
   filter: string,
   more: ConnectMore & Readonly<{ wishes?: Parameters<typeof subscribe>[2] }> = {},

@@ -8,7 +8,7 @@ import { expect, test } from 'vitest';
 import type { Plant } from '../../src/simulator/pair/plant.ts';
 import { PLANTED } from '../../src/simulator/planted/index.ts';
 import * as relieving from '../../src/simulator/planted/relieving.ts';
-import { stepAnswering } from '../../src/simulator/planted/substitutes.ts';
+import { stepWithResponses } from '../../src/simulator/planted/substitutes.ts';
 import { interpret, type LeftOut, ScenarioFailure } from './interpreter/index.ts';
 
 const folder = fileURLToPath(new URL('.', import.meta.url));
@@ -16,7 +16,7 @@ const FOR_EVER_MS = 3_600_000;
 
 /** Claims ignore whether clients can reach the server. */
 const portsNotBound: Plant = {
-  step: (step) => stepAnswering(step, ({ type }) => (type === 'bindPorts' ? { type: 'portsBound' } : null)),
+  step: (step) => stepWithResponses(step, ({ type }) => (type === 'bindPorts' ? { type: 'portsBound' } : null)),
 };
 
 /**

@@ -5,7 +5,7 @@ import { partOf, stacksIn } from '../../scripts/bench/profiling/cpu-profile.ts';
 import { flameGraph } from '../../scripts/bench/profiling/flame-graph.ts';
 import { Report } from '../../scripts/bench/report.ts';
 import { Session } from '../../scripts/bench/session.ts';
-import { digits, median, quantile, shown, spreadOf } from '../../scripts/bench/statistics.ts';
+import { digits, median, quantile, formatSpread, spreadOf } from '../../scripts/bench/statistics.ts';
 
 test('the median is the middle run, or the mean of the two in the middle, in whatever order they came', () => {
   expect(median([5, 1, 9])).toBe(5);
@@ -27,8 +27,8 @@ test('a quantile is a value that was seen: the first that this share does not ex
 test('a figure is shown with three digits that mean something, and its spread where there is one', () => {
   expect([0.012345, 12.345, 999.4, 14_472.3].map(digits)).toEqual(['0.0123', '12.3', '999', '14,472']);
   expect(digits(NaN)).toBe('–');
-  expect(shown(spreadOf([2, 1, 3]))).toBe('2 (1–3)');
-  expect(shown(spreadOf([2]))).toBe('2');
+  expect(formatSpread(spreadOf([2, 1, 3]))).toBe('2 (1–3)');
+  expect(formatSpread(spreadOf([2]))).toBe('2');
 });
 
 test('processor time is told for 100,000 messages, of each process, and columns that nobody filled are left out', () => {

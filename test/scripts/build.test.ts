@@ -3,11 +3,11 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
-import { built } from '../built.ts';
+import { builtFile } from '../built.ts';
 
 /** Returns the source files and packages that Node loads with these files of dist/cli. */
 function loadedWith(...commands: readonly string[]): string {
-  const directory = dirname(built('main'));
+  const directory = dirname(builtFile('main'));
   const files = new Set(
     readdirSync(directory).filter((file) => commands.includes(file.replace(/-\w{8}\.js$/, ''))),
   );
@@ -37,20 +37,20 @@ test('a command loads only the code that it uses', () => {
 
 test('a stack trace names the function and its source file', () => {
   const bug = 'data:text/javascript,process.stdout.on = () => { throw new Error("a bug") }';
-  const { stderr } = spawnSync(process.execPath, ['--import', bug, built('main'), '--version'], {
+  const { stderr } = spawnSync(process.execPath, ['--import', bug, builtFile('main'), '--version'], {
     encoding: 'utf8',
   });
   expect(stderr).toMatch(/a bug[^]*at runCommand \(src\/cli\/command\.ts in file:\S+:\d+:\d+\)/);
 });
 
 test('a second build changes nothing, and says nothing', () => {
-  const before = statSync(built('main')).mtimeMs;
+  const before = statSync(builtFile('main')).mtimeMs;
   expect(spawnSync('npm', ['run', '-s', 'build'], { encoding: 'utf8' })).toMatchObject({
     status: 0,
     stdout: '',
     stderr: '',
   });
-  expect(statSync(built('main')).mtimeMs).toBe(before);
+  expect(statSync(builtFile('main')).mtimeMs).toBe(before);
 });
 
 test('the package has the changelog and the licences, and no maps, declarations or sources', () => {

@@ -5,7 +5,7 @@
 import { describe, expect, test } from 'vitest';
 import { doubleService, type Service } from '../../scripts/chaos/checkers/double-service.ts';
 import { unequalStores } from '../../scripts/chaos/checkers/equal-stores.ts';
-import { orderFaults } from '../../scripts/chaos/checkers/order.ts';
+import { orderViolations } from '../../scripts/chaos/checkers/order.ts';
 import type { WireEvent } from '../../scripts/chaos/checkers/wire.ts';
 import { KIND_NAMES, KINDS } from '../../scripts/chaos/kinds.ts';
 import { needsOf, planRound } from '../../scripts/chaos/plan.ts';
@@ -37,21 +37,21 @@ describe('order', () => {
   const wire = wireOf('sent 1', 'sent 2', 'sent 3', 'acked 1');
 
   test('messages in order, and repeats of old ones, are no fault', () => {
-    expect(orderFaults([1, 2, 1, 3, 2], wire)).toEqual([]);
+    expect(orderViolations([1, 2, 1, 3, 2], wire)).toEqual([]);
   });
 
   test('a message that comes for the first time after a later one is a fault (MQTT-4.6.0-5)', () => {
-    expect(orderFaults([1, 3, 2], wire)).toEqual(['2 came after 3']);
+    expect(orderViolations([1, 3, 2], wire)).toEqual(['2 came after 3']);
   });
 
   test('a message that its client left out when it sent the later one again is none', () => {
     const resent = wireOf('sent 1', 'sent 2', 'sent 3', 'sent 3 secondary 2', 'sent 2 secondary 3');
-    expect(orderFaults([1, 3, 2], resent)).toEqual([]);
+    expect(orderViolations([1, 3, 2], resent)).toEqual([]);
   });
 
   test('a message that was acknowledged before its client went on without it is a fault all the same', () => {
     const resent = wireOf('sent 1', 'sent 2', 'acked 2', 'sent 3 secondary 2');
-    expect(orderFaults([1, 3, 2], resent)).toEqual(['2 came after 3']);
+    expect(orderViolations([1, 3, 2], resent)).toEqual(['2 came after 3']);
   });
 });
 

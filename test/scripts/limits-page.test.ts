@@ -2,7 +2,7 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { leaves, projectDirectory } from '../../src/profile/index.ts';
+import { profileKeys, projectDirectory } from '../../src/profile/index.ts';
 import { ACCESS_MAX } from '../../src/core/access/index.ts';
 
 test('the page of limits says how many of each thing a profile and a pair may have', async () => {
@@ -13,7 +13,7 @@ test('the page of limits says how many of each thing a profile and a pair may ha
       Number(most.replace(',', '')),
     ]),
   );
-  const named = leaves().flatMap(({ key, option }) =>
+  const named = profileKeys().flatMap(({ key, option }) =>
     option.kind === 'named' ? [[key, option.countMax] as const] : [],
   );
   expect(named.length).toBeGreaterThan(4);

@@ -17,8 +17,8 @@ import { citedRules, rulesIn } from '../../scripts/tidy/rules.ts';
 import { statementLedger } from '../../scripts/tidy/statements.ts';
 import { takenThreads } from '../../scripts/tidy/threads.ts';
 import { projectDirectory } from '../../src/profile/index.ts';
-import type { Ledger } from '../conformance/ledger.ts';
-import { scratch } from '../scratch.ts';
+import type { StatementCoverage } from '../conformance/ledger.ts';
+import { scratchDirectory } from '../scratch.ts';
 
 type Files = Readonly<Record<string, string>>;
 
@@ -39,7 +39,7 @@ const CLEAN: Files = {
 };
 
 async function project(more: Files = {}): Promise<Project> {
-  const root = await scratch('tidy');
+  const root = await scratchDirectory('tidy');
   for (const [path, text] of Object.entries({ ...CLEAN, ...more })) {
     await mkdir(dirname(join(root, path)), { recursive: true });
     await writeFile(join(root, path), text);
@@ -377,7 +377,7 @@ const STATEMENTS: Files = {
     '  test(`${what} is made [${clause}]`, f);',
   ].join('\n'),
 };
-const ledgerOf = (more: Partial<Ledger> = {}): Ledger => {
+const ledgerOf = (more: Partial<StatementCoverage> = {}): StatementCoverage => {
   const cited = ['MQTT-1.1.1-1', 'MQTT-1.1.1-2', 'MQTT-1.1.1-3', 'MQTT5-1.1.1-1', 'MQTT5-1.1.1-2'];
   const statements = [...cited, 'MQTT-2.1.1-1', 'MQTT5-2.1.1-1'].map(
     (id) => [id, { id, says: 'x', binds: 'both' }] as const,
@@ -393,7 +393,7 @@ test('a ledger in which each statement is cited or not applicable has no faults'
   expect(words(statementLedger(await project(STATEMENTS), ledgerOf()))).toEqual([]);
 });
 
-test.each<[string, Files, Partial<Ledger>, string]>([
+test.each<[string, Files, Partial<StatementCoverage>, string]>([
   [
     'is nowhere',
     {},

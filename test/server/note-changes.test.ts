@@ -1,21 +1,21 @@
 /** Two operators who change the same note at the same time. */
 import { expect, test } from 'vitest';
-import type { SharedNotes } from '../../src/runtime/notes/index.ts';
-import { NoteChanges } from '../../src/server/note-changes.ts';
+import type { ReplicatedMetadata } from '../../src/runtime/notes/index.ts';
+import { MetadataUpdates } from '../../src/server/note-changes.ts';
 import { SimClock } from '../../src/simulator/time/sim-clock.ts';
 
 test('of two changes at once neither undoes the other, and one that is never committed is told as that', async () => {
   const clock = new SimClock();
   let text = '';
   let isCommitting = true;
-  const write: SharedNotes['write'] = (_name, next, _forMs, done) =>
+  const write: ReplicatedMetadata['write'] = (_name, next, _forMs, done) =>
     void clock.after(10, () => {
       if (!isCommitting) return;
       text = next;
       done();
     });
-  const changes = new NoteChanges({ write }, clock);
-  const add = (word: string) => changes.inTurn('x', () => changes.write('x', `${text}${word}`));
+  const changes = new MetadataUpdates({ write }, clock);
+  const add = (word: string) => changes.serialised('x', () => changes.write('x', `${text}${word}`));
   const both = Promise.all([add('a'), add('b')]);
   await clock.run(100);
   expect(await both).toEqual([null, null]);

@@ -1,12 +1,12 @@
 /** The file of users and rules, as people write it. Source: docs/IMPORT.md. */
 import { expect, test } from 'vitest';
-import { present } from '../../src/base/index.ts';
-import { accessIn, checkRoom, unknownNames } from '../../src/setup/index.ts';
+import { required } from '../../src/base/index.ts';
+import { parseAccessFile, checkAccessLimits, unknownNames } from '../../src/setup/index.ts';
 
 /** Returns the errors of a file, line by line. */
 function faultsIn(content: string): string[] {
   try {
-    accessIn('f', content);
+    parseAccessFile('f', content);
     return [];
   } catch (error) {
     return String(error)
@@ -19,7 +19,7 @@ function faultsIn(content: string): string[] {
 test('a file of users and rules that somebody wrote by hand is read as it was meant, or each fault has its place', () => {
   const good =
     "\ufeffusers:\n  ann: her password\n  press-3:\nrules:\n  - allow '*' both '#' --client-id 'a b*'\n";
-  expect(accessIn('f', good.slice(1))).toEqual({
+  expect(parseAccessFile('f', good.slice(1))).toEqual({
     users: [
       { name: 'ann', password: 'her password' },
       { name: 'press-3', password: null },
@@ -30,7 +30,7 @@ test('a file of users and rules that somebody wrote by hand is read as it was me
     'users:\n  ann: 12345678\n  bob: “geheim”\n  e\u200bve: x\nrules:\n  - allow ann both #\n  - permit ann both a\nrule: 1\n';
   const refusal = (): string => {
     try {
-      accessIn('f', bad);
+      parseAccessFile('f', bad);
       return '';
     } catch (error) {
       return String(error);
@@ -74,7 +74,7 @@ test.each([
 
 test('comments stay comments, and a password in quotes may have any sign', () => {
   const content = `users:\n  ann: 'Winter #2026'  # hers\n  bob: "&1"\n  cid:   # by certificate\n  dan: a#b&c!\n  eva: |\n    of a line #1\n`;
-  expect(accessIn('f', content).users.map(({ password }) => password)).toEqual([
+  expect(parseAccessFile('f', content).users.map(({ password }) => password)).toEqual([
     'Winter #2026',
     '&1',
     null,
@@ -85,7 +85,7 @@ test('comments stay comments, and a password in quotes may have any sign', () =>
 
 test('rules have the quotes of a shell', () => {
   const content = `rules:\n  - deny "cid" subscribe plant/secret/#\n  - allow 'two words' both "a b"/+ --client-id 'x*'\n`;
-  expect(accessIn('f', content).rules).toEqual([
+  expect(parseAccessFile('f', content).rules).toEqual([
     { effect: 'deny', who: 'cid', action: 'subscribe', filter: 'plant/secret/#', clientId: null },
     { effect: 'allow', who: 'two words', action: 'both', filter: 'a b/+', clientId: 'x*' },
   ]);
@@ -120,10 +120,10 @@ test('what a pair has no room for is refused before anything is added; what it h
       ({ effect: 'allow', who: `u${place}`, action: 'both', filter: 'a', clientId: null }) as const,
   );
   const users = [{ name: 'ann', password: null }];
-  expect(() => checkRoom('f', { users, rules }, { users, rules })).not.toThrow();
+  expect(() => checkAccessLimits('f', { users, rules }, { users, rules })).not.toThrow();
   const [first] = rules;
-  const more = { ...present(first, 'a rule'), filter: 'b' };
-  expect(() => checkRoom('f', { users, rules }, { users, rules: [more] })).toThrow(
+  const more = { ...required(first, 'a rule'), filter: 'b' };
+  expect(() => checkAccessLimits('f', { users, rules }, { users, rules: [more] })).toThrow(
     'f: the pair would have 100001 rules, but the maximum is 100000',
   );
 });
@@ -137,7 +137,7 @@ test.each([
   ['eve', 'there is no user eve; did you mean Eve?'],
   ['CID', 'there is no user CID; did you mean cid?'],
 ])('a rule for %s, which is a name written wrong, is refused', (who, why) => {
-  const file = accessIn(
+  const file = parseAccessFile(
     'f',
     `users: { cid: "", dan: "" }\nrules:\n  - deny '${who}' both a\n`.replaceAll('""', ''),
   );
@@ -147,9 +147,9 @@ test.each([
 test('a rule may be for a user that is there or still to come, for anonymous clients, and for a certificate', () => {
   const names = ['*', 'guest', 'a,b', 'cid', 'Eve', 'zoe'];
   const rules = names.map((who) => `  - allow '${who}' both a\n`).join('');
-  const file = accessIn('f', `users:\n  cid:\nrules:\n${rules}  - deny zoe both b\n`);
+  const file = parseAccessFile('f', `users:\n  cid:\nrules:\n${rules}  - deny zoe both b\n`);
   expect(unknownNames('f', file, THERE, NAMES)).toEqual(['zoe']);
-  const certified = accessIn('f', `rules:\n  - allow 'Site, Inc.' both a\n  - allow eve both a\n`);
+  const certified = parseAccessFile('f', `rules:\n  - allow 'Site, Inc.' both a\n  - allow eve both a\n`);
   const any = { ...NAMES, certificateNames: 'any' } as const;
   expect(unknownNames('f', certified, THERE, any)).toEqual(['Site, Inc.', 'eve']);
 });

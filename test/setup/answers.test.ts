@@ -5,7 +5,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { answersFor, checkCarried, type Person } from '../../src/setup/answers.ts';
+import { collectAnswers, checkSeed, type Prompter } from '../../src/setup/answers.ts';
 import { thisMachine, type Machine } from '../../src/setup/machine.ts';
 import { newPair } from '../../src/setup/plan.ts';
 import type { Flag } from '../../src/setup/questions.ts';
@@ -19,13 +19,13 @@ const MACHINE: Machine = {
   addressOf: (host) => Promise.resolve({ 'srv-a': '10.0.0.1', 'srv-b': '127.0.1.1' }[host] ?? host),
   whyNoDirectory: (directory) => Promise.resolve(directory.startsWith('/mnt/lock') ? null : 'is missing'),
   whyNotWritable: (directory) => Promise.resolve(directory === '/mnt/lock-closed' ? "can't be used" : null),
-  isThere: (file) => file === '/mnt/lock/taken.lck',
+  exists: (file) => file === '/mnt/lock/taken.lck',
   gatewayOf: (directory) => (directory === '/mnt/lock' ? { host: 'fd00::9', port: 2049 } : null),
 };
 const ENOUGH = { primary: '10.0.0.1', secondary: '10.0.0.2', share: '/mnt/lock' };
 
-const answered = (given: Partial<Record<Flag, string>>, person: Person | null = null) =>
-  answersFor({ given, machine: MACHINE, person });
+const answered = (given: Partial<Record<Flag, string>>, prompter: Prompter | null = null) =>
+  collectAnswers({ given, machine: MACHINE, prompter });
 
 test('two addresses and a share are enough; the rest follows from the machine', async () => {
   expect(await answered(ENOUGH)).toEqual({
@@ -63,8 +63,8 @@ test.each<[Partial<Record<Flag, string>>, RegExp]>([
 test('the other machine refuses a witness at an address that only it knows as its own', async () => {
   const { for: grounds } = newPair(await answered({ ...SERVERS, witness: '10.0.0.9', tls: 'no' }));
   const other = { ...MACHINE, addresses: ['10.0.0.1', '10.0.0.9'] };
-  await expect(checkCarried(grounds.primary, other)).rejects.toThrow(/machine of the primary/);
-  await checkCarried(grounds.secondary, MACHINE);
+  await expect(checkSeed(grounds.primary, other)).rejects.toThrow(/machine of the primary/);
+  await checkSeed(grounds.secondary, MACHINE);
 });
 
 test.each([
@@ -72,7 +72,7 @@ test.each([
   ['10.0.0.9', { witness: '10.0.0.9:8303' }],
 ])('at a terminal, %s answers the same one question', async (place, meant) => {
   const typed = ['10.0.0.1', '10.0.0.2', '', 'a', place, 'no'];
-  const person = { asked: () => Promise.resolve(typed.shift() ?? ''), told: expect.unreachable };
+  const person = { ask: () => Promise.resolve(typed.shift() ?? ''), showError: expect.unreachable };
   expect(await answered({}, person)).toMatchObject({ ...meant, tls: 'no' });
 });
 
@@ -120,12 +120,12 @@ test('answers that were copied from elsewhere mean what they look like, or are r
 test('at a terminal a wrong answer is asked for again, and Enter takes what is usual', async () => {
   const typed = ['10.0.0.300', '10.0.0.1', 'SRV-C', '', 'plant-a', '/mnt/lock/', 'n'];
   const said: string[] = [];
-  const person: Person = {
-    asked: ({ flag }) => {
+  const person: Prompter = {
+    ask: ({ flag }) => {
       said.push(flag);
       return Promise.resolve(typed.shift() ?? '');
     },
-    told: (sentence) => said.push(sentence.slice(0, 12)),
+    showError: (sentence) => said.push(sentence.slice(0, 12)),
   };
   const answers = await answered({ on: 'primary' }, person);
   expect(said).toEqual([
@@ -151,14 +151,14 @@ test('at a terminal a wrong answer is asked for again, and Enter takes what is u
 
 test('what the other machine is given must hold there, too', async () => {
   const { for: grounds } = newPair(await answered({ ...ENOUGH, tls: 'no' }));
-  await expect(checkCarried(grounds.secondary, MACHINE)).resolves.toBeUndefined();
-  await expect(checkCarried(grounds.primary, MACHINE)).rejects.toThrow(
+  await expect(checkSeed(grounds.secondary, MACHINE)).resolves.toBeUndefined();
+  await expect(checkSeed(grounds.primary, MACHINE)).rejects.toThrow(
     /10\.0\.0\.1, the address of the primary, is not an address of this machine\. Its addresses are 10\.0\.0\.2/,
   );
   const bare: Machine = { ...MACHINE, whyNoDirectory: () => Promise.resolve('is missing') };
-  await expect(checkCarried(grounds.secondary, bare)).rejects.toThrow(/the share: \/mnt\/lock is missing/);
+  await expect(checkSeed(grounds.secondary, bare)).rejects.toThrow(/the share: \/mnt\/lock is missing/);
   const closed: Machine = { ...MACHINE, whyNotWritable: () => Promise.resolve("can't be used") };
-  await expect(checkCarried(grounds.secondary, closed)).rejects.toThrow(
+  await expect(checkSeed(grounds.secondary, closed)).rejects.toThrow(
     /the share: \/mnt\/lock can't be used\. Give this permission to the users/,
   );
 });

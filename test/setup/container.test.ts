@@ -3,9 +3,9 @@ import { appendFile, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { witnessKey } from '../../src/io/witness-client/index.ts';
-import { loadProfile, pairFaults, type Profile } from '../../src/profile/index.ts';
+import { loadProfile, pairIssues, type Profile } from '../../src/profile/index.ts';
 import { newSecrets, witnessPairFrom, writeProfilesFrom } from '../../src/setup/index.ts';
-import { scratch } from '../scratch.ts';
+import { scratchDirectory } from '../scratch.ts';
 
 const SECRET = '000123456789012345678901234567';
 const USUAL = {
@@ -25,18 +25,18 @@ async function started(directory: string, more: Record<string, string> = {}): Pr
 }
 
 test('five variables give two profiles that match, and that refuse anonymous clients', async () => {
-  const directory = await scratch('container');
+  const directory = await scratchDirectory('container');
   expect(await started(directory)).toMatchObject({
     pair: { name: 'lockstep', secret: SECRET },
     peer: { host: 'srv-b' },
     lock: { kind: 'witness', at: 'pi:9000' },
     access: { anonymous: 'deny' },
   });
-  expect(await pairFaults((server) => fileIn(directory, server), { home: '/', purpose: 'look' })).toEqual([]);
+  expect(await pairIssues((server) => fileIn(directory, server), { home: '/', purpose: 'look' })).toEqual([]);
 });
 
 test('settings keep their meaning, and those of one server take precedence', async () => {
-  const profile = await started(await scratch('container'), {
+  const profile = await started(await scratchDirectory('container'), {
     LOCKSTEP_SETTINGS: 'tls: { keyPassphrase: 007 }\nlisteners: { ws: { enabled: true, port: 81 } }',
     LOCKSTEP_PRIMARY_SETTINGS: 'listeners: { ws: { port: 82 } }',
     LOCKSTEP_SECONDARY_SETTINGS: 'listeners: { ws: { port: 83 } }',
@@ -50,7 +50,7 @@ test('settings keep their meaning, and those of one server take precedence', asy
 test('settings may have an empty section, and spaces from a web page', async () => {
   const LOCKSTEP_SETTINGS =
     'admin:\n  # port: 1\ntls:\n\u00a0\u00a0keyPassphrase: Hunter2\n  minVersion: TLSv1.3';
-  expect(await started(await scratch('container'), { LOCKSTEP_SETTINGS })).toMatchObject({
+  expect(await started(await scratchDirectory('container'), { LOCKSTEP_SETTINGS })).toMatchObject({
     admin: { host: '0.0.0.0' },
     tls: { keyPassphrase: 'Hunter2', minVersion: 'TLSv1.3' },
   });
@@ -63,11 +63,11 @@ test.each([
   '"log": { "format": "json" }',
   'log:\r\n  format: json\r',
 ])('the settings %j are read as the clean value', async (LOCKSTEP_SETTINGS) => {
-  expect((await started(await scratch('container'), { LOCKSTEP_SETTINGS })).log.format).toBe('json');
+  expect((await started(await scratchDirectory('container'), { LOCKSTEP_SETTINGS })).log.format).toBe('json');
 });
 
 test('a key without a value is an empty section or an empty text, at every start', async () => {
-  const directory = await scratch('container');
+  const directory = await scratchDirectory('container');
   const LOCKSTEP_SETTINGS = `timing:\nqueues:\n  orders:\n  0815:\nforwards:
     {"x": {"from": "#", "to": "mqtt://b", "user": null, "topic": "null", "limits": null}}`;
   for (const start of [1, 2])
@@ -84,7 +84,7 @@ test.each([
 ])(
   'a secret with more than its value is used as it is, with a warning (%#)',
   async (LOCKSTEP_SECRET, what) => {
-    const directory = await scratch('container');
+    const directory = await scratchDirectory('container');
     const warnings = await writeProfilesFrom({ ...USUAL, LOCKSTEP_SECRET }, directory);
     expect(warnings).toEqual([expect.stringContaining(`LOCKSTEP_SECRET contains ${what}`)]);
     expect(warnings.join()).not.toMatch(/[\da-f]{20}/);
@@ -95,13 +95,13 @@ test.each([
 
 test('an error does not show a password that YAML takes for an alias', async () => {
   const more = { LOCKSTEP_SETTINGS: 'tls: { keyPassphrase: *Hunter2 }' };
-  const error = await started(await scratch('container'), more).catch(String);
+  const error = await started(await scratchDirectory('container'), more).catch(String);
   expect(error).toContain('put the value in quotes');
   expect(error).not.toContain('Hunter2');
 });
 
 test("a start keeps an operator's keys, and removes those that have left the environment", async () => {
-  const directory = await scratch('container');
+  const directory = await scratchDirectory('container');
   await started(directory, { LOCKSTEP_SETTINGS: 'listeners: { more: { office: { port: 1900 } } }' });
   await appendFile(fileIn(directory), 'mqtt:\n  qosMax: 1\n  topicLevelsMax: 9\n');
   const profile = await started(directory, { LOCKSTEP_SETTINGS: 'mqtt: { topicLevelsMax: 20 }' });
@@ -110,7 +110,7 @@ test("a start keeps an operator's keys, and removes those that have left the env
 });
 
 test('a secret can be in a file, and a share can take the place of the witness', async () => {
-  const directory = await scratch('container');
+  const directory = await scratchDirectory('container');
   await writeFile(join(directory, 'secret'), 'a-secret-from-a-file-0123456789\r\n');
   const profile = await started(directory, {
     LOCKSTEP_SECRET: '',
@@ -126,20 +126,20 @@ test('a secret can be in a file, and a share can take the place of the witness',
 
 test('all wrong variables are listed together', async () => {
   const wrong = { LOCKSTEP_SECRET: '', LOCKSTEP_PRIMARY: 'a:1', LOCKSTEP_SETTINGS: 'log: 1\nlog: 2' };
-  await expect(started(await scratch('container'), wrong)).rejects.toThrow(
+  await expect(started(await scratchDirectory('container'), wrong)).rejects.toThrow(
     /LOCKSTEP_PRIMARY: "a:1" is more than a host.*LOCKSTEP_SECRET: missing.*LOCKSTEP_SETTINGS: line 2/s,
   );
 });
 
 test('a web address that is more than a host and a port is refused', async () => {
   const more = { LOCKSTEP_SETTINGS: 'web: { address: "https://a/b" }' };
-  await expect(started(await scratch('container'), more)).rejects.toThrow(
+  await expect(started(await scratchDirectory('container'), more)).rejects.toThrow(
     /web\.address.*a host and its port/,
   );
 });
 
 test('a mounted profile is never overwritten', async () => {
-  const directory = await scratch('container');
+  const directory = await scratchDirectory('container');
   await started(directory);
   await writeFile(fileIn(directory), 'server: primary\n');
   await expect(started(directory)).rejects.toThrow('it was not written from the environment');

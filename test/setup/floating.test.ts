@@ -3,15 +3,15 @@ import { X509Certificate } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { afterInit, afterJoining } from '../../src/cli/setup/init-hints.ts';
-import { loadProfile, outlineOf, pairFaults, SHORT_TIMEOUTS } from '../../src/profile/index.ts';
-import { answersFor, checkCarried, checkFloatingFree } from '../../src/setup/answers.ts';
-import { writeNew } from '../../src/setup/files.ts';
+import { stepsAfterInit, stepsAfterJoin } from '../../src/cli/setup/init-hints.ts';
+import { loadProfile, readProfileSummary, pairIssues, SHORT_TIMEOUTS } from '../../src/profile/index.ts';
+import { collectAnswers, checkSeed, checkFloatingFree } from '../../src/setup/answers.ts';
+import { writeNewFiles } from '../../src/setup/files.ts';
 import type { Machine } from '../../src/setup/machine.ts';
-import { carriedFrom, carriedText, filesFor, newPair, type ServerName } from '../../src/setup/plan.ts';
+import { parseSeedFile, seedFileText, filesFor, newPair, type ServerName } from '../../src/setup/plan.ts';
 import type { Flag } from '../../src/setup/questions.ts';
-import { renewedFiles } from '../../src/setup/renewal.ts';
-import { scratch } from '../scratch.ts';
+import { renewedCertificateFiles } from '../../src/setup/renewal.ts';
+import { scratchDirectory } from '../scratch.ts';
 
 /** Each address is written as `10.0.0.1/24 eth0`. */
 function machineWith(...addresses: string[]): Machine {
@@ -24,7 +24,7 @@ function machineWith(...addresses: string[]): Machine {
     addressOf: (host) => Promise.resolve(host === 'srv-b' ? '10.0.0.2' : host),
     whyNoDirectory: () => Promise.resolve(null),
     whyNotWritable: () => Promise.resolve(null),
-    isThere: () => false,
+    exists: () => false,
     gatewayOf: () => null,
   };
 }
@@ -33,7 +33,7 @@ type Given = Partial<Record<Flag, string>>;
 const FIRST = machineWith('10.0.0.1/24 eth0', 'fd00::1/64 eth0', '10.0.0.77/32 eth0', '192.168.1.11/24 eth1');
 const ENOUGH = { primary: '10.0.0.1', secondary: 'srv-b', witness: '10.0.0.9' };
 const answered = (given: Given, machine = FIRST) =>
-  answersFor({ given: { ...ENOUGH, ...given }, machine, person: null });
+  collectAnswers({ given: { ...ENOUGH, ...given }, machine, prompter: null });
 
 test.each([
   ...['10.0.0.10', '10.0.0.10/24', ' 10.0.0.10 / 24 ', '10.0.0.10/32', '10.0.0.10/255.255.255.0'],
@@ -53,7 +53,7 @@ test.each(['fd00::10', 'FD00:0::0010/64', '[fd00::10]/64', 'fd00::10/128 eth0'])
 test.each<Given>([{}, { floating: 'None', timeouts: 'Default' }, { floating: 'no' }, { floating: '' }])(
   'with %j, the file for the other machine has no new keys',
   async (given) => {
-    expect(carriedText(newPair(await answered(given)).for.secondary)).not.toMatch(/floating|timeouts/);
+    expect(seedFileText(newPair(await answered(given)).for.secondary)).not.toMatch(/floating|timeouts/);
   },
 );
 
@@ -102,29 +102,29 @@ test('a machine that does not show its network needs the prefix length and the i
 
 test('a complete command line asks nothing, even at a terminal', async () => {
   const given = { ...ENOUGH, clients: CLIENTS, name: 'a', tls: 'no' };
-  await answersFor({
+  await collectAnswers({
     given,
     machine: FIRST,
-    person: { asked: ({ flag }) => expect.unreachable(`it asks for --${flag}`), told: expect.unreachable },
+    prompter: { ask: ({ flag }) => expect.unreachable(`it asks for --${flag}`), showError: expect.unreachable },
   });
 });
 
 test('the profiles, the listeners and the certificates have the addresses, with the interface of each machine', async () => {
   const pair = newPair(await answered({ floating: '10.0.0.10 and fd00::10', timeouts: 's' }));
-  const ground = carriedFrom('x.yaml', carriedText(pair.for.secondary));
-  await expect(checkCarried(ground, machineWith('10.0.0.2/24 ens18'))).rejects.toThrow(
+  const ground = parseSeedFile('x.yaml', seedFileText(pair.for.secondary));
+  await expect(checkSeed(ground, machineWith('10.0.0.2/24 ens18'))).rejects.toThrow(
     /the floating address: fd00::10 is outside the network/,
   );
-  const floating = await checkCarried(ground, machineWith('10.0.0.2/24 ens18', 'fd00::2/64 ens18'));
-  const root = await scratch('floating');
+  const floating = await checkSeed(ground, machineWith('10.0.0.2/24 ens18', 'fd00::2/64 ens18'));
+  const root = await scratchDirectory('floating');
   const at = { directory: join(root, 'etc'), home: join(root, 'data'), instance: undefined };
-  await writeNew(filesFor(ground, at, floating), at);
-  expect(afterJoining(ground, at, { carried: 'x.yaml', floating }, '').join()).toContain('dev ens18');
+  await writeNewFiles(filesFor(ground, at, floating), at);
+  expect(stepsAfterJoin(ground, at, { seedFile: 'x.yaml', floating }, '').join()).toContain('dev ens18');
 
   const fileOf = (server: ServerName): string => join(at.directory, server, 'peer.yaml');
   const request = (server: ServerName) =>
     ({ file: fileOf(server), server, home: at.home, sets: [], purpose: 'run' }) as const;
-  expect(await pairFaults(fileOf, { home: at.home, purpose: 'run' })).toEqual([]);
+  expect(await pairIssues(fileOf, { home: at.home, purpose: 'run' })).toEqual([]);
   const [primary, secondary] = [
     await loadProfile(request('primary')),
     await loadProfile(request('secondary')),
@@ -138,14 +138,14 @@ test('the profiles, the listeners and the certificates have the addresses, with 
   for (const { timing } of [primary, secondary]) expect(timing).toMatchObject(SHORT_TIMEOUTS);
 
   await writeFile(join(at.directory, 'ca.key'), pair.authority?.key ?? '');
-  const renewed = (await renewedFiles(at.directory, { primary, secondary })).filter(({ path }) =>
+  const renewed = (await renewedCertificateFiles(at.directory, { primary, secondary })).filter(({ path }) =>
     path.endsWith('.crt'),
   );
   for (const text of [ground.tls?.own.certificate ?? '', ...renewed.map((file) => file.text)])
     for (const address of ['10.0.0.10', 'fd00::10'])
       expect(new X509Certificate(text).checkIP(address)).toBe(address);
 
-  const outline = await outlineOf(request('secondary'));
+  const outline = await readProfileSummary(request('secondary'));
   expect(() => checkFloatingFree(ground.answers, outline === null ? [] : [outline])).toThrow(
     /10\.0\.0\.10 belongs to the pair lockstep/,
   );
@@ -156,7 +156,7 @@ test.each([
   ['line-2', 'lockstep@line-2.service.d'],
 ])('the steps for the pair %s grant the permission in %s, before the start', async (instance, directory) => {
   const steps = async (given: Given): Promise<string> =>
-    afterInit(
+    stepsAfterInit(
       newPair(await answered({ ...given, tls: 'no' })).for.primary,
       { directory: '/etc/lockstep', home: '/var/lib/lockstep', instance },
       'x.yaml',

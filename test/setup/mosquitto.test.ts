@@ -5,19 +5,19 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { ruleWords } from '../../src/core/access/index.ts';
-import { accessIn, accessText, takenProfile, takeOver } from '../../src/setup/index.ts';
-import { scratch } from '../scratch.ts';
+import { ruleArguments } from '../../src/core/access/index.ts';
+import { parseAccessFile, accessText, importedProfileText, importMosquittoConf } from '../../src/setup/index.ts';
+import { scratchDirectory } from '../scratch.ts';
 
 const HASH = '$7$101$FZ4KnkAqcq8nsH2v$Wh0zH8/n8I0YjuNNlofuqgumm39JEiu/SkZbZ2nWSWec3FVFg3RC==';
 
 /** Files by name. `DIR` in them stands for their directory. */
 async function taken(files: Readonly<Record<string, string>>) {
-  const directory = await scratch('mosquitto');
+  const directory = await scratchDirectory('mosquitto');
   await mkdir(join(directory, 'conf.d'));
   for (const [name, content] of Object.entries(files))
     await writeFile(join(directory, name), content.replaceAll('DIR', directory));
-  const found = await takeOver(join(directory, 'mosquitto.conf'));
+  const found = await importMosquittoConf(join(directory, 'mosquitto.conf'));
   const notes = found.notes.map(({ where, text }) => `${where.replace(`${directory}/`, '')}: ${text}`);
   return { ...found, notes };
 }
@@ -99,7 +99,7 @@ test('a second listener of a kind, and one with a mount point, get names of thei
       keyFile: '/b.key',
     },
   });
-  const text = takenProfile(
+  const text = importedProfileText(
     'secondary',
     { server: 'secondary', peer: { host: '127.0.0.1' } },
     { ...found, notes: [] },
@@ -128,7 +128,7 @@ test('users and rules: by name, by pattern, denied; rules for clients without a 
     expect.stringMatching(/^pw:3: eve has no password/),
   ]);
   expect(sections['access']).toEqual({ anonymous: 'allow', anonymousName: 'anonymous' });
-  expect(accessIn('f', accessText(access, ['A test.']))).toEqual(access);
+  expect(parseAccessFile('f', accessText(access, ['A test.']))).toEqual(access);
 });
 
 test('an empty list of rules allowed nothing, and still does', async () => {
@@ -139,7 +139,7 @@ test('an empty list of rules allowed nothing, and still does', async () => {
 test('the two profiles tell clients of each other, and two servers of one machine get ports of their own', async () => {
   const found = await taken({ 'mosquitto.conf': 'listener 2883\n' });
   const profileOf = (host: string) =>
-    takenProfile('primary', { server: 'primary', peer: { host } }, { ...found, notes: [] });
+    importedProfileText('primary', { server: 'primary', peer: { host } }, { ...found, notes: [] });
   expect(profileOf('10.0.0.2')).toMatch(/clientPort: 2883\n[^]*port: 2883\n/);
   expect(profileOf('127.0.0.1')).toMatch(/clientPort: 2983\n[^]*port: 2883\n/);
 });
@@ -343,7 +343,7 @@ test.each([
   ],
 ])('%s: nobody may do more than before', async (_, conf, acl, wanted, note) => {
   const { access, notes } = await taken({ 'mosquitto.conf': conf, acl });
-  expect(access.rules.map((rule) => ruleWords(rule).join(' '))).toEqual(wanted);
+  expect(access.rules.map((rule) => ruleArguments(rule).join(' '))).toEqual(wanted);
   expect(notes.join('\n')).toMatch(note);
 });
 

@@ -8,15 +8,15 @@ import { existsSync } from 'node:fs';
 import { appendFile, mkdir, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
-import { loadProfile, pairDoubts, pairFaults, weaknessesOf, type Profile } from '../../src/profile/index.ts';
-import { refuseThere, writeNew, writeOver } from '../../src/setup/files.ts';
-import { carriedFrom, carriedText, filesFor, newPair, type Folders } from '../../src/setup/plan.ts';
+import { loadProfile, pairWarnings, pairIssues, securityWarnings, type Profile } from '../../src/profile/index.ts';
+import { refuseExisting, writeNewFiles, overwriteFiles } from '../../src/setup/files.ts';
+import { parseSeedFile, seedFileText, filesFor, newPair, type PairDirectories } from '../../src/setup/plan.ts';
 import type { Answers } from '../../src/setup/questions.ts';
-import { renewedFiles } from '../../src/setup/renewal.ts';
-import { scratch } from '../scratch.ts';
+import { renewedCertificateFiles } from '../../src/setup/renewal.ts';
+import { scratchDirectory } from '../scratch.ts';
 
-async function place(): Promise<Folders & { share: string }> {
-  const root = await scratch('setup');
+async function place(): Promise<PairDirectories & { share: string }> {
+  const root = await scratchDirectory('setup');
   await mkdir(join(root, 'share'));
   return { directory: join(root, 'etc/lockstep'), home: join(root, 'data'), share: join(root, 'share') };
 }
@@ -33,7 +33,7 @@ const answersWith = (share: string, more: Partial<Answers> = {}): Answers => ({
   ...more,
 });
 
-const profilesIn = async ({ directory, home }: Folders): Promise<Record<Profile['server'], Profile>> => {
+const profilesIn = async ({ directory, home }: PairDirectories): Promise<Record<Profile['server'], Profile>> => {
   const of = (server: Profile['server']): Promise<Profile> =>
     loadProfile({ file: join(directory, server, 'peer.yaml'), server, home, sets: [], purpose: 'run' });
   return { primary: await of('primary'), secondary: await of('secondary') };
@@ -43,12 +43,12 @@ test.each(['yes', 'no'])(
   'with tls: %s, both profiles load, fit together, and let clients in',
   async (tls) => {
     const { share, ...at } = await place();
-    await writeNew(filesFor(newPair(answersWith(share, { tls })).for.primary, at), at);
+    await writeNewFiles(filesFor(newPair(answersWith(share, { tls })).for.primary, at), at);
     const fileOf = (server: string): string => join(at.directory, server, 'peer.yaml');
-    expect(await pairFaults(fileOf, { home: at.home, purpose: 'run' })).toEqual([]);
+    expect(await pairIssues(fileOf, { home: at.home, purpose: 'run' })).toEqual([]);
     const { primary, secondary } = await profilesIn(at);
-    expect(pairDoubts(primary, secondary)).toEqual([]);
-    expect(await weaknessesOf(primary, fileOf('primary'))).toEqual([]);
+    expect(pairWarnings(primary, secondary)).toEqual([]);
+    expect(await securityWarnings(primary, fileOf('primary'))).toEqual([]);
     expect(primary.peer).toMatchObject({ host: 'fd00::2', clientHost: '192.168.1.12' });
     expect(secondary.peer).toMatchObject({ host: '10.0.0.1', clientHost: 'srv-a.example.org' });
     expect(primary.gateway).toEqual({ host: 'fd00::9', port: 2049 });
@@ -64,15 +64,15 @@ test.each(['yes', 'no'])(
 test('nobody but the owner reads what is secret, and nothing is written over', async () => {
   const { share, ...at } = await place();
   const files = filesFor(newPair(answersWith(share)).for.secondary, at);
-  await writeNew(files, at);
+  await writeNewFiles(files, at);
   for (const { path, text } of files) {
     const { mode } = await stat(path);
     const isSecret = /PRIVATE KEY|secret: \S/.test(text);
     expect([path, (mode & 0o077) === 0]).toEqual([path, isSecret]);
     expect((await stat(dirname(path))).mode & 0o027).toBe(0);
   }
-  expect(() => refuseThere([join(at.directory, 'server.env')], at)).toThrow(/already has files of a pair/);
-  await expect(writeNew(files, at)).rejects.toThrow(/nothing was written, because .* already has files/);
+  expect(() => refuseExisting([join(at.directory, 'server.env')], at)).toThrow(/already has files of a pair/);
+  await expect(writeNewFiles(files, at)).rejects.toThrow(/nothing was written, because .* already has files/);
 });
 
 test('a file that can not be written leaves none behind', async () => {
@@ -82,20 +82,20 @@ test('a file that can not be written leaves none behind', async () => {
   if (first === undefined) throw new Error('there are files');
   await writeFile(join(at.directory, 'blocked'), '');
   const blocked = { ...first, path: join(at.directory, 'blocked/it') };
-  await expect(writeNew([...others, blocked], at)).rejects.toThrow(/Nothing was written/);
+  await expect(writeNewFiles([...others, blocked], at)).rejects.toThrow(/Nothing was written/);
   expect((await readdir(at.directory, { recursive: true })).filter((name) => /\./.test(name))).toEqual([]);
 });
 
 test('the file for the other machine says all that it needs; another file, or half of it, is refused', () => {
   const ground = newPair(answersWith('/mnt/lock')).for.secondary;
-  const text = carriedText(ground);
-  expect(carriedFrom('x.yaml', text)).toEqual(ground);
+  const text = seedFileText(ground);
+  expect(parseSeedFile('x.yaml', text)).toEqual(ground);
   for (const end of ['\n\n', '\r\n', '\r\n\r\n'])
-    expect(carriedFrom('x.yaml', text.replaceAll('\n', end))).toEqual(ground);
+    expect(parseSeedFile('x.yaml', text.replaceAll('\n', end))).toEqual(ground);
   const cuts = [0.5, 0.85, 0.95].map((part) => text.slice(0, text.length * part));
   const withoutKeys = text.slice(0, text.indexOf('tls:\n') + 4);
   for (const wrong of ['', 'server: secondary', withoutKeys, ...cuts, text.slice(0, -10)])
-    expect(() => carriedFrom('x.yaml', wrong)).toThrow(/x\.yaml is not the complete file/);
+    expect(() => parseSeedFile('x.yaml', wrong)).toThrow(/x\.yaml is not the complete file/);
 });
 
 test(
@@ -104,7 +104,7 @@ test(
   async () => {
     const { share, ...at } = await place();
     const { for: grounds, authority } = newPair(answersWith(share));
-    await writeNew(filesFor(grounds.primary, at), at);
+    await writeNewFiles(filesFor(grounds.primary, at), at);
     const file = join(at.directory, 'primary/server.crt');
     const certificate = new X509Certificate(await readFile(file));
     expect(certificate.checkHost('srv-a.example.org')).toBe('srv-a.example.org');
@@ -120,9 +120,9 @@ test(
       });
     expect(judged(file)).toContain('OK');
 
-    await expect(renewedFiles(at.directory, await profilesIn(at))).rejects.toThrow(/ca\.key can't be read/);
+    await expect(renewedCertificateFiles(at.directory, await profilesIn(at))).rejects.toThrow(/ca\.key can't be read/);
     await writeFile(join(at.directory, 'ca.key'), authority?.key ?? '');
-    await writeOver(await renewedFiles(at.directory, await profilesIn(at)));
+    await overwriteFiles(await renewedCertificateFiles(at.directory, await profilesIn(at)));
     expect(judged(file)).toContain('OK');
     const renewed = new X509Certificate(await readFile(file));
     expect(renewed.serialNumber).not.toBe(certificate.serialNumber);
@@ -135,7 +135,7 @@ test(
     const moving = 'addresses: { site: { address: 10.0.0.10/24, interface: eth0 } }\n';
     for (const server of ['primary', 'secondary'])
       await appendFile(join(at.directory, server, 'peer.yaml'), moving);
-    await writeOver(await renewedFiles(at.directory, await profilesIn(at)));
+    await overwriteFiles(await renewedCertificateFiles(at.directory, await profilesIn(at)));
     expect(new X509Certificate(await readFile(file)).checkIP('10.0.0.10')).toBe('10.0.0.10');
   },
 );
@@ -143,14 +143,14 @@ test(
 test('certificates and keys of another authority are never replaced, and then nothing else is either', async () => {
   const { share, ...at } = await place();
   const { authority, for: pair } = newPair(answersWith(share));
-  await writeNew(filesFor(pair.primary, at), at);
+  await writeNewFiles(filesFor(pair.primary, at), at);
   await writeFile(join(at.directory, 'ca.key'), authority?.key ?? '');
   const [certificate, key] = ['crt', 'key'].map((end) => join(at.directory, `primary/server.${end}`));
   const other = newPair(answersWith(share)).for.primary.tls?.own ?? { certificate: '', key: '' };
   const own = { certificate: await readFile(certificate ?? ''), key: await readFile(key ?? '') };
   const refused = async (): Promise<string> => {
     const before = await readdir(at.directory, { recursive: true });
-    const why: unknown = await renewedFiles(at.directory, await profilesIn(at)).catch(
+    const why: unknown = await renewedCertificateFiles(at.directory, await profilesIn(at)).catch(
       (error: unknown) => error,
     );
     expect(await readdir(at.directory, { recursive: true })).toEqual(before);
@@ -167,5 +167,5 @@ test('certificates and keys of another authority are never replaced, and then no
   // Without its certificate, it is not known whose key this is.
   expect(await refused()).toContain(key);
   await rm(key ?? '');
-  expect(await renewedFiles(at.directory, await profilesIn(at))).toHaveLength(4);
+  expect(await renewedCertificateFiles(at.directory, await profilesIn(at))).toHaveLength(4);
 });

@@ -18,12 +18,12 @@ test('a new pair avoids the ports of other pairs and programs', async () => {
 
 test('the second machine refuses ports that are taken there, and suggests free ones', async () => {
   await expect(
-    checkPorts({ offset: 10, hasTls: true, isCarried: true }, beside([0], [8893])),
+    checkPorts({ offset: 10, hasTls: true, isFromSeed: true }, beside([0], [8893])),
   ).rejects.toThrow(/8893 is used by another program\n.*on the other machine.*--port-offset 20,/);
 });
 
 test('the only pair of a machine gets the default ports, even while another broker has them', async () => {
-  const wanted = { offset: 0, hasTls: false, isCarried: false };
+  const wanted = { offset: 0, hasTls: false, isFromSeed: false };
   await expect(checkPorts(wanted, beside([], [1883]))).resolves.toBeUndefined();
 });
 

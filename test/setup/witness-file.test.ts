@@ -1,6 +1,6 @@
 /** for-witness.yaml, as it is written and as people copy it. Source: docs/WITNESS.md. */
 import { expect, test } from 'vitest';
-import { savedText } from '../../src/base/index.ts';
+import { decodeText } from '../../src/base/index.ts';
 import { witnessKey } from '../../src/io/witness-client/index.ts';
 import { witnessFile, witnessPairIn } from '../../src/setup/index.ts';
 
@@ -14,7 +14,7 @@ test('it is private, and does not contain the secret', () => {
 
 test.each([
   ['as written', text],
-  ['saved on Windows', savedText(Buffer.from(`\ufeff${text.replaceAll('\n', '\r\n')}`, 'utf16le'))],
+  ['saved on Windows', decodeText(Buffer.from(`\ufeff${text.replaceAll('\n', '\r\n')}`, 'utf16le'))],
   ['pasted from an e-mail', `\n${text.replaceAll(' ', '\u00a0').replaceAll('\nkey', '\n\n\t key')}`],
   ['from a later release', `${text}more: 1\n`],
 ])('it is read %s', (_, copy) => {

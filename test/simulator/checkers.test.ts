@@ -4,7 +4,7 @@ import { atMostOnce } from '../../src/simulator/checkers/at-most-once.ts';
 import { publisherOrder } from '../../src/simulator/checkers/publisher-order.ts';
 import { willsPublished } from '../../src/simulator/checkers/wills-published.ts';
 import type { WillLog } from '../../src/simulator/clients/mortal.ts';
-import { Traffic, type Received, type SentMessage } from '../../src/simulator/clients/traffic.ts';
+import { SimTraffic, type ReceivedMessage, type SentMessage } from '../../src/simulator/clients/traffic.ts';
 import { PLANTED } from '../../src/simulator/planted/index.ts';
 import { SimPair } from '../../src/simulator/pair/sim-pair.ts';
 import { simulate } from '../../src/simulator/runs/simulate.ts';
@@ -29,18 +29,18 @@ const message = (id: string): SentMessage => ({
  * this.
  */
 function saidOf(end: WillLog['end'], received: readonly string[]): string | null | undefined {
-  const traffic = new Traffic({ note: () => undefined, received: () => undefined, broken: () => undefined });
+  const traffic = new SimTraffic({ note: () => undefined, received: () => undefined, reportViolation: () => undefined });
   const consumer = traffic.consumer('durable', true, 1);
   consumer.subscribedAt = 20;
   for (const id of received) consumer.received.add(id);
-  const wills = [{ message: message('mortal:1'), endedAt: 50, end, hanging: ['mortal:0'] }];
-  const noQueues = { queues: [], forwards: [], hasLackedSpace: () => false };
+  const wills = [{ message: message('mortal:1'), endedAt: 50, end, unackedWills: ['mortal:0'] }];
+  const noQueues = { queues: [], forwards: [], wasDiskFull: () => false };
   return willsPublished({
     pair: new SimPair({ seed: 1 }),
     traffic,
-    mortals: [{ wills }],
+    willClients: [{ wills }],
     ...noQueues,
-  }).ended?.();
+  }).onEnd?.();
 }
 
 test('a will that is not published after a death is missed, and one that is after a farewell is seen (MQTT-3.1.2-8, MQTT-3.14.4-3)', () => {
@@ -53,8 +53,8 @@ test('a will that is not published after a death is missed, and one that is afte
 });
 
 test('a message with QoS 0 that comes once more is seen (MQTT-4.3.1-1)', () => {
-  const traffic = new Traffic({ note: () => undefined, received: () => undefined, broken: () => undefined });
-  const received: Received = {
+  const traffic = new SimTraffic({ note: () => undefined, received: () => undefined, reportViolation: () => undefined });
+  const received: ReceivedMessage = {
     consumer: traffic.consumer('clean', false, 1),
     message: message('p1:1'),
     payload: 'p1:1|',
@@ -65,17 +65,17 @@ test('a message with QoS 0 that comes once more is seen (MQTT-4.3.1-1)', () => {
     session: 1,
   };
   const checker = atMostOnce();
-  expect(checker.received?.(received)).toBe(null);
-  expect(checker.received?.({ ...received, isFirst: false })).toContain('once more');
-  expect(checker.received?.({ ...received, isFirst: false, qos: 1 })).toBe(null);
+  expect(checker.onReceived?.(received)).toBe(null);
+  expect(checker.onReceived?.({ ...received, isFirst: false })).toContain('once more');
+  expect(checker.onReceived?.({ ...received, isFirst: false, qos: 1 })).toBe(null);
 });
 
 test('a message that comes after a later one is seen, but not where a session was taken over and the former client is slower (MQTT-4.6.0-5)', () => {
-  const traffic = new Traffic({ note: () => undefined, received: () => undefined, broken: () => undefined });
+  const traffic = new SimTraffic({ note: () => undefined, received: () => undefined, reportViolation: () => undefined });
   const consumer = traffic.consumer('clean', false, 1);
   const checker = publisherOrder();
   const got = (number: number, session: number) =>
-    checker.received?.({
+    checker.onReceived?.({
       consumer,
       message: { ...message(`p1:${number}`), number },
       payload: `p1:${number}|`,
@@ -90,14 +90,14 @@ test('a message that comes after a later one is seen, but not where a session wa
 });
 
 test('a repeat after a refusal that got lost may come late: only where there was no room, and the publisher speaks MQTT 5', () => {
-  const traffic = new Traffic({ note: () => undefined, received: () => undefined, broken: () => undefined });
+  const traffic = new SimTraffic({ note: () => undefined, received: () => undefined, reportViolation: () => undefined });
   const consumer = traffic.consumer('durable', true, 1);
   consumer.subscribedAt = 0;
   const late = (canBeRefused: boolean, code: string) => {
     const checker = publisherOrder();
-    checker.said?.({ level: 'warn', text: '', code });
+    checker.onLog?.({ level: 'warn', text: '', code });
     const got = (number: number, isSentAgain: boolean) =>
-      checker.received?.({
+      checker.onReceived?.({
         consumer,
         message: { ...message(`p5:${number}`), number, isSentAgain, canBeRefused },
         payload: '',

@@ -6,20 +6,20 @@
 import { expect, test } from 'vitest';
 import type { Frame, ServerName, StoreFormats } from '../../src/core/pair/index.ts';
 import { FORMATS, QUEUE_FORMATS } from '../../src/core/pair/index.ts';
-import { pairsIn, putPair } from '../../src/core/replication/index.ts';
+import { keyValuesIn, putKeyValue } from '../../src/core/replication/index.ts';
 import { ByteWriter } from '../../src/base/index.ts';
 import type { Channel } from '../../src/ports/index.ts';
 import {
   firstRelease,
   secondRelease,
   thirdRelease,
-  TODAY,
+  CURRENT_RELEASE,
   type SimRelease,
 } from '../../src/simulator/pair/sim-release.ts';
-import type { Server } from '../../src/runtime/server/index.ts';
+import type { ServerCore } from '../../src/runtime/server/index.ts';
 import { simulate } from '../../src/simulator/runs/simulate.ts';
 import { forms } from '../forms.ts';
-import { LONG_MS, TwoServers } from '../runtime/two-servers.ts';
+import { LONG_MS, TestPair } from '../runtime/two-servers.ts';
 
 for (const { count, tags } of forms(4, 10))
   test.each(['primary', 'secondary'] as const)(
@@ -39,7 +39,7 @@ for (const { count, tags } of forms(4, 10))
 
 /** The journal, store and backchannel of a future release, in which `frame` and `operation` are new. */
 const later = (what: Readonly<{ frame?: string; operation?: string }>): SimRelease => ({
-  ...TODAY,
+  ...CURRENT_RELEASE,
   formats: {
     knows: { backchannel: 2, journal: 2, store: 2 },
     frames: what.frame === undefined ? {} : { [what.frame]: 2 },
@@ -47,7 +47,7 @@ const later = (what: Readonly<{ frame?: string; operation?: string }>): SimRelea
   },
 });
 /** The same release, but its developers forgot to raise the numbers. */
-const careless: SimRelease = { ...TODAY, formats: FORMATS };
+const careless: SimRelease = { ...CURRENT_RELEASE, formats: FORMATS };
 
 const saying = (release: SimRelease, says: (frame: Frame) => Frame): SimRelease => ({
   ...release,
@@ -60,17 +60,17 @@ const saying = (release: SimRelease, says: (frame: Frame) => Frame): SimRelease 
   }),
 });
 
-const started = (secondary: SimRelease, primary: SimRelease): TwoServers => {
-  const pair = new TwoServers({ releases: { primary, secondary } });
+const started = (secondary: SimRelease, primary: SimRelease): TestPair => {
+  const pair = new TestPair({ releases: { primary, secondary } });
   pair.primary.start();
   pair.secondary.start();
   return pair;
 };
 
-const protects = (pair: TwoServers, ms = LONG_MS): Promise<boolean> =>
+const protects = (pair: TestPair, ms = LONG_MS): Promise<boolean> =>
   pair.until(() => pair.states === 'ACTIVE/PASSIVE', ms);
 
-const serverOf = (pair: TwoServers, name: ServerName): Server => {
+const serverOf = (pair: TestPair, name: ServerName): ServerCore => {
   const { server } = pair.machines[name];
   if (server === null) throw new Error(`no ${name} runs`);
   return server;
@@ -94,7 +94,7 @@ test('a new frame costs an older peer the connection again and again, unless it 
 // A new operation ----------------------------------------------------------------------------------------------------------------
 
 /** Proposes the new operation if allowed, and otherwise an old one with the same meaning. */
-function notes({ replication: { formats, pipeline } }: Server): void {
+function notes({ replication: { formats, pipeline } }: ServerCore): void {
   if (formats.mayPropose('barrier')) pipeline.propose({ type: 'barrier' }, null);
   else pipeline.propose({ type: 'settle', clientId: 'nobody', numbers: [] }, null);
 }
@@ -102,12 +102,12 @@ function notes({ replication: { formats, pipeline } }: Server): void {
 test('a new operation ends an older passive, unless the serving server proposes a released one instead (Formats)', async () => {
   const older = firstRelease(['barrier']);
   const broken = started(older, careless);
-  await broken.reaches('ACTIVE/PASSIVE');
+  await broken.waitForStates('ACTIVE/PASSIVE');
   notes(serverOf(broken, 'primary'));
   expect(await broken.until(() => !broken.secondary.isRunning, 5_000)).toBe(true);
 
   const whole = started(older, later({ operation: 'barrier' }));
-  await whole.reaches('ACTIVE/PASSIVE');
+  await whole.waitForStates('ACTIVE/PASSIVE');
   notes(serverOf(whole, 'primary'));
   expect(await whole.until(() => !whole.secondary.isRunning, 5_000)).toBe(false);
   expect(whole.states).toBe('ACTIVE/PASSIVE');
@@ -115,7 +115,7 @@ test('a new operation ends an older passive, unless the serving server proposes 
 
 test('a server refuses to propose what its peer may not know (Formats)', async () => {
   const pair = started(firstRelease(['barrier']), later({ operation: 'barrier' }));
-  await pair.reaches('ACTIVE/PASSIVE');
+  await pair.waitForStates('ACTIVE/PASSIVE');
   const { pipeline } = serverOf(pair, 'primary').replication;
   expect(() => pipeline.propose({ type: 'barrier' }, null)).toThrow('may not know');
 });
@@ -123,7 +123,7 @@ test('a server refuses to propose what its peer may not know (Formats)', async (
 test('two servers that know a new operation use it once both their stores say so, and an older one then has no part in the pair (Formats)', async () => {
   const release = later({ operation: 'barrier' });
   const pair = started(release, release);
-  await pair.reaches('ACTIVE/PASSIVE');
+  await pair.waitForStates('ACTIVE/PASSIVE');
   const { formats } = serverOf(pair, 'primary').replication;
   expect(formats.mayPropose('barrier')).toBe(false);
   let answer: string | null | undefined;
@@ -137,12 +137,12 @@ test('two servers that know a new operation use it once both their stores say so
   const { primary } = pair;
   pair.secondary.crash();
   pair.secondary.wipe();
-  await pair.reaches('STANDALONE/-');
-  pair.secondary.becomes(firstRelease(['barrier']));
+  await pair.waitForStates('STANDALONE/-');
+  pair.secondary.install(firstRelease(['barrier']));
   pair.secondary.start();
   await pair.run(LONG_MS);
   expect(pair.states).toBe('STANDALONE/WAITING');
-  expect(primary.server?.pair.memory.met).not.toBe(null);
+  expect(primary.server?.pair.context.met).not.toBe(null);
   const told = 'the secondary runs release 0.1.0';
   expect(pair.lines.filter(({ code }) => code === 'LS_PAIR_RELEASES').map(({ text }) => text)).toEqual([
     expect.stringContaining(told),
@@ -153,18 +153,18 @@ test('two servers that know a new operation use it once both their stores say so
   ).toBe(true);
 
   pair.secondary.crash();
-  pair.secondary.becomes(release);
+  pair.secondary.install(release);
   pair.secondary.start();
-  await pair.reaches('ACTIVE/PASSIVE');
+  await pair.waitForStates('ACTIVE/PASSIVE');
 });
 
 test('formats are not raised while the peer is away or too old, and the reason is said (Formats)', async () => {
   const pair = started(firstRelease(), later({}));
-  await pair.reaches('ACTIVE/PASSIVE');
+  await pair.waitForStates('ACTIVE/PASSIVE');
   const { formats } = serverOf(pair, 'primary').replication;
   expect(await formats.raise({ journal: 2, store: 1 })).toContain('release 0.1.0');
   pair.secondary.crash();
-  await pair.reaches('STANDALONE/-');
+  await pair.waitForStates('STANDALONE/-');
   expect(await formats.raise({ journal: 2, store: 1 })).toContain('not connected');
   expect(formats.current.journal).toBe(1);
 });
@@ -176,8 +176,8 @@ test.each<[string, string, StoreFormats, SimRelease, SimRelease]>([
   '%s are refused beside a release that does not know them, and accepted beside one that does (Formats)',
   async (_, operation, wanted, older, newer) => {
     const beside = async (secondary: SimRelease): Promise<string | null> => {
-      const pair = started(secondary, TODAY);
-      await pair.reaches('ACTIVE/PASSIVE');
+      const pair = started(secondary, CURRENT_RELEASE);
+      await pair.waitForStates('ACTIVE/PASSIVE');
       const { formats } = serverOf(pair, 'primary').replication;
       expect(formats.mayPropose(operation)).toBe(false);
       let answer: string | null | undefined;
@@ -198,21 +198,21 @@ const withKey = (frame: Frame): Frame =>
 const withField = (frame: Frame): Frame =>
   frame.type === 'hello' ? { ...frame, hello: { ...frame.hello, ...{ weather: 'fine' } } } : frame;
 
-async function restarts(pair: TwoServers): Promise<boolean> {
-  await pair.reaches('ACTIVE/PASSIVE');
+async function restarts(pair: TestPair): Promise<boolean> {
+  await pair.waitForStates('ACTIVE/PASSIVE');
   pair.secondary.crash();
-  await pair.reaches('STANDALONE/-');
+  await pair.waitForStates('STANDALONE/-');
   pair.secondary.start();
   return protects(pair);
 }
 
 test('a new key of the record makes an older server refuse its own store, where a field of the hello does no harm (Formats)', async () => {
-  expect(await restarts(started(firstRelease(), saying(TODAY, withKey)))).toBe(false);
-  expect(await restarts(started(firstRelease(), saying(TODAY, withField)))).toBe(true);
+  expect(await restarts(started(firstRelease(), saying(CURRENT_RELEASE, withKey)))).toBe(false);
+  expect(await restarts(started(firstRelease(), saying(CURRENT_RELEASE, withField)))).toBe(true);
 });
 
 test("today's server keeps of a record what it knows, whatever a later release has added (Formats)", async () => {
-  expect(await restarts(started(TODAY, saying(TODAY, withKey)))).toBe(true);
+  expect(await restarts(started(CURRENT_RELEASE, saying(CURRENT_RELEASE, withKey)))).toBe(true);
 });
 
 // A changed value of the state ---------------------------------------------------------------------------------------------------
@@ -224,19 +224,19 @@ test("today's server keeps of a record what it knows, whatever a later release h
 const changed = (frame: Frame): Frame => {
   if (frame.type !== 'chunk') return frame;
   const chunk = new ByteWriter();
-  for (const { key, value } of pairsIn(Buffer.from(frame.body)))
-    putPair(chunk, key, Buffer.concat([Buffer.of(2), value]));
-  return { ...frame, body: chunk.taken() };
+  for (const { key, value } of keyValuesIn(Buffer.from(frame.body)))
+    putKeyValue(chunk, key, Buffer.concat([Buffer.of(2), value]));
+  return { ...frame, body: chunk.take() };
 };
 
 /** Sends a retained message to a server with a new disk. Returns whether it then has the same state. */
-async function synchronises(pair: TwoServers): Promise<boolean> {
-  await pair.reaches('ACTIVE/PASSIVE');
-  const client = await pair.client().connects();
+async function synchronises(pair: TestPair): Promise<boolean> {
+  await pair.waitForStates('ACTIVE/PASSIVE');
+  const client = await pair.client().connect();
   expect(await client.hasAck(client.retain('kept', 'a/topic'), 5_000)).toBe(true);
   pair.secondary.crash();
   pair.secondary.wipe();
-  await pair.reaches('STANDALONE/-');
+  await pair.waitForStates('STANDALONE/-');
   for (let n = 0; n < 200; n += 1) client.publish('x'.repeat(500));
   await pair.run(10_000);
   pair.secondary.start();
@@ -245,10 +245,10 @@ async function synchronises(pair: TwoServers): Promise<boolean> {
 }
 
 test('a changed value of the state is misread by an older server that gets a snapshot, unless it is written only where both know it (Formats)', async () => {
-  expect(await synchronises(started(firstRelease(), saying(TODAY, changed)))).toBe(false);
+  expect(await synchronises(started(firstRelease(), saying(CURRENT_RELEASE, changed)))).toBe(false);
 
   const careful = later({});
-  const pair: TwoServers = started(
+  const pair: TestPair = started(
     firstRelease(),
     saying(careful, (frame) =>
       serverOf(pair, 'primary').replication.formats.current.store >= 2 ? changed(frame) : frame,

@@ -5,7 +5,7 @@
  * §2; REASONS.md.
  */
 import { expect, test, vi } from 'vitest';
-import { hunt } from '../../src/simulator/runs/hunt.ts';
+import { searchForBug } from '../../src/simulator/runs/hunt.ts';
 import { PLANT_NAMES, PLANTED, type PlantName } from '../../src/simulator/planted/index.ts';
 
 const safetyMs = 40_000;
@@ -33,8 +33,8 @@ const FROM: Readonly<Partial<Record<PlantName, number>>> = {
 
 for (const [index, name] of PLANT_NAMES.entries())
   // Every fourth bug is the short form.
-  test(`${name}: ${PLANTED[name].wrong}`, { tags: index % 4 === 0 ? [] : ['long'] }, async () => {
-    const { caught, unclean } = await hunt(name, { from: FROM[name] ?? 1, seeds: SEEDS, safetyMs });
+  test(`${name}: ${PLANTED[name].description}`, { tags: index % 4 === 0 ? [] : ['long'] }, async () => {
+    const { caught, unclean } = await searchForBug(name, { from: FROM[name] ?? 1, seeds: SEEDS, safetyMs });
     expect(unclean).toEqual([]);
     expect(caught).not.toBeNull();
   });

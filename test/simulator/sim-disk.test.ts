@@ -4,7 +4,7 @@
  */
 import { expect, test } from 'vitest';
 import { pairId, seq } from '../../src/core/pair/index.ts';
-import { JournalFailure, type Store } from '../../src/ports/index.ts';
+import { JournalError, type Store } from '../../src/ports/index.ts';
 import { SimClock } from '../../src/simulator/time/sim-clock.ts';
 import { SimDisk } from '../../src/simulator/disk/sim-disk.ts';
 import { DISK_FAILURES } from '../../src/simulator/disk/failures.ts';
@@ -63,15 +63,15 @@ test('a crash keeps what was written, synced or not; a power cut keeps what was 
   const lasts = { crash: new Set<number>(), powerLoss: new Set<number>() };
   for (let seed = 1; seed <= 40; seed += 1)
     for (const fault of ['crash', 'powerLoss'] as const) {
-      const it = await bench(seed);
-      await settled(it.clock, it.store.journal.append(bytesOf(it.sample.batches(2))));
-      void it.store.journal.append(bytesOf(it.sample.batches(3)));
-      await it.clock.run(3);
-      it.disk[fault]();
-      const store = await reopened(it);
+      const fixture = await bench(seed);
+      await settled(fixture.clock, fixture.store.journal.append(bytesOf(fixture.sample.batches(2))));
+      void fixture.store.journal.append(bytesOf(fixture.sample.batches(3)));
+      await fixture.clock.run(3);
+      fixture.disk[fault]();
+      const store = await reopened(fixture);
       lasts[fault].add(store.journal.last.seq);
-      expect(await settled(it.clock, store.journal.read(seq(1), 1e6))).toEqual(
-        bytesOf(it.sample.all.slice(0, store.journal.last.seq)),
+      expect(await settled(fixture.clock, store.journal.read(seq(1), 1e6))).toEqual(
+        bytesOf(fixture.sample.all.slice(0, store.journal.last.seq)),
       );
     }
   expect([...lasts.crash]).toEqual([6]);
@@ -80,13 +80,13 @@ test('a crash keeps what was written, synced or not; a power cut keeps what was 
 
 test('what a restarted server found and synced is there after a power cut (REASONS A6)', async () => {
   for (let seed = 1; seed <= 10; seed += 1) {
-    const it = await bench(seed);
-    void it.store.journal.append(bytesOf(it.sample.batches(3)));
-    await it.clock.run(3);
-    it.disk.crash();
-    expect((await reopened(it)).journal.last.seq).toBe(4);
-    it.disk.powerLoss();
-    expect((await reopened(it)).journal.last.seq).toBe(4);
+    const fixture = await bench(seed);
+    void fixture.store.journal.append(bytesOf(fixture.sample.batches(3)));
+    await fixture.clock.run(3);
+    fixture.disk.crash();
+    expect((await reopened(fixture)).journal.last.seq).toBe(4);
+    fixture.disk.powerLoss();
+    expect((await reopened(fixture)).journal.last.seq).toBe(4);
   }
 });
 
@@ -94,69 +94,69 @@ test('a failed sync closes the journal for good (Ack)', async () => {
   const { clock, disk, store, sample } = await bench(1);
   disk.failNextSync();
   await expect(settled(clock, store.journal.append(sample.batch().bytes))).rejects.toBeInstanceOf(
-    JournalFailure,
+    JournalError,
   );
   await expect(settled(clock, store.journal.append(sample.batch().bytes))).rejects.toBeInstanceOf(
-    JournalFailure,
+    JournalError,
   );
-  await expect(settled(clock, store.journal.rest())).rejects.toBeInstanceOf(JournalFailure);
+  await expect(settled(clock, store.journal.quiesce())).rejects.toBeInstanceOf(JournalError);
 });
 
 test('after a failed sync a later one says nothing of what was written, until it is written anew (REASONS E6)', async () => {
   for (const isReopened of [true, false]) {
-    const it = await bench(1);
-    const { clock, disk, store, sample } = it;
+    const fixture = await bench(1);
+    const { clock, disk, store, sample } = fixture;
     disk.failNextSync();
     await expect(settled(clock, store.journal.append(sample.batch().bytes))).rejects.toThrow(
       DISK_FAILURES.sync,
     );
     disk.crash();
-    const again = isReopened ? await reopened(it) : store;
+    const again = isReopened ? await reopened(fixture) : store;
     expect(again.journal.last.seq).toBe(2);
     disk.powerLoss();
-    expect((await reopened(it)).journal.last.seq).toBe(isReopened ? 2 : 1);
+    expect((await reopened(fixture)).journal.last.seq).toBe(isReopened ? 2 : 1);
   }
 });
 
 test('a refused write leaves a part of what was to be appended, and the journal is closed for good (Ack)', async () => {
   const lasts = new Set<number>();
   for (let seed = 1; seed <= 20; seed += 1) {
-    const it = await bench(seed);
-    const { clock, disk, store, sample } = it;
+    const fixture = await bench(seed);
+    const { clock, disk, store, sample } = fixture;
     disk.failNextWrite();
     await expect(settled(clock, store.journal.append(bytesOf(sample.batches(3))))).rejects.toThrow(
       DISK_FAILURES.write,
     );
-    await expect(settled(clock, store.journal.rest())).rejects.toBeInstanceOf(JournalFailure);
+    await expect(settled(clock, store.journal.quiesce())).rejects.toBeInstanceOf(JournalError);
     disk.crash();
-    lasts.add((await reopened(it)).journal.last.seq);
+    lasts.add((await reopened(fixture)).journal.last.seq);
   }
   expect([...lasts].sort()).toEqual([1, 2, 3]);
 });
 
 test('a full disk refuses what takes room, and heals (Ack)', async () => {
-  const it = await bench(1);
-  const { clock, disk, store, sample } = it;
+  const fixture = await bench(1);
+  const { clock, disk, store, sample } = fixture;
   const entry = sample.batch().bytes;
   disk.fill();
   await expect(settled(clock, store.saveIdentity(store.identity))).rejects.toThrow(DISK_FAILURES.full);
-  await settled(clock, store.journal.rest());
+  await settled(clock, store.journal.quiesce());
   await expect(settled(clock, store.journal.append(entry))).rejects.toThrow(DISK_FAILURES.full);
-  disk.makeRoom();
+  disk.restoreSpace();
   disk.crash();
-  const again = await reopened(it);
+  const again = await reopened(fixture);
   await settled(clock, again.journal.append(entry));
 });
 
 test('reading an old segment finds a flipped bit; the restarted store is incomplete and knows nothing (Tail)', async () => {
-  const it = await bench(1);
-  const { clock, disk, store, sample } = it;
+  const fixture = await bench(1);
+  const { clock, disk, store, sample } = fixture;
   for (let n = 0; n < 6; n += 1)
     await settled(clock, store.journal.append(sample.batch('x'.repeat(4_000)).bytes));
-  expect(disk.rot()).toBe(true);
+  expect(disk.corruptJournal()).toBe(true);
   await expect(settled(clock, store.journal.read(seq(1), 1e6))).rejects.toThrow(DISK_FAILURES.damage);
   disk.crash();
-  const again = await reopened(it);
+  const again = await reopened(fixture);
   expect(again.identity).toMatchObject({ storeId: store.identity.storeId, isComplete: false });
   expect(again.journal.last.seq).toBe(0);
 });
@@ -172,8 +172,8 @@ test('a disk that hangs makes nothing durable until it is released (Ack)', async
 });
 
 test('nothing settles for a process that is gone', async () => {
-  const it = await bench(1);
-  const { clock, disk, store, sample } = it;
+  const fixture = await bench(1);
+  const { clock, disk, store, sample } = fixture;
   const acts = [
     store.journal.append(sample.batch().bytes),
     store.saveIdentity(store.identity),
@@ -185,18 +185,18 @@ test('nothing settles for a process that is gone', async () => {
     store.state.checkpoint([], seq(1)),
   );
   for (const act of acts) expect(await settles(clock, act)).toBe(false);
-  expect((await reopened(it)).journal.last.seq).toBe(1);
+  expect((await reopened(fixture)).journal.last.seq).toBe(1);
 });
 
 test('a checkpoint under way at a crash has happened whole or not at all (§1)', async () => {
   const found = new Set<string>();
   for (let seed = 1; seed <= 20; seed += 1) {
-    const it = await bench(seed);
+    const fixture = await bench(seed);
     const keys = ['a', 'b', 'c'].map((key) => ({ key: Buffer.from(key), value: Buffer.from(key) }));
-    void it.store.state.checkpoint(keys, seq(1));
-    await it.clock.run(1);
-    it.disk.powerLoss();
-    const { state } = await reopened(it);
+    void fixture.store.state.checkpoint(keys, seq(1));
+    await fixture.clock.run(1);
+    fixture.disk.powerLoss();
+    const { state } = await reopened(fixture);
     found.add(`${state.appliedSeq}: ${[...state.range(Buffer.alloc(0), null)].length}`);
   }
   expect([...found].sort()).toEqual(['0: 0', '1: 3']);
@@ -205,19 +205,19 @@ test('a checkpoint under way at a crash has happened whole or not at all (§1)',
 test('a swap under way at a crash has happened or not: one whole store is the present one (§5)', async () => {
   const found = new Set<boolean>();
   for (let seed = 1; seed <= 20; seed += 1) {
-    const it = await bench(seed);
-    const root = new SimStoreRoot(it.disk);
-    const next = await settled(it.clock, root.begin(it.sample.position, pairId('pair')));
-    await settled(it.clock, next.saveIdentity({ ...next.identity, isComplete: true }));
-    const swap = root.swap(it.store, next, 'kept');
-    await it.clock.run(3);
-    it.disk.crash();
-    expect(await settles(it.clock, swap)).toBe(false);
-    const { identity } = await reopened(it);
+    const fixture = await bench(seed);
+    const root = new SimStoreRoot(fixture.disk);
+    const next = await settled(fixture.clock, root.begin(fixture.sample.position, pairId('pair')));
+    await settled(fixture.clock, next.saveIdentity({ ...next.identity, isComplete: true }));
+    const swap = root.swap(fixture.store, next, 'kept');
+    await fixture.clock.run(3);
+    fixture.disk.crash();
+    expect(await settles(fixture.clock, swap)).toBe(false);
+    const { identity } = await reopened(fixture);
     const isSwapped = identity.storeId === next.identity.storeId;
     found.add(isSwapped);
-    expect(it.disk.keptAside).toHaveLength(isSwapped ? 1 : 0);
-    expect(it.disk.stores.size).toBe(1);
+    expect(fixture.disk.setAside).toHaveLength(isSwapped ? 1 : 0);
+    expect(fixture.disk.stores.size).toBe(1);
   }
   expect(found.size).toBe(2);
 });
@@ -227,11 +227,11 @@ test('one seed, one run', async () => {
   for (let round = 0; round < 2; round += 1) {
     const row: number[] = [];
     for (let seed = 1; seed <= 10; seed += 1) {
-      const it = await bench(seed);
-      void it.store.journal.append(bytesOf(it.sample.batches(20)));
-      await it.clock.run(3);
-      it.disk.powerLoss();
-      row.push((await reopened(it)).journal.last.seq);
+      const fixture = await bench(seed);
+      void fixture.store.journal.append(bytesOf(fixture.sample.batches(20)));
+      await fixture.clock.run(3);
+      fixture.disk.powerLoss();
+      row.push((await reopened(fixture)).journal.last.seq);
     }
     lasts.push(row);
   }

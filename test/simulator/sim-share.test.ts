@@ -6,7 +6,7 @@ import { expect, test } from 'vitest';
 import { epoch, seq, version, type ServerName } from '../../src/core/pair/index.ts';
 import type { Arbiter } from '../../src/ports/index.ts';
 import { SimClock } from '../../src/simulator/time/sim-clock.ts';
-import { beginArbiter } from '../../src/simulator/share/sim-arbiter.ts';
+import { createSimArbiter } from '../../src/simulator/share/sim-arbiter.ts';
 import { SimShare } from '../../src/simulator/share/sim-share.ts';
 import { request } from '../io/arbitration/arbiter-contract.ts';
 
@@ -15,7 +15,7 @@ function bench() {
   const share = new SimShare({ clock, keeperTimeoutMs: 100, latencyMs: 1, probeIntervalMs: 50 });
   const lost: string[] = [];
   const arbiter = (server: ServerName): Arbiter =>
-    beginArbiter(share, server, {
+    createSimArbiter(share, server, {
       lockLost: (why) => void lost.push(`${server}: ${why}`),
       lockMoved: () => undefined,
     });
@@ -52,7 +52,7 @@ test('after a power cut the lock stays taken for the lease, and no longer, also 
     const { clock, share, kind, one, two } = bench();
     await kind(one.lock(0));
     share.powerLoss('primary', 1_000);
-    const anew = beginArbiter(share, 'primary', { lockLost: () => undefined, lockMoved: () => undefined });
+    const anew = createSimArbiter(share, 'primary', { lockLost: () => undefined, lockMoved: () => undefined });
     expect(await kind(two.lock(0))).toBe('refused');
     if (takesAnew) expect(await kind(anew.lock(0))).toBe('held');
     await clock.run(1_000);
@@ -64,7 +64,7 @@ test('where only the answers are lost, a write lands and is unresolved, and the 
   const { share, lost, settled, kind, one, two } = bench();
   const lock = await settled(one.lock(0));
   if (lock.kind !== 'held') throw new Error(lock.kind);
-  share.deafen(['primary']);
+  share.dropResponses(['primary']);
   const write = kind(one.write(request(lock.hold, version(0))));
   expect(await write).toBe('unresolved');
   expect(lost).toEqual(['primary: the share has not answered']);
@@ -104,9 +104,9 @@ test('a lock that is void is found so at the next write through its descriptor: 
 
 test('locks that lie let both hold one; when they tell the truth again, each excludes the other (REASONS A5)', async () => {
   const { share, settled, kind, one, two } = bench();
-  share.lieAboutLocks();
+  share.breakLockExclusion();
   expect([await kind(one.lock(0)), await kind(two.lock(0))]).toEqual(['held', 'held']);
-  share.tellTruthAboutLocks();
+  share.restoreLockExclusion();
   await settled(one.release());
   expect(await kind(one.lock(0))).toBe('refused');
 });

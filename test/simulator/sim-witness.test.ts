@@ -1,20 +1,20 @@
 /** The simulated witness and its keeper meet the requirements for every arbiter. Source: PROTOCOL.md §2 Witness. */
 import { SimWitness } from '../../src/simulator/witness/sim-witness.ts';
-import { beginWitnessArbiter } from '../../src/simulator/witness/witness-arbiter.ts';
+import { createSimWitnessArbiter } from '../../src/simulator/witness/witness-arbiter.ts';
 import { arbiterContract } from '../io/arbitration/arbiter-contract.ts';
 import { realClock as clock } from '../io/arbitration/share-fixture.ts';
-import { paced } from '../pace.ts';
+import { scaledTimeout } from '../pace.ts';
 
 const BEAT_MS = 20;
 
 arbiterContract(
   'simulated witness',
-  async (holdMs = paced(10_000)) => {
-    const timing = { keeperTimeout: paced(10_000), peerTimeout: holdMs + BEAT_MS, pingInterval: BEAT_MS };
+  async (holdMs = scaledTimeout(10_000)) => {
+    const timing = { keeperTimeout: scaledTimeout(10_000), peerTimeout: holdMs + BEAT_MS, pingInterval: BEAT_MS };
     const witness = new SimWitness({ clock, timing, latencyMs: 1 });
     const lost: { primary: string[]; secondary: string[] } = { primary: [], secondary: [] };
     const arbiter = (server: keyof typeof lost) =>
-      beginWitnessArbiter(witness, server, {
+      createSimWitnessArbiter(witness, server, {
         lockLost: (why) => void lost[server].push(why),
         lockMoved: () => undefined,
       });
@@ -26,7 +26,7 @@ arbiterContract(
       secondary,
       lost,
       spoil: (_, copies) => {
-        witness.spoil(copies);
+        witness.corrupt(copies);
         return noticed();
       },
       backUp: async () => {

@@ -3,8 +3,8 @@
  * planted bugs are found. Source: PROTOCOL.md §2 to §5.
  */
 import { expect, test } from 'vitest';
-import { FORWARD_KINDS } from '../../src/simulator/forwards/plan.ts';
-import { simulate, type Verdict } from '../../src/simulator/runs/simulate.ts';
+import { SIM_FORWARD_KINDS } from '../../src/simulator/forwards/plan.ts';
+import { simulate, type RunResult } from '../../src/simulator/runs/simulate.ts';
 import { forms } from '../forms.ts';
 
 const SEEDS = Array.from({ length: 50 }, (_, n) => n + 1);
@@ -12,7 +12,7 @@ const SEEDS = Array.from({ length: 50 }, (_, n) => n + 1);
 /** The duration of the faults in a test. `lockstep simulate` runs longer. */
 const safetyMs = 40_000;
 
-const failureOf = ({ seed, broken, trace }: Verdict): string | null =>
+const failureOf = ({ seed, broken, trace }: RunResult): string | null =>
   broken === null
     ? null
     : `lockstep simulate --seconds 40 --seed ${seed}\n${broken.promise}: ${broken.what}\n${trace.slice(-30).join('\n')}`;
@@ -58,7 +58,7 @@ for (const { count, tags } of forms(3, 10))
     },
   );
 
-for (const forwards of FORWARD_KINDS)
+for (const forwards of SIM_FORWARD_KINDS)
   for (const { count, tags } of forms(1, 10))
     test(
       `a forward of the kind ${forwards} accounts for every message and makes progress, whatever breaks, in ${count} seeds`,
@@ -70,7 +70,7 @@ for (const forwards of FORWARD_KINDS)
     );
 
 test('the same seed gives the same run with forwards', async () => {
-  const run = (): Promise<Verdict> => simulate(2, { safetyMs: 10_000, forwards: 'any' });
+  const run = (): Promise<RunResult> => simulate(2, { safetyMs: 10_000, forwards: 'any' });
   const [once, twice] = [await run(), await run()];
   expect(once.forwards['messages stored']).toBeGreaterThan(0);
   expect(twice.hash).toBe(once.hash);

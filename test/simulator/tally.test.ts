@@ -1,9 +1,9 @@
 /** Adding up runs, and sharing them between processes. */
 import { expect, test } from 'vitest';
 import { slicesOf } from '../../src/cli/proof/simulate-runs.ts';
-import { totalsOf, type Run } from '../../src/simulator/runs/tally.ts';
+import { runTotalsOf, type RunSummary } from '../../src/simulator/runs/tally.ts';
 
-const run = (seed: number, more: Partial<Run> = {}): Run => ({
+const run = (seed: number, more: Partial<RunSummary> = {}): RunSummary => ({
   seed,
   lock: seed === 3 ? 'witness' : 'share',
   broken: null,
@@ -22,8 +22,8 @@ const run = (seed: number, more: Partial<Run> = {}): Run => ({
 
 test('the sum is the same in whatever order the runs end', () => {
   const broken = run(2, { broken: { promise: 'p', what: 'w', atMs: 1 }, faults: { cut: 3 } });
-  const totals = totalsOf([run(3), run(1), broken]);
-  expect(totals).toEqual(totalsOf([run(1), broken, run(3)]));
+  const totals = runTotalsOf([run(3), run(1), broken]);
+  expect(totals).toEqual(runTotalsOf([run(1), broken, run(3)]));
   expect(totals).toMatchObject({
     runs: 3,
     locks: { share: 2, witness: 1 },
@@ -37,7 +37,7 @@ test('the sum is the same in whatever order the runs end', () => {
 });
 
 test('another trace of one run is another hash of all', () => {
-  expect(totalsOf([run(1), run(2)]).hash).not.toBe(totalsOf([run(1), run(2, { hash: 'other' })]).hash);
+  expect(runTotalsOf([run(1), run(2)]).hash).not.toBe(runTotalsOf([run(1), run(2, { hash: 'other' })]).hash);
 });
 
 test('slices hold every seed of the range once', () => {

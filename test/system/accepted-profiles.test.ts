@@ -6,7 +6,7 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
-import { isRefused } from '../../src/profile/index.ts';
+import { isFatalIssue } from '../../src/profile/index.ts';
 import { forms } from '../forms.ts';
 import {
   checked,
@@ -35,7 +35,7 @@ async function accepted(
 ): Promise<Record<string, unknown>> {
   const kept: (readonly [string, unknown])[] = [];
   const isAccepted = async (some: typeof kept): Promise<boolean> =>
-    !(await checked({ [section]: Object.fromEntries(some) })).faults.some(isRefused);
+    !(await checked({ [section]: Object.fromEntries(some) })).issues.some(isFatalIssue);
   for (const entry of entries) {
     if (kept.length === 32 || JSON.stringify([...kept, entry]).length > SECTION_SIZE_MAX) continue;
     if (!isWanted(entry[1]) || !(await isAccepted([entry]))) continue;
@@ -52,7 +52,7 @@ async function answersOf(pair: PairUnderTest, names: readonly string[]): Promise
   for (const server of SERVERS) {
     const client = pair.client(server);
     for (const path of PAGES)
-      answers.push(await client.pass({ method: 'GET', path, query: {}, isText: true }, null));
+      answers.push(await client.proxy({ method: 'GET', path, query: {}, isText: true }, null));
     answers.push(await client.post('/profile-part', { step: 'draft', hash: '', changes }));
     answers.push(await client.post('/profile', { changes, hashes: {} }));
     answers.push(await client.post('/doctor', { isQuick: true }));
@@ -88,7 +88,7 @@ for (const { count, tags } of forms(1, 12))
         await writeFile(join(directory, server, 'peer.yaml'), profileWith({ forwards, queues }, server));
       }
       for (const server of SERVERS) pair.start(server, ['--profile', directory]);
-      const { active } = await pair.protected();
+      const { active } = await pair.waitUntilProtected();
       const publisher = connect(pair, { protocolVersion: 5 });
       onTestFinished(() => void publisher.end(true));
       await connected(publisher);

@@ -123,7 +123,7 @@ test.skipIf(!isInstalled)(
     };
     await look(active);
     pair.server(active).kill('SIGKILL');
-    await pair.reaches(passive, 'STANDALONE');
+    await pair.waitForState(passive, 'STANDALONE');
     await look(passive);
 
     // Sent to the failed server, and executed by the other one. Clients of a removed user are disconnected
@@ -146,9 +146,9 @@ test.skipIf(!isInstalled)(
     await pair.end();
 
     for (const secret of [PASSWORD, GUESS, made]) {
-      const output = told.filter((it) => !it.includes(made)).join('\n');
+      const output = told.filter((printed) => !printed.includes(made)).join('\n');
       expect(
-        `${pair.transcript().replaceAll(told.find((it) => it.includes(made)) ?? '', '')}${output}`,
+        `${pair.transcript().replaceAll(told.find((printed) => printed.includes(made)) ?? '', '')}${output}`,
       ).not.toContain(secret);
       for (const [path, bytes] of await filesBelow(pair.home))
         expect(bytes.includes(secret), path).toBe(false);
@@ -216,7 +216,7 @@ test(
 test.skipIf(!isThere('script'))('a password that is typed is asked for twice and not shown', async () => {
   const pair = await freshPair();
   pair.start('primary', ['--new-pair']);
-  await pair.reaches('primary', 'STANDALONE');
+  await pair.waitForState('primary', 'STANDALONE');
   const typedInto = async (...typed: readonly string[]): Promise<{ code: number | null; output: string }> => {
     const words = [process.execPath, ...pair.arguments('user add', 'primary', ['ann'])];
     const command = words.map((word) => `'${word}'`).join(' ');

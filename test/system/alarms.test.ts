@@ -61,7 +61,7 @@ test(
     pair.server(passive).kill('SIGKILL');
     await came(pair, mail.refused, 1);
     pair.start(passive);
-    await pair.protected();
+    await pair.waitUntilProtected();
     pair.server(active).kill('SIGKILL');
     mail.refuse(false);
     await came(pair, mail.mails, 1);
@@ -86,7 +86,7 @@ test(
     // The process exists during this time.
     const seconds = join(pair.home, 'seconds');
     await writeFile(seconds, '13');
-    for (const own of Object.values(pair.own))
+    for (const own of Object.values(pair.serverSettings))
       own.push(
         `services={ archive: { up: [/bin/true], down: [/bin/sh, -c, "sleep $(cat ${seconds})"], stopTimeout: 60000 } }`,
       );
@@ -97,9 +97,9 @@ test(
     const began = Date.now();
     expect((await pair.run('stop --on', active)).code).toBe(0);
     expect(Date.now() - began).toBeGreaterThan(12_000);
-    await pair.reaches(passive, 'STANDALONE');
+    await pair.waitForState(passive, 'STANDALONE');
     pair.start(active);
-    await pair.protected();
+    await pair.waitUntilProtected();
     expect(mail.mails).toEqual([]);
     // The pair may have been down while its servers started.
     const [, sinceStop] = (await pair.run('log --on', active)).output.split('got the command stop');
@@ -140,7 +140,7 @@ test('lockstep trigger test sends by every way: to a program without a shell, by
   );
   await chmod(program, 0o755);
   for (const server of ['primary', 'secondary'] as const)
-    pair.own[server].push(
+    pair.serverSettings[server].push(
       ...settings(
         mail,
         `{ when: { word: DOWN }, email: { to: ops@example.org }, script: [${program}, "$(id); x"], webhook: { url: "http://127.0.0.1:${port}/hook" }, message: { topic: site/alarms } }`,
@@ -207,19 +207,19 @@ test('a server of the first release keeps what is owed, and goes on; it tells no
   const mail = await mailServer();
   mail.refuse(true);
   const pair = await freshPair();
-  pair.own.primary.push(...settings(mail));
-  pair.places.secondary = { ...pair.places.secondary, main: program };
+  pair.serverSettings.primary.push(...settings(mail));
+  pair.hosts.secondary = { ...pair.hosts.secondary, main: program };
   await pair.startBoth();
   pair.server('secondary').kill('SIGKILL');
   await came(pair, mail.refused, 1);
   pair.start('secondary');
-  await pair.protected();
+  await pair.waitUntilProtected();
 
   pair.server('primary').kill('SIGKILL');
-  await pair.reaches('secondary', 'STANDALONE');
+  await pair.waitForState('secondary', 'STANDALONE');
   mail.refuse(false);
   pair.start('primary');
-  expect(await pair.protected()).toEqual({ active: 'secondary', passive: 'primary' });
+  expect(await pair.waitUntilProtected()).toEqual({ active: 'secondary', passive: 'primary' });
   expect(await pair.run('trigger mute unprotected 1h --on', 'primary')).toMatchObject({
     code: 5,
     output: expect.stringContaining('LS_ADMIN_OLD') as string,

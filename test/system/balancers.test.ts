@@ -11,7 +11,7 @@ import { join } from 'node:path';
 import mqtt, { type MqttClient } from 'mqtt';
 import { expect, onTestFinished, test } from 'vitest';
 import { freePort } from '../ports.ts';
-import { paced } from '../pace.ts';
+import { scaledTimeout } from '../pace.ts';
 import type { PairUnderTest } from './pair.ts';
 import { needPrograms } from './tools.ts';
 import { protectedPair } from './traffic.ts';
@@ -21,7 +21,7 @@ const PAGE = readFileSync(new URL('../../docs/PROGRAMS.md', import.meta.url), 'u
  * The manual's figure for both is 1.6 s, and 5.6 s with a TCP check. Most of this is waiting, which takes no
  * longer on a busy machine.
  */
-const PAUSE_MS_MAX = 3_500 + paced(500);
+const PAUSE_MS_MAX = 3_500 + scaledTimeout(500);
 
 /** The lines that a reader copies from the section with this name, with the test's addresses. */
 function linesOf(name: string, pair: PairUnderTest, port: number): string {
@@ -47,9 +47,9 @@ function run(
   writeFileSync(file, `${lines}\n`);
   const program = spawn(name, words(file), { stdio: 'ignore' });
   onTestFinished(async () => {
-    const isOver = once(program, 'close');
+    const isStopped = once(program, 'close');
     program.kill('SIGTERM');
-    await isOver;
+    await isStopped;
   });
 }
 
@@ -121,7 +121,7 @@ test('behind HAProxy and nginx clients are served on when the active dies, and n
   };
   await flows(20);
   pair.server(active).kill('SIGKILL');
-  await pair.reaches(passive, 'STANDALONE');
+  await pair.waitForState(passive, 'STANDALONE');
   await flows(20);
   for (const device of all) device.stop();
   await pair.until('what was acknowledged', async () =>

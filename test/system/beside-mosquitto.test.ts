@@ -150,13 +150,13 @@ async function imported(
   listener: 'mqtt' | 'mqtts',
 ): Promise<Readonly<{ notes: string; port: number }>> {
   const made = join(pair.home, 'made');
-  const main = pair.places.primary.main;
+  const main = pair.hosts.primary.main;
   const notes = execFileSync(process.execPath, [main, 'import', 'mosquitto', conf, '--directory', made], {
     env: pair.environment,
     encoding: 'utf8',
   });
   for (const name of ['primary', 'secondary'] as const) pair.start(name, ['--profile', made]);
-  const { active } = await pair.protected();
+  const { active } = await pair.waitUntilProtected();
   const added = await pair.run('access add', active, [join(made, 'access.yaml')]);
   expect(added.code, added.output).toBe(0);
   return { notes, port: pair.ports[active][listener] };

@@ -17,15 +17,15 @@ async function stop(pair: PairUnderTest, name: ServerName): Promise<void> {
 test('it serves if no client came in between; else it stays down, and status says which server to start (Stop)', async () => {
   const { pair, active, passive } = await protectedPair();
   await stop(pair, active);
-  await pair.reaches(passive, 'STANDALONE');
+  await pair.waitForState(passive, 'STANDALONE');
   await stop(pair, passive);
   pair.start(active);
-  await pair.reaches(active, 'STANDALONE');
+  await pair.waitForState(active, 'STANDALONE');
 
   pair.start(passive);
-  await pair.protected();
+  await pair.waitUntilProtected();
   await stop(pair, passive);
-  await pair.reaches(active, 'STANDALONE');
+  await pair.waitForState(active, 'STANDALONE');
   const client = connect(pair, { clientId: 'meter' });
   await connected(client);
   await client.publishAsync('plant/count', '1', { qos: 1 });
@@ -39,5 +39,5 @@ test('it serves if no client came in between; else it stays down, and status say
   );
   expect(await pair.state(passive)).toBe('WAITING');
   pair.start(active);
-  expect(await pair.protected()).toEqual({ active, passive });
+  expect(await pair.waitUntilProtected()).toEqual({ active, passive });
 });

@@ -19,13 +19,13 @@ test(`${ROUNDS} kills of the active to and fro at ${2 * PER_SECOND_EACH} message
     const killed = serving;
     pair.server(killed).kill('SIGKILL');
     serving = killed === 'primary' ? 'secondary' : 'primary';
-    await pair.reaches(serving, 'STANDALONE');
-    await traffic.flows();
+    await pair.waitForState(serving, 'STANDALONE');
+    await traffic.waitForAcks();
     pair.start(killed);
-    expect(await pair.protected(), pair.transcript()).toEqual({ active: serving, passive: killed });
-    await traffic.flows();
+    expect(await pair.waitUntilProtected(), pair.transcript()).toEqual({ active: serving, passive: killed });
+    await traffic.waitForAcks();
   }
-  await traffic.judged();
+  await traffic.expectNothingLost();
   for (const name of ['primary', 'secondary'] as const) {
     const stores = (await readdir(pair.storePath(name), { withFileTypes: true })).filter((entry) =>
       /^[0-9a-f]{32}/.test(entry.name),

@@ -83,7 +83,7 @@ test.skipIf(!isInstalled)(
     };
     await says(active, 'plant/before');
     expect((await pair.run('switchover', active)).code).toBe(0);
-    await pair.reaches(passive, 'ACTIVE');
+    await pair.waitForState(passive, 'ACTIVE');
     await says(passive, 'plant/after');
   },
 );

@@ -13,7 +13,7 @@ const PICTURES = new URL(
 
 let browser: Promise<Browser> | null = null;
 
-type Look = Readonly<{ width?: number; height?: number; colours?: 'light' | 'dark'; hasScripts?: boolean }>;
+type PageOptions = Readonly<{ width?: number; height?: number; colours?: 'light' | 'dark'; hasScripts?: boolean }>;
 
 /** Opens an empty page. An error in a script fails the test. */
 export async function emptyPage({
@@ -21,7 +21,7 @@ export async function emptyPage({
   height = 900,
   colours = 'light',
   hasScripts = true,
-}: Look = {}): Promise<Page> {
+}: PageOptions = {}): Promise<Page> {
   const context = await (
     await (browser ??= openChromium())
   ).newContext({
@@ -44,8 +44,8 @@ export const pageAddress = (pair: PairUnderTest, name: ServerName): string =>
   `http://127.0.0.1:${pair.ports[name].web}/`;
 
 /** Opens the web console of a server, signed in by a link. */
-export async function signedIn(pair: PairUnderTest, name: ServerName, look: Look = {}): Promise<Page> {
-  const page = await emptyPage(look);
+export async function signedIn(pair: PairUnderTest, name: ServerName, options: PageOptions = {}): Promise<Page> {
+  const page = await emptyPage(options);
   const { url } = await pair.client(name, 'ann').post('/web-link', {});
   await page.goto(url ?? '');
   await page.getByRole('navigation', { name: 'Pages' }).waitFor();

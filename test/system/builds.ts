@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { expect } from 'vitest';
 import { otherServer, type ServerName } from '../../src/core/pair/index.ts';
-import { contents, folderOf, pairWith, repositoriesOn } from './folders.ts';
+import { contents, directoryOf, pairWithRepository, repositoriesOn } from './folders.ts';
 import type { PairUnderTest } from './pair.ts';
 
 export type Builds = Readonly<{
@@ -38,17 +38,17 @@ export async function killedInBuilds({
   settleMs,
   moment,
 }: Builds): Promise<Outcomes> {
-  const pair = await pairWith('', [`synchronisation.settleTime=${settleMs}`]);
+  const pair = await pairWithRepository('', [`synchronisation.settleTime=${settleMs}`]);
   const outcomes: Outcomes = { former: 0, latest: 0, notCounted: 0 };
   let { active } = await pair.startBoth();
-  await pair.until('the folder', () => readdir(folderOf(pair, active)).catch(() => null));
+  await pair.until('the folder', () => readdir(directoryOf(pair, active)).catch(() => null));
   let build = 0;
   /** Returns the names of the written files, and the longest pause between two writes. */
-  const built = async (isOver = () => false): Promise<{ names: string[]; pauseMs: number }> => {
-    const [folder, names] = [folderOf(pair, active), [] as string[]];
+  const built = async (isStopped = () => false): Promise<{ names: string[]; pauseMs: number }> => {
+    const [folder, names] = [directoryOf(pair, active), [] as string[]];
     build += 1;
     let [last, pauseMs] = [performance.now(), 0];
-    for (let file = 0; file < files && !isOver(); file += 1) {
+    for (let file = 0; file < files && !isStopped(); file += 1) {
       writeFileSync(join(folder, `file-${file}`), `${build}`);
       names.push(`file-${file}`);
       // Simulates the time that a build needs.
@@ -72,7 +72,7 @@ export async function killedInBuilds({
 
   for (let round = 0; round < rounds; round += 1) {
     const dead = active;
-    const former = await contents(folderOf(pair, dead));
+    const former = await contents(directoryOf(pair, dead));
     let isDead = false;
     const killed = sleep(moment(round) * allMs).then(() => {
       pair.server(dead).kill('SIGKILL');
@@ -84,14 +84,14 @@ export async function killedInBuilds({
     await killed;
     await pair.server(dead).ended;
     active = otherServer(dead);
-    await pair.reaches(active, 'STANDALONE');
+    await pair.waitForState(active, 'STANDALONE');
     await pair.until('a folder that waits for the other server', async () => {
       const [view] = await repositoriesOn(pair, active);
       return view !== undefined && /which is not connected/.test(view.text) && view.different.count === 0
         ? true
         : null;
     });
-    const found = await contents(folderOf(pair, active));
+    const found = await contents(directoryOf(pair, active));
     const isLatest = isDeepStrictEqual(found, latest);
     // A pause of this length counts as the end of a build.
     const isOneBuild = pauseMs < settleMs / 2;
@@ -100,20 +100,20 @@ export async function killedInBuilds({
     outcomes[!isOneBuild ? 'notCounted' : isLatest ? 'latest' : 'former'] += 1;
 
     pair.start(dead);
-    await pair.protected();
+    await pair.waitUntilProtected();
     await pair.until('the same on the one that was killed', async () =>
       (await repositoriesOn(pair, dead))[0]?.state === 'alike' ? true : null,
     );
-    expect(await contents(folderOf(pair, dead))).toEqual(found);
+    expect(await contents(directoryOf(pair, dead))).toEqual(found);
     if (isOneBuild && !isLatest) expect(await setAside(pair, dead, `${build}`)).toEqual(new Set(names));
-    await rm(join(folderOf(pair, dead), '.lockstep', 'aside'), { recursive: true, force: true });
+    await rm(join(directoryOf(pair, dead), '.lockstep', 'aside'), { recursive: true, force: true });
   }
   return outcomes;
 }
 
 /** Returns the names of the files with that text that were set aside because they were created there. */
 async function setAside(pair: PairUnderTest, server: ServerName, text: string): Promise<Set<string>> {
-  const directory = join(folderOf(pair, server), '.lockstep', 'aside');
+  const directory = join(directoryOf(pair, server), '.lockstep', 'aside');
   const kept = new Set<string>();
   for (const batch of await readdir(directory).catch(() => []))
     if (batch.endsWith('-foreign'))

@@ -8,7 +8,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { expect, test } from 'vitest';
 import type { ServerName } from '../../src/core/pair/index.ts';
-import { ownNetwork, type Machine } from '../io/programs/own-network.ts';
+import { isolatedNetwork, type Machine } from '../io/programs/own-network.ts';
 import { freshPair } from './traffic.ts';
 
 const CLIENTS = { primary: '10.77.0.2', secondary: '10.77.0.3' } as const;
@@ -19,7 +19,7 @@ const SERVERS = ['primary', 'secondary'] as const;
 test.runIf(process.getuid?.() === 0)(
   'the other server takes over, each status says why, and an operator who switches back is obeyed (Yield)',
   async () => {
-    const { first, second, client } = await ownNetwork();
+    const { first, second, client } = await isolatedNetwork();
     const machines: Readonly<Record<ServerName, Machine>> = { primary: first, secondary: second };
     const [, , there = ''] = second.inside;
     first.run('ip', 'link', 'add', 'priv', 'type', 'veth', 'peer', 'name', 'priv', 'netns', there);
@@ -30,8 +30,8 @@ test.runIf(process.getuid?.() === 0)(
       run('ip', 'addr', 'add', `${PRIVATE[server]}/24`, 'dev', 'priv');
       run('ip', 'link', 'set', 'priv', 'up');
       const host = PRIVATE[server];
-      pair.places[server] = { ...pair.places[server], host, adminHost: host, command: inside };
-      pair.own[server].push(
+      pair.hosts[server] = { ...pair.hosts[server], host, adminHost: host, command: inside };
+      pair.serverSettings[server].push(
         `peer.clientHost=${CLIENTS[server === 'primary' ? 'secondary' : 'primary']}`,
         'listeners.mqtt.host=0.0.0.0',
       );

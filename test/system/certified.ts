@@ -2,13 +2,13 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { newAuthority, serverCertificate } from '../../src/io/certificates/index.ts';
-import { scratch } from '../scratch.ts';
+import { scratchDirectory } from '../scratch.ts';
 
 export const authority = newAuthority('tests');
 
 /** The settings for both servers, with encryption for everything. */
-export async function certified(): Promise<string[]> {
-  const directory = await scratch('certified');
+export async function certificateSettings(): Promise<string[]> {
+  const directory = await scratchDirectory('certified');
   const { certificate, key } = serverCertificate(authority, 'both', ['127.0.0.1']);
   const [certificateFile, keyFile] = [join(directory, 'server.crt'), join(directory, 'server.key')];
   await writeFile(certificateFile, certificate);

@@ -12,7 +12,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { abilities } from '../../scripts/chaos/isolate.ts';
 import { KIND_NAMES, KINDS } from '../../scripts/chaos/kinds.ts';
 import { planRound, planText } from '../../scripts/chaos/plan.ts';
-import { playRound } from '../../scripts/chaos/round.ts';
+import { runRound } from '../../scripts/chaos/round.ts';
 
 const SEED = 2026;
 const choice = { kinds: KIND_NAMES.filter((name) => KINDS[name].isQuick), holdMsMax: 800, stepsMax: 2 };
@@ -22,7 +22,7 @@ test.each(plans.map((plan) => [planText(plan), plan] as const))(
   'nothing acknowledged is lost, one acknowledges, the stores are equal: %s (Ack, Claim)',
   async (_text, plan) => {
     const out = await mkdtemp(join(tmpdir(), 'lockstep-chaos-'));
-    const { broken, queue, kept } = await playRound(plan, abilities(false), out);
+    const { broken, queue, kept } = await runRound(plan, abilities(false), out);
     // Keeps the data of a failed round.
     onTestFinished(() => (kept === null ? rm(out, { recursive: true }) : undefined));
     expect(broken, kept ?? '').toEqual([]);

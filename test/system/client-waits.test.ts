@@ -6,12 +6,12 @@
  */
 import { connectAsync } from 'mqtt';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
-import type { AnswerTo } from '../../src/cli/target.ts';
+import type { ResponseOf } from '../../src/cli/target.ts';
 import type { ServerName } from '../../src/core/pair/index.ts';
-import { ownNetwork, type Machine } from '../io/programs/own-network.ts';
+import { isolatedNetwork, type Machine } from '../io/programs/own-network.ts';
 import { closeBrowser, picture, signedIn } from './browser.ts';
 import type { PairUnderTest } from './pair.ts';
-import { Program } from './program.ts';
+import { ClientProcess } from './program.ts';
 import { RELEASE_0_3, releasedProgram } from './released.ts';
 import { freshPair, protectedPair } from './traffic.ts';
 
@@ -36,7 +36,7 @@ test("doctor and the console of the standby show slow clients, and doctor's verd
   const sentence = '2 of 3 clients would notice a power cut only after 60 to 120 s';
 
   const { code, output } = await pair.run('doctor --json --on', passive);
-  const { findings } = JSON.parse(output) as AnswerTo<'POST /doctor'>;
+  const { findings } = JSON.parse(output) as ResponseOf<'POST /doctor'>;
   const problems = findings.filter(({ gravity }) => gravity !== 'fine');
   expect(problems).toContainEqual(
     expect.objectContaining({ check: 'clients', text: expect.stringContaining(sentence) }),
@@ -65,7 +65,7 @@ test.skipIf(older === null)(
   { tags: ['long'] },
   async () => {
     const pair = await freshPair();
-    pair.places.primary = { ...pair.places.primary, main: older ?? '' };
+    pair.hosts.primary = { ...pair.hosts.primary, main: older ?? '' };
     await pair.start('primary', ['--new-pair']).line(/switched to STANDALONE/);
     await pair.startBoth(['secondary']);
     await connect(pair, 'primary', 'press-1', 60);
@@ -94,7 +94,7 @@ test.runIf(process.getuid?.() === 0)(
   'the wait depends on the address that a client used, and on whether the standby can reset connections',
   { tags: ['long'] },
   async () => {
-    const { first, second, client } = await ownNetwork();
+    const { first, second, client } = await isolatedNetwork();
     const pair = await freshPair([
       'addresses={ site: { address: 10.77.0.10/24, interface: eth0 } }',
       'listeners.more={ lb: { host: 0.0.0.0, port: 1884, proxyProtocol: required } }',
@@ -110,13 +110,13 @@ test.runIf(process.getuid?.() === 0)(
       ['secondary', '10.77.0.3', second],
     ] as const) {
       run('ip', 'addr', 'add', `${host}/24`, 'dev', 'eth0');
-      pair.places[server] = { ...pair.places[server], host, adminHost: host, command: inside };
+      pair.hosts[server] = { ...pair.hosts[server], host, adminHost: host, command: inside };
     }
     await pair.start('primary', ['--new-pair']).line(/switched to STANDALONE/);
     await pair.start('secondary').line(/switched to PASSIVE /);
     const connected = async ({ inside }: Machine, ...words: string[]): Promise<void> => {
-      const clients = new Program([...inside, process.execPath, '-e', CLIENTS, ...words]);
-      for (const word of words) await clients.says(word.slice(0, 4));
+      const clients = new ClientProcess([...inside, process.execPath, '-e', CLIENTS, ...words]);
+      for (const word of words) await clients.waitForLine(word.slice(0, 4));
     };
     await connected(
       client,
@@ -132,13 +132,13 @@ test.runIf(process.getuid?.() === 0)(
       'locf@10.77.0.10@1883',
       'lblo@127.0.0.1@1884',
     );
-    const listed = async (...flags: string[]): Promise<AnswerTo<'GET /clients'>> => {
+    const listed = async (...flags: string[]): Promise<ResponseOf<'GET /clients'>> => {
       const words = pair.arguments('clients list', 'primary', ['--json', ...flags]);
-      const program = new Program([...first.inside, process.execPath, ...words], pair.environment);
+      const program = new ClientProcess([...first.inside, process.execPath, ...words], pair.environment);
       await program.ended;
-      return JSON.parse(program.lines.join('\n')) as AnswerTo<'GET /clients'>;
+      return JSON.parse(program.lines.join('\n')) as ResponseOf<'GET /clients'>;
     };
-    const causes = ({ clients }: AnswerTo<'GET /clients'>): object =>
+    const causes = ({ clients }: ResponseOf<'GET /clients'>): object =>
       Object.fromEntries(clients.map(({ clientId, powerCut }) => [clientId, powerCut?.cause]));
     const slow = { owns: 'ownAddress', lbow: 'balancer', lblo: 'localBalancer' };
     const local = { loc4: 'local', loc6: 'local', locf: 'local' };
@@ -147,7 +147,7 @@ test.runIf(process.getuid?.() === 0)(
     pair.server('secondary').kill('SIGTERM');
     await pair.server('secondary').ended;
     const command = [...second.inside, 'setpriv', '--bounding-set=-net_raw'];
-    pair.places.secondary = { ...pair.places.secondary, command };
+    pair.hosts.secondary = { ...pair.hosts.secondary, command };
     await pair.start('secondary').line(/switched to PASSIVE /);
     const page = await listed('--slow-failover');
     expect(causes(page)).toEqual({ ...slow, flot: 'notReset', lbfl: 'notReset' });

@@ -7,9 +7,9 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { paced } from '../pace.ts';
+import { scaledTimeout } from '../pace.ts';
 import { FLOATING, HOSTS, type PowerCutSite } from './power-cut.ts';
-import type { Program } from './program.ts';
+import type { ClientProcess } from './program.ts';
 
 export type Role = 'subscriber' | 'publisher';
 
@@ -30,10 +30,10 @@ export type Waits = Readonly<{
   clients: readonly Readonly<{ name: string; role: Role; ms: number }>[];
 }>;
 
-type Client = Readonly<{ name: string; role: Role; id: string; program: Program }>;
+type Client = Readonly<{ name: string; role: Role; id: string; program: ClientProcess }>;
 
 const PUBLISH_MS = 100;
-const WAIT_MS_MAX = paced(60_000);
+const WAIT_MS_MAX = scaledTimeout(60_000);
 /** The time that the standby has to learn of connections. Nothing shows when it knows them. */
 export const LIST_MS = 1_500;
 
@@ -69,7 +69,7 @@ require('node:readline').createInterface({ input: process.stdin }).on('line', (l
 
 export class ConnectedClients {
   readonly #site: PowerCutSite;
-  readonly #probe: Program;
+  readonly #probe: ClientProcess;
   readonly #clients: Client[] = [];
   /** When the probe or a subscriber first printed a line, by round and ID. */
   readonly #seen = new Map<string, number>();
@@ -78,10 +78,10 @@ export class ConnectedClients {
   constructor(site: PowerCutSite, devices: readonly Device[]) {
     this.#site = site;
     this.#probe = site.run(site.machines.switch, [process.execPath, '-e', PROBE], ENVIRONMENT);
-    this.#probe.each((line) => this.#see(line));
+    this.#probe.onLine((line) => this.#see(line));
     for (const device of devices) for (const role of device.roles) this.#start(device, role);
     const timer = setInterval(() => {
-      for (const { role, program } of this.#clients) if (role === 'publisher') program.tell('21.5');
+      for (const { role, program } of this.#clients) if (role === 'publisher') program.writeLine('21.5');
     }, PUBLISH_MS);
     site.later(() => clearInterval(timer));
   }
@@ -97,12 +97,12 @@ export class ConnectedClients {
     const round = `round-${(this.#round += 1)}`;
     const waitOf = (id: string): number => (this.#seen.get(`${round} ${id}`) ?? NaN) - start;
     const missing = (): Client[] => this.#clients.filter(({ id }) => Number.isNaN(waitOf(id)));
-    this.#probe.tell(round);
+    this.#probe.writeLine(round);
     while (missing().length > 0 || Number.isNaN(waitOf('connected'))) {
       if (performance.now() - start > WAIT_MS_MAX) throw this.#failure(missing());
       await pause(20);
     }
-    this.#probe.tell('');
+    this.#probe.writeLine('');
     return {
       newConnection: waitOf('connected'),
       clients: this.#clients.map(({ name, role, id }) => ({ name, role, ms: waitOf(id) })),
@@ -113,9 +113,9 @@ export class ConnectedClients {
     const names = missing.map(({ name, role }) => `${name} (${role})`).join('; ');
     const output = missing.map(
       ({ name, program }) =>
-        `--- ${name}\n${program.lines.slice(-10).join('\n')}\n${program.complaints.slice(-1_000)}`,
+        `--- ${name}\n${program.lines.slice(-10).join('\n')}\n${program.stderr.slice(-1_000)}`,
     );
-    const all = [...output, this.#probe.complaints, this.#site.pair.transcript()];
+    const all = [...output, this.#probe.stderr, this.#site.pair.transcript()];
     return new Error(`no message within ${WAIT_MS_MAX} ms: ${names}\n${all.join('\n')}`);
   }
 
@@ -135,7 +135,7 @@ export class ConnectedClients {
     const script = ['sh', '-c', 'mount --bind hosts /etc/hosts && . ./run.sh'];
     const program = this.#site.run(this.#site.machines.clients, [...alone, ...script], ENVIRONMENT);
     if (role === 'subscriber')
-      program.each((line) => this.#see(`${/round-\d+/.exec(line)?.[0] ?? ''} ${id}`));
+      program.onLine((line) => this.#see(`${/round-\d+/.exec(line)?.[0] ?? ''} ${id}`));
     this.#clients.push({ name, role, id, program });
   }
 }

@@ -13,7 +13,7 @@ const SILENCE_MS = 30_000;
 
 export function connect(pair: PairUnderTest, options: IClientOptions = {}): MqttClient {
   const servers = (['primary', 'secondary'] as const satisfies readonly ServerName[]).map((name) => ({
-    host: pair.places[name].host,
+    host: pair.hosts[name].host,
     port: pair.ports[name].mqtt,
     protocol: 'mqtt' as const,
   }));
@@ -51,7 +51,7 @@ export class Publisher {
   #timer: NodeJS.Timeout | null = null;
   readonly #waiting = new Map<number, () => void>();
   readonly #topics: number;
-  #patience: NodeJS.Timeout | null = null;
+  #timeout: NodeJS.Timeout | null = null;
 
   /** `topics`: number of topics that its messages use in turn. */
   constructor(pair: PairUnderTest, id: string, topics = 1, options: IClientOptions = {}) {
@@ -95,7 +95,7 @@ export class Publisher {
         if (error) return;
         this.acked.set(number, performance.now());
         this.#lastAcked = Math.max(this.#lastAcked, number);
-        this.#patience?.refresh();
+        this.#timeout?.refresh();
         this.#waiting.get(number)?.();
       },
     );
@@ -115,13 +115,13 @@ export class Publisher {
     const last = this.publish();
     if (this.acked.has(last)) return;
     await new Promise<void>((resolve, reject) => {
-      this.#patience = setTimeout(() => {
+      this.#timeout = setTimeout(() => {
         const got = `${this.acked.size} of ${this.#sent} were`;
         reject(new Error(`${this.id}: no acknowledgement for ${SILENCE_MS} ms; ${got}`));
       }, SILENCE_MS);
       this.#waiting.set(last, () => {
-        if (this.#patience !== null) clearTimeout(this.#patience);
-        this.#patience = null;
+        if (this.#timeout !== null) clearTimeout(this.#timeout);
+        this.#timeout = null;
         resolve();
       });
     });
@@ -194,10 +194,10 @@ export class Subscriber {
           ),
         ms,
       );
-      const look = (): void => {
+      const check = (): void => {
         if (missing().length > 0) return;
         clearTimeout(timer);
-        this.#watchers.delete(look);
+        this.#watchers.delete(check);
         resolve();
       };
       // A check goes through all messages, so one per burst is enough.
@@ -207,10 +207,10 @@ export class Subscriber {
         isDue = true;
         setImmediate(() => {
           isDue = false;
-          look();
+          check();
         });
       });
-      look();
+      check();
     });
   }
 
@@ -224,13 +224,13 @@ export type Stream = Readonly<{ id: string; sent: number; acked: ReadonlyMap<num
 /** The messages of a subscriber: by publisher, the numbers in the order of their arrival. */
 export type Inbox = Readonly<{ received: ReadonlyMap<string, readonly number[]> }>;
 
-export type Verdict = Readonly<{ lost: number; unexpected: number; duplicates: number; outOfOrder: number }>;
+export type DeliveryResult = Readonly<{ lost: number; unexpected: number; duplicates: number; outOfOrder: number }>;
 
 /**
  * The check at the end finds messages that were acknowledged but never arrived, that were never sent, that
  * arrived twice, or that arrived before an earlier one.
  */
-export function judge(streams: readonly Stream[], inbox: Inbox): Verdict {
+export function checkDelivery(streams: readonly Stream[], inbox: Inbox): DeliveryResult {
   let [lost, unexpected, duplicates, outOfOrder] = [0, 0, 0, 0];
   for (const { id, acked, sent } of streams) {
     const numbers = inbox.received.get(id) ?? [];

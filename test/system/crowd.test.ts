@@ -5,7 +5,7 @@
  */
 import { connect as dial, type Socket } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
-import { connect as connectPacket, ServerPackets } from '../../src/simulator/clients/mqtt-bytes.ts';
+import { connect as connectPacket, ServerPacketDecoder } from '../../src/simulator/clients/mqtt-bytes.ts';
 import { protectedPair } from './traffic.ts';
 
 const CLIENTS = 1_000;
@@ -35,7 +35,7 @@ class CrowdClient {
 
   #dial(): void {
     if (!this.#isWanted) return;
-    const packets = new ServerPackets();
+    const packets = new ServerPacketDecoder();
     const socket = dial({ host: '127.0.0.1', port: this.#ports[this.#dials++ % this.#ports.length] ?? 0 });
     this.#socket = socket;
     socket.on('connect', () => socket.write(connectPacket(this.#id, false, 60)));
@@ -75,7 +75,7 @@ test(`${CLIENTS} durable clients come back at once after a kill of the active: e
   );
   await all();
   pair.start(active);
-  expect(await pair.protected()).toEqual({ active: passive, passive: active });
+  expect(await pair.waitUntilProtected()).toEqual({ active: passive, passive: active });
   expect(clients.every(({ isConnected }) => isConnected)).toBe(true);
   for (const { sessions } of clients) expect(sessions).toEqual([false, true]);
   expect(pair.server(passive).states().slice(-3)).toEqual(['STANDALONE', 'ACTIVE_SYNC', 'ACTIVE']);

@@ -22,7 +22,7 @@ export type DebianOptions = Readonly<{
   packages?: readonly string[];
 }>;
 
-export type Ran = Readonly<{ code: number; output: string }>;
+export type CommandResult = Readonly<{ code: number; output: string }>;
 
 export class DebianMachine {
   /** Its files, as seen by this machine. */
@@ -34,7 +34,7 @@ export class DebianMachine {
     this.root = root;
     const script = join(import.meta.dirname, 'boot-debian.sh');
     // Ends with the tests, for any reason.
-    const words = [
+    const args = [
       '--pdeathsig=KILL',
       'unshare',
       '--mount',
@@ -44,7 +44,7 @@ export class DebianMachine {
       basename(dirname(root)),
       share,
     ];
-    this.#process = spawn('setpriv', words, { stdio: ['ignore', 'ignore', 'inherit'] });
+    this.#process = spawn('setpriv', args, { stdio: ['ignore', 'ignore', 'inherit'] });
   }
 
   /** The PID of its first process on this machine. */
@@ -64,12 +64,12 @@ export class DebianMachine {
   }
 
   /** Returns the output of a shell command there, including errors. */
-  async run(command: string): Promise<Ran> {
+  async run(command: string): Promise<CommandResult> {
     const spaces = ['--mount', '--net', '--pid', '--ipc', '--uts', '--cgroup', '--root', '--wd'];
     const clean = ['env', '-i', 'PATH=/usr/sbin:/usr/bin', 'HOME=/root'];
-    const words = ['--target', this.#init, ...spaces, ...clean, 'sh', '-c', `exec 2>&1; ${command}`];
+    const args = ['--target', this.#init, ...spaces, ...clean, 'sh', '-c', `exec 2>&1; ${command}`];
     try {
-      return { code: 0, output: (await run('nsenter', words)).stdout };
+      return { code: 0, output: (await run('nsenter', args)).stdout };
     } catch (failure) {
       const { code, stdout } = failure as { code: number; stdout: string };
       return { code, output: stdout };
@@ -77,7 +77,7 @@ export class DebianMachine {
   }
 
   /** The same for a command that must succeed. */
-  async does(command: string): Promise<string> {
+  async runOrThrow(command: string): Promise<string> {
     const { code, output } = await this.run(command);
     if (code !== 0) throw new Error(`${command}: exit code ${code}\n${output}`);
     return output;
@@ -130,9 +130,9 @@ async function installed(packages: readonly string[]): Promise<string> {
   const making = await mkdtemp(`${place}-`);
   // They need not survive a power failure.
   const quick = '--dpkgopt=force-unsafe-io';
-  const words = ['--variant=apt', quick, `--include=systemd,${packages.join(',')}`, SUITE, making];
+  const args = ['--variant=apt', quick, `--include=systemd,${packages.join(',')}`, SUITE, making];
   // Uses a separate mount namespace. If it is killed, no directory of this machine stays mounted there.
-  await run('unshare', ['--mount', 'mmdebstrap', ...words]);
+  await run('unshare', ['--mount', 'mmdebstrap', ...args]);
   // Another test may have created it meanwhile.
   await rename(making, place).catch(() => rm(making, { recursive: true }));
   return place;

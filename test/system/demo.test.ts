@@ -2,11 +2,11 @@
 import { spawn } from 'node:child_process';
 import { expect, onTestFinished, test } from 'vitest';
 import { projectDirectory } from '../../src/profile/index.ts';
-import { Folder, isUp } from './npm-folder.ts';
+import { NpmProject, waitUntilUp } from './npm-folder.ts';
 import { ServerUnderTest } from './pair.ts';
 
 test('the printed commands carry messages through a kill -9, and others need no --on', async () => {
-  const folder = await Folder.create();
+  const folder = await NpmProject.create();
   const env = { ...folder.environment, LOCKSTEP_HOME: folder.path };
   const shell = (line: string): ServerUnderTest => {
     // Bash replaces itself with a single command, which then gets the signals.
@@ -25,7 +25,7 @@ test('the printed commands carry messages through a kill -9, and others need no 
   expect(await lockstep('status')).toMatch(/^2 which server\?.*lockstep pair/);
 
   const pair = shell(`bin/lockstep pair --profile ${folder.profile}`);
-  await isUp(pair);
+  await waitUntilUp(pair);
   const printed = async (label: string): Promise<ServerUnderTest> =>
     shell((await pair.line(new RegExp(` {3}${label} {2}`))).replace(new RegExp(`.*? {3}${label} +`), ''));
   expect(await (await printed('status')).ended).toBe(0);

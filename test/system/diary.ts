@@ -26,13 +26,13 @@ say end
 `;
 
 /** The time of one server with the service, from its first line to its last. */
-export type Turn = Readonly<{ server: string; token: number; from: number; to: number; words: Set<string> }>;
+export type ServiceRun = Readonly<{ server: string; token: number; from: number; to: number; words: Set<string> }>;
 
-export class Diary {
+export class TestService {
   readonly file: string;
   readonly program: string;
   readonly #pair: PairUnderTest;
-  readonly #turns = new Map<string, Turn>();
+  readonly #runs = new Map<string, ServiceRun>();
   /** Number of bytes that were read. */
   #readBytes = 0;
 
@@ -42,15 +42,15 @@ export class Diary {
     this.program = join(pair.home, `${name}.sh`);
   }
 
-  static async open(pair: PairUnderTest, name = 'report'): Promise<Diary> {
-    const diary = new Diary(pair, name);
-    await writeFile(diary.program, SCRIPT);
-    await chmod(diary.program, 0o755);
-    await writeFile(diary.file, '');
-    return diary;
+  static async open(pair: PairUnderTest, name = 'report'): Promise<TestService> {
+    const service = new TestService(pair, name);
+    await writeFile(service.program, SCRIPT);
+    await chmod(service.program, 0o755);
+    await writeFile(service.file, '');
+    return service;
   }
 
-  async turns(): Promise<Turn[]> {
+  async runs(): Promise<ServiceRun[]> {
     const file = await open(this.file);
     try {
       const { size } = await file.stat();
@@ -65,14 +65,14 @@ export class Diary {
     } finally {
       await file.close();
     }
-    return [...this.#turns.values()];
+    return [...this.#runs.values()];
   }
 
   #note(line: string): void {
     const [word = '', server = '', token = '', time = ''] = line.split(' ');
     // Each start begins a new turn, even on the same server.
     const key = `${server} ${token}`;
-    const known = this.#turns.get(key) ?? {
+    const known = this.#runs.get(key) ?? {
       server,
       token: Number(token),
       from: Number(time),
@@ -80,31 +80,31 @@ export class Diary {
       words: new Set(),
     };
     known.words.add(word);
-    this.#turns.set(key, { ...known, to: Math.max(known.to, Number(time)) });
+    this.#runs.set(key, { ...known, to: Math.max(known.to, Number(time)) });
   }
 
   /** Resolves to this server's turn that has started after `token`. */
-  begins(server: string, token = 0): Promise<Turn> {
+  waitForStart(server: string, token = 0): Promise<ServiceRun> {
     return this.#pair.until(
       `the service on the ${server}`,
-      async () => (await this.turns()).find((turn) => turn.server === server && turn.token > token) ?? null,
+      async () => (await this.runs()).find((run) => run.server === server && run.token > token) ?? null,
     );
   }
 
   /** Resolves when none of its processes has written for a while on that server. */
-  falls(server: string, token: number): Promise<Turn> {
+  waitForSilence(server: string, token: number): Promise<ServiceRun> {
     return this.#pair.until(`silence of the service on the ${server}`, async () => {
-      const turn = (await this.turns()).find((one) => one.server === server && one.token === token);
-      return turn !== undefined && Date.now() - turn.to > 400 ? turn : null;
+      const run = (await this.runs()).find((one) => one.server === server && one.token === token);
+      return run !== undefined && Date.now() - run.to > 400 ? run : null;
     });
   }
 }
 
 /** Returns turns that overlap, in which two servers had the service. */
-export const overlaps = (turns: readonly Turn[]): string[] =>
-  turns.flatMap((one, place) =>
-    turns
-      .slice(place + 1)
+export const overlaps = (runs: readonly ServiceRun[]): string[] =>
+  runs.flatMap((one, index) =>
+    runs
+      .slice(index + 1)
       .filter((other) => one.from <= other.to && other.from <= one.to)
       .map((other) => `${one.server} with ${one.token} and ${other.server} with ${other.token}`),
   );

@@ -70,32 +70,32 @@ async function withTraffic(): Promise<RunningPair & { traffic: Traffic }> {
 
 test('bits are turned in the journal of the passive between two runs: it gets everything anew, and serves with everything after the active was killed (Tail, §5)', async () => {
   const { pair, active, passive, traffic } = await withTraffic();
-  await traffic.flows(300);
+  await traffic.waitForAcks(300);
   await kill(pair, passive);
   const { path, usedBytes } = await journal(pair, passive);
   await turnBits(path, [usedBytes / 3, usedBytes / 2].map(Math.floor));
   pair.start(passive);
   await pair.server(passive).line(/\[LS_JOURNAL_DAMAGED\]/);
   await pair.server(passive).line(/Full synchronisation from the peer has ended/);
-  expect(await pair.protected()).toEqual({ active, passive });
+  expect(await pair.waitUntilProtected()).toEqual({ active, passive });
   await kill(pair, active);
-  await pair.reaches(passive, 'STANDALONE');
-  await traffic.judged();
+  await pair.waitForState(passive, 'STANDALONE');
+  await traffic.expectNothingLost();
 });
 
 describe('both were killed, and the disk of the passive is not what it was: started alone it never serves, and with the other nothing is lost (Claim)', () => {
   test('its journal is cut short', { tags: ['long'] }, async () => {
     const { pair, active, passive, traffic } = await withTraffic();
-    await traffic.flows(300);
-    await traffic.judged();
+    await traffic.waitForAcks(300);
+    await traffic.expectNothingLost();
     await marked(pair, active);
     await kill(pair, active, passive);
     const { path, usedBytes } = await journal(pair, passive);
     await truncate(path, Math.floor(usedBytes / 2));
     await startsAloneInVain(pair, passive);
     pair.start(active);
-    await pair.protected();
-    await traffic.judged();
+    await pair.waitUntilProtected();
+    await traffic.expectNothingLost();
   });
 
   test('it was put back from an old copy', { tags: ['long'] }, async () => {
@@ -104,16 +104,16 @@ describe('both were killed, and the disk of the passive is not what it was: star
     const [path, copy] = [pair.storePath(passive), join(pair.home, 'copy')];
     await cp(path, copy, { recursive: true });
     pair.start(passive);
-    await pair.protected();
-    await traffic.flows(300);
-    await traffic.judged();
+    await pair.waitUntilProtected();
+    await traffic.waitForAcks(300);
+    await traffic.expectNothingLost();
     await kill(pair, active, passive);
     await rm(path, { recursive: true });
     await cp(copy, path, { recursive: true });
     await startsAloneInVain(pair, passive);
     pair.start(active);
-    await pair.protected();
-    await traffic.judged();
+    await pair.waitUntilProtected();
+    await traffic.expectNothingLost();
   });
 });
 
@@ -133,8 +133,8 @@ describe('a disk takes nothing more', () => {
       takesNothing(pair, active);
       expect(await pair.server(active).ended).not.toBe(0);
       expect(pair.server(active).lines.join('\n')).toMatch(/\[LS_SERVER_STOPPED\]/);
-      await pair.reaches(passive, 'STANDALONE');
-      await traffic.flows();
+      await pair.waitForState(passive, 'STANDALONE');
+      await traffic.waitForAcks();
       expect(
         pair
           .server(passive)
@@ -155,8 +155,8 @@ describe('a disk takes nothing more', () => {
       await pair.server(active).line(/does not serve: .*\[LS_PAIR_WAITING\]/);
       expect(traffic.acked).toBe(acked);
       pair.start(passive);
-      await pair.protected();
-      await traffic.judged();
+      await pair.waitUntilProtected();
+      await traffic.expectNothingLost();
     },
   );
 
@@ -164,10 +164,10 @@ describe('a disk takes nothing more', () => {
     const { pair, active, passive, traffic } = await withTraffic();
     takesNothing(pair, passive);
     expect(await pair.server(passive).ended).not.toBe(0);
-    await pair.reaches(active, 'STANDALONE');
-    await traffic.flows();
+    await pair.waitForState(active, 'STANDALONE');
+    await traffic.waitForAcks();
     pair.start(passive);
-    expect(await pair.protected()).toEqual({ active, passive });
-    await traffic.judged();
+    expect(await pair.waitUntilProtected()).toEqual({ active, passive });
+    await traffic.expectNothingLost();
   });
 });

@@ -7,13 +7,13 @@
 import { chmod, mkdir, readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import type { Examination } from '../../src/core/doctor/index.ts';
+import type { DoctorReport } from '../../src/core/doctor/index.ts';
 import type { ServerName } from '../../src/core/pair/index.ts';
 import { SECRET } from './pair.ts';
-import { Program } from './program.ts';
+import { ClientProcess } from './program.ts';
 import { freshPair, protectedPair } from './traffic.ts';
 
-type Report = Examination & Readonly<{ verdict: string }>;
+type Report = DoctorReport & Readonly<{ verdict: string }>;
 
 test('a pair is examined by both servers; what is wrong on the other one is told here, and what nobody could check is never in order', async () => {
   const pair = await freshPair();
@@ -37,7 +37,7 @@ test('a pair is examined by both servers; what is wrong on the other one is told
       .filter((name) => name.startsWith('.doctor-'));
 
   // The profiles match except for this value.
-  pair.own.secondary.push('mqtt.topicLevelsMax=77');
+  pair.serverSettings.secondary.push('mqtt.topicLevelsMax=77');
   const { active, passive } = await pair.startBoth();
 
   const { code, report } = await asked(passive);
@@ -63,7 +63,7 @@ test('a pair is examined by both servers; what is wrong on the other one is told
   expect(of(quick.report, 'locks')).toEqual([]);
 
   pair.server(passive).kill('SIGKILL');
-  await pair.reaches(active, 'STANDALONE');
+  await pair.waitForState(active, 'STANDALONE');
   const lonely = await asked(active);
   expect(lonely.code).toBe(13);
   expect(of(lonely.report, 'peer')).toMatchObject([{ gravity: 'repair' }]);
@@ -87,7 +87,7 @@ test('two machines that have mounted different directories are told so', async (
   await pair.server(passive).ended;
   const elsewhere = join(pair.home, 'elsewhere');
   await mkdir(elsewhere);
-  pair.own[passive].push(`lock.file=${join(elsewhere, 'lock.lck')}`);
+  pair.serverSettings[passive].push(`lock.file=${join(elsewhere, 'lock.lck')}`);
   await pair.start(passive).line(/Server switched to PASSIVE/);
   const { code, output } = await pair.run('doctor --json --on', active);
   const { findings } = JSON.parse(output) as Report;
@@ -133,8 +133,8 @@ store: { path: ${name}/store }
     ];
     return Promise.all(
       commands.map(async (words): Promise<[number | null, string]> => {
-        const command = [process.execPath, pair.places.primary.main, ...words, '--profile', profiles];
-        const program = new Program(command, { LOCKSTEP_HOME: pair.home });
+        const command = [process.execPath, pair.hosts.primary.main, ...words, '--profile', profiles];
+        const program = new ClientProcess(command, { LOCKSTEP_HOME: pair.home });
         const code = await program.ended;
         return [code, program.lines.map((line) => line.trim()).join(' ')];
       }),
@@ -150,7 +150,7 @@ store: { path: ${name}/store }
   expect(weak.map(([code]) => code)).toEqual(good.map(([code]) => code));
   expect(good[1]?.[0]).toBe(0);
 
-  pair.own.primary.push('pair.secret=short-one', 'backchannel.host=::ffff:127.0.0.1');
+  pair.serverSettings.primary.push('pair.secret=short-one', 'backchannel.host=::ffff:127.0.0.1');
   const server = pair.start('primary', ['--profile', profiles]);
   await server.line(/pair\.secret is easy to guess/);
   await server.line(/every user of this machine can read \S+\/primary\/peer\.yaml/);

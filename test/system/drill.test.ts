@@ -33,21 +33,21 @@ test(
       });
       expect(await new ServerUnderTest(name, child).ended).toBe(0);
     }
-    const before = await pair.protected();
+    const before = await pair.waitUntilProtected();
 
     const plain = await pair.run('drill --on', before.passive);
     expect(plain, plain.output).toMatchObject({ code: 0 });
     const counted = /(\d+) messages were acknowledged, and (\d+) of them were delivered/.exec(plain.output);
     expect(Number(counted?.[1])).toBeGreaterThan(100);
     expect(counted?.[2]).toBe(counted?.[1]);
-    expect(await pair.protected()).toEqual(before);
+    expect(await pair.waitUntilProtected()).toEqual(before);
 
     const former = await pidOf(before.active);
     const rough = await pair.run('drill --on', before.active, ['--kill', '--freeze']);
     expect(rough, rough.output).toMatchObject({ code: 0 });
     expect(rough.output).toMatch(/Killed: [^]*Frozen: [^]*PASSED/);
     expect(await pidOf(before.active)).not.toBe(former);
-    expect(await pair.protected()).toEqual(before);
+    expect(await pair.waitUntilProtected()).toEqual(before);
     expect((await pair.run('user list', before.active)).output).toBe('there are no users');
 
     const log = await pair.run('log --on', before.passive);
@@ -68,7 +68,7 @@ test('no server is killed that nothing would start again, and no drill begins on
   expect(refused).toMatchObject({ code: 5 });
   expect(refused.output).toMatch(/started by hand.*LS_CLI_DRILL/);
   pair.server(passive).kill('SIGKILL');
-  await pair.reaches(active, 'STANDALONE');
+  await pair.waitForState(active, 'STANDALONE');
   expect((await pair.run('drill --on', active)).output).toMatch(/not protected.*LS_CLI_DRILL/);
   expect(await pair.state(active)).toBe('STANDALONE');
 });

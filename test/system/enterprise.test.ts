@@ -41,7 +41,7 @@ enterprise: { primaryUrl: "${primaryUrl}", backupUrls: ["${backupUrls.join('", "
 test('it comes from the backup where the primary is off, then from the last copy; without one nothing starts', async () => {
   const pair = await freshPair(['enterprise.secret=of-both-sides', 'synchronisation.settleTime=200']);
   for (const name of ['primary', 'secondary'] as const) pair.start(name, ENTERPRISE);
-  const { active, passive } = await pair.protected();
+  const { active, passive } = await pair.waitUntilProtected();
   const site = await freshPair();
   const start = await peerServer(
     site,

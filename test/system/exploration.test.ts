@@ -6,7 +6,7 @@
  */
 import { expect, test } from 'vitest';
 import { rounds } from '../../src/explorer/index.ts';
-import { Program } from './program.ts';
+import { ClientProcess } from './program.ts';
 
 // The largest takes a minute of CPU time, and test machines are often busy.
 const ROUND_MS_MAX = 1_500_000;
@@ -15,7 +15,7 @@ test.each(rounds.filter(({ size }) => size === 'long'))(
   '$title: in every run all that must hold holds, and there is a way back (§2, §3)',
   { timeout: ROUND_MS_MAX },
   async ({ name }) => {
-    const program = new Program([process.execPath, 'dist/cli/main.js', 'explore', '--round', name]);
+    const program = new ClientProcess([process.execPath, 'dist/cli/main.js', 'explore', '--round', name]);
 
     expect(await program.ended, program.lines.join('\n')).toBe(0);
     expect(program.lines[0]).toContain('all there are');

@@ -9,7 +9,7 @@ import { onTestFinished } from 'vitest';
 import { freePort } from '../ports.ts';
 import { needMosquitto } from './tools.ts';
 
-export class FarBroker {
+export class RemoteMosquitto {
   readonly port: number;
   readonly #directory: string;
   #process: ChildProcess | null = null;
@@ -20,10 +20,10 @@ export class FarBroker {
   }
 
   /** `lines`: more lines for its configuration. */
-  static async create(lines: readonly string[] = []): Promise<FarBroker> {
+  static async create(lines: readonly string[] = []): Promise<RemoteMosquitto> {
     needMosquitto();
     const directory = await mkdtemp(join(tmpdir(), 'lockstep-far-'));
-    const broker = new FarBroker(await freePort(), directory);
+    const broker = new RemoteMosquitto(await freePort(), directory);
     const all = [
       `listener ${broker.port} 127.0.0.1`,
       'allow_anonymous true',
@@ -60,8 +60,8 @@ export class FarBroker {
 }
 
 /** Records what arrives at a broker, in order. */
-export class FarListener {
-  readonly heard: string[] = [];
+export class RemoteSubscriber {
+  readonly received: string[] = [];
   readonly client: mqtt.MqttClient;
   readonly ready: Promise<void>;
 
@@ -75,7 +75,7 @@ export class FarListener {
       ...more,
     });
     this.client.on('error', () => undefined);
-    this.client.on('message', (topic, payload) => this.heard.push(`${topic}=${payload.toString()}`));
+    this.client.on('message', (topic, payload) => this.received.push(`${topic}=${payload.toString()}`));
     this.ready = new Promise((resolve) =>
       this.client.once('connect', () => this.client.subscribe(filter, { qos: 2 }, () => resolve())),
     );

@@ -7,14 +7,14 @@
 import { chmod, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { becomes, contents, folderOf, pairWith, save } from './folders.ts';
+import { waitForContents, contents, directoryOf, pairWithRepository, save } from './folders.ts';
 import { RELEASE_0_2, releasedProgram } from './released.ts';
 
 test(
   'where both servers have other files nothing is copied until somebody says which count; the others are set aside',
   { tags: ['long'] },
   async () => {
-    const pair = await pairWith();
+    const pair = await pairWithRepository();
     await save(pair, 'primary', 'report.sh', 'old');
     await save(pair, 'primary', 'same.sh', 'same');
     await save(pair, 'secondary', 'report.sh', 'new');
@@ -30,14 +30,14 @@ test(
     expect(output).toMatch(/secondary .*: has files of its own: 1 file differs \(report\.sh\)/);
     // Its other file is the same on both.
     expect(output).not.toMatch(/differs: /);
-    expect((await contents(folderOf(pair, 'primary')))['report.sh']).toBe('old');
-    expect((await contents(folderOf(pair, 'secondary')))['report.sh']).toBe('new');
+    expect((await contents(directoryOf(pair, 'primary')))['report.sh']).toBe('old');
+    expect((await contents(directoryOf(pair, 'secondary')))['report.sh']).toBe('new');
 
     expect(await pair.run('repository sync', active, ['scripts', '--from', 'secondary'])).toMatchObject({
       code: 0,
     });
     for (const server of ['primary', 'secondary'] as const)
-      await becomes(pair, server, { 'report.sh': 'new', 'same.sh': 'same' });
+      await waitForContents(pair, server, { 'report.sh': 'new', 'same.sh': 'same' });
     expect((await pair.run('repository aside', active, ['scripts'])).output).toMatch(/primary +report\.sh/);
     // Now there is a copy, and the active server's files take precedence.
     expect((await pair.run('repository sync', active, ['scripts', '--from', 'secondary'])).output).toMatch(
@@ -51,22 +51,22 @@ const previous = await releasedProgram(RELEASE_0_2);
 test.runIf(previous !== null)(
   'with a server of release 0.2.0 files go both ways, also where only one of the two knows of folders',
   async () => {
-    const pair = await pairWith();
-    pair.places.secondary = { ...pair.places.secondary, main: previous ?? '' };
+    const pair = await pairWithRepository();
+    pair.hosts.secondary = { ...pair.hosts.secondary, main: previous ?? '' };
     await save(pair, 'primary', 'secrets/key', 'one');
-    await chmod(join(folderOf(pair, 'primary'), 'secrets'), 0o700);
+    await chmod(join(directoryOf(pair, 'primary'), 'secrets'), 0o700);
     const { active } = await pair.startBoth();
     expect(active).toBe('primary');
-    await becomes(pair, 'secondary', { 'secrets/key': 'one' });
+    await waitForContents(pair, 'secondary', { 'secrets/key': 'one' });
     expect((await pair.run('switchover', 'primary')).code).toBe(0);
-    await pair.protected();
+    await pair.waitUntilProtected();
     await save(pair, 'secondary', 'other/key', 'two');
-    await becomes(pair, 'primary', { 'other/key': 'two', 'secrets/key': 'one' });
-    expect((await stat(join(folderOf(pair, 'primary'), 'secrets'))).mode & 0o777).toBe(0o700);
+    await waitForContents(pair, 'primary', { 'other/key': 'two', 'secrets/key': 'one' });
+    expect((await stat(join(directoryOf(pair, 'primary'), 'secrets'))).mode & 0o777).toBe(0o700);
     expect((await pair.run('switchover', 'secondary')).code).toBe(0);
-    await pair.protected();
+    await pair.waitUntilProtected();
     await save(pair, 'primary', 'secrets/key', 'three');
-    await becomes(pair, 'secondary', { 'other/key': 'two', 'secrets/key': 'three' });
+    await waitForContents(pair, 'secondary', { 'other/key': 'two', 'secrets/key': 'three' });
     expect(await pair.run('repository sync', 'primary', ['scripts'])).toMatchObject({ code: 0 });
   },
 );

@@ -6,7 +6,7 @@
  */
 import { spawnSync } from 'node:child_process';
 import { expect, test } from 'vitest';
-import { paced } from '../pace.ts';
+import { scaledTimeout } from '../pace.ts';
 import { protectedPair } from './traffic.ts';
 
 test('the first look answers within a second more where a server is frozen, and says what to do', async () => {
@@ -21,11 +21,11 @@ test('the first look answers within a second more where a server is frozen, and 
   expect(well.code).toBe(0);
 
   pair.server(passive).kill('SIGSTOP');
-  await pair.reaches(active, 'STANDALONE');
+  await pair.waitForState(active, 'STANDALONE');
   const frozen = await timed();
   expect(frozen.output).toMatch(/^ALONE [^]*\nDo now: This is not urgent\./);
   expect(frozen.code).toBe(10);
-  expect(frozen.ms - well.ms).toBeLessThan(paced(2_000));
+  expect(frozen.ms - well.ms).toBeLessThan(scaledTimeout(2_000));
   expect(await pair.run('status', passive, ['--nagios'])).toEqual({
     code: 1,
     output: expect.stringMatching(/^LOCKSTEP WARNING - ALONE: [^\n]+ \| clients=0 waiting=0$/) as string,

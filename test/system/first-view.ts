@@ -9,7 +9,7 @@ import { eventLine } from '../../src/core/events/index.ts';
 import type { ServerName } from '../../src/core/pair/index.ts';
 import type { PairUnderTest } from './pair.ts';
 
-export type FirstView = Readonly<{
+export type FirstLoad = Readonly<{
   /** Time in ms until the first HTML arrives, which contains the verdict. */
   html: number;
   /** Time in ms until the verdict is on the screen. */
@@ -25,7 +25,7 @@ export type FirstView = Readonly<{
 const PARTS = ['/trends', '/queues', '/history'];
 
 /** `link`: a single-use sign-in link. */
-export async function firstView(page: Page, link: string): Promise<FirstView> {
+export async function measureFirstLoad(page: Page, link: string): Promise<FirstLoad> {
   const answered = PARTS.map((part) =>
     page.waitForResponse((answer) => new URL(answer.url()).pathname === part),
   );
@@ -57,7 +57,7 @@ export async function firstView(page: Page, link: string): Promise<FirstView> {
 const EVENTS = 2_000;
 
 /** Adds old events to the log of a server. */
-export function remember(pair: PairUnderTest, server: ServerName): void {
+export function fillEventLog(pair: PairUnderTest, server: ServerName): void {
   const [now, fields] = [Date.now(), { order: 'access', why: 'added user u', by: 'ann', outcome: 'done' }];
   const lines = Array.from({ length: EVENTS }, (_, n) =>
     eventLine({ at: now - (EVENTS - n) * 40_000, server, type: 'order', fields }),

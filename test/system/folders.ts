@@ -5,13 +5,13 @@ import type { ServerName } from '../../src/core/pair/index.ts';
 import type { PairUnderTest } from './pair.ts';
 import { freshPair } from './traffic.ts';
 
-export const folderOf = (pair: PairUnderTest, server: ServerName): string =>
+export const directoryOf = (pair: PairUnderTest, server: ServerName): string =>
   join(pair.home, `${server}-scripts`);
 
-export async function pairWith(more = '', sets: readonly string[] = []): Promise<PairUnderTest> {
+export async function pairWithRepository(more = '', sets: readonly string[] = []): Promise<PairUnderTest> {
   const pair = await freshPair(['synchronisation.settleTime=200', ...sets]);
   for (const server of ['primary', 'secondary'] as const)
-    pair.own[server].push(`repositories={ scripts: { path: "${folderOf(pair, server)}"${more} } }`);
+    pair.serverSettings[server].push(`repositories={ scripts: { path: "${directoryOf(pair, server)}"${more} } }`);
   return pair;
 }
 
@@ -35,41 +35,41 @@ export async function save(
   path: string,
   text: string,
 ): Promise<void> {
-  const file = join(folderOf(pair, server), path);
+  const file = join(directoryOf(pair, server), path);
   await mkdir(dirname(file), { recursive: true });
   await writeFile(file, text);
 }
 
 /** Like vim: checks the directory, copies the old file, and writes the new one under the old name. */
-export async function savedAsByVim(folder: string, name: string, text: string): Promise<void> {
-  const file = join(folder, name);
-  await writeFile(join(folder, '4913'), '');
-  await unlink(join(folder, '4913'));
-  await writeFile(join(folder, `.${name}.swp`), 'swap');
+export async function savedAsByVim(directory: string, name: string, text: string): Promise<void> {
+  const file = join(directory, name);
+  await writeFile(join(directory, '4913'), '');
+  await unlink(join(directory, '4913'));
+  await writeFile(join(directory, `.${name}.swp`), 'swap');
   await rename(file, `${file}~`).catch(() => undefined);
   await writeFile(file, text);
   await unlink(`${file}~`).catch(() => undefined);
-  await unlink(join(folder, `.${name}.swp`));
+  await unlink(join(directory, `.${name}.swp`));
 }
 
 /** Returns every file with its text, except for the program's own. */
-export async function contents(folder: string, below = ''): Promise<Record<string, string>> {
+export async function contents(directory: string, below = ''): Promise<Record<string, string>> {
   const found: Record<string, string> = {};
-  for (const entry of await readdir(join(folder, below), { withFileTypes: true }).catch(() => [])) {
+  for (const entry of await readdir(join(directory, below), { withFileTypes: true }).catch(() => [])) {
     const path = join(below, entry.name);
     if (path === '.lockstep') continue;
-    if (entry.isDirectory()) Object.assign(found, await contents(folder, path));
-    else found[path] = await readFile(join(folder, path), 'utf8');
+    if (entry.isDirectory()) Object.assign(found, await contents(directory, path));
+    else found[path] = await readFile(join(directory, path), 'utf8');
   }
   return found;
 }
 
-export const becomes = (
+export const waitForContents = (
   pair: PairUnderTest,
   server: ServerName,
   wanted: Record<string, string>,
 ): Promise<true> =>
   pair.until(`${JSON.stringify(wanted)} on the ${server}`, async () => {
-    const found = await contents(folderOf(pair, server)).catch(() => null);
+    const found = await contents(directoryOf(pair, server)).catch(() => null);
     return JSON.stringify(found) === JSON.stringify(wanted) ? true : null;
   });

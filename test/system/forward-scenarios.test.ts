@@ -6,12 +6,12 @@
 import { test } from 'vitest';
 import { renewedCertificates } from './forwarding/certificates.ts';
 import { strictClouds } from './forwarding/clouds.ts';
-import { badService, changedTable, killedInTurn, restoredDatabase } from './forwarding/far-faults.ts';
+import { badService, changedTable, killedAlternately, restoredDatabase } from './forwarding/far-faults.ts';
 import {
   blockedStandby,
   bothOff,
-  commandsBack,
-  faultsInTurn,
+  inboundCommands,
+  faultSequence,
   restoredPair,
   switchovers,
 } from './forwarding/pair-faults.ts';
@@ -21,17 +21,17 @@ import { canMount } from './small-disks.ts';
 
 test('Mosquitto, PostgreSQL and an HTTP service get everything, whatever happens to the pair and its line', async () => {
   const site = await openSite();
-  await faultsInTurn(site, 1);
+  await faultSequence(site, 1);
   await switchovers(site, 1);
   await bothOff(site, ['secondary']);
-  await commandsBack(site, 1);
+  await inboundCommands(site, 1);
   await blockedStandby(site, true);
   await restoredPair(site);
 });
 
 test('PostgreSQL and an HTTP service get everything after their own failures', async () => {
   const site = await openSite();
-  await killedInTurn(site, 0);
+  await killedAlternately(site, 0);
   await restoredDatabase(site);
   await changedTable(site, 1);
   await badService(site, 1);

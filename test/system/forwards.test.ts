@@ -5,8 +5,8 @@
  */
 import { expect, test } from 'vitest';
 import { connect, connected } from './clients.ts';
-import { FarBroker, FarListener } from './far-broker.ts';
-import { Line } from './forwarding/line.ts';
+import { RemoteMosquitto, RemoteSubscriber } from './far-broker.ts';
+import { LossyRelay } from './forwarding/line.ts';
 import { protectedPair } from './traffic.ts';
 
 const forward = (name: string, options: Readonly<Record<string, unknown>>): string =>
@@ -15,9 +15,9 @@ const forward = (name: string, options: Readonly<Record<string, unknown>>): stri
 test.each(['1', '2'])(
   'with QoS %s, messages reach a Mosquitto in order, through a cut line, a killed server and a switchover',
   async (qos) => {
-    const far = await FarBroker.create();
+    const far = await RemoteMosquitto.create();
     far.start();
-    const line = await Line.to(far.port);
+    const line = await LossyRelay.to(far.port);
     const { pair, active, passive } = await protectedPair([
       forward('cloud', {
         from: ['plant/#'],
@@ -26,9 +26,9 @@ test.each(['1', '2'])(
         mqtt: { qos, status: 'online' },
       }),
     ]);
-    const there = new FarListener(far.port);
+    const there = new RemoteSubscriber(far.port);
     await there.ready;
-    await pair.until('the forward', async () => (there.heard.includes('online=1') ? true : null));
+    await pair.until('the forward', async () => (there.received.includes('online=1') ? true : null));
     const client = connect(pair);
     await connected(client);
     let sent = 0;
@@ -40,7 +40,7 @@ test.each(['1', '2'])(
     };
     const arrives = (): Promise<unknown> =>
       pair.until(`message ${sent} at the other broker`, async () =>
-        there.heard.includes(`site7/plant/a=${sent}`) ? true : null,
+        there.received.includes(`site7/plant/a=${sent}`) ? true : null,
       );
     await publish(50);
     await arrives();
@@ -52,19 +52,19 @@ test.each(['1', '2'])(
     // The new Mosquitto has no subscriptions, so the listener must be back before the forward.
     await pair.until('the listener', async () => {
       there.client.publish('probe', '1');
-      return there.heard.includes('probe=1') ? true : null;
+      return there.received.includes('probe=1') ? true : null;
     });
-    line.mend();
+    line.heal();
     await arrives();
     pair.server(active).kill('SIGKILL');
     await publish(50);
     await arrives();
     pair.start(active);
-    await pair.reaches(active, 'PASSIVE');
+    await pair.waitForState(active, 'PASSIVE');
     await pair.client(passive).post('/switchover', { why: 'a test' });
     await publish(50);
     await arrives();
-    const numbers = there.heard
+    const numbers = there.received
       .filter((text) => text.startsWith('site7/'))
       .map((text) => Number(text.split('=')[1]));
     const first = numbers.filter((number, n) => numbers.indexOf(number) === n);

@@ -6,26 +6,26 @@ import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import { onTestFinished } from 'vitest';
 
 /** Returns the port, which is closed after the test. */
-export async function frontOf(ports: readonly number[]): Promise<number> {
+export async function startBalancer(ports: readonly number[]): Promise<number> {
   const sockets = new Set<Socket>();
   const keep = (socket: Socket): void => {
     sockets.add(socket);
     socket.on('error', () => undefined).on('close', () => sockets.delete(socket));
   };
-  const join = (near: Socket, [port, ...others]: readonly number[]): void => {
-    if (port === undefined) return void near.destroy();
-    const far = connect(port, '127.0.0.1');
-    keep(far);
-    far.once('connect', () => {
-      near.pipe(far).pipe(near);
-      near.on('close', () => far.destroy());
-      far.on('close', () => near.destroy());
+  const join = (client: Socket, [port, ...others]: readonly number[]): void => {
+    if (port === undefined) return void client.destroy();
+    const upstream = connect(port, '127.0.0.1');
+    keep(upstream);
+    upstream.once('connect', () => {
+      client.pipe(upstream).pipe(client);
+      client.on('close', () => upstream.destroy());
+      upstream.on('close', () => client.destroy());
     });
-    far.once('error', () => join(near, others));
+    upstream.once('error', () => join(client, others));
   };
-  const server = createServer((near) => {
-    keep(near);
-    join(near, ports);
+  const server = createServer((client) => {
+    keep(client);
+    join(client, ports);
   });
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   onTestFinished(() => {

@@ -9,7 +9,7 @@ import { chmod, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import type { ServerName } from '../../src/core/pair/index.ts';
-import { ownNetwork, type Machine } from '../io/programs/own-network.ts';
+import { isolatedNetwork, type Machine } from '../io/programs/own-network.ts';
 import { freshPair } from './traffic.ts';
 
 const HOSTS = { primary: '10.77.0.2', secondary: '10.77.0.3' } as const;
@@ -44,7 +44,7 @@ done
 test.runIf(process.getuid?.() === 0)(
   'a program that runs on beside its successor does not do again what is guarded, and the address of its machine has gone by itself',
   async () => {
-    const { first, second } = await ownNetwork();
+    const { first, second } = await isolatedNetwork();
     const machines: Readonly<Record<ServerName, Machine>> = { primary: first, secondary: second };
     const pair = await freshPair([`addresses={ site: { address: ${MOVING}/24, interface: eth0 } }`]);
     const linesOf = async (file: string): Promise<string[]> =>
@@ -52,8 +52,8 @@ test.runIf(process.getuid?.() === 0)(
     for (const server of ['primary', 'secondary'] as const) {
       const host = HOSTS[server];
       machines[server].run('ip', 'addr', 'add', `${host}/24`, 'dev', 'eth0');
-      pair.places[server] = {
-        ...pair.places[server],
+      pair.hosts[server] = {
+        ...pair.hosts[server],
         host,
         adminHost: host,
         command: machines[server].inside,
@@ -64,7 +64,7 @@ test.runIf(process.getuid?.() === 0)(
       const holds = [process.execPath, ...pair.arguments('service holds report --on', server)];
       await writeFile(program, script(pair.home, holds));
       await chmod(program, 0o755);
-      pair.own[server].push(`services={ report: { command: [${program}] } }`);
+      pair.serverSettings[server].push(`services={ report: { command: [${program}] } }`);
     }
     const [active, passive] = ['primary', 'secondary'] as const;
     for (const server of [active, passive]) pair.start(server);

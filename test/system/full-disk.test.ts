@@ -15,19 +15,19 @@ test('a passive that has no room for its state says so and ends with exit code 7
   // After it was killed, it must rebuild its state from the journal.
   pair.server(passive).kill('SIGKILL');
   await pair.server(passive).ended;
-  await pair.reaches(active, 'STANDALONE');
-  const place = pair.places[passive];
-  pair.places[passive] = { ...place, command: ROOM };
+  await pair.waitForState(active, 'STANDALONE');
+  const place = pair.hosts[passive];
+  pair.hosts[passive] = { ...place, command: ROOM };
   const server = pair.start(passive);
   expect(await server.ended, pair.transcript()).toBe(7);
   expect(server.lines.join('\n')).toMatch(
     /This server stops to protect the messages: the state in .*\[LS_SERVER_STOPPED\]/,
   );
   expect(server.lines.join('\n')).not.toContain('Node.js v');
-  await pair.reaches(active, 'STANDALONE');
-  pair.places[passive] = place;
+  await pair.waitForState(active, 'STANDALONE');
+  pair.hosts[passive] = place;
   pair.start(passive);
-  expect(await pair.protected()).toEqual({ active, passive });
+  expect(await pair.waitUntilProtected()).toEqual({ active, passive });
   const traffic = await Traffic.start(pair, 50);
-  await traffic.judged();
+  await traffic.expectNothingLost();
 });

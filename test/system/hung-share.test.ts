@@ -6,7 +6,7 @@
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
 import { canHang, hungMount } from '../long/hung-mount.ts';
-import { paced } from '../pace.ts';
+import { scaledTimeout } from '../pace.ts';
 import { freshPair, Traffic } from './traffic.ts';
 
 /** Node has four threads for files. */
@@ -21,12 +21,12 @@ test.skipIf(!canHang)(
     const folders = Array.from({ length: FOLDERS }, (_, n) => join(share, `in-${n}`));
     const services = folders.map((folder, n) => `watch-${n}: { folder: ${folder}, topic: in/${n} }`);
     for (const server of ['primary', 'secondary'] as const)
-      pair.own[server].push(
+      pair.serverSettings[server].push(
         `services={ ${services.join(', ')} }`,
         `repositories={ site: { path: ${join(share, 'site')} } }`,
         `log.file=${join(share, 'lockstep.log')}`,
       );
-    pair.places.primary = { ...pair.places.primary, command: hung.command };
+    pair.hosts.primary = { ...pair.hosts.primary, command: hung.command };
     expect(await pair.startBoth()).toMatchObject({ active: 'primary' });
     const traffic = await Traffic.start(pair, 50);
 
@@ -38,13 +38,13 @@ test.skipIf(!canHang)(
       [...folders, join(share, 'lockstep.log'), join(share, 'site')].sort(),
     );
     expect((await pair.run('status', 'primary')).output).toMatch(/^waiting for /m);
-    await traffic.flows(100);
+    await traffic.waitForAcks(100);
 
     const began = Date.now();
     const server = pair.server('primary');
     server.kill('SIGTERM');
     expect(await server.ended, pair.transcript()).toBe(0);
-    expect(Date.now() - began, pair.transcript()).toBeLessThan(paced(10_000));
-    await traffic.judged();
+    expect(Date.now() - began, pair.transcript()).toBeLessThan(scaledTimeout(10_000));
+    await traffic.expectNothingLost();
   },
 );

@@ -11,10 +11,10 @@ import { gunzipSync } from 'node:zlib';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { makeImage } from '../../scripts/package/image/image.ts';
 import { run } from '../../scripts/package/run.ts';
-import { firstInside } from '../../src/io/programs/enclosure.ts';
-import { machine, putSwitch, type Plugged } from '../io/programs/own-network.ts';
+import { namespaceInitPid } from '../../src/io/programs/enclosure.ts';
+import { machine, createSwitch, type Plugged } from '../io/programs/own-network.ts';
 import { stagedTree, workplace } from './installable.ts';
-import { Program } from './program.ts';
+import { ClientProcess } from './program.ts';
 import { mayBoot } from './two-machines.ts';
 
 type Descriptor = Readonly<{ digest: string; size: number }>;
@@ -81,8 +81,8 @@ describe.runIf(mayBoot)('the container image', () => {
     const command = [root, config.User, ...environment, ...config.Entrypoint, ...words];
     // The shell prints its process ID, which `unshare` then has.
     const start = ['sh', '-c', 'echo $$; exec "$@"', 'sh'];
-    const program = new Program([...start, ...spaces, 'sh', '-ec', ENGINE, 'sh', ...command]);
-    const first = (): number => firstInside(Number(program.lines[0])) ?? NaN;
+    const program = new ClientProcess([...start, ...spaces, 'sh', '-ec', ENGINE, 'sh', ...command]);
+    const first = (): number => namespaceInitPid(Number(program.lines[0])) ?? NaN;
     // A process that changes its user is no longer killed with its parent.
     let hasEnded = false;
     void program.ended.then(() => (hasEnded = true));
@@ -100,7 +100,7 @@ describe.runIf(mayBoot)('the container image', () => {
 
   test('a pair from the environment is healthy, reaps orphans, and stops cleanly on SIGTERM', async () => {
     const [first, second, third] = await Promise.all([machine(), machine(), machine()]);
-    putSwitch(third, first, second);
+    createSwitch(third, first, second);
     first.run('ip', 'address', 'add', '10.77.0.2/24', 'dev', 'eth0');
     second.run('ip', 'address', 'add', '10.77.0.3/24', 'dev', 'eth0');
     const secrets = container(third, ['secrets']).program;
@@ -115,7 +115,7 @@ describe.runIf(mayBoot)('the container image', () => {
     const witness = container(third, ['witness', 'serve'], [key]);
     const primary = container(first, ['serve'], [...pair, 'LOCKSTEP_SERVER=primary']);
     const secondary = container(second, ['serve'], [...pair, 'LOCKSTEP_SERVER=secondary']);
-    await Promise.all([primary, secondary].map(({ program }) => program.says('switched to WAITING')));
+    await Promise.all([primary, secondary].map(({ program }) => program.waitForLine('switched to WAITING')));
     primary.exec('lockstep', 'wait', 'protected', '--for', '2m');
 
     const health = config.Healthcheck.Test.slice(1);
@@ -127,8 +127,8 @@ describe.runIf(mayBoot)('the container image', () => {
 
     primary.signal('SIGTERM');
     expect(await primary.program.ended).toBe(0);
-    await secondary.program.says('it has stopped: SIGTERM received');
-    await secondary.program.says('Secondary Server switched to STANDALONE');
+    await secondary.program.waitForLine('it has stopped: SIGTERM received');
+    await secondary.program.waitForLine('Secondary Server switched to STANDALONE');
     witness.signal('SIGTERM');
     expect(await witness.program.ended).toBe(0);
   });
@@ -146,7 +146,7 @@ describe.runIf(mayBoot)('the container image', () => {
     const alone = await machine();
     alone.run('ip', 'link', 'set', 'lo', 'up');
     const { program, signal, exec } = container(alone, ['serve'], variables);
-    await expect.poll(() => program.complaints).toContain('has stopped itself');
+    await expect.poll(() => program.stderr).toContain('has stopped itself');
     expect(exec('sh', '-c', 'lockstep container health; echo $?')).toMatch(/not responding\n6\n/);
     signal('SIGTERM');
     expect(await program.ended).toBe(7);
@@ -155,7 +155,7 @@ describe.runIf(mayBoot)('the container image', () => {
 });
 
 type Container = Readonly<{
-  program: Program;
+  program: ClientProcess;
   /** Sends a signal to its first process. */
   signal: (name: NodeJS.Signals) => void;
   /** Runs a command in it, which must succeed. */

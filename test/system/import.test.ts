@@ -43,7 +43,7 @@ test.skipIf(!isInstalled)(
       `listener 1883\nallow_anonymous false\npassword_file ${file('passwd')}\nacl_file ${file('acl')}\nmax_queued_messages 5000\n`,
     );
     const made = file('made');
-    const main = pair.places.primary.main;
+    const main = pair.hosts.primary.main;
     execFileSync(
       process.execPath,
       [main, 'import', 'mosquitto', file('mosquitto.conf'), '--directory', made],
@@ -53,7 +53,7 @@ test.skipIf(!isInstalled)(
       },
     );
     for (const name of ['primary', 'secondary'] as const) pair.start(name, ['--profile', made]);
-    const { active, passive } = await pair.protected();
+    const { active, passive } = await pair.waitUntilProtected();
     // There are no users yet, and anonymous clients are not accepted.
     expect(publishes(pair, active, 'ann', 'geheim ü')).not.toBe(0);
     const added = await pair.run('access add', passive, [join(made, 'access.yaml')]);
@@ -67,11 +67,11 @@ test.skipIf(!isInstalled)(
     ];
     expect(tried(active)).toEqual([0, 0, 4]);
     pair.server(active).kill('SIGKILL');
-    await pair.reaches(passive, 'STANDALONE');
+    await pair.waitForState(passive, 'STANDALONE');
     expect(tried(passive)).toEqual([0, 0, 4]);
     // Its store contains the formats that it uses, and can be opened after a restart.
     pair.start(active, ['--profile', made]);
-    await pair.protected();
+    await pair.waitUntilProtected();
   },
 );
 
@@ -88,7 +88,7 @@ test(
     await writeFile(file('passwd'), names.map((name) => `${name}:${password}\n`).join(''));
     expect((await stat(file('passwd'))).size).toBeGreaterThan(1024 * 1024);
     await writeFile(file('mosquitto.conf'), `listener 1883\npassword_file ${file('passwd')}\n`);
-    const command = [pair.places.primary.main, 'import', 'mosquitto', file('mosquitto.conf')];
+    const command = [pair.hosts.primary.main, 'import', 'mosquitto', file('mosquitto.conf')];
     execFileSync(process.execPath, [...command, '--directory', file('made')], {
       env: pair.environment,
       stdio: 'pipe',

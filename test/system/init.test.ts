@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
 import { TestAuthority } from '../io/certificates/test-authority.ts';
-import { Login } from './login.ts';
+import { UserEnvironment } from './login.ts';
 
 const run = promisify(execFile);
 
@@ -18,7 +18,7 @@ const run = promisify(execFile);
 async function setUp(tls: string) {
   const root = await mkdtemp(join(tmpdir(), 'lockstep-init-'));
   onTestFinished(() => rm(root, { recursive: true, maxRetries: 5 }));
-  const [first, second] = [new Login(join(root, 'a')), new Login(join(root, 'b'))];
+  const [first, second] = [new UserEnvironment(join(root, 'a')), new UserEnvironment(join(root, 'b'))];
   // The ports are the default ones, so no other program may use these addresses.
   const network = `127.${100 + (process.pid % 100)}.${tls === 'yes' ? 1 : 2}`;
   const hosts = { primary: `${network}.1`, secondary: `${network}.2` };

@@ -62,7 +62,7 @@ describe.runIf(mayBoot)('on two machines with the package', () => {
   };
   /** Resolves when it was told about the new location. */
   const isFound = async (machine: DebianMachine): Promise<void> => {
-    const mac = (await machine.does('cat /sys/class/net/eth0/address')).trim();
+    const mac = (await machine.runOrThrow('cat /sys/class/net/eth0/address')).trim();
     for (const address of [SITE, SITE_6])
       while (!both.third.run('ip', 'neigh', 'show', address).includes(mac))
         await new Promise((resolve) => setTimeout(resolve, 50));
@@ -71,18 +71,18 @@ describe.runIf(mayBoot)('on two machines with the package', () => {
 
   test('a mount that was not there at first, a program that needs it, and addresses come to the active server; neighbours and operators are told', async () => {
     misleads();
-    await both.each((machine) => machine.does(PREPARATION));
+    await both.each((machine) => machine.runOrThrow(PREPARATION));
     // Only one machine has it, whichever server is active after the restarts.
-    await both.primary.does('echo early >/opt/site/scripts/early');
+    await both.primary.runOrThrow('echo early >/opt/site/scripts/early');
     await both.setUp(PROFILE);
     const active = both[await both.active()];
     await active.until(console, /Service archive can't start/);
-    expect(await active.does('lockstep service list')).toMatch(/^report .*waits/m);
-    await active.does('cd /srv/lockstep && rm nas && mkdir nas && touch nas/pages');
+    expect(await active.runOrThrow('lockstep service list')).toMatch(/^report .*waits/m);
+    await active.runOrThrow('cd /srv/lockstep && rm nas && mkdir nas && touch nas/pages');
     await active.until(console, /report: as lockstep, with pages/);
 
     await isFound(active);
-    expect(await active.does(console)).not.toContain('LS_ADDRESS');
+    expect(await active.runOrThrow(console)).not.toContain('LS_ADDRESS');
     await active.until('cat /srv/lockstep/told', /^lockstep: the \w+ service report is running there$/m);
   });
 
@@ -91,10 +91,10 @@ describe.runIf(mayBoot)('on two machines with the package', () => {
     const [former, next] =
       name === 'primary' ? [both.primary, both.secondary] : [both.secondary, both.primary];
     for (const machine of [former, next]) await machine.until('cat /opt/site/scripts/early', /^early$/m);
-    await former.does('echo one >/opt/site/scripts/a');
+    await former.runOrThrow('echo one >/opt/site/scripts/a');
     await next.until('cat /opt/site/scripts/a', /^one$/m);
     misleads();
-    await former.does('lockstep switchover');
+    await former.runOrThrow('lockstep switchover');
     await next.until(console, /report: as lockstep, with pages/);
     expect((await former.run('mountpoint /archive; ip address show eth0')).output).not.toMatch(
       /is a mountpoint|\.10\/|::10\//,

@@ -10,7 +10,7 @@ import { dirname, join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import type { ServerName } from '../../src/core/pair/index.ts';
 import { COPY_BYTES } from '../../src/core/pair/record.ts';
-import { paced } from '../pace.ts';
+import { scaledTimeout } from '../pace.ts';
 import type { PairUnderTest } from './pair.ts';
 import { freshPair, protectedPair, standalone, Traffic } from './traffic.ts';
 
@@ -19,8 +19,8 @@ import { freshPair, protectedPair, standalone, Traffic } from './traffic.ts';
  * slowly.
  */
 const PATIENT = [
-  `timing.activeLockReacquisitionInterval=${paced(5_000)}`,
-  `timing.passiveLockAcquisitionInterval=${paced(11_000)}`,
+  `timing.activeLockReacquisitionInterval=${scaledTimeout(5_000)}`,
+  `timing.passiveLockAcquisitionInterval=${scaledTimeout(11_000)}`,
 ];
 
 async function signalKeeper(pair: PairUnderTest, name: ServerName, signal: NodeJS.Signals): Promise<number> {
@@ -66,8 +66,8 @@ describe('the keeper', () => {
       await pair.server(active).line(/Successfully acquired lock on/, from);
       await holdsLock(pair, active);
       expect(await pair.server(active).keeperPid()).not.toBe(former);
-      await traffic.flows();
-      await traffic.judged();
+      await traffic.waitForAcks();
+      await traffic.expectNothingLost();
       expect(pair.server(active).states(from)).toEqual([]);
       expect(pair.server(passive).states(fromPassive)).toEqual([]);
     },
@@ -83,8 +83,8 @@ describe('the keeper', () => {
       await signalKeeper(pair, alone, signal);
       await pair.server(alone).line(/WARN .*\[LS_LOCK_LOST\]/, from);
       await pair.server(alone).line(/Successfully acquired lock on/, from);
-      await traffic.flows();
-      await traffic.judged();
+      await traffic.waitForAcks();
+      await traffic.expectNothingLost();
       expect(pair.server(alone).states(from)).toEqual([]);
     },
   );
@@ -104,9 +104,9 @@ describe('a share that hangs', () => {
         (await pair.status(alone))?.why.includes('has not responded for') === true ? true : null,
       );
       await answersAgain();
-      await pair.reaches(alone, 'STANDALONE');
-      await traffic.flows();
-      await traffic.judged();
+      await pair.waitForState(alone, 'STANDALONE');
+      await traffic.waitForAcks();
+      await traffic.expectNothingLost();
     },
   );
 
@@ -121,10 +121,10 @@ describe('a share that hangs', () => {
       (await pair.status(active))?.share.isReachable === false ? true : null,
     );
     expect(await pair.status(active)).toMatchObject({ state: 'ACTIVE', lock: { isHeld: false } });
-    await traffic.flows(300);
+    await traffic.waitForAcks(300);
     await answersAgain();
     await holdsLock(pair, active);
-    await traffic.judged();
+    await traffic.expectNothingLost();
     expect(pair.server(active).states(from)).toEqual([]);
   });
 
@@ -132,7 +132,7 @@ describe('a share that hangs', () => {
     'and then the passive is lost too: status says that nobody is answered, until the share is back (Shrink)',
     { tags: ['long'] },
     async () => {
-      const { pair, active, passive } = await protectedPair([`timing.shrinkTimeout=${paced(60_000)}`]);
+      const { pair, active, passive } = await protectedPair([`timing.shrinkTimeout=${scaledTimeout(60_000)}`]);
       const answersAgain = await hangs(pair, active);
       await signalKeeper(pair, active, 'SIGSTOP');
       await pair.server(active).line(/\[LS_PAIR_LOCK_LOST\]/);
@@ -147,7 +147,7 @@ describe('a share that hangs', () => {
       expect(code).toBe(11);
       expect((await pair.status(active))?.state).toBe('ACTIVE');
       await answersAgain();
-      await pair.reaches(active, 'STANDALONE');
+      await pair.waitForState(active, 'STANDALONE');
       expect((await pair.run('status', active)).code).toBe(10);
     },
   );
@@ -164,13 +164,13 @@ describe('the lock file', () => {
     await holdsLock(pair, active);
     expect(pair.server(active).states(from)).toEqual([]);
     pair.server(active).kill('SIGKILL');
-    await pair.reaches(passive, 'STANDALONE');
-    await traffic.judged();
+    await pair.waitForState(passive, 'STANDALONE');
+    await traffic.expectNothingLost();
   });
 
   test('in a directory that is not there: the start is refused with exit code 3 and a sentence that names the key', async () => {
     const pair = await freshPair();
-    pair.own.primary.push(`lock.file=${join(pair.home, 'nowhere', 'lock.lck')}`);
+    pair.serverSettings.primary.push(`lock.file=${join(pair.home, 'nowhere', 'lock.lck')}`);
     const { code, output } = await pair.run('serve', 'primary');
     expect(code).toBe(3);
     expect(output).toMatch(/lock\.file: found .*nowhere.* whose directory is missing.*\[LS_PROFILE_LOCK/);
@@ -186,10 +186,10 @@ describe('the lock file', () => {
       const share = dirname(pair.lockFile);
       await rename(share, `${share}.gone`);
       await pair.server(active).line(/\[LS_PAIR_LOCK_LOST\]/, from);
-      await traffic.flows(200);
+      await traffic.waitForAcks(200);
       await rename(`${share}.gone`, share);
       await pair.server(active).line(/Successfully acquired lock on/, from);
-      await traffic.judged();
+      await traffic.expectNothingLost();
       expect(pair.server(active).states(from)).toEqual([]);
     },
   );
@@ -204,8 +204,8 @@ describe('the lock file', () => {
     await pair.until('a newer record', async () =>
       ((await pair.status('primary'))?.share.recordVersion ?? 0) > version ? true : null,
     );
-    await pair.protected();
-    await traffic.judged();
+    await pair.waitUntilProtected();
+    await traffic.expectNothingLost();
   });
 });
 
@@ -215,7 +215,7 @@ test(
   async () => {
     const pair = await freshPair();
     await mkdir(join(pair.home, 'elsewhere'));
-    pair.own.secondary.push(`lock.file=${join(pair.home, 'elsewhere', 'lock.lck')}`);
+    pair.serverSettings.secondary.push(`lock.file=${join(pair.home, 'elsewhere', 'lock.lck')}`);
     pair.start('primary');
     pair.start('secondary');
     const traffic = await Traffic.start(pair, 500);
@@ -230,8 +230,8 @@ test(
     );
     pair.start('primary');
     await pair.server('primary').line(/switched to (STANDALONE|ACTIVE_SYNC)/);
-    await traffic.flows();
-    await traffic.judged();
+    await traffic.waitForAcks();
+    await traffic.expectNothingLost();
     expect(new Set(pair.server('secondary').states())).toEqual(new Set(['WAITING', 'PASSIVE_SYNC']));
   },
 );
@@ -239,7 +239,7 @@ test(
 test('a damaged block: nobody claims, the console says what to do, and force-active with its typed confirmation mends it (§1, Force)', async () => {
   const { pair, active, passive } = await protectedPair();
   const traffic = await Traffic.start(pair, 300);
-  await traffic.judged();
+  await traffic.expectNothingLost();
   for (const name of [active, passive]) {
     pair.server(name).kill('SIGKILL');
     await pair.server(name).ended;
@@ -273,8 +273,8 @@ test('a damaged block: nobody claims, the console says what to do, and force-act
     ) as string,
   });
   pair.start(passive);
-  expect(await pair.protected()).toEqual({ active, passive });
-  await traffic.judged();
+  expect(await pair.waitUntilProtected()).toEqual({ active, passive });
+  await traffic.expectNothingLost();
 });
 
 test.runIf(process.getuid?.() === 0)(
@@ -286,7 +286,7 @@ test.runIf(process.getuid?.() === 0)(
     execFileSync('chown', ['root:root', dirname(pair.lockFile)]);
     const command = ['setpriv', '--reuid', 'nobody', '--regid', 'nogroup', '--clear-groups'];
     for (const name of ['primary', 'secondary'] as const)
-      pair.places[name] = { ...pair.places[name], command };
+      pair.hosts[name] = { ...pair.hosts[name], command };
     const server = pair.start('primary', ['--new-pair']);
     await server.line(
       /could not take over now: .* has no permission to create \S*lock\.lck\.primary .*\[LS_LOCK_UNREACHABLE\]/,

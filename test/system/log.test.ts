@@ -24,7 +24,7 @@ test('both servers tell what has happened in its order, each still after it has 
   await saying(/got the command/);
   pair.server(active).kill('SIGKILL');
   await pair.server(active).ended;
-  await pair.reaches(passive, 'STANDALONE');
+  await pair.waitForState(passive, 'STANDALONE');
   const all = await saying(/ALONE, previously PROTECTED/);
   for (const server of [active, passive]) expect(all).toMatch(new RegExp(`${server} +has started, release `));
   expect(all).toMatch(
@@ -57,5 +57,5 @@ test('a file that is damaged costs its damaged lines, and one that cannot be wri
   await mkdir(file);
   const again = pair.start('secondary');
   await again.line(/LS_EVENTS_FILE/);
-  await pair.protected();
+  await pair.waitUntilProtected();
 });

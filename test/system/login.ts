@@ -10,7 +10,7 @@ const SCRIPT = new URL('../../scripts/server.sh', import.meta.url).pathname;
 const run = promisify(execFile);
 
 /** The environment after a login on one of the machines: its own files, and no settings. */
-export class Login {
+export class UserEnvironment {
   readonly directory: string;
   readonly #environment: NodeJS.ProcessEnv;
 
@@ -20,14 +20,14 @@ export class Login {
     this.#environment = { ...rest, XDG_CONFIG_HOME: root };
   }
 
-  async lockstep(...words: readonly string[]): Promise<string> {
-    const { stdout } = await run(process.execPath, [MAIN, ...words], { env: this.#environment });
+  async lockstep(...args: readonly string[]): Promise<string> {
+    const { stdout } = await run(process.execPath, [MAIN, ...args], { env: this.#environment });
     return stdout.trim();
   }
 
   /** Runs a command that must fail, and returns its exit code and its error. */
-  refused(...words: readonly string[]): Promise<string> {
-    return this.lockstep(...words).then(
+  runFailing(...args: readonly string[]): Promise<string> {
+    return this.lockstep(...args).then(
       (output) => `0 ${output}`,
       (failure: unknown) => {
         const { code, stdout, stderr } = failure as { code: number; stdout: string; stderr: string };
@@ -37,20 +37,20 @@ export class Login {
   }
 
   /** Runs scripts/server.sh. */
-  async script(...words: readonly string[]): Promise<string> {
-    return (await run(SCRIPT, words, { env: this.#environment })).stdout;
+  async script(...args: readonly string[]): Promise<string> {
+    return (await run(SCRIPT, args, { env: this.#environment })).stdout;
   }
 
   /** Like `lockstep init`, but for this machine. */
-  init(...words: readonly string[]): Promise<string> {
+  init(...args: readonly string[]): Promise<string> {
     this.#environment['LOCKSTEP_HOME'] = join(this.directory, 'data');
-    const done = this.lockstep('init', '--directory', this.directory, ...words);
+    const done = this.lockstep('init', '--directory', this.directory, ...args);
     delete this.#environment['LOCKSTEP_HOME'];
     return done;
   }
 
-  serve(name: 'primary' | 'secondary', ...words: readonly string[]): ServerUnderTest {
-    const child = spawn(process.execPath, [MAIN, 'serve', ...words], {
+  serve(name: 'primary' | 'secondary', ...args: readonly string[]): ServerUnderTest {
+    const child = spawn(process.execPath, [MAIN, 'serve', ...args], {
       env: this.#environment,
       stdio: ['ignore', 'pipe', 'pipe'],
     });

@@ -4,7 +4,7 @@
  */
 import { expect, test } from 'vitest';
 import { ManualPage } from '../long/manual.ts';
-import { examples, lastingSubscribers } from './manual-clients.ts';
+import { examples, durableSubscribers } from './manual-clients.ts';
 
 /** A snippet that contains `start` must contain each setting that its client has. */
 const SETTINGS = [
@@ -27,7 +27,7 @@ test.for(SETTINGS)('the snippets with $start have the settings for a short wait'
 });
 
 test('each mosquitto_sub that stays connected has the floating address and a short keep-alive', () => {
-  const all = lastingSubscribers();
+  const all = durableSubscribers();
   expect(all).not.toEqual([]);
   expect(all.filter(({ line }) => !/ -h 10\.77\.0\.10 /.test(line) || !/ -k 5\b/.test(line))).toEqual([]);
 });

@@ -19,4 +19,4 @@ export const examples = (pattern: RegExp): Example[] =>
     );
 
 /** Returns each `mosquitto_sub` that stays connected to another machine. */
-export const lastingSubscribers = (): Example[] => examples(/mosquitto_sub(?=.* -h )(?!.* -[CEW]\b)/);
+export const durableSubscribers = (): Example[] => examples(/mosquitto_sub(?=.* -h )(?!.* -[CEW]\b)/);

@@ -7,10 +7,10 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { ownDatabase } from '../io/registry/database.ts';
-import { paced } from '../pace.ts';
-import { authority, certified } from './certified.ts';
-import { Diary, overlaps, type Turn } from './diary.ts';
+import { startDatabase } from '../io/registry/database.ts';
+import { scaledTimeout } from '../pace.ts';
+import { authority, certificateSettings } from './certified.ts';
+import { TestService, overlaps, type ServiceRun } from './diary.ts';
 import { Members } from './members.ts';
 import { SECRET, type PairUnderTest } from './pair.ts';
 import { freshPair } from './traffic.ts';
@@ -19,8 +19,8 @@ const SERVICES = ['scan', 'report', 'archive'] as const;
 const ROUNDS = 4;
 
 /** Three services with diaries, and their section of the profile. */
-async function diaries(pair: PairUnderTest): Promise<{ all: Diary[]; services: string }> {
-  const all = await Promise.all(SERVICES.map((name) => Diary.open(pair, name)));
+async function diaries(pair: PairUnderTest): Promise<{ all: TestService[]; services: string }> {
+  const all = await Promise.all(SERVICES.map((name) => TestService.open(pair, name)));
   const lines = all.map(
     ({ program, file }, place) => `${SERVICES[place]}: { command: [${program}, ${file}] }`,
   );
@@ -36,31 +36,31 @@ async function secretFile(pair: PairUnderTest, text = SECRET): Promise<string> {
   return file;
 }
 
-const last = (turns: readonly Turn[]): Turn | undefined => turns.toSorted((a, b) => a.token - b.token).at(-1);
+const last = (turns: readonly ServiceRun[]): ServiceRun | undefined => turns.toSorted((a, b) => a.token - b.token).at(-1);
 
 test.each(['pair', 'postgres'] as const)(
   'five members, three services, a registry of kind %s: the owner of one is killed, and exactly one other takes it',
   async (kind) => {
-    const times = `heartbeat: ${paced(200)}, lease: ${paced(1_500)}`;
-    const pair = await freshPair([`registry.heartbeat=${paced(200)}`, `registry.lease=${paced(1_500)}`]);
+    const times = `heartbeat: ${scaledTimeout(200)}, lease: ${scaledTimeout(1_500)}`;
+    const pair = await freshPair([`registry.heartbeat=${scaledTimeout(200)}`, `registry.lease=${scaledTimeout(1_500)}`]);
     const { all, services } = await diaries(pair);
     const where =
       kind === 'pair'
         ? `url: ${urlOf(pair)}, passwordFile: ${await secretFile(pair)}`
-        : `kind: postgres, url: "${(await ownDatabase()).url}"`;
+        : `kind: postgres, url: "${(await startDatabase()).url}"`;
     if (kind === 'pair') await pair.startBoth();
     const names = ['m1', 'm2', 'm3', 'm4', 'm5'];
     const members = await Members.of(pair, names, { registry: `${where}, ${times}`, services });
     for (const name of names) members.start(name);
-    const owner = (diary: Diary, after = 0): Promise<Turn> =>
+    const owner = (diary: TestService, after = 0): Promise<ServiceRun> =>
       pair.until(`somebody after ${after}\n${members.lines.join('\n')}`, async () => {
-        const turn = last(await diary.turns());
+        const turn = last(await diary.runs());
         return turn !== undefined && turn.token > after ? turn : null;
       });
     for (const diary of all) await owner(diary);
 
     for (let round = 0; round < ROUNDS; round += 1) {
-      const diary = all[Math.floor(Math.random() * all.length)] as Diary;
+      const diary = all[Math.floor(Math.random() * all.length)] as TestService;
       const { server, token } = await owner(diary);
       members.signal(server, 'SIGKILL');
       const next = await owner(diary, token);
@@ -68,7 +68,7 @@ test.each(['pair', 'postgres'] as const)(
       members.start(server);
     }
     for (const diary of all) {
-      const turns = await diary.turns();
+      const turns = await diary.runs();
       expect(overlaps(turns)).toEqual([]);
       const tokens = turns.map(({ token }) => token);
       expect(tokens).toEqual([...new Set(tokens)].sort((a, b) => a - b));
@@ -80,10 +80,10 @@ test(
   'over the pair no service moves while its active is killed again and again; members have a token of their own',
   { tags: ['long'] },
   async () => {
-    const leaseMs = paced(4_500);
-    const pair = await freshPair(await certified());
+    const leaseMs = scaledTimeout(4_500);
+    const pair = await freshPair(await certificateSettings());
     const { all, services } = await diaries(pair);
-    const [scan] = all as [Diary];
+    const [scan] = all as [TestService];
     const { active } = await pair.startBoth();
     const made = await pair.run('operator token --on', active, ['members', '--role', 'member']);
     const token = /^lst_\S+$/m.exec(made.output)?.[0] ?? made.output;
@@ -92,7 +92,7 @@ test(
     const registry = [
       `url: ${urlOf(pair)}`,
       `passwordFile: ${await secretFile(pair, token)}, caFile: ${caFile}`,
-      `heartbeat: ${paced(300)}, lease: ${leaseMs}`,
+      `heartbeat: ${scaledTimeout(300)}, lease: ${leaseMs}`,
     ].join(', ');
     const names = ['m1', 'm2', 'm3', 'm4'];
     const members = await Members.of(pair, names, { registry, services });
@@ -102,26 +102,26 @@ test(
     for (const diary of all)
       await pair.until(
         `a first line\n${members.lines.join('\n')}`,
-        async () => (await diary.turns())[0] ?? null,
+        async () => (await diary.runs())[0] ?? null,
       );
 
     for (const _ of [1, 2]) {
-      const serving = (await pair.protected()).active;
+      const serving = (await pair.waitUntilProtected()).active;
       pair.server(serving).kill('SIGKILL');
       const killedAt = Date.now();
       // Longer than any of them could keep a service without renewing it.
       for (const diary of all)
         await pair.until('a lease later', async () =>
-          (await diary.turns()).every(({ to }) => to > killedAt + leaseMs) ? true : null,
+          (await diary.runs()).every(({ to }) => to > killedAt + leaseMs) ? true : null,
         );
       pair.start(serving);
     }
-    for (const diary of all) expect(await diary.turns()).toHaveLength(1);
-    await pair.protected();
+    for (const diary of all) expect(await diary.runs()).toHaveLength(1);
+    await pair.waitUntilProtected();
 
     // Each member controls its own services. Services that an operator of the pair has stopped stay off
     // everywhere.
-    const owner = (await scan.turns())[0]?.server ?? '';
+    const owner = (await scan.runs())[0]?.server ?? '';
     const other = names.find((name) => name !== owner) ?? '';
     expect([await run(owner, 'service holds scan'), await run(other, 'service holds scan')]).toEqual([0, 5]);
     const { output } = await members.run(other, 'status');
@@ -129,15 +129,15 @@ test(
     expect(output).toMatch(new RegExp(`scan +stands by \\(${owner} has it\\)`));
     expect(await run(owner, 'service move scan')).toBe(0);
     const moved = await pair.until('another owner', async () => {
-      const turn = last(await scan.turns());
+      const turn = last(await scan.runs());
       return turn !== undefined && turn.server !== owner ? turn : null;
     });
     expect((await pair.run('service stop scan --on', 'primary')).output).toBe('stopped scan');
-    await scan.falls(moved.server, moved.token);
+    await scan.waitForSilence(moved.server, moved.token);
     await pair.until('it is off', async () =>
       (await members.run(moved.server, 'service list')).output.includes('stopped (by') ? true : null,
     );
-    expect(overlaps(await scan.turns())).toEqual([]);
+    expect(overlaps(await scan.runs())).toEqual([]);
 
     // The token of a member allows no commands.
     const refused = await members.run(other, 'switchover');
@@ -150,13 +150,13 @@ test.each(['pair', 'postgres'] as const)(
   'a second member of the same name does not start, and says who runs, with a registry of kind %s',
   { tags: ['long'] },
   async (kind) => {
-    const pair = await freshPair([`registry.heartbeat=${paced(200)}`]);
+    const pair = await freshPair([`registry.heartbeat=${scaledTimeout(200)}`]);
     const where =
       kind === 'pair'
         ? `url: ${urlOf(pair)}, passwordFile: ${await secretFile(pair)}`
-        : `kind: postgres, url: "${(await ownDatabase()).url}"`;
+        : `kind: postgres, url: "${(await startDatabase()).url}"`;
     if (kind === 'pair') await pair.startBoth();
-    const registry = `${where}, heartbeat: ${paced(200)}`;
+    const registry = `${where}, heartbeat: ${scaledTimeout(200)}`;
     const members = await Members.of(pair, ['m1', 'm2'], { registry, services: '{ nightly: {} }' });
     members.start('m1');
     await pair.until('the first one', async () =>
@@ -174,13 +174,13 @@ test.each(['pair', 'postgres'] as const)(
 
 test('a second member on the same store does not start, and the programs of the first one run on', async () => {
   const pair = await freshPair([]);
-  const diary = await Diary.open(pair, 'scan');
+  const diary = await TestService.open(pair, 'scan');
   const members = await Members.of(pair, ['m1', 'm2'], {
-    registry: `kind: postgres, url: "${(await ownDatabase()).url}", heartbeat: ${paced(200)}`,
+    registry: `kind: postgres, url: "${(await startDatabase()).url}", heartbeat: ${scaledTimeout(200)}`,
     services: `{ scan: { command: [${diary.program}, ${diary.file}] } }`,
   });
   members.start('m1');
-  const { token } = await pair.until('the first one', async () => (await diary.turns())[0] ?? null);
+  const { token } = await pair.until('the first one', async () => (await diary.runs())[0] ?? null);
   const second = await members.run('m2', 'serve', ['--set', `store.path=${join(pair.home, 'm1', 'member')}`]);
   expect(second).toMatchObject({
     code: 4,
@@ -189,8 +189,8 @@ test('a second member on the same store does not start, and the programs of the 
     ),
   });
   const since = Date.now();
-  await pair.until('a later line', async () => ((await diary.turns())[0]?.to ?? 0) > since || null);
-  expect((await diary.turns()).map((turn) => turn.token)).toEqual([token]);
+  await pair.until('a later line', async () => ((await diary.runs())[0]?.to ?? 0) > since || null);
+  expect((await diary.runs()).map((turn) => turn.token)).toEqual([token]);
 });
 
 test('a token in a file with more lines: one sentence says so, and the member is not started again and again', async () => {

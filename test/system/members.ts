@@ -10,7 +10,7 @@ import type { PairUnderTest } from './pair.ts';
 
 const MAIN = new URL('../../dist/cli/main.js', import.meta.url).pathname;
 
-export type Ended = Readonly<{ code: number | null; output: string }>;
+export type ExitResult = Readonly<{ code: number | null; output: string }>;
 
 export class Members {
   readonly #pair: PairUnderTest;
@@ -59,7 +59,7 @@ export class Members {
   }
 
   /** Runs such a command on its machine. */
-  run(name: string, command: string, more: readonly string[] = []): Promise<Ended> {
+  run(name: string, command: string, more: readonly string[] = []): Promise<ExitResult> {
     const child = this.#spawn(name, [...command.split(' '), ...more]);
     let output = '';
     for (const stream of [child.stdout, child.stderr])
@@ -69,10 +69,10 @@ export class Members {
 
   #home = (name: string): string => join(this.#pair.home, name);
 
-  #spawn(name: string, words: readonly string[]): ChildProcess {
+  #spawn(name: string, args: readonly string[]): ChildProcess {
     const home = this.#home(name);
     const own = { LOCKSTEP_HOME: home, LOCKSTEP_PROFILE: home, LOCKSTEP_SERVER: 'member' };
-    const [program = process.execPath, ...rest] = [...this.#inside(name), process.execPath, MAIN, ...words];
+    const [program = process.execPath, ...rest] = [...this.#inside(name), process.execPath, MAIN, ...args];
     return spawn(program, rest, {
       env: { ...process.env, ...own },
       stdio: ['ignore', 'pipe', 'pipe'],

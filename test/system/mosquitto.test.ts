@@ -71,7 +71,7 @@ test.skipIf(!isInstalled)(
     await client('mosquitto_sub', port(pair, active), pump).says('CONNACK');
 
     pair.server(active).kill('SIGKILL');
-    await pair.reaches(passive, 'STANDALONE');
+    await pair.waitForState(passive, 'STANDALONE');
     await published(pair, passive, ['-t', 'plant/count', '-m', '4']);
 
     // The session still has all its messages. The will of the client that was lost with its server arrives

@@ -6,16 +6,16 @@ import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { expect, onTestFinished, test } from 'vitest';
-import { connected, judge, Publisher, Subscriber } from './clients.ts';
-import { frontOf } from './front.ts';
+import { connected, checkDelivery, Publisher, Subscriber } from './clients.ts';
+import { startBalancer } from './front.ts';
 import type { PairUnderTest } from './pair.ts';
 import { protectedPair } from './traffic.ts';
 
 /** Kills the active server, waits for the other one, and starts the first again. */
 async function killActive(pair: PairUnderTest): Promise<void> {
-  const { active, passive } = await pair.protected();
+  const { active, passive } = await pair.waitUntilProtected();
   pair.server(active).kill('SIGKILL');
-  await pair.reaches(passive, 'STANDALONE');
+  await pair.waitForState(passive, 'STANDALONE');
   pair.start(active);
 }
 
@@ -43,7 +43,7 @@ test('MQTT.js with QoS 2 both ways through kill -9 of the active, there and back
   await flows(200);
   for (const publisher of publishers) await publisher.finish();
   await subscriber.drained(publishers);
-  expect(judge(publishers, subscriber), pair.transcript()).toEqual({
+  expect(checkDelivery(publishers, subscriber), pair.transcript()).toEqual({
     lost: 0,
     unexpected: 0,
     duplicates: 0,
@@ -73,14 +73,14 @@ test.skipIf(!isInstalled)(
   { tags: ['integration'] },
   async () => {
     const { pair } = await protectedPair();
-    const port = await frontOf([pair.ports.primary.mqtt, pair.ports.secondary.mqtt]);
+    const port = await startBalancer([pair.ports.primary.mqtt, pair.ports.secondary.mqtt]);
     const count = 400;
     const reader = client('mosquitto_sub', port, ['-i', 'reader', '-k', '5', '-t', 'count', '-t', 'end']);
     const lines: string[] = [];
     if (reader.stdout !== null)
       createInterface({ input: reader.stdout }).on('line', (line) => lines.push(line));
     const status = async (): Promise<number> => {
-      const { active } = await pair.protected();
+      const { active } = await pair.waitUntilProtected();
       return (await pair.status(active))?.clients ?? 0;
     };
     await pair.until('the reader', async () => ((await status()) === 1 ? true : null));

@@ -10,7 +10,7 @@ import { request } from 'node:https';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import type { ServerName } from '../../src/core/pair/index.ts';
-import { authority, certified } from './certified.ts';
+import { authority, certificateSettings } from './certified.ts';
 import { protectedPair } from './traffic.ts';
 
 const PASSWORD = 'a-password-Ünlike-any-other';
@@ -30,7 +30,7 @@ const asked = (port: number, authorization: string, order: string | null = null)
   });
 
 test('a password and a token are good on both servers and after a failover, each with its role, and the log names who gave an order', async () => {
-  const { pair, active, passive } = await protectedPair(await certified());
+  const { pair, active, passive } = await protectedPair(await certificateSettings());
   const at = (name: ServerName): number => pair.ports[name].admin;
   const ann = `Basic ${Buffer.from(`ann:${PASSWORD}`).toString('base64')}`;
 
@@ -89,7 +89,7 @@ test('a password and a token are good on both servers and after a failover, each
   ]);
 
   pair.server(active).kill('SIGKILL');
-  await pair.reaches(passive, 'STANDALONE');
+  await pair.waitForState(passive, 'STANDALONE');
   await judge(passive);
   const { output } = await pair.run('log --on', passive, ['--orders']);
   expect(output).toMatch(/got the command reload from ann \(a test\); done/);

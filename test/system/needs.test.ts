@@ -27,7 +27,7 @@ test('another program has the port of the passive: at risk, a switchover changes
     `At risk: .*because of ${passive}: the client port .*:${mqtt} is already in use.*LS_PAIR_AT_RISK`,
   );
   await Promise.all([active, passive].map((name) => pair.server(name).line(told)));
-  expect(await pair.protected()).toEqual({ active, passive });
+  expect(await pair.waitUntilProtected()).toEqual({ active, passive });
   const { code, output } = await pair.run('status', active);
   expect(code, output).toBe(10);
   expect(output).toMatch(/verdict +at risk: /);

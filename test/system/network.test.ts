@@ -6,7 +6,7 @@
  */
 import { describe, expect, onTestFinished, test } from 'vitest';
 import type { ServerName } from '../../src/core/pair/index.ts';
-import { paced } from '../pace.ts';
+import { scaledTimeout } from '../pace.ts';
 import { Backchannel, GatewayUnderTest } from './network.ts';
 import type { PairUnderTest } from './pair.ts';
 import { freshPair, Traffic } from './traffic.ts';
@@ -21,8 +21,8 @@ type Network = Readonly<{
 
 /** Even on a busy machine, the active server starts to shrink before the standby may claim by rule Relief. */
 const ACTIVE_GOES_FIRST = [
-  `timing.activeLockReacquisitionInterval=${paced(1_000)}`,
-  `timing.passiveLockAcquisitionInterval=${paced(2_100)}`,
+  `timing.activeLockReacquisitionInterval=${scaledTimeout(1_000)}`,
+  `timing.passiveLockAcquisitionInterval=${scaledTimeout(2_100)}`,
 ];
 
 async function network(sets: readonly string[] = []): Promise<Network> {
@@ -32,7 +32,7 @@ async function network(sets: readonly string[] = []): Promise<Network> {
   const gateways = { primary: await GatewayUnderTest.start(), secondary: await GatewayUnderTest.start() };
   for (const name of ['primary', 'secondary'] as const) {
     onTestFinished(() => gateways[name].close());
-    pair.own[name].push(`gateway.port=${gateways[name].port}`);
+    pair.serverSettings[name].push(`gateway.port=${gateways[name].port}`);
   }
   return { pair, backchannel, gateways, ...(await pair.startBoth()) };
 }
@@ -46,15 +46,15 @@ describe('the backchannel is cut, and the gateway answers', () => {
     const traffic = await Traffic.start(pair, 500);
     const from = { [active]: pair.server(active).lines.length, [passive]: pair.server(passive).lines.length };
     backchannel.cut('primary', 'secondary');
-    await pair.stores(active, 1);
+    await pair.waitForEntries(active, 1);
     // Everything that was committed before the cut is acknowledged by now. Nothing that was stored since may
     // be.
     const { acked } = traffic;
-    await pair.stores(active, 5);
+    await pair.waitForEntries(active, 5);
     expect(traffic.acked).toBe(acked);
     backchannel.heal();
-    await traffic.flows();
-    await traffic.judged();
+    await traffic.waitForAcks();
+    await traffic.expectNothingLost();
     for (const name of [active, passive]) expect(pair.server(name).states(from[name])).toEqual([]);
   });
 
@@ -62,12 +62,12 @@ describe('the backchannel is cut, and the gateway answers', () => {
     const { pair, backchannel, active, passive } = await network();
     const traffic = await Traffic.start(pair, 500);
     backchannel.cut('primary', 'secondary');
-    await pair.reaches(active, 'STANDALONE');
-    await pair.reaches(passive, 'WAITING');
-    await traffic.flows(200);
+    await pair.waitForState(active, 'STANDALONE');
+    await pair.waitForState(passive, 'WAITING');
+    await traffic.waitForAcks(200);
     backchannel.heal();
-    expect(await pair.protected()).toEqual({ active, passive });
-    await traffic.judged();
+    expect(await pair.waitUntilProtected()).toEqual({ active, passive });
+    await traffic.expectNothingLost();
     expect(pair.server(passive).states()).not.toContain('STANDALONE');
   });
 
@@ -79,12 +79,12 @@ describe('the backchannel is cut, and the gateway answers', () => {
       const { pair, backchannel, active, passive } = net;
       const traffic = await Traffic.start(pair, 500);
       backchannel.cut(net[role]);
-      await pair.reaches(active, 'STANDALONE');
-      await pair.reaches(passive, 'WAITING');
-      await traffic.flows(200);
+      await pair.waitForState(active, 'STANDALONE');
+      await pair.waitForState(passive, 'WAITING');
+      await traffic.waitForAcks(200);
       backchannel.heal();
-      expect(await pair.protected()).toEqual({ active, passive });
-      await traffic.judged();
+      expect(await pair.waitUntilProtected()).toEqual({ active, passive });
+      await traffic.expectNothingLost();
       expect(pair.server(passive).states()).not.toContain('STANDALONE');
     },
   );
@@ -97,9 +97,9 @@ describe('the backchannel is cut, and the gateway answers', () => {
       backchannel.reset();
       await pair.server(active).line(new RegExp(`${passive} Server is DEAD`, 'i'), from);
       await pair.server(active).line(new RegExp(`${passive} Server switched to PASSIVE `, 'i'), from);
-      await traffic.flows();
+      await traffic.waitForAcks();
     }
-    await traffic.judged();
+    await traffic.expectNothingLost();
   });
 });
 
@@ -112,14 +112,14 @@ describe('the backchannel is cut, and the gateway is silent', () => {
       const traffic = await Traffic.start(pair, 500);
       await gateways[active].freeze();
       backchannel.cut('primary', 'secondary');
-      await pair.reaches(active, 'WAITING');
+      await pair.waitForState(active, 'WAITING');
       expect((await pair.status(active))?.why).toContain('the gateway is not responding');
-      await pair.reaches(passive, 'STANDALONE');
+      await pair.waitForState(passive, 'STANDALONE');
       expect(pair.server(active).states()).not.toContain('STANDALONE');
-      await traffic.flows();
+      await traffic.waitForAcks();
       backchannel.heal();
-      expect(await pair.protected()).toEqual({ active: passive, passive: active });
-      await traffic.judged();
+      expect(await pair.waitUntilProtected()).toEqual({ active: passive, passive: active });
+      await traffic.expectNothingLost();
     },
   );
 
@@ -131,11 +131,11 @@ describe('the backchannel is cut, and the gateway is silent', () => {
       const traffic = await Traffic.start(pair, 500);
       await gateways[passive].freeze();
       backchannel.cut('primary', 'secondary');
-      await pair.reaches(passive, 'WAITING');
+      await pair.waitForState(passive, 'WAITING');
       expect((await pair.status(passive))?.why).toContain('the gateway is not responding');
-      await pair.reaches(active, 'STANDALONE');
-      await traffic.flows();
-      await traffic.judged();
+      await pair.waitForState(active, 'STANDALONE');
+      await traffic.waitForAcks();
+      await traffic.expectNothingLost();
       expect(pair.server(passive).states()).not.toContain('STANDALONE');
     },
   );
@@ -149,11 +149,11 @@ describe('the backchannel is cut, and the gateway is silent', () => {
       await gateways[active].freeze();
       await gateways[passive].freeze();
       backchannel.cut('primary', 'secondary');
-      await pair.reaches(active, 'WAITING');
-      await pair.reaches(passive, 'WAITING');
+      await pair.waitForState(active, 'WAITING');
+      await pair.waitForState(passive, 'WAITING');
       backchannel.heal();
-      await pair.protected();
-      await traffic.judged();
+      await pair.waitUntilProtected();
+      await traffic.expectNothingLost();
       for (const name of [active, passive]) expect(pair.server(name).states()).not.toContain('STANDALONE');
     },
   );

@@ -25,13 +25,13 @@ export class Backchannel {
     const backchannel = new Backchannel();
     for (const dialler of ['primary', 'secondary'] as const) {
       const peer = otherServer(dialler);
-      const target = { host: pair.places[peer].host, port: pair.ports[peer].backchannel };
+      const target = { host: pair.hosts[peer].host, port: pair.ports[peer].backchannel };
       const listener = createServer({ allowHalfOpen: true }, (near) =>
         backchannel.#dialled(dialler, near, target),
       );
       await new Promise<void>((resolve) => listener.listen(0, here, resolve));
       backchannel.#listeners.push(listener);
-      pair.own[dialler].push(`peer.host=${here}`, `peer.port=${(listener.address() as AddressInfo).port}`);
+      pair.serverSettings[dialler].push(`peer.host=${here}`, `peer.port=${(listener.address() as AddressInfo).port}`);
     }
     return backchannel;
   }

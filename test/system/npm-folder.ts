@@ -7,7 +7,7 @@ import { promisify } from 'node:util';
 import { connect, connectAsync } from 'mqtt';
 import { expect, onTestFinished } from 'vitest';
 import { projectDirectory } from '../../src/profile/index.ts';
-import { scratch } from '../scratch.ts';
+import { scratchDirectory } from '../scratch.ts';
 import { PairUnderTest, ServerUnderTest } from './pair.ts';
 
 const run = promisify(execFile);
@@ -22,7 +22,7 @@ export async function packed(directory: string): Promise<string> {
 }
 
 /** A user's directory, with a place for data and a profile with free ports. */
-export class Folder {
+export class NpmProject {
   readonly path: string;
   readonly port: number;
   readonly profile: string;
@@ -34,15 +34,15 @@ export class Folder {
   }
 
   /** `program`: the program whose shipped profile is used. */
-  static async create(program = projectDirectory): Promise<Folder> {
-    const path = await scratch('npm');
+  static async create(program = projectDirectory): Promise<NpmProject> {
+    const path = await scratchDirectory('npm');
     const { ports, home } = await PairUnderTest.create();
     onTestFinished(() => rm(home, { recursive: true }));
-    const folder = new Folder(path, ports.primary.mqtt);
+    const project = new NpmProject(path, ports.primary.mqtt);
     await writeFile(join(path, 'package.json'), '{}');
-    await cp(join(program, 'profiles/haprofile1'), folder.profile, { recursive: true });
+    await cp(join(program, 'profiles/haprofile1'), project.profile, { recursive: true });
     for (const name of ['primary', 'secondary'] as const) {
-      const file = join(folder.profile, name, 'peer.yaml');
+      const file = join(project.profile, name, 'peer.yaml');
       const shipped: Readonly<Record<string, number>> = {
         1883: ports.primary.mqtt,
         1884: ports.secondary.mqtt,
@@ -59,7 +59,7 @@ export class Folder {
         text.replace(/(?<=ort: )\d+/gi, (port) => String(shipped[port] ?? port)),
       );
     }
-    return folder;
+    return project;
   }
 
   get environment(): NodeJS.ProcessEnv {
@@ -67,14 +67,14 @@ export class Folder {
     return { ...rest, XDG_STATE_HOME: join(this.path, 'state') };
   }
 
-  install(...words: readonly string[]): Promise<unknown> {
-    return run('npm', ['install', ...QUIET, ...words], { cwd: this.path, env: this.environment });
+  install(...args: readonly string[]): Promise<unknown> {
+    return run('npm', ['install', ...QUIET, ...args], { cwd: this.path, env: this.environment });
   }
 
   /** Runs `lockstep pair` in this directory until the end of the test. */
   pair(command: readonly string[] = ['node_modules/.bin/lockstep']): ServerUnderTest {
-    const [program, ...words] = [...command, 'pair', '--profile', this.profile];
-    const child = spawn(program, words, {
+    const [program, ...args] = [...command, 'pair', '--profile', this.profile];
+    const child = spawn(program, args, {
       cwd: this.path,
       env: this.environment,
       stdio: ['ignore', 'pipe', 'pipe'],
@@ -88,14 +88,14 @@ export class Folder {
   }
 
   /** Returns what a command of the installed program prints. */
-  async order(...words: readonly string[]): Promise<string> {
-    const command = [...words, '--profile', this.profile];
+  async command(...args: readonly string[]): Promise<string> {
+    const command = [...args, '--profile', this.profile];
     const place = { cwd: this.path, env: this.environment };
     return (await run('node_modules/.bin/lockstep', command, place)).stdout;
   }
 
   /** A client that is offline gets the messages that were sent meanwhile. */
-  async takes(payload: string): Promise<void> {
+  async publish(payload: string): Promise<void> {
     const url = `mqtt://127.0.0.1:${this.port}`;
     const away = await connectAsync(url, { clientId: 'away', clean: false });
     await away.subscribeAsync('try/#', { qos: 1 });
@@ -105,7 +105,7 @@ export class Folder {
     await publisher.endAsync();
   }
 
-  async gives(payload: string): Promise<void> {
+  async expectDelivery(payload: string): Promise<void> {
     const away = connect(`mqtt://127.0.0.1:${this.port}`, { clientId: 'away', clean: false });
     onTestFinished(() => away.endAsync(true));
     const got = new Promise<string>((resolve) => away.once('message', (_, body) => resolve(body.toString())));
@@ -115,4 +115,4 @@ export class Folder {
 }
 
 /** The first release uses another word. */
-export const isUp = (pair: ServerUnderTest): Promise<string> => pair.line(/The pair is (up|running)/);
+export const waitUntilUp = (pair: ServerUnderTest): Promise<string> => pair.line(/The pair is (up|running)/);

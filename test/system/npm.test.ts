@@ -8,7 +8,7 @@ import { chmod, mkdir, readdir, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { projectDirectory } from '../../src/profile/index.ts';
-import { Folder, isUp, packed } from './npm-folder.ts';
+import { NpmProject, waitUntilUp, packed } from './npm-folder.ts';
 import { FIRST, releasedProgram } from './released.ts';
 
 let today = '';
@@ -19,20 +19,20 @@ beforeAll(async () => {
 });
 
 test('from a package file: a pair that takes a message and restarts, and hints that name commands which are there', async () => {
-  const folder = await Folder.create();
+  const folder = await NpmProject.create();
   await folder.install(today);
   const pair = folder.pair();
-  await isUp(pair);
-  await folder.takes('one');
-  await folder.gives('one');
+  await waitUntilUp(pair);
+  await folder.publish('one');
+  await folder.expectDelivery('one');
   expect(await pair.line(/ {2}status /)).toContain('  lockstep status --profile');
   expect(await readdir(join(folder.path, 'state/lockstep'))).toContain('haprofile1');
-  expect(await folder.order('restart', 'secondary')).toContain('secondary is running again');
-  expect(await folder.order('web', '--on', 'primary')).toMatch(/^http:.*#in=/);
+  expect(await folder.command('restart', 'secondary')).toContain('secondary is running again');
+  expect(await folder.command('web', '--on', 'primary')).toMatch(/^http:.*#in=/);
 });
 
 test('without the scripts of packages: one sentence says what is missing', { tags: ['long'] }, async () => {
-  const folder = await Folder.create();
+  const folder = await NpmProject.create();
   await folder.install('--ignore-scripts', today);
   const pair = folder.pair();
   expect(await pair.ended).toBe(1);
@@ -45,14 +45,14 @@ test.runIf(process.getuid?.() === 0)(
   'installed for everybody, it runs for somebody who is not root',
   { tags: ['long'] },
   async () => {
-    const folder = await Folder.create();
+    const folder = await NpmProject.create();
     await folder.install('--global', '--prefix', join(folder.path, 'all'), today);
     await mkdir(join(folder.path, 'state'));
     await chmod(join(folder.path, 'state'), 0o777);
     await chmod(folder.path, 0o755);
     const nobody = ['setpriv', '--reuid=65534', '--regid=65534', '--clear-groups'];
-    await isUp(folder.pair([...nobody, join(folder.path, 'all/bin/lockstep')]));
-    await folder.takes('one');
+    await waitUntilUp(folder.pair([...nobody, join(folder.path, 'all/bin/lockstep')]));
+    await folder.publish('one');
   },
 );
 
@@ -65,15 +65,15 @@ test(
     const released = join(dirname(program), '../..');
     const first = await packed(released);
     onTestFinished(() => rm(dirname(first), { recursive: true }));
-    const folder = await Folder.create(released);
+    const folder = await NpmProject.create(released);
     await folder.install(first);
     const before = folder.pair();
-    await isUp(before);
-    await folder.takes('one');
+    await waitUntilUp(before);
+    await folder.publish('one');
     before.kill('SIGTERM');
     await before.ended;
     await folder.install(today);
-    await isUp(folder.pair());
-    await folder.gives('one');
+    await waitUntilUp(folder.pair());
+    await folder.expectDelivery('one');
   },
 );

@@ -15,7 +15,7 @@ const allowing = (files: number): string[] => ['prlimit', `--nofile=${files}:${f
 
 test('more clients come than there are files: some are turned away, and the server goes on and takes messages', async () => {
   const pair = await freshPair(['log.file=']);
-  pair.places.primary = { ...pair.places.primary, command: allowing(FILES) };
+  pair.hosts.primary = { ...pair.hosts.primary, command: allowing(FILES) };
   const server = pair.start('primary', ['--new-pair']);
   // Each request for the status would use an open file for some seconds.
   await server.line(/switched to STANDALONE/);
@@ -42,13 +42,13 @@ test('more clients come than there are files: some are turned away, and the serv
   expect(taken).toBeLessThan(FILES - 60);
   await server.line(/\[LS_OPEN_FILES\]/);
   expect(server.lines.filter((line) => line.includes('[LS_OPEN_FILES]'))).toHaveLength(1);
-  await traffic.flows(200);
-  await traffic.judged();
+  await traffic.waitForAcks(200);
+  await traffic.expectNothingLost();
 });
 
 test('where there are too few even to load the program, it says so in one sentence', async () => {
   const pair = await freshPair();
-  pair.places.primary = { ...pair.places.primary, command: allowing(40) };
+  pair.hosts.primary = { ...pair.hosts.primary, command: allowing(40) };
   const server = pair.start('primary');
   expect(await server.ended).toBe(1);
   expect(server.lines).toEqual([

@@ -9,14 +9,14 @@ import { cp, mkdir, readdir, readFile, watch, writeFile } from 'node:fs/promises
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { ServerStatus } from '../../src/admin/index.ts';
-import type { Verdict } from '../../src/core/verdict/index.ts';
+import type { ServerVerdict } from '../../src/core/verdict/index.ts';
 import type { ServerName } from '../../src/core/pair/index.ts';
 import { projectDirectory } from '../../src/profile/index.ts';
-import { scratch } from '../scratch.ts';
+import { scratchDirectory } from '../scratch.ts';
 import { SECRET, ServerUnderTest, type PairUnderTest } from './pair.ts';
 import { freshPair, protectedPair, standalone, Traffic } from './traffic.ts';
 
-type Report = Record<ServerName, { verdict: Verdict; status: ServerStatus | null }>;
+type Report = Record<ServerName, { verdict: ServerVerdict; status: ServerStatus | null }>;
 
 /** The parsed output of `lockstep status --json`. */
 async function report(
@@ -155,7 +155,7 @@ describe('a start is refused', () => {
   test('of a second server on the same store: exit code 4, with the process that has it', async () => {
     const pair = await freshPair();
     pair.start('primary');
-    await pair.reaches('primary', 'WAITING');
+    await pair.waitForState('primary', 'WAITING');
     const elsewhere = (await freshPair()).ports.primary;
     const { code, output } = await pair.run('serve', 'primary', [
       ...['--set', `listeners.mqtt.port=${elsewhere.mqtt}`],
@@ -189,7 +189,7 @@ describe('a start is refused', () => {
 
   test('with a wrong profile: exit code 3, all faults at once, each with file, line and column', async () => {
     const pair = await freshPair();
-    const directory = await scratch('profile');
+    const directory = await scratchDirectory('profile');
     await cp(join(projectDirectory, 'profiles/haprofile1'), directory, { recursive: true });
     const file = join(directory, 'primary/peer.yaml');
     const lines = (await readFile(file, 'utf8')).split('\n');
@@ -247,7 +247,7 @@ describe('a start is refused', () => {
 
 test('a wrong secret on one side: each refuses the other, warns once, and nobody serves', async () => {
   const pair = await freshPair();
-  pair.own.secondary.push('pair.secret=another-secret-of-thirty-letters');
+  pair.serverSettings.secondary.push('pair.secret=another-secret-of-thirty-letters');
   pair.start('primary');
   pair.start('secondary');
   for (const name of ['primary', 'secondary'] as const)
@@ -286,9 +286,9 @@ test(
       await pair.server(stopped).ended;
     }
     expect(pair.server(alone).states(from)).toEqual([]);
-    await traffic.judged();
+    await traffic.expectNothingLost();
     pair.start(stopped);
-    expect(await pair.protected()).toEqual({ active: alone, passive: stopped });
+    expect(await pair.waitUntilProtected()).toEqual({ active: alone, passive: stopped });
   },
 );
 
@@ -298,9 +298,9 @@ test(
   async () => {
     const pair = await freshPair();
     pair.start('secondary', ['--new-pair']);
-    await pair.reaches('secondary', 'STANDALONE');
+    await pair.waitForState('secondary', 'STANDALONE');
     pair.start('primary');
-    expect(await pair.protected()).toEqual({ active: 'secondary', passive: 'primary' });
+    expect(await pair.waitUntilProtected()).toEqual({ active: 'secondary', passive: 'primary' });
   },
 );
 
@@ -335,7 +335,7 @@ test(
         `${name} is running in the background as process ${(await pidFile(name)).trim()}`,
       );
     }
-    const { active, passive } = await pair.protected();
+    const { active, passive } = await pair.waitUntilProtected();
     expect(await script(active, 'start', '--daemon')).toMatchObject({
       code: 4,
       output: expect.stringContaining('is already running') as string,
@@ -349,7 +349,7 @@ test(
       code: 0,
       output: expect.stringMatching(new RegExp(`${passive} is now active`)) as string,
     });
-    expect(await pair.protected()).toEqual({ active: passive, passive: active });
+    expect(await pair.waitUntilProtected()).toEqual({ active: passive, passive: active });
     // A server in the background is restarted automatically. If it is active, the other one takes over.
     const former = await pidFile(passive);
     expect(
@@ -368,7 +368,7 @@ test(
       output: `${active} is already active`,
     });
     expect((await pair.run('switchover', active, ['--to', passive])).code).toBe(0);
-    await pair.protected();
+    await pair.waitUntilProtected();
     expect(await script(passive, 'stop')).toMatchObject({
       code: 0,
       output: expect.stringContaining(`${active} is active (STANDALONE)`) as string,

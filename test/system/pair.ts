@@ -9,15 +9,15 @@ import { mkdir, mkdtemp, readdir, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join, relative } from 'node:path';
 import { AdminClient, type ServerStatus } from '../../src/admin/index.ts';
-import type { Orders, ServerClient } from '../../src/server/index.ts';
+import type { Endpoints, ServerClient } from '../../src/server/index.ts';
 import { pairOptions, SHORT_TIMEOUTS, type ServerName, type StateName } from '../../src/core/pair/index.ts';
-import { paced } from '../pace.ts';
+import { scaledTimeout } from '../pace.ts';
 import { freePorts } from '../ports.ts';
 
 const MAIN = new URL('../../dist/cli/main.js', import.meta.url).pathname;
 /** Not the shipped one, which is only accepted on loopback. */
 export const SECRET = 'a-secret-of-the-tests-0123456789';
-const WAIT_MS = paced(30_000);
+const WAIT_MS = scaledTimeout(30_000);
 
 /** Short, if the machine is fast enough. */
 export const TIMING_MS = {
@@ -47,7 +47,7 @@ type Ports = Readonly<Record<'mqtt' | 'mqtts' | 'ws' | 'wss' | 'backchannel' | '
  * Where and how a server runs: its addresses, the start of its command line, Node's own flags, and additional
  * environment variables.
  */
-export type Place = Readonly<{
+export type HostOptions = Readonly<{
   host: string;
   /**
    * The address for its commands. With a separate one, the server can be reached even if the network of the
@@ -67,7 +67,7 @@ const hasWebConsole = (main: string): boolean => existsSync(join(dirname(main), 
 /** The names of the listeners. By default, only `mqtt` is on. */
 export const LISTENERS = ['mqtt', 'mqtts', 'ws', 'wss'] as const;
 
-const HERE: Place = {
+const HERE: HostOptions = {
   host: '127.0.0.1',
   adminHost: '127.0.0.1',
   command: [],
@@ -110,14 +110,14 @@ export class ServerUnderTest {
       `a line ${String(pattern)} of the ${this.name}`,
       () => this.lines.slice(from).join('\n'),
       (resolve) => {
-        const look = (): void => {
+        const check = (): void => {
           const found = this.lines.slice(from).find((line) => pattern.test(line));
           if (found === undefined) return;
-          this.#watchers.delete(look);
+          this.#watchers.delete(check);
           resolve(found);
         };
-        this.#watchers.add(look);
-        look();
+        this.#watchers.add(check);
+        check();
       },
       ms,
     );
@@ -174,10 +174,10 @@ export class PairUnderTest {
   readonly home: string;
   readonly ports: Readonly<Record<ServerName, Ports>>;
   /** Changes apply to servers that are started later. */
-  readonly places: Record<ServerName, Place> = { primary: HERE, secondary: HERE };
+  readonly hosts: Record<ServerName, HostOptions> = { primary: HERE, secondary: HERE };
   readonly servers: Partial<Record<ServerName, ServerUnderTest>> = {};
   /** Settings for only one server. They come last, so they have priority. */
-  readonly own: Record<ServerName, string[]> = { primary: [], secondary: [] };
+  readonly serverSettings: Record<ServerName, string[]> = { primary: [], secondary: [] };
   readonly #sets: readonly string[];
   readonly #all: ServerUnderTest[] = [];
   readonly #statusClients = new Map<string, ServerClient>();
@@ -198,8 +198,8 @@ export class PairUnderTest {
   /** Makes the servers warm up after their start, as they do outside of tests. */
   warmUp(): void {
     for (const name of ['primary', 'secondary'] as const) {
-      const place = this.places[name];
-      this.places[name] = { ...place, environment: { ...place.environment, LOCKSTEP_WARM_UP: 'yes' } };
+      const hostOptions = this.hosts[name];
+      this.hosts[name] = { ...hostOptions, environment: { ...hostOptions.environment, LOCKSTEP_WARM_UP: 'yes' } };
     }
   }
 
@@ -213,19 +213,19 @@ export class PairUnderTest {
 
   /** The `--set`s that give a server its directory and ports in this test. */
   settings(name: ServerName): string[] {
-    const own = this.ports[name];
+    const serverSettings = this.ports[name];
     const peer = this.ports[name === 'primary' ? 'secondary' : 'primary'];
-    const { host, adminHost } = this.places[name];
+    const { host, adminHost } = this.hosts[name];
     return [
       `pair.secret=${SECRET}`,
       ...LISTENERS.map((listener) => `listeners.${listener}.host=${host}`),
       `backchannel.host=${host}`,
       `admin.host=${adminHost}`,
-      `peer.host=${this.places[name === 'primary' ? 'secondary' : 'primary'].host}`,
-      ...LISTENERS.map((listener) => `listeners.${listener}.port=${own[listener]}`),
-      `backchannel.port=${own.backchannel}`,
-      `admin.port=${own.admin}`,
-      ...(hasWebConsole(this.places[name].main) ? [`web.port=${own.web}`, `peer.webPort=${peer.web}`] : []),
+      `peer.host=${this.hosts[name === 'primary' ? 'secondary' : 'primary'].host}`,
+      ...LISTENERS.map((listener) => `listeners.${listener}.port=${serverSettings[listener]}`),
+      `backchannel.port=${serverSettings.backchannel}`,
+      `admin.port=${serverSettings.admin}`,
+      ...(hasWebConsole(this.hosts[name].main) ? [`web.port=${serverSettings.web}`, `peer.webPort=${peer.web}`] : []),
       `peer.port=${peer.backchannel}`,
       `peer.adminPort=${peer.admin}`,
       `peer.clientPort=${peer.mqtt}`,
@@ -234,15 +234,15 @@ export class PairUnderTest {
       `peer.clientWssPort=${peer.wss}`,
       'gateway.port=9',
       'backchannel.dialInterval=50',
-      ...Object.entries(TIMING_MS).map(([key, ms]) => `timing.${key}=${paced(ms)}`),
+      ...Object.entries(TIMING_MS).map(([key, ms]) => `timing.${key}=${scaledTimeout(ms)}`),
       ...this.#sets,
-      ...this.own[name],
+      ...this.serverSettings[name],
     ];
   }
 
   arguments(command: string, name: ServerName, more: readonly string[] = []): string[] {
     return [
-      this.places[name].main,
+      this.hosts[name].main,
       ...command.split(' '),
       name,
       ...this.settings(name).flatMap((set) => ['--set', set]),
@@ -255,9 +255,9 @@ export class PairUnderTest {
   }
 
   start(name: ServerName, more: readonly string[] = []): ServerUnderTest {
-    const { command, flags, environment } = this.places[name];
-    const words = [process.execPath, ...flags, ...this.arguments('serve', name, more)];
-    const [program = process.execPath, ...rest] = [...command, ...words];
+    const { command, flags, environment } = this.hosts[name];
+    const args = [process.execPath, ...flags, ...this.arguments('serve', name, more)];
+    const [program = process.execPath, ...rest] = [...command, ...args];
     const child = spawn(program, rest, {
       env: { ...this.environment, ...environment },
       stdio: ['ignore', 'pipe', 'pipe'],
@@ -279,35 +279,35 @@ export class PairUnderTest {
     order: readonly ServerName[] = ['primary', 'secondary'],
   ): Promise<Record<'active' | 'passive', ServerName>> {
     for (const name of order) this.start(name);
-    return this.protected();
+    return this.waitUntilProtected();
   }
 
   /** Waits until one is ACTIVE and the other PASSIVE. */
-  protected(ms = WAIT_MS): Promise<Record<'active' | 'passive', ServerName>> {
-    const look = async (): Promise<Record<'active' | 'passive', ServerName> | null> => {
+  waitUntilProtected(ms = WAIT_MS): Promise<Record<'active' | 'passive', ServerName>> {
+    const check = async (): Promise<Record<'active' | 'passive', ServerName> | null> => {
       const [p, s] = await Promise.all([this.state('primary'), this.state('secondary')]);
       if (p === 'ACTIVE' && s === 'PASSIVE') return { active: 'primary', passive: 'secondary' };
       if (s === 'ACTIVE' && p === 'PASSIVE') return { active: 'secondary', passive: 'primary' };
       return null;
     };
-    return this.until('one ACTIVE and one PASSIVE', look, ms);
+    return this.until('one ACTIVE and one PASSIVE', check, ms);
   }
 
   /** Resolves when this server's own journal has grown by this many entries. */
-  async stores(name: ServerName, entries: number): Promise<void> {
+  async waitForEntries(name: ServerName, entries: number): Promise<void> {
     const last = async (): Promise<number> => (await this.status(name))?.stamp.seq ?? 0;
     const from = await last();
     await this.until(`${entries} more entries`, async () => ((await last()) >= from + entries ? true : null));
   }
 
-  async reaches(name: ServerName, state: StateName): Promise<void> {
+  async waitForState(name: ServerName, state: StateName): Promise<void> {
     await this.until(`the ${name} ${state}`, async () => ((await this.state(name)) === state ? true : null));
   }
 
   /** `by`: the operator, for the log. */
   client(name: ServerName, by = ''): ServerClient {
-    return new AdminClient<Orders>({
-      host: this.places[name].adminHost,
+    return new AdminClient<Endpoints>({
+      host: this.hosts[name].adminHost,
       port: this.ports[name].admin,
       secret: SECRET,
       by,
@@ -316,7 +316,7 @@ export class PairUnderTest {
 
   async status(name: ServerName): Promise<ServerStatus | null> {
     // Tests ask all the time, and a new TLS connection would cost several times as much as the answer.
-    const address = `${this.places[name].adminHost} ${this.ports[name].admin}`;
+    const address = `${this.hosts[name].adminHost} ${this.ports[name].admin}`;
     const client = this.#statusClients.get(address) ?? this.client(name);
     this.#statusClients.set(address, client);
     return client.status().catch(() => null);
@@ -327,10 +327,10 @@ export class PairUnderTest {
   }
 
   /** Asks repeatedly, with a pause that grows to 100 ms, until the answer is not null. */
-  async until<T>(what: string, ask: () => Promise<T | null>, ms = WAIT_MS): Promise<T> {
+  async until<T>(what: string, probe: () => Promise<T | null>, ms = WAIT_MS): Promise<T> {
     const end = Date.now() + ms;
     for (let pauseMs = 20; Date.now() < end; pauseMs = Math.min(100, pauseMs + 5)) {
-      const answer = await ask();
+      const answer = await probe();
       if (answer !== null) return answer;
       await new Promise((resolve) => setTimeout(resolve, pauseMs));
     }

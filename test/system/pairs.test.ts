@@ -9,21 +9,21 @@ import { appendFile, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/pro
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
-import { Login } from './login.ts';
+import { UserEnvironment } from './login.ts';
 
 // The first pair has the default ports, so no other program may use these addresses.
 const NETWORK = `127.${100 + (process.pid % 100)}.3`;
-let root: string, a: Login, b: Login;
+let root: string, a: UserEnvironment, b: UserEnvironment;
 
-const inPair = (login: Login, name: string, file: string): string =>
+const inPair = (login: UserEnvironment, name: string, file: string): string =>
   join(login.directory, 'pairs', name, file);
 type Row = Readonly<{ name: string; status: string; clientPorts: number[] }>;
-const pairsOf = async (login: Login): Promise<Row[]> =>
+const pairsOf = async (login: UserEnvironment): Promise<Row[]> =>
   (JSON.parse(await login.lockstep('pairs', '--json')) as { pairs: Row[] }).pairs;
 
 beforeAll(async () => {
   root = await mkdtemp(join(tmpdir(), 'lockstep-pairs-'));
-  [a, b] = [new Login(join(root, 'a')), new Login(join(root, 'b'))];
+  [a, b] = [new UserEnvironment(join(root, 'a')), new UserEnvironment(join(root, 'b'))];
   await mkdir(join(root, 'share'));
   await a.init(
     ...['--name', 'plant-a', '--primary', `${NETWORK}.1`, '--secondary', `${NETWORK}.2`, '--on', 'primary'],
@@ -48,7 +48,7 @@ test.each([
   [['--name', '../new'], /^2 [^]*--name: expected up to 40 letters/],
   [['--name', 'new', '--port-offset', '0'], /^5 [^]*1883 belongs to the pair plant-a[^]*--port-offset \d+0,/],
 ])('init %j writes nothing', async (words, error) => {
-  expect(await a.refused('init', '--directory', a.directory, ...words)).toMatch(error);
+  expect(await a.runFailing('init', '--directory', a.directory, ...words)).toMatch(error);
   expect(['new', '../new'].filter((name) => existsSync(inPair(a, name, '')))).toEqual([]);
 });
 
@@ -75,8 +75,8 @@ test('two pairs use one share, and commands, consoles and alerts stay with their
 
   await a.lockstep('user', 'add', 'ann', '--generate');
   expect(await b.lockstep('user', 'list')).toContain('ann');
-  expect(await b.refused('user', 'add', 'ann', '--generate', '--pair=line-2')).toMatch(/^0 /);
-  expect(await b.refused('user', 'add', 'ann', '--generate', '--pair=line-2')).toContain(
+  expect(await b.runFailing('user', 'add', 'ann', '--generate', '--pair=line-2')).toMatch(/^0 /);
+  expect(await b.runFailing('user', 'add', 'ann', '--generate', '--pair=line-2')).toContain(
     'use lockstep --pair line-2 user passwd',
   );
 
@@ -92,7 +92,7 @@ test('two pairs use one share, and commands, consoles and alerts stay with their
 test('doctor finds a client port that two pairs use', async () => {
   const file = inPair(a, 'line-3', 'primary/peer.yaml');
   await writeFile(file, (await readFile(file, 'utf8')).replace(/(?<=^ +port: )[12]\d{3}\b/m, '1883'));
-  expect((await a.refused('doctor', '--quick')).replaceAll(/\s+/g, ' ')).toMatch(
+  expect((await a.runFailing('doctor', '--quick')).replaceAll(/\s+/g, ' ')).toMatch(
     /^13 NOT READY plant-a .*The pair line-3 on this machine also uses 1883 \(listeners.mqtt.port\)/,
   );
 });

@@ -45,10 +45,10 @@ for (const { count, tags } of forms(100, 10_000))
         String(count),
         ...addresses,
       ]);
-      await clients.says('all connected');
+      await clients.waitForLine('all connected');
       await pause(LIST_MS);
       await site.cut();
-      await clients.says('all closed');
+      await clients.waitForLine('all closed');
       console.log(clients.lines.at(-1));
       for (const address of addresses)
         expect(

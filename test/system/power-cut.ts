@@ -5,10 +5,10 @@
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import { otherServer, type ServerName } from '../../src/core/pair/index.ts';
-import { addPair, witnessKey } from '../../src/io/witness/index.ts';
-import { lastingMachine, plug, putSwitch, type Machine, type Plugged } from '../io/programs/own-network.ts';
+import { addHostedPair, witnessKey } from '../../src/io/witness/index.ts';
+import { persistentMachine, plug, createSwitch, type Machine, type Plugged } from '../io/programs/own-network.ts';
 import { SECRET, type PairUnderTest } from './pair.ts';
-import { Program, type Later } from './program.ts';
+import { ClientProcess, type RegisterCleanUp } from './program.ts';
 
 export const HOSTS = { primary: '10.77.0.2', secondary: '10.77.0.3' } as const;
 export const FLOATING = { four: '10.77.0.10', six: 'fd77::10' } as const;
@@ -22,13 +22,13 @@ type Machines = Readonly<Record<ServerName | 'switch' | 'clients', Plugged>>;
 export class PowerCutSite {
   readonly pair: PairUnderTest;
   readonly machines: Machines;
-  readonly later: Later;
+  readonly later: RegisterCleanUp;
   /** After the first start, the primary is always active. */
   active: ServerName = 'primary';
   /** The processes of the machine without power. */
   #frozen: number[] = [];
 
-  private constructor(pair: PairUnderTest, machines: Machines, later: Later) {
+  private constructor(pair: PairUnderTest, machines: Machines, later: RegisterCleanUp) {
     this.pair = pair;
     this.machines = machines;
     this.later = later;
@@ -39,7 +39,7 @@ export class PowerCutSite {
   static async start(
     pair: PairUnderTest,
     lock: 'share' | 'witness',
-    later: Later = onTestFinished,
+    later: RegisterCleanUp = onTestFinished,
   ): Promise<PowerCutSite> {
     const site = new PowerCutSite(pair, await network(later), later);
     const sets = [
@@ -51,21 +51,21 @@ export class PowerCutSite {
     ];
     for (const name of ['primary', 'secondary'] as const) {
       const host = HOSTS[name];
-      pair.places[name] = {
-        ...pair.places[name],
+      pair.hosts[name] = {
+        ...pair.hosts[name],
         host,
         adminHost: host,
         command: site.machines[name].inside,
       };
-      pair.own[name].push(...sets);
+      pair.serverSettings[name].push(...sets);
     }
     pair.start('primary');
     await pair.start('secondary').line(/switched to PASSIVE /);
     return site;
   }
 
-  run(machine: Machine, words: readonly string[], environment: NodeJS.ProcessEnv = {}): Program {
-    return new Program([...machine.inside, ...words], environment, this.later);
+  run(machine: Machine, args: readonly string[], environment: NodeJS.ProcessEnv = {}): ClientProcess {
+    return new ClientProcess([...machine.inside, ...args], environment, this.later);
   }
 
   /**
@@ -102,10 +102,10 @@ export class PowerCutSite {
   /** Returns the settings for the servers. */
   async #startWitness(): Promise<string[]> {
     const directory = join(this.pair.home, 'witness');
-    await addPair(directory, { name: 'site', key: witnessKey(SECRET) });
+    await addHostedPair(directory, { name: 'site', key: witnessKey(SECRET) });
     const place = ['--directory', directory, '--host', SWITCH, '--port', String(WITNESS_PORT)];
-    const serve = [process.execPath, this.pair.places.primary.main, 'witness', 'serve', ...place];
-    await this.run(this.machines.switch, serve).says(String(WITNESS_PORT));
+    const serve = [process.execPath, this.pair.hosts.primary.main, 'witness', 'serve', ...place];
+    await this.run(this.machines.switch, serve).waitForLine(String(WITNESS_PORT));
     return [
       ...['pair.name=site', 'lock.kind=witness', 'lock.file='],
       ...[`lock.at=${SWITCH}:${WITNESS_PORT}`, `gateway.port=${WITNESS_PORT}`],
@@ -113,14 +113,14 @@ export class PowerCutSite {
   }
 }
 
-async function network(later: Later): Promise<Machines> {
+async function network(later: RegisterCleanUp): Promise<Machines> {
   const made = async (): Promise<Plugged> => {
-    const { end, ...machine } = await lastingMachine(LASTS_S);
+    const { end, ...machine } = await persistentMachine(LASTS_S);
     later(end);
     return machine;
   };
   const all = { primary: await made(), secondary: await made(), switch: await made(), clients: await made() };
-  putSwitch(all.switch, all.primary, all.secondary);
+  createSwitch(all.switch, all.primary, all.secondary);
   all.switch.run('ip', 'link', 'set', 'lo', 'up');
   plug(all.switch, 'port3', all.clients);
   for (const name of ['primary', 'secondary'] as const)

@@ -2,12 +2,12 @@
 import { spawnSync } from 'node:child_process';
 import { expect, test } from 'vitest';
 import { freePort } from '../ports.ts';
-import { scratch } from '../scratch.ts';
+import { scratchDirectory } from '../scratch.ts';
 
 const MAIN = new URL('../../dist/cli/main.js', import.meta.url).pathname;
 
 test('a warning about the meaning of a value is printed and does not fail the check, and quotes in LOCKSTEP_SERVER do no harm', async () => {
-  const root = await scratch('check');
+  const root = await scratchDirectory('check');
   const env = {
     ...process.env,
     ...{ XDG_CONFIG_HOME: root, LOCKSTEP_HOME: root, LOCKSTEP_PROFILE: root },

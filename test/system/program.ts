@@ -8,12 +8,12 @@ import { createInterface, type Interface } from 'node:readline';
 import { onTestFinished } from 'vitest';
 
 /** Registers a function that cleans up at the end of a test or benchmark. */
-export type Later = (end: () => Promise<void> | void) => unknown;
+export type RegisterCleanUp = (end: () => Promise<void> | void) => unknown;
 
-export class Program {
+export class ClientProcess {
   readonly lines: string[] = [];
   /** Its output on standard error. */
-  complaints = '';
+  stderr = '';
   /** Its exit code; null if a signal ended it. */
   readonly ended: Promise<number | null>;
   readonly #process: ChildProcessWithoutNullStreams;
@@ -21,32 +21,32 @@ export class Program {
 
   /** `later`: for callers that are not tests. */
   constructor(
-    [program = '', ...words]: readonly string[],
+    [program = '', ...args]: readonly string[],
     environment: NodeJS.ProcessEnv = {},
-    later: Later = onTestFinished,
+    later: RegisterCleanUp = onTestFinished,
   ) {
     // With line buffering, because most programs write to a pipe only when their buffer is full.
-    this.#process = spawn('stdbuf', ['-oL', program, ...words], {
+    this.#process = spawn('stdbuf', ['-oL', program, ...args], {
       env: { ...process.env, ...environment },
     });
     later(() => void this.#process.kill('SIGKILL'));
     this.ended = once(this.#process, 'close').then(([code]) => code as number | null);
     // A program that has ended reads nothing more. Its exit code is what counts.
     this.#process.stdin.on('error', () => undefined);
-    this.#process.stderr.setEncoding('utf8').on('data', (text: string) => (this.complaints += text));
+    this.#process.stderr.setEncoding('utf8').on('data', (text: string) => (this.stderr += text));
     this.#printed = createInterface({ input: this.#process.stdout });
     this.#printed.on('line', (line) => this.lines.push(line));
   }
 
   /** Called for every line from now on. */
-  each(listener: (line: string) => void): void {
+  onLine(listener: (line: string) => void): void {
     this.#printed.on('line', listener);
   }
 
   /** Resolves when it has printed a line that contains this. Rejects if it ends first. */
-  async says(text: string): Promise<void> {
+  async waitForLine(text: string): Promise<void> {
     const end = this.ended.then((code) => {
-      throw new Error(`${code} before ${text}: ${this.complaints}`);
+      throw new Error(`${code} before ${text}: ${this.stderr}`);
     });
     // Nobody waits for it any more once the line has arrived.
     end.catch(() => undefined);
@@ -54,12 +54,12 @@ export class Program {
       await Promise.race([once(this.#printed, 'line'), end]);
   }
 
-  tell(line: string): void {
+  writeLine(line: string): void {
     this.#process.stdin.write(`${line}\n`);
   }
 
   /** Closes its input. */
-  hush(): void {
+  closeInput(): void {
     this.#process.stdin.end();
   }
 }

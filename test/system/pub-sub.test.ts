@@ -32,10 +32,10 @@ test('with QoS 2, each line arrives once and in order through a switchover, a fr
     await sub.line(new RegExp(`^n ${sent}$`));
   };
   await sendsThrough(() => pair.client(active).post('/switchover', { why: 'a test' }));
-  await pair.protected();
+  await pair.waitUntilProtected();
   await sendsThrough(() => pair.server(passive).kill('SIGSTOP'));
   pair.server(passive).kill('SIGCONT');
-  await pair.protected();
+  await pair.waitUntilProtected();
   await sendsThrough(() => pair.server(active).kill('SIGKILL'));
   pub.process.stdin?.end();
   expect(await pub.ended).toBe(0);

@@ -9,7 +9,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { closeBrowser, picture, signedIn } from './browser.ts';
-import { forwardsSetting, reported, switchOver, until } from './forwarding/watched.ts';
+import { forwardsSetting, waitForReport, switchOver, until } from './forwarding/watched.ts';
 import { protectedPair } from './traffic.ts';
 
 afterAll(closeBrowser);
@@ -30,7 +30,7 @@ test('drops are shown by reason after a switchover, and a full queue is a warnin
   });
   expect((await pair.run('pub plant pumps --count 5 --on', active)).code).toBe(0);
   await switchOver(pair);
-  await pair.protected();
+  await pair.waitUntilProtected();
 
   const [queue, forward] = [
     /3 messages dropped \(the queue was full\)/,
@@ -53,7 +53,7 @@ test('drops are shown by reason after a switchover, and a full queue is a warnin
   await picture(page, 'problems');
 
   await until(pair, 'the event of the forward', async () =>
-    (await reported(pair, 'rest')).some(({ dropped }) => dropped === 1),
+    (await waitForReport(pair, 'rest')).some(({ dropped }) => dropped === 1),
   );
   expect((await pair.run('log --on', passive)).output).toContain('dropped 3 messages from queue "orders"');
 });

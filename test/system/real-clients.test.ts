@@ -8,7 +8,7 @@
 import mqtt from 'mqtt';
 import { expect, onTestFinished, test } from 'vitest';
 import { TestAuthority } from '../io/certificates/test-authority.ts';
-import { connected, judge, type Stream } from './clients.ts';
+import { connected, checkDelivery, type Stream } from './clients.ts';
 import { LISTENERS } from './pair.ts';
 import {
   jsReceiver,
@@ -23,7 +23,7 @@ import {
 } from './real-clients.ts';
 import { needMosquitto } from './tools.ts';
 import { freshPair, type RunningPair } from './traffic.ts';
-import { TwoServers, type Version } from './two-servers.ts';
+import { PairAddresses, type Version } from './two-servers.ts';
 
 const VERSIONS = ['3.1.1', '5'] as const satisfies readonly Version[];
 
@@ -33,7 +33,7 @@ const PATIENCE = ['timing.peerTimeout=4000', 'timing.ackTimeout=5000', 'timing.k
 /** For operations of many programs on a busy machine. */
 const LONG_MS = 60_000;
 
-type Running = RunningPair & Readonly<{ servers: TwoServers; certificate: Buffer }>;
+type Running = RunningPair & Readonly<{ servers: PairAddresses; certificate: Buffer }>;
 
 /** Returns a pair with all listeners, at two addresses. */
 async function running(): Promise<Running> {
@@ -46,7 +46,7 @@ async function running(): Promise<Running> {
     `tls.keyFile=${own.keyFile}`,
     ...PATIENCE,
   ]);
-  const servers = new TwoServers(pair);
+  const servers = new PairAddresses(pair);
   return { pair, servers, certificate: authority.certificate, ...(await pair.startBoth()) };
 }
 
@@ -90,7 +90,7 @@ test('all at once through kill -9 of the active: MQTT.js by TCP, TLS and WebSock
   const all = await running();
   const { pair, active, passive, servers, certificate } = all;
   const makeAll = async <T>(
-    kinds: readonly ((s: TwoServers, v: Version, c: Buffer) => Promise<T>)[],
+    kinds: readonly ((s: PairAddresses, v: Version, c: Buffer) => Promise<T>)[],
   ): Promise<T[]> =>
     Promise.all(VERSIONS.flatMap((version) => kinds.map((make) => make(servers, version, certificate))));
 
@@ -115,14 +115,14 @@ test('all at once through kill -9 of the active: MQTT.js by TCP, TLS and WebSock
   const streams = promised.map(({ stream }) => stream);
   await flow(all, streams, 10);
   pair.server(active).kill('SIGKILL');
-  await pair.reaches(passive, 'STANDALONE');
+  await pair.waitForState(passive, 'STANDALONE');
   await flow(all, streams, 10);
   await Promise.all(senders.map((sender) => sender.finish()));
   await drained(all, receivers, streams);
 
   for (const { name, qos, received } of receivers)
     for (const { stream, isOnce, isOrdered } of promised) {
-      const { duplicates, outOfOrder, ...rest } = judge([stream], { received });
+      const { duplicates, outOfOrder, ...rest } = checkDelivery([stream], { received });
       const what = `${name} of ${stream.id}`;
       expect(rest, what).toEqual({ lost: 0, unexpected: 0 });
       if (isOrdered) expect(outOfOrder, what).toBe(0);
@@ -137,7 +137,7 @@ test('mosquitto_rr is answered before and after kill -9 of the active, and mosqu
   const inTurn = async (version: Version, command: string, words: string): Promise<string[]> => {
     const line = `until ${command} $PRIMARY ${words} || ${command} $SECONDARY ${words}; do sleep 0.2; done`;
     const program = servers.shell(line, version);
-    expect(await program.ended, program.complaints).toBe(0);
+    expect(await program.ended, program.stderr).toBe(0);
     return program.lines;
   };
   const each = <T>(act: (version: Version) => Promise<T>): Promise<T[]> => Promise.all(VERSIONS.map(act));
@@ -168,7 +168,7 @@ test('mosquitto_rr is answered before and after kill -9 of the active, and mosqu
   });
   expect(await ask('before')).toEqual([['yes, before'], ['yes, before']]);
   pair.server(active).kill('SIGKILL');
-  await pair.reaches(passive, 'STANDALONE');
+  await pair.waitForState(passive, 'STANDALONE');
   expect(await ask('after')).toEqual([['yes, after'], ['yes, after']]);
   const taken = await each(async (version) => {
     await publish(version, 'three');
@@ -206,14 +206,14 @@ test('a switchover tells clients of MQTT 5.0 to use another server, with the add
   }
   const paho = servers.paho('subscribe', '5', 'paho');
   const old = servers.paho('subscribe', '3.1.1', 'old-paho');
-  for (const program of [paho, old]) await program.says('subscribed');
+  for (const program of [paho, old]) await program.waitForLine('subscribed');
   const durable = "-i mosquitto -c -q 1 -t 'orders/#'";
   const mosquitto = servers.shell(`exec mosquitto_sub $BOTH ${durable} -d`, '5');
-  await mosquitto.says('Subscribed');
+  await mosquitto.waitForLine('Subscribed');
 
   const { code, output } = await pair.run('switchover', active);
   expect(code, output).toBe(0);
-  expect(await pair.protected()).toEqual({ active: passive, passive: active });
+  expect(await pair.waitUntilProtected()).toEqual({ active: passive, passive: active });
   await js[0]?.client.publishAsync('orders/one', 'one:1', { qos: 1 });
 
   await pair.until('all have it', async () =>
@@ -232,9 +232,9 @@ test('a switchover tells clients of MQTT 5.0 to use another server, with the add
   expect(paho.lines).toContain(`connected ${there} 1`);
   expect(old.lines).toContain(`connected ${there} 1`);
   // This client does not reconnect. It ends, and finds its session when it is started again.
-  expect(await mosquitto.ended, mosquitto.complaints).toBe(0);
+  expect(await mosquitto.ended, mosquitto.stderr).toBe(0);
   expect(mosquitto.lines).toContain('Received DISCONNECT (156)');
   const again = servers.shell(`exec mosquitto_sub $BOTH ${durable} -C 1 -W 20`, '5');
-  expect(await again.ended, again.complaints).toBe(0);
+  expect(await again.ended, again.stderr).toBe(0);
   expect(again.lines).toEqual(['one:1']);
 });

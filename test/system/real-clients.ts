@@ -6,8 +6,8 @@
 import type { MqttClient } from 'mqtt';
 import { expect, onTestFinished } from 'vitest';
 import { connected, Publisher, Subscriber, type Inbox, type Stream } from './clients.ts';
-import type { Program } from './program.ts';
-import type { Listener, TwoServers, Version } from './two-servers.ts';
+import type { ClientProcess } from './program.ts';
+import type { Listener, PairAddresses, Version } from './two-servers.ts';
 
 export type Receiver = Inbox &
   Readonly<{
@@ -19,10 +19,10 @@ export type Receiver = Inbox &
   }>;
 
 /** A stream, with the guarantees that apply to it. */
-export type Promised = Readonly<{ stream: Stream; isOnce: boolean; isOrdered: boolean }>;
+export type DeliveryGuarantee = Readonly<{ stream: Stream; isOnce: boolean; isOrdered: boolean }>;
 
 export type Sender = Readonly<{
-  promised: readonly Promised[];
+  promised: readonly DeliveryGuarantee[];
   sessions: readonly boolean[] | null;
   /** Stops sending. Resolves when the client has ended and reports that everything is acknowledged. */
   finish: () => Promise<void>;
@@ -58,9 +58,9 @@ function sessionsOf(client: MqttClient): boolean[] {
 }
 
 /** Connections that a program reports in lines such as `connected host:port 1`. */
-function sessionsSaid(program: Program): boolean[] {
+function sessionsSaid(program: ClientProcess): boolean[] {
   const sessions: boolean[] = [];
-  program.each((line) => {
+  program.onLine((line) => {
     const [word, , present] = line.split(' ');
     if (word === 'connected') sessions.push(present === '1');
   });
@@ -68,9 +68,9 @@ function sessionsSaid(program: Program): boolean[] {
 }
 
 /** Messages that a program reports in lines such as `got id:number`. */
-function inboxSaid(program: Program): Map<string, number[]> {
+function inboxSaid(program: ClientProcess): Map<string, number[]> {
   const received = new Map<string, number[]>();
-  program.each((line) => {
+  program.onLine((line) => {
     const [, id, number] = /^got (.+):(\d+)$/.exec(line) ?? [];
     if (id === undefined) return;
     const numbers = received.get(id) ?? [];
@@ -82,7 +82,7 @@ function inboxSaid(program: Program): Map<string, number[]> {
 
 export const jsReceiver =
   (listener: Listener) =>
-  async (servers: TwoServers, version: Version, certificate: Buffer): Promise<Receiver> => {
+  async (servers: PairAddresses, version: Version, certificate: Buffer): Promise<Receiver> => {
     const name = `in-js-${listener}-${version}`;
     const subscriber = new Subscriber(servers.pair, name, servers.options(listener, version, certificate));
     onTestFinished(() => subscriber.end());
@@ -93,7 +93,7 @@ export const jsReceiver =
 
 export const jsSender =
   (listener: Listener, qos: 1 | 2) =>
-  async (servers: TwoServers, version: Version, certificate: Buffer): Promise<Sender> => {
+  async (servers: PairAddresses, version: Version, certificate: Buffer): Promise<Sender> => {
     const id = `js-${listener}-${version}-${qos}`;
     const publisher = new Publisher(servers.pair, id, 1, servers.options(listener, version, certificate));
     onTestFinished(() => publisher.end());
@@ -105,20 +105,20 @@ export const jsSender =
     return { promised, sessions, finish: () => publisher.finish() };
   };
 
-export async function pahoReceiver(servers: TwoServers, version: Version): Promise<Receiver> {
+export async function pahoReceiver(servers: PairAddresses, version: Version): Promise<Receiver> {
   const name = `in-paho-${version}`;
   const program = servers.paho('subscribe', version, name);
   const [received, sessions] = [inboxSaid(program), sessionsSaid(program)];
-  await program.says('subscribed');
+  await program.waitForLine('subscribed');
   return { name, qos: 2, received, sessions };
 }
 
-export async function pahoSender(servers: TwoServers, version: Version): Promise<Sender> {
+export async function pahoSender(servers: PairAddresses, version: Version): Promise<Sender> {
   const id = `paho-${version}`;
   const streams = [new Numbered(`${id}-1`), new Numbered(`${id}-2`)];
   const program = servers.paho('publish', version, id);
   const sessions = sessionsSaid(program);
-  program.each((line) => {
+  program.onLine((line) => {
     const [, word, stream, number] = /^(sent|acked) (.+):(\d+)$/.exec(line) ?? [];
     const of = streams.find((each) => each.id === stream);
     if (of === undefined) return;
@@ -126,8 +126,8 @@ export async function pahoSender(servers: TwoServers, version: Version): Promise
     else of.ack(Number(number));
   });
   const finish = async (): Promise<void> => {
-    program.tell('finish');
-    expect(await program.ended, program.complaints).toBe(0);
+    program.writeLine('finish');
+    expect(await program.ended, program.stderr).toBe(0);
   };
   const promised = streams.map((stream, n) => ({ stream, isOnce: n === 1, isOrdered: true }));
   return { promised, sessions, finish };
@@ -138,12 +138,12 @@ export async function pahoSender(servers: TwoServers, version: Version): Promise
  * QoS 1, because libmosquitto keeps a second copy of a QoS 2 message that is repeated after reconnecting, and
  * counts it for its receive maximum (eclipse-mosquitto/mosquitto#1751).
  */
-export async function mosquittoReceiver(servers: TwoServers, version: Version): Promise<Receiver> {
+export async function mosquittoReceiver(servers: PairAddresses, version: Version): Promise<Receiver> {
   const name = `in-mosquitto-${version}`;
   const line = `exec mosquitto_sub $BOTH -i ${name} -c -k 10 -q 1 -t 'orders/#' -d -F 'got %p'`;
   const program = servers.shell(line, version);
   const received = inboxSaid(program);
-  await program.says('Subscribed');
+  await program.waitForLine('Subscribed');
   return { name, qos: 1, received, sessions: null };
 }
 
@@ -156,19 +156,19 @@ const ONE_BY_ONE = `while read -r message; do
 done`;
 
 /** `mosquitto_pub` for each message, in a shell loop with both addresses. */
-export async function loopSender(servers: TwoServers, version: Version): Promise<Sender> {
+export async function loopSender(servers: PairAddresses, version: Version): Promise<Sender> {
   const stream = new Numbered(`loop-${version}`);
   const program = servers.shell(`TOPIC=orders/${stream.id}\n${ONE_BY_ONE}`, version);
   let isFinished = false;
-  const next = (): void => (isFinished ? program.hush() : program.tell(stream.next()));
-  program.each((line) => {
+  const next = (): void => (isFinished ? program.closeInput() : program.writeLine(stream.next()));
+  program.onLine((line) => {
     stream.ack(Number(line.split(':')[1]));
     next();
   });
   next();
   const finish = async (): Promise<void> => {
     isFinished = true;
-    expect(await program.ended, program.complaints).toBe(0);
+    expect(await program.ended, program.stderr).toBe(0);
   };
   return { promised: [{ stream, isOnce: false, isOrdered: true }], sessions: null, finish };
 }
@@ -181,19 +181,19 @@ export async function loopSender(servers: TwoServers, version: Version): Promise
  */
 export const linesSender =
   (witness: Receiver | undefined) =>
-  async (servers: TwoServers, version: Version): Promise<Sender> => {
+  async (servers: PairAddresses, version: Version): Promise<Sender> => {
     const stream = new Numbered(`lines-${version}`);
     const line = `exec mosquitto_pub $BOTH -i ${stream.id} -c -k 10 -q 2 -t orders/${stream.id} -l`;
     const program = servers.shell(line, version);
     const pump = setInterval(() => {
       for (const number of witness?.received.get(stream.id) ?? []) stream.ack(number);
-      if (stream.sent - stream.acked.size < IN_FLIGHT_MAX) program.tell(stream.next());
+      if (stream.sent - stream.acked.size < IN_FLIGHT_MAX) program.writeLine(stream.next());
     }, 1000 / PER_SECOND);
     onTestFinished(() => clearInterval(pump));
     const finish = async (): Promise<void> => {
       clearInterval(pump);
-      program.hush();
-      expect(await program.ended, program.complaints).toBe(0);
+      program.closeInput();
+      expect(await program.ended, program.stderr).toBe(0);
       for (let number = 1; number <= stream.sent; number += 1) stream.ack(number);
     };
     return { promised: [{ stream, isOnce: true, isOrdered: false }], sessions: null, finish };

@@ -51,7 +51,7 @@ export async function releasedProgram(commit: string): Promise<string | null> {
   await run('tar', ['-xf', archive], { cwd: making });
   await rm(archive);
   await needs(making);
-  for (const words of buildOf(making)) await run(process.execPath, words, { cwd: making });
+  for (const args of buildOf(making)) await run(process.execPath, args, { cwd: making });
   // Another process may have built it meanwhile.
   await rename(making, built).catch(() => rm(making, { recursive: true, force: true }));
   return main;

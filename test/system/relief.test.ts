@@ -3,7 +3,7 @@
  * together, which looks the same from outside. Source: PROTOCOL.md §2 Relief.
  */
 import { expect, onTestFinished, test } from 'vitest';
-import { present } from '../../src/base/index.ts';
+import { required } from '../../src/base/index.ts';
 import type { PairUnderTest } from './pair.ts';
 import { FIRST, RELEASE_0_2, RELEASE_0_3, releasedProgram } from './released.ts';
 import { freshPair, Traffic } from './traffic.ts';
@@ -13,15 +13,15 @@ type Death = Readonly<{ pair: PairUnderTest; traffic: Traffic; freeLock: () => v
 /** `main`: the program of the primary, which is the server that dies; null for this checkout. */
 async function primaryDies(main: string | null): Promise<Death> {
   const pair = await freshPair();
-  pair.own.secondary.push('log.level=debug');
-  if (main !== null) pair.places.primary = { ...pair.places.primary, main };
+  pair.serverSettings.secondary.push('log.level=debug');
+  if (main !== null) pair.hosts.primary = { ...pair.hosts.primary, main };
   const { active } = await pair.startBoth();
   if (active !== 'primary') await pair.run('switchover', active);
-  await pair.reaches('primary', 'ACTIVE');
-  await pair.reaches('secondary', 'PASSIVE');
+  await pair.waitForState('primary', 'ACTIVE');
+  await pair.waitForState('secondary', 'PASSIVE');
   const traffic = await Traffic.start(pair, 200);
   const server = pair.server('primary');
-  const keeper = present(await server.keeperPid(), 'a keeper');
+  const keeper = required(await server.keeperPid(), 'a keeper');
   for (const pid of [keeper, server.pid]) process.kill(pid, 'SIGSTOP');
   let isFree = false;
   const freeLock = (): void => {
@@ -36,7 +36,7 @@ async function primaryDies(main: string | null): Promise<Death> {
 async function relieves(main: string | null): Promise<void> {
   const { pair, traffic, freeLock } = await primaryDies(main);
   const secondary = pair.server('secondary');
-  await pair.reaches('secondary', 'STANDALONE');
+  await pair.waitForState('secondary', 'STANDALONE');
   const lock = async () => (await pair.until('a status', () => pair.status('secondary'))).lock;
   expect((await lock()).reliefFile).toMatch(/lock\.lck\.after-\d+$/);
   await secondary.line(/Successfully acquired lock on: .*lock\.lck\.after-/);
@@ -49,9 +49,9 @@ async function relieves(main: string | null): Promise<void> {
   expect(secondary.states(from)).toEqual([]);
   await pair.server('primary').ended;
   pair.start('primary');
-  await pair.protected();
-  await traffic.flows();
-  await traffic.judged();
+  await pair.waitUntilProtected();
+  await traffic.waitForAcks();
+  await traffic.expectNothingLost();
 }
 
 test('the standby takes over from a dead machine with this release under its relief file', () =>
@@ -79,8 +79,8 @@ test(
     await pair.until('three attempts', async () => (refusals() >= 3 ? true : null));
     expect(await pair.until('a state', () => pair.state('secondary'))).toBe('PASSIVE');
     freeLock();
-    await pair.reaches('secondary', 'STANDALONE');
-    await traffic.flows();
-    await traffic.judged();
+    await pair.waitForState('secondary', 'STANDALONE');
+    await traffic.waitForAcks();
+    await traffic.expectNothingLost();
   },
 );

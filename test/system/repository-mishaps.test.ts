@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { killedInBuilds } from './builds.ts';
 import { connect, connected } from './clients.ts';
-import { becomes, contents, folderOf, pairWith, save, savedAsByVim } from './folders.ts';
+import { waitForContents, contents, directoryOf, pairWithRepository, save, savedAsByVim } from './folders.ts';
 import { canMount, smallDisks } from './small-disks.ts';
 import { Traffic } from './traffic.ts';
 
@@ -20,12 +20,12 @@ test.runIf(canMount)(
   'a full disk stops one repository, which is told once, while messages go on; with room again both are alike without an order',
   { tags: ['long'] },
   async () => {
-    const pair = await pairWith('', [
+    const pair = await pairWithRepository('', [
       'triggers={ full: { on: synchronisation, when: { success: no }, message: { topic: alarm, payload: "{{server}}: {{why}}" } } }',
     ]);
     const disks = await smallDisks(pair, 300, {
-      primary: folderOf(pair, 'primary'),
-      secondary: folderOf(pair, 'secondary'),
+      primary: directoryOf(pair, 'primary'),
+      secondary: directoryOf(pair, 'secondary'),
     });
     const { active, passive } = await pair.startBoth();
     const told: string[] = [];
@@ -53,7 +53,7 @@ test.runIf(canMount)(
     for (let tries = 0; tries < 3; tries += 1) {
       await writeFile(`${ballast}${tries}`, Buffer.alloc(MIB));
       await pair.run('repository resume', passive, ['scripts']);
-      await traffic.flows();
+      await traffic.waitForAcks();
     }
     expect(told).toEqual([expect.stringMatching(new RegExp(`^${passive}: not enough disk space: `))]);
     for (const name of await readdir(join(disks.seen(passive), '.lockstep')))
@@ -61,7 +61,7 @@ test.runIf(canMount)(
     await becomes('echo one');
     await pair.server(passive).line(/Repository scripts goes on/);
     expect(told).toHaveLength(1);
-    await traffic.judged();
+    await traffic.expectNothingLost();
   },
 );
 
@@ -69,24 +69,24 @@ test(
   'files that were removed while the other server was off stay removed, whichever server is active',
   { tags: ['long'] },
   async () => {
-    const pair = await pairWith();
+    const pair = await pairWithRepository();
     await save(pair, 'primary', 'application/run.sh', 'echo');
     await save(pair, 'primary', 'other', 'stays');
     const { active, passive } = await pair.startBoth();
-    await becomes(pair, passive, { 'application/run.sh': 'echo', other: 'stays' });
+    await waitForContents(pair, passive, { 'application/run.sh': 'echo', other: 'stays' });
     pair.server(passive).kill('SIGTERM');
     await pair.server(passive).ended;
-    await pair.reaches(active, 'STANDALONE');
-    await rm(join(folderOf(pair, active), 'application'), { recursive: true });
+    await pair.waitForState(active, 'STANDALONE');
+    await rm(join(directoryOf(pair, active), 'application'), { recursive: true });
     pair.start(passive);
-    await pair.protected();
-    await becomes(pair, passive, { other: 'stays' });
+    await pair.waitUntilProtected();
+    await waitForContents(pair, passive, { other: 'stays' });
     for (const server of [active, passive]) {
       expect((await pair.run('switchover', server)).code).toBe(0);
-      await pair.protected();
+      await pair.waitUntilProtected();
       expect(await pair.run('repository sync', server, ['scripts'])).toMatchObject({ code: 0 });
       for (const each of [active, passive])
-        expect(await contents(folderOf(pair, each))).toEqual({ other: 'stays' });
+        expect(await contents(directoryOf(pair, each))).toEqual({ other: 'stays' });
     }
   },
 );
@@ -107,9 +107,9 @@ test(
 );
 
 test('while a large file is copied into the folder slowly, what an editor saves arrives, and nothing half', async () => {
-  const pair = await pairWith();
+  const pair = await pairWithRepository();
   const { active, passive } = await pair.startBoth();
-  const [here, there] = [folderOf(pair, active), folderOf(pair, passive)];
+  const [here, there] = [directoryOf(pair, active), directoryOf(pair, passive)];
   await pair.until('the folder', () => readdir(here).catch(() => null));
   const seen = new Set<string>();
   const look = setInterval(() => {
@@ -120,9 +120,9 @@ test('while a large file is copied into the folder slowly, what an editor saves 
   }, 10);
   onTestFinished(() => clearInterval(look));
   const large = await open(join(here, 'large.iso'), 'w');
-  let isOver = false;
+  let isStopped = false;
   const copying = (async () => {
-    while (!isOver) {
+    while (!isStopped) {
       await large.write(Buffer.alloc(64 * 1024, 1));
       await new Promise((resolve) => setTimeout(resolve, 20));
     }
@@ -130,9 +130,9 @@ test('while a large file is copied into the folder slowly, what an editor saves 
   })();
   for (const text of ['echo one', 'echo two']) {
     await savedAsByVim(here, 'start.sh', text);
-    await becomes(pair, passive, { 'start.sh': text });
+    await waitForContents(pair, passive, { 'start.sh': text });
   }
-  isOver = true;
+  isStopped = true;
   await copying;
   await pair.until('the large file', async () => (seen.has('large.iso') ? true : null));
   expect(await contents(there)).toEqual(await contents(here));
@@ -140,9 +140,9 @@ test('while a large file is copied into the folder slowly, what an editor saves 
 });
 
 test('names and contents as people have them arrive as they are, and what does not is listed with the cause', async () => {
-  const pair = await pairWith();
+  const pair = await pairWithRepository();
   const { active, passive } = await pair.startBoth();
-  const here = folderOf(pair, active);
+  const here = directoryOf(pair, active);
   await pair.until('the folder', () => readdir(here).catch(() => null));
   const names = [
     'Übersicht.txt',
@@ -167,19 +167,19 @@ test('names and contents as people have them arrive as they are, and what does n
   await symlink('/etc/hostname', join(here, 'outside'));
   await writeFile(Buffer.concat([Buffer.from(`${here}/latin-`), Buffer.from([0xfc])]), 'x');
   await pair.until('everything on the other server', async () => {
-    const found = await readdir(folderOf(pair, passive)).catch((): string[] => []);
+    const found = await readdir(directoryOf(pair, passive)).catch((): string[] => []);
     return [...names, 'empty', 'large', 'link', 'broken'].every((name) => found.includes(name)) ? true : null;
   });
   expect(await pair.run('repository sync', active, ['scripts'])).toMatchObject({ code: 0 });
   for (const name of names)
     expect(
-      await open(join(folderOf(pair, passive), name)).then(async (file) => {
+      await open(join(directoryOf(pair, passive), name)).then(async (file) => {
         const text = await file.readFile('utf8');
         await file.close();
         return text;
       }),
     ).toBe(`this is ${JSON.stringify(name)}`);
-  expect((await readdir(folderOf(pair, passive))).sort()).toEqual(
+  expect((await readdir(directoryOf(pair, passive))).sort()).toEqual(
     ['.lockstep', ...names, 'empty', 'large', 'link', 'broken'].sort(),
   );
   const { output } = await pair.run('repository list', active);
@@ -192,35 +192,35 @@ const canHaveOwnUser = spawnSync('unshare', ['--user', '--map-root-user', 'true'
 test.runIf(canHaveOwnUser)(
   'what the server may not read is listed with the cause, and copied once somebody gives it the right',
   async () => {
-    const pair = await pairWith();
+    const pair = await pairWithRepository();
     // Root of its own namespace can read root's files, but no others.
-    pair.places.primary = { ...pair.places.primary, command: ['unshare', '--user', '--map-root-user'] };
+    pair.hosts.primary = { ...pair.hosts.primary, command: ['unshare', '--user', '--map-root-user'] };
     await save(pair, 'primary', 'mine', 'mine');
     await save(pair, 'primary', 'theirs', 'theirs');
     await save(pair, 'primary', 'folder/theirs', 'theirs');
-    const theirs = ['theirs', 'folder'].map((name) => join(folderOf(pair, 'primary'), name));
+    const theirs = ['theirs', 'folder'].map((name) => join(directoryOf(pair, 'primary'), name));
     for (const path of theirs) {
       await chown(path, 12_345, 12_345);
       await chmod(path, 0o700);
     }
     expect((await pair.startBoth()).active).toBe('primary');
-    await becomes(pair, 'secondary', { mine: 'mine' });
+    await waitForContents(pair, 'secondary', { mine: 'mine' });
     const { output } = await pair.run('repository list', 'primary');
     expect(output).toMatch(/not copied: theirs: it can't be read \(EACCES\)/);
     expect(output).toMatch(/not copied: folder: it can't be read \(EACCES\)/);
     expect(pair.transcript()).not.toMatch(/does not report every change/);
     for (const path of theirs) await chmod(path, 0o755);
-    await becomes(pair, 'secondary', { 'folder/theirs': 'theirs', mine: 'mine', theirs: 'theirs' });
+    await waitForContents(pair, 'secondary', { 'folder/theirs': 'theirs', mine: 'mine', theirs: 'theirs' });
   },
 );
 
 test.runIf(canHaveOwnUser)(
   'where the system has too few watches, the console names the setting, and changes are found by looking',
   async () => {
-    const pair = await pairWith('', ['synchronisation.scanInterval=2000']);
+    const pair = await pairWithRepository('', ['synchronisation.scanInterval=2000']);
     const few = 'echo 20 > /proc/sys/user/max_inotify_watches && exec "$0" "$@"';
-    pair.places.primary = {
-      ...pair.places.primary,
+    pair.hosts.primary = {
+      ...pair.hosts.primary,
       command: ['unshare', '--user', '--map-root-user', 'sh', '-c', few],
     };
     const wanted: Record<string, string> = {};
@@ -230,11 +230,11 @@ test.runIf(canHaveOwnUser)(
     }
     expect((await pair.startBoth()).active).toBe('primary');
     await pair.server('primary').line(/does not report every change .*fs\.inotify\.max_user_watches/);
-    await becomes(pair, 'secondary', wanted);
+    await waitForContents(pair, 'secondary', wanted);
     for (const folder of [10, 59]) {
       wanted[`application-${folder}/settings`] = 'two';
       await save(pair, 'primary', `application-${folder}/settings`, 'two');
     }
-    await becomes(pair, 'secondary', wanted);
+    await waitForContents(pair, 'secondary', wanted);
   },
 );

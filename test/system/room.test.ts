@@ -6,7 +6,7 @@
  */
 import { rm, writeFile } from 'node:fs/promises';
 import { expect, onTestFinished, test } from 'vitest';
-import { connect, connected, judge, Publisher, Subscriber } from './clients.ts';
+import { connect, connected, checkDelivery, Publisher, Subscriber } from './clients.ts';
 import type { PairUnderTest } from './pair.ts';
 import { canMount, smallDisks, type SmallDisks } from './small-disks.ts';
 import { freshPair } from './traffic.ts';
@@ -57,7 +57,7 @@ async function drains({ pair, publisher }: Full): Promise<void> {
   );
   await publisher.finish();
   await subscriber.drained([publisher]);
-  expect(judge([publisher], subscriber), pair.transcript()).toMatchObject({
+  expect(checkDelivery([publisher], subscriber), pair.transcript()).toMatchObject({
     lost: 0,
     unexpected: 0,
     outOfOrder: 0,
@@ -68,8 +68,8 @@ test.runIf(canMount)(
   'a queue that nobody reads fills both disks: publishers wait or are told so, both servers go on, and the subscriber makes room (Ack)',
   { tags: ['long'] },
   async () => {
-    const it = await full();
-    const { pair, disks, publisher } = it;
+    const site = await full();
+    const { pair, disks, publisher } = site;
     for (const name of ['primary', 'secondary'] as const) {
       expect(await disks.free(name), pair.transcript()).toBeGreaterThan(5 * MB);
       expect(await disks.free(name)).toBeLessThan(40 * MB);
@@ -80,8 +80,8 @@ test.runIf(canMount)(
     await connected(modern);
     await expect(modern.publishAsync('orders/modern', 'x', { qos: 1 })).rejects.toMatchObject({ code: 0x97 });
     expect(pair.transcript()).toContain('[LS_ROOM_SHORT]');
-    await drains(it);
-    await pair.protected();
+    await drains(site);
+    await pair.waitUntilProtected();
     expect(pair.transcript()).not.toContain('[LS_SERVER_STOPPED]');
   },
 );
@@ -90,14 +90,14 @@ test.runIf(canMount)(
   'servers that start on disks without room for publishers serve those who take, and then publishers too (Claim)',
   { tags: ['long'] },
   async () => {
-    const it = await full();
-    const { pair } = it;
+    const site = await full();
+    const { pair } = site;
     for (const name of ['primary', 'secondary'] as const) {
       pair.server(name).kill('SIGKILL');
       await pair.server(name).ended;
     }
     await pair.startBoth();
-    await drains(it);
+    await drains(site);
     expect(pair.transcript()).not.toContain('[LS_SERVER_STOPPED]');
   },
 );
@@ -133,6 +133,6 @@ test.runIf(canMount)(
     await publisher.finish();
     expect(pair.server(passive).lines.slice(from).join('\n')).toContain('is better off than');
     await rm(foreign);
-    await pair.protected();
+    await pair.waitUntilProtected();
   },
 );

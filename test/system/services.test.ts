@@ -8,9 +8,9 @@ import { chmod, mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { connect, connected } from './clients.ts';
-import { paced } from '../pace.ts';
-import { Diary, overlaps } from './diary.ts';
-import { ownNetwork } from '../io/programs/own-network.ts';
+import { scaledTimeout } from '../pace.ts';
+import { TestService, overlaps } from './diary.ts';
+import { isolatedNetwork } from '../io/programs/own-network.ts';
 import { FIRST, releasedProgram } from './released.ts';
 import { freshPair } from './traffic.ts';
 
@@ -23,49 +23,49 @@ test('a checker of overlaps sees one', () => {
 
 test('a service runs on the server that serves: through kills, a freeze, the loss of the passive and a switchover it is never on both', async () => {
   const pair = await freshPair();
-  const diary = await Diary.open(pair);
+  const diary = await TestService.open(pair);
   // It takes longer to stop than a lease lasts.
-  const seconds = (paced(1_200) + 3_000) / 1_000;
+  const seconds = (scaledTimeout(1_200) + 3_000) / 1_000;
   for (const server of ['primary', 'secondary'] as const)
-    pair.own[server].push(
+    pair.serverSettings[server].push(
       `services={ report: { command: [${diary.program}, ${diary.file}, "sleep ${seconds}"], stopTimeout: 60000 } }`,
     );
   const { active, passive } = await pair.startBoth();
-  const first = await diary.begins(active);
+  const first = await diary.waitForStart(active);
 
   // The standby is lost, and the service continues.
   pair.server(passive).kill('SIGKILL');
-  await pair.reaches(active, 'STANDALONE');
+  await pair.waitForState(active, 'STANDALONE');
   pair.start(passive);
-  await pair.protected();
-  expect((await diary.turns()).length).toBe(1);
+  await pair.waitUntilProtected();
+  expect((await diary.runs()).length).toBe(1);
 
   // The server, the script and its hidden process have all ended, and the service starts on the other server.
   pair.server(active).kill('SIGKILL');
   const killedAt = Date.now();
   const due = pair.run('service holds report --wait 10m --on', passive);
-  const ended = await diary.falls(active, first.token);
-  expect(ended.to - killedAt).toBeLessThan(paced(2_000));
-  const second = await diary.begins(passive, first.token);
+  const ended = await diary.waitForSilence(active, first.token);
+  expect(ended.to - killedAt).toBeLessThan(scaledTimeout(2_000));
+  const second = await diary.waitForStart(passive, first.token);
   // A cron job that was due in between runs there.
   expect(await due).toMatchObject({ code: 0 });
   pair.start(active);
-  await pair.protected();
+  await pair.waitUntilProtected();
 
   // The server is frozen but its service is not. The service stops when the lease expires, and does not
   // return when the server wakes up.
   pair.server(passive).kill('SIGSTOP');
-  const third = await diary.begins(active, second.token);
+  const third = await diary.waitForStart(active, second.token);
   pair.server(passive).kill('SIGCONT');
-  await pair.protected();
+  await pair.waitUntilProtected();
 
   // It stops in its own time, while clients are still connected.
   const { code, output } = await pair.run('switchover', active);
   expect({ code, output }).toMatchObject({ code: 0 });
-  const fourth = await diary.begins(passive, third.token);
-  const turns = await diary.turns();
+  const fourth = await diary.waitForStart(passive, third.token);
+  const turns = await diary.runs();
   expect(turns.find(({ token }) => token === third.token)?.words).toContain('end');
-  expect(Number(/waited (\d+) ms/.exec(output)?.[1])).toBeLessThan(paced(900));
+  expect(Number(/waited (\d+) ms/.exec(output)?.[1])).toBeLessThan(scaledTimeout(900));
   expect(fourth.token).toBeGreaterThan(third.token);
 
   expect(overlaps(turns)).toEqual([]);
@@ -79,12 +79,12 @@ test('a service runs on the server that serves: through kills, a freeze, the los
     code: 0,
     output: 'stopped report',
   });
-  await diary.falls(passive, fourth.token);
+  await diary.waitForSilence(passive, fourth.token);
   expect((await pair.run('switchover', active)).code).toBe(0);
   const { output: list } = await pair.run('service list --on', active);
   expect(list.match(/stopped \(by \S+: new disk\)/g)).toHaveLength(2);
   expect((await pair.run('service start report --on', active)).output).toBe('started report');
-  await diary.begins(active, fourth.token);
+  await diary.waitForStart(active, fourth.token);
   expect((await pair.run('service start nothing --on', active)).code).toBe(5);
   expect((await pair.run('status', active)).output).toMatch(/^services +.*report since/m);
   expect((await pair.run('log --on', passive)).output).toMatch(/service report is running there/);
@@ -94,27 +94,27 @@ test(
   'a service on one of the servers stays where it is when the other one serves, and moves when its server dies or an operator says so',
   { tags: ['long'] },
   async () => {
-    const pair = await freshPair([`registry.heartbeat=${paced(200)}`, `registry.lease=${paced(1_500)}`]);
-    const diary = await Diary.open(pair);
+    const pair = await freshPair([`registry.heartbeat=${scaledTimeout(200)}`, `registry.lease=${scaledTimeout(1_500)}`]);
+    const diary = await TestService.open(pair);
     for (const server of ['primary', 'secondary'] as const)
-      pair.own[server].push(
+      pair.serverSettings[server].push(
         `services={ report: { command: [${diary.program}, ${diary.file}], run: one, stopTimeout: 5000 } }`,
       );
     const { active, passive } = await pair.startBoth();
-    const first = await pair.until('the service', async () => (await diary.turns())[0] ?? null);
+    const first = await pair.until('the service', async () => (await diary.runs())[0] ?? null);
     const other = first.server === active ? passive : active;
     expect((await pair.run('switchover', 'primary')).code).toBe(0);
-    await pair.protected();
+    await pair.waitUntilProtected();
 
     pair.server(first.server as typeof active).kill('SIGKILL');
-    const second = await diary.begins(other, first.token);
+    const second = await diary.waitForStart(other, first.token);
     pair.start(first.server as typeof active);
-    await pair.protected();
+    await pair.waitUntilProtected();
     expect((await pair.run('service holds report --on', other)).code).toBe(0);
 
     expect((await pair.run('service move report --on', active)).code).toBe(0);
-    await diary.begins(first.server, second.token);
-    const turns = await diary.turns();
+    await diary.waitForStart(first.server, second.token);
+    const turns = await diary.runs();
     expect(turns.map(({ server }) => server)).toEqual([first.server, other, first.server]);
     expect(overlaps(turns)).toEqual([]);
   },
@@ -137,7 +137,7 @@ test('a service begins again once when all new files of a repository are there: 
     await mkdir(`${folder}-${server}`);
     save(server, 'one');
     const service = `command: [${program}, ${folder}], needs: [scripts], whenChanged: restart, autostart: false`;
-    pair.own[server].push(
+    pair.serverSettings[server].push(
       `repositories={ scripts: { path: ${folder}-${server} } }`,
       `services={ report: { ${service} }, scan: { ${service}, run: one } }`,
     );
@@ -183,7 +183,7 @@ test('every file of a folder is published, whole and under its name, also those 
   for (const server of ['primary', 'secondary'] as const) {
     const scripts = join(pair.home, `scripts-${server}`);
     await mkdir(scripts);
-    pair.own[server].push(
+    pair.serverSettings[server].push(
       `repositories={ scripts: { path: ${scripts} } }`,
       `services={ scan: { folder: ${folder}, topic: scans/new, settleTime: 100, needs: [scripts] } }`,
     );
@@ -212,31 +212,31 @@ test(
     const program = await releasedProgram(FIRST);
     if (program === null) return;
     const pair = await freshPair();
-    const diary = await Diary.open(pair);
-    pair.own.primary.push(`services={ report: { command: [${diary.program}, ${diary.file}] } }`);
-    pair.places.secondary = { ...pair.places.secondary, main: program };
+    const diary = await TestService.open(pair);
+    pair.serverSettings.primary.push(`services={ report: { command: [${diary.program}, ${diary.file}] } }`);
+    pair.hosts.secondary = { ...pair.hosts.secondary, main: program };
     await pair.startBoth();
-    const { token } = await diary.begins('primary');
+    const { token } = await diary.waitForStart('primary');
     pair.server('secondary').kill('SIGKILL');
-    await pair.reaches('primary', 'STANDALONE');
+    await pair.waitForState('primary', 'STANDALONE');
     pair.start('secondary');
-    await pair.protected();
-    expect(await diary.turns()).toHaveLength(1);
+    await pair.waitUntilProtected();
+    expect(await diary.runs()).toHaveLength(1);
 
     expect((await pair.run('switchover', 'primary')).code).toBe(0);
-    await diary.falls('primary', token);
-    await pair.protected();
+    await diary.waitForSilence('primary', token);
+    await pair.waitUntilProtected();
     expect((await pair.run('switchover', 'primary')).code).toBe(0);
-    expect((await diary.begins('primary', token)).token).toBeGreaterThan(token);
+    expect((await diary.waitForStart('primary', token)).token).toBeGreaterThan(token);
   },
 );
 
 test.runIf(process.getuid?.() === 0)('an address moves to the server that takes over', async () => {
-  const { first } = await ownNetwork();
+  const { first } = await isolatedNetwork();
   const pair = await freshPair(['addresses={ site: { address: 10.77.0.10/24, interface: eth0 } }']);
   // Both are on one machine without access from outside, so the output shows the owner.
   for (const server of ['primary', 'secondary'] as const) {
-    pair.places[server] = { ...pair.places[server], command: first.inside };
+    pair.hosts[server] = { ...pair.hosts[server], command: first.inside };
     pair.start(server);
   }
   const [active, passive] = await Promise.race([

@@ -60,7 +60,7 @@ test('the same name connects again and again while messages flow and the active 
   const wasClosed = new Promise<void>((resolve) => last.once('close', () => resolve()));
   pair.server(active).kill('SIGKILL');
   await wasClosed;
-  await pair.reaches(passive, 'STANDALONE');
+  await pair.waitForState(passive, 'STANDALONE');
   last = await mailbox.open(passive);
   await moves(passive, 4);
   await publisher.finish();
@@ -145,10 +145,10 @@ test(
       [passive, active],
     ] as const) {
       pair.server(killed).kill('SIGKILL');
-      await pair.reaches(next, 'STANDALONE');
+      await pair.waitForState(next, 'STANDALONE');
       await arrives(50);
       pair.start(killed);
-      await pair.protected();
+      await pair.waitUntilProtected();
     }
     await publisher.finish();
     await pair.until('everything acknowledged, moved', async () => {

@@ -41,7 +41,7 @@ export async function smallDisks(
   await once(holder.stdout, 'data');
   const namespace = `/proc/${holder.pid ?? 0}`;
   for (const name of ['primary', 'secondary'] as const)
-    pair.places[name] = { ...pair.places[name], command: ['nsenter', `--mount=${namespace}/ns/mnt`] };
+    pair.hosts[name] = { ...pair.hosts[name], command: ['nsenter', `--mount=${namespace}/ns/mnt`] };
   const seen = (name: ServerName): string => `${namespace}/root${paths[name]}`;
   return {
     free: async (name) => {

@@ -2,7 +2,7 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { FarListener } from './far-broker.ts';
+import { RemoteSubscriber } from './far-broker.ts';
 import { FIRST, journalOf, RELEASE_0_2, RELEASE_0_3, SECOND, THIRD } from './released.ts';
 import {
   ABSENT,
@@ -58,12 +58,12 @@ test.each([RELEASE_0_3])(
   async (release) => {
     const office = await freshPair();
     await office.start('primary', ['--new-pair']).line(/switched to STANDALONE/);
-    const there = new FarListener(office.ports.primary.mqtt, 'meter/#');
+    const there = new RemoteSubscriber(office.ports.primary.mqtt, 'meter/#');
     await there.ready;
     const pair = await pairOfStores(release, [QUEUE.setting, FORWARD.setting(office.ports.primary.mqtt)]);
     await pair.startBoth();
     await expect
-      .poll(() => there.heard)
+      .poll(() => there.received)
       .toEqual(FORWARD.gets.map((payload) => `${FORWARD.topic}=${payload}`));
   },
 );

@@ -47,18 +47,18 @@ test('a wiped server gets a full synchronisation while the active serves, ends P
   const traffic = await Traffic.start(pair, 300);
   pair.server(passive).kill('SIGKILL');
   await pair.server(passive).ended;
-  await pair.reaches(active, 'STANDALONE');
+  await pair.waitForState(active, 'STANDALONE');
   await rm(pair.storePath(passive), { recursive: true });
   await journalTrimmed(pair, traffic, pair.storePath(active));
   const from = pair.server(active).lines.length;
   pair.start(passive);
   await pair.server(passive).line(/Full synchronisation from the peer has ended/);
-  expect(await pair.protected()).toEqual({ active, passive });
+  expect(await pair.waitUntilProtected()).toEqual({ active, passive });
   expect(pair.server(active).states(from)).toEqual(['ACTIVE_SYNC', 'ACTIVE']);
-  await traffic.flows();
+  await traffic.waitForAcks();
   pair.server(active).kill('SIGKILL');
-  await pair.reaches(passive, 'STANDALONE');
-  await traffic.judged();
+  await pair.waitForState(passive, 'STANDALONE');
+  await traffic.expectNothingLost();
 });
 
 test(
@@ -68,14 +68,14 @@ test(
     const { pair, active, passive } = await protectedPair();
     const traffic = await Traffic.start(pair, 500);
     pair.server(passive).kill('SIGKILL');
-    await pair.reaches(active, 'STANDALONE');
-    await traffic.flows(500);
+    await pair.waitForState(active, 'STANDALONE');
+    await traffic.waitForAcks(500);
     pair.start(passive);
     await pair.server(passive).line(/^\S+ \S+ Synchronisation from the peer has ended/);
-    expect(await pair.protected()).toEqual({ active, passive });
+    expect(await pair.waitUntilProtected()).toEqual({ active, passive });
     pair.server(active).kill('SIGKILL');
-    await pair.reaches(passive, 'STANDALONE');
-    await traffic.judged();
+    await pair.waitForState(passive, 'STANDALONE');
+    await traffic.expectNothingLost();
     expect(pair.server(passive).lines.join('\n')).not.toContain('Full synchronisation');
   },
 );
@@ -87,7 +87,7 @@ test(
     const { pair, alone, stopped } = await standalone();
     const foreign = await freshPair();
     foreign.start(stopped, ['--new-pair']);
-    await foreign.reaches(stopped, 'STANDALONE');
+    await foreign.waitForState(stopped, 'STANDALONE');
     foreign.server(stopped).kill('SIGTERM');
     await foreign.server(stopped).ended;
 
@@ -98,13 +98,13 @@ test(
     const traffic = await Traffic.start(pair, 300);
     pair.start(stopped);
     await pair.server(stopped).line(/the active server belongs to another pair, so this store can't join it/);
-    await traffic.flows();
-    await traffic.judged();
+    await traffic.waitForAcks();
+    await traffic.expectNothingLost();
     pair.server(stopped).kill('SIGTERM');
     expect(await pair.server(stopped).ended).toBe(0);
     expect(await fingerprint(pair.storePath(stopped))).toEqual(before);
     expect(pair.server(stopped).states()).not.toContain('PASSIVE');
-    await pair.reaches(alone, 'STANDALONE');
+    await pair.waitForState(alone, 'STANDALONE');
   },
 );
 
@@ -115,24 +115,24 @@ test('entries that never were acknowledged are cut from the journal of a former 
   const { active, passive } = await pair.startBoth();
   const traffic = await Traffic.start(pair, 300);
   backchannel.cut('primary', 'secondary');
-  await pair.stores(active, 1);
+  await pair.waitForEntries(active, 1);
   // Everything that was committed before the cut is acknowledged by now. What was stored since is a tail.
   const { acked } = traffic;
-  await pair.stores(active, 10);
+  await pair.waitForEntries(active, 10);
   expect(traffic.acked).toBe(acked);
   pair.server(active).kill('SIGKILL');
   await pair.server(active).ended;
   backchannel.reset();
   backchannel.heal();
-  await pair.reaches(passive, 'STANDALONE');
-  await traffic.judged();
+  await pair.waitForState(passive, 'STANDALONE');
+  await traffic.expectNothingLost();
   // The survivor immediately reports its commit index. The tail has these numbers too, but none of it may be
   // applied.
   pair.start(active);
   const told = await pair.server(active).line(/\[LS_TAIL_CUT\]/);
   expect(told).toMatch(/\d+ entries that were never acknowledged were cut from the journal and kept in /);
-  expect(await pair.protected()).toEqual({ active: passive, passive: active });
-  await traffic.judged();
+  expect(await pair.waitUntilProtected()).toEqual({ active: passive, passive: active });
+  await traffic.expectNothingLost();
   const { code, output } = await pair.run('tails', active);
   expect(code).toBe(0);
   expect(output).toMatch(/ tail .*\.seg {2}\(epoch \d+, entries \d+ to \d+\)/);

@@ -25,13 +25,13 @@ describe('the active goes', () => {
     const { active, passive } = await pair.startBoth();
     const clients = await Traffic.start(pair, 500);
     pair.server(active).kill('SIGKILL');
-    await pair.reaches(passive, 'STANDALONE');
+    await pair.waitForState(passive, 'STANDALONE');
     pair.start(active);
-    await pair.protected();
+    await pair.waitUntilProtected();
     expect(await pair.state(active)).toBe('PASSIVE');
     expect(pair.server(active).lines.join('\n')).toContain('Synchronisation from the peer');
     expect(pair.server(active).lines.join('\n')).not.toContain('Full synchronisation');
-    await clients.judged();
+    await clients.expectNothingLost();
   });
 
   test('by SIGTERM: it drains, tells the peer and releases the lock, and the passive takes over', async () => {
@@ -39,19 +39,19 @@ describe('the active goes', () => {
     const clients = await Traffic.start(pair, 500);
     pair.server(active).kill('SIGTERM');
     expect(await pair.server(active).ended, pair.transcript()).toBe(0);
-    await pair.reaches(passive, 'STANDALONE');
-    await clients.judged();
+    await pair.waitForState(passive, 'STANDALONE');
+    await clients.expectNothingLost();
   });
 
   test('by SIGSTOP: the passive takes over, and the frozen one acknowledges nothing when it wakes', async () => {
     const { pair, active, passive } = await protectedPair();
     const clients = await Traffic.start(pair, 500);
     pair.server(active).kill('SIGSTOP');
-    await pair.reaches(passive, 'STANDALONE');
+    await pair.waitForState(passive, 'STANDALONE');
     pair.server(active).kill('SIGCONT');
-    await pair.protected();
+    await pair.waitUntilProtected();
     expect(await pair.state(active)).toBe('PASSIVE');
-    await clients.judged();
+    await clients.expectNothingLost();
   });
 });
 
@@ -62,12 +62,12 @@ describe('the passive goes', () => {
       const { pair, active, passive } = await protectedPair();
       const clients = await Traffic.start(pair, 500);
       pair.server(passive).kill(signal);
-      await pair.reaches(active, 'STANDALONE');
+      await pair.waitForState(active, 'STANDALONE');
       await pair.server(passive).ended;
       pair.start(passive);
-      await pair.protected();
+      await pair.waitUntilProtected();
       expect(await pair.state(active)).toBe('ACTIVE');
-      await clients.judged();
+      await clients.expectNothingLost();
     },
   );
 
@@ -75,11 +75,11 @@ describe('the passive goes', () => {
     const { pair, active, passive } = await protectedPair();
     const clients = await Traffic.start(pair, 500);
     pair.server(passive).kill('SIGSTOP');
-    await pair.reaches(active, 'STANDALONE');
+    await pair.waitForState(active, 'STANDALONE');
     pair.server(passive).kill('SIGCONT');
-    await pair.protected();
+    await pair.waitUntilProtected();
     expect(await pair.state(active)).toBe('ACTIVE');
-    await clients.judged();
+    await clients.expectNothingLost();
   });
 });
 
@@ -91,7 +91,7 @@ describe('switchover', () => {
       kind: 'done',
       nowServing: passive,
     });
-    expect(await pair.protected()).toEqual({ active: passive, passive: active });
+    expect(await pair.waitUntilProtected()).toEqual({ active: passive, passive: active });
     for (const name of [active, passive])
       expect(pair.server(name).lines.join('\n')).toContain(
         'Server switched to WAITING (from ACTIVE: switchover: maintenance)',
@@ -100,8 +100,8 @@ describe('switchover', () => {
       kind: 'done',
       nowServing: active,
     });
-    expect(await pair.protected()).toEqual({ active, passive });
-    await clients.judged();
+    expect(await pair.waitUntilProtected()).toEqual({ active, passive });
+    await clients.expectNothingLost();
   });
 });
 
@@ -114,8 +114,8 @@ describe('both go', () => {
       const clients = await Traffic.start(pair, 300);
       pair.server(passive).kill(signal);
       await pair.server(passive).ended;
-      await pair.reaches(active, 'STANDALONE');
-      await clients.judged();
+      await pair.waitForState(active, 'STANDALONE');
+      await clients.expectNothingLost();
       pair.server(active).kill(signal);
       await pair.server(active).ended;
       pair.start(passive);
@@ -124,10 +124,10 @@ describe('both go', () => {
       pair.server(passive).kill(signal);
       await pair.server(passive).ended;
       pair.start(active);
-      await pair.reaches(active, 'STANDALONE');
+      await pair.waitForState(active, 'STANDALONE');
       pair.start(passive);
-      expect(await pair.protected()).toEqual({ active, passive });
-      await clients.judged();
+      expect(await pair.waitUntilProtected()).toEqual({ active, passive });
+      await clients.expectNothingLost();
     },
   );
 
@@ -143,8 +143,8 @@ describe('both go', () => {
       const first = order === 'activeFirst' ? active : passive;
       pair.start(first);
       pair.start(otherServer(first));
-      await pair.protected();
-      await clients.judged();
+      await pair.waitUntilProtected();
+      await clients.expectNothingLost();
     },
   );
 });

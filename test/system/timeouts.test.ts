@@ -4,15 +4,15 @@
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import type { Examination } from '../../src/core/doctor/index.ts';
+import type { DoctorReport } from '../../src/core/doctor/index.ts';
 import { shippedTimeouts } from './pair.ts';
-import { Witnessed } from './witnessed.ts';
+import { WitnessedPair } from './witnessed.ts';
 
 test(
   'doctor knows the pauses of the other server, its disk and the witness',
   { tags: ['integration'] },
   async () => {
-    const site = await Witnessed.start(20, [
+    const site = await WitnessedPair.start(20, [
       'timing.peerTimeout=20000',
       'timing.ackTimeout=20000',
       'timing.keeperTimeout=20000',
@@ -26,7 +26,7 @@ test(
       process.kill(pid, 'SIGCONT');
     }
     const { output } = await pair.run('doctor --json --on', passive);
-    const { pauses, findings } = JSON.parse(output) as Examination;
+    const { pauses, findings } = JSON.parse(output) as DoctorReport;
     const longest = pauses?.[active]?.longestMs;
     expect(longest?.process).toBeGreaterThan(1_000);
     expect(longest?.lock).toBeGreaterThan(300);
@@ -41,24 +41,24 @@ test(
   'a pair changes its timeouts one server at a time, and can fail over in between',
   { tags: ['long'] },
   async () => {
-    const site = await Witnessed.start(100, shippedTimeouts('default'));
+    const site = await WitnessedPair.start(100, shippedTimeouts('default'));
     const { pair } = site;
     for (const set of ['short', 'default'] as const)
       for (const name of [site.passive, site.active]) {
-        pair.own[name] = shippedTimeouts(set);
+        pair.serverSettings[name] = shippedTimeouts(set);
         pair.server(name).kill('SIGTERM');
         await pair.server(name).ended;
         pair.start(name);
-        await site.isProtected();
+        await site.waitUntilProtected();
         // Each server is active once.
         for (let turn = 0; turn < 2; turn += 1) {
-          const isUndisturbed = site.undisturbed();
-          await site.traffic.flows(400);
+          const isUndisturbed = site.watchStates();
+          await site.traffic.waitForAcks(400);
           isUndisturbed();
-          await site.failsOver();
+          await site.failOver();
         }
       }
-    await site.judged();
+    await site.expectNothingLost();
   },
 );
 
@@ -69,19 +69,19 @@ test(
   'with the short timeouts, a pair carries 1,000 messages per second without a takeover',
   { tags: ['long'], timeout: (MINUTES + 10) * 60_000 },
   async () => {
-    const site = await Witnessed.start(1_000, shippedTimeouts('short'));
-    const isUndisturbed = site.undisturbed();
+    const site = await WitnessedPair.start(1_000, shippedTimeouts('short'));
+    const isUndisturbed = site.watchStates();
     const began = performance.now();
     for (let second = 0; second < MINUTES * 60; second += 1) {
-      await site.traffic.flows(1_000);
+      await site.traffic.waitForAcks(1_000);
       isUndisturbed();
     }
     const [acked, seconds] = [site.traffic.acked, (performance.now() - began) / 1_000];
     const { pauses } = JSON.parse(
       (await site.pair.run('doctor --json --on', site.active)).output,
-    ) as Examination;
+    ) as DoctorReport;
     console.log(`${acked} messages in ${Math.round(seconds)} s. Longest pauses: ${JSON.stringify(pauses)}`);
     expect(site.pair.transcript()).not.toContain('LS_LOCK_LOST');
-    await site.judged();
+    await site.expectNothingLost();
   },
 );

@@ -4,7 +4,7 @@
  */
 import { expect, onTestFinished } from 'vitest';
 import type { ServerName } from '../../src/core/pair/index.ts';
-import { connected, judge, Publisher, Subscriber } from './clients.ts';
+import { connected, checkDelivery, Publisher, Subscriber } from './clients.ts';
 import { PairUnderTest } from './pair.ts';
 
 /** A pair that has not been started. */
@@ -29,7 +29,7 @@ export async function standalone(
   const { pair, active, passive } = await protectedPair(sets);
   pair.server(passive).kill('SIGTERM');
   await pair.server(passive).ended;
-  await pair.reaches(active, 'STANDALONE');
+  await pair.waitForState(active, 'STANDALONE');
   return { pair, alone: active, stopped: passive };
 }
 
@@ -55,7 +55,7 @@ export class Traffic {
       publisher.start(perSecond);
     }
     const traffic = new Traffic(pair, publishers, subscriber);
-    await traffic.flows(perSecond / 4);
+    await traffic.waitForAcks(perSecond / 4);
     return traffic;
   }
 
@@ -65,7 +65,7 @@ export class Traffic {
   }
 
   /** Resolves when `more` further messages have been acknowledged. */
-  async flows(more = 50): Promise<void> {
+  async waitForAcks(more = 50): Promise<void> {
     const goal = this.acked + more;
     await this.#pair.until(`${more} more acknowledgements`, async () => (this.acked >= goal ? true : null));
   }
@@ -74,14 +74,14 @@ export class Traffic {
    * Ends the traffic, and checks that nothing acknowledged was lost, that every received message was sent,
    * and that the order of each publisher was kept.
    */
-  async judged(): Promise<void> {
+  async expectNothingLost(): Promise<void> {
     try {
       for (const publisher of this.publishers) await publisher.finish();
       await this.subscriber.drained(this.publishers);
     } catch (failure) {
       throw new Error(`${String(failure)}\n${this.#pair.transcript()}`, { cause: failure });
     }
-    expect(judge(this.publishers, this.subscriber), this.#pair.transcript()).toMatchObject({
+    expect(checkDelivery(this.publishers, this.subscriber), this.#pair.transcript()).toMatchObject({
       lost: 0,
       unexpected: 0,
       outOfOrder: 0,

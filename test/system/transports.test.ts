@@ -12,7 +12,7 @@ import { connect as dialTls, type TLSSocket } from 'node:tls';
 import mqtt, { type MqttClient } from 'mqtt';
 import { expect, onTestFinished, test } from 'vitest';
 import type { ServerName } from '../../src/core/pair/index.ts';
-import { TestAuthority, type Issued } from '../io/certificates/test-authority.ts';
+import { TestAuthority, type IssuedCertificate } from '../io/certificates/test-authority.ts';
 import { connected } from './clients.ts';
 import { LISTENERS, type PairUnderTest } from './pair.ts';
 import { freshPair, protectedPair } from './traffic.ts';
@@ -20,7 +20,7 @@ import { freshPair, protectedPair } from './traffic.ts';
 const isInstalled = spawnSync('mosquitto_pub', ['--help']).error === undefined;
 const REASON = isInstalled ? '' : ' (skipped: apt-get install mosquitto-clients)';
 
-type Papers = Readonly<{ authority: TestAuthority; server: Issued; client: Issued; sets: readonly string[] }>;
+type Papers = Readonly<{ authority: TestAuthority; server: IssuedCertificate; client: IssuedCertificate; sets: readonly string[] }>;
 
 /** A certificate for both servers, one for a client, and the settings that enable every listener. */
 function papers(): Papers {
@@ -147,7 +147,7 @@ test.skipIf(!isInstalled)(
     await clients[1]?.publishAsync('plant/heat', 'by WebSocket', { qos: 1 });
 
     pair.server(active).kill('SIGKILL');
-    await pair.reaches(passive, 'STANDALONE');
+    await pair.waitForState(passive, 'STANDALONE');
     expect(await openPorts(pair, passive)).toEqual([true, true, true, true]);
     await publish(passive, 'by TLS again');
     await clients[2]?.publishAsync('plant/heat', 'by secure WebSocket', { qos: 1 });
@@ -240,7 +240,7 @@ test('new certificates are read by `lockstep reload` and by SIGHUP, on either se
 
   // The passive has the second one, which it loaded while its port was closed.
   pair.server(active).kill('SIGKILL');
-  await pair.reaches(passive, 'STANDALONE');
+  await pair.waitForState(passive, 'STANDALONE');
   expect((await shown(pair, passive, own)).name).toBe('second');
 });
 
@@ -259,7 +259,7 @@ test(
     expect(missing.output).toContain('tls.clientCaFile');
 
     pair.start('primary', ['--new-pair']);
-    await pair.reaches('primary', 'STANDALONE');
+    await pair.waitForState('primary', 'STANDALONE');
     for (const listener of LISTENERS) {
       const taken = await pair.run(
         'serve',

@@ -31,7 +31,7 @@ test(
     expect(muted).toMatchObject({ code: 0, output: expect.stringContaining('is muted until') as string });
 
     pair.server(active).kill('SIGKILL');
-    await pair.reaches(passive, 'STANDALONE');
+    await pair.waitForState(passive, 'STANDALONE');
     const alone = (): Promise<true> =>
       pair.until('the verdict', async () =>
         /ALONE, previously/.test((await pair.run('log --since 1m --on', passive)).output) ? true : null,
@@ -40,7 +40,7 @@ test(
     pair.server(passive).kill('SIGKILL');
     await pair.server(passive).ended;
     pair.start(passive);
-    await pair.reaches(passive, 'STANDALONE');
+    await pair.waitForState(passive, 'STANDALONE');
     await alone();
     const { output: list } = await pair.run('trigger list --on', passive);
     expect(list).toMatch(
@@ -114,7 +114,7 @@ test(
     expect((await pair.run('log --on', active)).output).toContain('which has been disconnected since');
 
     expect((await pair.run('switchover', active)).code).toBe(0);
-    await pair.protected();
+    await pair.waitUntilProtected();
     scanner.reconnect();
     await pair.until('the end', async () => (mail.mails.length > 1 ? true : null));
     expect(mail.mails[1]?.subject).toContain('over: ');

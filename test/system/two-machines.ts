@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { makeDeb } from '../../scripts/package/deb.ts';
 import type { ServerName } from '../../src/core/pair/index.ts';
-import { lastingMachine, plug, plugged, putSwitch, type Machine } from '../io/programs/own-network.ts';
+import { persistentMachine, plug, plugged, createSwitch, type Machine } from '../io/programs/own-network.ts';
 import { DebianMachine } from './debian.ts';
 import { stagedTree, workplace } from './installable.ts';
 
@@ -51,20 +51,20 @@ export class TwoMachines {
     const [primary, secondary, third] = await Promise.all([
       DebianMachine.boot({ name: 'primary', share, packages }),
       DebianMachine.boot({ name: 'secondary', share, packages }),
-      lastingMachine(LASTS_S),
+      persistentMachine(LASTS_S),
     ]);
     const both = new TwoMachines({ primary, secondary }, third, share);
-    putSwitch(third, plugged(primary.pid), plugged(secondary.pid));
+    createSwitch(third, plugged(primary.pid), plugged(secondary.pid));
     const file = makeDeb(stagedTree(work), work, work, 'none');
     await both.each(async (machine, name) => {
-      await machine.does(`ip address add ${HOSTS[name]}/24 dev eth0`);
+      await machine.runOrThrow(`ip address add ${HOSTS[name]}/24 dev eth0`);
       await copyFile(file, join(machine.root, 'root', basename(file)));
-      await machine.does(`dpkg --force-unsafe-io -i /root/${basename(file)}`);
+      await machine.runOrThrow(`dpkg --force-unsafe-io -i /root/${basename(file)}`);
     });
     await rm(work, { recursive: true });
     // The owner of a share would allow this. The package has just created that user, with the same number on
     // both machines.
-    await primary.does('chown lockstep /srv/lockstep');
+    await primary.runOrThrow('chown lockstep /srv/lockstep');
     return both;
   }
 
@@ -72,7 +72,7 @@ export class TwoMachines {
   async another(name: string, host: string, packages: readonly string[] = []): Promise<DebianMachine> {
     const machine = await DebianMachine.boot({ name, packages });
     plug(this.third, `port${machine.pid}`, plugged(machine.pid));
-    await machine.does(`ip address add ${host}/24 dev eth0`);
+    await machine.runOrThrow(`ip address add ${host}/24 dev eth0`);
     await cp(join(this.primary.root, 'root'), join(machine.root, 'root'), {
       recursive: true,
       filter: (path) => /(root|\.deb)$/.test(path),
@@ -88,24 +88,24 @@ export class TwoMachines {
   async setUp(more = ''): Promise<void> {
     const { primary, secondary } = this;
     const answers = `--name plant-a --primary ${HOSTS.primary} --secondary ${HOSTS.secondary} --tls no`;
-    await primary.does(`lockstep init ${answers} --share /srv/lockstep --gateway 10.77.0.1:2049`);
+    await primary.runOrThrow(`lockstep init ${answers} --share /srv/lockstep --gateway 10.77.0.1:2049`);
     const carried = 'etc/lockstep/for-secondary.yaml';
     await copyFile(join(primary.root, carried), join(secondary.root, carried));
-    await secondary.does(`lockstep init --from /${carried}`);
+    await secondary.runOrThrow(`lockstep init --from /${carried}`);
     await this.#write(more);
-    await this.each((machine) => machine.does('systemctl enable --now lockstep'));
-    await primary.does('lockstep wait protected --for 5m');
+    await this.each((machine) => machine.runOrThrow('systemctl enable --now lockstep'));
+    await primary.runOrThrow('lockstep wait protected --for 5m');
   }
 
   /** Adds lines to both profiles, and restarts both servers. */
   async change(more: string): Promise<void> {
     await this.#write(more);
-    for (const name of NAMES) await this[name].does('lockstep restart');
+    for (const name of NAMES) await this[name].runOrThrow('lockstep restart');
   }
 
   async #write(more: string): Promise<void> {
     await this.each((machine) =>
-      machine.does(`for each in primary secondary; do cat >>/etc/lockstep/$each/peer.yaml <<'END'
+      machine.runOrThrow(`for each in primary secondary; do cat >>/etc/lockstep/$each/peer.yaml <<'END'
 ${more}
 END
 done`),

@@ -9,7 +9,7 @@ import type { IClientOptions } from 'mqtt';
 import { onTestFinished } from 'vitest';
 import type { ServerName } from '../../src/core/pair/index.ts';
 import type { LISTENERS, PairUnderTest } from './pair.ts';
-import { Program } from './program.ts';
+import { ClientProcess } from './program.ts';
 import { nssWrapper, pythonWithPaho } from './tools.ts';
 
 export type Version = '3.1.1' | '5';
@@ -20,20 +20,20 @@ const PAHO = new URL('paho-client.py', import.meta.url).pathname;
 /** The name of both hosts. */
 const NAME = 'lockstep.test';
 
-export class TwoServers {
+export class PairAddresses {
   readonly pair: PairUnderTest;
   readonly #hostsFile: string;
 
   /** The pair must not be running yet. */
   constructor(pair: PairUnderTest) {
     this.pair = pair;
-    pair.places.secondary = { ...pair.places.secondary, host: '127.0.0.2' };
-    pair.own.secondary.push(`listeners.mqtt.port=${this.#port}`);
-    pair.own.primary.push(`peer.clientPort=${this.#port}`);
+    pair.hosts.secondary = { ...pair.hosts.secondary, host: '127.0.0.2' };
+    pair.serverSettings.secondary.push(`listeners.mqtt.port=${this.#port}`);
+    pair.serverSettings.primary.push(`peer.clientPort=${this.#port}`);
     const directory = mkdtempSync(join(tmpdir(), 'lockstep-hosts-'));
     onTestFinished(() => rmSync(directory, { recursive: true }));
     this.#hostsFile = join(directory, 'hosts');
-    writeFileSync(this.#hostsFile, BOTH.map((name) => `${pair.places[name].host} ${NAME}\n`).join(''));
+    writeFileSync(this.#hostsFile, BOTH.map((name) => `${pair.hosts[name].host} ${NAME}\n`).join(''));
   }
 
   get #port(): number {
@@ -43,7 +43,7 @@ export class TwoServers {
   /** As `host:port`. */
   address(name: ServerName, listener: Listener): string {
     const port = listener === 'mqtt' ? this.#port : this.pair.ports[name][listener];
-    return `${this.pair.places[name].host}:${port}`;
+    return `${this.pair.hosts[name].host}:${port}`;
   }
 
   /** For MQTT.js, with a durable session. */
@@ -66,8 +66,8 @@ export class TwoServers {
     };
   }
 
-  paho(role: 'publish' | 'subscribe', version: Version, id: string): Program {
-    return new Program([
+  paho(role: 'publish' | 'subscribe', version: Version, id: string): ClientProcess {
+    return new ClientProcess([
       pythonWithPaho(),
       PAHO,
       role,
@@ -78,11 +78,11 @@ export class TwoServers {
   }
 
   /** A shell command in which `$AT` stands for one of the two addresses, and `$BOTH` for the name of both. */
-  shell(line: string, version: Version): Program {
+  shell(line: string, version: Version): ClientProcess {
     const at = (host: string): string => `-h ${host} -p ${this.#port} -V mqttv${version.replaceAll('.', '')}`;
-    return new Program(['sh', '-c', line], {
-      PRIMARY: at(this.pair.places.primary.host),
-      SECONDARY: at(this.pair.places.secondary.host),
+    return new ClientProcess(['sh', '-c', line], {
+      PRIMARY: at(this.pair.hosts.primary.host),
+      SECONDARY: at(this.pair.hosts.secondary.host),
       BOTH: at(NAME),
       LD_PRELOAD: nssWrapper(),
       NSS_WRAPPER_HOSTS: this.#hostsFile,

@@ -8,11 +8,11 @@ import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import type { ServerName } from '../../src/core/pair/index.ts';
 import { connect } from './clients.ts';
-import type { PairUnderTest, Place } from './pair.ts';
+import type { PairUnderTest, HostOptions } from './pair.ts';
 import { FIRST, RELEASE_0_2, RELEASE_0_3, releasedProgram } from './released.ts';
 import { formatsOf, QUEUE } from './stores/contents.ts';
 import { everythingIn, pairOfStores, readFrom } from './stores/open.ts';
-import { FarBroker, FarListener } from './far-broker.ts';
+import { RemoteMosquitto, RemoteSubscriber } from './far-broker.ts';
 import { forwardsSetting } from './forwarding/watched.ts';
 import { freshPair, Traffic } from './traffic.ts';
 
@@ -24,7 +24,7 @@ const SERVERS = ['primary', 'secondary'] as const;
 
 /** From now on, this server runs a released program. */
 function older(pair: PairUnderTest, name: ServerName, main: string): void {
-  pair.places[name] = { ...pair.places[name], main };
+  pair.hosts[name] = { ...pair.hosts[name], main };
 }
 
 describe.skipIf(released === null)('beside an older release', () => {
@@ -49,20 +49,20 @@ describe.skipIf(released === null)('beside an older release', () => {
         const traffic = await Traffic.start(pair, 200);
         for (const from of [active, active === 'primary' ? 'secondary' : 'primary'] as const) {
           expect(await pair.run('switchover', from)).toMatchObject({ code: 0 });
-          await pair.protected();
-          await traffic.flows();
+          await pair.waitUntilProtected();
+          await traffic.waitForAcks();
         }
         // Without any command, each takes over from the other.
         for (let n = 0; n < 2; n += 1) {
-          const { active: victim, passive } = await pair.protected();
+          const { active: victim, passive } = await pair.waitUntilProtected();
           pair.server(victim).kill('SIGKILL');
           await pair.server(victim).ended;
-          await pair.reaches(passive, 'STANDALONE');
-          await traffic.flows();
+          await pair.waitForState(passive, 'STANDALONE');
+          await traffic.waitForAcks();
           pair.start(victim);
         }
-        await pair.protected();
-        await traffic.judged();
+        await pair.waitUntilProtected();
+        await traffic.expectNothingLost();
       },
     );
 
@@ -71,26 +71,26 @@ describe.skipIf(released === null)('beside an older release', () => {
     { tags: ['long'] },
     async () => {
       const pair = await freshPair();
-      const today = pair.places.primary;
+      const today = pair.hosts.primary;
       for (const name of SERVERS) older(pair, name, main);
-      const first = pair.places.primary;
+      const first = pair.hosts.primary;
       await pair.startBoth();
       const traffic = await Traffic.start(pair, 200);
       const waits = async (name: ServerName): Promise<void> => {
         // The first release has no such command, so its operators use the status.
-        if (pair.places[name].main === main) await pair.protected();
+        if (pair.hosts[name].main === main) await pair.waitUntilProtected();
         else expect(await pair.run('wait protected --on', name)).toMatchObject({ code: 0 });
       };
       /** First the standby, then the server that was active. */
-      const replaced = async (place: Place, between: (name: ServerName) => Promise<void>): Promise<void> => {
-        const { active, passive } = await pair.protected();
+      const replaced = async (place: HostOptions, between: (name: ServerName) => Promise<void>): Promise<void> => {
+        const { active, passive } = await pair.waitUntilProtected();
         for (const name of [passive, active]) {
           if (name === active) expect(await pair.run('switchover', active)).toMatchObject({ code: 0 });
           await waits(active);
           expect(await pair.run('stop', name)).toMatchObject({ code: 0 });
-          await traffic.flows();
+          await traffic.waitForAcks();
           await between(name);
-          pair.places[name] = place;
+          pair.hosts[name] = place;
           pair.start(name);
           await waits(name);
         }
@@ -99,19 +99,19 @@ describe.skipIf(released === null)('beside an older release', () => {
       await replaced(today, asItIs);
       await replaced(first, asItIs);
       await replaced(today, (name) => rm(pair.storePath(name), { recursive: true }));
-      await traffic.flows();
-      await traffic.judged();
+      await traffic.waitForAcks();
+      await traffic.expectNothingLost();
     },
   );
 
   test('a declared queue and a forward wait until the other server is upgraded, and then keep earlier releases out of the pair', async () => {
     const pair = await freshPair();
-    const today = pair.places.secondary;
-    const far = await FarBroker.create();
+    const today = pair.hosts.secondary;
+    const far = await RemoteMosquitto.create();
     far.start();
-    const office = new FarListener(far.port);
+    const office = new RemoteSubscriber(far.port);
     const settings = [QUEUE.setting, forwardsSetting({ office: { from: 'plant/#', to: far.address } })];
-    pair.own.primary.push(...settings);
+    pair.serverSettings.primary.push(...settings);
     older(pair, 'secondary', previous ?? '');
     expect(await pair.startBoth()).toMatchObject({ active: 'primary' });
     const primary = pair.server('primary');
@@ -129,21 +129,21 @@ describe.skipIf(released === null)('beside an older release', () => {
     const ended = async (): Promise<void> => {
       pair.server('secondary').kill('SIGTERM');
       await pair.server('secondary').ended;
-      await pair.reaches('primary', 'STANDALONE');
+      await pair.waitForState('primary', 'STANDALONE');
     };
     await ended();
-    pair.places.secondary = today;
-    pair.own.secondary.push(...settings);
+    pair.hosts.secondary = today;
+    pair.serverSettings.secondary.push(...settings);
     pair.start('secondary');
     await primary.line(/Messages are now collected for prints, forward\/office/);
-    await pair.protected();
+    await pair.waitUntilProtected();
     expect(await formatsOf(pair, 'secondary')).toEqual({ journal: 3, store: 3 });
     await client.publishAsync(QUEUE.topic, 'a print', { qos: 1 });
     await client.publishAsync('plant/1', 'late', { qos: 1 });
-    await expect.poll(() => office.heard).toEqual(['plant/1=late']);
+    await expect.poll(() => office.received).toEqual(['plant/1=late']);
 
     await ended();
-    pair.own.secondary.length = 0;
+    pair.serverSettings.secondary.length = 0;
     older(pair, 'secondary', previous ?? '');
     const store = pair.storePath('secondary');
     const before = await everythingIn(store);

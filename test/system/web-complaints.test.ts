@@ -43,7 +43,7 @@ test('pages, status, $SYS and metrics count the same clients, and none that stay
       new RegExp(`^clients( +[-0])? +${count}\\b`, 'm'),
     );
     expect(
-      await pair.client(name).pass({ method: 'GET', path: '/metrics', query: {}, isText: true }, null),
+      await pair.client(name).proxy({ method: 'GET', path: '/metrics', query: {}, isText: true }, null),
     ).toMatch(new RegExp(`^lockstep_connections\\S* ${count}$`, 'm'));
     await open(page, 'Now');
     const number = new RegExp(`clients${count}(?!\\d)`);
@@ -54,7 +54,7 @@ test('pages, status, $SYS and metrics count the same clients, and none that stay
   };
   await agree(active, ['press-1', 'press-2', 'press-3'], 0);
   pair.server(active).kill('SIGKILL');
-  await pair.reaches(passive, 'STANDALONE');
+  await pair.waitForState(passive, 'STANDALONE');
   await agree(passive, ['press-2', 'press-3'], 1);
 });
 
@@ -118,7 +118,7 @@ test('a switchover without an answer is not known yet, then done; a dead standby
   expect(await page.getByRole('region', { name: passive }).textContent()).toContain('Active');
   expect(orders).toBe(1);
 
-  await pair.reaches(active, 'PASSIVE');
+  await pair.waitForState(active, 'PASSIVE');
   pair.server(active).kill('SIGKILL');
   await page.locator(`.server.silent[aria-label=${active}]`).waitFor();
   const verdict = page.locator('.verdict', { hasText: 'ALONE' });
@@ -128,9 +128,9 @@ test('a switchover without an answer is not known yet, then done; a dead standby
 
 test.skipIf(previous === null)('each page works beside a standby of the previous release', async () => {
   const pair = await freshPair();
-  pair.places.secondary = { ...pair.places.secondary, main: previous ?? '' };
+  pair.hosts.secondary = { ...pair.hosts.secondary, main: previous ?? '' };
   await pair.startBoth();
-  const { active } = await pair.protected();
+  const { active } = await pair.waitUntilProtected();
   expect(active).toBe('primary');
   const page = await signedIn(pair, active);
   await page.getByRole('region', { name: 'secondary' }).getByText('Standby').waitFor();

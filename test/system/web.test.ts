@@ -12,7 +12,7 @@ import { connectAsync } from 'mqtt';
 import type { Locator, Page } from 'playwright-core';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { closeBrowser, emptyPage, pageAddress, picture, signedIn } from './browser.ts';
-import { firstView, remember } from './first-view.ts';
+import { measureFirstLoad, fillEventLog } from './first-view.ts';
 import { freshPair, protectedPair } from './traffic.ts';
 
 afterAll(closeBrowser);
@@ -35,9 +35,9 @@ test('after a busy day, the first page takes 40 kB at most, and all files of the
     const events = (await pair.client(active).events()) ?? [];
     return events.some(({ type, fields }) => type === 'verdict' && fields.word === 'PROTECTED') ? true : null;
   });
-  for (const server of [active, passive]) remember(pair, server);
+  for (const server of [active, passive]) fillEventLog(pair, server);
   const { url } = await pair.client(active, 'ann').post('/web-link', {});
-  const { requests, bytes } = await firstView(await emptyPage(), url ?? '');
+  const { requests, bytes } = await measureFirstLoad(await emptyPage(), url ?? '');
   expect(requests).toBeLessThanOrEqual(8);
   expect(bytes).toBeLessThan(40_000);
   const built = fileURLToPath(new URL('../../dist/web', import.meta.url));
@@ -108,7 +108,7 @@ test('a switchover from the page asks first, with the cost, and is done once the
   await question.getByRole('button', { name: `Switch over to the ${passive}` }).click();
   await question.waitFor({ state: 'detached' });
   await page.getByRole('region', { name: passive }).getByText('Active').waitFor();
-  await pair.reaches(active, 'PASSIVE');
+  await pair.waitForState(active, 'PASSIVE');
 });
 
 test('a pass opens the orders of both servers, and only with the role; the secret of the pair opens none here', async () => {
@@ -179,10 +179,10 @@ test(
     };
     for (const name of ['primary', 'secondary'] as const) {
       await writeFile(fileOf(name), texts[name]);
-      pair.places[name] = { ...pair.places[name], environment: { LOCKSTEP_RESTARTS: 'yes' } };
+      pair.hosts[name] = { ...pair.hosts[name], environment: { LOCKSTEP_RESTARTS: 'yes' } };
       pair.start(name, ['--profile', profiles]);
     }
-    const { active, passive } = await pair.protected();
+    const { active, passive } = await pair.waitUntilProtected();
     const [ann, bob] = [await signedIn(pair, active), await signedIn(pair, passive)];
     const field = (page: Page): Locator => page.getByLabel('mqtt.subscriptionsMax, both servers');
     // The page asks again if it got no answer.
@@ -240,7 +240,7 @@ test(
     await pair.server(passive).ended;
     expect(await bob.getByRole('dialog').count()).toBe(1);
     pair.start(passive, ['--profile', profiles]);
-    await pair.protected();
+    await pair.waitUntilProtected();
     await bob.getByRole('dialog').waitFor({ state: 'detached' });
     await bob.getByRole('button', { name: `Restart the ${active}` }).waitFor();
   },

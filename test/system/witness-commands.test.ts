@@ -5,14 +5,14 @@ import { readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { expect, onTestFinished, test } from 'vitest';
-import { askWitness } from '../../src/io/witness-client/index.ts';
+import { requestWitnessInfo } from '../../src/io/witness-client/index.ts';
 import { witnessFile, witnessPairIn } from '../../src/setup/index.ts';
-import { scratch } from '../scratch.ts';
+import { scratchDirectory } from '../scratch.ts';
 
 const MAIN = new URL('../../dist/cli/main.js', import.meta.url).pathname;
 
 test('a pair is added to a running witness, gets a new key, and is removed', async () => {
-  const root = await scratch('witness');
+  const root = await scratchDirectory('witness');
   const own = { XDG_CONFIG_HOME: root, LOCKSTEP_HOME: root, LOCKSTEP_WITNESS_DIRECTORY: join(root, 'w') };
   const options = { cwd: root, env: { ...process.env, ...own } };
   const lockstep = (line: string, input = ''): string => {
@@ -30,7 +30,7 @@ test('a pair is added to a running witness, gets a new key, and is removed', asy
   const answerTo = async (text: string): Promise<string> => {
     const { name, key } = witnessPairIn('f', text);
     const access = { host: '127.0.0.1', port, pair: name, key };
-    return (await askWitness(access, { timeoutMs: 60_000, measures: false })).kind;
+    return (await requestWitnessInfo(access, { timeoutMs: 60_000, measures: false })).kind;
   };
 
   const servers = '--primary 127.0.0.2 --secondary 127.0.0.3 --on primary --tls no';

@@ -3,9 +3,9 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { present } from '../../src/base/index.ts';
+import { required } from '../../src/base/index.ts';
 import type { ServerName } from '../../src/core/pair/index.ts';
-import { addPair, askWitness, witnessKey } from '../../src/io/witness/index.ts';
+import { addHostedPair, requestWitnessInfo, witnessKey } from '../../src/io/witness/index.ts';
 import { SECRET, type PairUnderTest } from './pair.ts';
 
 const PAIR = { name: 'witnessed', key: witnessKey(SECRET) };
@@ -31,18 +31,18 @@ export class WitnessUnderTest {
   }
 
   get pid(): number {
-    return present(this.#process?.pid, 'a running witness');
+    return required(this.#process?.pid, 'a running witness');
   }
 
   /** Starts with a directory that has the pair and nothing else. */
   async startEmpty(): Promise<void> {
     await rm(this.directory, { recursive: true, force: true });
-    await addPair(this.directory, PAIR);
+    await addHostedPair(this.directory, PAIR);
     await this.start();
   }
 
   async start(): Promise<void> {
-    const { main } = this.#pair.places.primary;
+    const { main } = this.#pair.hosts.primary;
     const place = ['--directory', this.directory, '--host', this.#host, '--port', String(this.port)];
     this.#process = spawn(process.execPath, [main, 'witness', 'serve', ...place], {
       stdio: ['ignore', 'ignore', 'inherit'],
@@ -57,7 +57,7 @@ export class WitnessUnderTest {
   }
 
   /** Resolves when this server has the lock, and the record names it as the holder and both stores as in sync. */
-  async names(active: ServerName): Promise<void> {
+  async waitForRecord(active: ServerName): Promise<void> {
     await this.#pair.until(`a record of the ${active} at the witness`, async () => {
       const { holder, reading } = (await this.#summary()) ?? {};
       const record = reading?.kind === 'record' ? reading.record : null;
@@ -69,7 +69,7 @@ export class WitnessUnderTest {
 
   async #summary() {
     const access = { host: this.#host, port: this.port, pair: PAIR.name, key: PAIR.key };
-    const asked = await askWitness(access, { timeoutMs: 5_000, measures: false });
+    const asked = await requestWitnessInfo(access, { timeoutMs: 5_000, measures: false });
     return asked.kind === 'answered' ? asked.pair : null;
   }
 }

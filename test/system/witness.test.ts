@@ -5,16 +5,16 @@
 import { cp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { Witnessed } from './witnessed.ts';
+import { WitnessedPair } from './witnessed.ts';
 
 test('with a witness, the standby replaces a killed server, a dead machine and a frozen server', async () => {
-  const site = await Witnessed.start();
+  const site = await WitnessedPair.start();
   const { pair, witness, traffic } = site;
   await pair
     .server(site.active)
     .line(new RegExp(`Successfully acquired lock on: witness 127.0.0.1:${witness.port}`));
 
-  await site.failsOver();
+  await site.failOver();
 
   // A dead machine closes no connection: the lock is only freed when the hold expires.
   const dead = site.active;
@@ -31,55 +31,55 @@ test('with a witness, the standby replaces a killed server, a dead machine and a
   await pair.server(site.passive).line(/switched to STANDALONE/, pair.server(site.passive).lines.length);
   endKeeper();
   await site.kill(dead);
-  await traffic.flows(20);
+  await traffic.waitForAcks(20);
   pair.start(dead);
-  await site.isProtected();
+  await site.waitUntilProtected();
   expect(site.passive).toBe(dead);
 
   // The keeper of a frozen server is awake, and must not keep the hold alive.
   const frozen = pair.server(site.active);
   frozen.kill('SIGSTOP');
-  await pair.reaches(site.passive, 'STANDALONE');
+  await pair.waitForState(site.passive, 'STANDALONE');
   const before = frozen.lines.length;
   site.isWaking = true;
   frozen.kill('SIGCONT');
-  await site.isProtected();
+  await site.waitUntilProtected();
   expect(frozen.states(before)).toEqual(['WAITING', 'PASSIVE_SYNC', 'PASSIVE']);
 
-  await site.judged();
+  await site.expectNothingLost();
 });
 
 test(
   'a pair goes on while its witness is restarted, away, replaced by an empty one, or put back from a backup',
   { tags: ['integration'] },
   async () => {
-    const site = await Witnessed.start();
+    const site = await WitnessedPair.start();
     const { pair, witness } = site;
     const backup = join(pair.home, 'backup');
     await cp(join(witness.directory, 'pairs'), backup, { recursive: true });
 
-    let isUndisturbed = site.undisturbed();
+    let isUndisturbed = site.watchStates();
     await witness.end('SIGTERM');
     await witness.start();
-    await site.isProtected();
-    await site.goesWithoutWitness(500);
+    await site.waitUntilProtected();
+    await site.runWithoutWitness(500);
     await witness.end('SIGKILL');
     await witness.startEmpty();
-    await site.isProtected();
+    await site.waitUntilProtected();
     isUndisturbed();
     // The record that was written again is valid for a takeover.
-    await site.failsOver();
+    await site.failOver();
 
-    isUndisturbed = site.undisturbed();
+    isUndisturbed = site.watchStates();
     await witness.end('SIGKILL');
     await rm(join(witness.directory, 'pairs'), { recursive: true });
     await cp(backup, join(witness.directory, 'pairs'), { recursive: true });
     await witness.start();
-    await site.isProtected();
+    await site.waitUntilProtected();
     isUndisturbed();
-    await site.failsOver();
+    await site.failOver();
 
-    await site.judged();
+    await site.expectNothingLost();
   },
 );
 
@@ -88,13 +88,13 @@ test(
   { tags: ['long'] },
   async () => {
     // Few messages, because after the outage the client sends its queued messages one at a time.
-    const site = await Witnessed.start(25);
+    const site = await WitnessedPair.start(25);
     const { pair, witness, traffic, active, passive } = site;
     const survivor = pair.server(passive);
     const before = survivor.lines.length;
 
     await witness.end('SIGKILL');
-    await site.statusWarns();
+    await site.expectStatusWarning();
     await site.kill(active);
     const why = ['--why', 'the witness has lost its disk'];
     expect(await pair.run('force-active', passive, why, `${active} is off\n`)).toMatchObject({ code: 5 });
@@ -109,18 +109,18 @@ test(
       code: 0,
       output: expect.stringContaining(`${passive} is now active (forced`),
     });
-    await traffic.flows(20);
+    await traffic.waitForAcks(20);
     pair.start(active);
-    await site.isProtected();
+    await site.waitUntilProtected();
     expect(site.active).toBe(passive);
-    await site.judged();
+    await site.expectNothingLost();
 
     // Rule Stop: the last server that stops leaves its note at the witness, which lets the other one start alone.
     await site.traffic.subscriber.end();
     await Promise.all(site.traffic.publishers.map((publisher) => publisher.end()));
 
     for (const name of [site.passive, site.active]) {
-      if (name === site.active) await pair.reaches(name, 'STANDALONE');
+      if (name === site.active) await pair.waitForState(name, 'STANDALONE');
       pair.server(name).kill('SIGTERM');
       await pair.server(name).ended;
     }
@@ -128,6 +128,6 @@ test(
     await witness.start();
 
     pair.start(site.passive);
-    await pair.reaches(site.passive, 'STANDALONE');
+    await pair.waitForState(site.passive, 'STANDALONE');
   },
 );

@@ -28,7 +28,7 @@ test(
     await publisher.publishAsync('both/had', 'this', { qos: 1 });
     pair.server(passive).kill('SIGKILL');
     await pair.server(passive).ended;
-    await pair.reaches(active, 'STANDALONE');
+    await pair.waitForState(active, 'STANDALONE');
     for (let n = 1; n <= 120; n += 1) await publisher.publishAsync('alone/count', String(n), { qos: 1 });
     await publisher.publishAsync('alone/\u001b[31mred', 'a\u0007b\nc', { qos: 1, retain: true });
     // Its probe regularly leaves a mark.
@@ -59,7 +59,7 @@ test(
     await subscriber.subscribeAsync('#', { qos: 1 });
 
     pair.start(active);
-    expect(await pair.protected()).toEqual({ active: passive, passive: active });
+    expect(await pair.waitUntilProtected()).toEqual({ active: passive, passive: active });
     const list = await pair.run('salvage list', active);
     expect(list.output, pair.transcript()).toMatch(/^1 {2}121 messages .*, acknowledged/);
     const topics = await pair.run('salvage show', active, ['1']);
@@ -130,7 +130,7 @@ test('a backup is taken from the server that stands by; both servers begin again
   const forced = await pair.run('force-active', active, ['--why', 'a mistake'], `${passive} is off\n`);
   expect(forced, pair.transcript()).toMatchObject({ code: 0 });
   pair.start(passive);
-  expect(await pair.protected()).toEqual({ active, passive });
+  expect(await pair.waitUntilProtected()).toEqual({ active, passive });
   expect(pair.server(active).lines.join('\n')).toMatch(/The peer gets a full synchronisation/);
   expect((await pair.run('switchover', active)).code).toBe(0);
   const reader = await client(pair, 'reader');

@@ -3,7 +3,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { inBrowser } from './browser.ts';
 
 inBrowser();
-const { get, post, Silent } = await import('../../src/web/api.ts');
+const { get, post, NoResponseError } = await import('../../src/web/api.ts');
 
 test('an answer that breaks off is no answer: the order may have been carried out', async () => {
   const body = new ReadableStream({
@@ -13,7 +13,7 @@ test('an answer that breaks off is no answer: the order may have been carried ou
     },
   });
   vi.stubGlobal('fetch', async () => new Response(body, { headers: { 'content-type': 'application/json' } }));
-  await expect(post('/switchover', { why: 'a test' })).rejects.toBeInstanceOf(Silent);
+  await expect(post('/switchover', { why: 'a test' })).rejects.toBeInstanceOf(NoResponseError);
 });
 
 test('a list does not wait for a frozen server, so the next question can go to the other one', async () => {
@@ -22,5 +22,5 @@ test('a list does not wait for a frozen server, so the next question can go to t
   vi.stubGlobal('fetch', (_: string, { signal }: RequestInit) =>
     signal?.aborted === true ? Promise.reject(new Error('aborted')) : new Promise(() => undefined),
   );
-  await expect(get('/queues')).rejects.toBeInstanceOf(Silent);
+  await expect(get('/queues')).rejects.toBeInstanceOf(NoResponseError);
 });

@@ -7,14 +7,14 @@ import { CONNECTED, dropped, ORDERS } from '../forward-sight.ts';
 import { inBrowser } from './browser.ts';
 
 inBrowser();
-const { Forwards } = await import('../../src/web/forwards.tsx');
-const { NamedQueues } = await import('../../src/web/named-queues.tsx');
+const { ForwardsCard } = await import('../../src/web/forwards.tsx');
+const { NamedQueuesCard } = await import('../../src/web/named-queues.tsx');
 
-const { PairVerdict } = await import('../../src/web/pages/now.tsx');
+const { PairVerdictCard } = await import('../../src/web/pages/now.tsx');
 
-const shown = (primary: object, secondary: object = {}, part = Forwards): string => {
+const shown = (primary: object, secondary: object = {}, part = ForwardsCard): string => {
   const sight = { primary: { ...active, ...primary }, secondary: { ...passive, ...secondary } };
-  return renderToString(h(part, { sight: sight as never })).replaceAll(/<[^>]*>/g, ' '); // No other field is used.
+  return renderToString(h(part, { pair: sight as never })).replaceAll(/<[^>]*>/g, ' '); // No other field is used.
 };
 
 test('a pair without forwards shows none, and others show what is wrong', () => {
@@ -37,7 +37,7 @@ test('a pair without forwards shows none, and others show what is wrong', () => 
 test('the banner and the tables show what was dropped, although the pair is protected', () => {
   const drops = dropped({ expired: 2 }, 1.7e12);
   const primary = { ...active, forwards: [{ ...CONNECTED, drops }], queues: [{ ...ORDERS, drops }] };
-  for (const part of [Forwards, NamedQueues])
+  for (const part of [ForwardsCard, NamedQueuesCard])
     expect(shown(primary, {}, part)).toContain('2 messages dropped (expired)');
   const sight = {
     primary,
@@ -46,7 +46,7 @@ test('the banner and the tables show what was dropped, although the pair is prot
     verdict: { word: 'PROTECTED', todo: 'Nothing.', since: 0 },
   };
   Object.assign(globalThis, { document: { body: { dataset: {} } } });
-  expect(renderToString(h(PairVerdict, { sight: sight as never }))).toMatch(
+  expect(renderToString(h(PairVerdictCard, { pair: sight as never }))).toMatch(
     // No other field is used.
     /Forward cloud: .*Queue orders: .*Fix that, then check lockstep forward list and lockstep queue list/,
   );
@@ -54,8 +54,8 @@ test('the banner and the tables show what was dropped, although the pair is prot
 
 test('queues show how full they are, their readers and their dead letters', () => {
   const queues = [{ ...ORDERS, messages: 1_200, fill: 0.6, oldestAt: 1.7e12, readers: 2, deadLetters: 3 }];
-  expect(shown({}, {}, NamedQueues)).toBe('');
-  expect(shown({ queues }, {}, NamedQueues)).toMatch(
+  expect(shown({}, {}, NamedQueuesCard)).toBe('');
+  expect(shown({ queues }, {}, NamedQueuesCard)).toMatch(
     /orders +60\u00a0% full, the oldest since .* 2 +3 +1,200/,
   );
 });

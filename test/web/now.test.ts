@@ -6,13 +6,13 @@ import { active } from '../core/verdict/standings.ts';
 import { inBrowser } from './browser.ts';
 
 inBrowser();
-const { Servers } = await import('../../src/web/pages/now.tsx');
+const { ServersCard } = await import('../../src/web/pages/now.tsx');
 
 /** Returns the text of the page if only the primary has answered. */
 function shown(peerState: string, more = {}): string {
   const peer = { ...active.peer, state: peerState, ...more };
   const sight = { primary: { ...active, clients: 0, queuedMessages: 0, peer }, secondary: null };
-  return renderToString(h(Servers, { sight: sight as never })).replaceAll(/<[^>]*>/g, ' '); // No other field is used.
+  return renderToString(h(ServersCard, { pair: sight as never })).replaceAll(/<[^>]*>/g, ' '); // No other field is used.
 }
 
 test('a server without a status is shown in the state that its heartbeats report', () => {

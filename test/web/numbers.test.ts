@@ -6,9 +6,9 @@ import { active, passive } from '../core/verdict/standings.ts';
 import { inBrowser } from './browser.ts';
 
 inBrowser();
-const { Silent } = await import('../../src/web/api.ts');
-const { sight } = await import('../../src/web/state.ts');
-const { Found } = await import('../../src/web/pages/clients.tsx');
+const { NoResponseError } = await import('../../src/web/api.ts');
+const { latestPair } = await import('../../src/web/state.ts');
+const { ClientTable } = await import('../../src/web/pages/clients.tsx');
 const { trendsOfBoth, valueText } = await import('../../src/web/traffic.tsx');
 
 test('the chart of an hour ago is not replaced by an empty one while neither server answers', async () => {
@@ -20,16 +20,16 @@ test('the chart of an hour ago is not replaced by an empty one while neither ser
   vi.stubGlobal('fetch', answer);
   expect(await trendsOfBoth()).toEqual([trend]);
   vi.stubGlobal('fetch', async () => Promise.reject(new Error('killed')));
-  await expect(trendsOfBoth()).rejects.toBeInstanceOf(Silent);
+  await expect(trendsOfBoth()).rejects.toBeInstanceOf(NoResponseError);
 });
 
 test('the page has one number of clients, although the chart is a few seconds old', () => {
   const trend = { at: 1, received: 2, delivered: 3, queued: 4, clients: 5 };
   const verdict = { word: 'PROTECTED', means: '', why: '', todo: '', since: 0 } as const;
   const pair = { at: 0, from: 'primary', name: 'plant-a', verdict, otherPage: null } as const;
-  sight.value = { ...pair, primary: active, secondary: passive };
+  latestPair.value = { ...pair, primary: active, secondary: passive };
   expect([valueText('clients', trend), valueText('received', trend)]).toEqual(['412', '2']);
-  sight.value = null;
+  latestPair.value = null;
   expect([valueText('clients', trend), valueText('clients', undefined)]).toEqual(['5', '–']);
 });
 
@@ -39,8 +39,8 @@ test('the clients of an older release are not "1 of 0", because it does not coun
     ...{ subscriptions: 0, queuedMessages: 0, queuedBytes: 0 },
   };
   const title = (next: string | null, more = {}): string | undefined => {
-    const answer = { isServing: true, clients: [client], next, from: 0, isSlowOnly: false, ...more };
-    return /<h2>(.*?)<\/h2>/.exec(renderToString(h(Found, { answer, isOld: false })))?.[1];
+    const data = { isServing: true, clients: [client], next, from: 0, isSlowOnly: false, ...more };
+    return /<h2>(.*?)<\/h2>/.exec(renderToString(h(ClientTable, { data, isStale: false })))?.[1];
   };
   expect([title(null), title('7.0')]).toEqual(['1', '1 to 1']);
   const counted = { counts: { connected: 3, away: 4 }, matches: 5 };

@@ -5,9 +5,9 @@ import { expect, test, vi } from 'vitest';
 import { inBrowser } from './browser.ts';
 
 inBrowser();
-const { leftToDo, load } = await import('../../src/web/pages/settings/edits.ts');
-const { Settings } = await import('../../src/web/pages/settings.tsx');
-const shown = (): string => renderToString(h(Settings, {}));
+const { leftToDo, loadProfiles } = await import('../../src/web/pages/settings/edits.ts');
+const { SettingsPage } = await import('../../src/web/pages/settings.tsx');
+const shown = (): string => renderToString(h(SettingsPage, {}));
 
 test('during an upgrade the page says which server is too old to show its settings', async () => {
   const why = '10.0.0.2:8370 runs an older release that does not support this: upgrade that server';
@@ -17,10 +17,10 @@ test('during an upgrade the page says which server is too old to show its settin
       ? Response.json({ code: 'LS_ADMIN_OLD', why }, { status: 500 })
       : Response.json(found),
   );
-  await load();
+  await loadProfiles();
   expect(shown()).toContain(`The settings of the secondary can't be shown.</b> ${why}.`);
   vi.stubGlobal('fetch', async () => Response.json(found));
-  await load();
+  await loadProfiles();
   expect(shown()).not.toContain("can't be shown");
 });
 

@@ -5,14 +5,14 @@ import { expect, test, vi } from 'vitest';
 import { inBrowser } from './browser.ts';
 
 inBrowser('#in=used-before');
-const { followLink, SignIn } = await import('../../src/web/sign-in.tsx');
-const { watchPair } = await import('../../src/web/watch.ts');
+const { logInByLink, LoginForm } = await import('../../src/web/sign-in.tsx');
+const { followPairFeed } = await import('../../src/web/watch.ts');
 
 test('a link that no longer works says so above the button, not only that somebody must sign in', async () => {
   const answer = { code: 'LS_ADMIN_LINK', why: 'this link was used before' };
   vi.stubGlobal('fetch', async () => new Response(JSON.stringify(answer), { status: 401 }));
-  await followLink();
-  expect(renderToString(h(SignIn, {}))).toContain('this link was used before');
+  await logInByLink();
+  expect(renderToString(h(LoginForm, {}))).toContain('this link was used before');
 });
 
 test('a page reads nothing more for somebody who has signed out', async () => {
@@ -25,7 +25,7 @@ test('a page reads nothing more for somebody who has signed out', async () => {
     return new Response(body);
   });
   const ending = new AbortController();
-  const watched = watchPair(ending.signal);
+  const watched = followPairFeed(ending.signal);
   await expect.poll(() => asked.length).toBe(1);
   ending.abort();
   await watched;
@@ -34,5 +34,5 @@ test('a page reads nothing more for somebody who has signed out', async () => {
 
 test('the page of a further pair suggests the command for that pair', async () => {
   document.body.dataset['instance'] = 'line-2';
-  expect(renderToString(h(SignIn, {}))).toContain('<code>lockstep --pair line-2 web</code>');
+  expect(renderToString(h(LoginForm, {}))).toContain('<code>lockstep --pair line-2 web</code>');
 });

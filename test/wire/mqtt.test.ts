@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { Serving } from '../runtime/serving.ts';
+import { ConnectionHarness } from '../runtime/serving.ts';
 
 /** Lines of hexadecimal digits: `>` the client sends, `<` all that the server answers once committed, `x` the connection is closed. */
 async function talk(lines: string): Promise<void> {
-  const server = new Serving();
+  const server = new ConnectionHarness();
   await server.connections.open();
   const client = server.client();
   for (const line of lines.trim().split('\n')) {
@@ -138,7 +138,7 @@ test('a message goes at the lower QoS of its own and the subscription [MQTT-3.8.
   `));
 
 test('a will with QoS 2 comes with QoS 2 [MQTT-3.1.2-8]', async () => {
-  const server = new Serving();
+  const server = new ConnectionHarness();
   await server.connections.open();
   const watcher = server.connected('watcher', { isDurable: true });
   watcher.send('82 06 0001 0001 77 02');
@@ -147,7 +147,7 @@ test('a will with QoS 2 comes with QoS 2 [MQTT-3.1.2-8]', async () => {
   const client = server.client();
   client.send('10 13 0004 4d515454 04 16 003c 0001 63 0001 77 0001 78');
   server.proposals.commit();
-  client.lose();
+  client.dropConnection();
   await Promise.resolve();
   server.proposals.commit();
   expect(watcher.packets()).toEqual(['w=x q2 #1']);

@@ -24,8 +24,8 @@ export const backlog: Bench = {
       isKilled: session.option('kill') === 'yes',
       isDrained: true,
     };
-    for (let run = 1; run <= session.asked.runs; run += 1) {
-      session.tell(`run ${run} of ${session.asked.runs}`);
+    for (let run = 1; run <= session.options.runs; run += 1) {
+      session.progress(`run ${run} of ${session.options.runs}`);
       await BacklogPhases.run(session, asked, (phase, sample) => session.report.add(phase, sample));
     }
   },

@@ -1,11 +1,11 @@
 /** Measures the memory of many connections, idle and publishing now and then. */
 import type { Bench } from '../bench.ts';
 import { startedPair } from '../brokers.ts';
-import { crowd, type Version } from '../clients.ts';
-import { costOf, isSound, load } from '../load.ts';
+import { connectMany, type Version } from '../clients.ts';
+import { costOf, isLossless, load } from '../load.ts';
 import { memoryMiB, watch } from '../processes.ts';
 import type { Cost, Sample } from '../report.ts';
-import { after, type Session } from '../session.ts';
+import { sleep, type Session } from '../session.ts';
 
 const SETTLING_MS = 5_000;
 
@@ -50,13 +50,13 @@ async function idle(session: Session, count: number, version: Version | null): P
   const { pid } = pair.server(active);
   const resident = (): number => memoryMiB(pid, 'VmRSS');
   const before = resident();
-  const sockets = await crowd(pair.ports[active].mqtt, count, version);
+  const sockets = await connectMany(pair.ports[active].mqtt, count, version);
   const cost = watch(await roles());
-  await after(SETTLING_MS);
+  await sleep(SETTLING_MS);
   const with_ = resident();
   const processes = cost();
   for (const socket of sockets) socket.destroy();
-  await after(SETTLING_MS);
+  await sleep(SETTLING_MS);
   const gone = resident();
   await end();
   const each = ((with_ - before) / count) * 1024;
@@ -79,7 +79,7 @@ async function publishing(session: Session, count: number): Promise<Sample> {
   });
   const processes: Record<string, Cost> = { ...cost(), load: costOf(found) };
   await end();
-  if (!isSound(found)) process.exitCode = 1;
+  if (!isLossless(found)) process.exitCode = 1;
   return {
     figures: {
       before,

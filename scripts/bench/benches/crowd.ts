@@ -6,7 +6,7 @@ import type { Bench } from '../bench.ts';
 import { startedPair, type Subject } from '../brokers.ts';
 import { arrivals } from '../clients.ts';
 import { bareNode } from '../limits/bare.ts';
-import { isSound, watchedLoad, type Traffic } from '../load.ts';
+import { isLossless, watchedLoad, type Traffic } from '../load.ts';
 import { watch } from '../processes.ts';
 import type { Cost, Sample } from '../report.ts';
 import type { Point, Session } from '../session.ts';
@@ -144,8 +144,8 @@ async function published(
     },
     await subject.roles(),
   );
-  const isOurs = traffic.subscribers !== 0 && !session.asked.against.includes(subject.name);
-  if (isOurs && !isSound(found)) process.exitCode = 1;
+  const isOurs = traffic.subscribers !== 0 && !session.options.against.includes(subject.name);
+  if (isOurs && !isLossless(found)) process.exitCode = 1;
   const { p50, p99, max } = found.ackMs;
   const messages = found.acksPerSec * found.seconds;
   return {

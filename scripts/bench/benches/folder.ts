@@ -4,10 +4,10 @@ import { mkdir, open, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Bench } from '../bench.ts';
 import { startedPair } from '../brokers.ts';
-import { costOf, isSound, startLoad } from '../load.ts';
+import { costOf, isLossless, startLoad } from '../load.ts';
 import { watch } from '../processes.ts';
 import type { Sample } from '../report.ts';
-import { after } from '../session.ts';
+import { sleep } from '../session.ts';
 
 const PUBLISHERS = 4;
 /** More than are ever in flight, so that messages are sent on time even if the server is late. */
@@ -48,8 +48,8 @@ export const folder: Bench = {
       session,
       ['synchronisation.asideTime=0'],
       (fresh) => {
-        fresh.own.primary.push(folders(paths.primary));
-        fresh.own.secondary.push(folders(paths.secondary));
+        fresh.serverSettings.primary.push(folders(paths.primary));
+        fresh.serverSettings.secondary.push(folders(paths.secondary));
       },
     );
     const bytes = session.either(session.number('size'), 64) * MIB;
@@ -64,12 +64,12 @@ export const folder: Bench = {
         more: ['--open'],
       });
       // The first second is not counted.
-      await after(1_000);
+      await sleep(1_000);
       const cost = watch(await roles());
       const ms = await act();
       const processes = cost();
       const found = await traffic.finish();
-      if (!isSound(found)) process.exitCode = 1;
+      if (!isLossless(found)) process.exitCode = 1;
       return {
         figures: {
           rate: found.acksPerSec,
@@ -100,7 +100,7 @@ export const folder: Bench = {
         name: 'at rest',
         measure: () =>
           measured(async () => {
-            await after(session.either(session.number('seconds'), 2) * 1000);
+            await sleep(session.either(session.number('seconds'), 2) * 1000);
             return NaN;
           }),
       },

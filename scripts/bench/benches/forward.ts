@@ -9,11 +9,11 @@ import { freePort } from '../../../test/ports.ts';
 import type { PairUnderTest } from '../../../test/system/pair.ts';
 import type { Bench } from '../bench.ts';
 import { endpointsFrom, unstartedPair } from '../brokers.ts';
-import { isSound, startLoad, type RunningLoad } from '../load.ts';
+import { isLossless, startLoad, type RunningLoad } from '../load.ts';
 import { publishAll } from '../mqtt-load.ts';
 import { memoryMiB } from '../processes.ts';
 import type { Sample } from '../report.ts';
-import { after, type Session } from '../session.ts';
+import { sleep, type Session } from '../session.ts';
 
 const FILLERS = 4;
 const IN_FLIGHT = 1_000;
@@ -58,13 +58,13 @@ export const forward: Bench = {
     const to = `mqtt://127.0.0.1:${await mosquitto(session)}`;
     const withBacklog = await ForwardingPair.started(session, 'backlog', to);
     await withBacklog.order('pause');
-    session.tell('filling the queue');
+    session.progress('filling the queue');
     const count = session.either(session.number('messages'), 50_000);
     session.report.add('filling at full speed', await withBacklog.filled(count));
     // A real backlog grows for hours. The memory that this flood has needed must not count for it.
     await withBacklog.restart('paused');
     const withoutBacklog = await ForwardingPair.started(session, 'live', to);
-    const rest = (): Promise<void> => after(session.either(REST_MS, 0));
+    const rest = (): Promise<void> => sleep(session.either(REST_MS, 0));
     await session.warmedUp([
       { name: 'no backlog', measure: () => withoutBacklog.withClients().finally(rest) },
       { name: 'backlog, sending', measure: () => withBacklog.withClients('resumed').finally(rest) },
@@ -80,7 +80,7 @@ export const forward: Bench = {
           measure: () => withBacklog.afterRestart('paused'),
         },
       ],
-      Math.min(session.asked.runs, STARTED_RUNS_MAX),
+      Math.min(session.options.runs, STARTED_RUNS_MAX),
     );
     for (const pair of [withBacklog, withoutBacklog]) await pair.disconnect();
     await withBacklog.order('resume');
@@ -176,14 +176,14 @@ class ForwardingPair {
     if (this.#clients === null) return;
     const found = await this.#clients.finish();
     this.#clients = null;
-    if (!isSound(found)) process.exitCode = 1;
+    if (!isLossless(found)) process.exitCode = 1;
     this.#acknowledged += found.acked;
   }
 
   emptied(): Promise<Sample> {
     return this.#watched(async (mark) => {
       mark();
-      while ((await this.sight()).waiting > 0) await after(500);
+      while ((await this.sight()).waiting > 0) await sleep(500);
       mark();
       return {};
     });
@@ -192,7 +192,7 @@ class ForwardingPair {
   /** The queue must be empty. */
   async checkSent(): Promise<void> {
     const { sent, dropped, aside } = await this.sight();
-    this.#session.tell(`${this.#name}: ${this.#acknowledged} acknowledged, ${sent} confirmed by Mosquitto`);
+    this.#session.progress(`${this.#name}: ${this.#acknowledged} acknowledged, ${sent} confirmed by Mosquitto`);
     if (sent < this.#acknowledged || dropped + aside > 0) process.exitCode = 1;
   }
 

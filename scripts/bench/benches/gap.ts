@@ -7,17 +7,17 @@ import { Backchannel } from '../../../test/system/network.ts';
 import type { PairUnderTest } from '../../../test/system/pair.ts';
 import type { Bench } from '../bench.ts';
 import { endpoint, endpointsFrom, pairRoles, unstartedPair } from '../brokers.ts';
-import { costOf, isSound, startLoad } from '../load.ts';
+import { costOf, isLossless, startLoad } from '../load.ts';
 import { publishAll, subscribed } from '../mqtt-load.ts';
 import { watch } from '../processes.ts';
 import type { Sample } from '../report.ts';
-import { after, type Session } from '../session.ts';
+import { sleep, type Session } from '../session.ts';
 
 type Pair = Readonly<{ pair: PairUnderTest; backchannel: Backchannel; end: () => Promise<void> }>;
 type Cause = Readonly<{
   name: string;
   /** How long clients wait for a silent server. */
-  patience?: (sessions: number) => readonly (string | number)[];
+  timeout?: (sessions: number) => readonly (string | number)[];
   befalls: (pair: Pair, active: ServerName) => Promise<void>;
   /** Restores the pair, so that it can be protected again. */
   undone: (pair: Pair, active: ServerName) => Promise<void>;
@@ -55,13 +55,13 @@ const CAUSES: readonly Cause[] = [
   {
     name: 'frozen',
     // The kernel of a frozen server accepts connections that get no answer.
-    patience: (sessions) => ['--ack-timeout', 200, '--connect-ms', 20 + sessions / 10],
+    timeout: (sessions) => ['--ack-timeout', 200, '--connect-ms', 20 + sessions / 10],
     befalls: async ({ pair }, active) => pair.server(active).kill('SIGSTOP'),
     undone: async (all, active) => {
-      await all.pair.reaches(otherServer(active), 'STANDALONE');
+      await all.pair.waitForState(otherServer(active), 'STANDALONE');
       all.pair.server(active).kill('SIGCONT');
       // The server detects that it was replaced, and then joins or stops.
-      await after(WAKING_MS);
+      await sleep(WAKING_MS);
       await back(all, active);
     },
   },
@@ -146,21 +146,21 @@ async function fill(pair: PairUnderTest, active: ServerName, count: number): Pro
 
 async function round(session: Session, all: Pair, cause: Cause, sessions: number): Promise<Sample> {
   const { pair } = all;
-  const { active, passive } = await pair.protected(120_000);
+  const { active, passive } = await pair.waitUntilProtected(120_000);
   const cost = watch(await pairRoles(pair, { active, passive }));
   const traffic = startLoad(session, {
     mode: 'failover',
     endpoints: endpointsFrom(pair, active),
     seconds: session.number('seconds'),
     rate: RATE,
-    more: ['--idle', sessions, ...(cause.patience?.(sessions) ?? [])],
+    more: ['--idle', sessions, ...(cause.timeout?.(sessions) ?? [])],
   });
   await flowing(pair, active, sessions);
   await cause.befalls(all, active);
   const found = await traffic.report;
   const processes = { ...cost(), load: costOf(found) };
   await cause.undone(all, active);
-  if (!isSound(found)) process.exitCode = 1;
+  if (!isLossless(found)) process.exitCode = 1;
   return {
     figures: {
       gap: found.gapAckMs ?? NaN,
@@ -179,5 +179,5 @@ async function flowing(pair: PairUnderTest, active: ServerName, sessions: number
     return (status?.clients ?? 0) >= sessions + 2 ? true : null;
   };
   await pair.until(`clients at ${endpoint(pair, active)}`, has, 60_000);
-  await after(BEFORE_MS);
+  await sleep(BEFORE_MS);
 }

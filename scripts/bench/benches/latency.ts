@@ -1,7 +1,7 @@
 /** Measures how long a message takes at a fixed rate. */
 import type { Bench } from '../bench.ts';
 import type { Subject } from '../brokers.ts';
-import { costOf, isSound, load } from '../load.ts';
+import { costOf, isLossless, load } from '../load.ts';
 import { watch } from '../processes.ts';
 import { median } from '../statistics.ts';
 import type { Point, Session } from '../session.ts';
@@ -52,7 +52,7 @@ export const latency: Bench = {
         rates.push((await load(session, traffic)).acksPerSec);
       }
       halves.set(name, median(rates) / 2);
-      session.tell(`${name}: at most ${Math.round(median(rates))}/s`);
+      session.progress(`${name}: at most ${Math.round(median(rates))}/s`);
     }
     for (const rate of RATES)
       await session.alternate(found.map((subject) => point(session, subject, `${rate}/s`, rate)));
@@ -81,7 +81,7 @@ const point = (
       more: ['--open'],
     });
     const processes = { ...cost(), load: costOf(found) };
-    if (!isSound(found) && !session.asked.against.includes(name)) process.exitCode = 1;
+    if (!isLossless(found) && !session.options.against.includes(name)) process.exitCode = 1;
     const { ackMs, e2eMs } = found;
     return {
       figures: {

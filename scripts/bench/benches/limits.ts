@@ -5,11 +5,11 @@ import { startedPair } from '../brokers.ts';
 import { client } from '../clients.ts';
 import { memoryMiB, watch } from '../processes.ts';
 import type { Sample } from '../report.ts';
-import { after, type Session } from '../session.ts';
+import { sleep, type Session } from '../session.ts';
 
 const WINDOW = 200;
 const SETTLING_MS = 5_000;
-const LOOK_MS = 250;
+const POLL_MS = 250;
 
 /** The defaults, because other benchmarks set higher limits. Stalls are detected within the measured time. */
 const SETTINGS = ['mqtt.queueMessagesMax=1000000', 'mqtt.queueSizeMax=1 GiB', 'mqtt.stallTimeout=20000'];
@@ -58,7 +58,7 @@ async function stalled(session: Session, payloadBytes: number, qos: 0 | 1): Prom
   const v5 = { protocolVersion: 5 } as const;
   const subscription = { topic: 'bench', qos, nl: false, rap: false, rh: 0 } as const;
   slow.write(generate({ cmd: 'subscribe', messageId: 1, subscriptions: [subscription] }, v5));
-  await after(500);
+  await sleep(500);
   slow.pause();
   let [acked, id] = [0, 0];
   const payload = Buffer.alloc(payloadBytes, 'x');
@@ -67,11 +67,11 @@ async function stalled(session: Session, payloadBytes: number, qos: 0 | 1): Prom
     const packet = { cmd: 'publish', topic: 'bench', payload, qos: 1, messageId: id } as const;
     writer.write(generate({ ...packet, retain: false, dup: false }, v5));
   };
-  let isOver = false;
+  let isStopped = false;
   const writer = await client(port, 'writer', 5, (packet) => {
     if (packet.cmd !== 'puback') return;
     acked += 1;
-    if (!isOver) publish();
+    if (!isStopped) publish();
   });
   for (let n = 0; n < WINDOW; n += 1) publish();
   const began = performance.now();
@@ -79,14 +79,14 @@ async function stalled(session: Session, payloadBytes: number, qos: 0 | 1): Prom
   let highest = before;
   while (performance.now() < until) {
     highest = Math.max(highest, resident());
-    await after(LOOK_MS);
+    await sleep(POLL_MS);
   }
-  isOver = true;
+  isStopped = true;
   const acknowledged = acked / ((performance.now() - began) / 1000);
   const isEnded = pair.server(active).lines.some((text) => text.includes('LS_STALLED'));
   const processes = cost();
   const messages = acked;
-  await after(SETTLING_MS);
+  await sleep(SETTLING_MS);
   const atEnd = resident();
   writer.destroy();
   slow.destroy();

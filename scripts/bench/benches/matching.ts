@@ -25,18 +25,18 @@ export const matching: Bench = {
     kinds: { default: KINDS.join(','), text: 'trees to measure' },
   },
   async run(session) {
-    const sizes = session.asked.isQuick ? [1000] : session.option('sizes').split(',').map(Number);
+    const sizes = session.options.isQuick ? [1000] : session.option('sizes').split(',').map(Number);
     session.report.define(Object.fromEntries(sizes.map((size) => [digits(size), ''])));
     for (const size of sizes)
       for (const kind of KINDS.filter((each) => session.option('kinds').split(',').includes(each)))
         for (const shape of kind === 'subscriptions'
           ? (['mixed', 'own', 'flat', 'shared'] as const)
           : (['mixed'] as const)) {
-          session.tell(`${kind} ${shape} ${size}`);
-          const figures = await inOwnProcess(session, { kind, shape, size, runs: session.asked.runs });
+          session.progress(`${kind} ${shape} ${size}`);
+          const figures = await inOwnProcess(session, { kind, shape, size, runs: session.options.runs });
           for (const [name, figure] of Object.entries(figures)) {
             const point = kind === 'subscriptions' ? `${kind}, ${shape}: ${name}` : `${kind}: ${name}`;
-            session.report.spread(point, digits(size), { ...figure, runs: session.asked.runs });
+            session.report.spread(point, digits(size), { ...figure, runs: session.options.runs });
           }
         }
   },

@@ -58,8 +58,8 @@ async function measure(session: Session, { name, lock, sets, floating }: SetUp):
   const site = await PowerCutSite.start(pair, lock, (end) => session.closeLater(end));
   const devices = [...floating, mqttJs('two addresses')];
   const connected = new ConnectedClients(site, devices);
-  for (let run = 1; run <= session.asked.runs && !session.isClosing; run += 1) {
-    session.tell(`${name}, run ${run} of ${session.asked.runs}`);
+  for (let run = 1; run <= session.options.runs && !session.isClosing; run += 1) {
+    session.progress(`${name}, run ${run} of ${session.options.runs}`);
     if (run > 1) await site.restore();
     const { newConnection, clients } = await connected.throughPowerCut(Math.random() * PHASE_MS);
     session.report.add(`${name}: new connection`, { figures: { CONNACK: newConnection / 1_000 } });

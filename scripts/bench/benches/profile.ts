@@ -49,8 +49,8 @@ export const profile: Bench = {
     for (const shape of SHAPES) {
       const wanted = ROLES.filter((role) => session.isWanted(`${role}: ${shape.name}`));
       if (wanted.length === 0) continue;
-      for (let run = 1; run <= session.asked.runs; run += 1) {
-        session.tell(`${shape.name}, run ${run} of ${session.asked.runs}`);
+      for (let run = 1; run <= session.options.runs; run += 1) {
+        session.progress(`${shape.name}, run ${run} of ${session.options.runs}`);
         const found = await measured(session, shape);
         for (const role of wanted) session.report.add(`${role}: ${shape.name}`, found[role]);
       }
@@ -63,8 +63,8 @@ async function measured(session: Session, shape: Shape): Promise<Record<Role, Sa
   const directory = join(pair.home, 'profiles');
   mkdirSync(directory);
   for (const place of ['primary', 'secondary'] as const)
-    pair.places[place] = {
-      ...pair.places[place],
+    pair.hosts[place] = {
+      ...pair.hosts[place],
       flags: ['--cpu-prof', `--cpu-prof-dir=${directory}`, '--cpu-prof-interval=500'],
     };
   const { active, passive } = await pair.startBoth();

@@ -24,7 +24,7 @@ export const program: Bench = {
     { point: 'a protected pair', figure: 'cpu', max: 0.5, times: 'a protected pair (3be50bc)' },
   ],
   async run(session) {
-    for (let run = 1; run <= session.asked.runs; run += 1) {
+    for (let run = 1; run <= session.options.runs; run += 1) {
       const began = performance.now();
       const { pair } = await startedPair(session);
       const time = performance.now() - began;
@@ -34,7 +34,7 @@ export const program: Bench = {
         figures: { time, cpu: total(cpuSeconds) * 1000, memory: total((pid) => memoryMiB(pid, 'VmHWM')) },
       });
       const commands = {
-        '--version': [pair.places.primary.main, '--version'],
+        '--version': [pair.hosts.primary.main, '--version'],
         status: pair.arguments('status', 'primary'),
       };
       await session.alternate(

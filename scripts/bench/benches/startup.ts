@@ -22,13 +22,13 @@ export const startup: Bench = {
     messages: { default: '1000000,10000000', text: 'number of queued messages, one size after the other' },
   },
   async run(session) {
-    const sizes = session.asked.isQuick ? [20_000] : session.option('messages').split(',').map(Number);
-    for (let run = 1; run <= session.asked.runs; run += 1)
+    const sizes = session.options.isQuick ? [20_000] : session.option('messages').split(',').map(Number);
+    for (let run = 1; run <= session.options.runs; run += 1)
       for (const messages of sizes)
         for (const isKilled of [false, true]) {
           const title = `${messages} queued`;
           if (!session.isWanted(`${title}: ${isKilled ? 'killed' : 'stopped'}`)) continue;
-          session.tell(`${title}, run ${run} of ${session.asked.runs}`);
+          session.progress(`${title}, run ${run} of ${session.options.runs}`);
           const asked = { messages, size: 256, isKilled, isDrained: false };
           await BacklogPhases.run(session, asked, (phase, { figures }) => {
             const kept = Object.entries(figures).filter(([name]) => name in this.columns);

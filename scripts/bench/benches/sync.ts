@@ -7,11 +7,11 @@ import type { ServerName } from '../../../src/core/pair/index.ts';
 import type { PairUnderTest, ServerUnderTest } from '../../../test/system/pair.ts';
 import type { Bench } from '../bench.ts';
 import { pairRoles, startedPair } from '../brokers.ts';
-import { costOf, isSound, startLoad, type LoadReport } from '../load.ts';
+import { costOf, isLossless, startLoad, type LoadReport } from '../load.ts';
 import { publishAll, subscribed } from '../mqtt-load.ts';
 import { watch } from '../processes.ts';
 import type { Sample } from '../report.ts';
-import { after, type Session } from '../session.ts';
+import { sleep, type Session } from '../session.ts';
 
 const SERIES_MS = 50;
 const PUBLISHERS = 4;
@@ -62,7 +62,7 @@ export const sync: Bench = {
 async function delta(session: Session): Promise<Sample> {
   const { pair, active, passive, end } = await startedPair(session, ['journal.retain=100 GiB']);
   const sample = await measured(session, { pair, active, passive }, async () => {
-    await after(session.either(session.number('away') * 1000, 2_000));
+    await sleep(session.either(session.number('away') * 1000, 2_000));
   });
   await end();
   return sample;
@@ -73,10 +73,10 @@ async function full(session: Session): Promise<Sample> {
   const port = pair.ports[active].mqtt;
   const count = (session.either(session.number('state'), 200) * MIB) / BULK_BYTES;
   await subscribed(port, 'away', 'bulk');
-  session.tell('filling the state');
+  session.progress('filling the state');
   const bulk = { topic: 'bulk', size: BULK_BYTES, count, window: BULK_WINDOW };
   await publishAll(port, bulk, () => undefined);
-  await after(RESTING_MS);
+  await sleep(RESTING_MS);
   const sample = await measured(session, { pair, active, passive }, async () => {
     await rm(pair.storePath(passive), { recursive: true });
   });
@@ -96,7 +96,7 @@ async function measured(
   meanwhile: () => Promise<void>,
 ): Promise<Sample> {
   const traffic = startLoad(session, {
-    endpoints: [`${pair.places[active].host}:${pair.ports[active].mqtt}`],
+    endpoints: [`${pair.hosts[active].host}:${pair.ports[active].mqtt}`],
     publishers: PUBLISHERS,
     subscribers: PUBLISHERS,
     window: WINDOW,
@@ -106,13 +106,13 @@ async function measured(
   await pair.until('clients', async () =>
     ((await pair.status(active))?.clients ?? 0) >= 2 * PUBLISHERS ? true : null,
   );
-  await after(1_000);
+  await sleep(1_000);
   const before = process.hrtime.bigint();
-  await after(session.either(BEFORE_MS, 1_000));
+  await sleep(session.either(BEFORE_MS, 1_000));
   const killed = process.hrtime.bigint();
   pair.server(passive).kill('SIGKILL');
   await pair.server(passive).ended;
-  await pair.reaches(active, 'STANDALONE');
+  await pair.waitForState(active, 'STANDALONE');
   const alone = process.hrtime.bigint();
   await meanwhile();
   const started = process.hrtime.bigint();
@@ -125,11 +125,11 @@ async function measured(
   const begun = process.hrtime.bigint();
   const line = await told(pair, server, from, /ynchronisation .*has ended/);
   const ended = process.hrtime.bigint();
-  await pair.protected(SYNC_MS_MAX);
+  await pair.waitUntilProtected(SYNC_MS_MAX);
   const protectedAt = process.hrtime.bigint();
   const processes = cost();
   const found = await traffic.finish();
-  if (!isSound(found)) process.exitCode = 1;
+  if (!isLossless(found)) process.exitCode = 1;
   const [, megabytes = NaN, seconds = NaN] = (/has ended: ([\d.]+) MB in ([\d.]+) s/.exec(line) ?? []).map(
     Number,
   );

@@ -2,7 +2,7 @@
 import type { Bench } from '../bench.ts';
 import { startedAlone, startedPair, type Subject } from '../brokers.ts';
 import { barePair } from '../limits/bare.ts';
-import { costOf, isSound, load, type Traffic } from '../load.ts';
+import { costOf, isLossless, load, type Traffic } from '../load.ts';
 import { startedPeer } from '../peers.ts';
 import { watch } from '../processes.ts';
 import type { Point, Session } from '../session.ts';
@@ -46,9 +46,9 @@ const ALL: readonly Shape[] = PAYLOADS.flatMap((payload) =>
 const nameOf = ({ payload, publishers, window, to }: Shape): string =>
   `${payload} B ${publishers}×${window} ${to === 'each' ? 'one reader each' : to === 'one' ? 'one reader' : to}`;
 
-const shapes = ({ asked }: Session): readonly Shape[] => {
-  if (asked.against.length > 0) return COMPARED;
-  const wanted = [...COMPARED, ...(asked.isAll ? ALL : CHOSEN)];
+const shapes = ({ options }: Session): readonly Shape[] => {
+  if (options.against.length > 0) return COMPARED;
+  const wanted = [...COMPARED, ...(options.isAll ? ALL : CHOSEN)];
   const named = new Map(wanted.map((shape) => [nameOf(shape), shape]));
   return [...named.values()];
 };
@@ -74,7 +74,7 @@ export async function subjects(session: Session): Promise<readonly Subject[]> {
   const starts = new Map<string, () => Promise<Subject>>([
     ['pair', () => startedPair(session)],
     ['standalone', () => startedAlone(session)],
-    ...session.asked.against.map((name) => [name, () => startedPeer(session, name)] as const),
+    ...session.options.against.map((name) => [name, () => startedPeer(session, name)] as const),
   ]);
   const found: Subject[] = [];
   for (const [name, start] of starts)
@@ -116,7 +116,7 @@ export const throughput: Bench = {
     const found = await subjects(session);
     const seconds = session.either(session.number('seconds'), 1);
     for (const { endpoints, name } of found) {
-      session.tell(`warming up ${name}`);
+      session.progress(`warming up ${name}`);
       await load(session, { endpoints, seconds: session.either(6, 1), publishers: 16, subscribers: 16 });
     }
     const bare = await barePair(session);
@@ -134,7 +134,7 @@ const point = (session: Session, subject: Subject, shape: Shape, seconds: number
     const cost = watch(await subject.roles());
     const found = await load(session, { ...trafficOf(shape), endpoints: subject.endpoints, seconds });
     const processes = { ...cost(), load: costOf(found) };
-    if (!isSound(found) && !session.asked.against.includes(subject.name)) process.exitCode = 1;
+    if (!isLossless(found) && !session.options.against.includes(subject.name)) process.exitCode = 1;
     return {
       figures: {
         acknowledged: found.acksPerSec,

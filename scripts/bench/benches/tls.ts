@@ -8,10 +8,10 @@ import { connect } from 'node:net';
 import { join } from 'node:path';
 import type { Bench } from '../bench.ts';
 import { pairRoles, startedPair, type Subject } from '../brokers.ts';
-import { costOf, isSound, load, type Traffic } from '../load.ts';
+import { costOf, isLossless, load, type Traffic } from '../load.ts';
 import { freePorts } from '../../../test/ports.ts';
 import { watch } from '../processes.ts';
-import { after, type Point, type Session } from '../session.ts';
+import { sleep, type Point, type Session } from '../session.ts';
 
 type Files = Readonly<{ certificate: string; key: string }>;
 type Shape = Readonly<{
@@ -67,7 +67,7 @@ const point = (session: Session, { name, endpoints, roles }: Subject, shape: Sha
     const seconds = session.either(session.number('seconds'), 1);
     const found = await load(session, { ...shape.traffic, endpoints, seconds });
     const processes = { ...cost(), load: costOf(found) };
-    if (!isSound(found)) process.exitCode = 1;
+    if (!isLossless(found)) process.exitCode = 1;
     const { p50, p99 } = found.ackMs;
     return {
       figures: { rate: found.acksPerSec, 'ack p50': p50, 'ack p99': p99, lost: found.lost },
@@ -92,7 +92,7 @@ async function lockstep(session: Session, { certificate, key }: Files): Promise<
     `tls.keyFile=${key}`,
   ]);
   const roles = (): ReturnType<Subject['roles']> => pairRoles(pair, { active, passive });
-  const wrapped = await wrapping(session, `${pair.places[active].host}:${pair.ports[active].mqtts}`);
+  const wrapped = await wrapping(session, `${pair.hosts[active].host}:${pair.ports[active].mqtts}`);
   return [
     { name: 'pair, plain', endpoints, roles },
     { name: 'pair, TLS', endpoints: [wrapped], roles },
@@ -148,7 +148,7 @@ async function started(
   session.closeLater(() => void child.kill('SIGKILL'));
   while (!(await answers(port))) {
     if (failures[0] !== undefined) throw failures[0];
-    await after(50);
+    await sleep(50);
   }
   return child.pid ?? 0;
 }

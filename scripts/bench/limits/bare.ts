@@ -7,9 +7,9 @@ import type { Session } from '../session.ts';
 
 type Started = Readonly<{ pid: number; port: string }>;
 
-async function started(session: Session, words: readonly string[]): Promise<Started> {
+async function started(session: Session, args: readonly string[]): Promise<Started> {
   const file = new URL('bare-node.ts', import.meta.url).pathname;
-  const child = spawn(process.execPath, [...process.execArgv, file, ...words], {
+  const child = spawn(process.execPath, [...process.execArgv, file, ...args], {
     stdio: ['ignore', 'pipe', 'inherit'],
   });
   session.closeLater(() => void child.kill('SIGKILL'));

@@ -9,17 +9,17 @@ import type { WireEvent } from './wire.ts';
  * `received`: the numbers of one publisher's messages, in the order of their arrival. `wire`: this
  * publisher's events, in order.
  */
-export function orderFaults(received: readonly number[], wire: readonly WireEvent[]): string[] {
-  const faults: string[] = [];
+export function orderViolations(received: readonly number[], wire: readonly WireEvent[]): string[] {
+  const violations: string[] = [];
   const had = new Set<number>();
   let highest = 0;
   for (const number of received) {
     if (!had.has(number) && number < highest && !wasLeftOut(number, highest, wire))
-      faults.push(`${number} came after ${highest}`);
+      violations.push(`${number} came after ${highest}`);
     had.add(number);
     highest = Math.max(highest, number);
   }
-  return faults;
+  return violations;
 }
 
 /**

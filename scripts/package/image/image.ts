@@ -50,8 +50,8 @@ export function makeImage(tree: string, work: string, to: string, compression = 
   const architecture = architectureOf(tree);
   const place = mkdtempSync(join(work, 'image-'));
   const [root, base, program] = [join(place, 'root'), join(place, 'base.tar'), join(place, 'program.tar')];
-  const tar = (owner: number, ...words: string[]): string =>
-    run('tar', [`--owner=${owner}`, '--group=0', '--numeric-owner', '--sort=name', ...words]);
+  const tar = (owner: number, ...args: string[]): string =>
+    run('tar', [`--owner=${owner}`, '--group=0', '--numeric-owner', '--sort=name', ...args]);
 
   layOutBase(root, architecture);
   const volumes = [`./${PROFILES}`, `./${DATA}`];

@@ -3,41 +3,41 @@ import { randomBytes } from 'node:crypto';
 import { availableParallelism } from 'node:os';
 import type { Command } from 'commander';
 import { isServing, LIST_MS_MAX } from '../../admin/index.ts';
-import { errorText, present } from '../../base/index.ts';
+import { errorText, required } from '../../base/index.ts';
 import { credentialFrom } from '../../io/passwords/index.ts';
 import { useSideProcess } from '../../io/side/index.ts';
-import { LARGE_FILE_BYTES_MAX, textIn } from '../../profile/index.ts';
+import { LARGE_FILE_BYTES_MAX, readTextFile } from '../../profile/index.ts';
 import {
-  accessIn,
-  checkRoom,
-  setupFaults,
-  SetupFault,
+  parseAccessFile,
+  checkAccessLimits,
+  setupErrors,
+  SetupError,
   unknownNames,
   type NewUser,
 } from '../../setup/index.ts';
-import { asked, type AccessChange } from './access.ts';
+import { requestAccessChange, type AccessChange } from './access.ts';
 import { exitCode } from '../exit-codes.ts';
-import { clientsOf, onServer, profileOf, type ServerName, type TargetOptions } from '../target.ts';
+import { clientsOf, serverCommand, profileOf, type ServerName, type TargetOptions } from '../target.ts';
 
-const TELL_MS = 5_000;
+const PROGRESS_INTERVAL_MS = 5_000;
 /** Maximum number of unknown names to list. */
-const NAMED_MAX = 10;
+const UNKNOWN_NAMES_MAX = 10;
 
 type Rule = Extract<AccessChange, { type: 'addRule' }>['rule'];
 
-export function addAccess(program: Command): void {
+export function addAccessCommand(program: Command): void {
   const access = program.command('access').description('add users and rules from a file');
-  onServer(access, 'add', 'add the users and rules of a file')
+  serverCommand(access, 'add', 'add the users and rules of a file')
     .argument('<file>', 'file in the format of `lockstep import`')
     .action(addAll);
 }
 
 async function addAll(server: ServerName, file: string, options: TargetOptions): Promise<void> {
-  const content = await textIn(file, undefined, LARGE_FILE_BYTES_MAX).catch((error: unknown) => {
+  const content = await readTextFile(file, undefined, LARGE_FILE_BYTES_MAX).catch((error: unknown) => {
     const why = `can't be read (${errorText(error)})`;
-    throw new SetupFault('LS_SETUP_FILE', setupFaults.LS_SETUP_FILE(file, why));
+    throw new SetupError('LS_SETUP_FILE', setupErrors.LS_SETUP_FILE(file, why));
   });
-  const { users, rules } = accessIn(file, content);
+  const { users, rules } = parseAccessFile(file, content);
   const profile = await profileOf(server, options, 'look');
   const done = { users: 0, rules: 0, there: 0 };
   const total = users.length + rules.length;
@@ -47,10 +47,10 @@ async function addAll(server: ServerName, file: string, options: TargetOptions):
   const status = await own.status().catch(() => null);
   const servers = status !== null && isServing(status) ? { own, peer } : { own: peer, peer: own };
   const there = await servers.own.get('/access', {}, { timeoutMs: LIST_MS_MAX });
-  checkRoom(file, { users, rules }, there);
-  tellOfUnknown(unknownNames(file, { users, rules }, there, profile.access));
+  checkAccessLimits(file, { users, rules }, there);
+  warnOfUnknownNames(unknownNames(file, { users, rules }, there, profile.access));
   const add = async (change: AccessChange, count: number): Promise<boolean> => {
-    const report = await asked(servers, change, { id, isLast: count === total });
+    const report = await requestAccessChange(servers, change, { id, isLast: count === total });
     if (report.kind === 'done') done[change.type === 'addUser' ? 'users' : 'rules'] += 1;
     else if (report.code === 'LS_ACCESS_USER_THERE') done.there += 1;
     else {
@@ -62,8 +62,8 @@ async function addAll(server: ServerName, file: string, options: TargetOptions):
     return true;
   };
   const summary = (): string => `Added: ${done.users} users and ${done.rules} rules.`;
-  let isWhole = true;
-  let [count, told] = [0, performance.now()];
+  let isComplete = true;
+  let [count, reportedAt] = [0, performance.now()];
   // The side process hashes one password per CPU, and this process only four at the same time.
   const side = useSideProcess();
   try {
@@ -74,24 +74,24 @@ async function addAll(server: ServerName, file: string, options: TargetOptions):
       isAdded.catch(() =>
         console.error(`${summary()} ${total - count + 1} were not added; run the command again.`),
       );
-      if (!(isWhole = await isAdded)) break;
-      if (performance.now() - told < TELL_MS) continue;
-      told = performance.now();
+      if (!(isComplete = await isAdded)) break;
+      if (performance.now() - reportedAt < PROGRESS_INTERVAL_MS) continue;
+      reportedAt = performance.now();
       console.error(`${count} of ${total} done`);
     }
   } finally {
     side.end();
   }
   const kept = done.there === 0 ? '' : ` ${done.there} users already existed and keep their passwords.`;
-  const rest = isWhole ? '' : ' The rest of the file was skipped; fix the error and run the command again.';
+  const rest = isComplete ? '' : ' The rest of the file was skipped; fix the error and run the command again.';
   console.log(`${summary()}${kept}${rest}`);
 }
 
-function tellOfUnknown(names: readonly string[]): void {
+function warnOfUnknownNames(names: readonly string[]): void {
   if (names.length === 0) return;
-  const more = names.length > NAMED_MAX ? ` and ${names.length - NAMED_MAX} more` : '';
+  const more = names.length > UNKNOWN_NAMES_MAX ? ` and ${names.length - UNKNOWN_NAMES_MAX} more` : '';
   console.error(
-    `These names in rules have no user yet: ${names.slice(0, NAMED_MAX).join(', ')}${more}. Their rules apply to clients with a certificate for that name, or to users that you add later.`,
+    `These names in rules have no user yet: ${names.slice(0, UNKNOWN_NAMES_MAX).join(', ')}${more}. Their rules apply to clients with a certificate for that name, or to users that you add later.`,
   );
 }
 
@@ -100,15 +100,15 @@ function tellOfUnknown(names: readonly string[]): void {
  * CPUs.
  */
 async function* changesIn(users: readonly NewUser[], rules: readonly Rule[]): AsyncGenerator<AccessChange> {
-  const ahead: Promise<Credential>[] = [];
+  const pendingHashes: Promise<Credential>[] = [];
   for (const [at, { name }] of users.entries()) {
-    while (ahead.length < availableParallelism() && at + ahead.length < users.length) {
-      const credential = credentialOf(present(users[at + ahead.length], 'a user of the file'));
+    while (pendingHashes.length < availableParallelism() && at + pendingHashes.length < users.length) {
+      const credential = credentialOf(required(users[at + pendingHashes.length], 'a user of the file'));
       // The error is reported when this user is added.
       credential.catch(() => undefined);
-      ahead.push(credential);
+      pendingHashes.push(credential);
     }
-    yield { type: 'addUser', name, credential: await present(ahead.shift(), 'a pending hash') };
+    yield { type: 'addUser', name, credential: await required(pendingHashes.shift(), 'a pending hash') };
   }
   for (const rule of rules) yield { type: 'addRule', rule };
 }

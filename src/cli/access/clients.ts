@@ -1,23 +1,23 @@
 /** Lists clients and their sessions, disconnects clients, and ends sessions that are no longer used. */
 import { Option, type Command } from 'commander';
-import { AdminFault, adminFaults, LIST_MS_MAX } from '../../admin/index.ts';
+import { AdminError, adminErrors, LIST_MS_MAX } from '../../admin/index.ts';
 import { minuteText } from '../../base/index.ts';
 import type { Profile } from '../../profile/index.ts';
-import { byWhoServes, seenByWhoServes, tellRefusal } from './access.ts';
-import { clientWord, seen } from '../terminal/client-word.ts';
-import { timeSpan } from '../terminal/duration.ts';
+import { sendToActive, readFromActive, printRefusal } from './access.ts';
+import { quoteClientId, stripUnprintable } from '../terminal/client-word.ts';
+import { parseTimeSpan } from '../terminal/duration.ts';
 import { exitCode } from '../exit-codes.ts';
 import { jsonText } from '../terminal/json-text.ts';
 import {
-  onServer,
+  serverCommand,
   profileOf,
-  type AnswerTo,
+  type ResponseOf,
   type BodyOf,
   type ServerName,
   type TargetOptions,
 } from '../target.ts';
 
-type ClientsPage = AnswerTo<'GET /clients'>;
+type ClientsPage = ResponseOf<'GET /clients'>;
 type Row = ClientsPage['clients'][number];
 type Query = Readonly<
   Partial<
@@ -42,9 +42,9 @@ type ListOptions = ShowOptions &
 type PurgeOptions = TargetOptions & Readonly<{ unusedFor: number; yes: boolean }>;
 
 /** `otherLines`: returns lines for the end of the list, about queued messages that belong to no client. */
-export function addClients(program: Command, otherLines: (profile: Profile) => Promise<string[]>): void {
+export function addClientsCommand(program: Command, otherLines: (profile: Profile) => Promise<string[]>): void {
   const clients = program.command('clients').description('manage clients and their sessions');
-  onServer(clients, 'list', 'list sessions, 100 at a time, the oldest first')
+  serverCommand(clients, 'list', 'list sessions, 100 at a time, the oldest first')
     .option('--search <text>', 'show only clients with this text in their client ID, user or address')
     .addOption(
       new Option(
@@ -61,37 +61,37 @@ export function addClients(program: Command, otherLines: (profile: Profile) => P
     .option(
       '--unused-for <time>',
       'show only sessions that were not used for this long, for example 12h or 90d',
-      timeSpan,
+      parseTimeSpan,
     )
     .option('--after <mark>', 'show the next page; the previous page shows the mark')
     .option('--json', 'print JSON', false)
     .action(async (server: ServerName, { json, ...options }: ListOptions) => {
       const { unusedFor = 0, after = null, search = null, sort = null, all, slowFailover } = options;
       const query = { after, unusedForMs: unusedFor, search, sort, all: all ? 'yes' : null };
-      const page = await asked(server, options, { ...query, slowFailover: slowFailover ? 'yes' : null });
+      const page = await fetchClients(server, options, { ...query, slowFailover: slowFailover ? 'yes' : null });
       // An older release ignores the filter.
       if (slowFailover && page.waits === undefined)
-        throw new AdminFault(
+        throw new AdminError(
           'LS_ADMIN_OLD',
-          adminFaults.LS_ADMIN_OLD(
+          adminErrors.LS_ADMIN_OLD(
             `the ${page.isServing ? 'active ' : ''}server`,
             'upgrade it, or omit --slow-failover',
           ),
         );
       if (json) return console.log(jsonText(page));
-      if (page.clients.length === 0) console.log(slowFailover ? noneSlow(page) : 'no sessions found');
+      if (page.clients.length === 0) console.log(slowFailover ? noSlowClientsText(page) : 'no sessions found');
       for (const row of page.clients) console.log(lineOf(row));
       if (page.isPartial === true)
         console.log('There are too many clients to search all of them. These are the first matches.');
-      if (page.next !== null) console.log(`For more, add --after ${clientWord(page.next)}`);
+      if (page.next !== null) console.log(`For more, add --after ${quoteClientId(page.next)}`);
       else if (search === null && unusedFor === 0 && !slowFailover)
         for (const line of await otherLines(await profileOf(server, options, 'look'))) console.log(line);
     });
-  onServer(clients, 'show', 'show a client, its topic filters and why it last disconnected')
+  serverCommand(clients, 'show', 'show a client, its topic filters and why it last disconnected')
     .argument('<client-id>', 'client ID')
     .option('--json', 'print JSON', false)
     .action(async (server: ServerName, clientId: string, { json, ...options }: ShowOptions) => {
-      const { clients: found, details } = await asked(server, options, { clientId, all: 'yes' });
+      const { clients: found, details } = await fetchClients(server, options, { clientId, all: 'yes' });
       const [row] = found;
       if (json) console.log(jsonText(row === undefined ? null : { ...row, ...details }));
       else if (row !== undefined)
@@ -99,94 +99,94 @@ export function addClients(program: Command, otherLines: (profile: Profile) => P
           console.log(line);
       if (row !== undefined) return;
       const left = details?.left ?? null;
-      const why = left === null ? '' : `; it disconnected on ${leftText(left)}`;
-      console.error(`client ${clientWord(clientId)} is not connected and has no session${why}`);
+      const why = left === null ? '' : `; it disconnected on ${disconnectText(left)}`;
+      console.error(`client ${quoteClientId(clientId)} is not connected and has no session${why}`);
       process.exitCode = exitCode('refused');
     });
-  onServer(clients, 'end', 'end a session, delete its queued messages and disconnect its client')
+  serverCommand(clients, 'end', 'end a session, delete its queued messages and disconnect its client')
     .argument('<client-id>', 'client ID')
     .action(async (server: ServerName, clientId: string, options: TargetOptions) => {
-      const report = await ordered(server, options, { type: 'end', clientId });
+      const report = await sendCommand(server, options, { type: 'end', clientId });
       if (report !== null)
-        console.log(`ended the session of ${clientWord(clientId)}; ${waited(report.messages)}`);
+        console.log(`ended the session of ${quoteClientId(clientId)}; ${deletedText(report.messages)}`);
     });
-  onServer(clients, 'disconnect', 'disconnect a client but keep its session; most clients reconnect')
+  serverCommand(clients, 'disconnect', 'disconnect a client but keep its session; most clients reconnect')
     .argument('<client-id>', 'client ID')
     .action(async (server: ServerName, clientId: string, options: TargetOptions) => {
-      const report = await ordered(server, options, { type: 'disconnect', clientId });
-      if (report !== null) console.log(`disconnected ${clientWord(clientId)}`);
+      const report = await sendCommand(server, options, { type: 'disconnect', clientId });
+      if (report !== null) console.log(`disconnected ${quoteClientId(clientId)}`);
     });
-  onServer(clients, 'purge', 'end all sessions that were not used for a long time')
-    .requiredOption('--unused-for <time>', 'minimum time without use, for example 12h or 90d', timeSpan)
+  serverCommand(clients, 'purge', 'end all sessions that were not used for a long time')
+    .requiredOption('--unused-for <time>', 'minimum time without use, for example 12h or 90d', parseTimeSpan)
     .option('--yes', 'end the sessions; without this flag, only their number is shown', false)
     .action(async (server: ServerName, { unusedFor, yes, ...options }: PurgeOptions) => {
-      const report = await ordered(server, options, { type: 'purge', unusedForMs: unusedFor, isTrial: !yes });
+      const report = await sendCommand(server, options, { type: 'purge', unusedForMs: unusedFor, isTrial: !yes });
       if (report === null) return;
       const { sessions, messages } = report;
-      if (yes) return console.log(`ended ${sessions} sessions; ${waited(messages)}`);
+      if (yes) return console.log(`ended ${sessions} sessions; ${deletedText(messages)}`);
       console.log(
         `This would end ${sessions} sessions with ${messages} queued messages. Add --yes to end them.`,
       );
     });
 }
 
-const noneSlow = ({ isServing }: ClientsPage): string =>
+const noSlowClientsText = ({ isServing }: ClientsPage): string =>
   isServing
     ? 'no slow clients found'
     : 'no clients found: no server is active, or the active one is unreachable';
 
-const waited = (messages: number): string => `${messages} queued messages were deleted`;
+const deletedText = (messages: number): string => `${messages} queued messages were deleted`;
 
-const asked = async (server: ServerName, options: TargetOptions, query: Query): Promise<ClientsPage> =>
-  seenByWhoServes(await profileOf(server, options, 'look'), (client) =>
+const fetchClients = async (server: ServerName, options: TargetOptions, query: Query): Promise<ClientsPage> =>
+  readFromActive(await profileOf(server, options, 'look'), (client) =>
     client.get('/clients', query, { timeoutMs: LIST_MS_MAX }),
   );
 
 /** Returns null if the command failed, after printing the reason. */
-async function ordered(
+async function sendCommand(
   server: ServerName,
   options: TargetOptions,
-  order: BodyOf<'POST /clients'>,
-): Promise<Extract<AnswerTo<'POST /clients'>, { kind: 'done' }> | null> {
-  const report = await byWhoServes(await profileOf(server, options, 'look'), (client) =>
-    client.post('/clients', order),
+  body: BodyOf<'POST /clients'>,
+): Promise<Extract<ResponseOf<'POST /clients'>, { kind: 'done' }> | null> {
+  const report = await sendToActive(await profileOf(server, options, 'look'), (client) =>
+    client.post('/clients', body),
   );
   if (report.kind === 'done') return report;
-  tellRefusal(report);
+  printRefusal(report);
   return null;
 }
 
 const lineOf = (row: Row): string =>
-  `${clientWord(row.clientId)}  ${useOf(row)}, ${row.subscriptions} subscriptions, ${row.queuedMessages} queued messages${row.powerCut === undefined ? '' : `, after a power cut: ${row.powerCut.text}`}`;
+  `${quoteClientId(row.clientId)}  ${usageText(row)}, ${row.subscriptions} subscriptions, ${row.queuedMessages} queued messages${row.powerCut === undefined ? '' : `, after a power cut: ${row.powerCut.text}`}`;
 
 const linesOf = (row: Row): string[] => [
-  `client         ${clientWord(row.clientId)}`,
-  `user           ${row.user === null ? 'none (anonymous client)' : clientWord(row.user)}`,
-  `use            ${useOf(row)}`,
-  `expires        ${endOf(row)}`,
+  `client         ${quoteClientId(row.clientId)}`,
+  `user           ${row.user === null ? 'none (anonymous client)' : quoteClientId(row.user)}`,
+  `use            ${usageText(row)}`,
+  `expires        ${expiryText(row)}`,
   `subscriptions  ${row.subscriptions}`,
   `queued         ${row.queuedMessages} messages, ${row.queuedBytes} bytes`,
   ...(row.powerCut === undefined ? [] : [`power cut      ${row.powerCut.text}`]),
 ];
 
 function detailLines({ connection, left, filters }: Details): string[] {
-  const lines = filters.map(({ filter, qos }) => `filter         ${clientWord(filter)}, QoS ${qos}`);
-  if (left !== null) lines.unshift(`disconnected   ${leftText(left)}`);
+  const lines = filters.map(({ filter, qos }) => `filter         ${quoteClientId(filter)}, QoS ${qos}`);
+  if (left !== null) lines.unshift(`disconnected   ${disconnectText(left)}`);
   if (connection === null) return lines;
   const { since, protocol, keepAliveSeconds } = connection;
   const keepAlive = keepAliveSeconds === 0 ? 'no keep-alive' : `keep-alive ${keepAliveSeconds} s`;
   return [`since          ${minuteText(since)}, ${protocol}, ${keepAlive}`, ...lines];
 }
 
-const leftText = ({ at, why }: NonNullable<Details['left']>): string => `${minuteText(at)}: ${seen(why)}`;
+const disconnectText = ({ at, why }: NonNullable<Details['left']>): string => `${minuteText(at)}: ${stripUnprintable(why)}`;
 
-function endOf({ isDurable, endsAt, unusedSince }: Row): string {
+function expiryText({ isDurable, endsAt, unusedSince }: Row): string {
   if (isDurable === false) return 'with its connection';
   if (endsAt !== null) return minuteText(endsAt);
   return unusedSince === null ? 'not while its client is connected' : 'never';
 }
 
-function useOf({ address, unusedSince }: Row): string {
+function usageText({ address, unusedSince }: Row): string {
   if (address !== null) return `connected from ${address}`;
   return unusedSince === null ? 'connected' : `unused since ${minuteText(unusedSince)}`;
 }

@@ -9,59 +9,59 @@ import {
   ROLES,
   tokenHash,
   type OperatorChange,
-  type Role,
+  type OperatorRole,
 } from '../../admin/index.ts';
 import { generatedPassword, passwordRecord } from '../../io/passwords/index.ts';
-import { byWhoServes, seenByWhoServes } from './access.ts';
+import { sendToActive, readFromActive } from './access.ts';
 import { exitCode } from '../exit-codes.ts';
-import { typedPassword } from '../terminal/password.ts';
-import { ownServer, profileOf, type ServerName, type TargetOptions } from '../target.ts';
+import { readNewPassword } from '../terminal/password.ts';
+import { ownServerCommand, profileOf, type ServerName, type TargetOptions } from '../target.ts';
 
 type Target = TargetOptions & Readonly<{ on: ServerName }>;
-type PersonOptions = Target & Readonly<{ role: Role; passwordStdin: boolean; generate: boolean }>;
-type MachineOptions = Target & Readonly<{ role: Role; days: number }>;
+type PersonOptions = Target & Readonly<{ role: OperatorRole; passwordStdin: boolean; generate: boolean }>;
+type MachineOptions = Target & Readonly<{ role: OperatorRole; days: number }>;
 
 const DAY_MS = 86_400_000;
 
-export function addOperator(program: Command): void {
+export function addOperatorCommand(program: Command): void {
   const operator = program
     .command('operator')
     .description('manage operators, who can use the admin API over HTTPS');
   withRole(
-    ownServer(operator, 'add <name>', 'add an operator with a password, or change the password and role'),
+    ownServerCommand(operator, 'add <name>', 'add an operator with a password, or change the password and role'),
   )
     .option('--password-stdin', 'read the password from standard input', false)
     .option('--generate', 'create and print a random password', false)
     .action(async (name: string, { role, passwordStdin, generate, ...target }: PersonOptions) => {
-      const made = generate ? generatedPassword() : null;
-      const password = await passwordRecord(made ?? (await typedPassword(name, passwordStdin)), generate);
+      const generated = generate ? generatedPassword() : null;
+      const password = await passwordRecord(generated ?? (await readNewPassword(name, passwordStdin)), generate);
       if (
-        await changed(
+        await changeOperator(
           target,
           { type: 'person', name, role, password },
           `operator ${name} now has the role ${role}`,
         )
       )
-        tell(made);
+        printSecret(generated);
     });
-  withRole(ownServer(operator, 'token <name>', 'create a token for a program; it is printed only once'))
+  withRole(ownServerCommand(operator, 'token <name>', 'create a token for a program; it is printed only once'))
     .option('--days <n>', 'number of days until the token expires', days, 365)
     .action(async (name: string, { role, days: count, ...target }: MachineOptions) => {
       const token = newToken();
       const until = Date.now() + count * DAY_MS;
       const change = { type: 'machine', name, role, tokenHash: tokenHash(token), until } as const;
-      if (await changed(target, change, `operator ${name} now has the role ${role}, until ${dateOf(until)}`))
-        tell(token);
+      if (await changeOperator(target, change, `operator ${name} now has the role ${role}, until ${dateOf(until)}`))
+        printSecret(token);
     });
-  ownServer(operator, 'remove <name>', 'remove an operator and revoke its password or token').action(
+  ownServerCommand(operator, 'remove <name>', 'remove an operator and revoke its password or token').action(
     async (name: string, target: Target) => {
-      await changed(target, { type: 'remove', name }, `removed operator ${name}`);
+      await changeOperator(target, { type: 'remove', name }, `removed operator ${name}`);
     },
   );
-  ownServer(operator, 'list', 'list the operators with their roles').action(
+  ownServerCommand(operator, 'list', 'list the operators with their roles').action(
     async ({ on, ...options }: Target) => {
       const profile = await profileOf(on, options, 'look');
-      const { operators } = await seenByWhoServes(profile, (client) => client.get('/operators'));
+      const { operators } = await readFromActive(profile, (client) => client.get('/operators'));
       if (operators.length === 0) console.log('there are no operators');
       for (const { name, role, until } of operators)
         console.log(`${name}  ${role}  (${until === null ? 'password' : `token until ${dateOf(until)}`})`);
@@ -77,9 +77,9 @@ const withRole = (command: Command): Command =>
   );
 
 /** Returns true if the change was made. Prints to stderr, so that stdout has only the password or token. */
-async function changed({ on, ...options }: Target, change: OperatorChange, done: string): Promise<boolean> {
+async function changeOperator({ on, ...options }: Target, change: OperatorChange, done: string): Promise<boolean> {
   const profile = await profileOf(on, options, 'look');
-  const report = await byWhoServes(profile, (client) => client.changeOperators(change));
+  const report = await sendToActive(profile, (client) => client.changeOperators(change));
   if (report.kind === 'done') {
     console.error(done);
     return true;
@@ -89,7 +89,7 @@ async function changed({ on, ...options }: Target, change: OperatorChange, done:
   return false;
 }
 
-const tell = (secret: string | null): void => {
+const printSecret = (secret: string | null): void => {
   if (secret !== null) console.log(secret);
 };
 

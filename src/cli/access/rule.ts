@@ -1,33 +1,33 @@
 /** Manages access rules. Their order does not matter: if a rule denies something, no other rule allows it. */
 import { Argument, Option, type Command } from 'commander';
-import { shellWord } from '../../base/index.ts';
-import { changed, listed, unlessUnable, type AccessChange } from './access.ts';
-import { starFault } from '../../setup/index.ts';
-import { onServer, type ServerName, type TargetOptions, type AnswerTo } from '../target.ts';
+import { shellQuote } from '../../base/index.ts';
+import { changeAccess, listAccess, nullIfUnavailable, type AccessChange } from './access.ts';
+import { starWildcardIssue } from '../../setup/index.ts';
+import { serverCommand, type ServerName, type TargetOptions, type ResponseOf } from '../target.ts';
 
-type Rule = AnswerTo<'GET /access'>['rules'][number];
+type Rule = ResponseOf<'GET /access'>['rules'][number];
 type RuleOptions = TargetOptions & Readonly<{ clientId?: string }>;
 
-export function addRule(program: Command): void {
+export function addRuleCommand(program: Command): void {
   const rule = program
     .command('rule')
     .description('manage access rules, which control who can use which topics');
-  ofOneRule(
-    onServer(rule, 'add', 'add a rule; once there is one, everything that no rule allows is denied'),
+  withRuleArguments(
+    serverCommand(rule, 'add', 'add a rule; once there is one, everything that no rule allows is denied'),
     'addRule',
   );
-  ofOneRule(onServer(rule, 'remove', 'remove a rule; write it as shown by `rule list`'), 'removeRule');
-  onServer(rule, 'list', 'list the rules in the format of `rule add` and `rule remove`').action(
+  withRuleArguments(serverCommand(rule, 'remove', 'remove a rule; write it as shown by `rule list`'), 'removeRule');
+  serverCommand(rule, 'list', 'list the rules in the format of `rule add` and `rule remove`').action(
     async (server: ServerName, options: TargetOptions) => {
-      const { rules } = await listed(server, options);
+      const { rules } = await listAccess(server, options);
       if (rules.length === 0)
         console.log('there are no rules, so every client that can connect has access to all topics');
-      for (const line of rules.map((one) => wordsOf(one).map(shellWord).join(' ')).sort()) console.log(line);
+      for (const line of rules.map((one) => ruleArguments(one).map(shellQuote).join(' ')).sort()) console.log(line);
     },
   );
 }
 
-function ofOneRule(command: Command, type: 'addRule' | 'removeRule'): void {
+function withRuleArguments(command: Command, type: 'addRule' | 'removeRule'): void {
   command
     .addArgument(new Argument('<effect>', 'effect of the rule').choices(['allow', 'deny']))
     .argument('<who>', "name of a user, or '*' for all clients, including anonymous ones")
@@ -53,26 +53,26 @@ function ofOneRule(command: Command, type: 'addRule' | 'removeRule'): void {
         const rule: Rule = { effect, who, action, filter, clientId: options.clientId ?? null };
         const change: AccessChange = { type, rule };
         const done = type === 'addRule' ? 'added' : 'removed';
-        const text = `${done} rule ${wordsOf(rule).map(shellWord).join(' ')}`;
-        const isDone = await changed(server, options, change, text);
-        const star = starFault(filter);
-        if (isDone && type === 'addRule' && star !== null) console.log(`Note on ${filter}: ${star}.`);
-        if (isDone && type === 'addRule' && who !== '*') await tellOfStranger(server, options, who);
+        const text = `${done} rule ${ruleArguments(rule).map(shellQuote).join(' ')}`;
+        const isDone = await changeAccess(server, options, change, text);
+        const starIssue = starWildcardIssue(filter);
+        if (isDone && type === 'addRule' && starIssue !== null) console.log(`Note on ${filter}: ${starIssue}.`);
+        if (isDone && type === 'addRule' && who !== '*') await warnOfUnknownUser(server, options, who);
       },
     );
 }
 
 /** Warns if a rule's user does not exist, because its name may be misspelt. */
-async function tellOfStranger(server: ServerName, options: TargetOptions, who: string): Promise<void> {
+async function warnOfUnknownUser(server: ServerName, options: TargetOptions, who: string): Promise<void> {
   // The rule was added, even if no server is responding now.
-  const found = await unlessUnable(() => listed(server, options));
+  const found = await nullIfUnavailable(() => listAccess(server, options));
   if (found === null || found.users.some(({ name }) => name === who)) return;
   console.log(
     `There is no user ${who}. The rule applies to clients with a certificate for that name, or to a user that you add later. \`lockstep user list\` shows all users.`,
   );
 }
 
-const wordsOf = ({ effect, who, action, filter, clientId }: Rule): string[] => [
+const ruleArguments = ({ effect, who, action, filter, clientId }: Rule): string[] => [
   effect,
   who,
   action,

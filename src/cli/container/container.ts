@@ -8,7 +8,7 @@ import { Argument, type Command } from 'commander';
 import { projectDirectory, version } from '../../profile/index.ts';
 import { withProfiles, type TargetOptions } from '../target.ts';
 
-export function addContainer(program: Command): void {
+export function addContainerCommand(program: Command): void {
   const group = program.command('container').description('commands of the container image');
   group
     .command('compose')

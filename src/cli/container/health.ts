@@ -3,7 +3,7 @@
  * a restart would not help them.
  */
 import { exitCode } from '../exit-codes.ts';
-import { clientsOf, profileOf, serverNamed, type TargetOptions } from '../target.ts';
+import { clientsOf, profileOf, parseServerName, type TargetOptions } from '../target.ts';
 import { witnessDirectory } from '../witness/directory.ts';
 
 export async function checkHealth(options: Omit<TargetOptions, 'set'>): Promise<void> {
@@ -15,13 +15,13 @@ export async function checkHealth(options: Omit<TargetOptions, 'set'>): Promise<
 }
 
 async function serverState(server: string, options: Omit<TargetOptions, 'set'>): Promise<string | null> {
-  const { own } = clientsOf(await profileOf(serverNamed(server), { ...options, set: [] }, 'look'));
+  const { own } = clientsOf(await profileOf(parseServerName(server), { ...options, set: [] }, 'look'));
   const status = await own.status();
   return status === null || status.state === 'STOPPED' ? null : status.state;
 }
 
 async function witnessState(): Promise<string | null> {
-  const { listPairs } = await import('../../io/witness/index.ts');
-  const { isRunning } = await listPairs(witnessDirectory(process.env['LOCKSTEP_WITNESS_DIRECTORY']));
+  const { listHostedPairs } = await import('../../io/witness/index.ts');
+  const { isRunning } = await listHostedPairs(witnessDirectory(process.env['LOCKSTEP_WITNESS_DIRECTORY']));
   return isRunning ? 'running' : null;
 }

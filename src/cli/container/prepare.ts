@@ -1,11 +1,11 @@
 /** Prepares a container for its server or its witness. */
 import { access, constants } from 'node:fs/promises';
 import { errorCode } from '../../base/index.ts';
-import { addPair } from '../../io/witness/index.ts';
+import { addHostedPair } from '../../io/witness/index.ts';
 import { homeDirectory } from '../../profile/index.ts';
 import { hasProfileVariables, witnessPairFrom, writeProfilesFrom } from '../../setup/index.ts';
 import { exitCode } from '../exit-codes.ts';
-import { CliFault, cliFaults } from '../faults.ts';
+import { CliError, cliErrors } from '../faults.ts';
 import { witnessDirectory } from '../witness/directory.ts';
 
 export async function prepareServer(): Promise<void> {
@@ -20,7 +20,7 @@ export async function prepareServer(): Promise<void> {
   }
   await checkVolume(directory, constants.R_OK);
   if (env['LOCKSTEP_SERVER'] === undefined)
-    throw new CliFault('LS_CLI_NO_PROFILE', cliFaults.LS_CLI_NO_PROFILE(directory), exitCode('profile'));
+    throw new CliError('LS_CLI_NO_PROFILE', cliErrors.LS_CLI_NO_PROFILE(directory), exitCode('profile'));
 }
 
 export async function prepareWitness(): Promise<void> {
@@ -28,7 +28,7 @@ export async function prepareWitness(): Promise<void> {
   await checkVolume(homeDirectory(env), constants.W_OK);
   const pair = await witnessPairFrom(env);
   if (pair !== null)
-    await addPair(witnessDirectory(env['LOCKSTEP_WITNESS_DIRECTORY']), pair, { replacesKey: true });
+    await addHostedPair(witnessDirectory(env['LOCKSTEP_WITNESS_DIRECTORY']), pair, { replacesKey: true });
 }
 
 /** An engine creates a missing directory of the host for root, and the container does not run as root. */
@@ -36,7 +36,7 @@ async function checkVolume(directory: string, mode: number): Promise<void> {
   try {
     await access(directory, mode | constants.X_OK);
   } catch (error) {
-    const text = cliFaults.LS_CLI_VOLUME(directory, errorCode(error) ?? '', process.getuid?.() ?? 0);
-    throw new CliFault('LS_CLI_VOLUME', text, exitCode('profile'));
+    const text = cliErrors.LS_CLI_VOLUME(directory, errorCode(error) ?? '', process.getuid?.() ?? 0);
+    throw new CliError('LS_CLI_VOLUME', text, exitCode('profile'));
   }
 }

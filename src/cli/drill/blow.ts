@@ -16,7 +16,7 @@ export function whyNotLocal({ server, host, pid, isStartedAgain }: ServerStatus)
     return `the active server, the ${server}, runs on ${host}. Start the drill there, or switch over first`;
   if (!isStartedAgain)
     return `the ${server} was started by hand, so nothing would restart it. Run it as a service, or with scripts/server.sh --daemon`;
-  if (!commandOf(pid).includes(`\0serve\0`))
+  if (!commandLineOf(pid).includes(`\0serve\0`))
     return `process ${pid} of the ${server} is not visible from here, for example because it runs in a container`;
   return null;
 }
@@ -25,16 +25,16 @@ export function whyNotLocal({ server, host, pid, isStartedAgain }: ServerStatus)
  * Kills with SIGALRM, which ends a process as abruptly as SIGKILL. Service managers restart the server after it,
  * but treat SIGKILL as an operator's decision. The lock keeper kills a frozen server, which is then restarted.
  */
-export function strike({ pid }: ServerStatus, kind: 'kill' | 'freeze'): void {
+export function injectFailure({ pid }: ServerStatus, kind: 'kill' | 'freeze'): void {
   process.kill(pid, kind === 'kill' ? 'SIGALRM' : 'SIGSTOP');
 }
 
 /** Wakes a server that is still frozen. It then detects that the other server is active. */
-export function thaw({ pid }: ServerStatus): void {
-  if (commandOf(pid).includes(`\0serve\0`)) process.kill(pid, 'SIGCONT');
+export function resumeFrozen({ pid }: ServerStatus): void {
+  if (commandLineOf(pid).includes(`\0serve\0`)) process.kill(pid, 'SIGCONT');
 }
 
-function commandOf(pid: number): string {
+function commandLineOf(pid: number): string {
   try {
     return readFileSync(`/proc/${pid}/cmdline`, 'latin1');
   } catch {

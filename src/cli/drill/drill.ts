@@ -8,38 +8,38 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Command } from 'commander';
 import { isServing, QUICK_MS_MAX, type ServerStatus } from '../../admin/index.ts';
 import { errorText } from '../../base/index.ts';
-import type { Endpoint } from '../../client/index.ts';
-import { Probe } from '../../drill/index.ts';
+import type { ServerEndpoint } from '../../client/index.ts';
+import { DrillClient } from '../../drill/index.ts';
 import type { Profile } from '../../profile/index.ts';
-import { strike, thaw, whyNotLocal, type DrillKind } from './blow.ts';
+import { injectFailure, resumeFrozen, whyNotLocal, type DrillKind } from './blow.ts';
 import { DRILL_TOPICS, drillLogin } from './login.ts';
-import { duration } from '../terminal/duration.ts';
+import { parseDuration } from '../terminal/duration.ts';
 import { exitCode } from '../exit-codes.ts';
-import { CliFault, cliFaults } from '../faults.ts';
+import { CliError, cliErrors } from '../faults.ts';
 import { endpointsOf } from '../messages/endpoints.ts';
-import { endingOf, pairStatus } from '../status/status.ts';
+import { exitReasonOf, pairStatus } from '../status/status.ts';
 import {
   clientsOf,
   otherServer,
-  ownServer,
+  ownServerCommand,
   profileOf,
   type ServerName,
   type TargetOptions,
   type ServerClient,
 } from '../target.ts';
 
-const LOOK_MS = 50;
+const POLL_MS = 50;
 /** Time to publish messages before and after each change. */
 const STEADY_MS = 1_000;
 
 type DrillOptions = TargetOptions &
   Readonly<{ on: ServerName; kill: boolean; freeze: boolean; for: number; cafile?: string }>;
 
-export function addDrill(program: Command): void {
-  ownServer(program, 'drill', 'test a takeover and the way back, and measure what clients notice')
+export function addDrillCommand(program: Command): void {
+  ownServerCommand(program, 'drill', 'test a takeover and the way back, and measure what clients notice')
     .option('--kill', 'kill the active server instead of the first switchover', false)
     .option('--freeze', 'freeze the active server instead of the first switchover', false)
-    .option('--for <time>', 'timeout for each step, for example 60s or 5m', duration, 120_000)
+    .option('--for <time>', 'timeout for each step, for example 60s or 5m', parseDuration, 120_000)
     .option('--cafile <file>', "CA certificate to check the servers' certificates; not checked without it")
     .action(async (options: DrillOptions) => {
       const profile = await profileOf(options.on, options, 'look');
@@ -59,98 +59,98 @@ class Drill {
   readonly #own: ServerClient;
   readonly #peer: ServerClient;
   readonly #profile: Profile;
-  readonly #stepMs: number;
+  readonly #stepTimeoutMs: number;
   #isInterrupted = false;
   #gap = 0;
 
-  constructor(profile: Profile, stepMs: number) {
+  constructor(profile: Profile, stepTimeoutMs: number) {
     this.#profile = profile;
-    this.#stepMs = stepMs;
+    this.#stepTimeoutMs = stepTimeoutMs;
     ({ own: this.#own, peer: this.#peer } = clientsOf(profile));
   }
 
-  async run(kinds: readonly DrillKind[], endpoints: readonly Endpoint[]): Promise<boolean> {
-    const first = await this.#protected();
+  async run(kinds: readonly DrillKind[], endpoints: readonly ServerEndpoint[]): Promise<boolean> {
+    const first = await this.#activeIfProtected();
     if (first === null)
-      throw refused('the pair is not protected, so clients could be disconnected. Run `lockstep` to see why');
+      throw drillError('the pair is not protected, so clients could be disconnected. Run `lockstep` to see why');
     const why = kinds.some((kind) => kind !== 'switchover') ? whyNotLocal(first) : null;
-    if (why !== null) throw refused(why);
+    if (why !== null) throw drillError(why);
     process.once('SIGINT', () => (this.#isInterrupted = true));
     const login = await drillLogin(this.#profile);
     const id = `${process.pid}-${Date.now().toString(36)}`;
-    const probe = new Probe(
+    const drillClient = new DrillClient(
       { endpoints, clientId: `lockstep-drill-${id}`, user: login.user },
       `${DRILL_TOPICS}/${id}`,
     );
     let failure = '';
     try {
-      const whyNot = await probe.start();
-      if (whyNot !== null) throw refused(`its test client can't connect: ${whyNot}`);
+      const whyNot = await drillClient.start();
+      if (whyNot !== null) throw drillError(`its test client can't connect: ${whyNot}`);
       await sleep(STEADY_MS);
-      for (const kind of kinds) await this.#thereAndBack(kind, first.server, probe);
+      for (const kind of kinds) await this.#takeOverAndSwitchBack(kind, first.server, drillClient);
       await sleep(STEADY_MS);
     } catch (error) {
       failure = errorText(error);
     }
-    await probe.finish();
-    failure ||= probe.failure;
-    const { acknowledged, delivered } = probe.tally;
+    await drillClient.finish();
+    failure ||= drillClient.failure;
+    const { acknowledged, delivered } = drillClient.counts;
     if (failure === '' && delivered < acknowledged)
       failure = `${acknowledged - delivered} acknowledged messages were not delivered`;
-    await probe.close();
-    await login.leave();
-    await this.#tell(kinds.join(', '), { acknowledged, delivered, failure });
+    await drillClient.close();
+    await login.remove();
+    await this.#reportResult(kinds.join(', '), { acknowledged, delivered, failure });
     return failure === '';
   }
 
-  async #thereAndBack(kind: DrillKind, first: ServerName, probe: Probe): Promise<void> {
+  async #takeOverAndSwitchBack(kind: DrillKind, first: ServerName, drillClient: DrillClient): Promise<void> {
     const other = otherServer(first);
     const serving = await this.#serving(first);
-    probe.takeGap();
+    drillClient.takeGap();
     if (kind === 'switchover' || serving === null) await this.#switchover(other);
-    else strike(serving, kind);
+    else injectFailure(serving, kind);
     try {
-      await this.#until(other, `the ${other} is not active`, () => this.#serving(other));
+      await this.#waitUntil(other, `the ${other} is not active`, () => this.#serving(other));
       await sleep(STEADY_MS);
-      this.#sayGap(`${WHAT[kind]}: the ${other} is active`, probe);
-      await this.#until(other, 'the pair is not protected again', () => this.#protected(other));
+      this.#printGap(`${KIND_LABELS[kind]}: the ${other} is active`, drillClient);
+      await this.#waitUntil(other, 'the pair is not protected again', () => this.#activeIfProtected(other));
     } finally {
-      if (kind === 'freeze' && serving !== null) thaw(serving);
+      if (kind === 'freeze' && serving !== null) resumeFrozen(serving);
     }
     await this.#switchover(first);
-    await this.#until(first, 'the pair is not protected again', () => this.#protected(first));
+    await this.#waitUntil(first, 'the pair is not protected again', () => this.#activeIfProtected(first));
     await sleep(STEADY_MS);
-    this.#sayGap(`Switchover: the ${first} is active again, and the pair is protected`, probe);
+    this.#printGap(`Switchover: the ${first} is active again, and the pair is protected`, drillClient);
   }
 
-  #sayGap(what: string, probe: Probe): void {
-    const gap = probe.takeGap();
+  #printGap(what: string, drillClient: DrillClient): void {
+    const gap = drillClient.takeGap();
     this.#gap = Math.max(this.#gap, gap);
     console.log(`${what}. The test client waited ${gap} ms.`);
   }
 
   async #switchover(to: ServerName): Promise<void> {
-    const asked = to === this.#profile.server ? this.#peer : this.#own;
-    const report = await asked.post('/switchover', { why: 'a drill' });
+    const client = to === this.#profile.server ? this.#peer : this.#own;
+    const report = await client.post('/switchover', { why: 'a drill' });
     if (report.kind !== 'done') throw new Error(`the switchover to the ${to}: ${report.why}`);
   }
 
-  async #until(server: ServerName, what: string, ask: () => Promise<ServerStatus | null>): Promise<void> {
-    const end = performance.now() + this.#stepMs;
-    while ((await ask()) === null) {
+  async #waitUntil(server: ServerName, what: string, poll: () => Promise<ServerStatus | null>): Promise<void> {
+    const end = performance.now() + this.#stepTimeoutMs;
+    while ((await poll()) === null) {
       if (this.#isInterrupted) throw new Error(`interrupted while ${what}`);
-      if (performance.now() > end) throw new Error(`${what} after ${Math.round(this.#stepMs / 1000)} s`);
-      await sleep(LOOK_MS);
+      if (performance.now() > end) throw new Error(`${what} after ${Math.round(this.#stepTimeoutMs / 1000)} s`);
+      await sleep(POLL_MS);
     }
     if (this.#isInterrupted) throw new Error(`interrupted; the ${server} is active`);
   }
 
-  /** Returns the active server of a protected pair; null if it is not protected, or `wanted` is not active. */
-  async #protected(wanted?: ServerName): Promise<ServerStatus | null> {
+  /** Returns the active server of a protected pair; null if it is not protected, or `expected` is not active. */
+  async #activeIfProtected(expected?: ServerName): Promise<ServerStatus | null> {
     const pair = await pairStatus(this.#profile.server, this.#own, this.#peer);
-    if (endingOf(pair) !== 'done') return null;
+    if (exitReasonOf(pair) !== 'done') return null;
     const found = [pair.primary, pair.secondary].find((status) => status !== null && isServing(status));
-    return found === undefined || (wanted !== undefined && found?.server !== wanted) ? null : found;
+    return found === undefined || (expected !== undefined && found?.server !== expected) ? null : found;
   }
 
   async #serving(server: ServerName): Promise<ServerStatus | null> {
@@ -158,7 +158,7 @@ class Drill {
     return status !== null && isServing(status) ? status : null;
   }
 
-  async #tell(
+  async #reportResult(
     kind: string,
     { acknowledged, delivered, failure }: { acknowledged: number; delivered: number; failure: string },
   ): Promise<void> {
@@ -174,24 +174,24 @@ class Drill {
   }
 }
 
-const WHAT: Readonly<Record<DrillKind, string>> = {
+const KIND_LABELS: Readonly<Record<DrillKind, string>> = {
   switchover: 'Switchover',
   kill: 'Killed',
   freeze: 'Frozen',
 };
 
 /** `authority`: null to accept any certificate. */
-function endpointsFor(profile: Profile, authority: Buffer | null): Endpoint[] {
+function endpointsFor(profile: Profile, authority: Buffer | null): ServerEndpoint[] {
   const endpoints = endpointsOf(
     profile,
     authority === null ? { rejectUnauthorized: false } : { ca: authority },
   );
   if (endpoints === null)
-    throw refused('its test client needs MQTT over TCP or TLS, but neither listener is enabled');
+    throw drillError('its test client needs MQTT over TCP or TLS, but neither listener is enabled');
   if (!profile.listeners.mqtt.enabled && profile.tls.clientCertificates === 'required')
-    throw refused('its test client has no certificate, but tls.clientCertificates is required');
+    throw drillError('its test client has no certificate, but tls.clientCertificates is required');
   return endpoints;
 }
 
-const refused = (why: string): CliFault =>
-  new CliFault('LS_CLI_DRILL', cliFaults.LS_CLI_DRILL(why), exitCode('refused'));
+const drillError = (why: string): CliError =>
+  new CliError('LS_CLI_DRILL', cliErrors.LS_CLI_DRILL(why), exitCode('refused'));

@@ -1,12 +1,12 @@
 /** Formats forwards and their messages that were set aside, one line each. */
 import { dateText } from '../../base/index.ts';
 import { forwardText } from '../../core/verdict/index.ts';
-import { clientWord, seen } from '../terminal/client-word.ts';
-import type { AnswerTo, ServerName } from '../target.ts';
+import { quoteClientId, stripUnprintable } from '../terminal/client-word.ts';
+import type { ResponseOf, ServerName } from '../target.ts';
 
-export type ForwardsListing = AnswerTo<'GET /forwards'>;
+export type ForwardsListing = ResponseOf<'GET /forwards'>;
 export type ForwardRow = ForwardsListing['forwards'][number];
-type SetAside = NonNullable<ForwardsListing['aside']>[number];
+type DeadLetterRow = NonNullable<ForwardsListing['aside']>[number];
 
 /** Null if a server is not responding, or runs a release without forwards. */
 export function forwardLines(
@@ -32,13 +32,13 @@ export function forwardLines(
       const why = rowIn(both[server], name)?.unreachable ?? null;
       return why === null ? [] : [`; the ${server} could not take over this forward: ${why}`];
     });
-    return seen(`${name.padEnd(width)}  ${state}${unreachable.join('')}`);
+    return stripUnprintable(`${name.padEnd(width)}  ${state}${unreachable.join('')}`);
   });
 }
 
-export const asideLine = ({ at, topic, why, payload, bytes }: SetAside): string => {
+export const deadLetterLine = ({ at, topic, why, payload, bytes }: DeadLetterRow): string => {
   // The last character may be cut.
   const isText = !payload.slice(0, -1).includes('\ufffd');
-  const content = isText ? clientWord(payload) : `${bytes} bytes of binary data`;
-  return `${dateText(at)}  ${clientWord(topic)}  ${seen(why)}  ${content}`;
+  const content = isText ? quoteClientId(payload) : `${bytes} bytes of binary data`;
+  return `${dateText(at)}  ${quoteClientId(topic)}  ${stripUnprintable(why)}  ${content}`;
 };

@@ -4,55 +4,55 @@
  */
 import type { Command } from 'commander';
 import { dateText } from '../../base/index.ts';
-import { countOf } from '../../core/verdict/index.ts';
-import { byWhoServes, fromBoth, seenByWhoServes, tellRefusal } from '../access/access.ts';
+import { countWithNoun } from '../../core/verdict/index.ts';
+import { sendToActive, readFromBoth, readFromActive, printRefusal } from '../access/access.ts';
 import { exitCode } from '../exit-codes.ts';
-import { CliFault, cliFaults } from '../faults.ts';
+import { CliError, cliErrors } from '../faults.ts';
 import {
-  ownServer,
+  ownServerCommand,
   profileOf,
-  type AnswerTo,
+  type ResponseOf,
   type BodyOf,
   type ServerName,
   type TargetOptions,
 } from '../target.ts';
-import { asked } from '../terminal/asked.ts';
-import { clientWord, seen } from '../terminal/client-word.ts';
+import { requireConfirmation } from '../terminal/asked.ts';
+import { quoteClientId, stripUnprintable } from '../terminal/client-word.ts';
 import { jsonText } from '../terminal/json-text.ts';
-import { sinceFrom } from '../terminal/since.ts';
-import { asideLine, forwardLines, type ForwardRow } from './forward-lines.ts';
+import { parseSince } from '../terminal/since.ts';
+import { deadLetterLine, forwardLines, type ForwardRow } from './forward-lines.ts';
 
 type On = TargetOptions & Readonly<{ on: ServerName }>;
 type Json = On & Readonly<{ json: boolean }>;
-type Sure = On & Readonly<{ yes: boolean }>;
+type Confirmable = On & Readonly<{ yes: boolean }>;
 
 const YES = ['--yes', 'do it without asking', false] as const;
 /** Timeout for a command that moves messages: a fixed part, and a part for each message. */
 const [MOVE_MS, MOVE_MS_EACH] = [120_000, 1] as const;
 
-export function addForward(program: Command): void {
+export function addForwardCommand(program: Command): void {
   const group = program
     .command('forward')
     .description('manage forwards, which send messages to other systems');
-  ownServer(group, 'list', 'list the forwards with their queues')
+  ownServerCommand(group, 'list', 'list the forwards with their queues')
     .option('--json', 'print JSON', false)
     .action(async ({ on, json, ...options }: Json) => {
-      const listings = await fromBoth(on, options, (client) => client.get('/forwards'));
+      const listings = await readFromBoth(on, options, (client) => client.get('/forwards'));
       if (json) return console.log(jsonText(listings));
       for (const line of forwardLines(listings, Date.now())) console.log(line);
     });
-  ownServer(
+  ownServerCommand(
     group,
     'try <name>',
     'connect from both servers, check the login and the permissions, and send nothing',
   ).action(async (name: string, { on, ...options }: On) => {
-    const reports = await fromBoth(on, options, (client) => client.post('/forwards', { type: 'try', name }));
+    const reports = await readFromBoth(on, options, (client) => client.post('/forwards', { type: 'try', name }));
     for (const [server, report] of Object.entries(reports))
-      for (const line of tryLines(report)) console.log(seen(`${server}: ${line}`));
-    const isWell = Object.values(reports).every(
+      for (const line of tryLines(report)) console.log(stripUnprintable(`${server}: ${line}`));
+    const isWorking = Object.values(reports).every(
       (report) => report?.kind === 'done' && report.trouble === null,
     );
-    if (!isWell) process.exitCode = exitCode('refused');
+    if (!isWorking) process.exitCode = exitCode('refused');
   });
   for (const [type, done, meaning] of [
     [
@@ -62,17 +62,17 @@ export function addForward(program: Command): void {
     ],
     ['resume', 'is no longer paused', 'send again after a pause'],
   ] as const)
-    ownServer(group, `${type} <name>`, meaning)
+    ownServerCommand(group, `${type} <name>`, meaning)
       .option('--why <text>', 'reason to record', 'requested by an operator')
       .action(async (name: string, { on, why, ...options }: On & Readonly<{ why: string }>) => {
-        const report = await byWhoServes(await profileOf(on, options, 'look'), (client) =>
+        const report = await sendToActive(await profileOf(on, options, 'look'), (client) =>
           client.post('/forwards', { type, name, why }),
         );
         if (report.kind === 'done') console.log(`${name} ${done}`);
-        else tellRefusal(report);
+        else printRefusal(report);
       });
   addQueueCommands(group);
-  ownServer(
+  ownServerCommand(
     group,
     'sql <name>',
     'print the SQL statements that create the tables of a forward to a database',
@@ -80,29 +80,29 @@ export function addForward(program: Command): void {
     const { forwards } = await profileOf(on, options, 'look');
     const forward = Object.hasOwn(forwards, name) ? forwards[name] : undefined;
     if (forward === undefined || forward.sql.table === '')
-      throw new CliFault(
+      throw new CliError(
         'LS_CLI_FORWARD',
-        cliFaults.LS_CLI_FORWARD(clientWord(name), 'forward to a database called'),
+        cliErrors.LS_CLI_FORWARD(quoteClientId(name), 'forward to a database called'),
         exitCode('refused'),
       );
-    const { tablesFor } = await import('./tables.ts');
-    process.stdout.write(tablesFor(forward));
+    const { sqlSchemaFor } = await import('./tables.ts');
+    process.stdout.write(sqlSchemaFor(forward));
   });
 }
 
 function addQueueCommands(group: Command): void {
-  ownServer(group, 'skip <name>', 'set the oldest queued messages aside, so that newer ones are sent first')
+  ownServerCommand(group, 'skip <name>', 'set the oldest queued messages aside, so that newer ones are sent first')
     .option(
       '--before <time>',
       'messages that arrived before this time, for example 2h or 2026-12-18',
-      sinceFrom,
+      parseSince,
     )
     .option('--count <number>', 'this many', Number)
     .option(...YES)
     .action(
       async (
         name: string,
-        { on, yes, before, count, ...options }: Sure & Readonly<{ before?: number; count?: number }>,
+        { on, yes, before, count, ...options }: Confirmable & Readonly<{ before?: number; count?: number }>,
         command: Command,
       ) => {
         if ((before === undefined) === (count === undefined) || !(count === undefined || count >= 1))
@@ -113,16 +113,16 @@ function addQueueCommands(group: Command): void {
           before === undefined
             ? `the oldest ${many === 1 ? 'one' : many.toLocaleString('en-US')}`
             : `those from before ${dateText(before)}`;
-        await asked(
+        await requireConfirmation(
           `${name} has ${messagesText(waiting)} queued. This sets ${which} aside. \`lockstep forward aside ${name} --again\` sends them later.`,
           'setting them aside',
-          { flag: '--yes', isSaid: yes },
+          { flag: '--yes', isConfirmed: yes },
         );
         const oldest = before === undefined ? { count: Math.floor(count ?? 0) } : { before };
-        await ordered(on, options, { type: 'skip', name, oldest }, waiting);
+        await sendQueueCommand(on, options, { type: 'skip', name, oldest }, waiting);
       },
     );
-  ownServer(group, 'aside <name>', 'list messages that the other system has refused, with the reasons')
+  ownServerCommand(group, 'aside <name>', 'list messages that the other system has refused, with the reasons')
     .option('--again', 'send them again', false)
     .option('--remove', 'remove them', false)
     .option('--json', 'print JSON', false)
@@ -137,79 +137,79 @@ function addQueueCommands(group: Command): void {
           json,
           yes,
           ...options
-        }: Json & Sure & Readonly<{ again: boolean; remove: boolean }>,
+        }: Json & Confirmable & Readonly<{ again: boolean; remove: boolean }>,
       ) => {
         const { aside: count } = await rowOf(name, on, options);
-        if (again) return ordered(on, options, { type: 'retry', name }, count);
+        if (again) return sendQueueCommand(on, options, { type: 'retry', name }, count);
         if (count === 0 && !json) return console.log('nothing is set aside');
         if (remove) {
-          await asked(`This removes ${messagesText(count)} set aside for ${name}.`, 'removing them', {
+          await requireConfirmation(`This removes ${messagesText(count)} set aside for ${name}.`, 'removing them', {
             flag: '--yes',
-            isSaid: yes,
+            isConfirmed: yes,
           });
-          return ordered(on, options, { type: 'remove', name }, count);
+          return sendQueueCommand(on, options, { type: 'remove', name }, count);
         }
-        const { aside = [] } = await seenByWhoServes(await profileOf(on, options, 'look'), (client) =>
+        const { aside = [] } = await readFromActive(await profileOf(on, options, 'look'), (client) =>
           client.get('/forwards', { aside: name }),
         );
         if (json) return console.log(jsonText(aside));
-        for (const message of aside) console.log(asideLine(message));
+        for (const message of aside) console.log(deadLetterLine(message));
         if (count > aside.length) console.log(`These are the oldest of ${count.toLocaleString('en-US')}.`);
       },
     );
-  ownServer(group, 'end <name>', 'remove all messages of a forward that is no longer in the profile')
+  ownServerCommand(group, 'end <name>', 'remove all messages of a forward that is no longer in the profile')
     .option(...YES)
-    .action(async (name: string, { on, yes, ...options }: Sure) => {
+    .action(async (name: string, { on, yes, ...options }: Confirmable) => {
       const { waiting, aside, drops } = await rowOf(name, on, options);
       // Older releases keep them.
       const more = aside === 0 || drops === undefined ? '' : `, and ${messagesText(aside)} set aside`;
-      await asked(`This removes the queue of ${name} with ${messagesText(waiting)}${more}.`, 'removing it', {
+      await requireConfirmation(`This removes the queue of ${name} with ${messagesText(waiting)}${more}.`, 'removing it', {
         flag: '--yes',
-        isSaid: yes,
+        isConfirmed: yes,
       });
-      await ordered(on, options, { type: 'end', name }, waiting + aside);
+      await sendQueueCommand(on, options, { type: 'end', name }, waiting + aside);
     });
 }
 
 /** Returns the forward as the active server sees it. Rejects if there is none of this name. */
 async function rowOf(name: string, on: ServerName, options: TargetOptions): Promise<ForwardRow> {
-  const { forwards } = await seenByWhoServes(await profileOf(on, options, 'look'), (client) =>
+  const { forwards } = await readFromActive(await profileOf(on, options, 'look'), (client) =>
     client.get('/forwards'),
   );
   const row = forwards.find((one) => one.name === name);
   if (row !== undefined) return row;
-  throw new CliFault('LS_CLI_FORWARD', cliFaults.LS_CLI_FORWARD(clientWord(name)), exitCode('refused'));
+  throw new CliError('LS_CLI_FORWARD', cliErrors.LS_CLI_FORWARD(quoteClientId(name)), exitCode('refused'));
 }
 
 const DONE = { skip: 'set aside', retry: 'queued again', remove: 'removed', end: 'removed with the queue' };
 
 /** `count`: the number of messages that the command may have to move. */
-async function ordered(
+async function sendQueueCommand(
   on: ServerName,
   options: TargetOptions,
-  order: BodyOf<'POST /forward-queue'>,
+  request: BodyOf<'POST /forward-queue'>,
   count: number,
 ): Promise<void> {
-  const report = await byWhoServes(await profileOf(on, options, 'look'), (client) =>
-    client.post('/forward-queue', order, { timeoutMs: MOVE_MS + count * MOVE_MS_EACH }),
+  const report = await sendToActive(await profileOf(on, options, 'look'), (client) =>
+    client.post('/forward-queue', request, { timeoutMs: MOVE_MS + count * MOVE_MS_EACH }),
   );
-  if (report.kind !== 'done') return tellRefusal(report);
+  if (report.kind !== 'done') return printRefusal(report);
   const { messages, aside = 0, isFull = false } = report;
   const including = aside === 0 ? '' : `, including ${messagesText(aside)} set aside`;
-  console.log(`${messagesText(messages)} ${messages === 1 ? 'was' : 'were'} ${DONE[order.type]}${including}`);
+  console.log(`${messagesText(messages)} ${messages === 1 ? 'was' : 'were'} ${DONE[request.type]}${including}`);
   if (!isFull) return;
   console.error(
-    order.type === 'skip'
-      ? `There is no space to set more aside, so the other messages stay queued. To make space, run \`lockstep forward aside ${order.name}\` with --again or --remove.`
+    request.type === 'skip'
+      ? `There is no space to set more aside, so the other messages stay queued. To make space, run \`lockstep forward aside ${request.name}\` with --again or --remove.`
       : 'The queue is full, so the other messages stay set aside. Run this command again later.',
   );
   process.exitCode = exitCode('refused');
 }
 
-const messagesText = (count: number): string => countOf(count, 'message');
+const messagesText = (count: number): string => countWithNoun(count, 'message');
 
 /** Null: that server is not responding. */
-function tryLines(report: AnswerTo<'POST /forwards'> | null): string[] {
+function tryLines(report: ResponseOf<'POST /forwards'> | null): string[] {
   if (report === null) return ['not responding'];
   if (report.kind !== 'done') return [report.why];
   if (report.trouble === null) return ['works', ...(report.warnings ?? []).map((text) => `warning: ${text}`)];

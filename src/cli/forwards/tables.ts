@@ -1,6 +1,6 @@
 /** Prints the SQL schema that a forward to a database needs, for sites where its user may not create tables. */
 import { unescape } from 'node:querystring';
-import { MARKS_TABLE, quoted, quotedTable } from '../../io/forwarding/index.ts';
+import { MARKS_TABLE, quoteIdentifier, quoteTableName } from '../../io/forwarding/index.ts';
 import type { Profile } from '../../profile/index.ts';
 
 /** The types of columns by the start of their value. Everything else is text. */
@@ -10,14 +10,14 @@ const TYPES: Readonly<Record<string, string>> = {
   json: 'double precision',
 };
 
-export function tablesFor({ to: [address = ''], user, sql }: Profile['forwards'][string]): string {
+export function sqlSchemaFor({ to: [address = ''], user, sql }: Profile['forwards'][string]): string {
   const { table, columns, marks } = sql;
   const { username } = new URL(address);
-  const role = quoted(unescape(username) || user || 'lockstep');
-  const place = quotedTable(table);
+  const role = quoteIdentifier(unescape(username) || user || 'lockstep');
+  const tableName = quoteTableName(table);
   const rows = Object.entries(columns).map(([column, value]) => {
     const [kind = ''] = value.split('.');
-    return `  ${quoted(column)} ${value === 'json' ? 'jsonb' : (TYPES[kind] ?? 'text')}`;
+    return `  ${quoteIdentifier(column)} ${value === 'json' ? 'jsonb' : (TYPES[kind] ?? 'text')}`;
   });
   const hasValues = Object.values(columns).some((value) => value.startsWith('json.'));
   return [
@@ -27,8 +27,8 @@ export function tablesFor({ to: [address = ''], user, sql }: Profile['forwards']
           '-- Change the type of columns whose values are not numbers, for example to text, or to timestamptz for Unix times.',
         ]
       : []),
-    `create table if not exists ${place} (\n${rows.join(',\n')}\n);`,
-    `grant insert on ${place} to ${role};`,
+    `create table if not exists ${tableName} (\n${rows.join(',\n')}\n);`,
+    `grant insert on ${tableName} to ${role};`,
     ...(marks
       ? [
           '',

@@ -6,15 +6,15 @@ import { dirname, join } from 'node:path';
 import { createSecureContext, type ConnectionOptions } from 'node:tls';
 import { InvalidArgumentError, Option, type Command } from 'commander';
 import { errorText } from '../../base/index.ts';
-import { FailoverClient, type ClientEvents, type ClientOptions, type Endpoint } from '../../client/index.ts';
-import { authoritiesIn, passwordFile } from '../../io/credentials/index.ts';
+import { FailoverClient, type FailoverClientEvents, type ClientOptions, type ServerEndpoint } from '../../client/index.ts';
+import { authoritiesIn, readPasswordFile } from '../../io/credentials/index.ts';
 import { exitCode } from '../exit-codes.ts';
-import { CliFault, cliFaults } from '../faults.ts';
-import { ENDING_SIGNALS, onSignals } from '../running/signals.ts';
-import { eitherServer, profileFile, profileOf, type ServerName, type TargetOptions } from '../target.ts';
-import { duration } from '../terminal/duration.ts';
-import { askedPassword } from '../terminal/password.ts';
-import { endpointsIn, endpointsOf } from './endpoints.ts';
+import { CliError, cliErrors } from '../faults.ts';
+import { STOP_SIGNALS, onSignals } from '../running/signals.ts';
+import { eitherServerCommand, profileFile, profileOf, type ServerName, type TargetOptions } from '../target.ts';
+import { parseDuration } from '../terminal/duration.ts';
+import { promptPassword } from '../terminal/password.ts';
+import { parseEndpoints, endpointsOf } from './endpoints.ts';
 
 export type ClientFlags = TargetOptions &
   Readonly<{ on: ServerName; qos: 0 | 1 | 2; timeout: number }> &
@@ -31,12 +31,12 @@ const SLOW_START_MS = 1_000;
 const TEXT_BYTES_MAX = 0xffff;
 
 export const clientCommand = (program: Command, name: string, description: string): Command =>
-  eitherServer(program, name, description)
+  eitherServerCommand(program, name, description)
     .option(
       '--servers <addresses>',
       'use these servers instead of a profile, for example a:1883,b:1883 or mqtts://a,mqtts://b',
     )
-    .addOption(new Option('-q, --qos <level>', 'quality of service: 0, 1 or 2').argParser(qosIn).default(1))
+    .addOption(new Option('-q, --qos <level>', 'quality of service: 0, 1 or 2').argParser(parseQos).default(1))
     .option('-u, --user <name>', 'user name; asks for the password', mqttText)
     .option('--password-file <file>', 'with --user: file that contains the password')
     .option(
@@ -45,7 +45,7 @@ export const clientCommand = (program: Command, name: string, description: strin
     )
     .option('--cert-file <file>', 'client certificate')
     .option('--key-file <file>', 'key of the client certificate')
-    .option('--timeout <time>', 'give up after this long without a server; 0: never', duration, 60_000)
+    .option('--timeout <time>', 'give up after this long without a server; 0: never', parseDuration, 60_000)
     // Options of Mosquitto's clients. Without this, `-h <host>` would print the help, send nothing and exit with 0.
     .helpOption('--help')
     .addOption(new Option('-h [host]').hideHelp())
@@ -55,19 +55,19 @@ export const clientCommand = (program: Command, name: string, description: strin
       const { h, p, P } = command.opts<Partial<Record<'h' | 'p' | 'P', string | true>>>();
       if (h === true) command.help();
       if ((h ?? p) !== undefined)
-        throw usageFault(
+        throw usageError(
           '-h or -p',
           'the profile names the servers. For others, use --servers host:port,host:port',
         );
-      if (P !== undefined) throw usageFault('-P', 'other users could see the password. Use --password-file');
+      if (P !== undefined) throw usageError('-P', 'other users could see the password. Use --password-file');
     });
 
-function qosIn(typed: string): number {
+function parseQos(typed: string): number {
   if (!/^\s*[012]\s*$/.test(typed)) throw new InvalidArgumentError('Use 0, 1 or 2.');
   return Number(typed);
 }
 
-export function countIn(typed: string): number {
+export function parseCount(typed: string): number {
   if (!/^\s*0*[1-9]\d{0,14}\s*$/.test(typed)) throw new InvalidArgumentError('Use a whole number from 1.');
   return Number(typed);
 }
@@ -78,15 +78,15 @@ export function mqttText(typed: string): string {
   return typed;
 }
 
-export const usageFault = (what: string, why: string): CliFault =>
-  new CliFault('LS_CLI_TEXT', cliFaults.LS_CLI_TEXT(what, why), exitCode('usage'));
+export const usageError = (what: string, why: string): CliError =>
+  new CliError('LS_CLI_TEXT', cliErrors.LS_CLI_TEXT(what, why), exitCode('usage'));
 
 /** Reports any failure of `read` as an error in `what`. */
-export async function fromUser<T>(what: string, read: () => T | Promise<T>): Promise<T> {
+export async function asUsageError<T>(what: string, read: () => T | Promise<T>): Promise<T> {
   try {
     return await read();
   } catch (error) {
-    throw usageFault(what, errorText(error));
+    throw usageError(what, errorText(error));
   }
 }
 
@@ -94,7 +94,7 @@ export async function fromUser<T>(what: string, read: () => T | Promise<T>): Pro
 export async function startClient(
   command: string,
   flags: ClientFlags,
-  { receiveMax, ...events }: Pick<ClientOptions, 'receiveMax'> & Pick<ClientEvents, 'message'>,
+  { receiveMax, ...events }: Pick<ClientOptions, 'receiveMax'> & Pick<FailoverClientEvents, 'message'>,
 ): Promise<FailoverClient> {
   const clientId = flags.clientId ?? '';
   const options = {
@@ -128,48 +128,48 @@ export async function startClient(
 }
 
 /** Fulfils at Ctrl-C. A second one ends the process. */
-export const interruption = (): Promise<void> =>
+export const waitForInterrupt = (): Promise<void> =>
   new Promise((resolve) =>
     onSignals(
-      ENDING_SIGNALS,
+      STOP_SIGNALS,
       () => resolve(),
       () => process.exit(exitCode('interrupted')),
     ),
   );
 
-async function endpointsFor(flags: ClientFlags): Promise<Endpoint[]> {
+async function endpointsFor(flags: ClientFlags): Promise<ServerEndpoint[]> {
   const { servers, caFile, certFile, keyFile } = flags;
   const wantsTls = (caFile ?? certFile ?? keyFile) !== undefined;
   const endpoints =
     servers === undefined
       ? await endpointsInProfile(flags, wantsTls)
       : await tlsFor(flags, caFile ?? '').then((tls) =>
-          fromUser('--servers', () => endpointsIn(servers, tls)),
+          asUsageError('--servers', () => parseEndpoints(servers, tls)),
         );
   const plain = endpoints.find(({ tls }) => tls === null);
   if (wantsTls && plain !== undefined)
-    throw usageFault(
+    throw usageError(
       'the options for TLS',
       `${plain.name} is not encrypted. Enable listeners.mqtts, or use --servers mqtts://…`,
     );
   return endpoints;
 }
 
-async function endpointsInProfile(flags: ClientFlags, wantsTls: boolean): Promise<Endpoint[]> {
+async function endpointsInProfile(flags: ClientFlags, wantsTls: boolean): Promise<ServerEndpoint[]> {
   const profile = await profileOf(flags.on, flags, 'look');
   const ofPair = join(dirname(profileFile(flags.on, flags)), '..', 'ca.crt');
   const caFile = flags.caFile ?? (existsSync(ofPair) ? ofPair : '');
   const tls = wantsTls || !profile.listeners.mqtt.enabled ? await tlsFor(flags, caFile) : {};
   const endpoints = endpointsOf(profile, tls, wantsTls);
   if (endpoints === null)
-    throw usageFault('the profile', 'neither listeners.mqtt nor listeners.mqtts is enabled');
+    throw usageError('the profile', 'neither listeners.mqtt nor listeners.mqtts is enabled');
   return endpoints;
 }
 
 async function tlsFor({ certFile, keyFile }: ClientFlags, caFile: string): Promise<ConnectionOptions> {
-  const ca = await fromUser('--ca-file', () => authoritiesIn(caFile));
+  const ca = await asUsageError('--ca-file', () => authoritiesIn(caFile));
   if (certFile === undefined && keyFile === undefined) return { ca };
-  return fromUser('the client certificate', async () => {
+  return asUsageError('the client certificate', async () => {
     if (certFile === undefined) throw new Error('--key-file needs --cert-file');
     const [cert, key] = await Promise.all([readFile(certFile), readFile(keyFile ?? certFile)]);
     return { secureContext: createSecureContext({ ca, cert, key }) };
@@ -177,11 +177,11 @@ async function tlsFor({ certFile, keyFile }: ClientFlags, caFile: string): Promi
 }
 
 async function userFor({ user: name, passwordFile: file }: ClientFlags): Promise<ClientOptions['user']> {
-  if (name === undefined && file !== undefined) throw usageFault('--password-file', 'it needs --user');
+  if (name === undefined && file !== undefined) throw usageError('--password-file', 'it needs --user');
   if (name === undefined) return null;
   const password =
     file === undefined
-      ? await askedPassword(name)
-      : await fromUser('--password-file', async () => mqttText(await passwordFile(file)));
+      ? await promptPassword(name)
+      : await asUsageError('--password-file', async () => mqttText(await readPasswordFile(file)));
   return { name, password };
 }

@@ -1,15 +1,15 @@
 /** Determines where the built-in MQTT client connects: from a profile, or from addresses on the command line. */
 import { isIPv6 } from 'node:net';
 import type { ConnectionOptions } from 'node:tls';
-import type { Endpoint } from '../../client/index.ts';
-import { addressFrom, addressText, type Address, type Profile } from '../../profile/index.ts';
-import { reachable } from '../target.ts';
+import type { ServerEndpoint } from '../../client/index.ts';
+import { parseHostAndPort, hostAndPortText, type HostAndPort, type Profile } from '../../profile/index.ts';
+import { reachableHost } from '../target.ts';
 
 const [MQTT_PORT, MQTTS_PORT] = [1883, 8883];
 
-const endpointAt = (address: Address, tls: Endpoint['tls'], isBehindProxy = false): Endpoint => ({
+const endpointAt = (address: HostAndPort, tls: ServerEndpoint['tls'], isBehindProxy = false): ServerEndpoint => ({
   ...address,
-  name: addressText(address),
+  name: hostAndPortText(address),
   tls,
   isBehindProxy,
 });
@@ -22,14 +22,14 @@ export function endpointsOf(
   { listeners, peer, admin }: Profile,
   tls: ConnectionOptions,
   prefersTls = false,
-): Endpoint[] | null {
+): ServerEndpoint[] | null {
   const isSecure = !listeners.mqtt.enabled || (prefersTls && listeners.mqtts.enabled);
   const own = isSecure ? listeners.mqtts : listeners.mqtt;
   if (!own.enabled) return null;
   // A listener on all addresses also has that of the admin port, which the certificates of `lockstep init` contain.
   const hasAdminHost = own.host === '::' || (own.host === '0.0.0.0' && !isIPv6(admin.host));
   return [
-    { host: reachable(hasAdminHost ? admin.host : own.host), port: own.port },
+    { host: reachableHost(hasAdminHost ? admin.host : own.host), port: own.port },
     {
       host: peer.clientHost === '' ? peer.host : peer.clientHost,
       port: isSecure ? peer.clientMqttsPort : peer.clientPort,
@@ -38,7 +38,7 @@ export function endpointsOf(
 }
 
 /** Reads for example `a,b:1884` or `mqtts://a mqtts://b`. Throws one sentence if an address is invalid. */
-export function endpointsIn(list: string, tls: ConnectionOptions): Endpoint[] {
+export function parseEndpoints(list: string, tls: ConnectionOptions): ServerEndpoint[] {
   const addresses = new Set(list.split(/[\s,;]+/).filter((address) => address !== ''));
   if (addresses.size === 0) throw new Error('it is empty');
   return [...addresses].map((typed) => {
@@ -47,6 +47,6 @@ export function endpointsIn(list: string, tls: ConnectionOptions): Endpoint[] {
     if (!isSecure && !/^(mqtt|tcp)$/i.test(scheme))
       throw new Error(`${scheme}:// is not supported. Use mqtt:// or mqtts://`);
     if (address.includes('@')) throw new Error('an address has no user or password. Use --user');
-    return endpointAt(addressFrom(address, isSecure ? MQTTS_PORT : MQTT_PORT), isSecure ? tls : null);
+    return endpointAt(parseHostAndPort(address, isSecure ? MQTTS_PORT : MQTT_PORT), isSecure ? tls : null);
   });
 }

@@ -1,11 +1,11 @@
 /** Splits input into lines, each of which becomes a message. */
-import { usageFault } from './client-command.ts';
+import { usageError } from './client-command.ts';
 
 /** Leaves space for the topic in the longest packet of MQTT. */
 export const MESSAGE_BYTES_MAX = 255 * 1024 * 1024;
 
 const [CR, LF] = [13, 10];
-const UTF8_MARK = Buffer.from([0xef, 0xbb, 0xbf]);
+const UTF8_BOM = Buffer.from([0xef, 0xbb, 0xbf]);
 
 /**
  * Keeps the bytes as they are, without line ends and a byte order mark. Skips empty lines, because an empty retained
@@ -13,11 +13,11 @@ const UTF8_MARK = Buffer.from([0xef, 0xbb, 0xbf]);
  */
 export async function* linesOf(input: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
   let isFirst = true;
-  for await (const whole of split(input)) {
-    if (isFirst && /^(fffe|feff)/.test(whole.toString('hex', 0, 2)))
-      throw usageFault('standard input', 'it is UTF-16. Save it as UTF-8');
-    const start = isFirst && whole.subarray(0, UTF8_MARK.length).equals(UTF8_MARK) ? UTF8_MARK.length : 0;
-    const line = whole.subarray(start, whole.at(-1) === CR ? -1 : undefined);
+  for await (const rawLine of split(input)) {
+    if (isFirst && /^(fffe|feff)/.test(rawLine.toString('hex', 0, 2)))
+      throw usageError('standard input', 'it is UTF-16. Save it as UTF-8');
+    const start = isFirst && rawLine.subarray(0, UTF8_BOM.length).equals(UTF8_BOM) ? UTF8_BOM.length : 0;
+    const line = rawLine.subarray(start, rawLine.at(-1) === CR ? -1 : undefined);
     isFirst = false;
     if (line.length > 0) yield line;
   }
@@ -33,7 +33,7 @@ async function* split(input: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
     }
     pieces.push(rest);
     size += rest.length;
-    if (size > MESSAGE_BYTES_MAX) throw usageFault('standard input', 'a line is longer than MQTT allows');
+    if (size > MESSAGE_BYTES_MAX) throw usageError('standard input', 'a line is longer than MQTT allows');
   }
   yield Buffer.concat(pieces);
 }

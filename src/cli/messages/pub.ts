@@ -3,18 +3,18 @@ import { fstatSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Command } from 'commander';
-import type { FailoverClient, Outgoing } from '../../client/index.ts';
+import type { FailoverClient, OutgoingMessage } from '../../client/index.ts';
 import { REASON } from '../../core/mqtt/index.ts';
 import { exitCode } from '../exit-codes.ts';
-import { duration } from '../terminal/duration.ts';
+import { parseDuration } from '../terminal/duration.ts';
 import {
   clientCommand,
-  countIn,
-  fromUser,
-  interruption,
+  parseCount,
+  asUsageError,
+  waitForInterrupt,
   mqttText,
   startClient,
-  usageFault,
+  usageError,
   type ClientFlags,
 } from './client-command.ts';
 import { linesOf, MESSAGE_BYTES_MAX } from './lines.ts';
@@ -32,7 +32,7 @@ type PubFlags = ClientFlags &
 /** Reading pauses while this many messages are unacknowledged. */
 const UNACKNOWLEDGED_MAX = 1_000;
 
-export function addPub(program: Command): void {
+export function addPubCommand(program: Command): void {
   clientCommand(program, 'pub', 'publish MQTT messages, also through a failover')
     .argument('[topic]', "for example plant/7/state or '$queue/orders'")
     .argument('[message]', 'default: each line of standard input is a message')
@@ -40,30 +40,30 @@ export function addPub(program: Command): void {
     .option('-m, --message <text>', 'same as the message argument')
     .option('-f, --file <file>', 'send the contents of this file as the message')
     .option('-r, --retain', 'keep the message for later subscribers; an empty message removes it', false)
-    .option('--count <number>', 'send the message this often; {n} in it becomes 1, 2, 3 and so on', countIn)
+    .option('--count <number>', 'send the message this often; {n} in it becomes 1, 2, 3 and so on', parseCount)
     .option(
       '--every <time>',
       'pause between messages, for example 1s; repeats until Ctrl-C or --count',
-      duration,
+      parseDuration,
     )
     .option('-i, --client-id <id>', 'client ID; default: a random one', mqttText)
     .allowExcessArguments()
     .showHelpAfterError('(put -m before a message that starts with a dash)')
     .action(async (_topic, _message, flags: PubFlags, { args }: Command) => {
-      const words = [...args];
-      const topic = await fromUser('the topic', () => checkedTopic(flags.topic ?? words.shift()));
-      const payloads = await payloadsFor(flags, flags.message ?? words.shift());
-      if (words.length > 0)
-        throw usageFault(
-          `"${words.join(' ')}"`,
+      const operands = [...args];
+      const topic = await asUsageError('the topic', () => checkedTopic(flags.topic ?? operands.shift()));
+      const payloads = await payloadsFor(flags, flags.message ?? operands.shift());
+      if (operands.length > 0)
+        throw usageError(
+          `"${operands.join(' ')}"`,
           'there is already a topic and a message. Put a message with spaces in quotes',
         );
       const client = await startClient('pub', flags, { receiveMax: 1 });
       try {
-        const form = { topic, qos: flags.qos, isRetained: flags.retain };
+        const template = { topic, qos: flags.qos, isRetained: flags.retain };
         const isEndless =
           flags.every !== undefined && flags.count === undefined && !(Symbol.asyncIterator in payloads);
-        await publishAll(client, payloads, form, { pauseMs: flags.every ?? 0, isEndless });
+        await publishAll(client, payloads, template, { pauseMs: flags.every ?? 0, isEndless });
       } finally {
         await client.close(client.hadSession !== true);
         // Standard input may still be open.
@@ -82,19 +82,19 @@ function checkedTopic(topic: string | undefined): string {
 type Payloads = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
 
 async function payloadsFor({ file, count, every }: PubFlags, text: string | undefined): Promise<Payloads> {
-  if (file !== undefined && text !== undefined) throw usageFault('--file', 'there is already a message');
+  if (file !== undefined && text !== undefined) throw usageError('--file', 'there is already a message');
   const times = count ?? (every === undefined ? 1 : Infinity);
   if (file !== undefined) {
-    const contents = await fromUser('--file', () => readFile(file));
-    if (contents.length > MESSAGE_BYTES_MAX) throw usageFault('--file', 'MQTT allows less than 256 MiB');
+    const contents = await asUsageError('--file', () => readFile(file));
+    if (contents.length > MESSAGE_BYTES_MAX) throw usageError('--file', 'MQTT allows less than 256 MiB');
     return repeated(times, () => contents);
   }
   if (text !== undefined) {
     const isNumbered = count !== undefined || every !== undefined;
     return repeated(times, (n) => Buffer.from(isNumbered ? text.replaceAll('{n}', String(n)) : text));
   }
-  if (count !== undefined) throw usageFault('--count', 'it needs a message');
-  if (fstatSync(0).isDirectory()) throw usageFault('standard input', 'it is a directory');
+  if (count !== undefined) throw usageError('--count', 'it needs a message');
+  if (fstatSync(0).isDirectory()) throw usageError('standard input', 'it is a directory');
   if (process.stdin.isTTY) console.error('Each line that you type is a message. Press Ctrl-D to finish.');
   return linesOf(process.stdin);
 }
@@ -107,27 +107,27 @@ function* repeated(times: number, payload: (n: number) => Uint8Array): Generator
 async function publishAll(
   client: FailoverClient,
   payloads: Payloads,
-  form: Omit<Outgoing, 'payload'>,
+  template: Omit<OutgoingMessage, 'payload'>,
   { pauseMs, isEndless }: Readonly<{ pauseMs: number; isEndless: boolean }>,
 ): Promise<void> {
   const count = { sent: 0, acknowledged: 0, unmatched: 0 };
-  const answers: Promise<void>[] = [];
+  const pendingAcks: Promise<void>[] = [];
   const stop = new AbortController();
   const send = async (): Promise<void> => {
     for await (const payload of payloads) {
       if (count.sent > 0 && pauseMs > 0) await sleep(pauseMs, null, { signal: stop.signal });
       if (stop.signal.aborted) return;
       count.sent += 1;
-      answers.push(
-        client.publish({ ...form, payload }).then((reason) => {
+      pendingAcks.push(
+        client.publish({ ...template, payload }).then((reason) => {
           count.acknowledged += 1;
           if (reason === REASON.noMatchingSubscribers) count.unmatched += 1;
         }),
       );
-      if (answers.length >= UNACKNOWLEDGED_MAX) await answers.shift();
+      if (pendingAcks.length >= UNACKNOWLEDGED_MAX) await pendingAcks.shift();
     }
   };
-  const interrupted = interruption();
+  const interrupted = waitForInterrupt();
   try {
     const isComplete = await Promise.race([
       send().then(() => true),
@@ -137,14 +137,14 @@ async function publishAll(
     if (!isComplete) console.error('Stopped before all messages were sent.');
     stop.abort();
     // After Ctrl-C, messages in flight still get a moment.
-    await Promise.race([Promise.all(answers), client.failed, interrupted.then(() => sleep(500))]);
+    await Promise.race([Promise.all(pendingAcks), client.failed, interrupted.then(() => sleep(500))]);
     if (!isComplete || count.acknowledged < count.sent) process.exitCode = exitCode('interrupted');
   } finally {
     stop.abort();
-    const verb = form.qos === 0 ? 'sent' : 'acknowledged';
+    const verb = template.qos === 0 ? 'sent' : 'acknowledged';
     if (count.sent !== 1 || process.exitCode !== undefined)
       console.error(`${count.acknowledged} of ${count.sent} messages were ${verb}.`);
-    if (count.unmatched > 0 && !form.isRetained)
+    if (count.unmatched > 0 && !template.isRetained)
       console.error(
         `No subscriber or queue got ${count.sent === 1 ? 'the message' : `${count.unmatched} of them`}.`,
       );

@@ -3,16 +3,16 @@ import { Option, type Command } from 'commander';
 import { errorCode } from '../../base/index.ts';
 import { isUtf8, sharedFilter, type Publish } from '../../core/mqtt/index.ts';
 import { exitCode } from '../exit-codes.ts';
-import { CliFault, cliFaults } from '../faults.ts';
-import { harmless } from '../terminal/terminal.ts';
+import { CliError, cliErrors } from '../faults.ts';
+import { sanitise } from '../terminal/terminal.ts';
 import {
   clientCommand,
-  countIn,
-  fromUser,
-  interruption,
+  parseCount,
+  asUsageError,
+  waitForInterrupt,
   mqttText,
   startClient,
-  usageFault,
+  usageError,
   type ClientFlags,
 } from './client-command.ts';
 
@@ -20,7 +20,7 @@ type SubFlags = ClientFlags & Readonly<{ topic: readonly string[]; count?: numbe
 
 const RECEIVE_MAX = 100;
 
-export function addSub(program: Command): void {
+export function addSubCommand(program: Command): void {
   clientCommand(program, 'sub', 'subscribe to MQTT topics and print their messages, also through a failover')
     .argument('[filters...]', "topics or filters, for example 'plant/#' or '$queue/orders'")
     .option(
@@ -29,7 +29,7 @@ export function addSub(program: Command): void {
       (one, all: string[]) => [...all, one],
       [],
     )
-    .option('-C, --count <number>', 'exit after this many messages', countIn)
+    .option('-C, --count <number>', 'exit after this many messages', parseCount)
     .option('--json', 'print each message as one line of JSON', false)
     .option(
       '-i, --client-id <id>',
@@ -41,14 +41,14 @@ export function addSub(program: Command): void {
     .action(async (typed: readonly string[], flags: SubFlags) => {
       const filters = [...typed, ...flags.topic];
       if (filters.length === 0)
-        throw usageFault(
+        throw usageError(
           'the topic',
           "it is missing. Put it in single quotes, for example: lockstep sub '#'",
         );
       for (const filter of filters)
-        await fromUser(JSON.stringify(filter), () => checkFilter(mqttText(filter)));
+        await asUsageError(JSON.stringify(filter), () => checkFilter(mqttText(filter)));
       if (flags.qos === 0 && flags.count !== undefined && filters.some(isShared))
-        throw usageFault(
+        throw usageError(
           '-q 0 with --count',
           'the queue would lose the messages after the last one. Use -q 1',
         );
@@ -88,7 +88,7 @@ async function subscribe(filters: readonly string[], flags: SubFlags): Promise<v
   });
   void client.subscribe(filters, qos).then(() => console.error(`Subscribed to ${filters.join(', ')}.`));
   try {
-    await Promise.race([finished, outputEnd(), client.failed, interruption()]);
+    await Promise.race([finished, outputEnd(), client.failed, waitForInterrupt()]);
   } finally {
     await client.close(clientId === '');
   }
@@ -100,9 +100,9 @@ async function subscribe(filters: readonly string[], flags: SubFlags): Promise<v
 async function outputEnd(): Promise<void> {
   const error = await new Promise<Error>((resolve) => process.stdout.on('error', resolve));
   if (errorCode(error) === 'EPIPE') return;
-  throw new CliFault(
+  throw new CliError(
     'LS_CLI_FILE',
-    cliFaults.LS_CLI_FILE('standard output', error.message),
+    cliErrors.LS_CLI_FILE('standard output', error.message),
     exitCode('refused'),
   );
 }
@@ -110,7 +110,7 @@ async function outputEnd(): Promise<void> {
 /** A terminal gets no control characters. A pipe or a file gets the payload as it is. */
 const textLine = ({ topic, payload }: Publish): string | Buffer =>
   process.stdout.isTTY
-    ? harmless(`${topic} ${payload.toString()}\n`)
+    ? sanitise(`${topic} ${payload.toString()}\n`)
     : Buffer.concat([Buffer.from(`${topic} `), payload, Buffer.from('\n')]);
 
 function jsonLine({ topic, payload, qos, isRetained }: Publish): string {
@@ -118,5 +118,5 @@ function jsonLine({ topic, payload, qos, isRetained }: Publish): string {
     ? { payload: payload.toString() }
     : { payloadBase64: payload.toString('base64') };
   const line = `${JSON.stringify({ topic, ...content, qos, retained: isRetained })}\n`;
-  return process.stdout.isTTY ? harmless(line) : line;
+  return process.stdout.isTTY ? sanitise(line) : line;
 }

@@ -6,13 +6,13 @@ import {
   noBounds,
   rounds,
   transcript,
-  wayBack,
+  checkLiveness,
   type Bounds,
   type Clause,
   type Exploration,
   type Progress,
   type Round,
-  type Setting,
+  type ExplorerSettings,
 } from '../../explorer/index.ts';
 import { exitCode } from '../exit-codes.ts';
 
@@ -20,16 +20,16 @@ type ExploreOptions = Readonly<{
   list: boolean;
   long: boolean;
   round: readonly Round[];
-  start: Setting['start'];
-  lock: Setting['lock'];
-  copies: Setting['copies'];
+  start: ExplorerSettings['start'];
+  lock: ExplorerSettings['lock'];
+  copies: ExplorerSettings['copies'];
   bounds?: Bounds;
   without: readonly Clause[];
   states: number;
   json: boolean;
 }>;
 
-export function addExplore(program: Command): void {
+export function addExploreCommand(program: Command): void {
   program
     .command('explore')
     .description('check every possible run of the pair with a few faults')
@@ -70,7 +70,7 @@ export function addExplore(program: Command): void {
           console.log(`${round.size.padEnd(6)} ${round.name.padEnd(18)} ${round.title}`);
         return;
       }
-      const broken = roundsOf(options).filter((round) => !holds(round, options));
+      const broken = roundsOf(options).filter((round) => !runRound(round, options));
       if (!options.json)
         console.log(
           broken.length === 0
@@ -82,32 +82,32 @@ export function addExplore(program: Command): void {
 }
 
 function roundsOf({ long, round, bounds, start, lock, copies, without }: ExploreOptions): readonly Round[] {
-  const asked = rounds.filter(({ size }) => size === 'quick' || (long && size === 'long'));
+  const defaultRounds = rounds.filter(({ size }) => size === 'quick' || (long && size === 'long'));
   const own = (of: Bounds): Round => ({
     name: 'own',
     title: 'as told',
     size: 'long',
-    setting: { start, lock, copies, bounds: of, without: new Set() },
-    wantsWayBack: false,
+    settings: { start, lock, copies, bounds: of, without: new Set() },
+    checksLiveness: false,
   });
-  const chosen = bounds !== undefined ? [own(bounds)] : round.length > 0 ? round : asked;
-  return chosen.map((one) => ({ ...one, setting: { ...one.setting, without: new Set(without) } }));
+  const chosen = bounds !== undefined ? [own(bounds)] : round.length > 0 ? round : defaultRounds;
+  return chosen.map((one) => ({ ...one, settings: { ...one.settings, without: new Set(without) } }));
 }
 
 /** Runs one round and prints the result. Returns true if no invariant was broken. */
-function holds(
-  { name, title, setting, wantsWayBack }: Round,
+function runRound(
+  { name, title, settings, checksLiveness }: Round,
   { states: statesMax, json }: ExploreOptions,
 ): boolean {
   const began = performance.now();
-  const explorer = new Explorer(setting, wantsWayBack);
+  const explorer = new Explorer(settings, checksLiveness);
   const found = explorer.explore({ statesMax, onProgress: progressOf(title) });
-  const back = found.isExhausted && wantsWayBack ? wayBack(explorer) : null;
-  const broken = found.violation ?? back?.violation ?? null;
+  const liveness = found.isExhausted && checksLiveness ? checkLiveness(explorer) : null;
+  const broken = found.violation ?? liveness?.violation ?? null;
   const seconds = Number(((performance.now() - began) / 1000).toFixed(1));
-  const hasWayBack = back !== null && back.asked > 0;
+  const isLive = liveness !== null && liveness.checked > 0;
   const verdict =
-    broken !== null ? 'BROKEN' : `everything holds${hasWayBack ? ', and the pair can always recover' : ''}`;
+    broken !== null ? 'BROKEN' : `everything holds${isLive ? ', and the pair can always recover' : ''}`;
   if (json) {
     const { violation: _violation, ...figures } = found;
     console.log(JSON.stringify({ round: name, ...figures, seconds, verdict }));

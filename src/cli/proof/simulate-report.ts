@@ -1,6 +1,6 @@
 /** Formats the output of `lockstep simulate`: progress, the story of a run that broke a promise, and the totals. */
-import { LIVENESS_MS, type Run, type Totals } from '../../simulator/index.ts';
-import { choicesOf, type Wanted } from './simulate-runs.ts';
+import { LIVENESS_MS, type RunSummary, type RunTotals } from '../../simulator/index.ts';
+import { choiceArguments, type SimulationRequest } from './simulate-runs.ts';
 
 /** Lines to print of a story. The start of a problem is usually near its end. */
 const STORY_LINES = 40;
@@ -8,31 +8,31 @@ const PROGRESS_EVERY_MS = 5_000;
 const BAR_WIDTH = 30;
 
 /** Prints the progress from time to time. */
-export class Progress {
-  readonly runs: Run[] = [];
-  readonly #wanted: number;
-  readonly #began = performance.now();
-  #toldAt = this.#began;
+export class SimulationProgress {
+  readonly runs: RunSummary[] = [];
+  readonly #total: number;
+  readonly #startedAt = performance.now();
+  #printedAt = this.#startedAt;
   #broken = 0;
   #virtualMs = 0;
 
-  constructor(wanted: number) {
-    this.#wanted = wanted;
+  constructor(total: number) {
+    this.#total = total;
   }
 
   get seconds(): number {
-    return (performance.now() - this.#began) / 1_000;
+    return (performance.now() - this.#startedAt) / 1_000;
   }
 
-  ran(run: Run): void {
+  record(run: RunSummary): void {
     this.runs.push(run);
     this.#virtualMs += run.virtualMs;
     if (run.broken !== null) this.#broken += 1;
     const now = performance.now();
-    if (now - this.#toldAt < PROGRESS_EVERY_MS) return;
-    this.#toldAt = now;
+    if (now - this.#printedAt < PROGRESS_EVERY_MS) return;
+    this.#printedAt = now;
     console.log(
-      `${this.runs.length} of ${this.#wanted} runs, ${this.#broken} of them broke a promise; ` +
+      `${this.runs.length} of ${this.#total} runs, ${this.#broken} of them broke a promise; ` +
         speed(this.runs.length, this.#virtualMs / 3_600_000, this.seconds),
     );
   }
@@ -41,23 +41,23 @@ export class Progress {
 const speed = (runs: number, virtualHours: number, seconds: number): string =>
   `${(runs / seconds).toFixed(1)} runs per second, ${(virtualHours / seconds).toFixed(3)} virtual hours per second`;
 
-const repeat = (seed: number, wanted: Wanted): string =>
-  [`lockstep simulate --seed ${seed} --seconds ${wanted.seconds}`, ...choicesOf(wanted)].join(' ');
+const repeat = (seed: number, request: SimulationRequest): string =>
+  [`lockstep simulate --seed ${seed} --seconds ${request.seconds}`, ...choiceArguments(request)].join(' ');
 
 export const storyText = (story: readonly string[]): string => story.slice(-STORY_LINES).join('\n');
 
-export const failureText = (run: Run, wanted: Wanted): string =>
+export const failureText = (run: RunSummary, request: SimulationRequest): string =>
   [
     `Seed ${run.seed} breaks a promise: ${run.broken?.promise ?? ''}`,
     `  ${run.broken?.what ?? ''}`,
     `The last lines of its log:`,
     storyText(run.story ?? []),
-    `Repeat it:        ${repeat(run.seed, wanted)}`,
-    `All of its lines: ${repeat(run.seed, wanted)} --verbose`,
+    `Repeat it:        ${repeat(run.seed, request)}`,
+    `All of its lines: ${repeat(run.seed, request)} --verbose`,
   ].join('\n');
 
 /** `seconds`: the real time that the runs took; null if it means nothing. */
-export function summary(totals: Totals, seconds: number | null = null): string[] {
+export function summaryLines(totals: RunTotals, seconds: number | null = null): string[] {
   const { runs, broken, hash, virtualHours, cpuSeconds, acknowledged, delivered, healedMsMax } = totals;
   const entered = Object.entries(totals.states).map(([state, count]) => `${state} ${count}`);
   const forwards = Object.entries(totals.forwards).map(([what, count]) => `${what} ${count}`);
@@ -76,7 +76,7 @@ export function summary(totals: Totals, seconds: number | null = null): string[]
   ];
 }
 
-function histogram(faults: Totals['faults']): string[] {
+function histogram(faults: RunTotals['faults']): string[] {
   const counts = Object.entries(faults);
   const most = Math.max(1, ...counts.map(([, count]) => count));
   return counts.map(
@@ -86,15 +86,15 @@ function histogram(faults: Totals['faults']): string[] {
 }
 
 /** Returns the report as JSON. */
-export const report = ({ broken, ...totals }: Totals, wanted: Wanted, seconds: number): unknown => ({
-  from: wanted.from,
-  seeds: wanted.seeds,
-  seconds: wanted.seconds,
-  faultsWanted: wanted.faults ?? null,
-  lockWanted: wanted.lock ?? null,
-  forwardsWanted: wanted.forwards ?? null,
+export const jsonReport = ({ broken, ...totals }: RunTotals, request: SimulationRequest, seconds: number): unknown => ({
+  from: request.from,
+  seeds: request.seeds,
+  seconds: request.seconds,
+  faultsWanted: request.faults ?? null,
+  lockWanted: request.lock ?? null,
+  forwardsWanted: request.forwards ?? null,
   isKept: broken.length === 0,
-  broken: broken.map((run) => ({ seed: run.seed, ...run.broken, repeat: repeat(run.seed, wanted) })),
+  broken: broken.map((run) => ({ seed: run.seed, ...run.broken, repeat: repeat(run.seed, request) })),
   ...totals,
   livenessMs: LIVENESS_MS,
   realSeconds: seconds,

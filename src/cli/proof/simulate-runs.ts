@@ -4,16 +4,16 @@
  */
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
-import { present } from '../../base/index.ts';
+import { required } from '../../base/index.ts';
 import {
   simulate,
   type FaultName,
   type ForwardChoice,
   type LockKind,
-  type Run,
+  type RunSummary,
 } from '../../simulator/index.ts';
 
-export type Wanted = Readonly<{
+export type SimulationRequest = Readonly<{
   from: number;
   seeds: number;
   /** Virtual time with faults in each run. */
@@ -29,13 +29,13 @@ export type Wanted = Readonly<{
 /** Small enough that all processes end at about the same time, and large enough that their start does not matter. */
 const SLICE_SEEDS = { min: 10, max: 250 };
 
-export async function runOf(
+export async function runSeed(
   seed: number,
-  { seconds, faults, lock, forwards }: Wanted,
+  { seconds, faults, lock, forwards }: SimulationRequest,
   isVerbose: boolean,
-): Promise<Readonly<{ run: Run; trace: readonly string[]; story: readonly string[] }>> {
+): Promise<Readonly<{ run: RunSummary; trace: readonly string[]; story: readonly string[] }>> {
   const before = process.cpuUsage();
-  const verdict = await simulate(seed, {
+  const result = await simulate(seed, {
     safetyMs: seconds * 1_000,
     faults: faults ?? null,
     lock: lock ?? null,
@@ -43,20 +43,20 @@ export async function runOf(
     isVerbose,
   });
   const { user, system } = process.cpuUsage(before);
-  const { trace, story, ...rest } = verdict;
+  const { trace, story, ...rest } = result;
   const cpuMs = (user + system) / 1_000;
-  return { trace, story, run: { ...rest, story: verdict.broken === null ? null : story, cpuMs } };
+  return { trace, story, run: { ...rest, story: result.broken === null ? null : story, cpuMs } };
 }
 
-export async function* runsHere(wanted: Wanted): AsyncGenerator<Run> {
-  for (let seed = wanted.from; seed < wanted.from + wanted.seeds; seed += 1)
-    yield (await runOf(seed, wanted, false)).run;
+export async function* runsInThisProcess(request: SimulationRequest): AsyncGenerator<RunSummary> {
+  for (let seed = request.from; seed < request.from + request.seeds; seed += 1)
+    yield (await runSeed(seed, request, false)).run;
 }
 
 /** Yields runs in the order in which they end. Rejects if a process fails. */
-export async function* runsInProcesses(wanted: Wanted, jobs: number): AsyncGenerator<Run> {
-  const slices = slicesOf(wanted, jobs);
-  const ended: Run[] = [];
+export async function* runsInProcesses(request: SimulationRequest, jobs: number): AsyncGenerator<RunSummary> {
+  const slices = slicesOf(request, jobs);
+  const ended: RunSummary[] = [];
   let wake = (): void => undefined;
   let left = jobs;
   const failures: unknown[] = [];
@@ -82,34 +82,34 @@ export async function* runsInProcesses(wanted: Wanted, jobs: number): AsyncGener
   if (failures.length > 0) throw new Error('a process of the simulation has failed', { cause: failures[0] });
 }
 
-export function slicesOf(wanted: Wanted, jobs: number): Wanted[] {
+export function slicesOf(request: SimulationRequest, jobs: number): SimulationRequest[] {
   const { min, max } = SLICE_SEEDS;
-  const size = Math.min(max, Math.max(min, Math.ceil(wanted.seeds / (jobs * 4))));
-  const end = wanted.from + wanted.seeds;
-  const slices: Wanted[] = [];
-  for (let from = wanted.from; from < end; from += size)
-    slices.push({ ...wanted, from, seeds: Math.min(size, end - from) });
+  const size = Math.min(max, Math.max(min, Math.ceil(request.seeds / (jobs * 4))));
+  const end = request.from + request.seeds;
+  const slices: SimulationRequest[] = [];
+  for (let from = request.from; from < end; from += size)
+    slices.push({ ...request, from, seeds: Math.min(size, end - from) });
   return slices;
 }
 
 /** Returns the arguments for what the seed does not select. */
-export const choicesOf = ({ faults, lock, forwards }: Wanted): string[] => [
+export const choiceArguments = ({ faults, lock, forwards }: SimulationRequest): string[] => [
   ...(faults === undefined ? [] : ['--faults', faults.join(',')]),
   ...(lock === undefined ? [] : ['--lock', lock]),
   ...(forwards === undefined ? [] : ['--forwards', forwards]),
 ];
 
-function sliceInProcess(wanted: Wanted, ran: (run: Run) => void): Promise<void> {
-  const { from, seeds, seconds } = wanted;
-  const program = present(process.argv[1], 'the path of this program');
+function sliceInProcess(request: SimulationRequest, onRun: (run: RunSummary) => void): Promise<void> {
+  const { from, seeds, seconds } = request;
+  const program = required(process.argv[1], 'the path of this program');
   const numbers = ['--from', from, '--seeds', seeds, '--seconds', seconds].map(String);
   const child = spawn(
     process.execPath,
-    [...process.execArgv, program, 'simulate', '--lines', ...numbers, ...choicesOf(wanted)],
+    [...process.execArgv, program, 'simulate', '--lines', ...numbers, ...choiceArguments(request)],
     { stdio: ['ignore', 'pipe', 'inherit'] },
   );
   // Written by the same version of this program.
-  createInterface({ input: child.stdout }).on('line', (line) => ran(JSON.parse(line) as Run));
+  createInterface({ input: child.stdout }).on('line', (line) => onRun(JSON.parse(line) as RunSummary));
   return new Promise((resolve, reject) => {
     child.once('error', reject);
     child.once('close', (code, signal) => {

@@ -3,18 +3,18 @@ import { open, rename, rm, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { createReadStream } from 'node:fs';
 import type { Command } from 'commander';
-import { AdminFault, isServing } from '../../admin/index.ts';
-import { writeSteadily } from '../../io/system/index.ts';
+import { AdminError, isServing } from '../../admin/index.ts';
+import { writeWithIncrementalSync } from '../../io/system/index.ts';
 import type { Profile } from '../../profile/index.ts';
 import { BACKUP_START, readArchive } from '../../rescue/index.ts';
 import { bytesText, dateText, minuteText } from '../../base/index.ts';
 import { exitCode } from '../exit-codes.ts';
-import { CliFault, cliFaults } from '../faults.ts';
+import { CliError, cliErrors } from '../faults.ts';
 import { refuseForeign } from '../terminal/output-file.ts';
 import {
   clientsOf,
   otherServer,
-  ownServer,
+  ownServerCommand,
   profileOf,
   type ServerName,
   type TargetOptions,
@@ -23,39 +23,39 @@ import {
 
 type BackupOptions = TargetOptions & Readonly<{ on: ServerName; output?: string }>;
 
-export function addBackup(program: Command): void {
-  ownServer(program, 'backup', 'back up the whole pair to one file, without interrupting clients')
+export function addBackupCommand(program: Command): void {
+  ownServerCommand(program, 'backup', 'back up the whole pair to one file, without interrupting clients')
     .option('--output <file>', 'backup file; default: <pair>-<time>.backup in this directory')
     .action(async (options: BackupOptions) => {
       const profile = await profileOf(options.on, options, 'look');
-      const file = options.output ?? `${profile.pair.name}-${compact(Date.now())}.backup`;
+      const file = options.output ?? `${profile.pair.name}-${compactTime(Date.now())}.backup`;
       // The file gets its name only when it is complete.
-      const fresh = `${file}.new`;
-      for (const path of [file, fresh]) await refuseForeign(path, BACKUP_START);
-      const { server, client } = await source(profile);
+      const temporary = `${file}.new`;
+      for (const path of [file, temporary]) await refuseForeign(path, BACKUP_START);
+      const { server, client } = await backupSource(profile);
       try {
         const bytes = await client.backup();
         // A new file gets the right permissions.
-        await rm(fresh, { force: true });
-        await writeSteadily(fresh, bytes);
-        const { origin } = await readArchive(fresh, createReadStream(fresh), () => Promise.resolve());
-        await rename(fresh, file);
-        await synced(dirname(file));
+        await rm(temporary, { force: true });
+        await writeWithIncrementalSync(temporary, bytes);
+        const { origin } = await readArchive(temporary, createReadStream(temporary), () => Promise.resolve());
+        await rename(temporary, file);
+        await syncDirectory(dirname(file));
         const { size } = await stat(file);
         console.log(
           `${file}: ${bytesText(size)}, as of ${dateText(Date.now())} (entry ${origin.last.seq}), from the ${server}. It contains all messages, users and rules, so protect it like the servers.`,
         );
       } catch (failure) {
-        await rm(fresh, { force: true });
-        if (!(failure instanceof Error) || failure instanceof AdminFault || !('errno' in failure))
+        await rm(temporary, { force: true });
+        if (!(failure instanceof Error) || failure instanceof AdminError || !('errno' in failure))
           throw failure;
-        throw new CliFault('LS_CLI_FILE', cliFaults.LS_CLI_FILE(file, failure.message), exitCode('refused'));
+        throw new CliError('LS_CLI_FILE', cliErrors.LS_CLI_FILE(file, failure.message), exitCode('refused'));
       }
     });
 }
 
 /** Prefers the standby, which has no clients. A server that is still catching up does not have everything. */
-async function source(profile: Profile): Promise<{ server: ServerName; client: ServerClient }> {
+async function backupSource(profile: Profile): Promise<{ server: ServerName; client: ServerClient }> {
   const { own, peer } = clientsOf(profile);
   const [mine, other] = await Promise.all([own.status(), peer.status().catch(() => null)]);
   const mineIs = { server: profile.server, client: own };
@@ -66,9 +66,9 @@ async function source(profile: Profile): Promise<{ server: ServerName; client: S
 }
 
 /** For example `20261218-0758`. */
-const compact = (at: number): string => minuteText(at).replaceAll(/[-:]/g, '').replace(' ', '-');
+const compactTime = (at: number): string => minuteText(at).replaceAll(/[-:]/g, '').replace(' ', '-');
 
-async function synced(directory: string): Promise<void> {
+async function syncDirectory(directory: string): Promise<void> {
   const handle = await open(directory, 'r');
   try {
     await handle.sync();

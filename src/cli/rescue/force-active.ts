@@ -4,26 +4,26 @@
  */
 import type { Command } from 'commander';
 import { forceLoss, verdict } from '../../core/verdict/index.ts';
-import { CliFault, cliFaults } from '../faults.ts';
+import { CliError, cliErrors } from '../faults.ts';
 import { exitCode } from '../exit-codes.ts';
-import { forceQuestion, forceScreen, lastTogether } from './force-screen.ts';
-import { eventsOfBoth } from '../status/kept-events.ts';
+import { forcePrompt, forceScreen, lastInSyncAt } from './force-screen.ts';
+import { readMergedEvents } from '../status/kept-events.ts';
 import { pairStatus } from '../status/status.ts';
 import {
   clientsOf,
-  onServer,
+  serverCommand,
   otherServer,
   profileOf,
   type ServerName,
   type TargetOptions,
-  whoTypes,
+  currentOperator,
 } from '../target.ts';
-import { typedLine } from '../terminal/typed-line.ts';
+import { readLine } from '../terminal/typed-line.ts';
 
 type ForceOptions = TargetOptions & Readonly<{ why: string; confirm?: string }>;
 
-export function addForceActive(program: Command): void {
-  onServer(
+export function addForceActiveCommand(program: Command): void {
+  serverCommand(
     program,
     'force-active',
     'make a server active even if acknowledged messages are missing (last resort)',
@@ -37,17 +37,17 @@ export function addForceActive(program: Command): void {
       const other = otherServer(server);
       const mine = pair[server];
       if (mine === null)
-        throw new CliFault('LS_CLI_FORCE', cliFaults.LS_CLI_FORCE(server, other), exitCode('silent'));
+        throw new CliError('LS_CLI_FORCE', cliErrors.LS_CLI_FORCE(server, other), exitCode('silent'));
       console.log(`The ${server} is ${verdict(mine, pair[other]).text}.`);
       console.log(`The ${other} is ${verdict(pair[other], mine).text}.\n`);
-      const { events } = await eventsOfBoth(profile, options);
-      console.log(forceScreen(forceLoss(mine, pair[other]), lastTogether(events, server)));
-      const words = `${other} is off`;
-      if (options.confirm === undefined) process.stdout.write(forceQuestion(server, words));
-      const said = options.confirm ?? (await typedLine(process.stdin));
-      if (said !== words)
-        throw new CliFault('LS_CLI_CONFIRM', cliFaults.LS_CLI_CONFIRM(words, said), exitCode('refused'));
-      const report = await own.post('/force-active', { by: whoTypes(), why: options.why });
+      const { events } = await readMergedEvents(profile, options);
+      console.log(forceScreen(forceLoss(mine, pair[other]), lastInSyncAt(events, server)));
+      const phrase = `${other} is off`;
+      if (options.confirm === undefined) process.stdout.write(forcePrompt(server, phrase));
+      const typed = options.confirm ?? (await readLine(process.stdin));
+      if (typed !== phrase)
+        throw new CliError('LS_CLI_CONFIRM', cliErrors.LS_CLI_CONFIRM(phrase, typed), exitCode('refused'));
+      const report = await own.post('/force-active', { by: currentOperator(), why: options.why });
       if (report.kind === 'done') {
         console.log(`${report.nowServing} is now active (forced, epoch ${report.epoch})`);
         console.log(

@@ -9,8 +9,8 @@ import { otherServer, type ServerName } from '../target.ts';
 
 const count = (entries: number): string => entries.toLocaleString('en-US');
 
-/** `together`: time until which both servers were in sync (ms since 1970); null if unknown. */
-export function forceScreen(loss: ForceLoss, together: number | null): string {
+/** `inSyncUntil`: time until which both servers were in sync (ms since 1970); null if unknown. */
+export function forceScreen(loss: ForceLoss, inSyncUntil: number | null): string {
   const { server, own, other, entries, wasAlone } = loss;
   const them = otherServer(server);
   const row = (name: ServerName, has: string, more: string): string =>
@@ -20,7 +20,7 @@ export function forceScreen(loss: ForceLoss, together: number | null): string {
       ? "The pair may continue without some acknowledged messages. This can't be undone."
       : "This store is not known to be missing anything. Forcing it can't be undone.",
     '',
-    row(server, `${count(own.seq)} entries`, together === null ? '' : `in sync until ${dateText(together)}`),
+    row(server, `${count(own.seq)} entries`, inSyncUntil === null ? '' : `in sync until ${dateText(inSyncUntil)}`),
     other === null
       ? row(them, 'unknown', 'no report from it, and no mark')
       : row(
@@ -46,28 +46,28 @@ function missingText({
     : 'Nothing is known to be missing.';
 }
 
-export const forceQuestion = (server: ServerName, words: string): string => {
+export const forcePrompt = (server: ServerName, phrase: string): string => {
   const other = otherServer(server);
   return [
     '',
     `If the ${other} is still running, two servers will be active. Is it switched off, and will`,
-    `it stay off until you have checked its store? If so, type: ${words}`,
+    `it stay off until you have checked its store? If so, type: ${phrase}`,
     '> ',
   ].join('\n');
 };
 
 /** Returns the time until which this server was in sync; null if its events don't show it. */
-export function lastTogether(events: readonly PairEvent[], server: ServerName): number | null {
-  let [isTogether, last, end] = [false, 0, null as number | null];
+export function lastInSyncAt(events: readonly PairEvent[], server: ServerName): number | null {
+  let [isInSync, last, end] = [false, 0, null as number | null];
   for (const event of events) {
     if (event.server !== server) continue;
-    const wasTogether = isTogether;
+    const wasInSync = isInSync;
     if (event.type === 'state')
-      isTogether = event.fields.present === 'PASSIVE' || event.fields.present === 'ACTIVE';
+      isInSync = event.fields.present === 'PASSIVE' || event.fields.present === 'ACTIVE';
     // A server that was killed has not recorded its end.
     const hasStarted = event.type === 'server' && event.fields.what === 'started';
-    if (hasStarted) isTogether = false;
-    if (wasTogether && !isTogether) end = hasStarted ? last : event.at;
+    if (hasStarted) isInSync = false;
+    if (wasInSync && !isInSync) end = hasStarted ? last : event.at;
     last = event.at;
   }
   return end;

@@ -10,10 +10,10 @@ import { homeDirectory, type Profile, version } from '../../profile/index.ts';
 import { restoreBackup } from '../../rescue/index.ts';
 import { dateText } from '../../base/index.ts';
 import { exitCode } from '../exit-codes.ts';
-import { CliFault, cliFaults } from '../faults.ts';
+import { CliError, cliErrors } from '../faults.ts';
 import {
   clientsOf,
-  onServer,
+  serverCommand,
   otherServer,
   profileOf,
   type ServerName,
@@ -23,8 +23,8 @@ import { ownsItsData } from '../this-machine.ts';
 
 type RestoreOptions = TargetOptions & Readonly<{ replace: boolean }>;
 
-export function addRestore(program: Command): void {
-  onServer(program, 'restore', "replace this machine's store by a backup; both servers must be stopped")
+export function addRestoreCommand(program: Command): void {
+  serverCommand(program, 'restore', "replace this machine's store by a backup; both servers must be stopped")
     .argument('<file>', 'file written by `lockstep backup`')
     .option('--replace', 'set the existing store aside; required if it has messages', false)
     .action(async (server: ServerName, file: string, { replace, ...options }: RestoreOptions) => {
@@ -36,9 +36,9 @@ export function addRestore(program: Command): void {
         replaces: replace,
         journal: profile.journal,
         program: version,
-        log: { say: ({ text }) => console.log(text) },
+        log: { write: ({ text }) => console.log(text) },
       });
-      await handOver(profile.store.path);
+      await chownToServerUser(profile.store.path);
       const other = otherServer(server);
       console.log(
         `Restored the backup of ${pair} from ${dateText(at)} to the ${server} (entry ${origin.last.seq}).`,
@@ -57,7 +57,7 @@ export function addRestore(program: Command): void {
 }
 
 /** Gives files written by root to the user that runs the server, who could not read them otherwise. */
-async function handOver(root: string): Promise<void> {
+async function chownToServerUser(root: string): Promise<void> {
   const home = homeDirectory(process.env);
   if (ownsItsData(process.env, home)) return;
   const { uid, gid } = await stat(home);
@@ -74,5 +74,5 @@ async function refuseRunning(profile: Profile): Promise<void> {
   const [mine, other] = await Promise.all([own.status(), peer.status()]);
   const running = mine !== null ? profile.server : other !== null ? otherServer(profile.server) : null;
   if (running !== null)
-    throw new CliFault('LS_CLI_RUNS', cliFaults.LS_CLI_RUNS(running), exitCode('refused'));
+    throw new CliError('LS_CLI_RUNS', cliErrors.LS_CLI_RUNS(running), exitCode('refused'));
 }

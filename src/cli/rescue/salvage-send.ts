@@ -3,44 +3,44 @@
  * remembers which ones it has published; see server/orders/salvage.ts.
  */
 import type { Profile } from '../../profile/index.ts';
-import { isLater, readKeptMessages, type KeptMessage, type KeptSource } from '../../rescue/index.ts';
-import { byWhoServes, seenByWhoServes } from '../access/access.ts';
-import { asked } from '../terminal/asked.ts';
+import { isLaterOp, salvageMessages, type SalvagedMessage, type SalvageSource } from '../../rescue/index.ts';
+import { sendToActive, readFromActive } from '../access/access.ts';
+import { requireConfirmation } from '../terminal/asked.ts';
 import { exitCode } from '../exit-codes.ts';
-import { CliFault, cliFaults } from '../faults.ts';
-import { whoTypes, type AnswerTo, type BodyOf } from '../target.ts';
+import { CliError, cliErrors } from '../faults.ts';
+import { currentOperator, type ResponseOf, type BodyOf } from '../target.ts';
 
 /** Limits of one request, whose messages share a journal entry. */
 const [MESSAGES_MAX, BYTES_MAX] = [50, 256 * 1024] as const;
 
-export type Sending = Readonly<{
-  thing: KeptSource;
+export type SalvageRequest = Readonly<{
+  source: SalvageSource;
   root: string;
   /** Null publishes each message to its own topic. */
   below: string | null;
-  isSaid: boolean;
+  isConfirmed: boolean;
 }>;
 
-export async function sendKept(profile: Profile, { thing, root, below, isSaid }: Sending): Promise<void> {
+export async function republishSalvaged(profile: Profile, { source, root, below, isConfirmed }: SalvageRequest): Promise<void> {
   const progress = new Map<string, Progress>();
   /** Returns the messages that were not published again yet. */
-  const left = async (some: readonly KeptMessage[]): Promise<KeptMessage[]> => {
-    const wanted: KeptMessage[] = [];
-    for (const message of some) {
+  const unpublished = async (batch: readonly SalvagedMessage[]): Promise<SalvagedMessage[]> => {
+    const pending: SalvagedMessage[] = [];
+    for (const message of batch) {
       const { claimId } = message;
       const done =
         progress.get(claimId) ??
-        (await seenByWhoServes(profile, (client) => client.get('/salvage', { claimId })));
+        (await readFromActive(profile, (client) => client.get('/salvage', { claimId })));
       progress.set(claimId, done);
-      if (isWanted(message, done)) wanted.push(message);
+      if (isUnpublished(message, done)) pending.push(message);
     }
-    return wanted;
+    return pending;
   };
   const count = { messages: 0, bytes: 0, before: 0, expired: 0 };
-  await readKeptMessages(thing, root, async (some) => {
-    const wanted = await left(some);
-    count.before += some.length - wanted.length;
-    for (const { content } of wanted) {
+  await salvageMessages(source, root, async (batch) => {
+    const pending = await unpublished(batch);
+    count.before += batch.length - pending.length;
+    for (const { content } of pending) {
       if (hasExpired(content)) count.expired += 1;
       else count.messages += 1;
       count.bytes += content.payload.length;
@@ -50,15 +50,15 @@ export async function sendKept(profile: Profile, { thing, root, below, isSaid }:
   if (count.expired > 0) console.log(`${count.expired} messages have expired and will be skipped.`);
   if (count.messages === 0) return console.log('There is nothing left to publish.');
   const where = below === null ? 'to their own topics' : `below ${below}`;
-  await asked(
+  await requireConfirmation(
     `This publishes ${count.messages} messages (${count.bytes} bytes) ${where}. Subscribers may already have received some of them.`,
     'publishing these messages',
-    { flag: '--yes', isSaid },
+    { flag: '--yes', isConfirmed },
   );
 
-  const sender = new Sender(profile, below);
-  await readKeptMessages(thing, root, async (some) => {
-    for (const message of await left(some)) if (!hasExpired(message.content)) await sender.add(message);
+  const sender = new SalvageSender(profile, below);
+  await salvageMessages(source, root, async (batch) => {
+    for (const message of await unpublished(batch)) if (!hasExpired(message.content)) await sender.add(message);
   });
   await sender.end();
   console.log(`${sender.published} messages were published again`);
@@ -69,18 +69,18 @@ export async function sendKept(profile: Profile, { thing, root, below, isSaid }:
   process.exitCode = exitCode('refused');
 }
 
-const hasExpired = ({ expiresAt }: KeptMessage['content']): boolean =>
+const hasExpired = ({ expiresAt }: SalvagedMessage['content']): boolean =>
   expiresAt !== null && expiresAt <= Date.now();
 
-type Progress = AnswerTo<'GET /salvage'>;
+type Progress = ResponseOf<'GET /salvage'>;
 
-const isWanted = ({ place }: KeptMessage, { through, missed }: Progress): boolean =>
+const isUnpublished = ({ place }: SalvagedMessage, { through, missed }: Progress): boolean =>
   through === null ||
-  isLater(place, through) ||
+  isLaterOp(place, through) ||
   missed.some(({ seq, index }) => seq === place.seq && index === place.index);
 
 /** Sends the messages of one claim in batches. */
-class Sender {
+class SalvageSender {
   readonly #profile: Profile;
   readonly #below: string | null;
   #claimId: string | null = null;
@@ -94,7 +94,7 @@ class Sender {
     this.#below = below;
   }
 
-  async add({ claimId, place, content }: KeptMessage): Promise<void> {
+  async add({ claimId, place, content }: SalvagedMessage): Promise<void> {
     if (this.#claimId !== null && this.#claimId !== claimId) await this.end();
     this.#claimId = claimId;
     const { address, payload, qos, isRetained, properties, expiresAt } = content;
@@ -115,7 +115,7 @@ class Sender {
 
   /** Sends the rest and marks the claim as complete. */
   end(): Promise<void> {
-    return this.#send(whoTypes());
+    return this.#send(currentOperator());
   }
 
   async #send(endedBy: string | null): Promise<void> {
@@ -124,13 +124,13 @@ class Sender {
     const messages = this.#messages;
     this.#messages = [];
     this.#bytes = 0;
-    const report = await byWhoServes(this.#profile, (client) =>
+    const report = await sendToActive(this.#profile, (client) =>
       client.post('/salvage', { claimId, messages, endedBy }),
     );
     if (report.kind !== 'done')
-      throw new CliFault(
+      throw new CliError(
         'LS_CLI_SALVAGE',
-        cliFaults.LS_CLI_SALVAGE(this.published, `${report.why} [${report.code}]`),
+        cliErrors.LS_CLI_SALVAGE(this.published, `${report.why} [${report.code}]`),
         exitCode('refused'),
       );
     this.published += report.published;

@@ -3,14 +3,14 @@
  * is published again only once. Reads the files of this machine's server; `send` uses the active server.
  */
 import type { Command } from 'commander';
-import { isOfTopic, readKeptMessages, type KeptMessage, type KeptStory } from '../../rescue/index.ts';
-import { clientWord } from '../terminal/client-word.ts';
+import { matchesTopicFilter, salvageMessages, type SalvagedMessage, type SalvageSummary } from '../../rescue/index.ts';
+import { quoteClientId } from '../terminal/client-word.ts';
 import { dateText } from '../../base/index.ts';
 import { exitCode } from '../exit-codes.ts';
-import { CliFault, cliFaults } from '../faults.ts';
-import { sendKept } from './salvage-send.ts';
-import { keptIn, type KeptThing } from './tails.ts';
-import { onServer, profileOf, type ServerName, type TargetOptions } from '../target.ts';
+import { CliError, cliErrors } from '../faults.ts';
+import { republishSalvaged } from './salvage-send.ts';
+import { listSalvageItems, type SalvageItem } from './tails.ts';
+import { serverCommand, profileOf, type ServerName, type TargetOptions } from '../target.ts';
 
 /** Number of topics or messages that are shown without `--all`. */
 const SHOWN_MAX = 100;
@@ -20,27 +20,27 @@ type StoreOptions = TargetOptions & Readonly<{ store?: string }>;
 type ShowOptions = StoreOptions & Readonly<{ topic?: string; all: boolean }>;
 type SendOptions = StoreOptions & Readonly<{ to?: string; yes: boolean }>;
 
-export function addSalvage(program: Command): void {
+export function addSalvageCommand(program: Command): void {
   const salvage = program.command('salvage').description('manage messages that a server has set aside');
   const command = (name: string, description: string): Command =>
-    onServer(salvage, name, description).option(
+    serverCommand(salvage, name, description).option(
       '--store <directory>',
       'store directory; default: from the profile',
     );
   command('list', 'list what was set aside, with the number of messages').action(
     async (server: ServerName, options: StoreOptions) => {
-      const { root, kept } = await keptOf(server, options);
-      if (kept.length === 0)
+      const { root, items } = await salvageItemsOf(server, options);
+      if (items.length === 0)
         console.log(
           `nothing is set aside in ${root}. The other server may have set messages aside too: run this command on its machine`,
         );
-      for (const [n, thing] of kept.entries()) {
+      for (const [n, item] of items.entries()) {
         let messages = 0;
-        const story = await readKeptMessages(thing, root, (some) => {
-          messages += some.length;
+        const summary = await salvageMessages(item, root, (batch) => {
+          messages += batch.length;
           return Promise.resolve();
         });
-        console.log(`${n + 1}  ${messages} messages  ${storyText(thing, story)}\n   ${thing.path}`);
+        console.log(`${n + 1}  ${messages} messages  ${summaryText(item, summary)}\n   ${item.path}`);
       }
     },
   );
@@ -49,16 +49,16 @@ export function addSalvage(program: Command): void {
     .option('--topic <filter>', 'show the messages of these topics, one per line')
     .option('--all', `show more than ${SHOWN_MAX} lines`, false)
     .action(async (server: ServerName, number: string, options: ShowOptions) => {
-      const { root, kept } = await keptOf(server, options);
-      const thing = numbered(kept, number);
+      const { root, items } = await salvageItemsOf(server, options);
+      const item = itemByNumber(items, number);
       const lines = options.topic === undefined ? new TopicLines() : new MessageLines(options.topic);
-      const story = await readKeptMessages(thing, root, (some) => {
-        for (const message of some) lines.add(message);
+      const summary = await salvageMessages(item, root, (batch) => {
+        for (const message of batch) lines.add(message);
         return Promise.resolve();
       });
       const all = lines.lines();
       const shown = options.all ? all : all.slice(0, SHOWN_MAX);
-      console.log([storyText(thing, story), ...shown].join('\n'));
+      console.log([summaryText(item, summary), ...shown].join('\n'));
       if (all.length > shown.length)
         console.log(`${all.length - shown.length} more lines: add --all, or select topics with --topic`);
     });
@@ -67,32 +67,32 @@ export function addSalvage(program: Command): void {
     .option('--to <topic>', 'publish below this topic; default: the topic of each message')
     .option('--yes', 'publish without asking', false)
     .action(async (server: ServerName, number: string, options: SendOptions) => {
-      const { root, kept } = await keptOf(server, options);
-      await sendKept(await profileOf(server, options, 'look'), {
-        thing: numbered(kept, number),
+      const { root, items } = await salvageItemsOf(server, options);
+      await republishSalvaged(await profileOf(server, options, 'look'), {
+        source: itemByNumber(items, number),
         root,
         below: options.to ?? null,
-        isSaid: options.yes,
+        isConfirmed: options.yes,
       });
     });
 }
 
-async function keptOf(
+async function salvageItemsOf(
   server: ServerName,
   options: StoreOptions,
-): Promise<{ root: string; kept: KeptThing[] }> {
+): Promise<{ root: string; items: SalvageItem[] }> {
   const root = options.store ?? (await profileOf(server, options, 'look')).store.path;
-  return { root, kept: await keptIn(root) };
+  return { root, items: await listSalvageItems(root) };
 }
 
-function numbered(kept: readonly KeptThing[], number: string): KeptThing {
-  const thing = kept[Number(number) - 1];
-  if (thing === undefined)
-    throw new CliFault('LS_CLI_KEPT', cliFaults.LS_CLI_KEPT(clientWord(number)), exitCode('refused'));
-  return thing;
+function itemByNumber(items: readonly SalvageItem[], number: string): SalvageItem {
+  const item = items[Number(number) - 1];
+  if (item === undefined)
+    throw new CliError('LS_CLI_KEPT', cliErrors.LS_CLI_KEPT(quoteClientId(number)), exitCode('refused'));
+  return item;
 }
 
-function storyText({ kind, at }: KeptThing, { isAcknowledged, times, unreadable }: KeptStory): string {
+function summaryText({ kind, at }: SalvageItem, { isAcknowledged, times, unreadable }: SalvageSummary): string {
   const what = { tail: 'end of a journal', store: 'whole store', journal: 'damaged journal' };
   const acknowledged = isAcknowledged
     ? 'acknowledged'
@@ -105,7 +105,7 @@ function storyText({ kind, at }: KeptThing, { isAcknowledged, times, unreadable 
 class TopicLines {
   readonly #topics = new Map<string, { messages: number; bytes: number }>();
 
-  add({ content: { address, payload } }: KeptMessage): void {
+  add({ content: { address, payload } }: SalvagedMessage): void {
     const { messages, bytes } = this.#topics.get(address) ?? { messages: 0, bytes: 0 };
     this.#topics.set(address, { messages: messages + 1, bytes: bytes + payload.length });
   }
@@ -115,7 +115,7 @@ class TopicLines {
       .sort(([, a], [, b]) => b.messages - a.messages)
       .map(
         ([topic, { messages, bytes }]) =>
-          `${String(messages).padStart(8)} messages ${String(bytes).padStart(11)} bytes  ${clientWord(topic)}`,
+          `${String(messages).padStart(8)} messages ${String(bytes).padStart(11)} bytes  ${quoteClientId(topic)}`,
       );
   }
 }
@@ -128,12 +128,12 @@ class MessageLines {
     this.#filter = filter;
   }
 
-  add(message: KeptMessage): void {
-    if (!isOfTopic(message, this.#filter)) return;
+  add(message: SalvagedMessage): void {
+    if (!matchesTopicFilter(message, this.#filter)) return;
     const { content, after } = message;
     const { address, payload, qos } = content;
     const when = after === null ? 'time unknown       ' : `after ${dateText(after).slice(5)}`;
-    this.#lines.push(`${when}  QoS ${qos}  ${clientWord(address)}  ${payloadText(payload)}`);
+    this.#lines.push(`${when}  QoS ${qos}  ${quoteClientId(address)}  ${payloadText(payload)}`);
   }
 
   lines(): string[] {
@@ -147,6 +147,6 @@ function payloadText(payload: Uint8Array): string {
   const more = payload.length > start.length ? `… (${payload.length} bytes)` : '';
   const text = Buffer.from(start).toString('utf8');
   // The last character may be cut.
-  const isText = !text.slice(0, -1).includes('\ufffd');
-  return isText ? `${clientWord(text)}${more}` : `${payload.length} bytes of binary data`;
+  const isValidUtf8 = !text.slice(0, -1).includes('\ufffd');
+  return isValidUtf8 ? `${quoteClientId(text)}${more}` : `${payload.length} bytes of binary data`;
 }

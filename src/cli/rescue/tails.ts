@@ -6,9 +6,9 @@ import { readdir, readFile, stat } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import type { Command } from 'commander';
 import { bytesText } from '../../base/index.ts';
-import { onServer, profileOf, type ServerName, type TargetOptions } from '../target.ts';
+import { serverCommand, profileOf, type ServerName, type TargetOptions } from '../target.ts';
 
-export type KeptThing = Readonly<{
+export type SalvageItem = Readonly<{
   kind: 'tail' | 'store' | 'journal';
   path: string;
   bytes: number;
@@ -16,16 +16,16 @@ export type KeptThing = Readonly<{
   why: string;
 }>;
 
-export function addTails(program: Command): void {
+export function addTailsCommand(program: Command): void {
   const description = 'list the journal ends and stores that a server has set aside, with their paths';
   // The help leaves it out, because `salvage list` covers it. Scripts may still use it.
-  onServer(program, 'tails', description, { hidden: true })
+  serverCommand(program, 'tails', description, { hidden: true })
     .option('--store <directory>', 'store directory; default: from the profile')
     .action(async (server: ServerName, options: TargetOptions & { store?: string }) => {
       const root = options.store ?? (await profileOf(server, options, 'look')).store.path;
-      const kept = await keptIn(root);
-      if (kept.length === 0) console.log(`nothing is set aside in ${root}`);
-      for (const { kind, path, bytes, at, why } of kept)
+      const items = await listSalvageItems(root);
+      if (items.length === 0) console.log(`nothing is set aside in ${root}`);
+      for (const { kind, path, bytes, at, why } of items)
         console.log(
           `${at.toISOString()}  ${kind.padEnd(7)}  ${bytesText(bytes).padStart(10)}  ${path}${why === '' ? '' : `  (${why})`}`,
         );
@@ -33,29 +33,29 @@ export function addTails(program: Command): void {
 }
 
 /** Sorted by age, the oldest first. Empty if the directory does not exist. */
-export async function keptIn(root: string): Promise<KeptThing[]> {
-  const kept: KeptThing[] = [];
+export async function listSalvageItems(root: string): Promise<SalvageItem[]> {
+  const items: SalvageItem[] = [];
   for (const store of await directoriesIn(root)) {
     const path = join(root, store);
-    if (/\.aside-\d+$/.test(store)) kept.push(await thing('store', path));
+    if (/\.aside-\d+$/.test(store)) items.push(await salvageItemAt('store', path));
     for (const inner of await directoriesIn(path)) {
-      if (/^journal\.damaged-\d+$/.test(inner)) kept.push(await thing('journal', join(path, inner)));
+      if (/^journal\.damaged-\d+$/.test(inner)) items.push(await salvageItemAt('journal', join(path, inner)));
       if (inner !== 'cut') continue;
       for (const file of (await namesIn(join(path, inner))).filter((name) => name.endsWith('.seg')))
-        kept.push(await thing('tail', join(path, inner, file)));
+        items.push(await salvageItemAt('tail', join(path, inner, file)));
     }
   }
-  return kept.sort((a, b) => a.at.getTime() - b.at.getTime());
+  return items.sort((a, b) => a.at.getTime() - b.at.getTime());
 }
 
-async function thing(kind: KeptThing['kind'], path: string): Promise<KeptThing> {
+async function salvageItemAt(kind: SalvageItem['kind'], path: string): Promise<SalvageItem> {
   const { mtime } = await stat(path);
   const why = kind === 'tail' ? '' : await readFile(join(path, 'reason.txt'), 'utf8').catch(() => '');
-  return { kind, path, bytes: await bytesBelow(path), at: mtime, why: why.trim() || tailWords(kind, path) };
+  return { kind, path, bytes: await bytesBelow(path), at: mtime, why: why.trim() || describeTail(kind, path) };
 }
 
 /** Describes a tail by its file name, `<epoch>-<firstSeq>-<lastSeq>.seg`. */
-function tailWords(kind: KeptThing['kind'], path: string): string {
+function describeTail(kind: SalvageItem['kind'], path: string): string {
   const [, epoch, first, last] = /^0*(\d+)-0*(\d+)-0*(\d+)(?:\.\d+)?\.seg$/.exec(basename(path)) ?? [];
   return kind === 'tail' && epoch !== undefined
     ? `epoch ${epoch}, entries ${first ?? ''} to ${last ?? ''}`

@@ -13,25 +13,25 @@ import {
   type Profile,
   type ProfileRequest,
 } from '../../profile/index.ts';
-import { duration } from '../terminal/duration.ts';
+import { parseDuration } from '../terminal/duration.ts';
 import { exitCode } from '../exit-codes.ts';
-import { CliFault, cliFaults } from '../faults.ts';
-import { isHeld, WAIT_TEXT, whenHeld } from '../services/holder.ts';
+import { CliError, cliErrors } from '../faults.ts';
+import { isHeld, WAIT_TEXT, waitUntilHeld } from '../services/holder.ts';
 import { jsonText } from '../terminal/json-text.ts';
-import { refuseStrangers, weakLines } from './serve.ts';
-import { memberFile, reachable, whoTypes, type AnswerTo, type ServerClient } from '../target.ts';
+import { refuseWrongUser, securityWarningLines } from './serve.ts';
+import { memberFile, reachableHost, currentOperator, type ResponseOf, type ServerClient } from '../target.ts';
 
 type Options = Readonly<{ profile: string; set: readonly string[] }>;
-type Row = AnswerTo<'GET /services'>['services'][number];
+type ServiceRow = ResponseOf<'GET /services'>['services'][number];
 
 const COMMANDS = ['serve', 'status', 'stop', 'service', 'service list', 'service holds', 'service move'];
 
-export async function runForMember(words: readonly string[]): Promise<void> {
-  const [command = 'status', ...rest] = words;
+export async function runForMember(args: readonly string[]): Promise<void> {
+  const [command = 'status', ...rest] = args;
   const [below = ''] = rest;
-  const asked = command === 'service' && /^\w/.test(below) ? `service ${below}` : command;
-  if (!COMMANDS.includes(asked) && !command.startsWith('-'))
-    throw new CliFault('LS_CLI_MEMBER', cliFaults.LS_CLI_MEMBER(asked), exitCode('usage'));
+  const requested = command === 'service' && /^\w/.test(below) ? `service ${below}` : command;
+  if (!COMMANDS.includes(requested) && !command.startsWith('-'))
+    throw new CliError('LS_CLI_MEMBER', cliErrors.LS_CLI_MEMBER(requested), exitCode('usage'));
   const plain = rest[0] === 'member' ? rest.slice(1) : rest;
   await program().parseAsync([command, ...plain], { from: 'user' });
 }
@@ -57,17 +57,17 @@ function program(): Command {
         [],
       );
   add(made, 'serve', 'run the member in the foreground').action(async (options: Options) => {
-    refuseStrangers();
+    refuseWrongUser();
     const source = requestOf(options, 'run');
     const profile = await loadProfile(source);
     const { serve } = await import('./serving.ts');
     process.exit(
-      await serve({ profile, source, newPair: false }, await weakLines(profile, memberFile(options.profile))),
+      await serve({ profile, source, newPair: false }, await securityWarningLines(profile, memberFile(options.profile))),
     );
   });
   add(made, 'status', 'show the registry and the services')
     .option('--json', 'print JSON', false)
-    .action((options: Options & { json: boolean }) => shown(options));
+    .action((options: Options & { json: boolean }) => showStatus(options));
   add(made, 'stop', 'stop the services, then the member')
     .option('--why <text>', 'reason to log', 'requested by an operator')
     .action(async ({ why, ...options }: Options & { why: string }) => {
@@ -77,20 +77,20 @@ function program(): Command {
   const service = made.command('service').description('manage the services of this member');
   add(service, 'list', 'list the services; same as status')
     .option('--json', 'print JSON', false)
-    .action((options: Options & { json: boolean }) => shown(options));
+    .action((options: Options & { json: boolean }) => showStatus(options));
   add(service, 'holds <name>', 'check whether this member has a service (exit code 0, otherwise 5)')
-    .option('--wait <time>', WAIT_TEXT, duration, 0)
+    .option('--wait <time>', WAIT_TEXT, parseDuration, 0)
     .action(async (name: string, { wait, ...options }: Options & { wait: number }) => {
-      const row = await whenHeld(name, wait, await clientOf(options));
+      const row = await waitUntilHeld(name, wait, await clientOf(options));
       if (isHeld(row)) return console.log(`this member has ${name}, with token ${row.token}`);
       console.log(
-        `this member does not have ${name}: ${row === undefined ? 'no such service' : wordsOf(row)}`,
+        `this member does not have ${name}: ${row === undefined ? 'no such service' : describeState(row)}`,
       );
       process.exitCode = exitCode('refused');
     });
   add(service, 'move <name>', 'move a service to another server').action(
     async (name: string, options: Options) => {
-      const by = whoTypes();
+      const by = currentOperator();
       const report = await (
         await clientOf(options)
       ).post('/services', { type: 'move', name, by, why: 'moved' });
@@ -103,17 +103,17 @@ function program(): Command {
   return made;
 }
 
-async function shown({ json, ...options }: Options & { json: boolean }): Promise<void> {
+async function showStatus({ json, ...options }: Options & { json: boolean }): Promise<void> {
   const listing = await (await clientOf(options)).get('/services');
   if (json) return console.log(jsonText(listing));
   const { name = '', registry = '', silence = null } = listing.member ?? {};
-  const answers = silence === null ? 'is responding' : `is not responding: ${silence}`;
-  console.log(`member ${name}; the registry (${registry}) ${answers}`);
+  const availability = silence === null ? 'is responding' : `is not responding: ${silence}`;
+  console.log(`member ${name}; the registry (${registry}) ${availability}`);
   const width = Math.max(...listing.services.map((row) => row.name.length));
-  for (const row of listing.services) console.log(`  ${row.name.padEnd(width)}  ${wordsOf(row)}`);
+  for (const row of listing.services) console.log(`  ${row.name.padEnd(width)}  ${describeState(row)}`);
 }
 
-const wordsOf = ({ state, since, token, why }: Row): string => {
+const describeState = ({ state, since, token, why }: ServiceRow): string => {
   const more = why === '' ? '' : ` (${why})`;
   return state === 'runs' ? `running since ${timeOfDay(since)}, token ${token}${more}` : `${state}${more}`;
 };
@@ -129,7 +129,7 @@ const requestOf = ({ profile, set }: Options, purpose: 'run' | 'look'): ProfileR
 async function clientOf(options: Options): Promise<ServerClient> {
   const profile = await loadProfile(requestOf(options, 'look'));
   const { host, port } = profile.admin;
-  return new AdminClient({ host: reachable(host), port, secret: keyOf(profile), tls: 'required' });
+  return new AdminClient({ host: reachableHost(host), port, secret: keyOf(profile), tls: 'required' });
 }
 
 function keyOf(profile: Profile): string {
@@ -137,6 +137,6 @@ function keyOf(profile: Profile): string {
     return memberKey(profile);
   } catch (failure) {
     const why = errorText(failure);
-    throw new CliFault('LS_CLI_MEMBER_SILENT', cliFaults.LS_CLI_MEMBER_SILENT(why), exitCode('silent'));
+    throw new CliError('LS_CLI_MEMBER_SILENT', cliErrors.LS_CLI_MEMBER_SILENT(why), exitCode('silent'));
   }
 }

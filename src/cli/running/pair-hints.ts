@@ -1,6 +1,6 @@
 /** Lists things to try once `lockstep pair` has started both servers, with the addresses of this pair. */
-import { places, type Profile } from '../../profile/index.ts';
-import { toType } from './how-to-type.ts';
+import { installPaths, type Profile } from '../../profile/index.ts';
+import { commandText } from './how-to-type.ts';
 
 export type PairFacts = Readonly<{
   name: string;
@@ -10,16 +10,16 @@ export type PairFacts = Readonly<{
   pid: number;
 }>;
 
-export function whatToTry(active: Profile, { name, pid, page }: PairFacts): string[] {
+export function pairHints(active: Profile, { name, pid, page }: PairFacts): string[] {
   const { server, kind, listeners, peer } = active;
-  const typed = (words: string): string => toType(words, { profile: name, kind });
+  const typed = (command: string): string => commandText(command, { profile: name, kind });
   const ports = listeners.mqtt.enabled
     ? ` and accepts MQTT clients on port ${listeners.mqtt.port}. The standby will use port ${peer.clientPort}`
     : ', and the other server is the standby';
   return [
     '',
     `The pair is running. ${server} is active${ports}.`,
-    `To see a failover, run each of these in a terminal of its own${places.isCheckout ? `, in ${places.program}` : ''}:`,
+    `To see a failover, run each of these in a terminal of its own${installPaths.isCheckout ? `, in ${installPaths.program}` : ''}:`,
     `  receive        ${typed("sub 'try/#'")}`,
     `  send           ${typed("pub try/it 'hello {n}' --every 1s")}`,
     `  kill a server  kill -9 ${pid}`,
@@ -31,7 +31,7 @@ export function whatToTry(active: Profile, { name, pid, page }: PairFacts): stri
       : [
           `  web console    ${page}`,
           `                 The link works once. For another: ${typed('web')}`,
-          ...(places.isCheckout && !name.includes('/')
+          ...(installPaths.isCheckout && !name.includes('/')
             ? [
                 `                 Its Settings page saves to profiles/${name}. To undo that: git restore profiles/${name}`,
               ]

@@ -6,22 +6,22 @@ import { mkdir } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Command } from 'commander';
-import { madeDirectory } from '../../io/system/index.ts';
+import { mkdirRecursive } from '../../io/system/index.ts';
 import { isServing } from '../../admin/index.ts';
-import { places, type Profile } from '../../profile/index.ts';
+import { installPaths, type Profile } from '../../profile/index.ts';
 import { exitCode } from '../exit-codes.ts';
-import { toType } from './how-to-type.ts';
-import { whatToTry } from './pair-hints.ts';
-import { startServer, type ServerProcess } from './server-process.ts';
-import { ENDING_SIGNALS, onSignals } from './signals.ts';
+import { commandText } from './how-to-type.ts';
+import { pairHints } from './pair-hints.ts';
+import { startChildServer, type ChildServer } from './server-process.ts';
+import { STOP_SIGNALS, onSignals } from './signals.ts';
 import { clientsOf, profileOf, type ServerName } from '../target.ts';
 
 const SERVERS: readonly ServerName[] = ['primary', 'secondary'];
-const LOOK_MS = 250;
+const POLL_MS = 250;
 
-type Running = Readonly<{ profile: Profile; process: ServerProcess }>;
+type PairServer = Readonly<{ profile: Profile; process: ChildServer }>;
 
-export function addPair(program: Command): void {
+export function addPairCommand(program: Command): void {
   program
     .command('pair')
     .description('run both servers of a profile in this terminal')
@@ -35,69 +35,69 @@ export function addPair(program: Command): void {
 async function runPair(name: string, kind: string): Promise<number> {
   const target = { profile: name, kind, set: [] };
   const profiles = await Promise.all(SERVERS.map((server) => profileOf(server, target, 'look')));
-  for (const { lock } of profiles) if (lock.kind === 'share') await madeDirectory(dirname(lock.file), mkdir);
+  for (const { lock } of profiles) if (lock.kind === 'share') await mkdirRecursive(dirname(lock.file), mkdir);
   const pair = profiles.map((profile) => ({
     profile,
-    process: startServer(profile.server, ['--profile', name, ...(kind === 'peer' ? [] : ['--kind', kind])]),
+    process: startChildServer(profile.server, ['--profile', name, ...(kind === 'peer' ? [] : ['--kind', kind])]),
   }));
-  const wish = { isStopping: false };
-  const forget = onSignals(
-    ENDING_SIGNALS,
+  const shutdown = { isStopping: false };
+  const removeHandlers = onSignals(
+    STOP_SIGNALS,
     () => {
-      wish.isStopping = true;
-      say('stopping both servers, the standby first; press Ctrl-C again to kill them');
+      shutdown.isStopping = true;
+      print('stopping both servers, the standby first; press Ctrl-C again to kill them');
       void stopAll(pair);
     },
     () => {
       for (const running of pair) running.process.kill();
     },
   );
-  for (const running of pair) void report(running, { pair, name, isStopping: () => wish.isStopping });
-  void explain(pair, name);
-  const endings = await Promise.all(pair.map((running) => running.process.ended));
-  forget();
+  for (const running of pair) void reportExit(running, { pair, name, isStopping: () => shutdown.isStopping });
+  void printHintsWhenReady(pair, name);
+  const exits = await Promise.all(pair.map((running) => running.process.exited));
+  removeHandlers();
   // The user may have started a server again in another terminal.
-  say(wish.isStopping ? 'both servers have stopped' : 'both servers of this terminal have stopped');
-  const bad = endings.find(({ code }) => code !== 0);
-  return wish.isStopping && bad === undefined ? exitCode('done') : (bad?.code ?? exitCode('fault'));
+  print(shutdown.isStopping ? 'both servers have stopped' : 'both servers of this terminal have stopped');
+  const bad = exits.find(({ code }) => code !== 0);
+  return shutdown.isStopping && bad === undefined ? exitCode('done') : (bad?.code ?? exitCode('fault'));
 }
 
-type PairRun = Readonly<{ pair: readonly Running[]; name: string; isStopping: () => boolean }>;
+type PairRun = Readonly<{ pair: readonly PairServer[]; name: string; isStopping: () => boolean }>;
 
-async function report(
-  { process: ended, profile }: Running,
+async function reportExit(
+  { process: ended, profile }: PairServer,
   { pair, name, isStopping }: PairRun,
 ): Promise<void> {
-  const { words, code } = await ended.ended;
+  const { description, code } = await ended.exited;
   const other = pair.find((running) => running.profile.server !== profile.server);
-  const again = `To start ${profile.server} again, run this in another terminal: ${toType(`serve ${profile.server}`, { profile: name, kind: profile.kind })}`;
-  const goesOn = other?.process.isRunning() === true ? `; ${other.profile.server} continues` : '';
+  const again = `To start ${profile.server} again, run this in another terminal: ${commandText(`serve ${profile.server}`, { profile: name, kind: profile.kind })}`;
+  const survivorText = other?.process.isRunning() === true ? `; ${other.profile.server} continues` : '';
   const rest =
-    !isStopping() && (goesOn !== '' || words.startsWith('was killed')) ? `${goesOn}. ${again}` : '';
-  say(`${profile.server} ${words}${rest}`);
+    !isStopping() && (survivorText !== '' || description.startsWith('was killed')) ? `${survivorText}. ${again}` : '';
+  print(`${profile.server} ${description}${rest}`);
   // Many people who try the shipped profile have another broker on port 1883.
   if (code === exitCode('busy') && name === 'haprofile1')
-    say(
-      `To use other ports, press Ctrl-C and run ${places.isCheckout ? 'npm start --' : 'lockstep pair'} --profile haprofile2`,
+    print(
+      `To use other ports, press Ctrl-C and run ${installPaths.isCheckout ? 'npm start --' : 'lockstep pair'} --profile haprofile2`,
     );
 }
 
 /** Prints what to try once the pair is ready. Prints nothing if a server has ended before. */
-async function explain(pair: readonly Running[], name: string): Promise<void> {
+async function printHintsWhenReady(pair: readonly PairServer[], name: string): Promise<void> {
   while (pair.every((running) => running.process.isRunning())) {
     const states = await Promise.all(pair.map(({ profile }) => stateOf(profile)));
     const active = pair[states.findIndex((state) => state === 'ACTIVE')];
     if (active !== undefined && states.includes('PASSIVE')) {
-      const facts = { name, pid: active.process.pid, page: await pageOf(active) };
-      for (const line of whatToTry(active.profile, facts)) say(line);
+      const facts = { name, pid: active.process.pid, page: await signInLinkOf(active) };
+      for (const line of pairHints(active.profile, facts)) print(line);
       return;
     }
-    await sleep(LOOK_MS, null, { ref: false });
+    await sleep(POLL_MS, null, { ref: false });
   }
 }
 
 /** Null if that server has no web console. */
-const pageOf = async ({ profile }: Running): Promise<string | null> =>
+const signInLinkOf = async ({ profile }: PairServer): Promise<string | null> =>
   (
     await clientsOf(profile)
       .own.post('/web-link', {})
@@ -112,7 +112,7 @@ const stateOf = async (profile: Profile): Promise<string | null> =>
   )?.state ?? null;
 
 /** Stops the standby first, so that it does not take over. */
-async function stopAll(pair: readonly Running[]): Promise<void> {
+async function stopAll(pair: readonly PairServer[]): Promise<void> {
   const known = await Promise.all(
     pair.map(async (running) => {
       const status = await clientsOf(running.profile)
@@ -125,4 +125,4 @@ async function stopAll(pair: readonly Running[]): Promise<void> {
     await running.process.stop();
 }
 
-const say = (text: string): void => console.log(`${'pair'.padEnd(9)} | ${text}`);
+const print = (text: string): void => console.log(`${'pair'.padEnd(9)} | ${text}`);

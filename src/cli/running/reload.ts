@@ -1,10 +1,10 @@
 /** Makes a server reload its certificates. Existing connections are not affected. */
 import type { Command } from 'commander';
 import { exitCode } from '../exit-codes.ts';
-import { clientsOf, onServer, profileOf, type ServerName, type TargetOptions } from '../target.ts';
+import { clientsOf, serverCommand, profileOf, type ServerName, type TargetOptions } from '../target.ts';
 
-export function addReload(program: Command): void {
-  onServer(program, 'reload', 'reload the certificates without a restart; run it for both servers')
+export function addReloadCommand(program: Command): void {
+  serverCommand(program, 'reload', 'reload the certificates without a restart; run it for both servers')
     .option('--why <text>', 'reason to log', 'requested by an operator')
     .action(async (server: ServerName, options: TargetOptions & { why: string }) => {
       const { own } = clientsOf(await profileOf(server, options, 'look'));

@@ -5,36 +5,36 @@
  */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { createInterface } from 'node:readline';
-import { present } from '../../base/index.ts';
+import { required } from '../../base/index.ts';
 import { exitCode } from '../exit-codes.ts';
 import type { ServerName } from '../target.ts';
 
 /** Enough for a clean stop, which drains clients and notifies the other server. */
 const STOP_MS_MAX = 20_000;
 
-export type ServerEnding = Readonly<{
+export type ServerExit = Readonly<{
   code: number;
   /** `has stopped`, `was killed by SIGKILL`. */
-  words: string;
+  description: string;
 }>;
 
-export type ServerProcess = Readonly<{
+export type ChildServer = Readonly<{
   pid: number;
-  ended: Promise<ServerEnding>;
+  exited: Promise<ServerExit>;
   isRunning(): boolean;
   /** Stops the server cleanly and waits until it has ended. Kills it if that takes too long. */
   stop(): Promise<void>;
   kill(): void;
 }>;
 
-export function startServer(server: ServerName, more: readonly string[]): ServerProcess {
-  let child = begun(server, more);
-  const wish = { isStopping: false };
-  const ended = (async () => {
+export function startChildServer(server: ServerName, args: readonly string[]): ChildServer {
+  let child = spawnServer(server, args);
+  const shutdown = { isStopping: false };
+  const exited = (async () => {
     for (;;) {
-      const ending = await endingOf(child);
-      if (wish.isStopping || ending.code !== exitCode('again')) return ending;
-      child = begun(server, more);
+      const exit = await waitForExit(child);
+      if (shutdown.isStopping || exit.code !== exitCode('again')) return exit;
+      child = spawnServer(server, args);
       console.log(`${server.padEnd(9)} | Starting again, as process ${child.pid ?? '?'}`);
     }
   })();
@@ -44,53 +44,53 @@ export function startServer(server: ServerName, more: readonly string[]): Server
     get pid() {
       return child.pid ?? 0;
     },
-    ended,
+    exited,
     isRunning,
     kill: () => {
-      wish.isStopping = true;
+      shutdown.isStopping = true;
       child.kill('SIGKILL');
     },
     stop: async () => {
-      wish.isStopping = true;
+      shutdown.isStopping = true;
       if (!isRunning()) return;
       const timer = setTimeout(() => child.kill('SIGKILL'), STOP_MS_MAX);
       child.kill('SIGTERM');
       // A suspended process (SIGSTOP) handles SIGTERM only after SIGCONT.
       child.kill('SIGCONT');
-      await ended;
+      await exited;
       clearTimeout(timer);
     },
   };
 }
 
-function begun(server: ServerName, more: readonly string[]): ChildProcess {
-  const program = present(process.argv[1], 'the path of this program');
-  const child = spawn(process.execPath, [...process.execArgv, program, 'serve', server, ...more], {
+function spawnServer(server: ServerName, args: readonly string[]): ChildProcess {
+  const program = required(process.argv[1], 'the path of this program');
+  const child = spawn(process.execPath, [...process.execArgv, program, 'serve', server, ...args], {
     stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
     detached: true,
     env: { ...process.env, LOCKSTEP_RESTARTS: 'yes' },
   });
-  prefixed(child, server);
+  prefixOutput(child, server);
   return child;
 }
 
-const endingOf = (child: ChildProcess): Promise<ServerEnding> =>
+const waitForExit = (child: ChildProcess): Promise<ServerExit> =>
   new Promise((settle) => {
     child.once('error', (error) =>
-      settle({ code: exitCode('fault'), words: `could not be started: ${error.message}` }),
+      settle({ code: exitCode('fault'), description: `could not be started: ${error.message}` }),
     );
-    child.once('close', (code, signal) => settle(ending(code, signal)));
+    child.once('close', (code, signal) => settle(describeExit(code, signal)));
   });
 
-function ending(code: number | null, signal: NodeJS.Signals | null): ServerEnding {
+function describeExit(code: number | null, signal: NodeJS.Signals | null): ServerExit {
   // Its keeper kills a frozen server in this way, so that it is started again.
-  if (signal === 'SIGALRM') return { code: exitCode('again'), words: 'was frozen' };
-  if (signal !== null) return { code: exitCode('fault'), words: `was killed by ${signal}` };
-  if (code === 0) return { code: 0, words: 'has stopped' };
-  return { code: code ?? exitCode('fault'), words: `ended with exit code ${code ?? '?'}` };
+  if (signal === 'SIGALRM') return { code: exitCode('again'), description: 'was frozen' };
+  if (signal !== null) return { code: exitCode('fault'), description: `was killed by ${signal}` };
+  if (code === 0) return { code: 0, description: 'has stopped' };
+  return { code: code ?? exitCode('fault'), description: `ended with exit code ${code ?? '?'}` };
 }
 
-function prefixed(child: ChildProcess, server: ServerName): void {
+function prefixOutput(child: ChildProcess, server: ServerName): void {
   for (const stream of [child.stdout, child.stderr]) {
     if (stream === null) continue;
     createInterface({ input: stream }).on('line', (line) => console.log(`${server.padEnd(9)} | ${line}`));

@@ -3,28 +3,28 @@
  * `lockstep pair` has started also stops when that process ends.
  */
 import { errorText, type LogLine } from '../../base/index.ts';
-import { neverWaitFor, openConsole, type Console } from '../../io/console/index.ts';
-import { sideFaults, stopWaiting, useSideProcess } from '../../io/side/index.ts';
+import { setNonBlocking, openServerLog, type ServerLog } from '../../io/console/index.ts';
+import { sideProcessErrors, stopWaiting, useSideProcess } from '../../io/side/index.ts';
 import { stackOf } from '../../io/system/index.ts';
 import type { Profile, ProfileRequest } from '../../profile/index.ts';
 import { runMember, runServer, type RunningServer } from '../../server/index.ts';
-import { cliFaults, codeOf, exitCodeOf } from '../faults.ts';
+import { cliErrors, lockstepCodeOf, exitCodeOf } from '../faults.ts';
 import { exitCode } from '../exit-codes.ts';
-import { endingSignals, onReloadSignal, onSignals } from './signals.ts';
+import { stopSignals, onReloadSignal, onSignals } from './signals.ts';
 
-type Wanted = Readonly<{
+type ServeRequest = Readonly<{
   profile: Profile;
   /** How the profile was loaded. */
   source: ProfileRequest;
   newPair: boolean;
 }>;
 
-/** Runs a server until it ends, and returns the exit code. `said`: lines from before the log was open. */
-export async function serve(wanted: Wanted, said: readonly LogLine[] = []): Promise<number> {
-  const { profile } = wanted;
-  const waitAgain = neverWaitFor([process.stdout, process.stderr]);
+/** Runs a server until it ends, and returns the exit code. `startupLines`: lines from before the log was open. */
+export async function serve(request: ServeRequest, startupLines: readonly LogLine[] = []): Promise<number> {
+  const { profile } = request;
+  const restoreBlocking = setNonBlocking([process.stdout, process.stderr]);
   const side = useSideProcess();
-  const log = openConsole({
+  const log = openServerLog({
     server: profile.kind === 'member' ? 'member' : profile.server,
     ...profile.log,
     secrets: [
@@ -36,82 +36,82 @@ export async function serve(wanted: Wanted, said: readonly LogLine[] = []): Prom
     ],
     output: process.stdout,
   });
-  side.silences.heed(({ what }, isOver) =>
-    log.say(
-      isOver
+  side.unresponsivePaths.setListener(({ what }, isResolved) =>
+    log.write(
+      isResolved
         ? { level: 'info', text: `${what} is responding again` }
-        : { level: 'warn', code: 'LS_PLACE_SILENT', text: sideFaults.LS_PLACE_SILENT(what) },
+        : { level: 'warn', code: 'LS_PLACE_SILENT', text: sideProcessErrors.LS_PLACE_SILENT(what) },
     ),
   );
-  for (const line of said) log.say(line);
+  for (const line of startupLines) log.write(line);
   try {
-    return await served(wanted, log);
+    return await runUntilStopped(request, log);
   } catch (error) {
     const text = errorText(error);
-    const code = codeOf(error);
-    if (code !== null) log.say({ level: 'error', text, code });
-    else log.say({ level: 'error', text: cliFaults.LS_CLI_FAULT(stackOf(error)), code: 'LS_CLI_FAULT' });
+    const code = lockstepCodeOf(error);
+    if (code !== null) log.write({ level: 'error', text, code });
+    else log.write({ level: 'error', text: cliErrors.LS_CLI_FAULT(stackOf(error)), code: 'LS_CLI_FAULT' });
     return exitCodeOf(error);
   } finally {
     await log.close();
-    waitAgain();
+    restoreBlocking();
     side.end();
   }
 }
 
-async function served(wanted: Wanted, log: Console): Promise<number> {
+async function runUntilStopped(request: ServeRequest, log: ServerLog): Promise<number> {
   // A request to stop that arrives during the start takes effect after it.
-  const wish: { why: string | null; server: RunningServer | null } = { why: null, server: null };
-  const end = (why: string): void => {
-    if (wish.why !== null) return;
-    wish.why = why;
+  const state: { why: string | null; server: RunningServer | null } = { why: null, server: null };
+  const requestStop = (why: string): void => {
+    if (state.why !== null) return;
+    state.why = why;
     // The start may be waiting for a certificate on a share that hangs.
     stopWaiting();
-    if (wish.server !== null) void stopped(wish.server, why, log);
+    if (state.server !== null) void stopServer(state.server, why, log);
   };
-  const forget = onSignals(
-    endingSignals(),
-    (signal) => end(`${signal} received`),
+  const removeStopHandlers = onSignals(
+    stopSignals(),
+    (signal) => requestStop(`${signal} received`),
     () => process.exit(exitCode('interrupted')),
   );
   // A server that is still starting reads its files anyway.
-  const forgetReload = onReloadSignal((signal) => {
+  const removeReloadHandler = onReloadSignal((signal) => {
     log.reopenFile();
-    void reloaded(wish.server, `${signal} received`, log);
+    void reloadServer(state.server, `${signal} received`, log);
   });
-  const orphaned = (): void => end('the process that started this server has ended');
-  process.on('disconnect', orphaned);
+  const onParentExit = (): void => requestStop('the process that started this server has ended');
+  process.on('disconnect', onParentExit);
   // The server continues if nothing reads its log any more.
   process.stdout.on('error', () => undefined);
   process.stderr.on('error', () => undefined);
   try {
-    const { profile } = wanted;
+    const { profile } = request;
     const isMember = profile.kind === 'member';
-    const server = await (isMember ? runMember({ profile, log }) : runServer({ ...wanted, log }));
-    wish.server = server;
-    if (wish.why !== null) void stopped(server, wish.why, log);
+    const server = await (isMember ? runMember({ profile, log }) : runServer({ ...request, log }));
+    state.server = server;
+    if (state.why !== null) void stopServer(server, state.why, log);
     return await server.done;
   } finally {
-    process.off('disconnect', orphaned);
-    forget();
-    forgetReload();
+    process.off('disconnect', onParentExit);
+    removeStopHandlers();
+    removeReloadHandler();
   }
 }
 
-async function stopped(server: RunningServer, why: string, log: Console): Promise<void> {
-  log.say({ level: 'info', text: `Stopping: ${why}` });
+async function stopServer(server: RunningServer, why: string, log: ServerLog): Promise<void> {
+  log.write({ level: 'info', text: `Stopping: ${why}` });
   try {
     await server.stop(why);
   } catch (error) {
-    log.say({ level: 'error', text: cliFaults.LS_CLI_STOP(String(error)), code: 'LS_CLI_STOP' });
+    log.write({ level: 'error', text: cliErrors.LS_CLI_STOP(String(error)), code: 'LS_CLI_STOP' });
     process.exit(exitCode('fault'));
   }
 }
 
-async function reloaded(server: RunningServer | null, why: string, log: Console): Promise<void> {
+async function reloadServer(server: RunningServer | null, why: string, log: ServerLog): Promise<void> {
   try {
     await server?.reload(why);
   } catch (error) {
-    log.say({ level: 'error', text: cliFaults.LS_CLI_RELOAD(stackOf(error)), code: 'LS_CLI_RELOAD' });
+    log.write({ level: 'error', text: cliErrors.LS_CLI_RELOAD(stackOf(error)), code: 'LS_CLI_RELOAD' });
   }
 }

@@ -2,29 +2,29 @@
 import { isatty } from 'node:tty';
 
 /** `npm` forwards Ctrl-C, so it arrives twice in quick succession. */
-const SAME_WISH_MS = 1_000;
+const DEBOUNCE_MS = 1_000;
 
-export const ENDING_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
+export const STOP_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
 /** Returns a function that removes the handlers. */
 export function onSignals(
   signals: readonly NodeJS.Signals[],
-  first: (signal: string) => void,
-  again: () => void,
+  onFirst: (signal: string) => void,
+  onRepeat: () => void,
 ): () => void {
   let at: number | null = null;
-  const heard = (signal: string): void => {
+  const onSignal = (signal: string): void => {
     const now = performance.now();
     if (at === null) {
       at = now;
-      first(signal);
-    } else if (now - at > SAME_WISH_MS) {
-      again();
+      onFirst(signal);
+    } else if (now - at > DEBOUNCE_MS) {
+      onRepeat();
     }
   };
-  for (const signal of signals) process.on(signal, heard);
+  for (const signal of signals) process.on(signal, onSignal);
   return () => {
-    for (const signal of signals) process.off(signal, heard);
+    for (const signal of signals) process.off(signal, onSignal);
   };
 }
 
@@ -39,7 +39,7 @@ export function onReloadSignal(reload: (signal: string) => void): () => void {
 }
 
 /** Returns the signals that stop a server. */
-export const endingSignals = (): readonly NodeJS.Signals[] =>
-  isInTerminal() ? ENDING_SIGNALS : ['SIGINT', 'SIGTERM'];
+export const stopSignals = (): readonly NodeJS.Signals[] =>
+  isInTerminal() ? STOP_SIGNALS : ['SIGINT', 'SIGTERM'];
 
 const isInTerminal = (): boolean => isatty(0) || isatty(1);

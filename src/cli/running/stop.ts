@@ -4,12 +4,12 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Command } from 'commander';
 import { isServing, QUICK_MS_MAX } from '../../admin/index.ts';
 import { costOfStop } from '../../core/verdict/index.ts';
-import { endMsMax } from '../../profile/index.ts';
-import { CliFault, cliFaults } from '../faults.ts';
+import { serviceStopMsMax } from '../../profile/index.ts';
+import { CliError, cliErrors } from '../faults.ts';
 import { exitCode } from '../exit-codes.ts';
 import {
   clientsOf,
-  onServer,
+  serverCommand,
   otherServer,
   profileOf,
   type ServerName,
@@ -21,10 +21,10 @@ import {
 const STOP_SECONDS_MAX = 60;
 /** Longer than any takeover after a clean stop. */
 const TAKEOVER_SECONDS = 5;
-const LOOK_MS = 100;
+const POLL_MS = 100;
 
-export function addStop(program: Command): void {
-  onServer(program, 'stop', 'stop a server cleanly and show which server is active')
+export function addStopCommand(program: Command): void {
+  serverCommand(program, 'stop', 'stop a server cleanly and show which server is active')
     .option('--why <text>', 'reason to log on both servers', 'requested by an operator')
     .action(async (server: ServerName, options: TargetOptions & { why: string }) => {
       const profile = await profileOf(server, options, 'look');
@@ -35,18 +35,18 @@ export function addStop(program: Command): void {
       const { pid } = await own.post('/stop', { why: options.why }, { timeoutMs: QUICK_MS_MAX });
       // In another container, the same process ID is often in use too.
       const isLocal = (status?.host ?? hostname()) === hostname() && isRunning(pid);
-      await gone({
+      await waitUntilStopped({
         server,
         pid,
         isLocal,
         own,
-        secondsMax: STOP_SECONDS_MAX + endMsMax(profile.services) / 1000,
+        secondsMax: STOP_SECONDS_MAX + serviceStopMsMax(profile.services) / 1000,
       });
-      console.log(`${server} has stopped (process ${pid}); ${await whatRemains(otherServer(server), peer)}`);
+      console.log(`${server} has stopped (process ${pid}); ${await describeOtherServer(otherServer(server), peer)}`);
     });
 }
 
-type Stopping = Readonly<{
+type StopWait = Readonly<{
   server: ServerName;
   pid: number;
   isLocal: boolean;
@@ -55,14 +55,14 @@ type Stopping = Readonly<{
 }>;
 
 /** Waits until the process has ended or, on another machine, until its admin port is closed. */
-async function gone({ server, pid, isLocal, own, secondsMax }: Stopping): Promise<void> {
-  for (let waited = 0; waited < secondsMax * 1000; waited += LOOK_MS) {
-    const isThere = isLocal ? isRunning(pid) : (await own.status()) !== null;
-    if (!isThere) return;
-    await sleep(LOOK_MS);
+async function waitUntilStopped({ server, pid, isLocal, own, secondsMax }: StopWait): Promise<void> {
+  for (let waited = 0; waited < secondsMax * 1000; waited += POLL_MS) {
+    const isAlive = isLocal ? isRunning(pid) : (await own.status()) !== null;
+    if (!isAlive) return;
+    await sleep(POLL_MS);
   }
-  const text = cliFaults.LS_CLI_STILL_RUNNING(server, pid, secondsMax);
-  throw new CliFault('LS_CLI_STILL_RUNNING', text, exitCode('refused'));
+  const text = cliErrors.LS_CLI_STILL_RUNNING(server, pid, secondsMax);
+  throw new CliError('LS_CLI_STILL_RUNNING', text, exitCode('refused'));
 }
 
 function isRunning(pid: number): boolean {
@@ -74,14 +74,14 @@ function isRunning(pid: number): boolean {
   }
 }
 
-async function whatRemains(other: ServerName, peer: ServerClient): Promise<string> {
+async function describeOtherServer(other: ServerName, peer: ServerClient): Promise<string> {
   let status = await peer.status();
   for (
     let waited = 0;
     status !== null && !isServing(status) && waited < TAKEOVER_SECONDS * 1000;
-    waited += LOOK_MS
+    waited += POLL_MS
   ) {
-    await sleep(LOOK_MS);
+    await sleep(POLL_MS);
     status = await peer.status();
   }
   if (status === null) return `${other} is not responding, so no server is active`;

@@ -5,26 +5,26 @@ import { exitCode } from '../exit-codes.ts';
 import { pairStatus } from '../status/status.ts';
 import {
   clientsOf,
-  onServer,
+  serverCommand,
   profileOf,
-  serverNamed,
+  parseServerName,
   type ServerName,
   type TargetOptions,
 } from '../target.ts';
 
 type SwitchoverOptions = TargetOptions & Readonly<{ why: string; to?: ServerName }>;
 
-export function addSwitchover(program: Command): void {
-  onServer(program, 'switchover', 'make the other server active; run it for either server')
+export function addSwitchoverCommand(program: Command): void {
+  serverCommand(program, 'switchover', 'make the other server active; run it for either server')
     .option('--why <text>', 'reason to log on both servers', 'requested by an operator')
-    .option('--to <server>', 'server to make active; does nothing if it already is', serverNamed)
+    .option('--to <server>', 'server to make active; does nothing if it already is', parseServerName)
     .action(async (server: ServerName, options: SwitchoverOptions) => {
       const { own, peer } = clientsOf(await profileOf(server, options, 'look'));
-      const isSo = async (): Promise<boolean> => {
+      const isTargetActive = async (): Promise<boolean> => {
         const status = options.to === undefined ? null : (await pairStatus(server, own, peer))[options.to];
         return status !== null && isServing(status);
       };
-      if (await isSo()) {
+      if (await isTargetActive()) {
         console.log(`${options.to} is already active`);
         return;
       }
@@ -38,7 +38,7 @@ export function addSwitchover(program: Command): void {
           console.log(
             `These services are not running, because they could not be stopped on the other server: ${report.stuckServices.join(', ')}`,
           );
-      } else if (await isSo()) {
+      } else if (await isTargetActive()) {
         // Another operator has requested the same switchover.
         console.log(`${options.to} is now active`);
       } else {

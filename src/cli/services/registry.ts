@@ -1,10 +1,10 @@
 /** Prints the SQL for the tables of the service registry, for sites where a server may not create them. */
 import { Argument, type Command } from 'commander';
-import { DATABASE_KINDS, tablesOf, type DatabaseKind } from '../../io/registry/index.ts';
+import { DATABASE_KINDS, registrySchemaSql, type DatabaseKind } from '../../io/registry/index.ts';
 import { homeDirectory, loadProfile } from '../../profile/index.ts';
 import { memberFile, profileFile, withProfiles, type TargetOptions } from '../target.ts';
 
-export function addRegistry(program: Command): void {
+export function addRegistryCommand(program: Command): void {
   withProfiles(
     program
       .command('registry')
@@ -18,7 +18,7 @@ export function addRegistry(program: Command): void {
       ),
   ).action(
     async (database: DatabaseKind | undefined, options: TargetOptions) =>
-      void process.stdout.write(tablesOf(database ?? (await kindIn(options)))),
+      void process.stdout.write(registrySchemaSql(database ?? (await kindIn(options)))),
   );
 }
 

@@ -6,44 +6,44 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Option, type Command } from 'commander';
 import { LIST_MS_MAX } from '../../admin/index.ts';
 import { bytesText, errorText, minuteText } from '../../base/index.ts';
-import { clientWord, seen } from '../terminal/client-word.ts';
+import { quoteClientId, stripUnprintable } from '../terminal/client-word.ts';
 import { exitCode } from '../exit-codes.ts';
-import { cliFaults } from '../faults.ts';
+import { cliErrors } from '../faults.ts';
 import {
   clientsOf,
-  onServer,
+  serverCommand,
   profileOf,
-  type AnswerTo,
+  type ResponseOf,
   type BodyOf,
   type ServerClient,
   type ServerName,
   type TargetOptions,
 } from '../target.ts';
 
-type Answer = AnswerTo<'GET /repositories'>;
-type RepositoriesListing = Extract<Answer, { repositories: unknown }>;
-type RepositoryOrder = BodyOf<'POST /repositories'>;
-type RepositoryReport = AnswerTo<'POST /repositories'>;
+type RepositoriesResponse = ResponseOf<'GET /repositories'>;
+type RepositoriesListing = Extract<RepositoriesResponse, { repositories: unknown }>;
+type RepositoryRequest = BodyOf<'POST /repositories'>;
+type RepositoryReport = ResponseOf<'POST /repositories'>;
 
-type Named = RepositoriesListing['repositories'][number];
+type RepositoryRow = RepositoriesListing['repositories'][number];
 
-const LOOK_MS = 300;
+const POLL_MS = 300;
 /** Problems that keep a repository from being in sync often disappear within this time. */
-const PATIENCE_MS = 10_000;
+const STALL_TIMEOUT_MS = 10_000;
 
-export function addRepository(program: Command): void {
+export function addRepositoryCommand(program: Command): void {
   const group = program
     .command('repository')
     .description('manage directories that both servers keep in sync');
 
-  onServer(group, 'list', 'list the repositories on both servers, with their differences').action(
+  serverCommand(group, 'list', 'list the repositories on both servers, with their differences').action(
     async (server: ServerName, options: TargetOptions) => {
       const found = await listings(await clientsFor(server, options));
       for (const line of listLines(found)) console.log(line);
     },
   );
 
-  onServer(group, 'sync', 'copy changes now, and wait until both servers are in sync')
+  serverCommand(group, 'sync', 'copy changes now, and wait until both servers are in sync')
     .argument('<name>', 'name of the repository')
     .option(
       '--whole',
@@ -62,17 +62,17 @@ export function addRepository(program: Command): void {
         name: string,
         { whole, from, ...options }: TargetOptions & Readonly<{ whole: boolean; from?: ServerName }>,
       ) => {
-        const order = {
+        const request = {
           type: 'sync',
           name,
           isWhole: whole,
           ...(from === undefined ? {} : { from }),
         } as const;
-        process.exitCode = await synchronised(await clientsFor(server, options), order);
+        process.exitCode = await syncAndWait(await clientsFor(server, options), request);
       },
     );
 
-  onServer(group, 'aside', 'list files that were replaced or removed, and where they are')
+  serverCommand(group, 'aside', 'list files that were replaced or removed, and where they are')
     .argument('<name>', 'name of the repository')
     .option('--take <path>', 'restore the newest file with this path on both servers')
     .action(
@@ -81,16 +81,16 @@ export function addRepository(program: Command): void {
         const files = (await Promise.all(clients.map((client) => asideOf(client, name))))
           .flat()
           .sort((a, b) => b.at - a.at);
-        if (options.take !== undefined) return taken(clients, name, options.take, files);
+        if (options.take !== undefined) return restoreFile(clients, name, options.take, files);
         if (files.length === 0) console.log('nothing is set aside');
         for (const { at, server: where, path, size, former } of files)
           console.log(
-            `${minuteText(at)}  ${where.padEnd(9)}  ${clientWord(path)}  (${bytesText(size)}${former === 'foreign' ? ', created or changed there' : ''})`,
+            `${minuteText(at)}  ${where.padEnd(9)}  ${quoteClientId(path)}  (${bytesText(size)}${former === 'foreign' ? ', created or changed there' : ''})`,
           );
       },
     );
 
-  onServer(group, 'resume', 'retry immediately after a repository has stopped')
+  serverCommand(group, 'resume', 'retry immediately after a repository has stopped')
     .argument('<name>', 'name of the repository')
     .option('--new-folder', 'accept a new directory on a new disk, and fill it from the other server', false)
     .option('--as-it-is', 'accept the current files, although some are missing', false)
@@ -103,7 +103,7 @@ export function addRepository(program: Command): void {
         const [own] = await clientsFor(server, options);
         const folder = options.newFolder ? 'newFolder' : options.asItIs ? 'asItIs' : 'known';
         const report = await own.post('/repositories', { type: 'resume', name, folder });
-        if (!refusedBy([report])) console.log(`the ${server} is trying ${name} again`);
+        if (!reportRefusal([report])) console.log(`the ${server} is trying ${name} again`);
       },
     );
 }
@@ -120,9 +120,9 @@ const listingOf = async (client: ServerClient): Promise<RepositoriesListing> =>
 
 /** Returns the lists of the servers that are responding. Rejects if neither is. */
 async function listings(clients: Clients): Promise<RepositoriesListing[]> {
-  const answers = await Promise.allSettled(clients.map((client) => listingOf(client)));
-  const found = answers.flatMap((answer) => (answer.status === 'fulfilled' ? [answer.value] : []));
-  const [first] = answers;
+  const responses = await Promise.allSettled(clients.map((client) => listingOf(client)));
+  const found = responses.flatMap((response) => (response.status === 'fulfilled' ? [response.value] : []));
+  const [first] = responses;
   if (found.length === 0 && first?.status === 'rejected') throw first.reason;
   return found;
 }
@@ -144,7 +144,7 @@ function listLines(found: readonly RepositoriesListing[]): string[] {
     return [
       `${name}  (${newest === 0 ? 'not on both servers yet' : `generation ${newest}${size}`})`,
       ...both.flatMap((one) => [
-        `  ${one.server.padEnd(10)}${one.path}: ${seen(one.text)}`,
+        `  ${one.server.padEnd(10)}${one.path}: ${stripUnprintable(one.text)}`,
         ...detailLines(one),
       ]),
     ];
@@ -152,10 +152,10 @@ function listLines(found: readonly RepositoriesListing[]): string[] {
 }
 
 const DETAILS_MAX = 20;
-function detailLines({ different, leftOut }: Named): string[] {
+function detailLines({ different, leftOut }: RepositoryRow): string[] {
   const lines = [
-    ...different.paths.map((path) => `differs: ${clientWord(path)}`),
-    ...Object.entries(leftOut).map(([path, why]) => `not copied: ${clientWord(path)}: ${seen(why)}`),
+    ...different.paths.map((path) => `differs: ${quoteClientId(path)}`),
+    ...Object.entries(leftOut).map(([path, why]) => `not copied: ${quoteClientId(path)}: ${stripUnprintable(why)}`),
   ];
   const more = different.count + Object.keys(leftOut).length - Math.min(lines.length, DETAILS_MAX);
   return [...lines.slice(0, DETAILS_MAX), ...(more > 0 ? [`and ${more} more`] : [])].map(
@@ -164,37 +164,37 @@ function detailLines({ different, leftOut }: Named): string[] {
 }
 
 /** Prints the progress and returns the exit code. */
-async function synchronised(
+async function syncAndWait(
   clients: Clients,
-  order: Extract<RepositoryOrder, { type: 'sync' }>,
+  request: Extract<RepositoryRequest, { type: 'sync' }>,
 ): Promise<number> {
-  const { name } = order;
-  const reports = await Promise.all(clients.map((client) => client.post('/repositories', order)));
-  if (refusedBy(reports)) return exitCode('refused');
+  const { name } = request;
+  const reports = await Promise.all(clients.map((client) => client.post('/repositories', request)));
+  if (reportRefusal(reports)) return exitCode('refused');
   const since = reports.map((report) => (report.kind === 'done' ? report.at : 0));
-  let said = '';
-  for (let last = performance.now(); ; await sleep(LOOK_MS)) {
+  let lastText = '';
+  for (let last = performance.now(); ; await sleep(POLL_MS)) {
     const views = (await Promise.all(clients.map((client) => listingOf(client)))).map(
       ({ server, repositories }) => ({
         server,
         view: repositories.find((one) => one.name === name),
       }),
     );
-    const text = views.map(({ server, view }) => `${server}: ${seen(view?.text ?? 'unknown')}`).join('; ');
-    const isNews = text !== said;
-    if (isNews) [said, last] = [text, performance.now()];
+    const text = views.map(({ server, view }) => `${server}: ${stripUnprintable(view?.text ?? 'unknown')}`).join('; ');
+    const hasChanged = text !== lastText;
+    if (hasChanged) [lastText, last] = [text, performance.now()];
     const isDone = views.every(
-      ({ view }, at) => view !== undefined && isAlike(view) && view.checkedAt >= (since[at] ?? 0),
+      ({ view }, at) => view !== undefined && isInSync(view) && view.checkedAt >= (since[at] ?? 0),
     );
     if (isDone && views[0]?.view?.generation === views[1]?.view?.generation) {
       console.log(text);
       return exitCode('done');
     }
     // This can take a while, so the operator sees the progress.
-    if (process.stderr.isTTY && isNews) console.error(text);
+    if (process.stderr.isTTY && hasChanged) console.error(text);
     if (
       views.some(({ view }) => view?.state === 'stopped' || view?.state === 'waits') &&
-      performance.now() - last > PATIENCE_MS
+      performance.now() - last > STALL_TIMEOUT_MS
     ) {
       console.error(`lockstep: ${text}`);
       return exitCode('refused');
@@ -203,10 +203,10 @@ async function synchronised(
 }
 
 /** With `partial`, some files may differ permanently. */
-const isAlike = ({ state, sync }: Named): boolean =>
+const isInSync = ({ state, sync }: RepositoryRow): boolean =>
   ['alike', 'shared', 'empty'].includes(state) || (state === 'changed' && sync !== 'full');
 
-type SetAside = Extract<Answer, { files: unknown }>['files'][number] & Readonly<{ server: ServerName }>;
+type SetAside = Extract<RepositoriesResponse, { files: unknown }>['files'][number] & Readonly<{ server: ServerName }>;
 
 /** Returns an empty list if the server is not responding. */
 async function asideOf(client: ServerClient, name: string): Promise<SetAside[]> {
@@ -218,7 +218,7 @@ async function asideOf(client: ServerClient, name: string): Promise<SetAside[]> 
     : found.files.map((file) => ({ ...file, server: found.server }));
 }
 
-async function taken(
+async function restoreFile(
   clients: Clients,
   name: string,
   path: string,
@@ -226,33 +226,33 @@ async function taken(
 ): Promise<void> {
   const file = files.find((one) => one.path === path);
   if (file === undefined) {
-    console.error(`lockstep: ${cliFaults.LS_CLI_ASIDE(clientWord(path))} [LS_CLI_ASIDE]`);
+    console.error(`lockstep: ${cliErrors.LS_CLI_ASIDE(quoteClientId(path))} [LS_CLI_ASIDE]`);
     process.exitCode = exitCode('refused');
     return;
   }
   const { batch, rights, server: from } = file;
-  const order: RepositoryOrder = { type: 'take', name, path, batch, rights, from };
+  const request: RepositoryRequest = { type: 'take', name, path, batch, rights, from };
   // The standby refuses this.
   const reports = await Promise.all(
-    clients.map((client) => client.post('/repositories', order).catch((error: unknown) => silent(error))),
+    clients.map((client) => client.post('/repositories', request).catch((error: unknown) => noResponse(error))),
   );
   if (reports.some(({ kind }) => kind === 'done'))
-    console.log(`restored ${clientWord(path)} in ${name} from the ${from}`);
+    console.log(`restored ${quoteClientId(path)} in ${name} from the ${from}`);
   // The active server knows the reason; the standby only refuses.
-  else refusedBy(reports.toSorted((a, b) => Number(isElsewhere(a)) - Number(isElsewhere(b))));
+  else reportRefusal(reports.toSorted((a, b) => Number(isElsewhere(a)) - Number(isElsewhere(b))));
 }
 
 const isElsewhere = (report: RepositoryReport): boolean =>
   report.kind !== 'done' && report.code === 'LS_ACCESS_ELSEWHERE';
 
-const silent = (error: unknown): RepositoryReport => ({
+const noResponse = (error: unknown): RepositoryReport => ({
   kind: 'refused',
   code: 'LS_ADMIN_SILENT',
   why: errorText(error),
 });
 
 /** Prints the reason if a server refused, and sets the exit code. */
-function refusedBy(reports: readonly RepositoryReport[]): boolean {
+function reportRefusal(reports: readonly RepositoryReport[]): boolean {
   for (const report of reports)
     if (report.kind !== 'done') {
       console.error(`lockstep: ${report.why} [${report.code}]`);

@@ -1,33 +1,33 @@
 /** Manages services. One that an operator has stopped stays stopped after a takeover. */
 import type { Command } from 'commander';
 import { timeOfDay } from '../../core/verdict/index.ts';
-import { byWhoServes, fromBoth, tellRefusal, unlessUnable } from '../access/access.ts';
-import { duration } from '../terminal/duration.ts';
+import { sendToActive, readFromBoth, printRefusal, nullIfUnavailable } from '../access/access.ts';
+import { parseDuration } from '../terminal/duration.ts';
 import { exitCode } from '../exit-codes.ts';
-import { isHeld, WAIT_TEXT, whenHeld } from './holder.ts';
+import { isHeld, WAIT_TEXT, waitUntilHeld } from './holder.ts';
 import { jsonText } from '../terminal/json-text.ts';
 import {
   clientsOf,
   otherServer,
-  ownServer,
+  ownServerCommand,
   profileOf,
-  serverNamed,
+  parseServerName,
   type ServerName,
   type TargetOptions,
-  whoTypes,
-  type AnswerTo,
+  currentOperator,
+  type ResponseOf,
 } from '../target.ts';
 
 type On = TargetOptions & Readonly<{ on: ServerName }>;
-type ServicesListing = AnswerTo<'GET /services'>;
-type Row = ServicesListing['services'][number];
+type ServicesListing = ResponseOf<'GET /services'>;
+type ServiceRow = ServicesListing['services'][number];
 
-export function addService(program: Command): void {
+export function addServiceCommand(program: Command): void {
   const group = program.command('service').description('manage programs that run on the active server');
-  ownServer(group, 'list', 'list the services and their state on each server')
+  ownServerCommand(group, 'list', 'list the services and their state on each server')
     .option('--json', 'print JSON', false)
     .action(async ({ on, json, ...options }: On & Readonly<{ json: boolean }>) => {
-      const listings = await fromBoth(on, options, (client) => client.get('/services'));
+      const listings = await readFromBoth(on, options, (client) => client.get('/services'));
       if (json) return console.log(jsonText(listings));
       for (const line of linesOf(listings)) console.log(line);
     });
@@ -35,36 +35,36 @@ export function addService(program: Command): void {
     ['stop', 'stopped', 'stop a service; it stays stopped after a takeover'],
     ['start', 'started', 'start a service that was stopped, has failed or has finished'],
   ] as const)
-    ownServer(group, `${type} <name>`, meaning)
+    ownServerCommand(group, `${type} <name>`, meaning)
       .option('--why <text>', 'reason to record', 'requested by an operator')
       .action(async (name: string, { on, why, ...options }: On & Readonly<{ why: string }>) => {
-        const order = { type, name, by: whoTypes(), why };
-        const report = await byWhoServes(await profileOf(on, options, 'look'), (client) =>
-          client.post('/services', order),
+        const request = { type, name, by: currentOperator(), why };
+        const report = await sendToActive(await profileOf(on, options, 'look'), (client) =>
+          client.post('/services', request),
         );
         if (report.kind === 'done') return console.log(`${done} ${name}`);
-        tellRefusal(report);
+        printRefusal(report);
       });
-  ownServer(group, 'holds <name>', 'check whether this server has a service (exit code 0, otherwise 5)')
-    .option('--wait <time>', WAIT_TEXT, duration, 0)
+  ownServerCommand(group, 'holds <name>', 'check whether this server has a service (exit code 0, otherwise 5)')
+    .option('--wait <time>', WAIT_TEXT, parseDuration, 0)
     .action(async (name: string, { on, wait, ...options }: On & Readonly<{ wait: number }>) => {
       const { own, peer } = clientsOf(await profileOf(on, options, 'look'));
-      const row = await whenHeld(name, wait, own, peer);
+      const row = await waitUntilHeld(name, wait, own, peer);
       if (isHeld(row)) return console.log(`${on} has ${name}, with token ${row.token}`);
       console.log(
-        row === undefined ? `${on} has no service ${name}` : `${on} does not have ${name}: ${wordsOf(row)}`,
+        row === undefined ? `${on} has no service ${name}` : `${on} does not have ${name}: ${describeState(row)}`,
       );
       process.exitCode = exitCode('refused');
     });
-  ownServer(group, 'move <name>', 'move a service with `run: one` to another server')
-    .option('--to <server>', 'server of this pair that gets the service', serverNamed)
+  ownServerCommand(group, 'move <name>', 'move a service with `run: one` to another server')
+    .option('--to <server>', 'server of this pair that gets the service', parseServerName)
     .action(async (name: string, { on, to, ...options }: On & Readonly<{ to?: ServerName }>) => {
       const { own, peer } = clientsOf(await profileOf(on, options, 'look'));
-      const order = { type: 'move', name, by: whoTypes(), why: 'moved' } as const;
+      const request = { type: 'move', name, by: currentOperator(), why: 'moved' } as const;
       const from = { [on]: own, [otherServer(on)]: peer };
       for (const server of [on, otherServer(on)].filter((one) => one !== to)) {
-        const report = await unlessUnable(
-          () => from[server]?.post('/services', order) ?? Promise.resolve(null),
+        const report = await nullIfUnavailable(
+          () => from[server]?.post('/services', request) ?? Promise.resolve(null),
         );
         if (report?.kind === 'done')
           return console.log(`${server} is releasing ${name}; another server will take it`);
@@ -79,20 +79,20 @@ export function addService(program: Command): void {
 type Listings = Readonly<Record<ServerName, ServicesListing | null>>;
 
 function linesOf({ primary, secondary }: Listings): string[] {
-  const rows = (listing: ServicesListing | null): readonly Row[] => listing?.services ?? [];
+  const rows = (listing: ServicesListing | null): readonly ServiceRow[] => listing?.services ?? [];
   const names = [...new Set([...rows(primary), ...rows(secondary)].map(({ name }) => name))];
   if (names.length === 0) return ['the profile has no services'];
   const width = Math.max(...names.map(({ length }) => length));
   const on = (listing: ServicesListing | null, name: string): string => {
     const row = rows(listing).find((one) => one.name === name);
-    return listing === null ? 'not responding' : row === undefined ? 'not in its profile' : wordsOf(row);
+    return listing === null ? 'not responding' : row === undefined ? 'not in its profile' : describeState(row);
   };
   return names.map(
     (name) => `${name.padEnd(width)}  primary: ${on(primary, name)}; secondary: ${on(secondary, name)}`,
   );
 }
 
-function wordsOf({ state, since, token, why }: Row): string {
+function describeState({ state, since, token, why }: ServiceRow): string {
   if (state === 'runs')
     return `running since ${timeOfDay(since)}, token ${token}${why === '' ? '' : `; ${why}`}`;
   return why === '' ? state : `${state} (${why})`;

@@ -1,19 +1,19 @@
 /** Formats the list of triggers for a screen of 80 columns. */
-import type { AnswerTo } from '../target.ts';
+import type { ResponseOf } from '../target.ts';
 
-export type TriggersListing = AnswerTo<'GET /triggers'>;
+export type TriggersListing = ResponseOf<'GET /triggers'>;
 import { dateText } from '../../base/index.ts';
-import { wrapped, WIDTH } from '../terminal/wrapped.ts';
+import { wrapLines, WIDTH } from '../terminal/wrapped.ts';
 
 /** Null if a server is not responding, or runs a release without this list. */
-export type BothListings = Readonly<Record<'primary' | 'secondary', TriggersListing | null>>;
+export type BothTriggerListings = Readonly<Record<'primary' | 'secondary', TriggersListing | null>>;
 
 type Row = TriggersListing['triggers'][number];
-type Way = Row['ways'][number];
+type MethodRow = Row['ways'][number];
 
 const INDENT = '  ';
 
-export function triggerLines({ primary, secondary }: BothListings): string[] {
+export function triggerLines({ primary, secondary }: BothTriggerListings): string[] {
   const listings = [primary, secondary].filter((listing) => listing !== null);
   // The active server has the latest state.
   const [first, second] = listings.sort((a, b) => Number(b.isServing) - Number(a.isServing));
@@ -32,31 +32,31 @@ function linesOf(rows: readonly Row[]): string[] {
   return [
     ...block(`${name}: ${when}`, ''),
     ...ways.flatMap(({ way, to }) => {
-      const seen = rows.flatMap((one) => one.ways.filter((its) => its.way === way));
-      return block(`${way} to ${to}: ${arrivalText(seen)}`);
+      const reports = rows.flatMap((one) => one.ways.filter((its) => its.way === way));
+      return block(`${way} to ${to}: ${resultText(reports)}`);
     }),
     ...(muted === null ? [] : block(`muted until ${dateText(muted.until)} by ${muted.by}: ${muted.why}`)),
   ];
 }
 
 /** Uses the latest result of both servers, because each knows only its own. */
-function arrivalText(seen: readonly Way[]): string {
-  const latest = seen
-    .flatMap((way) => (way.latest === null ? [] : [way.latest]))
+function resultText(reports: readonly MethodRow[]): string {
+  const latest = reports
+    .flatMap((method) => (method.latest === null ? [] : [method.latest]))
     .sort((a, b) => b.at - a.at)
     .at(0);
-  const owed = Math.max(...seen.map((way) => way.owed));
-  if (latest === undefined) return owed === 0 ? 'nothing sent yet' : `${owed} being sent`;
+  const pending = Math.max(...reports.map((method) => method.owed));
+  if (latest === undefined) return pending === 0 ? 'nothing sent yet' : `${pending} being sent`;
   const at = dateText(latest.at);
-  if (latest.is === 'sent') return `sent ${at}${owed === 0 ? '' : `; ${owed} being sent`}`;
-  const sentAt = Math.max(0, ...seen.map((way) => way.latest?.sentAt ?? 0));
+  if (latest.is === 'sent') return `sent ${at}${pending === 0 ? '' : `; ${pending} being sent`}`;
+  const sentAt = Math.max(0, ...reports.map((method) => method.latest?.sentAt ?? 0));
   const before = sentAt === 0 ? '' : `; the last one that was delivered was sent ${dateText(sentAt)}`;
   return latest.is === 'waits'
-    ? `${Math.max(owed, 1)} waiting since ${at}: ${latest.why}${before}`
+    ? `${Math.max(pending, 1)} waiting since ${at}: ${latest.why}${before}`
     : `lost ${at}: ${latest.why}${before}`;
 }
 
 const block = (text: string, indent = INDENT): string[] =>
-  wrapped(text, WIDTH - INDENT.length - indent.length).map((line, n) =>
+  wrapLines(text, WIDTH - INDENT.length - indent.length).map((line, n) =>
     n === 0 ? `${indent}${line}` : `${indent}${INDENT}${line}`,
   );

@@ -1,14 +1,14 @@
 /** The command `trigger`: lists triggers with their latest alerts, sends tests, and mutes them. */
 import type { Command } from 'commander';
 import { MUTE_MS_MAX } from '../../core/triggers/index.ts';
-import { byWhoServes, fromBoth, tellRefusal } from '../access/access.ts';
+import { sendToActive, readFromBoth, printRefusal } from '../access/access.ts';
 import { dateText } from '../../base/index.ts';
-import { timeSpan } from '../terminal/duration.ts';
+import { parseTimeSpan } from '../terminal/duration.ts';
 import { exitCode } from '../exit-codes.ts';
 import { jsonText } from '../terminal/json-text.ts';
 import {
   clientsOf,
-  ownServer,
+  ownServerCommand,
   profileOf,
   type ServerName,
   type TargetOptions,
@@ -17,18 +17,18 @@ import {
 import { triggerLines } from './trigger-lines.ts';
 
 type On = TargetOptions & Readonly<{ on: ServerName }>;
-type OrderOptions = On & Readonly<{ why: string }>;
+type CommandOptions = On & Readonly<{ why: string }>;
 
-export function addTrigger(program: Command): void {
+export function addTriggerCommand(program: Command): void {
   const group = program.command('trigger').description('manage triggers, which send alerts to operators');
-  ownServer(group, 'list', 'list the triggers with their recipients and latest alerts')
+  ownServerCommand(group, 'list', 'list the triggers with their recipients and latest alerts')
     .option('--json', 'print JSON', false)
     .action(async ({ on, json, ...options }: On & Readonly<{ json: boolean }>) => {
-      const listings = await fromBoth(on, options, (client) => client.get('/triggers'));
+      const listings = await readFromBoth(on, options, (client) => client.get('/triggers'));
       if (json) return console.log(jsonText(listings));
       for (const line of triggerLines(listings)) console.log(line);
     });
-  ownServer(group, 'test <name>', 'send a test from this server to all recipients of a trigger').action(
+  ownServerCommand(group, 'test <name>', 'send a test from this server to all recipients of a trigger').action(
     async (name: string, { on, ...options }: On) => {
       const { own } = clientsOf(await profileOf(on, options, 'look'));
       const report = await own.post('/trigger-test', { name });
@@ -43,40 +43,40 @@ export function addTrigger(program: Command): void {
     },
   );
   const why = ['--why <text>', 'reason to record', 'requested by an operator'] as const;
-  ownServer(group, 'mute <name> <time...>', 'mute a trigger, for example for 2h or 30m; one week at most')
+  ownServerCommand(group, 'mute <name> <time...>', 'mute a trigger, for example for 2h or 30m; one week at most')
     .option(...why)
-    .action(async (name: string, words: readonly string[], options: OrderOptions, command: Command) => {
-      const forMs = muteSpan(words.join(' '));
+    .action(async (name: string, args: readonly string[], options: CommandOptions, command: Command) => {
+      const forMs = muteSpan(args.join(' '));
       if (forMs === null) return command.error('error: use a duration such as 2h or 30m, one week at most');
-      await ordered(options, { type: 'mute', name, forMs, why: options.why });
+      await sendCommand(options, { type: 'mute', name, forMs, why: options.why });
     });
-  ownServer(group, 'unmute <name>', 'unmute a trigger; it immediately reports problems that still exist')
+  ownServerCommand(group, 'unmute <name>', 'unmute a trigger; it immediately reports problems that still exist')
     .option(...why)
-    .action(async (name: string, options: OrderOptions) => {
-      await ordered(options, { type: 'unmute', name, why: options.why });
+    .action(async (name: string, options: CommandOptions) => {
+      await sendCommand(options, { type: 'unmute', name, why: options.why });
     });
 }
 
 /** Returns null if it is not a duration, or too long. */
-function muteSpan(words: string): number | null {
+function muteSpan(text: string): number | null {
   try {
-    const ms = timeSpan(words);
+    const ms = parseTimeSpan(text);
     return ms <= MUTE_MS_MAX ? ms : null;
   } catch {
     return null;
   }
 }
 
-type Order = BodyOf<'POST /triggers'>;
+type TriggerCommand = BodyOf<'POST /triggers'>;
 
-async function ordered({ on, ...options }: OrderOptions, order: Order): Promise<void> {
-  const report = await byWhoServes(await profileOf(on, options, 'look'), (client) =>
-    client.post('/triggers', order),
+async function sendCommand({ on, ...options }: CommandOptions, request: TriggerCommand): Promise<void> {
+  const report = await sendToActive(await profileOf(on, options, 'look'), (client) =>
+    client.post('/triggers', request),
   );
-  if (report.kind !== 'done') tellRefusal(report);
+  if (report.kind !== 'done') printRefusal(report);
   else if (report.until !== null)
     console.log(
-      `${order.name} is muted until ${dateText(report.until)}; it then reports problems that still exist`,
+      `${request.name} is muted until ${dateText(report.until)}; it then reports problems that still exist`,
     );
-  else console.log(report.wasSo ? `${order.name} was not muted` : `${order.name} is no longer muted`);
+  else console.log(report.wasSo ? `${request.name} was not muted` : `${request.name} is no longer muted`);
 }

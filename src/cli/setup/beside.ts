@@ -4,30 +4,30 @@
  */
 import { closeSync, openSync } from 'node:fs';
 import { fileLocks } from '../../io/system/index.ts';
-import { loadProfile, type Outline } from '../../profile/index.ts';
-import { alike, otherOf, setupFaults, SetupFault, type Alike, type Folders } from '../../setup/index.ts';
+import { loadProfile, type ProfileSummary } from '../../profile/index.ts';
+import { suggestDefaults, otherServerName, setupErrors, SetupError, type SuggestedDefaults, type PairDirectories } from '../../setup/index.ts';
 import { isNamed, localPairs, type LocalPair } from '../local-pairs.ts';
-import { furtherIn } from '../this-machine.ts';
+import { instanceDirectory } from '../this-machine.ts';
 
 /** `instance`: the name of a further pair; undefined for the first. */
-export type NewPlace = Folders & Readonly<{ instance: string | undefined }>;
+export type NewInstance = PairDirectories & Readonly<{ instance: string | undefined }>;
 
-export class Beside {
+export class InstancePlanner {
   /** The directories of the first pair. */
-  readonly first: Folders;
+  readonly first: PairDirectories;
   readonly #pairs: readonly LocalPair[];
 
-  private constructor(first: Folders, pairs: readonly LocalPair[]) {
+  private constructor(first: PairDirectories, pairs: readonly LocalPair[]) {
     this.first = first;
     this.#pairs = pairs;
   }
 
-  static async at(first: Folders): Promise<Beside> {
-    return new Beside(first, await localPairs([first.directory]));
+  static async at(first: PairDirectories): Promise<InstancePlanner> {
+    return new InstancePlanner(first, await localPairs([first.directory]));
   }
 
   /** Reads the pairs again, and makes every other `init` wait, so that two new pairs never get the same ports. */
-  async exclusively<T>(act: (now: Beside) => Promise<T>): Promise<T> {
+  async exclusively<T>(act: (now: InstancePlanner) => Promise<T>): Promise<T> {
     let lock: number | undefined;
     try {
       lock = openSync(this.first.directory, 'r');
@@ -36,7 +36,7 @@ export class Beside {
       // The directory of a first pair may not exist yet, or the add-on is missing. Files are still never overwritten.
     }
     try {
-      return await act(await Beside.at(this.first));
+      return await act(await InstancePlanner.at(this.first));
     } finally {
       if (lock !== undefined) closeSync(lock);
     }
@@ -45,38 +45,38 @@ export class Beside {
   /** Throws if the name is taken. A further pair needs one, so that a script that repeats `init` adds no pair. */
   checkName(name = ''): void {
     const pairs = this.#pairs;
-    const there = pairs.find((pair) =>
+    const existing = pairs.find((pair) =>
       name.trim() === '' ? pair.instance === null : isNamed(pair.name, name),
     );
-    if (there === undefined) return;
+    if (existing === undefined) return;
     // The directory of the first pair contains those of the others.
-    const movable = there.instance === null && pairs.length > 1 ? null : there.directory;
-    throw new SetupFault('LS_SETUP_THERE', setupFaults.LS_SETUP_THERE([there.file], movable, there.name));
+    const movable = existing.instance === null && pairs.length > 1 ? null : existing.directory;
+    throw new SetupError('LS_SETUP_THERE', setupErrors.LS_SETUP_THERE([existing.file], movable, existing.name));
   }
 
   /** Throws if the name is taken. */
-  placeFor(name: string): NewPlace {
+  instanceFor(name: string): NewInstance {
     this.checkName(name);
     if (!this.#pairs.some(({ instance }) => instance === null)) return { ...this.first, instance: undefined };
     const { directory, home } = this.first;
-    return { directory: furtherIn(directory, name), home: furtherIn(home, name), instance: name };
+    return { directory: instanceDirectory(directory, name), home: instanceDirectory(home, name), instance: name };
   }
 
   /** Throws if the ports of a pair are unknown. */
-  outlines(): Outline[] {
-    return this.#pairs.map(({ outline, directory }) => {
-      if (outline !== null) return outline;
-      throw new SetupFault('LS_SETUP_NEIGHBOUR', setupFaults.LS_SETUP_NEIGHBOUR(directory));
+  summaries(): ProfileSummary[] {
+    return this.#pairs.map(({ summary, directory }) => {
+      if (summary !== null) return summary;
+      throw new SetupError('LS_SETUP_NEIGHBOUR', setupErrors.LS_SETUP_NEIGHBOUR(directory));
     });
   }
 
   /** Returns undefined if there is no pair, or its profiles have errors. */
-  async alike(): Promise<Alike | undefined> {
+  async suggestedDefaults(): Promise<SuggestedDefaults | undefined> {
     const [pair] = this.#pairs;
     if (pair === undefined || pair.server === 'member') return undefined;
     const { server, requestFor } = pair;
-    return Promise.all([loadProfile(requestFor(server)), loadProfile(requestFor(otherOf(server)))]).then(
-      ([own, other]) => alike(own, other),
+    return Promise.all([loadProfile(requestFor(server)), loadProfile(requestFor(otherServerName(server)))]).then(
+      ([own, other]) => suggestDefaults(own, other),
       () => undefined,
     );
   }

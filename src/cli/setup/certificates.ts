@@ -1,10 +1,10 @@
 /** Creates new certificates for a pair that `lockstep init` has set up with TLS. */
 import { dirname } from 'node:path';
 import type { Command } from 'commander';
-import { renewedFiles, writeOver } from '../../setup/index.ts';
+import { renewedCertificateFiles, overwriteFiles } from '../../setup/index.ts';
 import { profileFile, profileOf, withProfiles, type TargetOptions } from '../target.ts';
 
-export function addCertificates(program: Command): void {
+export function addCertificatesCommand(program: Command): void {
   withProfiles(
     program
       .command('certificates')
@@ -15,8 +15,8 @@ export function addCertificates(program: Command): void {
       primary: await profileOf('primary', target, 'look'),
       secondary: await profileOf('secondary', target, 'look'),
     };
-    const files = await renewedFiles(dirname(dirname(profileFile('primary', options))), profiles);
-    await writeOver(files);
+    const files = await renewedCertificateFiles(dirname(dirname(profileFile('primary', options))), profiles);
+    await overwriteFiles(files);
     console.log(
       [
         'Created new certificates in these files:',

@@ -2,14 +2,14 @@
  * The doctor's check for conflicts with the other pairs of this machine. A server opens its client ports only while
  * it is active, so a port that two pairs use may go unnoticed until a failover.
  */
-import { repair, type ServerFinding } from '../../core/doctor/index.ts';
-import { clashesOf, loadProfile, type Profile } from '../../profile/index.ts';
+import { errorFinding, type ServerFinding } from '../../core/doctor/index.ts';
+import { resourceConflicts, loadProfile, type Profile } from '../../profile/index.ts';
 import { localPairs } from '../local-pairs.ts';
-import { directoriesOf } from '../this-machine.ts';
+import { configDirectories } from '../this-machine.ts';
 
 /** `file`: the file of `profile`. Returns nothing if that is not a server of this machine. */
-export async function clashFindings(profile: Profile, file: string): Promise<ServerFinding[]> {
-  const servers = (await localPairs(directoriesOf(process.env))).flatMap(({ name, server, requestFor }) =>
+export async function conflictFindings(profile: Profile, file: string): Promise<ServerFinding[]> {
+  const servers = (await localPairs(configDirectories(process.env))).flatMap(({ name, server, requestFor }) =>
     server === 'member' ? [] : [{ name, request: requestFor(server) }],
   );
   const others = servers.filter(({ request }) => request.file !== file);
@@ -17,9 +17,9 @@ export async function clashFindings(profile: Profile, file: string): Promise<Ser
   const findings = others.map(async ({ name, request }) => {
     // The doctor of that pair reports the errors in its profile.
     const other = await loadProfile(request).catch(() => null);
-    return (other === null ? [] : clashesOf(profile, other)).map(({ key, kind, value }) => ({
+    return (other === null ? [] : resourceConflicts(profile, other)).map(({ key, kind, value }) => ({
       on: profile.server,
-      ...repair(
+      ...errorFinding(
         kind === 'port' ? 'ports' : 'profiles',
         `The pair ${name} on this machine also uses ${value} (${key}). Only one of the two pairs can use it at a time.`,
         `Give each pair its own ${kind}, in the profiles of both its servers. Then restart them.`,

@@ -1,12 +1,12 @@
 /**
  * Formats the results of `lockstep doctor` in 80 columns: the verdict, the findings, and how long clients would wait.
  */
-import { timeText, type Examination, type ServerFinding, type Wait } from '../../core/doctor/index.ts';
-import { WIDTH, wrapped } from '../terminal/wrapped.ts';
+import { roundedTimeText, type DoctorReport, type ServerFinding, type FailoverEstimate } from '../../core/doctor/index.ts';
+import { WIDTH, wrapLines } from '../terminal/wrapped.ts';
 
 export type DoctorVerdict = 'NOT READY' | 'NEARLY READY' | 'READY';
 
-export function doctorVerdict({ findings }: Examination): DoctorVerdict {
+export function doctorVerdict({ findings }: DoctorReport): DoctorVerdict {
   if (findings.some(({ gravity }) => gravity === 'repair')) return 'NOT READY';
   return findings.some(({ gravity }) => gravity === 'think') ? 'NEARLY READY' : 'READY';
 }
@@ -14,14 +14,14 @@ export function doctorVerdict({ findings }: Examination): DoctorVerdict {
 const INDENT = ' '.repeat(8);
 
 export function doctorScreen(
-  examination: Examination,
+  report: DoctorReport,
   isAll: boolean,
-  verdict = doctorVerdict(examination),
+  verdict = doctorVerdict(report),
 ): string {
-  const { pair, server, isWhole, isQuick, findings, waits } = examination;
+  const { pair, server, isWhole, isQuick, findings, waits } = report;
   const of = (gravity: ServerFinding['gravity']): ServerFinding[] =>
     findings.filter((one) => one.gravity === gravity);
-  const [repairs, thoughts, fine] = [of('repair'), of('think'), of('fine')];
+  const [repairs, warnings, passed] = [of('repair'), of('think'), of('fine')];
   const other = server === 'primary' ? 'secondary' : 'primary';
   const who = isQuick
     ? `quick check of the ${server} only; it wrote nothing and did not contact the ${other}`
@@ -30,14 +30,14 @@ export function doctorScreen(
       : `the ${server} was checked, but not the ${other}`;
   return [
     `${verdict}   ${pair}`.slice(0, WIDTH),
-    ...wrapped(`${who.charAt(0).toUpperCase()}${who.slice(1)}.`),
-    `${countOf(repairs.length)} to repair, ${thoughts.length} to think about, ${fine.length} in order${isAll || fine.length === 0 ? '' : ' (--all shows them)'}.`,
+    ...wrapLines(`${who.charAt(0).toUpperCase()}${who.slice(1)}.`),
+    `${countOf(repairs.length)} to repair, ${warnings.length} to think about, ${passed.length} in order${isAll || passed.length === 0 ? '' : ' (--all shows them)'}.`,
     '',
     ...repairs.flatMap((one) => paragraph('REPAIR', one)),
-    ...thoughts.flatMap((one) => paragraph('THINK', one)),
-    ...(isAll ? fine.flatMap((one) => paragraph('OK', one)) : []),
-    ...(repairs.length + thoughts.length > 0 || isAll ? [''] : []),
-    ...(isAll ? [] : fine.filter(isAlwaysShown).flatMap(({ text }) => [...wrapped(text), ''])),
+    ...warnings.flatMap((one) => paragraph('THINK', one)),
+    ...(isAll ? passed.flatMap((one) => paragraph('OK', one)) : []),
+    ...(repairs.length + warnings.length > 0 || isAll ? [''] : []),
+    ...(isAll ? [] : passed.filter(isAlwaysShown).flatMap(({ text }) => [...wrapLines(text), ''])),
     ...waitLines(waits),
   ].join('\n');
 }
@@ -51,18 +51,18 @@ const countOf = (count: number): string => `${count} ${count === 1 ? 'thing' : '
 function paragraph(label: string, { on, text, remedy }: ServerFinding): string[] {
   const where = on === 'pair' ? '' : on === 'each' ? 'On both servers: ' : `On the ${on}: `;
   const lines = [
-    ...wrapped(`${where}${text}`, WIDTH - INDENT.length),
-    ...(remedy === '' ? [] : wrapped(remedy, WIDTH - INDENT.length)),
+    ...wrapLines(`${where}${text}`, WIDTH - INDENT.length),
+    ...(remedy === '' ? [] : wrapLines(remedy, WIDTH - INDENT.length)),
   ];
   return lines.map((line, n) => `${n === 0 ? label.padEnd(INDENT.length) : INDENT}${line}`);
 }
 
-function waitLines(waits: readonly Wait[]): string[] {
+function waitLines(waits: readonly FailoverEstimate[]): string[] {
   const widest = Math.max(...waits.map(({ what }) => what.length));
   return [
     'Longest time that clients wait if',
     ...waits.map(({ what, ms }) => {
-      const time = ms === null ? 'unknown' : timeText(ms);
+      const time = ms === null ? 'unknown' : roundedTimeText(ms);
       return `  ${what.padEnd(widest + 3)}${time.padStart(9)}`;
     }),
   ];

@@ -1,15 +1,15 @@
 /** Creates profiles and a file of users and rules from a Mosquitto configuration. Changes nothing else. */
 import { join, resolve } from 'node:path';
 import type { Command } from 'commander';
-import { errorText, shellWord } from '../../base/index.ts';
-import { textIn, yamlIn } from '../../profile/index.ts';
+import { errorText, shellQuote } from '../../base/index.ts';
+import { readTextFile, parseYaml } from '../../profile/index.ts';
 import {
   accessText,
-  setupFaults,
-  SetupFault,
-  takenProfile,
-  takeOver,
-  writeNew,
+  setupErrors,
+  SetupError,
+  importedProfileText,
+  importMosquittoConf,
+  writeNewFiles,
   type ServerName,
 } from '../../setup/index.ts';
 import { profileFile, profileOf, withProfiles, type TargetOptions } from '../target.ts';
@@ -17,7 +17,7 @@ import { profileFile, profileOf, withProfiles, type TargetOptions } from '../tar
 type ImportOptions = TargetOptions & Readonly<{ directory: string }>;
 const SERVERS = ['primary', 'secondary'] as const;
 
-export function addImport(program: Command): void {
+export function addImportCommand(program: Command): void {
   const all = program.command('import').description('import the configuration of another broker');
   withProfiles(
     all
@@ -30,36 +30,36 @@ export function addImport(program: Command): void {
 }
 
 async function importMosquitto(conf: string, options: ImportOptions): Promise<void> {
-  const taken = await takeOver(resolve(conf)).catch((error: unknown) => {
-    throw new SetupFault('LS_SETUP_MOSQUITTO', setupFaults.LS_SETUP_MOSQUITTO(errorText(error)));
+  const imported = await importMosquittoConf(resolve(conf)).catch((error: unknown) => {
+    throw new SetupError('LS_SETUP_MOSQUITTO', setupErrors.LS_SETUP_MOSQUITTO(errorText(error)));
   });
   const directory = resolve(options.directory);
   const profiles = await Promise.all(
     SERVERS.map(async (server) => ({
       path: join(directory, server, 'peer.yaml'),
-      text: takenProfile(server, await valuesOf(server, options), taken),
+      text: importedProfileText(server, await valuesOf(server, options), imported),
       mode: 0o600,
     })),
   );
   const access = join(directory, 'access.yaml');
-  const add = `lockstep access add ${shellWord(access)} --profile ${shellWord(directory)}`;
+  const add = `lockstep access add ${shellQuote(access)} --profile ${shellQuote(directory)}`;
   const head = [`Users and rules from ${conf}. To add them to the pair once it is running: ${add}`];
-  await writeNew([...profiles, { path: access, text: accessText(taken.access, head), mode: 0o600 }], {
+  await writeNewFiles([...profiles, { path: access, text: accessText(imported.access, head), mode: 0o600 }], {
     directory,
     home: directory,
   });
-  const { users, rules } = taken.access;
+  const { users, rules } = imported.access;
   console.log(
     [
-      ...taken.notes.map(({ where, text }) => `${where}: ${text}`),
-      ...(taken.notes.length === 0 ? [] : ['']),
+      ...imported.notes.map(({ where, text }) => `${where}: ${text}`),
+      ...(imported.notes.length === 0 ? [] : ['']),
       `Created the profiles of both servers in ${directory}, with ${users.length} users and ${rules.length} rules.`,
-      ...(taken.sections['mqtt']?.['packetSizeMax'] === undefined
+      ...(imported.sections['mqtt']?.['packetSizeMax'] === undefined
         ? [
             'Mosquitto accepted messages of any size. The pair accepts up to 1 MiB; to change this, set mqtt.packetSizeMax.',
           ]
         : []),
-      `Check the profiles:  lockstep profiles check --profile ${shellWord(directory)}`,
+      `Check the profiles:  lockstep profiles check --profile ${shellQuote(directory)}`,
       'Start both servers with them, then add the users and rules:',
       `  ${add}`,
     ].join('\n'),
@@ -69,6 +69,6 @@ async function importMosquitto(conf: string, options: ImportOptions): Promise<vo
 /** Returns the values of a valid profile as they are written. */
 async function valuesOf(server: ServerName, options: TargetOptions): Promise<Record<string, unknown>> {
   await profileOf(server, { ...options, set: [] }, 'look');
-  const { tree } = yamlIn(await textIn(profileFile(server, options)), '`server: primary`');
+  const { tree } = parseYaml(await readTextFile(profileFile(server, options)), '`server: primary`');
   return { ...Object(tree) } as Record<string, unknown>; // The profile has just been loaded.
 }

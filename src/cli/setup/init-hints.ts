@@ -1,79 +1,79 @@
 /** Lists the next steps after `lockstep init`, with the names of this pair. */
 import { basename, join } from 'node:path';
-import { hintsFor } from '../../base/index.ts';
+import { addInstanceToHints } from '../../base/index.ts';
 import { witnessAddress, WITNESS_PORT } from '../../profile/index.ts';
 import {
   clientHosts,
   floatingIn,
-  otherOf,
+  otherServerName,
   WITNESS_FILE,
   portsAt,
-  type Foundation,
+  type PairSeed,
 } from '../../setup/index.ts';
-import type { NewPlace } from './beside.ts';
+import type { NewInstance } from './beside.ts';
 
 /** The lines of one step. */
 type Step = readonly string[];
 
 /** `start`: the command that starts a server. */
-export function afterInit(ground: Foundation, place: NewPlace, carried: string, start: string): string[] {
-  const { server, answers } = ground;
+export function stepsAfterInit(seed: PairSeed, newInstance: NewInstance, seedFile: string, start: string): string[] {
+  const { server, answers } = seed;
   return [
     '',
-    ...numbered(ground, place, [
+    ...numberedSteps(seed, newInstance, [
       [
-        `Copy ${carried}`,
-        `to the other machine, ${answers[otherOf(server)]}, and run there:`,
-        `  lockstep init --from ${basename(carried)}`,
+        `Copy ${seedFile}`,
+        `to the other machine, ${answers[otherServerName(server)]}, and run there:`,
+        `  lockstep init --from ${basename(seedFile)}`,
         "Then delete it on both machines, because it contains the pair's secret.",
       ],
       ...(answers.witness === undefined
         ? []
-        : [witnessStep(join(place.directory, WITNESS_FILE), answers.witness, place.instance === undefined)]),
-      ...whatFollows(ground, place, start),
+        : [witnessStep(join(newInstance.directory, WITNESS_FILE), answers.witness, newInstance.instance === undefined)]),
+      ...startSteps(seed, newInstance, start),
     ]),
   ];
 }
 
 /** `floating`: the floating addresses with this machine's interfaces. */
-type Joined = Readonly<{ carried: string; floating: string | undefined }>;
+type Joined = Readonly<{ seedFile: string; floating: string | undefined }>;
 
-export function afterJoining(
-  ground: Foundation,
-  place: NewPlace,
-  { carried, floating }: Joined,
+export function stepsAfterJoin(
+  seed: PairSeed,
+  newInstance: NewInstance,
+  { seedFile, floating }: Joined,
   start: string,
 ): string[] {
-  const { witness } = ground.answers;
-  return numbered(ground, place, [
-    [`Delete ${carried} here and on the other machine, because it contains the pair's secret.`],
+  const { witness } = seed.answers;
+  return numberedSteps(seed, newInstance, [
+    [`Delete ${seedFile} here and on the other machine, because it contains the pair's secret.`],
     ...(witness === undefined
       ? []
       : [[`Set up the witness at ${witness}, following the steps printed on the other machine.`]]),
-    ...(floating === ground.answers.floating
+    ...(floating === seed.answers.floating
       ? []
       : [
           [
             `This machine's interface has another name: ${floating}.`,
-            `On the other machine, correct "interface" in ${join(place.directory, ground.server, 'peer.yaml')},`,
+            `On the other machine, correct "interface" in ${join(newInstance.directory, seed.server, 'peer.yaml')},`,
             "which is its copy of this server's profile.",
           ],
         ]),
-    ...whatFollows(ground, place, start),
+    ...startSteps(seed, newInstance, start),
   ]);
 }
 
 /** `at`: the address of the witness. `isNew`: false if it may already be running for another pair. */
 function witnessStep(file: string, at: string, isNew: boolean): Step {
   const { host, port } = witnessAddress({ at });
-  const isUsual = port === WITNESS_PORT;
+  const isDefaultPort = port === WITNESS_PORT;
   return [
     `Copy ${file}`,
     `to the witness, ${host}. Install Lockstep there${isNew ? '' : ' if it is missing'}, and run as root:`,
     `  lockstep witness add ${basename(file)}`,
-    ...(isUsual ? [] : [`  echo LOCKSTEP_WITNESS_PORT=${port} >/etc/lockstep/witness.env`]),
+    ...(isDefaultPort ? [] : [`  echo LOCKSTEP_WITNESS_PORT=${port} >/etc/lockstep/witness.env`]),
     '  systemctl enable --now lockstep-witness',
-    `Without a package, start it with: lockstep witness serve${isUsual ? '' : ` --port ${port}`}`,
+    `Without a package, start it with: lockstep witness serve${isDefaultPort ? '' : ` --port ${port}`}`,
     `Both servers must reach its port ${port}. Then delete the file on both machines.`,
   ];
 }
@@ -101,21 +101,21 @@ function permissionStep(instance: string | undefined, isPackage: boolean): Step 
   ];
 }
 
-const numbered = (
-  ground: Foundation,
-  { directory, instance }: NewPlace,
+const numberedSteps = (
+  seed: PairSeed,
+  { directory, instance }: NewInstance,
   steps: readonly Step[],
 ): string[] => [
-  `This machine is the ${ground.server}. Its files are in ${directory}.`,
-  ...amongOthers(ground, instance),
+  `This machine is the ${seed.server}. Its files are in ${directory}.`,
+  ...instanceNotes(seed, instance),
   '',
   ...steps
     .flatMap((lines, n) => lines.map((line, at) => `${at === 0 ? `${n + 1}.` : '  '} ${line}`))
-    .map((line) => hintsFor(instance, line)),
+    .map((line) => addInstanceToHints(instance, line)),
 ];
 
 /** Shows what was chosen without a question, if either machine may have other pairs. */
-function amongOthers({ answers, portOffset = 0, tls }: Foundation, instance: string | undefined): string[] {
+function instanceNotes({ answers, portOffset = 0, tls }: PairSeed, instance: string | undefined): string[] {
   if (portOffset === 0 && instance === undefined) return [];
   const { mqtt, mqtts, backchannel, admin, web } = portsAt(portOffset);
   return [
@@ -127,8 +127,8 @@ function amongOthers({ answers, portOffset = 0, tls }: Foundation, instance: str
   ];
 }
 
-function whatFollows(ground: Foundation, { directory, instance }: NewPlace, start: string): Step[] {
-  const { server, answers, tls, portOffset = 0 } = ground;
+function startSteps(seed: PairSeed, { directory, instance }: NewInstance, start: string): Step[] {
+  const { server, answers, tls, portOffset = 0 } = seed;
   const { mqtt, mqtts } = portsAt(portOffset);
   const floating = floatingIn(answers.floating).map(({ address }) => address);
   const client = floating[0] ?? clientHosts(server, answers)[0];

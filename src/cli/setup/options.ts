@@ -2,7 +2,7 @@
 import type { Command } from 'commander';
 import { optionsText } from '../../profile/index.ts';
 
-export function addOptions(program: Command): void {
+export function addOptionsCommand(program: Command): void {
   program
     .command('options')
     .description('print all options of a profile with their meanings, values and defaults')

@@ -1,18 +1,18 @@
 /** Changes settings in the profiles of both servers, through a running server or in the files on this machine. */
 import type { Command } from 'commander';
-import { AdminFault } from '../../admin/index.ts';
+import { AdminError } from '../../admin/index.ts';
 import { homeDirectory } from '../../profile/index.ts';
-import { CliFault, cliFaults } from '../faults.ts';
+import { CliError, cliErrors } from '../faults.ts';
 import { exitCode } from '../exit-codes.ts';
-import { becomeServersUser } from '../servers-user.ts';
+import { dropPrivileges } from '../servers-user.ts';
 import {
   clientsOf,
   otherServer,
   profileOf,
   requestFor,
-  serverNamed,
+  parseServerName,
   withProfiles,
-  type AnswerTo,
+  type ResponseOf,
   type BodyOf,
   type ServerClient,
   type ServerName,
@@ -21,9 +21,9 @@ import {
 
 type SetOptions = Pick<TargetOptions, 'profile' | 'kind'> & Readonly<{ on: ServerName }>;
 type Changes = BodyOf<'POST /profile'>['changes'];
-type Saved = AnswerTo<'POST /profile'>;
+type Saved = ResponseOf<'POST /profile'>;
 
-export function addProfilesSet(profiles: Command): void {
+export function addProfilesSetCommand(profiles: Command): void {
   withProfiles(
     profiles
       .command('set <key=value...>')
@@ -31,14 +31,14 @@ export function addProfilesSet(profiles: Command): void {
       .option(
         '--on <server>',
         'server to change, if the servers can have different values; default: the server on this machine',
-        serverNamed,
+        parseServerName,
         process.env['LOCKSTEP_SERVER'] === 'secondary' ? 'secondary' : 'primary',
       ),
-  ).action(async (words: readonly string[], { on, ...rest }: SetOptions) => {
-    const changes = words.map((word) => ({ on, ...changeIn(word) }));
+  ).action(async (args: readonly string[], { on, ...rest }: SetOptions) => {
+    const changes = args.map((arg) => ({ on, ...parseChange(arg) }));
     const options = { ...rest, set: [] };
     const { own, peer } = clientsOf(await profileOf(on, options, 'look'));
-    const found = (await savedByServer(on, own, peer, changes)) ?? (await savedHere(options, changes));
+    const found = (await saveThroughServer(on, own, peer, changes)) ?? (await saveLocally(options, changes));
     if (found.kind !== 'done') {
       console.error(`${found.why} [${found.code}]`);
       process.exit(exitCode('refused'));
@@ -50,15 +50,15 @@ export function addProfilesSet(profiles: Command): void {
   });
 }
 
-function changeIn(word: string): Readonly<{ key: string; value: string }> {
-  const [, key, value] = /^([^=\s]+)=(.*)$/s.exec(word) ?? [];
+function parseChange(arg: string): Readonly<{ key: string; value: string }> {
+  const [, key, value] = /^([^=\s]+)=(.*)$/s.exec(arg) ?? [];
   if (key === undefined || value === undefined)
-    throw new CliFault('LS_CLI_SETTING', cliFaults.LS_CLI_SETTING(word), exitCode('usage'));
+    throw new CliError('LS_CLI_SETTING', cliErrors.LS_CLI_SETTING(arg), exitCode('usage'));
   return { key, value };
 }
 
 /** Returns null if neither server is running. */
-async function savedByServer(
+async function saveThroughServer(
   on: ServerName,
   own: ServerClient,
   peer: ServerClient,
@@ -74,14 +74,14 @@ async function hashOf(client: ServerClient): Promise<string | undefined> {
   try {
     return (await client.get('/profile')).hash;
   } catch (error) {
-    if (error instanceof AdminFault && error.code === 'LS_ADMIN_SILENT') return undefined;
+    if (error instanceof AdminError && error.code === 'LS_ADMIN_SILENT') return undefined;
     throw error;
   }
 }
 
-async function savedHere(options: TargetOptions, changes: Changes): Promise<Saved> {
+async function saveLocally(options: TargetOptions, changes: Changes): Promise<Saved> {
   const { ProfileThread, savePair } = await import('../../server/index.ts');
-  becomeServersUser(homeDirectory(process.env), null);
+  dropPrivileges(homeDirectory(process.env), null);
   // The thread alone would not keep this process running.
   setInterval(() => undefined, 1_000);
   const sides = {

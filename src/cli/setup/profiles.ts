@@ -2,28 +2,28 @@
 import type { Command } from 'commander';
 import {
   homeDirectory,
-  isRefused,
+  isFatalIssue,
   loadProfile,
   pairDifferences,
-  pairDoubts,
-  pairFaults,
-  ProfileRefused,
-  weaknessesOf,
+  pairWarnings,
+  pairIssues,
+  InvalidProfileError,
+  securityWarnings,
   type Profile,
 } from '../../profile/index.ts';
 import { exitCode } from '../exit-codes.ts';
-import { becomeServersUser } from '../servers-user.ts';
-import { addProfilesSet } from './profiles-set.ts';
+import { dropPrivileges } from '../servers-user.ts';
+import { addProfilesSetCommand } from './profiles-set.ts';
 import { clientsOf, profileFile, withProfiles, type ServerName, type TargetOptions } from '../target.ts';
 
-export function addProfiles(program: Command): void {
+export function addProfilesCommand(program: Command): void {
   const profiles = program.command('profiles').description('check or compare the two profiles of a pair');
   withProfiles(
     profiles.command('check').description('find errors in both profiles, and values that do not match'),
   ).action(async (options: TargetOptions) => {
-    const isRight = await check((server) => profileFile(server, options), homeDirectory(process.env));
+    const isValid = await check((server) => profileFile(server, options), homeDirectory(process.env));
     // A call that hangs on the share must not keep the process running.
-    process.exit(exitCode(isRight ? 'done' : 'profile'));
+    process.exit(exitCode(isValid ? 'done' : 'profile'));
   });
   withProfiles(
     profiles
@@ -43,7 +43,7 @@ export function addProfiles(program: Command): void {
     }
     if (found.length === 0) console.log('The two profiles are identical.');
   });
-  addProfilesSet(profiles);
+  addProfilesSetCommand(profiles);
 }
 
 async function check(fileOf: (server: ServerName) => string, home: string): Promise<boolean> {
@@ -53,25 +53,25 @@ async function check(fileOf: (server: ServerName) => string, home: string): Prom
   const running = await profileOf(here === 'secondary' ? here : 'primary')
     .then((profile) => clientsOf(profile).own.status())
     .catch(() => null);
-  const user = becomeServersUser(home, running);
+  const user = dropPrivileges(home, running);
   if (user !== null) console.log(`Checked with the permissions of ${user}, the user that runs the server:`);
 
-  const faults = await pairFaults(fileOf, { home, purpose: 'run' });
-  if (faults.length > 0) {
-    const head = faults.some(isRefused)
+  const issues = await pairIssues(fileOf, { home, purpose: 'run' });
+  if (issues.length > 0) {
+    const head = issues.some(isFatalIssue)
       ? 'With these errors, the servers would not start or not form a pair:'
       : 'The servers start with these settings and log warnings, because the settings do not have their usual effect:';
-    console.error(`${head}\n${new ProfileRefused(faults).message}`);
-    if (faults.some(({ code }) => code !== 'LS_PROFILE_MEANING')) return false;
+    console.error(`${head}\n${new InvalidProfileError(issues).message}`);
+    if (issues.some(({ code }) => code !== 'LS_PROFILE_MEANING')) return false;
   }
   const profiles = [await profileOf('primary'), await profileOf('secondary')] as const;
-  const { tellCertificates } = await import('../../server/index.ts');
+  const { checkCertificates } = await import('../../server/index.ts');
   // Each machine has only the certificates and keys of its own server.
   for (const profile of profiles.filter(({ server }) => here === undefined || here === server))
-    await tellCertificates(profile, { say: ({ text }) => console.log(`${profile.server}: ${text}`) });
-  const open = await Promise.all(profiles.map((profile) => weaknessesOf(profile, fileOf(profile.server))));
-  const doubts = [...pairDoubts(...profiles), ...new Set(open.flat().map(({ text }) => text))];
-  for (const doubt of doubts) console.log(`Worth checking: ${doubt}.`);
+    await checkCertificates(profile, { write: ({ text }) => console.log(`${profile.server}: ${text}`) });
+  const open = await Promise.all(profiles.map((profile) => securityWarnings(profile, fileOf(profile.server))));
+  const warnings = [...pairWarnings(...profiles), ...new Set(open.flat().map(({ text }) => text))];
+  for (const warning of warnings) console.log(`Worth checking: ${warning}.`);
   console.log(`${fileOf('primary')} and ${fileOf('secondary')} are valid and match.`);
   return true;
 }

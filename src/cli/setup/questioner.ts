@@ -5,17 +5,17 @@
  */
 import { createInterface } from 'node:readline';
 import { hostname } from 'node:os';
-import { setupFaults, SetupFault, type Person, type Question } from '../../setup/index.ts';
-import { filled } from '../terminal/wrapped.ts';
+import { setupErrors, SetupError, type Prompter, type InitQuestion } from '../../setup/index.ts';
+import { wrapParagraph } from '../terminal/wrapped.ts';
 
-export function atTerminal(addresses: readonly string[]): Person & Readonly<{ leave: () => void }> {
+export function terminalPrompter(addresses: readonly string[]): Prompter & Readonly<{ close: () => void }> {
   const lines = createInterface({ input: process.stdin, output: process.stdout, historySize: 0 });
   console.log(
-    filled(
+    wrapParagraph(
       `This machine is ${hostname()}, ${addresses.join(', ')}. Press Enter to accept the answer in [brackets]. Nothing is written before the last answer.`,
     ),
   );
-  let before: Question | null = null;
+  let before: InitQuestion | null = null;
   let [isClosed, isInterrupted] = [false, false];
   lines.once('close', () => (isClosed = true));
   lines.once('SIGINT', () => {
@@ -23,20 +23,20 @@ export function atTerminal(addresses: readonly string[]): Person & Readonly<{ le
     lines.close();
   });
   // Answers that were pasted or typed before their question.
-  const ahead: string[] = [];
-  lines.on('line', (typed) => ahead.push(typed));
+  const typedAhead: string[] = [];
+  lines.on('line', (typed) => typedAhead.push(typed));
   return {
-    asked: (question, usual) =>
+    ask: (question, defaultAnswer) =>
       new Promise((resolve, reject) => {
         const isFirstTry = question !== before;
-        const text = isFirstTry ? `\n${filled(question.text)}\n` : '';
+        const text = isFirstTry ? `\n${wrapParagraph(question.text)}\n` : '';
         before = question;
         const ended = (): void =>
           question.isExtra === true && isFirstTry && !isInterrupted
             ? resolve('')
-            : reject(new SetupFault('LS_SETUP_ENDED', setupFaults.LS_SETUP_ENDED()));
-        const prompt = `${text}${question.either?.prompt ?? question.flag}${usual === null ? '' : ` [${usual}]`}: `;
-        const early = isInterrupted ? undefined : ahead.shift();
+            : reject(new SetupError('LS_SETUP_ENDED', setupErrors.LS_SETUP_ENDED()));
+        const prompt = `${text}${question.either?.prompt ?? question.flag}${defaultAnswer === null ? '' : ` [${defaultAnswer}]`}: `;
+        const early = isInterrupted ? undefined : typedAhead.shift();
         if (early !== undefined) {
           console.log(`${prompt}${early}`);
           return resolve(early);
@@ -48,7 +48,7 @@ export function atTerminal(addresses: readonly string[]): Person & Readonly<{ le
           resolve(typed);
         });
       }),
-    told: (sentence) => console.log(filled(`Not accepted: ${sentence}.`)),
-    leave: () => lines.close(),
+    showError: (sentence) => console.log(wrapParagraph(`Not accepted: ${sentence}.`)),
+    close: () => lines.close(),
   };
 }

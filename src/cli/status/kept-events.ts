@@ -10,12 +10,12 @@ import {
   type TargetOptions,
   type ServerClient,
 } from '../target.ts';
-import { AdminFault } from '../../admin/index.ts';
-import { eventsIn, type PairEvent } from '../../core/events/index.ts';
-import { keptEvents } from '../../io/events/index.ts';
+import { AdminError } from '../../admin/index.ts';
+import { parseEvents, type PairEvent } from '../../core/events/index.ts';
+import { readEventFile } from '../../io/events/index.ts';
 import type { Profile } from '../../profile/index.ts';
 
-export type KeptEvents = Readonly<{
+export type MergedEvents = Readonly<{
   events: readonly PairEvent[];
   /** A sentence for each server whose events can't be read. */
   missing: readonly string[];
@@ -24,11 +24,11 @@ export type KeptEvents = Readonly<{
 /** Limits for each server: the latest bytes to read, and the timeout. */
 type Bounds = Readonly<{ bytesMax?: number; timeoutMs?: number }>;
 
-export async function eventsOfBoth(
+export async function readMergedEvents(
   profile: Profile,
   options: TargetOptions,
   bounds: Bounds = {},
-): Promise<KeptEvents> {
+): Promise<MergedEvents> {
   const { own, peer } = clientsOf(profile);
   const other = otherServer(profile.server);
   const found = await Promise.all([
@@ -47,17 +47,17 @@ async function eventsOf(
   client: ServerClient,
   profile: () => Promise<Profile>,
   { bytesMax, timeoutMs }: Bounds,
-): Promise<KeptEvents> {
+): Promise<MergedEvents> {
   try {
     const events = await client.events(bytesMax, timeoutMs);
     if (events !== null) return { events, missing: [] };
   } catch (error) {
-    if (!(error instanceof AdminFault)) throw error;
+    if (!(error instanceof AdminError)) throw error;
     return { events: [], missing: [`can't get the events of the ${server}: ${error.message}`] };
   }
   try {
-    const text = (await keptEvents((await profile()).store.path, bytesMax)).toString('utf8');
-    const events = eventsIn(text).filter((event) => event.server === server);
+    const text = (await readEventFile((await profile()).store.path, bytesMax)).toString('utf8');
+    const events = parseEvents(text).filter((event) => event.server === server);
     if (events.length > 0) return { events, missing: [] };
   } catch {
     // The events are not on this machine, or this user has no permission to read them.

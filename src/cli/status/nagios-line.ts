@@ -2,14 +2,14 @@
  * Formats the status as one line with an exit code for Nagios. Source: the Monitoring Plugins' development
  * guidelines.
  */
-import { adviceFor, pairVerdict, type PairWord } from '../../core/verdict/index.ts';
-import { seen } from '../terminal/client-word.ts';
+import { adviceFor, pairVerdict, type PairCondition } from '../../core/verdict/index.ts';
+import { stripUnprintable } from '../terminal/client-word.ts';
 import type { PairStatus } from './status-screen.ts';
 
 export const NAGIOS_UNKNOWN = 3;
 
 /** NO ANSWER is critical, because no server can report the problem itself. */
-const CODES: Readonly<Record<PairWord, 0 | 1 | 2>> = {
+const CODES: Readonly<Record<PairCondition, 0 | 1 | 2>> = {
   PROTECTED: 0,
   'AT RISK': 1,
   ALONE: 1,
@@ -27,10 +27,10 @@ export function nagiosLine(pair: PairStatus, now = Date.now()): Readonly<{ line:
   const serving = [pair.primary, pair.secondary].find((one) => one?.lock.isHeld);
   const numbers = serving ? ` | clients=${serving.clients} waiting=${serving.queuedMessages}` : '';
   const next = code === 0 && problems.length === 0 ? [] : [`Do now: ${todo}`];
-  const words = [`${NAMES[code]} - ${word}: ${why}.`, ...problems, ...next].join(' ');
-  return { line: nagiosText(words) + numbers, code };
+  const text = [`${NAMES[code]} - ${word}: ${why}.`, ...problems, ...next].join(' ');
+  return { line: nagiosText(text) + numbers, code };
 }
 
 /** Replaces bars, which separate the performance data, and line ends. */
-export const nagiosText = (words: string): string =>
-  `LOCKSTEP ${seen(words).replaceAll('|', '/').replaceAll(/\s+/g, ' ')}`;
+export const nagiosText = (text: string): string =>
+  `LOCKSTEP ${stripUnprintable(text).replaceAll('|', '/').replaceAll(/\s+/g, ' ')}`;

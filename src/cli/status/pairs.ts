@@ -1,16 +1,16 @@
 /** `lockstep pairs`: lists the pairs of this machine, each with its status. */
 import type { Command } from 'commander';
 import { isServing } from '../../admin/index.ts';
-import { errorText, unitOf } from '../../base/index.ts';
-import { pairVerdict, type PairWord } from '../../core/verdict/index.ts';
-import { loadProfile, openListeners, type Profile } from '../../profile/index.ts';
+import { errorText, systemdUnitOf } from '../../base/index.ts';
+import { pairVerdict, type PairCondition } from '../../core/verdict/index.ts';
+import { loadProfile, enabledListeners, type Profile } from '../../profile/index.ts';
 import { exitCode } from '../exit-codes.ts';
-import { CliFault, cliFaults } from '../faults.ts';
+import { CliError, cliErrors } from '../faults.ts';
 import { localPairs, type LocalPair } from '../local-pairs.ts';
 import { clientsOf, type ServerName } from '../target.ts';
 import { jsonText } from '../terminal/json-text.ts';
-import { directoriesOf, hiddenFile } from '../this-machine.ts';
-import { soonPairStatus } from './status.ts';
+import { configDirectories, unreadableServerEnv } from '../this-machine.ts';
+import { quickPairStatus } from './status.ts';
 
 type Row = Readonly<{
   name: string;
@@ -19,22 +19,22 @@ type Row = Readonly<{
   unit: string;
   directory: string;
   clientPorts: readonly number[];
-  status: PairWord | 'UNKNOWN';
+  status: PairCondition | 'UNKNOWN';
   active: ServerName | null;
   /** Why the status is unknown; otherwise null. */
   error: string | null;
 }>;
 
-export function addPairs(program: Command): void {
+export function addPairsCommand(program: Command): void {
   program
     .command('pairs')
     .description('list the pairs of this machine, and show the status of each')
     .option('--json', 'print JSON', false)
     .action(async ({ json }: Readonly<{ json: boolean }>) => {
-      const pairs = await localPairs(directoriesOf(process.env));
-      const hidden = hiddenFile(process.env);
+      const pairs = await localPairs(configDirectories(process.env));
+      const hidden = unreadableServerEnv(process.env);
       if (pairs.length === 0 && hidden !== null)
-        throw new CliFault('LS_CLI_PAIR', cliFaults.LS_CLI_PAIR('', [], hidden), exitCode('usage'));
+        throw new CliError('LS_CLI_PAIR', cliErrors.LS_CLI_PAIR('', [], hidden), exitCode('usage'));
       const rows = await Promise.all(
         pairs.flatMap((pair) => (pair.server === 'member' ? [] : [rowOf(pair, pair.server)])),
       );
@@ -45,12 +45,12 @@ export function addPairs(program: Command): void {
 }
 
 async function rowOf({ name, instance, directory, requestFor }: LocalPair, server: ServerName): Promise<Row> {
-  const unit = instance === null ? 'lockstep' : unitOf(instance);
+  const unit = instance === null ? 'lockstep' : systemdUnitOf(instance);
   const known = { name, isFirst: instance === null, server, unit, directory };
   try {
     const profile = await loadProfile(requestFor(server));
     const { own, peer } = clientsOf(profile);
-    const pair = await soonPairStatus(server, own, peer);
+    const pair = await quickPairStatus(server, own, peer);
     const active =
       [pair.primary, pair.secondary].find((one) => one !== null && isServing(one))?.server ?? null;
     return {
@@ -65,7 +65,7 @@ async function rowOf({ name, instance, directory, requestFor }: LocalPair, serve
   }
 }
 
-const clientPorts = ({ listeners }: Profile): number[] => openListeners(listeners).map(({ port }) => port);
+const clientPorts = ({ listeners }: Profile): number[] => enabledListeners(listeners).map(({ port }) => port);
 
 function screen(rows: readonly Row[]): string {
   if (rows.length === 0) return 'This machine does not belong to a pair. To create one, run lockstep init.';

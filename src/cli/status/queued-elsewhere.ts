@@ -1,17 +1,17 @@
 /** Lists the totals of queued messages that belong to no client: those of queues and forwards. */
 import { forwardText, queueText } from '../../core/verdict/index.ts';
 import type { Profile } from '../../profile/index.ts';
-import { seenByWhoServes } from '../access/access.ts';
-import { clientWord, seen } from '../terminal/client-word.ts';
+import { readFromActive } from '../access/access.ts';
+import { quoteClientId, stripUnprintable } from '../terminal/client-word.ts';
 
-export async function queuedElsewhere(profile: Profile): Promise<string[]> {
+export async function queueTotalLines(profile: Profile): Promise<string[]> {
   if (Object.keys({ ...profile.queues, ...profile.forwards }).length === 0) return [];
-  const { queues = [], forwards = [] } = await seenByWhoServes(profile, async (client) => {
+  const { queues = [], forwards = [] } = await readFromActive(profile, async (client) => {
     const status = await client.get('/status');
     return { ...status, isServing: /^(ACTIVE|STANDALONE)/.test(status.state) };
   });
   return [
-    ...queues.map((row) => seen(`queue ${clientWord(row.name)}: ${queueText(row)}`)),
-    ...forwards.map((row) => seen(`forward ${row.name}: ${forwardText(row, Date.now())}`)),
+    ...queues.map((row) => stripUnprintable(`queue ${quoteClientId(row.name)}: ${queueText(row)}`)),
+    ...forwards.map((row) => stripUnprintable(`forward ${row.name}: ${forwardText(row, Date.now())}`)),
   ];
 }

@@ -1,27 +1,27 @@
 /** Formats the report as Markdown. Texts from operators and servers are escaped. */
-import { CAUSE_WORDS, kindOf, lengthOf, type History, type PairEvent } from '../../core/events/index.ts';
+import { TAKEOVER_CAUSES, takeoverKind, totalDuration, type PairHistory, type PairEvent } from '../../core/events/index.ts';
 import { dateText } from '../../base/index.ts';
 
 /** The JSON form of a report. Later releases may add fields, but never remove any. */
-export type Report = Readonly<{
+export type AvailabilityReport = Readonly<{
   pair: string;
   /** ISO 8601. */
   madeAt: string;
-  history: History | null;
+  history: PairHistory | null;
   drills: readonly PairEvent[];
   orders: readonly PairEvent[];
   /** A sentence for each server whose events could not be read. */
   missing: readonly string[];
 }>;
 
-export function reportPage({ pair, madeAt, history, drills, orders, missing }: Report): string {
+export function reportPage({ pair, madeAt, history, drills, orders, missing }: AvailabilityReport): string {
   const made = `Created ${dateText(Date.parse(madeAt))} from the event logs of both servers.`;
   if (history === null)
-    return page([`# ${plain(pair)}`, 'According to the events, no server was active in this period.', made]);
+    return page([`# ${escapeMarkdown(pair)}`, 'According to the events, no server was active in this period.', made]);
   return page([
-    `# ${plain(pair)}, ${dateText(history.from)} to ${dateText(history.to)}`,
+    `# ${escapeMarkdown(pair)}, ${dateText(history.from)} to ${dateText(history.to)}`,
     summary(history, drills, orders),
-    missing.length === 0 ? '' : `**Incomplete**: ${missing.map(plain).join('. ')}.`,
+    missing.length === 0 ? '' : `**Incomplete**: ${missing.map(escapeMarkdown).join('. ')}.`,
     table(
       'Interruptions',
       ['from', 'duration', 'active afterwards', 'reason'],
@@ -35,14 +35,14 @@ export function reportPage({ pair, madeAt, history, drills, orders, missing }: R
     table(
       'Takeovers',
       ['time', 'new active server', 'cause', 'reason'],
-      history.takeovers.map(({ at, to, cause }) => [dateText(at), to, kindOf(cause), CAUSE_WORDS[cause]]),
+      history.takeovers.map(({ at, to, cause }) => [dateText(at), to, takeoverKind(cause), TAKEOVER_CAUSES[cause]]),
     ),
     table(
       'Drills',
       ['time', 'kind', 'by', 'outcome', 'acknowledged', 'delivered', 'longest wait'],
       drills.flatMap(drillRow),
     ),
-    table('Commands', ['time', 'server', 'command', 'by', 'reason', 'outcome'], orders.flatMap(orderRow)),
+    table('Commands', ['time', 'server', 'command', 'by', 'reason', 'outcome'], orders.flatMap(commandRow)),
     table(
       'Unknown',
       ['from', 'duration'],
@@ -54,9 +54,9 @@ export function reportPage({ pair, madeAt, history, drills, orders, missing }: R
 
 const page = (parts: readonly string[]): string => `${parts.filter((part) => part !== '').join('\n\n')}\n`;
 
-function summary(history: History, drills: readonly PairEvent[], orders: readonly PairEvent[]): string {
+function summary(history: PairHistory, drills: readonly PairEvent[], orders: readonly PairEvent[]): string {
   const { from, to, servedMs, protectedMs, interruptions, takeovers, unknown } = history;
-  const known = to - from - lengthOf(unknown);
+  const known = to - from - totalDuration(unknown);
   const longest = Math.max(0, ...interruptions.map((gap) => gap.to - gap.from));
   const ordered = takeovers.filter(({ isOrdered }) => isOrdered).length;
   const passed = drills.filter((event) => event.type === 'drill' && event.fields.outcome === 'passed').length;
@@ -64,7 +64,7 @@ function summary(history: History, drills: readonly PairEvent[], orders: readonl
     [
       'in service',
       percent(servedMs, known),
-      `${counted(interruptions.length, 'interruption')}, ${lengthText(lengthOf(interruptions))} in total, longest ${lengthText(longest)}`,
+      `${counted(interruptions.length, 'interruption')}, ${lengthText(totalDuration(interruptions))} in total, longest ${lengthText(longest)}`,
     ],
     [
       'protected',
@@ -78,7 +78,7 @@ function summary(history: History, drills: readonly PairEvent[], orders: readonl
     ],
     ['drills', String(drills.length), `${passed} passed`],
     ['commands', String(orders.length), ''],
-    ['unknown', lengthText(lengthOf(unknown)), 'not included in the percentages'],
+    ['unknown', lengthText(totalDuration(unknown)), 'not included in the percentages'],
   ];
   return ['| | | |', '|---|--:|---|', ...rows.map(line)].join('\n');
 }
@@ -92,7 +92,7 @@ function table(title: string, heads: readonly string[], rows: readonly (readonly
   );
 }
 
-const line = (cells: readonly string[]): string => `| ${cells.map(plain).join(' | ')} |`;
+const line = (cells: readonly string[]): string => `| ${cells.map(escapeMarkdown).join(' | ')} |`;
 
 const drillRow = (event: PairEvent): string[][] => {
   if (event.type !== 'drill') return [];
@@ -101,16 +101,16 @@ const drillRow = (event: PairEvent): string[][] => {
   return [[dateText(event.at), kind, by, result, String(acknowledged), String(delivered), lengthText(gap)]];
 };
 
-const orderRow = (event: PairEvent): string[][] => {
+const commandRow = (event: PairEvent): string[][] => {
   if (event.type !== 'order') return [];
   const { order, by, why, outcome } = event.fields;
   return [[dateText(event.at), event.server, order, by, why, outcome]];
 };
 
 /** Rounds down, so that 100 % means all of it. */
-function percent(part: number, whole: number): string {
-  if (whole <= 0) return 'unknown';
-  return part >= whole ? '100 %' : `${(Math.floor((part / whole) * 1_000_000) / 10_000).toFixed(4)} %`;
+function percent(part: number, total: number): string {
+  if (total <= 0) return 'unknown';
+  return part >= total ? '100 %' : `${(Math.floor((part / total) * 1_000_000) / 10_000).toFixed(4)} %`;
 }
 
 export function lengthText(ms: number): string {
@@ -124,7 +124,7 @@ export function lengthText(ms: number): string {
 }
 
 /** Escapes Markdown and HTML, and replaces control characters. */
-const plain = (text: string): string =>
+const escapeMarkdown = (text: string): string =>
   text
     .replaceAll(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]+/gu, ' ')
     .replaceAll('&', '&amp;')

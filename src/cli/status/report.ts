@@ -3,14 +3,14 @@
  * interruption, takeover, drill and command. Uses the event logs of both servers.
  */
 import type { Command } from 'commander';
-import { historyOf, statesSeen, type PairEvent } from '../../core/events/index.ts';
+import { historyOf, observedStates, type PairEvent } from '../../core/events/index.ts';
 import { exitCode } from '../exit-codes.ts';
 import { jsonText } from '../terminal/json-text.ts';
-import { eventsOfBoth } from './kept-events.ts';
-import { sinceFrom } from '../terminal/since.ts';
+import { readMergedEvents } from './kept-events.ts';
+import { parseSince } from '../terminal/since.ts';
 import { writeOutput } from '../terminal/output-file.ts';
-import { reportPage, type Report } from './report-page.ts';
-import { ownServer, profileOf, type ServerName, type TargetOptions } from '../target.ts';
+import { reportPage, type AvailabilityReport } from './report-page.ts';
+import { ownServerCommand, profileOf, type ServerName, type TargetOptions } from '../target.ts';
 
 type ReportOptions = TargetOptions &
   Readonly<{ on: ServerName; since: number; output?: string; json: boolean }>;
@@ -19,24 +19,24 @@ type ReportOptions = TargetOptions &
 export const REPORT_START =
   /^(# .+(, \d{4}-\d\d-\d\d [\d:]{8} to \d{4}-|\n\n(Nobody has served in this time|According to the events, no server))|\{\s*"pair": .*,\s*"madeAt": ")/;
 
-export function addReport(program: Command): void {
-  ownServer(program, 'report', 'report how long the pair was in service and protected, for audits')
+export function addReportCommand(program: Command): void {
+  ownServerCommand(program, 'report', 'report how long the pair was in service and protected, for audits')
     .option(
       '--since <time>',
       'start of the period, for example 90d or 2026-10-01; default: the first event',
-      sinceFrom,
+      parseSince,
       0,
     )
     .option('--output <file>', 'write the report to a file')
     .option('--json', 'write JSON instead of Markdown', false)
     .action(async ({ on, since, output, json, ...options }: ReportOptions) => {
       const profile = await profileOf(on, options, 'look');
-      const { events, missing } = await eventsOfBoth(profile, options);
+      const { events, missing } = await readMergedEvents(profile, options);
       const report = reportOf(profile.pair.name, { events, missing }, { from: since, to: Date.now() });
       const text = json ? `${jsonText(report)}\n` : reportPage(report);
       if (output === undefined) process.stdout.write(text);
       else await writeOutput(output, text, REPORT_START);
-      for (const words of missing) console.error(`lockstep: ${words}`);
+      for (const warning of missing) console.error(`lockstep: ${warning}`);
       if (missing.length === 2) process.exitCode = exitCode('silent');
     });
 }
@@ -45,17 +45,17 @@ export function reportOf(
   pair: string,
   { events, missing }: Readonly<{ events: readonly PairEvent[]; missing: readonly string[] }>,
   { from, to }: Readonly<{ from: number; to: number }>,
-): Report {
+): AvailabilityReport {
   const of = (type: PairEvent['type']): PairEvent[] =>
     events.filter((event) => event.type === type && event.at >= from && event.at < to);
-  const seen = (['primary', 'secondary'] as const)
+  const observed = (['primary', 'secondary'] as const)
     .filter((name) => !events.some(({ server }) => server === name))
-    .flatMap((name) => statesSeen(events, name));
+    .flatMap((name) => observedStates(events, name));
   return {
     pair,
     madeAt: new Date(to).toISOString(),
     history: historyOf(
-      [...events, ...seen].sort((a, b) => a.at - b.at),
+      [...events, ...observed].sort((a, b) => a.at - b.at),
       { from, to },
     ),
     drills: of('drill'),

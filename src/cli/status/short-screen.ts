@@ -3,20 +3,20 @@
  * now. `status-screen.ts` shows all details.
  */
 import type { ServerStatus } from '../../admin/index.ts';
-import { lockWords, type LockSite } from '../../core/pair/index.ts';
+import { lockLabels, type LockLocation } from '../../core/pair/index.ts';
 import { adviceFor, obstacleOf, pairVerdict, timeOfDay } from '../../core/verdict/index.ts';
-import { sentenceOf, withoutRepeats, type PairEvent } from '../../core/events/index.ts';
+import { describeEvent, withoutRepeatedVerdicts, type PairEvent } from '../../core/events/index.ts';
 import type { PairStatus } from './status-screen.ts';
 import { queuesText } from '../queues/queue.ts';
 import { otherServer, type ServerName } from '../target.ts';
-import { WIDTH, wrapped } from '../terminal/wrapped.ts';
+import { WIDTH, wrapLines } from '../terminal/wrapped.ts';
 
-export type ShortScreen = Readonly<{
+export type SummaryScreenInput = Readonly<{
   pair: PairStatus;
   pairName: string;
   /** Hosts of the servers and the share from the profile. A server that is responding reports its own host name. */
   hosts: Readonly<Record<ServerName | 'share', string>>;
-  site?: LockSite | undefined;
+  site?: LockLocation | undefined;
   /** Events of both servers in order of time; null if they can't be read. */
   events: readonly PairEvent[] | null;
   now: number;
@@ -25,48 +25,48 @@ export type ShortScreen = Readonly<{
 const DAY_MS = 86_400_000;
 const EVENTS_MAX = 6;
 
-export function shortScreen({ pair, pairName, hosts, site, events, now }: ShortScreen): string {
+export function summaryScreen({ pair, pairName, hosts, site, events, now }: SummaryScreenInput): string {
   const found = pairVerdict(pair);
   // The server with another secret may be active.
   const isHidden = pair.stranger !== undefined && found.word === 'DOWN';
   const { word, means, why, todo } = isHidden ? pairVerdict({ primary: null, secondary: null }) : found;
-  const isWell = word === 'PROTECTED';
+  const isProtected = word === 'PROTECTED';
   const advice = adviceFor({ ...pair, verdict: { word, todo }, now, forced: forcedIn(events ?? [], now) });
   return [
     `${word}   ${pairName}   ${dayText(now)} ${timeOfDay(now)}`,
-    ...wrapped(means),
-    ...(isWell || isHidden ? [] : wrapped(`Why: ${why}.`)),
+    ...wrapLines(means),
+    ...(isProtected || isHidden ? [] : wrapLines(`Why: ${why}.`)),
     '',
     ...factLines({ pair, hosts, site, now }),
-    ...silentLines([pair.primary, pair.secondary]),
-    ...advice.problems.flatMap((text) => wrapped(text)),
-    ...(events === null ? [] : happened(events, now)),
-    ...wrapped(`Do now: ${advice.todo}`),
+    ...unresponsiveLines([pair.primary, pair.secondary]),
+    ...advice.problems.flatMap((text) => wrapLines(text)),
+    ...(events === null ? [] : recentEventLines(events, now)),
+    ...wrapLines(`Do now: ${advice.todo}`),
     ...(word === 'DOWN' || word === 'NO ANSWER' ? ['If that does not help, see docs/EMERGENCY.md.'] : []),
   ].join('\n');
 }
 
-function factLines({ pair, hosts, site, now }: Omit<ShortScreen, 'pairName' | 'events'>): string[] {
+function factLines({ pair, hosts, site, now }: Omit<SummaryScreenInput, 'pairName' | 'events'>): string[] {
   const { primary, secondary, stranger } = pair;
   const does = (name: ServerName): readonly [string, string] =>
     name === stranger
       ? ['running', 'with another pair.secret']
-      : serverWords(name, pair[name], pair[otherServer(name)], now);
+      : serverCells(name, pair[name], pair[otherServer(name)], now);
   const rows = [
     ['primary', primary?.host ?? hosts.primary, ...does('primary')],
     ['secondary', secondary?.host ?? hosts.secondary, ...does('secondary')],
-    [lockWords(site).name, hosts.share, ...shareWords([primary, secondary])],
+    [lockLabels(site).name, hosts.share, ...shareCells([primary, secondary])],
   ] as const;
   const width = Math.min(24, Math.max(...rows.map(([, host]) => host.length)));
   const lines = rows.flatMap(([name, host, does, more]) => {
     const begin = `  ${name.padEnd(11)}${host.slice(0, width).padEnd(width + 3)}${does.padEnd(16)}`;
-    const [first = '', ...rest] = wrapped(more, WIDTH - begin.length);
+    const [first = '', ...rest] = wrapLines(more, WIDTH - begin.length);
     return [`${begin}${first}`.trimEnd(), ...rest.map((line) => `${' '.repeat(begin.length)}${line}`)];
   });
   return [...lines, ...countLine([primary, secondary])];
 }
 
-function serverWords(
+function serverCells(
   name: ServerName,
   own: ServerStatus | null,
   other: ServerStatus | null,
@@ -98,36 +98,36 @@ function serverWords(
   }
 }
 
-function shareWords(both: readonly (ServerStatus | null)[]): readonly [does: string, more: string] {
-  const answering = both.filter((one) => one !== null);
-  if (answering.length === 0) return ['unknown', ''];
-  const cutOff = answering.filter(({ share, looks = [] }) => {
-    const look = looks.find(({ need }) => need === 'share');
-    return !share.isReachable || look?.isMet === false;
+function shareCells(both: readonly (ServerStatus | null)[]): readonly [does: string, more: string] {
+  const responding = both.filter((one) => one !== null);
+  if (responding.length === 0) return ['unknown', ''];
+  const unreachable = responding.filter(({ share, looks = [] }) => {
+    const check = looks.find(({ need }) => need === 'share');
+    return !share.isReachable || check?.isMet === false;
   });
-  const holder = answering.find(({ lock }) => lock.isHeld);
+  const holder = responding.find(({ lock }) => lock.isHeld);
   const relief =
     typeof holder?.lock.reliefFile === 'string' ? ' (relief file: the old lock is not free yet)' : '';
   const lock =
     holder === undefined ? 'no responding server holds the lock' : `lock held by ${holder.server}${relief}`;
-  if (cutOff.length === 0) return ['available', lock];
-  return ['not responding', `to the ${cutOff.map(({ server }) => server).join(' and the ')}; ${lock}`];
+  if (unreachable.length === 0) return ['available', lock];
+  return ['not responding', `to the ${unreachable.map(({ server }) => server).join(' and the ')}; ${lock}`];
 }
 
 /** Lists paths and names that a server is waiting for. */
-function silentLines(both: readonly (ServerStatus | null)[]): string[] {
+function unresponsiveLines(both: readonly (ServerStatus | null)[]): string[] {
   return both.flatMap((one) => {
     const [first, ...more] = one?.notResponding ?? [];
     if (one === null || first === undefined) return [];
     const others = more.length === 0 ? '' : ` and ${more.length} more (lockstep status shows all)`;
-    return wrapped(`The ${one.server} gets no response from ${first.what}${others}.`);
+    return wrapLines(`The ${one.server} gets no response from ${first.what}${others}.`);
   });
 }
 
 function countLine(both: readonly (ServerStatus | null)[]): string[] {
-  const answering = both.filter((one) => one !== null);
-  const serving = answering.find(({ state }) => /^(ACTIVE|ACTIVE_SYNC|STANDALONE)$/.test(state));
-  const disks = answering.flatMap(({ looks = [] }) => looks.filter(({ need }) => need === 'room'));
+  const responding = both.filter((one) => one !== null);
+  const serving = responding.find(({ state }) => /^(ACTIVE|ACTIVE_SYNC|STANDALONE)$/.test(state));
+  const disks = responding.flatMap(({ looks = [] }) => looks.filter(({ need }) => need === 'room'));
   const counts = [
     ...(serving === undefined
       ? []
@@ -146,30 +146,30 @@ function countLine(both: readonly (ServerStatus | null)[]): string[] {
 /** Types of events to show: changes of the verdict, takeovers, commands, and alerts that could not be sent. */
 const SHOWN: readonly PairEvent['type'][] = ['verdict', 'takeover', 'order', 'trigger'];
 
-function happened(events: readonly PairEvent[], now: number): string[] {
-  const late = withoutRepeats(events).filter(({ at, type }) => now - at < DAY_MS && SHOWN.includes(type));
-  if (late.length === 0) return ['Last 24 hours: no events.'];
-  const shown = late.slice(-EVENTS_MAX).flatMap((event) => {
+function recentEventLines(events: readonly PairEvent[], now: number): string[] {
+  const recent = withoutRepeatedVerdicts(events).filter(({ at, type }) => now - at < DAY_MS && SHOWN.includes(type));
+  if (recent.length === 0) return ['Last 24 hours: no events.'];
+  const shown = recent.slice(-EVENTS_MAX).flatMap((event) => {
     const who = event.type !== 'verdict' ? `the ${event.server} ` : '';
-    const [first = '', ...rest] = wrapped(`${who}${sentenceOf(event)}`, WIDTH - 9);
+    const [first = '', ...rest] = wrapLines(`${who}${describeEvent(event)}`, WIDTH - 9);
     return [`  ${timeOfDay(event.at)}  ${first}`, ...rest.map((line) => `         ${line}`)];
   });
   const more =
-    late.length > EVENTS_MAX ? ` (the last ${EVENTS_MAX} of ${late.length}; lockstep log shows all)` : '';
+    recent.length > EVENTS_MAX ? ` (the last ${EVENTS_MAX} of ${recent.length}; lockstep log shows all)` : '';
   return [`Last 24 hours${more}`, ...shown];
 }
 
 /** Returns the server that was forced to be active today, unless an operator has run `salvage` since. */
 function forcedIn(events: readonly PairEvent[], now: number): ServerName | undefined {
-  const late = events.filter(({ at }) => now - at < DAY_MS);
-  const forced = late.findLastIndex(
+  const recent = events.filter(({ at }) => now - at < DAY_MS);
+  const forced = recent.findLastIndex(
     ({ type, fields }) =>
       type === 'order' && fields.order === 'force-active' && fields.outcome.startsWith('done'),
   );
-  const isCaredFor = late
+  const isSalvaged = recent
     .slice(forced + 1)
     .some(({ type, fields }) => type === 'order' && fields.order === 'salvage');
-  return isCaredFor ? undefined : late[forced]?.server;
+  return isSalvaged ? undefined : recent[forced]?.server;
 }
 
 const DAYS = ['Sun', 'Mon', 'Tue', 'Wed', 'Thu', 'Fri', 'Sat'] as const;

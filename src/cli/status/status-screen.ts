@@ -1,12 +1,12 @@
 /** Formats the details of both servers as a table with a column for each server. */
 import type { ServerStatus } from '../../admin/index.ts';
 import { bytesText } from '../../base/index.ts';
-import { lockWords, type LockSite } from '../../core/pair/index.ts';
+import { lockLabels, type LockLocation } from '../../core/pair/index.ts';
 import { forwardText, queueText, timeOfDay, verdict } from '../../core/verdict/index.ts';
 import type { ServerName } from '../target.ts';
-import { clientWord } from '../terminal/client-word.ts';
+import { quoteClientId } from '../terminal/client-word.ts';
 import { durationText } from '../terminal/duration.ts';
-import { wrapped } from '../terminal/wrapped.ts';
+import { wrapLines } from '../terminal/wrapped.ts';
 
 export type PairStatus = Readonly<{
   primary: ServerStatus | null;
@@ -20,7 +20,7 @@ const COLUMN_WIDTH = 46;
 
 type Row = readonly [label: string, of: (status: ServerStatus) => string];
 
-const rowsFor = (site: LockSite | undefined): readonly Row[] => [
+const rowsFor = (site: LockLocation | undefined): readonly Row[] => [
   ['state', (s) => s.state],
   ['since', sinceText],
   ['why', (s) => s.why],
@@ -33,7 +33,7 @@ const rowsFor = (site: LockSite | undefined): readonly Row[] => [
       return `${lock.isHeld ? held : 'not held'}${lock.isKeeperAlive ? '' : `, ${silent} is not responding`}`;
     },
   ],
-  [lockWords(site).pathName, (s) => s.lock.reliefFile ?? s.lock.path],
+  [lockLabels(site).pathName, (s) => s.lock.reliefFile ?? s.lock.path],
   ['epoch', (s) => String(s.epoch)],
   ['in sync', (s) => (s.inSync.length === 0 ? 'none yet' : s.inSync.join(', '))],
   ['stamp', (s) => `${s.stamp.epoch}/${s.stamp.seq}`],
@@ -41,21 +41,21 @@ const rowsFor = (site: LockSite | undefined): readonly Row[] => [
   ['sync', ({ sync }) => (sync === null ? '-' : syncText(sync))],
   ['clients', (s) => String(s.clients)],
   ['queued', (s) => `${s.queuedMessages} messages`],
-  [lockWords(site).name, (s) => `${shareText(s)}${agoText(s, 'share')}`],
+  [lockLabels(site).name, (s) => `${shareText(s)}${agoText(s, 'share')}`],
   ['gateway', (s) => `${gatewayText(s.gateway)}${agoText(s, 'gateway')}`],
-  ['ports', (s) => needText(s, 'ports')],
-  ['disk space', (s) => needText(s, 'room')],
-  ['open files', (s) => needText(s, 'descriptors')],
+  ['ports', (s) => checkText(s, 'ports')],
+  ['disk space', (s) => checkText(s, 'room')],
+  ['open files', (s) => checkText(s, 'descriptors')],
   ['store', (s) => s.store.path],
   ['store id', (s) => s.store.storeId],
   ['process', (s) => `${s.pid}, version ${s.version}`],
 ];
 
 /** Rows that are shown only if a server has a value. */
-const NAMED_ROWS: readonly Row[] = [
-  ['cable', (s) => lookText(s, 'cable')],
-  ['networks', (s) => lookText(s, 'networks')],
-  ['clients at', (s) => lookText(s, 'clients')],
+const OPTIONAL_ROWS: readonly Row[] = [
+  ['cable', (s) => optionalCheckText(s, 'cable')],
+  ['networks', (s) => optionalCheckText(s, 'networks')],
+  ['clients at', (s) => optionalCheckText(s, 'clients')],
   [
     'waiting for',
     ({ notResponding = [] }) =>
@@ -69,23 +69,23 @@ const NAMED_ROWS: readonly Row[] = [
   ],
   [
     'queues',
-    ({ queues = [] }) => queues.map((row) => `${clientWord(row.name)}: ${queueText(row)}`).join('. '),
+    ({ queues = [] }) => queues.map((row) => `${quoteClientId(row.name)}: ${queueText(row)}`).join('. '),
   ],
-  ['forwards', ({ forwards = [] }) => forwards.map(forwardWords).join('. ')],
+  ['forwards', ({ forwards = [] }) => forwards.map(forwardStatusText).join('. ')],
 ];
 
 export function statusScreen({ primary, secondary }: PairStatus): string {
   const both = [primary, secondary] as const;
   const shown = [
     ...rowsFor((primary ?? secondary)?.lock),
-    ...NAMED_ROWS.filter(([, of]) => both.some((s) => s !== null && of(s) !== '')),
+    ...OPTIONAL_ROWS.filter(([, of]) => both.some((s) => s !== null && of(s) !== '')),
   ];
   const cells = shown.map(([label, of]) => [label, ...both.map((s) => (s === null ? '' : of(s)))] as const);
-  const words = ['verdict', verdict(primary, secondary).text, verdict(secondary, primary).text] as const;
+  const verdictRow = ['verdict', verdict(primary, secondary).text, verdict(secondary, primary).text] as const;
   const [state, ...rest] = cells;
   const rows = [
     ['', 'primary', 'secondary'] as const,
-    words,
+    verdictRow,
     ...(state === undefined ? [] : [state]),
     ...rest,
   ];
@@ -93,7 +93,7 @@ export function statusScreen({ primary, secondary }: PairStatus): string {
 }
 
 function rowLines(label: string, left: string, right: string): string[] {
-  const columns = [wrapped(left, COLUMN_WIDTH), wrapped(right, COLUMN_WIDTH)] as const;
+  const columns = [wrapLines(left, COLUMN_WIDTH), wrapLines(right, COLUMN_WIDTH)] as const;
   const height = Math.max(columns[0].length, columns[1].length);
   return Array.from({ length: height }, (_, line) =>
     [
@@ -117,7 +117,7 @@ function peerText({ peer: { state, since, missedHeartbeats, isStopped } }: Serve
   return `${state} since ${timeOfDay(since)}${state === 'DEAD' && isStopped === true ? ', after a clean stop' : ''}`;
 }
 
-function forwardWords(forward: NonNullable<ServerStatus['forwards']>[number]): string {
+function forwardStatusText(forward: NonNullable<ServerStatus['forwards']>[number]): string {
   const { name, state, unreachable } = forward;
   if (unreachable !== null) return `${name} could not take over: ${unreachable}`;
   return `${name} ${state === 'stands by' ? 'standby' : forwardText(forward, Date.now())}`;
@@ -145,24 +145,24 @@ const syncText = (sync: NonNullable<ServerStatus['sync']>): string =>
   `${Math.floor(sync.percent)} %, ${sync.megabytesPerSecond.toFixed(1)} MB/s, ${sync.entriesToGo} entries left`;
 
 function shareText({ share, looks = [] }: ServerStatus): string {
-  const look = looks.find(({ need }) => need === 'share');
+  const check = looks.find(({ need }) => need === 'share');
   const record = share.recordVersion === null ? 'no record yet' : `record ${share.recordVersion}`;
-  const sight = share.isReachable ? 'reachable' : 'not responding';
-  return `${share.isReachable && look?.isMet === false ? look.value : sight}, ${record}`;
+  const reachability = share.isReachable ? 'reachable' : 'not responding';
+  return `${share.isReachable && check?.isMet === false ? check.value : reachability}, ${record}`;
 }
 
 /** Returns `-` if this server does not report the value. */
-const needText = (status: ServerStatus, need: string): string => {
-  const look = status.looks?.find((one) => one.need === need);
-  return look === undefined ? '-' : `${look.value}${agoText(status, need)}`;
+const checkText = (status: ServerStatus, need: string): string => {
+  const check = status.looks?.find((one) => one.need === need);
+  return check === undefined ? '-' : `${check.value}${agoText(status, need)}`;
 };
 
-const lookText = (status: ServerStatus, need: string): string =>
-  status.looks?.some((one) => one.need === need) === true ? needText(status, need) : '';
+const optionalCheckText = (status: ServerStatus, need: string): string =>
+  status.looks?.some((one) => one.need === need) === true ? checkText(status, need) : '';
 
 function agoText({ looks = [] }: ServerStatus, need: string): string {
-  const look = looks.find((one) => one.need === need);
-  return look === undefined ? '' : `, checked ${durationText(Date.now() - look.at)} ago`;
+  const check = looks.find((one) => one.need === need);
+  return check === undefined ? '' : `, checked ${durationText(Date.now() - check.at)} ago`;
 }
 
 function gatewayText({ hasEverAnswered, lastAnswered }: ServerStatus['gateway']): string {

@@ -5,43 +5,43 @@
 import { hostname } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Command } from 'commander';
-import { AdminFault, type ServerStatus } from '../../admin/index.ts';
+import { AdminError, type ServerStatus } from '../../admin/index.ts';
 import { errorText } from '../../base/index.ts';
-import { adviceFor, outageOf, pairVerdict, strangerWords, verdict } from '../../core/verdict/index.ts';
-import { forOwnPair } from '../../io/system/index.ts';
-import { lockSite, places, witnessAddress, type Profile } from '../../profile/index.ts';
-import { serversAfar, type AfarOptions } from './afar.ts';
-import { exitCode, type Ending } from '../exit-codes.ts';
+import { adviceFor, outageOf, pairVerdict, wrongSecretAdvice, verdict } from '../../core/verdict/index.ts';
+import { withOwnInstanceHints } from '../../io/system/index.ts';
+import { lockLocation, installPaths, witnessAddress, type Profile } from '../../profile/index.ts';
+import { remoteClients, type RemoteOptions } from './afar.ts';
+import { exitCode, type ExitReason } from '../exit-codes.ts';
 import { jsonText } from '../terminal/json-text.ts';
-import { eventsOfBoth } from './kept-events.ts';
+import { readMergedEvents } from './kept-events.ts';
 import { NAGIOS_UNKNOWN, nagiosLine, nagiosText } from './nagios-line.ts';
-import { shortScreen } from './short-screen.ts';
+import { summaryScreen } from './short-screen.ts';
 import { statusScreen, type PairStatus } from './status-screen.ts';
 import {
   clientsOf,
-  onServer,
+  serverCommand,
   otherServer,
   profileOf,
   type ServerName,
   type TargetOptions,
   type ServerClient,
 } from '../target.ts';
-import { pairPlaces } from '../this-machine.ts';
-import { watching } from '../terminal/watching.ts';
+import { listInstances } from '../this-machine.ts';
+import { watchScreen } from '../terminal/watching.ts';
 
 /** Timeout for a result within two seconds. The rest is for starting this process. */
-const PATIENCE_MS = 1_000;
+const TIMEOUT_MS = 1_000;
 /** Timeout for a second response from a server that has just responded. */
-const AGAIN_MS = 500;
+const REFRESH_TIMEOUT_MS = 500;
 /** Timeout before both servers count as not responding. A machine that is only overloaded must not wake anyone. */
-const SILENCE_MS = 3_000;
+const NO_RESPONSE_TIMEOUT_MS = 3_000;
 /** A few hundred events of each server. */
 const EVENTS_BYTES = 32 * 1024;
 
-type Form = Readonly<Record<'json' | 'all' | 'short' | 'watch' | 'nagios', boolean>> & AfarOptions;
+type StatusOptions = Readonly<Record<'json' | 'all' | 'short' | 'watch' | 'nagios', boolean>> & RemoteOptions;
 
-export function addStatus(program: Command): void {
-  onServer(program, 'status', 'show the status of both servers')
+export function addStatusCommand(program: Command): void {
+  serverCommand(program, 'status', 'show the status of both servers')
     .option('--json', 'print the answers of both servers as one JSON object', false)
     .option('--all', 'show all details; overrides --short', false)
     .option('--short', 'show a summary and what to do now, like lockstep without a command', false)
@@ -53,53 +53,53 @@ export function addStatus(program: Command): void {
     )
     .option('--token-file <file>', 'with --servers: file with a token from `lockstep token`')
     .option('--ca-file <file>', "with --servers: the pair's ca.crt; default: the CAs that this system trusts")
-    .action(async (server: ServerName, options: TargetOptions & Form) => {
-      process.exitCode = options.nagios ? await nagios(server, options) : await shown(server, options);
+    .action(async (server: ServerName, options: TargetOptions & StatusOptions) => {
+      process.exitCode = options.nagios ? await nagios(server, options) : await showStatus(server, options);
       // A hanging name lookup must not keep the process running.
       setTimeout(() => process.exit(), 100).unref();
     });
 }
 
-async function shown(server: ServerName, options: TargetOptions & Form): Promise<number> {
-  const afar = serversAfar(options);
-  if (afar !== null) {
-    const look = async (): Promise<{ text: string; code: number }> => {
-      const pair = await pairStatus(server, afar.own, afar.peer);
-      return { text: statusScreen(pair), code: exitCode(endingOf(pair)) };
+async function showStatus(server: ServerName, options: TargetOptions & StatusOptions): Promise<number> {
+  const remote = remoteClients(options);
+  if (remote !== null) {
+    const poll = async (): Promise<{ text: string; code: number }> => {
+      const pair = await pairStatus(server, remote.own, remote.peer);
+      return { text: statusScreen(pair), code: exitCode(exitReasonOf(pair)) };
     };
     return options.watch
-      ? watching(look)
-      : printed(await pairStatus(server, afar.own, afar.peer), options.json);
+      ? watchScreen(poll)
+      : printStatus(await pairStatus(server, remote.own, remote.peer), options.json);
   }
   const profile = await profileOf(server, options, 'look');
-  if (options.watch) return watching(() => short(profile, options));
+  if (options.watch) return watchScreen(() => short(profile, options));
   if (options.short && !options.all && !options.json) {
     const { text, code } = await short(profile, options);
     console.log(text);
     return code;
   }
   const { own, peer } = clientsOf(profile);
-  return printed(await pairStatus(server, own, peer), options.json);
+  return printStatus(await pairStatus(server, own, peer), options.json);
 }
 
-function printed(pair: PairStatus, isJson: boolean): number {
+function printStatus(pair: PairStatus, isJson: boolean): number {
   console.log(isJson ? jsonText(withVerdicts(pair)) : statusScreen(pair));
-  if (pair.stranger !== undefined) console.error(strangerWords(pair.stranger));
-  return exitCode(endingOf(pair));
+  if (pair.stranger !== undefined) console.error(wrongSecretAdvice(pair.stranger));
+  return exitCode(exitReasonOf(pair));
 }
 
 async function short(profile: Profile, options: TargetOptions): Promise<{ text: string; code: number }> {
   const { server, gateway, lock } = profile;
   const { own, peer } = clientsOf(profile);
   const [pair, { events, missing }] = await Promise.all([
-    soonPairStatus(server, own, peer),
-    eventsOfBoth(profile, options, { bytesMax: EVENTS_BYTES, timeoutMs: PATIENCE_MS }),
+    quickPairStatus(server, own, peer),
+    readMergedEvents(profile, options, { bytesMax: EVENTS_BYTES, timeoutMs: TIMEOUT_MS }),
   ]);
-  const { length } = pairPlaces();
+  const { length } = listInstances();
   if (isUnset(options) && pair.primary === null && pair.secondary === null)
-    return { text: length === 0 ? UNSET : NO_FIRST, code: exitCode(endingOf(pair)) };
+    return { text: length === 0 ? UNSET : NO_FIRST, code: exitCode(exitReasonOf(pair)) };
   const isHere = process.env['LOCKSTEP_SERVER'] === server;
-  const text = shortScreen({
+  const text = summaryScreen({
     pair,
     pairName: profile.pair.name,
     hosts: {
@@ -109,13 +109,13 @@ async function short(profile: Profile, options: TargetOptions): Promise<{ text: 
       [server]: isHere ? hostname() : '',
       [otherServer(server)]: profile.peer.host,
     },
-    site: lockSite(lock),
+    site: lockLocation(lock),
     events: missing.length === 2 ? null : events,
     now: Date.now(),
   });
   const others =
     length > 1 ? `\nThis machine has ${length} pairs. To see all of them, run lockstep pairs.` : '';
-  return { text: `${forOwnPair(text)}${others}`, code: exitCode(endingOf(pair)) };
+  return { text: `${withOwnInstanceHints(text)}${others}`, code: exitCode(exitReasonOf(pair)) };
 }
 
 const UNSET = `NOT SET UP   This machine does not belong to a pair yet, and no server is running.
@@ -128,13 +128,13 @@ Do now: run lockstep pairs to see the names of the other pairs.`;
 
 /** Returns true if the program is installed but not configured, so it uses the profiles that it came with. */
 const isUnset = ({ profile }: TargetOptions): boolean =>
-  !places.isCheckout && process.env['LOCKSTEP_SERVER'] === undefined && profile === 'haprofile1';
+  !installPaths.isCheckout && process.env['LOCKSTEP_SERVER'] === undefined && profile === 'haprofile1';
 
 /** Reports errors of the check itself in the same form, as UNKNOWN. */
-async function nagios(server: ServerName, options: TargetOptions & Form): Promise<number> {
+async function nagios(server: ServerName, options: TargetOptions & StatusOptions): Promise<number> {
   try {
-    const { own, peer } = serversAfar(options) ?? clientsOf(await profileOf(server, options, 'look'));
-    const { line, code } = nagiosLine(await soonPairStatus(server, own, peer));
+    const { own, peer } = remoteClients(options) ?? clientsOf(await profileOf(server, options, 'look'));
+    const { line, code } = nagiosLine(await quickPairStatus(server, own, peer));
     console.log(line);
     return code;
   } catch (error) {
@@ -144,22 +144,22 @@ async function nagios(server: ServerName, options: TargetOptions & Form): Promis
 }
 
 export const pairStatus = (server: ServerName, own: ServerClient, peer: ServerClient): Promise<PairStatus> =>
-  answers(server, [own, peer], [known(own.status()), known(peer.status())]);
+  combineResponses(server, [own, peer], [catchTokenError(own.status()), catchTokenError(peer.status())]);
 
 /** Waits at most one more second for the other server once one has responded, because its status covers both. */
-export function soonPairStatus(
+export function quickPairStatus(
   server: ServerName,
   own: ServerClient,
   peer: ServerClient,
 ): Promise<PairStatus> {
-  const asked = [known(own.status(SILENCE_MS)), known(peer.status(SILENCE_MS))] as const;
+  const requests = [catchTokenError(own.status(NO_RESPONSE_TIMEOUT_MS)), catchTokenError(peer.status(NO_RESPONSE_TIMEOUT_MS))] as const;
   // A server with another secret reports nothing about the pair.
-  const told = async (one: Promise<Answer>): Promise<void> => {
-    const answer = await one;
-    if (answer === null || answer instanceof AdminFault) throw new Error('no status');
+  const requireStatus = async (one: Promise<StatusResponse>): Promise<void> => {
+    const response = await one;
+    if (response === null || response instanceof AdminError) throw new Error('no status');
   };
-  const enough = Promise.all([Promise.any(asked.map(told)), sleep(PATIENCE_MS, null, { ref: false })]);
-  const soon = (one: Promise<Answer>): Promise<Answer> =>
+  const enough = Promise.all([Promise.any(requests.map(requireStatus)), sleep(TIMEOUT_MS, null, { ref: false })]);
+  const soon = (one: Promise<StatusResponse>): Promise<StatusResponse> =>
     Promise.race([
       one,
       enough.then(
@@ -167,35 +167,35 @@ export function soonPairStatus(
         () => one,
       ),
     ]);
-  return answers(server, [own, peer], [soon(asked[0]), soon(asked[1])]);
+  return combineResponses(server, [own, peer], [soon(requests[0]), soon(requests[1])]);
 }
 
 /** The status of a server, null if it is not responding, or an error if it has another secret. */
-type Answer = ServerStatus | AdminFault | null;
+type StatusResponse = ServerStatus | AdminError | null;
 
 /** Rejects if there is no status and a server has another secret. */
-async function answers(
+async function combineResponses(
   server: ServerName,
   [own, peer]: readonly [ServerClient, ServerClient],
-  asked: readonly [Promise<Answer>, Promise<Answer>],
+  requests: readonly [Promise<StatusResponse>, Promise<StatusResponse>],
 ): Promise<PairStatus> {
-  const early = await Promise.all(asked);
-  const mine = early[1] === null ? await renewed(early[0], own) : early[0];
-  const other = early[0] === null ? await renewed(early[1], peer) : early[1];
-  const isOf = (answer: Answer): ServerName | undefined =>
-    answer instanceof AdminFault ? undefined : answer?.server;
+  const early = await Promise.all(requests);
+  const mine = early[1] === null ? await refresh(early[0], own) : early[0];
+  const other = early[0] === null ? await refresh(early[1], peer) : early[1];
+  const isOf = (response: StatusResponse): ServerName | undefined =>
+    response instanceof AdminError ? undefined : response?.server;
   const others = isOf(other);
   // Addresses from the command line can be in any order.
   const first = isOf(mine) ?? (others === undefined ? server : otherServer(others));
   const stranger =
-    mine instanceof AdminFault ? first : other instanceof AdminFault ? otherServer(first) : null;
-  const fault = [mine, other].find((one) => one instanceof AdminFault);
+    mine instanceof AdminError ? first : other instanceof AdminError ? otherServer(first) : null;
+  const tokenError = [mine, other].find((one) => one instanceof AdminError);
   const given = {
-    [first]: mine instanceof AdminFault ? null : mine,
-    [otherServer(first)]: other instanceof AdminFault ? null : other,
+    [first]: mine instanceof AdminError ? null : mine,
+    [otherServer(first)]: other instanceof AdminError ? null : other,
   };
   const pair = { primary: given['primary'] ?? null, secondary: given['secondary'] ?? null };
-  if (fault !== undefined && pair.primary === null && pair.secondary === null) throw fault;
+  if (tokenError !== undefined && pair.primary === null && pair.secondary === null) throw tokenError;
   return stranger === null ? pair : { ...pair, stranger };
 }
 
@@ -203,14 +203,14 @@ async function answers(
  * Asks a server again after the wait for the other one. If that one has just lost power, the first response does not
  * show the missed heartbeats yet.
  */
-async function renewed(answer: Answer, client: ServerClient): Promise<Answer> {
-  if (answer === null || answer instanceof AdminFault || answer.peer.state === 'DEAD') return answer;
-  return (await known(client.status(AGAIN_MS))) ?? answer;
+async function refresh(response: StatusResponse, client: ServerClient): Promise<StatusResponse> {
+  if (response === null || response instanceof AdminError || response.peer.state === 'DEAD') return response;
+  return (await catchTokenError(client.status(REFRESH_TIMEOUT_MS))) ?? response;
 }
 
-const known = (status: Promise<ServerStatus | null>): Promise<Answer> =>
+const catchTokenError = (status: Promise<ServerStatus | null>): Promise<StatusResponse> =>
   status.catch((error: unknown) => {
-    if (error instanceof AdminFault && error.code === 'LS_ADMIN_TOKEN') return error;
+    if (error instanceof AdminError && error.code === 'LS_ADMIN_TOKEN') return error;
     throw error;
   });
 
@@ -228,12 +228,12 @@ const withVerdicts = ({ primary, secondary, stranger }: PairStatus) => ({
 });
 
 /** Evaluates a server that is not responding by what the other one reports about it. */
-export function endingOf({ primary, secondary, stranger }: PairStatus): Ending {
+export function exitReasonOf({ primary, secondary, stranger }: PairStatus): ExitReason {
   const verdicts = [verdict(primary, secondary), verdict(secondary, primary)];
   const kinds = verdicts.map(({ kind }) => kind);
-  const answering = [primary, secondary].filter((status): status is ServerStatus => status !== null);
-  if (answering.length === 0) return 'silent';
-  if (answering.some((one) => outageOf(one) !== null)) return 'down';
+  const responding = [primary, secondary].filter((status): status is ServerStatus => status !== null);
+  if (responding.length === 0) return 'silent';
+  if (responding.some((one) => outageOf(one) !== null)) return 'down';
   if (kinds.includes('alone') || verdicts.some(({ word }) => word === 'atRisk')) return 'alone';
   // The active server knows first that the standby can take over. A switchover at this moment would fail.
   if (kinds.includes('protected') && kinds.includes('standby')) return 'alone';

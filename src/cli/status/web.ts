@@ -1,10 +1,10 @@
 /** `lockstep web`: prints a single-use sign-in link for the web console. */
 import type { Command } from 'commander';
 import { exitCode } from '../exit-codes.ts';
-import { clientsOf, ownServer, profileOf, type ServerName, type TargetOptions } from '../target.ts';
+import { clientsOf, ownServerCommand, profileOf, type ServerName, type TargetOptions } from '../target.ts';
 
-export function addWeb(program: Command): void {
-  ownServer(program, 'web', 'print a link to the web console that signs you in').action(
+export function addWebCommand(program: Command): void {
+  ownServerCommand(program, 'web', 'print a link to the web console that signs you in').action(
     async ({ on, ...options }: TargetOptions & Readonly<{ on: ServerName }>) => {
       const { own } = clientsOf(await profileOf(on, options, 'look'));
       const { url } = await own.post('/web-link', {}, { ifOld: 'upgrade that server' });

@@ -1,17 +1,17 @@
 /** Asks for a confirmation before something that can't be undone. */
-import { CliFault, cliFaults } from '../faults.ts';
+import { CliError, cliErrors } from '../faults.ts';
 import { exitCode } from '../exit-codes.ts';
-import { typedLine } from './typed-line.ts';
+import { readLine } from './typed-line.ts';
 
 /** Rejects unless the user types `yes` in a terminal or has given the flag. */
-export async function asked(
+export async function requireConfirmation(
   question: string,
   what: string,
-  { flag, isSaid }: Readonly<{ flag: string; isSaid: boolean }>,
+  { flag, isConfirmed }: Readonly<{ flag: string; isConfirmed: boolean }>,
 ): Promise<void> {
   console.log(question);
-  if (isSaid) return;
+  if (isConfirmed) return;
   if (process.stdin.isTTY) process.stdout.write('Type yes to continue: ');
-  const said = process.stdin.isTTY ? await typedLine(process.stdin) : null;
-  if (said !== 'yes') throw new CliFault('LS_CLI_ASK', cliFaults.LS_CLI_ASK(what, flag), exitCode('refused'));
+  const typed = process.stdin.isTTY ? await readLine(process.stdin) : null;
+  if (typed !== 'yes') throw new CliError('LS_CLI_ASK', cliErrors.LS_CLI_ASK(what, flag), exitCode('refused'));
 }

@@ -4,12 +4,12 @@
  */
 
 /** Excludes line ends: JSON has already escaped those within strings. */
-const UNSEEN = /[^\P{C}\n]|[\p{Zl}\p{Zp}]/gu;
+const UNPRINTABLE = /[^\P{C}\n]|[\p{Zl}\p{Zp}]/gu;
 
-export const jsonText = (value: unknown, space = 2): string => seenJson(JSON.stringify(value, null, space));
+export const jsonText = (value: unknown, space = 2): string => escapeUnprintableJson(JSON.stringify(value, null, space));
 
-export const seenJson = (json: string): string =>
-  json.replaceAll(UNSEEN, (character) =>
+export const escapeUnprintableJson = (json: string): string =>
+  json.replaceAll(UNPRINTABLE, (character) =>
     Array.from(
       { length: character.length },
       (_, at) => `\\u${character.charCodeAt(at).toString(16).padStart(4, '0')}`,

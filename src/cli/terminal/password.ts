@@ -1,45 +1,45 @@
 /** Reads a password from a terminal or a pipe. The command line would show it to every user of the machine. */
 import { createInterface, type Interface } from 'node:readline';
 import { Writable } from 'node:stream';
-import { savedText } from '../../base/index.ts';
-import { faultInPassword } from '../../io/passwords/index.ts';
-import { CliFault, cliFaults } from '../faults.ts';
+import { decodeText } from '../../base/index.ts';
+import { passwordIssue } from '../../io/passwords/index.ts';
+import { CliError, cliErrors } from '../faults.ts';
 import { exitCode } from '../exit-codes.ts';
-import { pipedInput } from './piped.ts';
+import { readPipedInput } from './piped.ts';
 
 const INPUT_BYTES_MAX = 4096;
 
 /** `isPiped`: reads all of standard input. Otherwise asks for the password twice, without showing it. */
-export async function typedPassword(name: string, isPiped: boolean): Promise<string> {
-  if (isPiped) return passwordIn(await pipedInput(INPUT_BYTES_MAX));
+export async function readNewPassword(name: string, isPiped: boolean): Promise<string> {
+  if (isPiped) return decodePassword(await readPipedInput(INPUT_BYTES_MAX));
   if (!process.stdin.isTTY)
-    throw fault('there is no terminal to type it in; use --password-stdin, or --generate to create one');
-  const [password = '', again = ''] = await hidden([`Password for ${name}: `, 'Again: ']);
-  if (again !== password) throw fault('the two passwords differ');
+    throw passwordError('there is no terminal to type it in; use --password-stdin, or --generate to create one');
+  const [password = '', again = ''] = await promptHidden([`Password for ${name}: `, 'Again: ']);
+  if (again !== password) throw passwordError('the two passwords differ');
   return checked(password);
 }
 
 /** Asks once for a password that exists already. */
-export async function askedPassword(name: string): Promise<string> {
-  if (!process.stdin.isTTY) throw fault('there is no terminal to type it in; use --password-file');
-  const [password = ''] = await hidden([`Password for ${name}: `]);
+export async function promptPassword(name: string): Promise<string> {
+  if (!process.stdin.isTTY) throw passwordError('there is no terminal to type it in; use --password-file');
+  const [password = ''] = await promptHidden([`Password for ${name}: `]);
   return password;
 }
 
 /** Decodes the line that was piped, in any encoding that a shell or an editor may use. */
-export const passwordIn = (input: Uint8Array): string => checked(savedText(input).replace(/\r?\n$/, ''));
+export const decodePassword = (input: Uint8Array): string => checked(decodeText(input).replace(/\r?\n$/, ''));
 
 function checked(password: string): string {
-  const why = faultInPassword(password);
-  if (why !== null) throw fault(why);
+  const why = passwordIssue(password);
+  if (why !== null) throw passwordError(why);
   return password;
 }
 
-const fault = (why: string): CliFault =>
-  new CliFault('LS_CLI_PASSWORD', cliFaults.LS_CLI_PASSWORD(why), exitCode('usage'));
+const passwordError = (why: string): CliError =>
+  new CliError('LS_CLI_PASSWORD', cliErrors.LS_CLI_PASSWORD(why), exitCode('usage'));
 
 /** Reads a line for each prompt. readline would show the characters, so its output is discarded. */
-async function hidden(prompts: readonly string[]): Promise<string[]> {
+async function promptHidden(prompts: readonly string[]): Promise<string[]> {
   const nowhere = new Writable({ write: (_chunk, _encoding, done) => done() });
   // From here on the terminal shows no typed characters, even if they arrive before the prompt.
   const lines = createInterface({ input: process.stdin, output: nowhere, terminal: true, historySize: 0 });
@@ -59,6 +59,6 @@ async function hidden(prompts: readonly string[]): Promise<string[]> {
 const nextLine = (lines: Interface): Promise<string> =>
   new Promise((resolve, reject) => {
     lines.once('line', resolve);
-    lines.once('SIGINT', () => reject(fault('interrupted; nothing was done')));
-    lines.once('close', () => reject(fault('there was no more input; nothing was done')));
+    lines.once('SIGINT', () => reject(passwordError('interrupted; nothing was done')));
+    lines.once('close', () => reject(passwordError('there was no more input; nothing was done')));
   });

@@ -1,11 +1,11 @@
 /** Wraps text for a screen of 80 columns. */
-import { forOwnPair } from '../../io/system/index.ts';
+import { withOwnInstanceHints } from '../../io/system/index.ts';
 
 export const WIDTH = 80;
 
 /** Splits words that are longer than a line. Replaces control characters, which a reason may contain, by spaces. */
-export function wrapped(text: string, width = WIDTH): string[] {
-  const words = forOwnPair(text)
+export function wrapLines(text: string, width = WIDTH): string[] {
+  const words = withOwnInstanceHints(text)
     .replaceAll(/[\u0000-\u001f\u007f-\u009f]+/g, ' ')
     .split(' ');
   return fillLines(
@@ -15,7 +15,7 @@ export function wrapped(text: string, width = WIDTH): string[] {
 }
 
 /** Never splits or changes a word. */
-export const filled = (text: string): string => fillLines(text.split(' '), WIDTH).join('\n');
+export const wrapParagraph = (text: string): string => fillLines(text.split(' '), WIDTH).join('\n');
 
 function fillLines(words: readonly string[], width: number): string[] {
   const lines = [''];

@@ -3,11 +3,11 @@ import { existsSync } from 'node:fs';
 import { chown } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { shellWord } from '../../base/index.ts';
-import { madePrivateDirectory } from '../../io/system/index.ts';
+import { shellQuote } from '../../base/index.ts';
+import { makePrivateDirectory } from '../../io/system/index.ts';
 import { projectDirectory } from '../../profile/index.ts';
 import { exitCode } from '../exit-codes.ts';
-import { CliFault, cliFaults } from '../faults.ts';
+import { CliError, cliErrors } from '../faults.ts';
 
 /** The same as in lockstep-witness.service. */
 const MACHINE_DIRECTORY = '/var/lib/lockstep-witness';
@@ -22,9 +22,9 @@ export function witnessDirectory(given: string | undefined): string {
   const own = join(process.env['XDG_STATE_HOME'] ?? join(homedir(), '.local/state'), USER);
   // Without this, a forgotten sudo would add the pair to a directory that the service never reads.
   if (!existsSync(own) && (isPackaged() || existsSync(MACHINE_DIRECTORY)))
-    throw new CliFault(
+    throw new CliError(
       'LS_CLI_WITNESS_ROOT',
-      cliFaults.LS_CLI_WITNESS_ROOT(MACHINE_DIRECTORY),
+      cliErrors.LS_CLI_WITNESS_ROOT(MACHINE_DIRECTORY),
       exitCode('refused'),
     );
   return own;
@@ -36,13 +36,13 @@ export async function prepareForService(directory: string): Promise<void> {
   const { serviceUser } = await import('../../setup/index.ts');
   const owner = await serviceUser(USER);
   if (owner === null) return;
-  await madePrivateDirectory(directory);
+  await makePrivateDirectory(directory);
   await chown(directory, owner.uid, owner.gid);
 }
 
 /** Returns the command that starts the witness of a directory. */
-export function howToStartWitness(directory: string, given: string | undefined): string {
+export function witnessStartCommand(directory: string, given: string | undefined): string {
   if (directory === MACHINE_DIRECTORY && existsSync('/usr/lib/systemd/system/lockstep-witness.service'))
     return 'systemctl enable --now lockstep-witness';
-  return `lockstep witness serve${given === undefined ? '' : ` --directory ${shellWord(directory)}`}`;
+  return `lockstep witness serve${given === undefined ? '' : ` --directory ${shellQuote(directory)}`}`;
 }

@@ -1,7 +1,7 @@
 /** Describes the pairs of a witness, for people and for programs. */
 import type { ServerName } from '../../core/pair/index.ts';
 import type { PairSummary } from '../../io/witness/index.ts';
-import { seen } from '../terminal/client-word.ts';
+import { stripUnprintable } from '../terminal/client-word.ts';
 import { durationText } from '../terminal/duration.ts';
 
 export type PairRow = Readonly<{
@@ -34,7 +34,7 @@ export function pairRow({ name, holder, reading, askedAt, unwritable }: PairSumm
 export function pairLines(rows: readonly PairRow[], now: number): string[] {
   const cells = rows.map((row) => ({
     ...row,
-    name: seen(row.name),
+    name: stripUnprintable(row.name),
     state: stateOf(row),
   }));
   const widest = (of: 'name' | 'state'): number => Math.max(...cells.map((cell) => cell[of].length)) + 3;

@@ -1,26 +1,26 @@
 /** Lists, adds and removes the pairs of the witness on this machine, and writes the file of a pair. */
 import { resolve } from 'node:path';
-import { errorText, savedText, TEXT_BYTES_MAX } from '../../base/index.ts';
-import { addPair, listPairs, removePair } from '../../io/witness/index.ts';
-import { isLoopback, textIn } from '../../profile/index.ts';
-import { setupFaults, SetupFault, witnessFile, witnessPairIn, writePrivate } from '../../setup/index.ts';
+import { errorText, decodeText, TEXT_BYTES_MAX } from '../../base/index.ts';
+import { addHostedPair, listHostedPairs, removeHostedPair } from '../../io/witness/index.ts';
+import { isLoopbackHost, readTextFile } from '../../profile/index.ts';
+import { setupErrors, SetupError, witnessFile, witnessPairIn, writePrivate } from '../../setup/index.ts';
 import { exitCode } from '../exit-codes.ts';
-import { CliFault, cliFaults } from '../faults.ts';
+import { CliError, cliErrors } from '../faults.ts';
 import { profileOf, type ServerName, type TargetOptions } from '../target.ts';
-import { learnMachine, pairPlaces } from '../this-machine.ts';
-import { asked } from '../terminal/asked.ts';
-import { seen } from '../terminal/client-word.ts';
-import { pipedInput } from '../terminal/piped.ts';
+import { loadServerEnv, listInstances } from '../this-machine.ts';
+import { requireConfirmation } from '../terminal/asked.ts';
+import { stripUnprintable } from '../terminal/client-word.ts';
+import { readPipedInput } from '../terminal/piped.ts';
 import { jsonText } from '../terminal/json-text.ts';
 import { refuseForeign } from '../terminal/output-file.ts';
-import { howToStartWitness, prepareForService, witnessDirectory } from './directory.ts';
+import { witnessStartCommand, prepareForService, witnessDirectory } from './directory.ts';
 import { pairLines, pairRow } from './pair-lines.ts';
 
 export type DirectoryOption = Readonly<{ directory?: string }>;
 
-export async function list(options: DirectoryOption & Readonly<{ json: boolean }>): Promise<void> {
+export async function runWitnessList(options: DirectoryOption & Readonly<{ json: boolean }>): Promise<void> {
   const directory = witnessDirectory(options.directory);
-  const { isRunning, pairs } = await listPairs(directory);
+  const { isRunning, pairs } = await listHostedPairs(directory);
   const rows = pairs.map(pairRow);
   process.exitCode = exitCode(isRunning ? 'done' : 'silent');
   if (options.json) return console.log(jsonText({ isRunning, directory, pairs: rows }));
@@ -30,9 +30,9 @@ export async function list(options: DirectoryOption & Readonly<{ json: boolean }
 }
 
 const notRunning = (directory: string, options: DirectoryOption): string =>
-  `The witness is not running, or not responding. Start it with: ${howToStartWitness(directory, options.directory)}`;
+  `The witness is not running, or not responding. Start it with: ${witnessStartCommand(directory, options.directory)}`;
 
-export async function add(
+export async function runWitnessAdd(
   file: string,
   options: DirectoryOption & Readonly<{ replaceKey: boolean }>,
 ): Promise<void> {
@@ -40,67 +40,67 @@ export async function add(
   const pair = witnessPairIn(file === '-' ? 'The input' : file, await textOf(file));
   await refuseOwnPair(pair.name);
   await prepareForService(directory);
-  const outcome = await addPair(directory, pair, { replacesKey: options.replaceKey });
-  const said = {
+  const outcome = await addHostedPair(directory, pair, { replacesKey: options.replaceKey });
+  const message = {
     added: `Added the pair ${pair.name}.`,
     known: `The witness already has the pair ${pair.name}, with this key. Nothing was changed.`,
     rekeyed: `Replaced the key of the pair ${pair.name}. Its record stays.`,
   }[outcome];
-  console.log(seen(file === '-' ? said : `${said} You can delete ${file} now.`));
-  const { isRunning } = await listPairs(directory);
+  console.log(stripUnprintable(file === '-' ? message : `${message} You can delete ${file} now.`));
+  const { isRunning } = await listHostedPairs(directory);
   console.log(isRunning ? 'The witness is running, and needs no restart.' : notRunning(directory, options));
 }
 
 async function textOf(file: string): Promise<string> {
   try {
-    if (file !== '-') return await textIn(file);
-    const bytes = await pipedInput(TEXT_BYTES_MAX);
+    if (file !== '-') return await readTextFile(file);
+    const bytes = await readPipedInput(TEXT_BYTES_MAX);
     if (bytes.length > TEXT_BYTES_MAX)
       throw new Error(`it has more than the maximum of ${TEXT_BYTES_MAX} bytes`);
-    return savedText(bytes);
+    return decodeText(bytes);
   } catch (error) {
     const why = `can't be read (${errorText(error)})`;
-    throw new SetupFault('LS_SETUP_FILE', setupFaults.LS_SETUP_FILE(file, why));
+    throw new SetupError('LS_SETUP_FILE', setupErrors.LS_SETUP_FILE(file, why));
   }
 }
 
 /** A server's machine may be the witness of other pairs, and of a pair that runs on one machine for a test. */
 async function refuseOwnPair(name: string): Promise<void> {
-  const further = pairPlaces().find(({ instance }) => instance === name);
+  const further = listInstances().find(({ instance }) => instance === name);
   const variables: NodeJS.ProcessEnv = further === undefined ? process.env : {};
-  if (further !== undefined) learnMachine(variables, [further.file]);
+  if (further !== undefined) loadServerEnv(variables, [further.file]);
   const { LOCKSTEP_SERVER: server, LOCKSTEP_PROFILE: profile } = variables;
   if ((server !== 'primary' && server !== 'secondary') || profile === undefined) return;
   const own = await profileOf(server, { profile, kind: 'peer', set: [] }, 'look').catch(() => null);
-  if (own?.pair.name === name && !isLoopback(own.peer.host))
-    throw new CliFault(
+  if (own?.pair.name === name && !isLoopbackHost(own.peer.host))
+    throw new CliError(
       'LS_CLI_WITNESS_HERE',
-      cliFaults.LS_CLI_WITNESS_HERE(server, name),
+      cliErrors.LS_CLI_WITNESS_HERE(server, name),
       exitCode('refused'),
     );
 }
 
-export async function remove(
+export async function runWitnessRemove(
   name: string,
   options: DirectoryOption & Readonly<{ yes: boolean }>,
 ): Promise<void> {
   const directory = witnessDirectory(options.directory);
-  const found = (await listPairs(directory)).pairs.find((pair) => pair.name === name);
+  const found = (await listHostedPairs(directory)).pairs.find((pair) => pair.name === name);
   if (found !== undefined) {
     const question = [
       ...pairLines([pairRow(found)], Date.now()),
       'This deletes the key and the record of the pair. If its servers still use this witness,',
       'neither can take over afterwards, and a server that is active alone stops.',
     ];
-    await asked(question.join('\n'), `the removal of ${seen(name)}`, { flag: '--yes', isSaid: options.yes });
+    await requireConfirmation(question.join('\n'), `the removal of ${stripUnprintable(name)}`, { flag: '--yes', isConfirmed: options.yes });
   }
-  if (!(await removePair(directory, name)))
-    throw new CliFault('LS_CLI_WITNESS_PAIR', cliFaults.LS_CLI_WITNESS_PAIR(name), exitCode('refused'));
-  console.log(`Removed the pair ${seen(name)}.`);
+  if (!(await removeHostedPair(directory, name)))
+    throw new CliError('LS_CLI_WITNESS_PAIR', cliErrors.LS_CLI_WITNESS_PAIR(name), exitCode('refused'));
+  console.log(`Removed the pair ${stripUnprintable(name)}.`);
 }
 
 /** Works for a pair with a share too, so that its witness can be prepared before the pair moves. */
-export async function writeFileFor(to: string, server: ServerName, options: TargetOptions): Promise<void> {
+export async function writeWitnessFile(to: string, server: ServerName, options: TargetOptions): Promise<void> {
   const { pair } = await profileOf(server, options, 'look');
   const file = witnessFile(resolve(to), pair);
   if (to === '-') return void process.stdout.write(file.text);

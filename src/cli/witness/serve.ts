@@ -1,21 +1,21 @@
 /** Runs the witness in the foreground until a signal stops it. */
 import { errorText } from '../../base/index.ts';
-import { neverWaitFor, openConsole } from '../../io/console/index.ts';
+import { setNonBlocking, openServerLog } from '../../io/console/index.ts';
 import { startWitness, type WitnessSettings } from '../../io/witness/index.ts';
 import { version } from '../../profile/index.ts';
 import { exitCode } from '../exit-codes.ts';
-import { codeOf, exitCodeOf } from '../faults.ts';
-import { endingSignals, onReloadSignal, onSignals } from '../running/signals.ts';
-import { becomeServersUser } from '../servers-user.ts';
+import { lockstepCodeOf, exitCodeOf } from '../faults.ts';
+import { stopSignals, onReloadSignal, onSignals } from '../running/signals.ts';
+import { dropPrivileges } from '../servers-user.ts';
 
 /** Returns the exit code. */
 export async function serveWitness(settings: Omit<WitnessSettings, 'release' | 'log'>): Promise<number> {
-  const waitAgain = neverWaitFor([process.stdout, process.stderr]);
+  const restoreBlocking = setNonBlocking([process.stdout, process.stderr]);
   // The witness continues if nothing reads its log any more.
   for (const stream of [process.stdout, process.stderr]) stream.on('error', () => undefined);
   const noFile = { file: '', fileSizeMax: 0, filesMax: 0 };
   const output = process.stdout;
-  const log = openConsole({
+  const log = openServerLog({
     server: 'witness',
     level: 'info',
     format: 'text',
@@ -24,25 +24,25 @@ export async function serveWitness(settings: Omit<WitnessSettings, 'release' | '
     ...noFile,
   });
   const signal = new Promise<string>((resolve) => {
-    onSignals(endingSignals(), resolve, () => process.exit(exitCode('interrupted')));
+    onSignals(stopSignals(), resolve, () => process.exit(exitCode('interrupted')));
   });
   onReloadSignal(() => undefined);
   try {
     // Root would leave files that the service can't read.
-    becomeServersUser(settings.directory, null);
+    dropPrivileges(settings.directory, null);
     const witness = await startWitness({ ...settings, release: version, log });
     const text = `Witness ${version} is listening on port ${witness.port}. Its pairs are in ${settings.directory}`;
-    log.say({ level: 'info', text });
-    log.say({ level: 'info', text: `Stopping: ${await signal} received` });
+    log.write({ level: 'info', text });
+    log.write({ level: 'info', text: `Stopping: ${await signal} received` });
     await witness.close();
     return exitCode('done');
   } catch (error) {
-    const code = codeOf(error);
+    const code = lockstepCodeOf(error);
     if (code === null) throw error;
-    log.say({ level: 'error', code, text: errorText(error) });
+    log.write({ level: 'error', code, text: errorText(error) });
     return exitCodeOf(error);
   } finally {
     await log.close();
-    waitAgain();
+    restoreBlocking();
   }
 }

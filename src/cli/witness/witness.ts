@@ -10,39 +10,39 @@ import type { DirectoryOption } from './pairs.ts';
 
 const pairs = (): Promise<typeof import('./pairs.ts')> => import('./pairs.ts');
 
-export function addWitness(program: Command): void {
+export function addWitnessCommand(program: Command): void {
   const group = program
     .command('witness')
     .description('run and manage a witness, which keeps the lock for pairs without a share');
   withDirectory(group.command('list', { isDefault: true }))
     .description('show the pairs of the witness on this machine; exit with 6 if it is not running')
     .option('--json', 'print everything as one JSON object', false)
-    .action(async (options: DirectoryOption & { json: boolean }) => (await pairs()).list(options));
+    .action(async (options: DirectoryOption & { json: boolean }) => (await pairs()).runWitnessList(options));
   withDirectory(group.command('add'))
     .description('add a pair to the witness on this machine')
     .argument('<file>', 'for-witness.yaml of the pair; - reads it from the standard input')
     .option('--replace-key', 'replace the key of a pair whose pair.secret has changed', false)
     .action(async (file: string, options: DirectoryOption & { replaceKey: boolean }) =>
-      (await pairs()).add(file, options),
+      (await pairs()).runWitnessAdd(file, options),
     );
   withDirectory(group.command('remove'))
     .description('remove a pair and its record from the witness on this machine')
     .argument('<pair>', 'name of the pair')
     .option('--yes', 'do not ask', false)
     .action(async (name: string, options: DirectoryOption & { yes: boolean }) =>
-      (await pairs()).remove(name, options),
+      (await pairs()).runWitnessRemove(name, options),
     );
-  addServe(group);
+  addServeCommand(group);
   withProfiles(group.command('file'))
     .description('on a server: write the file that adds its pair to a witness')
     .argument('[file]', 'where to write it; - prints it', 'for-witness.yaml')
     .action(async (file: string, options: TargetOptions) => {
       const server = process.env['LOCKSTEP_SERVER'] === 'secondary' ? 'secondary' : 'primary';
-      await (await pairs()).writeFileFor(file, server, { ...options, set: [] });
+      await (await pairs()).writeWitnessFile(file, server, { ...options, set: [] });
     });
 }
 
-function addServe(group: Command): void {
+function addServeCommand(group: Command): void {
   withDirectory(group.command('serve'))
     .description('run the witness in the foreground')
     .addOption(
@@ -51,7 +51,7 @@ function addServe(group: Command): void {
     .addOption(
       new Option('--port <port>', 'port to listen on')
         .env('LOCKSTEP_WITNESS_PORT')
-        .argParser(portFrom)
+        .argParser(parsePort)
         .default(WITNESS_PORT),
     )
     .action(async ({ host = '', port, ...options }: DirectoryOption & { host?: string; port: number }) => {
@@ -71,7 +71,7 @@ const withDirectory = (command: Command): Command =>
     ).env('LOCKSTEP_WITNESS_DIRECTORY'),
   );
 
-function portFrom(typed: string): number {
+function parsePort(typed: string): number {
   if (!/^\d+$/.test(typed.trim()) || Number(typed) > 65_535)
     throw new InvalidArgumentError('Use a port from 1 to 65535, or 0 for any free one.');
   return Number(typed);

@@ -42,7 +42,7 @@ export function encodeAccessOp(op: AccessOp): Buffer {
     default:
       unreachable(op);
   }
-  return writer.taken();
+  return writer.take();
 }
 
 export function decodeAccessOp(bytes: Uint8Array): AccessOp {

@@ -5,59 +5,59 @@
  */
 import { unreachable } from '../../base/index.ts';
 import type { AccessOp } from './access-op.ts';
-import { Rights, type Subject, type Tally } from './rights.ts';
+import { AclChecker, type AclSubject, type RuleCounter } from './rights.ts';
 import { RuleSet } from './rule-set.ts';
 import { EVERYBODY, ruleKey, type Rule } from './rule.ts';
-import { ACCESS_KINDS, accessKey, ruleFrom, ruleValue, userFrom, userValue, type Place } from './stored.ts';
+import { ACCESS_KINDS, accessKey, ruleFrom, ruleValue, userFrom, userValue, type AccessOpId } from './stored.ts';
 import type { User } from './user.ts';
 
 /** Collects the changes to store. */
-export interface AccessLedger {
+export interface AccessChangeSink {
   put(key: Uint8Array, value: Uint8Array): void;
   drop(key: Uint8Array): void;
 }
 
-type Held<T> = Readonly<{ place: Place; what: T }>;
+type AccessEntry<T> = Readonly<{ opId: AccessOpId; item: T }>;
 
 export class AccessState {
-  readonly #users = new Map<string, Held<User>>();
-  readonly #rules = new Map<string, Held<Rule>>();
+  readonly #users = new Map<string, AccessEntry<User>>();
+  readonly #rules = new Map<string, AccessEntry<Rule>>();
   /** The same rules, keyed by the user they apply to. */
   readonly #rulesOf = new Map<string, RuleSet>();
   /** Users and rules that no checkpoint has stored. */
-  readonly #freshUsers = new Set<Held<User>>();
-  readonly #freshRules = new Set<Held<Rule>>();
-  readonly #ledger: AccessLedger;
-  readonly #tally: Tally = { rules: 0 };
-  #rulesEdition: object = {};
-  #usersLost: object = {};
-  #rightsLost: object = {};
+  readonly #unstoredUsers = new Set<AccessEntry<User>>();
+  readonly #unstoredRules = new Set<AccessEntry<Rule>>();
+  readonly #checkpoints: AccessChangeSink;
+  readonly #ruleCounter: RuleCounter = { rules: 0 };
+  #rulesVersion: object = {};
+  #userRevocation: object = {};
+  #permissionRevocation: object = {};
 
-  constructor(ledger: AccessLedger) {
-    this.#ledger = ledger;
+  constructor(checkpoints: AccessChangeSink) {
+    this.#checkpoints = checkpoints;
   }
 
   /** A new object after every change of a rule, which may make earlier results obsolete. */
-  get rulesEdition(): object {
-    return this.#rulesEdition;
+  get rulesVersion(): object {
+    return this.#rulesVersion;
   }
 
   /** A new object after a user was removed or got another password, so some clients may no longer connect. */
-  get usersLost(): object {
-    return this.#usersLost;
+  get userRevocation(): object {
+    return this.#userRevocation;
   }
 
   /**
    * A new object after a change of rules that may have removed a permission. Changes that only add
    * permissions keep the old one.
    */
-  get rightsLost(): object {
-    return this.#rightsLost;
+  get permissionRevocation(): object {
+    return this.#permissionRevocation;
   }
 
   /** Number of rules checked so far, as a measure of the cost of all permission checks. */
-  get looked(): number {
-    return this.#tally.rules;
+  get rulesChecked(): number {
+    return this.#ruleCounter.rules;
   }
 
   get userCount(): number {
@@ -69,7 +69,7 @@ export class AccessState {
   }
 
   user(name: string): User | null {
-    return this.#users.get(name)?.what ?? null;
+    return this.#users.get(name)?.item ?? null;
   }
 
   hasRule(rule: Rule): boolean {
@@ -78,36 +78,36 @@ export class AccessState {
 
   /** Returns the users in no particular order. */
   users(): readonly User[] {
-    return [...this.#users.values()].map(({ what }) => what);
+    return [...this.#users.values()].map(({ item }) => item);
   }
 
   rules(): readonly Rule[] {
-    return [...this.#rules.values()].map(({ what }) => what);
+    return [...this.#rules.values()].map(({ item }) => item);
   }
 
   /**
    * `anonymousName`: the rules of this name apply to clients without a user, in addition to those for
    * everybody; null: there is no such name.
    */
-  rightsOf(subject: Subject, anonymousName: string | null = null): Rights {
+  aclOf(subject: AclSubject, anonymousName: string | null = null): AclChecker {
     const name = subject.user ?? anonymousName;
     const own = name === null ? undefined : this.#rulesOf.get(name);
     const common = this.#rulesOf.get(EVERYBODY);
     const rules = [own, common].filter((set) => set !== undefined);
-    return new Rights(subject, rules, this.#rules.size === 0, this.#tally);
+    return new AclChecker(subject, rules, this.#rules.size === 0, this.#ruleCounter);
   }
 
   /** Returns false if there was nothing to remove. */
-  apply(op: AccessOp, place: Place): boolean {
+  apply(op: AccessOp, opId: AccessOpId): boolean {
     switch (op.type) {
       case 'setUser':
         this.#removeUser(op.name);
-        this.#setUser({ place, what: { name: op.name, credential: op.credential } }, true);
+        this.#setUser({ opId, item: { name: op.name, credential: op.credential } }, true);
         return true;
       case 'removeUser':
         return this.#removeUser(op.name);
       case 'addRule':
-        if (!this.#rules.has(ruleKey(op.rule))) this.#setRule({ place, what: op.rule }, true);
+        if (!this.#rules.has(ruleKey(op.rule))) this.#setRule({ opId, item: op.rule }, true);
         return true;
       case 'removeRule':
         return this.#removeRule(op.rule);
@@ -117,65 +117,65 @@ export class AccessState {
   }
 
   /** Restores a stored value whose key is of one of the `ACCESS_KINDS`. The bytes are copied. */
-  restore(kind: number, place: Place, value: Uint8Array): void {
-    if (kind === ACCESS_KINDS.user) this.#setUser({ place, what: userFrom(value) }, false);
-    else this.#setRule({ place, what: ruleFrom(value) }, false);
+  restore(kind: number, opId: AccessOpId, value: Uint8Array): void {
+    if (kind === ACCESS_KINDS.user) this.#setUser({ opId, item: userFrom(value) }, false);
+    else this.#setRule({ opId, item: ruleFrom(value) }, false);
   }
 
   /** Adds the changes since the last checkpoint to the checkpoint tracker. */
   collect(): void {
-    for (const { place, what } of this.#freshUsers)
-      this.#ledger.put(accessKey('user', place), userValue(what));
-    for (const { place, what } of this.#freshRules)
-      this.#ledger.put(accessKey('rule', place), ruleValue(what));
-    this.#freshUsers.clear();
-    this.#freshRules.clear();
+    for (const { opId, item } of this.#unstoredUsers)
+      this.#checkpoints.put(accessKey('user', opId), userValue(item));
+    for (const { opId, item } of this.#unstoredRules)
+      this.#checkpoints.put(accessKey('rule', opId), ruleValue(item));
+    this.#unstoredUsers.clear();
+    this.#unstoredRules.clear();
   }
 
   /** Returns everything as keys and values, stored or not, for a digest. */
-  *parts(): Generator<Readonly<{ key: Buffer; value: Buffer }>> {
-    for (const { place, what } of this.#users.values())
-      yield { key: accessKey('user', place), value: userValue(what) };
-    for (const { place, what } of this.#rules.values())
-      yield { key: accessKey('rule', place), value: ruleValue(what) };
+  *entries(): Generator<Readonly<{ key: Buffer; value: Buffer }>> {
+    for (const { opId, item } of this.#users.values())
+      yield { key: accessKey('user', opId), value: userValue(item) };
+    for (const { opId, item } of this.#rules.values())
+      yield { key: accessKey('rule', opId), value: ruleValue(item) };
   }
 
-  #setUser(held: Held<User>, isFresh: boolean): void {
-    this.#users.set(held.what.name, held);
-    if (isFresh) this.#freshUsers.add(held);
+  #setUser(entry: AccessEntry<User>, isUnstored: boolean): void {
+    this.#users.set(entry.item.name, entry);
+    if (isUnstored) this.#unstoredUsers.add(entry);
   }
 
   #removeUser(name: string): boolean {
-    const held = this.#users.get(name);
-    if (held === undefined) return false;
+    const entry = this.#users.get(name);
+    if (entry === undefined) return false;
     this.#users.delete(name);
-    if (!this.#freshUsers.delete(held)) this.#ledger.drop(accessKey('user', held.place));
-    this.#usersLost = {};
+    if (!this.#unstoredUsers.delete(entry)) this.#checkpoints.drop(accessKey('user', entry.opId));
+    this.#userRevocation = {};
     return true;
   }
 
-  #setRule(held: Held<Rule>, isFresh: boolean): void {
-    const rule = held.what;
+  #setRule(entry: AccessEntry<Rule>, isUnstored: boolean): void {
+    const rule = entry.item;
     // Without rules everything is allowed, so the first rule removes permissions.
-    if (this.#rules.size === 0 || rule.effect === 'deny') this.#rightsLost = {};
-    this.#rules.set(ruleKey(rule), held);
-    if (isFresh) this.#freshRules.add(held);
+    if (this.#rules.size === 0 || rule.effect === 'deny') this.#permissionRevocation = {};
+    this.#rules.set(ruleKey(rule), entry);
+    if (isUnstored) this.#unstoredRules.add(entry);
     const same = this.#rulesOf.get(rule.who) ?? new RuleSet();
     this.#rulesOf.set(rule.who, same);
     same.add(rule);
-    this.#rulesEdition = {};
+    this.#rulesVersion = {};
   }
 
   #removeRule(rule: Rule): boolean {
-    const held = this.#rules.get(ruleKey(rule));
-    if (held === undefined) return false;
+    const entry = this.#rules.get(ruleKey(rule));
+    if (entry === undefined) return false;
     this.#rules.delete(ruleKey(rule));
     const same = this.#rulesOf.get(rule.who);
-    same?.delete(held.what);
+    same?.delete(entry.item);
     if (same?.isEmpty === true) this.#rulesOf.delete(rule.who);
-    if (!this.#freshRules.delete(held)) this.#ledger.drop(accessKey('rule', held.place));
-    if (rule.effect === 'allow') this.#rightsLost = {};
-    this.#rulesEdition = {};
+    if (!this.#unstoredRules.delete(entry)) this.#checkpoints.drop(accessKey('rule', entry.opId));
+    if (rule.effect === 'allow') this.#permissionRevocation = {};
+    this.#rulesVersion = {};
     return true;
   }
 }

@@ -12,11 +12,11 @@ export const levelsOf = (filter: string): Levels => filter.split('/');
 /** A level that no filter can contain, because `#` is only allowed alone. */
 const ANY = '#any';
 
-const isWild = (level: string | undefined): boolean => level === '+' || level === '#';
+const isWildcard = (level: string | undefined): boolean => level === '+' || level === '#';
 const isReserved = (level: string | undefined): boolean => level?.startsWith('$') === true;
 
 export function isMatched(topic: Levels, filter: Levels): boolean {
-  if (isReserved(topic[0]) && isWild(filter[0])) return false;
+  if (isReserved(topic[0]) && isWildcard(filter[0])) return false;
   for (let depth = 0; depth < filter.length; depth += 1) {
     const level = filter[depth];
     if (level === '#') return true;
@@ -48,7 +48,7 @@ export function isCovered(filter: Levels, others: readonly Levels[]): boolean {
 
 /** Returns true if there is a topic that both match. */
 export function isOverlap(one: Levels, other: Levels): boolean {
-  if ((isReserved(one[0]) && isWild(other[0])) || (isReserved(other[0]) && isWild(one[0]))) return false;
+  if ((isReserved(one[0]) && isWildcard(other[0])) || (isReserved(other[0]) && isWildcard(one[0]))) return false;
   for (let depth = 0; ; depth += 1) {
     const [a, b] = [one[depth], other[depth]];
     if (a === '#' || b === '#') return true;

@@ -23,5 +23,5 @@ export const hmacSha256 = (key: Uint8Array, ...parts: readonly (Uint8Array | str
 };
 
 /** Compares in constant time, so that the duration doesn't show how much of a guess was right. */
-export const isSame = (a: Uint8Array, b: Uint8Array): boolean =>
+export const isSameDigest = (a: Uint8Array, b: Uint8Array): boolean =>
   a.length === b.length && timingSafeEqual(a, b);

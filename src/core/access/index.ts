@@ -1,27 +1,27 @@
 /**
  * Who may connect and what they may do: users, ACL rules, the resulting permissions, and SCRAM-SHA-256. `AccessState`
- * is part of the replicated state, and only committed operations change it. `Rights` has the permissions of one
+ * is part of the replicated state, and only committed operations change it. `AclChecker` has the permissions of one
  * client. This directory contains no passwords, and uses no clock and no random numbers. It never waits.
  */
 export { AccessState } from './access-state.ts';
 export { decodeAccessOp, encodeAccessOp, type AccessOp } from './access-op.ts';
 export { isOverlap, levelsOf } from './filters.ts';
-export { hmacSha256, isSame, sha512 } from './hashes.ts';
+export { hmacSha256, isSameDigest, sha512 } from './hashes.ts';
 export { ACCESS_MAX } from './limits.ts';
-export { type Rights, type Subject } from './rights.ts';
-export { faultInRule, ruleWords, type Rule } from './rule.ts';
+export { type AclChecker, type AclSubject } from './rights.ts';
+export { ruleIssue, ruleArguments, type Rule } from './rule.ts';
 export { decoyRecord, SCRAM_METHOD, scramRecord, ScramServer, type ScramStep } from './scram.ts';
 export { ACCESS_KINDS } from './stored.ts';
 export {
-  faultInCredential,
-  faultInName,
-  GENERATED_COST,
+  credentialIssue,
+  userNameIssue,
+  GENERATED_SCRYPT_COST,
   HASH_BYTES,
   isMosquitto,
   ITERATIONS_MIN,
   scryptBytes,
-  USUAL_COST,
-  USUAL_ITERATIONS,
+  DEFAULT_SCRYPT_COST,
+  DEFAULT_SCRAM_ITERATIONS,
   type Credential,
   type MosquittoRecord,
   type ScramRecord,

@@ -12,12 +12,12 @@
  * are no matching topics. An anonymous client has no `%u`.
  */
 import { isCovered, isMatched, isOverlap, levelsOf, type Levels } from './filters.ts';
-import type { ReadyRule, RuleSet } from './rule-set.ts';
-import type { Naming } from './rule-tree.ts';
+import type { CompiledRule, RuleSet } from './rule-set.ts';
+import type { PlaceholderExpander } from './rule-tree.ts';
 import type { Rule, RuleAction } from './rule.ts';
 
 /** The client whose permissions are checked. */
-export type Subject = Readonly<{
+export type AclSubject = Readonly<{
   /** Null for an anonymous client. */
   user: string | null;
   clientId: string;
@@ -27,46 +27,46 @@ export type Subject = Readonly<{
  * Maximum number of topics whose result is cached for each client. Most clients use a few, and one that uses many must
  * not fill the memory.
  */
-const REMEMBERED_MAX = 64;
+const CACHED_MAX = 64;
 const SHARED = /^\$share\/[^/]+\/(?=.)/s;
 
 /** Counts the rules checked so far. */
-export type Tally = { rules: number };
+export type RuleCounter = { rules: number };
 
 /**
  * The permissions of a client, valid until the rules change. `rules`: those for its user and those for
  * everybody.
  */
-export class Rights {
-  readonly #subject: Subject;
+export class AclChecker {
+  readonly #subject: AclSubject;
   readonly #rules: readonly RuleSet[];
-  readonly #isOpen: boolean;
-  readonly #tally: Tally;
-  readonly #naming: Naming;
-  readonly #answers = new Map<string, boolean>();
+  readonly #hasNoRules: boolean;
+  readonly #ruleCounter: RuleCounter;
+  readonly #expand: PlaceholderExpander;
+  readonly #resultCache = new Map<string, boolean>();
 
-  constructor(subject: Subject, rules: readonly RuleSet[], isOpen: boolean, tally: Tally) {
+  constructor(subject: AclSubject, rules: readonly RuleSet[], hasNoRules: boolean, ruleCounter: RuleCounter) {
     this.#subject = subject;
     this.#rules = rules;
-    this.#isOpen = isOpen;
-    this.#tally = tally;
-    this.#naming = (level) => withNames(level, subject.user ?? '', subject.clientId);
+    this.#hasNoRules = hasNoRules;
+    this.#ruleCounter = ruleCounter;
+    this.#expand = (level) => expandPlaceholders(level, subject.user ?? '', subject.clientId);
   }
 
   /** Called for every PUBLISH. For topics checked before, it only looks up the result. */
   mayPublish(topic: string): boolean {
     if (this.#isReserved(topic)) return false;
-    if (this.#isOpen) return true;
-    const known = this.#answers.get(topic);
-    if (known !== undefined) return known;
-    if (this.#answers.size >= REMEMBERED_MAX) this.#answers.clear();
-    const answer = this.#mayPublish(topic);
-    this.#answers.set(topic, answer);
-    return answer;
+    if (this.#hasNoRules) return true;
+    const cached = this.#resultCache.get(topic);
+    if (cached !== undefined) return cached;
+    if (this.#resultCache.size >= CACHED_MAX) this.#resultCache.clear();
+    const isAllowed = this.#mayPublish(topic);
+    this.#resultCache.set(topic, isAllowed);
+    return isAllowed;
   }
 
   maySubscribe(filter: string): boolean {
-    if (this.#isOpen) return true;
+    if (this.#hasNoRules) return true;
     const levels = levelsOf(filter.replace(SHARED, ''));
     for (const denied of this.#filters('subscribe', 'deny', levels))
       if (isOverlap(levels, denied)) return false;
@@ -93,21 +93,21 @@ export class Rights {
   }
 
   /** Returns the filters of the rules that apply to this client and may match the topics in question. */
-  *#filters(action: Exclude<RuleAction, 'both'>, effect: Rule['effect'], asked: Levels): Generator<Levels> {
+  *#filters(action: Exclude<RuleAction, 'both'>, effect: Rule['effect'], requested: Levels): Generator<Levels> {
     for (const set of this.#rules)
-      for (const ready of set[action][effect].near(asked, this.#naming, effect === 'allow')) {
-        this.#tally.rules += 1;
-        const filter = isForClient(ready.rule, this.#subject) ? filterFor(ready, this.#subject) : null;
+      for (const compiled of set[action][effect].candidates(requested, this.#expand, effect === 'allow')) {
+        this.#ruleCounter.rules += 1;
+        const filter = isForClient(compiled.rule, this.#subject) ? filterFor(compiled, this.#subject) : null;
         if (filter !== null) yield filter;
       }
   }
 }
 
-function isForClient({ clientId: pattern }: Rule, { user, clientId }: Subject): boolean {
+function isForClient({ clientId: pattern }: Rule, { user, clientId }: AclSubject): boolean {
   if (pattern === null) return true;
   if (user === null && pattern.includes('%u')) return false;
   // The names are inserted after splitting at the wildcards, so a * in a name is an ordinary character.
-  const parts = pattern.split('*').map((part) => withNames(part, user ?? '', clientId));
+  const parts = pattern.split('*').map((part) => expandPlaceholders(part, user ?? '', clientId));
   return isPatternMatched(clientId, parts);
 }
 
@@ -130,18 +130,18 @@ function isPatternMatched(text: string, parts: readonly string[]): boolean {
 }
 
 /** Returns null if the rule does not apply. */
-function filterFor({ rule, levels, isNamed }: ReadyRule, { user, clientId }: Subject): Levels | null {
-  if (!isNamed) return levels;
+function filterFor({ rule, levels, hasPlaceholders }: CompiledRule, { user, clientId }: AclSubject): Levels | null {
+  if (!hasPlaceholders) return levels;
   const { effect, filter } = rule;
   if (user === null && filter.includes('%u')) return null;
   const names = [filter.includes('%u') ? (user ?? '') : '', filter.includes('%c') ? clientId : ''];
   const has = (characters: RegExp): boolean => names.some((name) => characters.test(name));
   if (has(/[+#]/)) return null;
-  const text = withNames(filter, user ?? '', clientId);
+  const text = expandPlaceholders(filter, user ?? '', clientId);
   if (effect === 'allow' && (has(/\//) || (text.startsWith('$') && !filter.startsWith('$')))) return null;
   return levelsOf(text);
 }
 
 /** Replaces both signs in one pass, so that signs within a name are not replaced. */
-const withNames = (text: string, user: string, clientId: string): string =>
-  text.replace(/%[uc]/g, (sign) => (sign === '%u' ? user : clientId));
+const expandPlaceholders = (text: string, user: string, clientId: string): string =>
+  text.replace(/%[uc]/g, (placeholder) => (placeholder === '%u' ? user : clientId));

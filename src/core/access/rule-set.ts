@@ -3,15 +3,15 @@ import { levelsOf, type Levels } from './filters.ts';
 import { RuleTree } from './rule-tree.ts';
 import type { Rule } from './rule.ts';
 
-export type ReadyRule = Readonly<{
+export type CompiledRule = Readonly<{
   rule: Rule;
   /** The levels of its filter, with `%u` and `%c` unchanged. */
   levels: Levels;
   /** True if its filter contains `%u` or `%c`, so that it depends on the client. */
-  isNamed: boolean;
+  hasPlaceholders: boolean;
 }>;
 
-type Trees = Readonly<Record<Rule['effect'], RuleTree<ReadyRule>>>;
+type Trees = Readonly<Record<Rule['effect'], RuleTree<CompiledRule>>>;
 
 const noRules = (): Trees => ({ allow: new RuleTree(), deny: new RuleTree() });
 
@@ -19,23 +19,23 @@ export class RuleSet {
   readonly publish = noRules();
   readonly subscribe = noRules();
   /** Keyed by the rule objects that were added. */
-  readonly #ready = new Map<Rule, ReadyRule>();
+  readonly #compiled = new Map<Rule, CompiledRule>();
 
   get isEmpty(): boolean {
-    return this.#ready.size === 0;
+    return this.#compiled.size === 0;
   }
 
   add(rule: Rule): void {
-    const ready = { rule, levels: levelsOf(rule.filter), isNamed: /%[uc]/.test(rule.filter) };
-    this.#ready.set(rule, ready);
-    for (const trees of this.#treesOf(rule)) trees[rule.effect].add(ready);
+    const compiled = { rule, levels: levelsOf(rule.filter), hasPlaceholders: /%[uc]/.test(rule.filter) };
+    this.#compiled.set(rule, compiled);
+    for (const trees of this.#treesOf(rule)) trees[rule.effect].add(compiled);
   }
 
   delete(rule: Rule): void {
-    const ready = this.#ready.get(rule);
-    if (ready === undefined) return;
-    this.#ready.delete(rule);
-    for (const trees of this.#treesOf(rule)) trees[rule.effect].delete(ready);
+    const compiled = this.#compiled.get(rule);
+    if (compiled === undefined) return;
+    this.#compiled.delete(rule);
+    for (const trees of this.#treesOf(rule)) trees[rule.effect].delete(compiled);
   }
 
   #treesOf({ action }: Rule): readonly Trees[] {

@@ -6,7 +6,7 @@
  * ID.
  */
 import type { ByteReader, ByteWriter } from '../../base/index.ts';
-import { faultInName, hasControls } from './user.ts';
+import { userNameIssue, hasControlCharacters } from './user.ts';
 
 export type RuleAction = 'publish' | 'subscribe' | 'both';
 
@@ -28,20 +28,20 @@ const FILTER_BYTES_MAX = 1024;
 const PATTERN_BYTES_MAX = 256;
 
 /** Returns the error in a rule that came from outside; null if it is valid. */
-export function faultInRule({ who, filter, clientId }: Rule): string | null {
-  const name = who === EVERYBODY ? null : faultInName(who);
+export function ruleIssue({ who, filter, clientId }: Rule): string | null {
+  const name = who === EVERYBODY ? null : userNameIssue(who);
   if (name !== null) return `the name ${name}`;
   if (clientId !== null && (clientId === '' || Buffer.byteLength(clientId) > PATTERN_BYTES_MAX))
     return `the client ID pattern is empty or has more than ${PATTERN_BYTES_MAX} bytes`;
-  if (clientId !== null && hasControls(clientId)) return 'the client ID pattern has control characters';
-  return faultInFilter(filter);
+  if (clientId !== null && hasControlCharacters(clientId)) return 'the client ID pattern has control characters';
+  return filterIssue(filter);
 }
 
 /** Source: MQTT-4.7.1-2, MQTT-4.7.1-3, MQTT-4.7.3-1. */
-function faultInFilter(filter: string): string | null {
+function filterIssue(filter: string): string | null {
   if (filter === '' || Buffer.byteLength(filter) > FILTER_BYTES_MAX)
     return `the topic filter is empty or has more than ${FILTER_BYTES_MAX} bytes`;
-  if (hasControls(filter)) return 'the topic filter has control characters';
+  if (hasControlCharacters(filter)) return 'the topic filter has control characters';
   if (filter.startsWith('$share/'))
     return 'the topic filter starts with $share; use the filter without that prefix, which also applies to shared subscriptions';
   const levels = filter.split('/');
@@ -55,7 +55,7 @@ function faultInFilter(filter: string): string | null {
 }
 
 /** Returns the arguments for `lockstep rule add`. Two rules are the same if these are. */
-export const ruleWords = ({ effect, who, action, filter, clientId }: Rule): readonly string[] => [
+export const ruleArguments = ({ effect, who, action, filter, clientId }: Rule): readonly string[] => [
   effect,
   who,
   action,
@@ -64,7 +64,7 @@ export const ruleWords = ({ effect, who, action, filter, clientId }: Rule): read
 ];
 
 /** The rule as text, for use as a map key. */
-export const ruleKey = (rule: Rule): string => JSON.stringify(ruleWords(rule));
+export const ruleKey = (rule: Rule): string => JSON.stringify(ruleArguments(rule));
 
 /**
  * Writes u8 effect (0: allow, 1: deny), u8 action (0: publish, 1: subscribe, 2: both), who, filter, u8 (1:

@@ -3,8 +3,8 @@
  * password. It uses no clock, no random numbers and no connection; the caller supplies the nonce and the users'
  * records. Channel binding is not supported. Source: RFC 5802 §3, §5, §7; RFC 7677.
  */
-import { hmacSha256, isSame, sha256 } from './hashes.ts';
-import { HASH_BYTES, ITERATIONS_MIN, USUAL_ITERATIONS, type ScramRecord } from './user.ts';
+import { hmacSha256, isSameDigest, sha256 } from './hashes.ts';
+import { HASH_BYTES, ITERATIONS_MIN, DEFAULT_SCRAM_ITERATIONS, type ScramRecord } from './user.ts';
 
 /** The name of the method in MQTT 5. */
 export const SCRAM_METHOD = 'SCRAM-SHA-256';
@@ -21,7 +21,7 @@ export type ScramStep = Readonly<
   | { type: 'refused'; why: string; data: Buffer }
 >;
 
-export type ScramParts = Readonly<{
+export type ScramDeps = Readonly<{
   /** Printable ASCII without a comma. Must never have been used before. */
   nonce: string;
   /**
@@ -31,7 +31,7 @@ export type ScramParts = Readonly<{
   recordOf: (name: string) => Readonly<{ record: ScramRecord; isDecoy: boolean }>;
 }>;
 
-type Begun = Readonly<{
+type ScramExchange = Readonly<{
   user: string;
   isDecoy: boolean;
   record: ScramRecord;
@@ -42,27 +42,27 @@ type Begun = Readonly<{
 }>;
 
 export class ScramServer {
-  readonly #parts: ScramParts;
-  #begun: Begun | null = null;
-  #isOver = false;
+  readonly #deps: ScramDeps;
+  #exchange: ScramExchange | null = null;
+  #isFinished = false;
 
-  constructor(parts: ScramParts) {
-    this.#parts = parts;
+  constructor(deps: ScramDeps) {
+    this.#deps = deps;
   }
 
   /** Processes one message of the client. Only a challenge may be followed by another message. */
   step(message: Uint8Array): ScramStep {
-    if (this.#isOver) return refused('other-error', 'a message after the exchange had ended');
+    if (this.#isFinished) return refused('other-error', 'a message after the exchange had ended');
     const text = Buffer.from(message).toString('utf8');
-    const step = this.#begun === null ? this.#first(text) : this.#final(text, this.#begun);
-    this.#isOver = step.type !== 'challenge';
+    const step = this.#exchange === null ? this.#first(text) : this.#final(text, this.#exchange);
+    this.#isFinished = step.type !== 'challenge';
     return step;
   }
 
   #first(text: string): ScramStep {
     const match = /^([ny]|p=[^,]*),(a=[^,]*)?,((?:[A-Za-z]=[^,]*)(?:,.*)?)$/s.exec(text);
     if (match === null) return refused('other-error', 'an invalid first message');
-    const [, binding = '', asked = '', bare = ''] = match;
+    const [, binding = '', authzid = '', bare = ''] = match;
     if (binding.startsWith('p'))
       return refused('channel-binding-not-supported', 'channel binding, which is not offered');
     const [name = '', nonce = ''] = bare.split(',');
@@ -71,33 +71,33 @@ export class ScramServer {
     const user = name.startsWith('n=') ? nameFrom(name.slice(2)) : null;
     if (user === null || user === '') return refused('invalid-username-encoding', 'an invalid name');
     // A client can't act for another user.
-    if (asked !== '' && nameFrom(asked.slice(2)) !== user)
+    if (authzid !== '' && nameFrom(authzid.slice(2)) !== user)
       return refused('other-error', 'a request to act as another user');
     if (!/^r=[\x21-\x2b\x2d-\x7e]+$/.test(nonce)) return refused('other-error', 'an invalid nonce');
-    const { record, isDecoy } = this.#parts.recordOf(user);
-    const whole = nonce.slice(2) + this.#parts.nonce;
-    const challenge = `r=${whole},s=${base64(record.salt)},i=${record.iterations}`;
+    const { record, isDecoy } = this.#deps.recordOf(user);
+    const combinedNonce = nonce.slice(2) + this.#deps.nonce;
+    const challenge = `r=${combinedNonce},s=${base64(record.salt)},i=${record.iterations}`;
     const transcript = `${bare},${challenge}`;
-    this.#begun = { user, isDecoy, record, header: `${binding},${asked},`, nonce: whole, transcript };
+    this.#exchange = { user, isDecoy, record, header: `${binding},${authzid},`, nonce: combinedNonce, transcript };
     return { type: 'challenge', data: Buffer.from(challenge) };
   }
 
-  #final(text: string, { user, isDecoy, record, header, nonce, transcript }: Begun): ScramStep {
+  #final(text: string, { user, isDecoy, record, header, nonce, transcript }: ScramExchange): ScramStep {
     const match = /^c=([^,]*),r=([^,]*)(?:,.*)?,p=([A-Za-z0-9+/]+={0,2})$/s.exec(text);
     if (match === null) return refused('other-error', 'an invalid final message');
-    const [, binding, answered, proof = ''] = match;
+    const [, binding, echoedNonce, proof = ''] = match;
     if (binding !== base64(Buffer.from(header)))
       return refused('channel-bindings-dont-match', 'a channel binding that has changed');
-    if (answered !== nonce) return refused('other-error', 'a wrong nonce');
+    if (echoedNonce !== nonce) return refused('other-error', 'a wrong nonce');
     const signed = Buffer.from(`${transcript},${text.slice(0, text.lastIndexOf(',p='))}`);
     const signature = hmacSha256(record.storedKey, signed);
-    const given = Buffer.from(proof, 'base64');
+    const proofBytes = Buffer.from(proof, 'base64');
     const clientKey = Buffer.alloc(HASH_BYTES);
     for (let at = 0; at < HASH_BYTES; at += 1)
-      clientKey.writeUInt8((given[at] ?? 0) ^ signature.readUInt8(at), at);
-    const isRight = isSame(sha256(clientKey), record.storedKey) && given.length === HASH_BYTES;
+      clientKey.writeUInt8((proofBytes[at] ?? 0) ^ signature.readUInt8(at), at);
+    const isValid = isSameDigest(sha256(clientKey), record.storedKey) && proofBytes.length === HASH_BYTES;
     const data = Buffer.from(`v=${base64(hmacSha256(record.serverKey, signed))}`);
-    if (!isRight || isDecoy) return refused('invalid-proof', 'a wrong user name or password');
+    if (!isValid || isDecoy) return refused('invalid-proof', 'a wrong user name or password');
     return { type: 'accepted', user, data };
   }
 }
@@ -119,7 +119,7 @@ export const scramRecord = (
  */
 export const decoyRecord = (key: Uint8Array, name: string): ScramRecord => ({
   // Real users have one or the other, depending on the kind of their password.
-  iterations: hmacSha256(key, 'iterations\0', name).readUInt8(0) < 128 ? USUAL_ITERATIONS : ITERATIONS_MIN,
+  iterations: hmacSha256(key, 'iterations\0', name).readUInt8(0) < 128 ? DEFAULT_SCRAM_ITERATIONS : ITERATIONS_MIN,
   salt: hmacSha256(key, 'salt\0', name).subarray(0, 16),
   storedKey: hmacSha256(key, 'stored\0', name),
   serverKey: hmacSha256(key, 'server\0', name),

@@ -10,11 +10,11 @@ import { decodeRule, encodeRule, type Rule } from './rule.ts';
 import { decodeCredential, encodeCredential, type User } from './user.ts';
 
 /** Identifies an operation by its position in the journal: its entry's seq and its number within that entry, from 0. */
-export type Place = Readonly<{ seq: number; index: number }>;
+export type AccessOpId = Readonly<{ seq: number; index: number }>;
 
 export const ACCESS_KINDS = { user: 16, rule: 17 } as const;
 
-export function accessKey(kind: keyof typeof ACCESS_KINDS, { seq, index }: Place): Buffer {
+export function accessKey(kind: keyof typeof ACCESS_KINDS, { seq, index }: AccessOpId): Buffer {
   const key = Buffer.allocUnsafe(13);
   key.writeUInt8(ACCESS_KINDS[kind], 0);
   key.writeUInt32BE(Math.floor(seq / 0x1_0000_0000), 1);
@@ -26,7 +26,7 @@ export function accessKey(kind: keyof typeof ACCESS_KINDS, { seq, index }: Place
 export function userValue({ name, credential }: User): Buffer {
   const writer = new ByteWriter(256).text(name);
   encodeCredential(writer, credential);
-  return writer.taken();
+  return writer.take();
 }
 
 export function userFrom(value: Uint8Array): User {
@@ -37,7 +37,7 @@ export function userFrom(value: Uint8Array): User {
 export function ruleValue(rule: Rule): Buffer {
   const writer = new ByteWriter(128);
   encodeRule(writer, rule);
-  return writer.taken();
+  return writer.take();
 }
 
 export const ruleFrom = (value: Uint8Array): Rule => decodeRule(new ByteReader(value));

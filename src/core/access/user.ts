@@ -56,14 +56,14 @@ const SALT_BYTES = { min: 8, max: 64 };
  * Takes 32 MiB and tens of milliseconds for each check, which a server with one or two cores can afford while
  * it handles messages.
  */
-export const USUAL_COST: ScryptCost = { logN: 15, r: 8, p: 1 };
+export const DEFAULT_SCRYPT_COST: ScryptCost = { logN: 15, r: 8, p: 1 };
 /**
  * For passwords with at least 128 random bits, which can't be guessed. So a fleet that reconnects after a
  * failover is accepted without delay.
  */
-export const GENERATED_COST: ScryptCost = { logN: 1, r: 1, p: 1 };
-/** Takes about as long as `USUAL_COST`. The client has to do the same work. */
-export const USUAL_ITERATIONS = 600_000;
+export const GENERATED_SCRYPT_COST: ScryptCost = { logN: 1, r: 1, p: 1 };
+/** Takes about as long as `DEFAULT_SCRYPT_COST`. The client has to do the same work. */
+export const DEFAULT_SCRAM_ITERATIONS = 600_000;
 /** Source: RFC 7677 §4. */
 export const ITERATIONS_MIN = 4096;
 const ITERATIONS_MAX = 10_000_000;
@@ -74,22 +74,22 @@ const NAME_BYTES_MAX = 256;
 export const scryptBytes = ({ logN, r }: ScryptCost): number => 128 * 2 ** logN * r;
 
 /** Returns true if there are control characters, which would garble the log. */
-export const hasControls = (text: string): boolean => /[\u0000-\u001f\u007f-\u009f]/.test(text);
+export const hasControlCharacters = (text: string): boolean => /[\u0000-\u001f\u007f-\u009f]/.test(text);
 
 /**
  * Returns the error in a user's name, in words that follow "the name"; null if it is valid. `*` stands for
  * everybody in rules.
  */
-export function faultInName(name: string): string | null {
+export function userNameIssue(name: string): string | null {
   if (name === '') return 'is empty';
   if (name === '*') return 'is *, which stands for everybody';
-  if (hasControls(name)) return 'has control characters';
+  if (hasControlCharacters(name)) return 'has control characters';
   if (Buffer.byteLength(name) > NAME_BYTES_MAX) return `has more than ${NAME_BYTES_MAX} bytes`;
   return null;
 }
 
 /** Returns the error in a credential that came from outside; null if it is valid. */
-export function faultInCredential({ password, scram }: Credential): string | null {
+export function credentialIssue({ password, scram }: Credential): string | null {
   if (isMosquitto(password)) {
     const { iterations, salt, hash } = password;
     if (!Number.isInteger(iterations) || iterations < 0 || iterations > MOSQUITTO_ITERATIONS_MAX)

@@ -6,11 +6,11 @@
 import { unreachable } from '../../base/index.ts';
 import { DeclaredQueues } from './declared-queues.ts';
 import type { Group } from './groups/group.ts';
-import { type Content, Message, type Place } from './operations/message.ts';
-import { NEVER_EXPIRES, type Op, type Outcome, type RecallPiece, type Will } from './operations/op.ts';
+import { type MessageContent, Message, type OpId } from './operations/message.ts';
+import { NEVER_EXPIRES, type Op, type OpOutcome, type ReplayBatch, type Will } from './operations/op.ts';
 import { hasWildcard, type Subscription, wantsRetained } from './operations/subscription.ts';
-import { isAfter, isOf } from './retained/recalls.ts';
-import type { Routed } from './router.ts';
+import { isAfter, isPartOfReplay } from './retained/recalls.ts';
+import type { RouteResult } from './router.ts';
 import type { Session } from './sessions/session.ts';
 import type { State } from './state.ts';
 
@@ -34,13 +34,13 @@ type SessionOp = Extract<
 
 type GroupOp = Extract<Op, { type: 'hand' | 'settleShared' | 'bring' | 'endShared' }>;
 
-const APPLIED: Outcome = { type: 'applied' };
-const ABSENT: Outcome = { type: 'absent' };
-const MATCHED: Outcome = { type: 'published', isMatched: true };
-const UNMATCHED: Outcome = { type: 'published', isMatched: false };
-const REFUSED: Outcome = { type: 'refused' };
+const APPLIED: OpOutcome = { type: 'applied' };
+const ABSENT: OpOutcome = { type: 'absent' };
+const MATCHED: OpOutcome = { type: 'published', isMatched: true };
+const UNMATCHED: OpOutcome = { type: 'published', isMatched: false };
+const REFUSED: OpOutcome = { type: 'refused' };
 
-export class Applying {
+export class OpApplier {
   readonly #state: State;
   readonly queues: DeclaredQueues;
 
@@ -49,26 +49,26 @@ export class Applying {
     this.queues = new DeclaredQueues(state);
   }
 
-  /** `place`: the operation's position in the journal. */
-  apply(op: Op, place: Place): Outcome {
-    if ('at' in op) this.#state.time.passed(op.at);
+  /** `opId`: the operation's position in the journal. */
+  apply(op: Op, opId: OpId): OpOutcome {
+    if ('at' in op) this.#state.time.advanceTo(op.at);
     switch (op.type) {
       case 'publish':
-        return this.#publish(new Message(place, op), { from: op.from, publisher: op.from });
+        return this.#publish(new Message(opId, op), { from: op.from, publisher: op.from });
       case 'openSession':
-        return this.#open(op, place);
+        return this.#openSession(op, opId);
       case 'closeSession':
-        return this.#close(op);
+        return this.#closeSession(op);
       case 'claimed':
-        return this.#claimed(op.at, place);
+        return this.#applyClaim(op.at, opId);
       case 'fireWill': {
         const will = this.#state.wills.take(op.clientId);
         if (will === null) return ABSENT;
         const content = contentOf(will, op.at);
-        const isTimed = this.queues.isCollected(will.address);
-        const message = new Message(place, isTimed ? { ...content, arrivedAt: op.at } : content);
-        const routed = this.#state.router.routeToRoom(message);
-        return this.#published(message, routed, op.clientId);
+        const isTimed = this.queues.isRoutedToQueue(will.address);
+        const message = new Message(opId, isTimed ? { ...content, arrivedAt: op.at } : content);
+        const routed = this.#state.router.routeSkippingFull(message);
+        return this.#finishPublish(message, routed, op.clientId);
       }
       case 'dropWill':
         return this.#state.wills.take(op.clientId) === null ? ABSENT : APPLIED;
@@ -77,26 +77,26 @@ export class Applying {
         return APPLIED;
       case 'access':
       case 'adopt':
-        return this.#state.access.apply(op.change, place) ? APPLIED : ABSENT;
+        return this.#state.access.apply(op.change, opId) ? APPLIED : ABSENT;
       case 'barrier':
         return APPLIED;
       case 'declareQueue':
-        this.queues.declare(op, place);
+        this.queues.declare(op, opId);
         return APPLIED;
       case 'endQueue':
         return this.queues.end(op.name) ? APPLIED : ABSENT;
       case 'send':
         return { added: APPLIED, full: REFUSED, absent: ABSENT }[
-          this.queues.send(op.name, new Message(place, op))
+          this.queues.send(op.name, new Message(opId, op))
         ];
       case 'fail':
-        return this.queues.fail(op, place) ? APPLIED : ABSENT;
+        return this.queues.applyFail(op, opId) ? APPLIED : ABSENT;
       case 'hand':
       case 'settleShared':
       case 'bring':
       case 'endShared': {
         const group = this.#state.groups.at(op.group);
-        return group === null ? ABSENT : this.#changeGroup(group, op, place);
+        return group === null ? ABSENT : this.#changeGroup(group, op, opId);
       }
       case 'endSession':
       case 'subscribe':
@@ -110,36 +110,36 @@ export class Applying {
       case 'assign':
       case 'complete': {
         const session = this.#state.sessions.get(op.clientId);
-        return session === null ? ABSENT : this.#change(session, op, place);
+        return session === null ? ABSENT : this.#changeSession(session, op, opId);
       }
       default:
         return unreachable(op);
     }
   }
 
-  #open(op: Extract<Op, { type: 'openSession' }>, place: Place): Outcome {
-    const former = this.#state.sessions.get(op.clientId);
-    if (former !== null && op.isClean) this.#end(former);
+  #openSession(op: Extract<Op, { type: 'openSession' }>, opId: OpId): OpOutcome {
+    const previous = this.#state.sessions.get(op.clientId);
+    if (previous !== null && op.isClean) this.#endSession(previous);
     this.#state.wills.take(op.clientId);
-    if (op.will !== null) this.#state.wills.set(place, op.clientId, op.will);
-    const present = op.isClean ? null : former;
-    if (present !== null) {
-      present.user = op.user;
-      present.bounds = op.queue;
-      present.expirySeconds = op.expirySeconds;
+    if (op.will !== null) this.#state.wills.set(opId, op.clientId, op.will);
+    const resumed = op.isClean ? null : previous;
+    if (resumed !== null) {
+      resumed.user = op.user;
+      resumed.bounds = op.queue;
+      resumed.expirySeconds = op.expirySeconds;
       // The client was still recorded as connected, so everything queued may have been sent to it.
-      if (present.detachedAt === null) present.unsentFrom = present.queue.next;
-      this.#state.sessions.detached(present, null);
-      present.recalls.cameBack(place);
-      this.#state.groups.renew(present);
+      if (resumed.detachedAt === null) resumed.unsentFrom = resumed.queue.next;
+      this.#state.sessions.setDetachedAt(resumed, null);
+      resumed.replays.onReconnect(opId);
+      this.#state.groups.adoptBounds(resumed);
     } else if (op.expirySeconds > 0) {
       const { clientId, user, expirySeconds, queue } = op;
-      this.#state.sessions.begin({ clientId, user, bounds: queue, expirySeconds, detachedAt: null }, place);
+      this.#state.sessions.begin({ clientId, user, bounds: queue, expirySeconds, detachedAt: null }, opId);
     }
     return {
       type: 'opened',
-      isPresent: present !== null,
-      isDurable: present !== null || op.expirySeconds > 0,
+      isPresent: resumed !== null,
+      isDurable: resumed !== null || op.expirySeconds > 0,
     };
   }
 
@@ -147,14 +147,14 @@ export class Applying {
    * Publishes the will after its delay or when the session ends, whichever comes first. Source: MQTT 5.0
    * §3.1.3.2.2.
    */
-  #close({ clientId, at, expirySeconds }: Extract<Op, { type: 'closeSession' }>): Outcome {
+  #closeSession({ clientId, at, expirySeconds }: Extract<Op, { type: 'closeSession' }>): OpOutcome {
     const session = this.#state.sessions.get(clientId);
     const expiry = expirySeconds ?? session?.expirySeconds ?? 0;
     const will = this.#state.wills.get(clientId)?.will;
-    if (will !== undefined) this.#state.wills.await(clientId, at + delayOf(will, expiry));
+    if (will !== undefined) this.#state.wills.schedule(clientId, at + delayOf(will, expiry));
     if (session === null || session.declared !== null) return ABSENT;
     session.expirySeconds = expiry;
-    this.#detached(session, at);
+    this.#markDetached(session, at);
     return APPLIED;
   }
 
@@ -162,47 +162,47 @@ export class Applying {
    * Treats every connected client as disconnected since `at`. Clients may come back, so each gets its full
    * will delay and session expiry.
    */
-  #claimed(at: number, { seq }: Place): Outcome {
+  #applyClaim(at: number, { seq }: OpId): OpOutcome {
     for (const { clientId, will } of this.#state.wills.all()) {
       const expiry = this.#state.sessions.get(clientId)?.expirySeconds ?? 0;
-      this.#state.wills.lose(clientId, at + Math.max(delayOf(will, expiry), will.patienceMs), seq);
+      this.#state.wills.scheduleAfterFailover(clientId, at + Math.max(delayOf(will, expiry), will.failoverDelayMs), seq);
     }
     for (const session of [...this.#state.sessions.all()])
       // The previous active server may have sent any message in a declared queue.
       if (session.declared !== null) session.unsentFrom = session.queue.next;
-      else if (session.detachedAt === null) this.#detached(session, at);
+      else if (session.detachedAt === null) this.#markDetached(session, at);
     this.#state.groups.endRetired();
     return APPLIED;
   }
 
-  #detached(session: Session, at: number): void {
-    if (session.expirySeconds === 0) return this.#end(session);
+  #markDetached(session: Session, at: number): void {
+    if (session.expirySeconds === 0) return this.#endSession(session);
     session.unsentFrom = session.queue.next;
-    this.#state.sessions.detached(session, at);
+    this.#state.sessions.setDetachedAt(session, at);
   }
 
-  #end(session: Session): void {
+  #endSession(session: Session): void {
     this.#state.router.leave(session);
     this.#state.sessions.end(session);
   }
 
-  #change(session: Session, op: SessionOp, place: Place): Outcome {
+  #changeSession(session: Session, op: SessionOp, opId: OpId): OpOutcome {
     switch (op.type) {
       case 'endSession':
         if (session.detachedAt !== op.detachedAt) return ABSENT;
-        this.#end(session);
+        this.#endSession(session);
         return APPLIED;
       case 'subscribe':
-        this.#subscribe(session, op.subscriptions, place);
+        this.#subscribe(session, op.subscriptions, opId);
         return APPLIED;
       case 'unsubscribe': {
         const existed = this.#state.router.unsubscribe(session, op.filters);
-        this.#state.sessions.changed(session);
+        this.#state.sessions.markChanged(session);
         return { type: 'unsubscribed', existed };
       }
       case 'recall':
-        if (!this.recall(session, op)) return ABSENT;
-        this.#state.sessions.changed(session);
+        if (!this.applyReplayBatch(session, op)) return ABSENT;
+        this.#state.sessions.markChanged(session);
         return APPLIED;
       case 'settle':
         for (const number of op.numbers) this.#state.sessions.settle(session, number);
@@ -213,7 +213,7 @@ export class Applying {
       case 'reserve':
         return { type: 'reserved', from: session.queue.skip(op.count) };
       case 'receive':
-        return this.#receive(session, op, place);
+        return this.#receive(session, op, opId);
       case 'release':
         return this.#state.sessions.release(session, op.packetId) ? APPLIED : ABSENT;
       case 'assign':
@@ -227,20 +227,20 @@ export class Applying {
     }
   }
 
-  #subscribe(session: Session, subscriptions: readonly Subscription[], place: Place): void {
+  #subscribe(session: Session, subscriptions: readonly Subscription[], opId: OpId): void {
     for (const [n, subscription] of subscriptions.entries()) {
-      const itsPlace = { seq: place.seq, index: place.index + n };
-      const isNew = this.#state.router.subscribe(session, subscription, itsPlace);
-      if (wantsRetained(subscription, isNew)) this.bringRetained(session, subscription, itsPlace);
+      const itsOpId = { seq: opId.seq, index: opId.index + n };
+      const isNew = this.#state.router.subscribe(session, subscription, itsOpId);
+      if (wantsRetained(subscription, isNew)) this.replayRetained(session, subscription, itsOpId);
     }
-    this.#state.sessions.changed(session);
+    this.#state.sessions.markChanged(session);
   }
 
   /**
    * Delivers the retained messages that were published up to `through`. A filter without wildcards has at most one,
    * which is delivered immediately. For other filters, a replay begins.
    */
-  bringRetained(session: Session, subscription: Subscription, through: Place): void {
+  replayRetained(session: Session, subscription: Subscription, through: OpId): void {
     const { retained, router, ready, groups } = this.#state;
     const { filter } = subscription;
     // A queue's address may have a retained message from before the queue. Every reader would get it each time
@@ -248,30 +248,30 @@ export class Applying {
     if (groups.isShared(subscription)) return;
     if (!hasWildcard(filter)) {
       const message = retained.at(filter);
-      if (message !== null && !isAfter(message.place, through))
+      if (message !== null && !isAfter(message.opId, through))
         router.deliverRetained(session, message, subscription);
     } else if (retained.count > 0) {
-      session.recalls.begin(filter, through);
+      session.replays.begin(filter, through);
       ready.add(session);
     }
   }
 
   /** Returns false if no replay in progress matches the batch. */
-  recall(session: Session, piece: RecallPiece): boolean {
-    const recall = session.recalls.of(piece);
-    const subscription = session.subscriptions.get(piece.filter);
-    if (recall === null || subscription === undefined) return false;
+  applyReplayBatch(session: Session, batch: ReplayBatch): boolean {
+    const replay = session.replays.forBatch(batch);
+    const subscription = session.subscriptions.get(batch.filter);
+    if (replay === null || subscription === undefined) return false;
     const { retained, router } = this.#state;
-    for (const address of piece.addresses) {
+    for (const address of batch.addresses) {
       const message = retained.at(address);
-      if (message !== null && isOf(message, recall, subscription.qos))
+      if (message !== null && isPartOfReplay(message, replay, subscription.qos))
         router.deliverRetained(session, message, subscription);
     }
-    session.recalls.cameTo(recall, piece.after);
+    session.replays.advance(replay, batch.after);
     return true;
   }
 
-  #changeGroup(group: Group, op: GroupOp, place: Place): Outcome {
+  #changeGroup(group: Group, op: GroupOp, opId: OpId): OpOutcome {
     switch (op.type) {
       case 'hand':
         return group.applyHand(this.#state.sessions.get(op.clientId), op.numbers) ? APPLIED : ABSENT;
@@ -279,7 +279,7 @@ export class Applying {
         group.applySettle(op.numbers);
         return APPLIED;
       case 'bring':
-        group.applyBring(new Message(place, op));
+        group.applyBring(new Message(opId, op));
         return APPLIED;
       case 'endShared':
         return group.applyEnd() ? APPLIED : ABSENT;
@@ -292,10 +292,10 @@ export class Applying {
    * Keeps no packet identifier for a refused message, because the client may send it again. Source: MQTT 5.0
    * §4.3.3.
    */
-  #receive(session: Session, op: Extract<Op, { type: 'receive' }>, place: Place): Outcome {
-    if (session.handshakes.received.has(op.packetId)) return MATCHED;
+  #receive(session: Session, op: Extract<Op, { type: 'receive' }>, opId: OpId): OpOutcome {
+    if (session.qos2.received.has(op.packetId)) return MATCHED;
     const { clientId } = session;
-    const outcome = this.#publish(new Message(place, op), { from: clientId, publisher: clientId });
+    const outcome = this.#publish(new Message(opId, op), { from: clientId, publisher: clientId });
     if (outcome.type !== 'refused') this.#state.sessions.receive(session, op.packetId);
     return outcome;
   }
@@ -304,11 +304,11 @@ export class Applying {
   #publish(
     message: Message,
     { from, publisher }: Readonly<{ from: string | null; publisher: string | null }>,
-  ): Outcome {
-    return this.#published(message, this.#state.router.route(message, from), publisher);
+  ): OpOutcome {
+    return this.#finishPublish(message, this.#state.router.route(message, from), publisher);
   }
 
-  #published(message: Message, routed: Routed, publisher: string | null): Outcome {
+  #finishPublish(message: Message, routed: RouteResult, publisher: string | null): OpOutcome {
     if (routed === 'refused') return REFUSED;
     // A message in a queue goes to one client, so later subscribers must not get it.
     // A message retained before the queue was declared can still be deleted.
@@ -322,7 +322,7 @@ export class Applying {
 const delayOf = ({ delaySeconds }: Will, expirySeconds: number): number =>
   1000 * (expirySeconds === NEVER_EXPIRES ? delaySeconds : Math.min(delaySeconds, expirySeconds));
 
-const contentOf = (will: Will, at: number): Content => ({
+const contentOf = (will: Will, at: number): MessageContent => ({
   ...will,
   expiresAt: will.expirySeconds === null ? null : at + will.expirySeconds * 1000,
 });

@@ -7,24 +7,24 @@
  */
 import { assert } from '../../base/index.ts';
 import type { AccessState } from '../access/index.ts';
-import { Applying } from './applying.ts';
+import { OpApplier } from './applying.ts';
 import { costOf } from './cost.ts';
-import type { Change } from './checkpoint/keys.ts';
+import type { KeyChange } from './checkpoint/keys.ts';
 import type { DeclaredQueues } from './declared-queues.ts';
 import { PAGING, type PagingSizes } from './checkpoint/paging.ts';
 import { EMPTY_STATE, type StateReader } from './checkpoint/state-reader.ts';
-import type { Lending } from './groups/lending.ts';
-import { type Content, Message, NOWHERE, type Place, type Qos } from './operations/message.ts';
-import { readerOf } from './operations/declared-queue.ts';
+import type { GroupDispatch } from './groups/lending.ts';
+import { type MessageContent, Message, NO_OP_ID, type OpId, type Qos } from './operations/message.ts';
+import { readerClientId } from './operations/declared-queue.ts';
 import { decodeOps } from './operations/op-codec.ts';
-import { type Op, type Outcome, placesOf, type RecallPiece } from './operations/op.ts';
+import { type Op, type OpOutcome, opIdCount, type ReplayBatch } from './operations/op.ts';
 import type { QueueBounds } from './operations/queue-bounds.ts';
 import { type SharedFilter, type Subscription, wantsRetained } from './operations/subscription.ts';
 import type { DropCounter } from './queues/drops.ts';
-import type { Taker } from './queues/taker.ts';
+import type { GroupMember } from './queues/taker.ts';
 import { restore } from './restore.ts';
-import { isOf, type Recall } from './retained/recalls.ts';
-import type { RetainedBounds, Retaining } from './retained/retained.ts';
+import { isPartOfReplay, type RetainedReplay } from './retained/recalls.ts';
+import type { RetainedBounds, RetainedCandidate } from './retained/retained.ts';
 import { Session } from './sessions/session.ts';
 import type { HeldWill } from './sessions/wills.ts';
 import { digestOf } from './state-digest.ts';
@@ -55,7 +55,7 @@ export type BrokerStats = Readonly<{
 export class Broker {
   readonly #sizes: MemorySizes;
   #state: State;
-  #applying: Applying;
+  #applier: OpApplier;
   #local = new Map<Session, { compactThrough: number }>();
   #appliedSeq = 0;
   #steps = 0;
@@ -67,7 +67,7 @@ export class Broker {
   constructor(paging: PagingSizes = PAGING, localBytesMax = Infinity) {
     this.#sizes = { paging, localBytesMax };
     this.#state = emptyState(EMPTY_STATE, this.#sizes);
-    this.#applying = new Applying(this.#state);
+    this.#applier = new OpApplier(this.#state);
   }
 
   /** The latest pair time (ms) named by an operation; 0 if none was. */
@@ -102,23 +102,23 @@ export class Broker {
   load(reader: StateReader): void {
     this.#steps += this.#state.router.steps;
     const state = (this.#state = emptyState(reader, this.#sizes));
-    this.#applying = new Applying(state);
+    this.#applier = new OpApplier(state);
     this.#local = new Map();
     this.#appliedSeq = 0;
-    restore(state, this.#applying.queues);
+    restore(state, this.#applier.queues);
   }
 
   /**
    * Applies the operations of one committed entry and returns one outcome for each, in order. Entries must
    * come in order, each once. Payloads stay views into `body` until the next checkpoint.
    */
-  apply(body: Uint8Array, at: number): readonly Outcome[] {
+  apply(body: Uint8Array, at: number): readonly OpOutcome[] {
     assert(at > this.#appliedSeq, 'an entry is applied again or too late', at);
-    const outcomes: Outcome[] = [];
+    const outcomes: OpOutcome[] = [];
     let index = 0;
     for (const op of decodeOps(body)) {
-      outcomes.push(this.#applying.apply(op, { seq: at, index }));
-      index += placesOf(op);
+      outcomes.push(this.#applier.apply(op, { seq: at, index }));
+      index += opIdCount(op);
     }
     this.#appliedSeq = at;
     this.#steps += outcomes.length;
@@ -129,47 +129,47 @@ export class Broker {
    * Returns what has changed in the durable state since the last call (or `load`), to be stored together with
    * `appliedSeq`. Anything that came and went in between is left out. Values are computed on first access.
    * They show the state at the time of this call, whatever is applied meanwhile. Once all values have been
-   * read, no message in memory refers to its journal entry any more. Call `stored` when the changes are
+   * read, no message in memory refers to its journal entry any more. Call `markStored` when the changes are
    * durable, and only then call this again.
    */
-  changes(): readonly Change[] {
+  changes(): readonly KeyChange[] {
     this.#state.sessions.collect();
     this.#state.retained.collect();
     this.#state.wills.collect();
     this.#state.time.collect();
     this.#state.access.collect();
-    for (const [session, seen] of this.#local) {
-      if (session.queue.next === seen.compactThrough) continue;
-      for (const { message } of session.queue.since(seen.compactThrough)) message.compact();
-      seen.compactThrough = session.queue.next;
+    for (const [session, progress] of this.#local) {
+      if (session.queue.next === progress.compactThrough) continue;
+      for (const { message } of session.queue.since(progress.compactThrough)) message.compact();
+      progress.compactThrough = session.queue.next;
     }
     this.#state.groups.compact();
-    return this.#state.ledger.take();
+    return this.#state.checkpoints.takeChanges();
   }
 
   /**
    * Call this once the reader passed to `load` returns all changes from `changes`. Queued messages in the
    * store can then be dropped from memory.
    */
-  stored(): void {
-    this.#state.ledger.stored();
+  markStored(): void {
+    this.#state.checkpoints.markStored();
   }
 
   /** Approximate memory, in bytes, of queued and retained messages that `changes` has not returned yet. */
   get freshBytes(): number {
-    return this.#state.ledger.freshBytes;
+    return this.#state.checkpoints.freshBytes;
   }
 
   /**
    * True if the store still has data that is no longer in the state. Further calls of `changes` delete it.
    */
-  get hasLeftovers(): boolean {
-    return !this.#state.ledger.leftovers.isEmpty;
+  get hasOrphanedPages(): boolean {
+    return !this.#state.checkpoints.orphanedPages.isEmpty;
   }
 
   /** True if `changes` would mostly return messages that wait far back in their queues. */
   get isMostlyBacklog(): boolean {
-    return this.#state.ledger.isMostlyBacklog;
+    return this.#state.checkpoints.isMostlyBacklog;
   }
 
   /**
@@ -181,13 +181,13 @@ export class Broker {
   }
 
   stats(): BrokerStats {
-    const { ledger, locals, retained, router, sessions } = this.#state;
+    const { checkpoints, locals, retained, router, sessions } = this.#state;
     return {
       durableSessions: sessions.count,
       detachedSessions: sessions.detachedCount,
-      queuedMessages: ledger.waiting.messages + locals.waiting.messages,
-      queuedBytes: ledger.waiting.bytes + locals.waiting.bytes,
-      queuedMemoryBytes: ledger.memoryBytes,
+      queuedMessages: checkpoints.totals.messages + locals.totals.messages,
+      queuedBytes: checkpoints.totals.bytes + locals.totals.bytes,
+      queuedMemoryBytes: checkpoints.memoryBytes,
       retainedMessages: retained.count,
       retainedBytes: retained.bytes,
       subscriptions: router.subscriptions,
@@ -220,9 +220,9 @@ export class Broker {
   }
 
   /** Sessions that will expire unless their client reconnects, with the pair time (ms) at which they do. */
-  *endingSessions(): Iterable<Readonly<{ clientId: string; detachedAt: number; endsAt: number }>> {
-    for (const { clientId, detachedAt, endsAt } of this.#state.sessions.all())
-      if (detachedAt !== null && endsAt !== null) yield { clientId, detachedAt, endsAt };
+  *expiringSessions(): Iterable<Readonly<{ clientId: string; detachedAt: number; endsAt: number }>> {
+    for (const { clientId, detachedAt, expiresAt } of this.#state.sessions.all())
+      if (detachedAt !== null && expiresAt !== null) yield { clientId, detachedAt, endsAt: expiresAt };
   }
 
   /** The durable sessions. Sessions may start and end during the iteration. */
@@ -230,24 +230,24 @@ export class Broker {
     return clientsIn(this.#state.sessions.all());
   }
 
-  /** The durable sessions that began after `place`. */
-  sessionsBehind(place: Place): Iterable<Session> {
-    return clientsIn(this.#state.sessions.behind(place));
+  /** The durable sessions that began after `opId`. */
+  sessionsAfter(opId: OpId): Iterable<Session> {
+    return clientsIn(this.#state.sessions.after(opId));
   }
 
   /** The declared queues. */
   get queues(): Pick<DeclaredQueues, 'get' | 'all' | 'readersOf' | 'isTooLarge'> {
-    return this.#applying.queues;
+    return this.#applier.queues;
   }
 
   /** True if a declared queue gets the messages of this address, so that both servers must have them. */
-  isCollected(address: string): boolean {
-    return this.#applying.queues.isCollected(address);
+  isRoutedToQueue(address: string): boolean {
+    return this.#applier.queues.isRoutedToQueue(address);
   }
 
   /** True if a client, a group or a queue would get a message of this address. */
   hasRecipients(address: string): boolean {
-    return this.#state.router.reach(address) > 0;
+    return this.#state.router.recipientCount(address) > 0;
   }
 
   /** True if any retained message has an expiry time. */
@@ -255,12 +255,12 @@ export class Broker {
     return this.#state.retained.hasExpiring;
   }
 
-  /** See `Retained.excess`. */
-  retainedExcess(retaining: Retaining, bounds: RetainedBounds): keyof RetainedBounds | null {
-    return this.#state.retained.excess(retaining, bounds);
+  /** See `RetainedStore.exceededLimit`. */
+  retainedExcess(candidate: RetainedCandidate, bounds: RetainedBounds): keyof RetainedBounds | null {
+    return this.#state.retained.exceededLimit(candidate, bounds);
   }
 
-  /** See `Retained.expired`: addresses for `dropRetained`. */
+  /** See `RetainedStore.expired`: addresses for `dropRetained`. */
   expiredRetained(now: number, count: number): readonly string[] {
     return this.#state.retained.expired(now, count);
   }
@@ -273,13 +273,13 @@ export class Broker {
 
   /** Lets this server read a declared queue. Returns null if there is none of this name that it may read. */
   attachReader(name: string): Session | null {
-    const reader = this.#state.sessions.get(readerOf(name));
+    const reader = this.#state.sessions.get(readerClientId(name));
     if (reader !== null) reader.isAttached = true;
     return reader;
   }
 
   /** Distributes the messages of shared subscriptions on the active server. */
-  get lending(): Lending {
+  get groupDispatch(): GroupDispatch {
     return this.#state.groups;
   }
 
@@ -293,9 +293,9 @@ export class Broker {
 
   /** Starts a session that is not durable and attaches a connection to it. */
   openLocal(clientId: string, bounds: QueueBounds): Session {
-    const queue = this.#state.locals.begin((number) => void queue.remove(number));
-    const terms = { clientId, user: null, bounds, expirySeconds: 0, detachedAt: null };
-    const session = new Session(terms, null, queue);
+    const queue = this.#state.locals.create((number) => void queue.remove(number));
+    const settings = { clientId, user: null, bounds, expirySeconds: 0, detachedAt: null };
+    const session = new Session(settings, null, queue);
     session.isAttached = true;
     this.#local.set(session, { compactThrough: 0 });
     return session;
@@ -307,8 +307,8 @@ export class Broker {
    */
   detach(session: Session, isLost = false): void {
     session.isAttached = false;
-    session.takePassing();
-    session.owed.length = 0;
+    session.takeTransient();
+    session.pendingQos0.length = 0;
     this.#state.groups.detach(session, isLost);
     if (!this.#local.delete(session)) return;
     this.#state.router.leave(session);
@@ -317,7 +317,7 @@ export class Broker {
 
   /**
    * Subscribes a session that is not durable, effective immediately. Returns the subscriptions that need
-   * retained messages: pass these to `bringRetained`.
+   * retained messages: pass these to `replayRetained`.
    */
   subscribeLocal(session: Session, subscriptions: readonly Subscription[]): readonly Subscription[] {
     assert(this.#local.has(session), `${session.clientId} has no local session`);
@@ -335,30 +335,30 @@ export class Broker {
   /**
    * Delivers retained messages for these subscriptions to a session that is not durable. It skips messages
    * published after entry `through`, because the session received them when they were published. For filters
-   * with wildcards, `recallLocal` delivers the messages.
+   * with wildcards, `replayLocal` delivers the messages.
    */
-  bringRetained(session: Session, subscriptions: readonly Subscription[], through: number): void {
+  replayRetained(session: Session, subscriptions: readonly Subscription[], through: number): void {
     if (!this.#local.has(session)) return;
     for (const subscription of subscriptions)
       if (session.subscriptions.has(subscription.filter))
-        this.#applying.bringRetained(session, subscription, { seq: through, index: LAST_INDEX });
+        this.#applier.replayRetained(session, subscription, { seq: through, index: LAST_INDEX });
   }
 
   /**
    * Returns the addresses of the next `countMax` retained messages that the replay has yet to deliver, in order of
    * publication. `granted`: QoS of the subscription.
    */
-  retainedAddresses(recall: Recall, granted: Qos, countMax = Infinity): readonly string[] {
+  retainedAddresses(replay: RetainedReplay, granted: Qos, countMax = Infinity): readonly string[] {
     const addresses: string[] = [];
-    for (const message of this.#state.retained.matching(recall.filter)) {
+    for (const message of this.#state.retained.matching(replay.filter)) {
       if (addresses.length >= countMax) break;
-      if (isOf(message, recall, granted)) addresses.push(message.address);
+      if (isPartOfReplay(message, replay, granted)) addresses.push(message.address);
     }
     return addresses;
   }
 
   /** Returns the addresses of up to `countMax` retained messages that match the filter, in order of publication. */
-  retainedBelow(filter: string, countMax: number): readonly string[] {
+  retainedMatching(filter: string, countMax: number): readonly string[] {
     const addresses: string[] = [];
     for (const { address } of this.#state.retained.matching(filter)) {
       if (addresses.length >= countMax) break;
@@ -376,8 +376,8 @@ export class Broker {
    * Delivers a batch of a replay to a session that is not durable. For durable sessions, the operation `'recall'`
    * does this.
    */
-  recallLocal(session: Session, piece: RecallPiece): void {
-    this.#applying.recall(session, piece);
+  replayLocal(session: Session, batch: ReplayBatch): void {
+    this.#applier.applyReplayBatch(session, batch);
   }
 
   settleLocal(session: Session, number: number): void {
@@ -388,20 +388,20 @@ export class Broker {
    * Sends a message with QoS 0 to all connected subscribers, without the journal. `from`: as in `publish`.
    * Returns false if there was no subscriber.
    */
-  pass(content: Content, from: string | null): boolean {
-    return this.#state.router.route(new Message(NOWHERE, content), from) === 'matched';
+  publishTransient(content: MessageContent, from: string | null): boolean {
+    return this.#state.router.route(new Message(NO_OP_ID, content), from) === 'matched';
   }
 
   /**
    * Sends such a message to one session, marked as retained. A client that is not reading at the moment
    * doesn't get it.
    */
-  passTo(session: Session, content: Content, subscription: Subscription): void {
-    this.#state.router.deliverRetained(session, new Message(NOWHERE, content), subscription, false);
+  sendTransientTo(session: Session, content: MessageContent, subscription: Subscription): void {
+    this.#state.router.deliverRetained(session, new Message(NO_OP_ID, content), subscription, false);
   }
 
   /** Returns the attached sessions and other group members that have had something new since the last call. */
-  takeReady(): readonly Taker[] {
+  takeReady(): readonly GroupMember[] {
     return this.#state.ready.take();
   }
 }

@@ -17,10 +17,10 @@ export function costOf(op: Op, { router, sessions, wills }: State): number {
   switch (op.type) {
     case 'publish':
     case 'receive':
-      return 1 + router.reach(op.address);
+      return 1 + router.recipientCount(op.address);
     case 'fireWill': {
       const held = wills.get(op.clientId);
-      return 1 + (held === null ? 0 : router.reach(held.will.address));
+      return 1 + (held === null ? 0 : router.recipientCount(held.will.address));
     }
     case 'subscribe':
       return costOfFilters(op.subscriptions);
@@ -32,7 +32,7 @@ export function costOf(op: Op, { router, sessions, wills }: State): number {
     case 'endSession':
       return 1 + subscriptionsOf(sessions.get(op.clientId));
     case 'declareQueue':
-      return 1 + op.terms.filters.length * GROUP_STEPS;
+      return 1 + op.settings.filters.length * GROUP_STEPS;
     case 'recall':
     case 'dropRetained':
       return 1 + op.addresses.length;

@@ -3,21 +3,21 @@
  * reads are sessions without a client. Source: operations/declared-queue.ts.
  */
 import type { StoredQueue } from './checkpoint/keys.ts';
-import { asDeadLetter, DEAD_LETTER_TERMS, deadLettersOf, isDeadLetters } from './operations/dead-letters.ts';
-import { type DeclaredQueue, readerOf } from './operations/declared-queue.ts';
-import { Message, type Place } from './operations/message.ts';
+import { asDeadLetter, DEAD_LETTER_SETTINGS, deadLetterQueueOf, isDeadLetterQueue } from './operations/dead-letters.ts';
+import { type DeclaredQueue, readerClientId } from './operations/declared-queue.ts';
+import { Message, type OpId } from './operations/message.ts';
 import type { Op } from './operations/op.ts';
 import { plainSubscription } from './operations/subscription.ts';
 import type { DurableQueue } from './queues/durable-queue.ts';
 import type { MessageQueue } from './queues/queue.ts';
 import { isFullFor } from './queues/room.ts';
-import type { Taker } from './queues/taker.ts';
-import { placeOf } from './sessions/durable-sessions.ts';
+import type { GroupMember } from './queues/taker.ts';
+import { sessionOpId } from './sessions/durable-sessions.ts';
 import type { Session } from './sessions/session.ts';
 import type { State } from './state.ts';
 
 /** A declared queue with its messages. */
-export type QueueSight = DeclaredQueue & Readonly<{ queue: MessageQueue; place: Place }>;
+export type DeclaredQueueView = DeclaredQueue & Readonly<{ queue: MessageQueue; opId: OpId }>;
 
 type Failure = Extract<Op, { type: 'fail' }>;
 
@@ -32,22 +32,22 @@ export class DeclaredQueues {
   }
 
   /** Null if there is no queue of this name. */
-  get(name: string): QueueSight | null {
+  get(name: string): DeclaredQueueView | null {
     const reader = this.#readerOf(name);
-    if (reader?.declared) return { ...reader.declared, queue: reader.queue, place: placeOf(reader) };
+    if (reader?.declared) return { ...reader.declared, queue: reader.queue, opId: sessionOpId(reader) };
     const durable = this.#state.groups.queue(name)?.durable ?? null;
     if (!durable?.declared) return null;
-    return { ...durable.declared, queue: durable.queue, place: durable.place };
+    return { ...durable.declared, queue: durable.queue, opId: durable.opId };
   }
 
   /** Sorted by name. */
-  all(): readonly QueueSight[] {
+  all(): readonly DeclaredQueueView[] {
     return [...this.#names].sort().flatMap((name) => this.get(name) ?? []);
   }
 
   /** True if a declared queue gets the messages of this address. */
-  isCollected(address: string): boolean {
-    return this.#names.size > 0 && this.#state.router.isCollected(address);
+  isRoutedToQueue(address: string): boolean {
+    return this.#names.size > 0 && this.#state.router.isRoutedToQueue(address);
   }
 
   /** True if a queue that clients read would get a message of this size, but could never hold it. */
@@ -56,28 +56,28 @@ export class DeclaredQueues {
   }
 
   /** Starts a queue, or changes its settings and keeps its messages. If its kind of reader changes, it starts empty. */
-  declare({ name, terms }: DeclaredQueue, place: Place): void {
+  declare({ name, settings }: DeclaredQueue, opId: OpId): void {
     const { router, sessions } = this.#state;
-    const declared = { name, terms };
-    const former = this.get(name);
-    if (former !== null && former.terms.readers !== terms.readers) this.end(name);
-    this.#note(declared);
-    if (terms.readers === 'clients') return router.declare(declared, place);
-    const reader = this.#readerOf(name) ?? sessions.beginReader(declared, place);
+    const declared = { name, settings };
+    const previous = this.get(name);
+    if (previous !== null && previous.settings.readers !== settings.readers) this.end(name);
+    this.#register(declared);
+    if (settings.readers === 'clients') return router.declare(declared, opId);
+    const reader = this.#readerOf(name) ?? sessions.beginReader(declared, opId);
     reader.declared = declared;
-    reader.bounds = terms.bounds;
-    this.#fill(reader, declared);
-    sessions.changed(reader);
+    reader.bounds = settings.bounds;
+    this.#subscribeFilters(reader, declared);
+    sessions.markChanged(reader);
   }
 
   restore({ declared, failures }: StoredQueue, queue: DurableQueue): Session | null {
-    this.#note(declared);
-    if (declared.terms.readers === 'clients') {
+    this.#register(declared);
+    if (declared.settings.readers === 'clients') {
       this.#state.groups.restoreQueue({ declared, failures }, queue);
       return null;
     }
     const reader = this.#state.sessions.restoreReader(declared, queue);
-    this.#fill(reader, declared);
+    this.#subscribeFilters(reader, declared);
     return reader;
   }
 
@@ -93,7 +93,7 @@ export class DeclaredQueues {
   }
 
   /** The clients that have subscribed to the queue, including those that are not connected. */
-  readersOf(name: string): readonly Taker[] {
+  readersOf(name: string): readonly GroupMember[] {
     return Array.from(this.#state.groups.queue(name)?.members ?? [], ([reader]) => reader);
   }
 
@@ -104,7 +104,7 @@ export class DeclaredQueues {
   send(name: string, message: Message): 'added' | 'full' | 'absent' {
     const found = this.get(name);
     if (found === null) return 'absent';
-    const { bounds } = found.terms;
+    const { bounds } = found.settings;
     if (bounds.whenFull !== 'dropOldest' && isFullFor(found.queue, bounds, message)) return 'full';
     this.#add(name, message);
     return 'added';
@@ -114,32 +114,32 @@ export class DeclaredQueues {
    * Moves messages that have failed for the last time to the dead-letter queue. Returns false if there is no queue of
    * this name.
    */
-  fail({ name, numbers, why, isFinal, at }: Failure, place: Place): boolean {
+  applyFail({ name, numbers, why, isFinal, at }: Failure, opId: OpId): boolean {
     const reader = this.#readerOf(name);
     const group = this.#state.groups.queue(name);
     if (reader === null && group === null) return false;
-    const dead =
+    const deadLetters =
       group === null
-        ? numbers.flatMap((number) => (reader === null ? [] : this.#takeOut(reader, number)))
+        ? numbers.flatMap((number) => (reader === null ? [] : this.#removeForDeadLetter(reader, number)))
         : group.applyFail(numbers, isFinal);
     // Only an earlier release proposes this for a dead letter.
-    if (dead.length === 0 || isDeadLetters(name)) return true;
-    const target = deadLettersOf(name);
-    if (this.get(target) === null) this.declare({ name: target, terms: DEAD_LETTER_TERMS }, place);
-    for (const [n, message] of dead.entries())
+    if (deadLetters.length === 0 || isDeadLetterQueue(name)) return true;
+    const deadLetterQueue = deadLetterQueueOf(name);
+    if (this.get(deadLetterQueue) === null) this.declare({ name: deadLetterQueue, settings: DEAD_LETTER_SETTINGS }, opId);
+    for (const [n, message] of deadLetters.entries())
       this.#add(
-        target,
+        deadLetterQueue,
         new Message(
-          { seq: place.seq, index: place.index + n },
+          { seq: opId.seq, index: opId.index + n },
           asDeadLetter(message.content, { queue: name, why, at }),
         ),
       );
     return true;
   }
 
-  #note({ name, terms }: DeclaredQueue): void {
+  #register({ name, settings }: DeclaredQueue): void {
     this.#names.add(name);
-    this.#bytesMin = Math.min(this.#bytesMin, terms.bounds.bytes);
+    this.#bytesMin = Math.min(this.#bytesMin, settings.bounds.bytes);
   }
 
   #add(name: string, message: Message): void {
@@ -152,26 +152,26 @@ export class DeclaredQueues {
    * Takes a message out of a queue that the server reads. If the other system may have it with QoS 2, its packet
    * identifier must still be released.
    */
-  #takeOut(reader: Session, number: number): readonly Message[] {
+  #removeForDeadLetter(reader: Session, number: number): readonly Message[] {
     const queued = reader.queue.get(number);
     if (queued === null) return [];
-    if (number < reader.handshakes.assignedThrough) this.#state.sessions.settle(reader, number);
+    if (number < reader.qos2.assignedThrough) this.#state.sessions.settle(reader, number);
     else reader.queue.remove(number);
     return [queued.message];
   }
 
-  #fill(reader: Session, { terms }: DeclaredQueue): void {
+  #subscribeFilters(reader: Session, { settings }: DeclaredQueue): void {
     const { router } = this.#state;
-    const former = [...reader.subscriptions.values()];
+    const previous = [...reader.subscriptions.values()];
     router.unsubscribe(
       reader,
-      former.filter(({ filter }) => !terms.filters.includes(filter)),
+      previous.filter(({ filter }) => !settings.filters.includes(filter)),
     );
-    for (const filter of terms.filters)
-      router.subscribe(reader, { ...plainSubscription(filter, terms.qos), isRetainAsPublished: true }, null);
+    for (const filter of settings.filters)
+      router.subscribe(reader, { ...plainSubscription(filter, settings.qos), isRetainAsPublished: true }, null);
   }
 
   #readerOf(name: string): Session | null {
-    return this.#state.sessions.get(readerOf(name));
+    return this.#state.sessions.get(readerClientId(name));
   }
 }

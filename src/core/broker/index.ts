@@ -1,7 +1,7 @@
 /**
  * Addresses, queues, subscriptions and sessions, independent of the client's protocol. The state changes only
  * when committed operations are applied, on both servers by the same `apply`. `Op` lists everything that can
- * be proposed, and `Outcome` is the result returned to the proposer.
+ * be proposed, and `OpOutcome` is the result returned to the proposer.
  *
  *     operations/   operations that can be proposed, and their encoding
  *     topics/       which filter matches which topic
@@ -14,27 +14,27 @@
  * The files of this directory use all of them.
  */
 export { Broker, type BrokerStats } from './broker.ts';
-export { matches } from './topics/filter-tree.ts';
+export { topicMatches } from './topics/filter-tree.ts';
 export { type Consumer } from './queues/consumer.ts';
-export { Lent, type Membership, type Taker } from './queues/taker.ts';
-export { type QueueSight } from './declared-queues.ts';
+export { UnackedDelivery, type MemberDeliveries, type GroupMember } from './queues/taker.ts';
+export { type DeclaredQueueView } from './declared-queues.ts';
 export {
-  DEAD_LETTER_TERMS,
-  deadLettersOf,
+  DEAD_LETTER_SETTINGS,
+  deadLetterQueueOf,
   fromDeadLetter,
-  isDeadLetters,
+  isDeadLetterQueue,
 } from './operations/dead-letters.ts';
-export { addressOf, isSameQueue, type DeclaredQueue, type QueueTerms } from './operations/declared-queue.ts';
+export { queueAddress, isSameQueue, type DeclaredQueue, type QueueSettings } from './operations/declared-queue.ts';
 export { userProperty, withUserProperties } from './operations/user-properties.ts';
-export { type Delivery, type Passing, type Queued, type QueuedQos } from './operations/delivery.ts';
-export { Message, NO_PROPERTIES, type Content, type Place, type Qos } from './operations/message.ts';
+export { type Delivery, type TransientDelivery, type QueuedMessage, type QueuedQos } from './operations/delivery.ts';
+export { Message, NO_PROPERTIES, type MessageContent, type OpId, type Qos } from './operations/message.ts';
 export { decodeOps, encodeOp } from './operations/op-codec.ts';
-export { NEVER_EXPIRES, type Op, type Outcome, type RecallPiece, type Will } from './operations/op.ts';
+export { NEVER_EXPIRES, type Op, type OpOutcome, type ReplayBatch, type Will } from './operations/op.ts';
 export { type QueueBounds } from './operations/queue-bounds.ts';
 export { type MessageQueue } from './queues/queue.ts';
 export { PAGING, type PagingSizes } from './checkpoint/paging.ts';
-export { isOf, type Recall } from './retained/recalls.ts';
-export { type RetainedBounds, type Retaining } from './retained/retained.ts';
+export { isPartOfReplay, type RetainedReplay } from './retained/recalls.ts';
+export { type RetainedBounds, type RetainedCandidate } from './retained/retained.ts';
 export {
   DROP_REASONS,
   NO_DROPS,
@@ -47,9 +47,9 @@ export { isFullFor } from './queues/room.ts';
 export { type StateReader, type StoredPair } from './checkpoint/state-reader.ts';
 export { storedMessages } from './stored-messages.ts';
 export { type Session } from './sessions/session.ts';
-export { type Change } from './checkpoint/keys.ts';
+export { type KeyChange } from './checkpoint/keys.ts';
 export {
-  nameOf,
+  subscriptionKey,
   plainSubscription,
   wantsRetained,
   type RetainHandling,

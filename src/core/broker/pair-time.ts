@@ -3,17 +3,17 @@
  * server continues from there. Otherwise wills, sessions and messages would expire too late, by as much as
  * one server's clock was ahead of the other's.
  */
-import { keyOf, timeValue } from './checkpoint/keys.ts';
-import type { Ledger } from './checkpoint/ledger.ts';
-import { NOWHERE } from './operations/message.ts';
+import { stateKey, timeValue } from './checkpoint/keys.ts';
+import type { CheckpointTracker } from './checkpoint/ledger.ts';
+import { NO_OP_ID } from './operations/message.ts';
 
 export class PairTime {
-  readonly #ledger: Ledger;
+  readonly #checkpoints: CheckpointTracker;
   #latest = 0;
   #isStored = true;
 
-  constructor(ledger: Ledger) {
-    this.#ledger = ledger;
+  constructor(checkpoints: CheckpointTracker) {
+    this.#checkpoints = checkpoints;
   }
 
   /** 0 if no operation has named a time yet. */
@@ -21,7 +21,7 @@ export class PairTime {
     return this.#latest;
   }
 
-  passed(at: number): void {
+  advanceTo(at: number): void {
     if (at <= this.#latest) return;
     this.#latest = at;
     this.#isStored = false;
@@ -35,6 +35,6 @@ export class PairTime {
   collect(): void {
     if (this.#isStored) return;
     this.#isStored = true;
-    this.#ledger.put(keyOf('time', NOWHERE), timeValue(this.#latest));
+    this.#checkpoints.put(stateKey('time', NO_OP_ID), timeValue(this.#latest));
   }
 }

@@ -26,37 +26,37 @@ const RECIPIENTS_MAX = 16_384;
  * When the limits are reached, the results stay until this many others were not kept. If many devices publish in
  * turn, replacing results sooner would drop each before it is used again.
  */
-const TURNED_AWAY_MAX = 16 * ADDRESSES_MAX;
+const SKIPPED_MAX = 16 * ADDRESSES_MAX;
 
 /** Results for longer addresses are not kept, because they could add up to much memory. */
 const ADDRESS_LENGTH_MAX = 256;
 
-export class KnownRecipients {
+export class RouteCache {
   #byAddress = new Map<string, Recipients>();
   #count = 0;
-  #turnedAway = 0;
+  #skipped = 0;
 
   get(address: string): Recipients | undefined {
     return this.#byAddress.get(address);
   }
 
-  keep(address: string, recipients: Recipients): void {
+  set(address: string, recipients: Recipients): void {
     const count = recipients.sessions.length + recipients.groups.length;
     if (count > RECIPIENTS_MAX || address.length > ADDRESS_LENGTH_MAX) return;
     if (this.#byAddress.size === ADDRESSES_MAX || this.#count + count > RECIPIENTS_MAX) {
-      this.#turnedAway += 1;
-      if (this.#turnedAway < TURNED_AWAY_MAX) return;
-      this.forget();
+      this.#skipped += 1;
+      if (this.#skipped < SKIPPED_MAX) return;
+      this.clear();
     }
     this.#byAddress.set(address, recipients);
     this.#count += count;
   }
 
   /** Clears all results. Call this for every new, changed or deleted subscription. */
-  forget(): void {
+  clear(): void {
     if (this.#byAddress.size === 0) return;
     this.#byAddress = new Map();
     this.#count = 0;
-    this.#turnedAway = 0;
+    this.#skipped = 0;
   }
 }

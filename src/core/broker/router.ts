@@ -5,21 +5,21 @@
  */
 import { Group } from './groups/group.ts';
 import type { Groups, Subscriber } from './groups/groups.ts';
-import { NO_IDS, type Passing } from './operations/delivery.ts';
+import { NO_IDS, type TransientDelivery } from './operations/delivery.ts';
 import type { DeclaredQueue } from './operations/declared-queue.ts';
-import { lowerQos, type Message, NOWHERE, type Place, type Qos } from './operations/message.ts';
-import { nameOf, type SharedFilter, type Subscription } from './operations/subscription.ts';
+import { lowerQos, type Message, NO_OP_ID, type OpId, type Qos } from './operations/message.ts';
+import { subscriptionKey, type SharedFilter, type Subscription } from './operations/subscription.ts';
 import type { DropCounter } from './queues/drops.ts';
 import type { LocalQueues } from './queues/local-queues.ts';
-import type { Ready } from './queues/ready.ts';
-import { dropReason, isFullFor, makeRoom } from './queues/room.ts';
-import { KnownRecipients, type Recipient, type Recipients } from './recipients.ts';
+import type { ReadyMembers } from './queues/ready.ts';
+import { dropReason, isFullFor, makeSpace } from './queues/room.ts';
+import { RouteCache, type Recipient, type Recipients } from './recipients.ts';
 import type { Session } from './sessions/session.ts';
 import type { FilterTree } from './topics/filter-tree.ts';
 
 type Writable<T> = { -readonly [Key in keyof T]: T[Key] };
 
-export type Routed = 'matched' | 'unmatched' | 'refused';
+export type RouteResult = 'matched' | 'unmatched' | 'refused';
 
 /**
  * Steps for a shared subscription that comes or goes. It may start or end a group, which costs this much more
@@ -27,26 +27,26 @@ export type Routed = 'matched' | 'unmatched' | 'refused';
  */
 export const GROUP_STEPS = 8;
 
-export type RouterParts = Readonly<{
+export type RouterDeps = Readonly<{
   tree: FilterTree<Subscriber, Subscription | null>;
   groups: Groups;
-  ready: Ready;
+  ready: ReadyMembers;
   locals: LocalQueues;
   drops: DropCounter;
 }>;
 
 export class Router {
-  readonly #tree: RouterParts['tree'];
+  readonly #tree: RouterDeps['tree'];
   readonly #groups: Groups;
-  readonly #ready: Ready;
+  readonly #ready: ReadyMembers;
   readonly #locals: LocalQueues;
   readonly #drops: DropCounter;
-  readonly #known = new KnownRecipients();
+  readonly #routeCache = new RouteCache();
   #dropped = 0;
   #steps = 0;
   #subscriptions = 0;
 
-  constructor({ tree, groups, ready, locals, drops }: RouterParts) {
+  constructor({ tree, groups, ready, locals, drops }: RouterDeps) {
     this.#tree = tree;
     this.#groups = groups;
     this.#ready = ready;
@@ -70,16 +70,16 @@ export class Router {
   }
 
   /**
-   * Adds a subscription, or replaces one of the same name (MQTT-3.8.4-3). Returns true if it is new. `place`:
+   * Adds a subscription, or replaces one of the same name (MQTT-3.8.4-3). Returns true if it is new. `opId`:
    * see `Group.join`.
    */
-  subscribe(session: Session, subscription: Subscription, place: Place | null): boolean {
-    this.#known.forget();
+  subscribe(session: Session, subscription: Subscription, opId: OpId | null): boolean {
+    this.#routeCache.clear();
     const isShared = this.#groups.isShared(subscription);
     this.#steps += isShared ? GROUP_STEPS : 1;
-    session.subscriptions.set(nameOf(subscription), subscription);
+    session.subscriptions.set(subscriptionKey(subscription), subscription);
     const isNew = isShared
-      ? this.#groups.join(session, subscription, place)
+      ? this.#groups.join(session, subscription, opId)
       : this.#tree.set(subscription.filter, session, subscription);
     if (isNew && session.declared === null) this.#subscriptions += 1;
     return isNew;
@@ -87,13 +87,13 @@ export class Router {
 
   /** Returns for each filter whether there was such a subscription. */
   unsubscribe(session: Session, filters: Iterable<SharedFilter>): boolean[] {
-    this.#known.forget();
+    this.#routeCache.clear();
     return [...filters].map((names) => {
-      const existed = session.subscriptions.delete(nameOf(names));
+      const existed = session.subscriptions.delete(subscriptionKey(names));
       if (existed && session.declared === null) this.#subscriptions -= 1;
       const isShared = this.#groups.isShared(names);
       this.#steps += isShared ? GROUP_STEPS : 1;
-      if (!isShared) session.recalls.end(names.filter);
+      if (!isShared) session.replays.end(names.filter);
       if (existed && isShared) this.#groups.leave(session, names);
       else if (existed) this.#tree.delete(names.filter, session);
       return existed;
@@ -106,19 +106,19 @@ export class Router {
   }
 
   /** Starts or changes a declared queue that clients read. */
-  declare(declared: DeclaredQueue, place: Place): void {
-    this.#known.forget();
-    this.#groups.declare(declared, place);
+  declare(declared: DeclaredQueue, opId: OpId): void {
+    this.#routeCache.clear();
+    this.#groups.declare(declared, opId);
   }
 
   /** Removes a declared queue that clients read. Returns false if there is none of this name. */
   endQueue(name: string): boolean {
-    this.#known.forget();
+    this.#routeCache.clear();
     return this.#groups.endQueue(name);
   }
 
   /** True if a declared queue gets the messages of this address. */
-  isCollected(address: string): boolean {
+  isRoutedToQueue(address: string): boolean {
     const { sessions, groups } = this.#recipientsOf(address, null);
     return (
       sessions.some(({ session }) => session.declared !== null) ||
@@ -129,7 +129,7 @@ export class Router {
   /** See `DeclaredQueues.isTooLarge`. */
   isTooLargeForQueue(address: string, bytes: number): boolean {
     const { groups } = this.#recipientsOf(address, null);
-    return groups.some(({ declared }) => declared !== null && bytes > declared.terms.bounds.bytes);
+    return groups.some(({ declared }) => declared !== null && bytes > declared.settings.bounds.bytes);
   }
 
   /** Adds a message to a declared queue that this server reads. */
@@ -138,7 +138,7 @@ export class Router {
   }
 
   /** Number of sessions and groups that would get a message of this address now. */
-  reach(address: string): number {
+  recipientCount(address: string): number {
     const { sessions, groups } = this.#recipientsOf(address, null);
     return sessions.length + groups.length;
   }
@@ -147,27 +147,27 @@ export class Router {
    * `from`: the publisher, if it may have asked not to get its own messages. `refused`: no subscriber got the
    * message.
    */
-  route(message: Message, from: string | null): Routed {
+  route(message: Message, from: string | null): RouteResult {
     const recipients = this.#recipientsOf(message.address, from);
     const { sessions, groups } = recipients;
-    if (sessions.some((recipient) => lacksRoom(recipient, message))) return 'refused';
+    if (sessions.some((recipient) => isQueueFull(recipient, message))) return 'refused';
     if (groups.some((group) => group.refuses(message))) return 'refused';
-    return this.#give(message, recipients, from);
+    return this.#fanOut(message, recipients, from);
   }
 
   /**
    * Routes a message whose publisher is gone and can't be told that a full queue refuses it. Subscribers with
    * full queues don't get it, all others do.
    */
-  routeToRoom(message: Message): Routed {
+  routeSkippingFull(message: Message): RouteResult {
     const all = this.#recipientsOf(message.address, null);
-    const sessions = all.sessions.filter((recipient) => !lacksRoom(recipient, message));
+    const sessions = all.sessions.filter((recipient) => !isQueueFull(recipient, message));
     const groups: Group[] = [];
     for (const group of all.groups)
       if (group.refuses(message)) group.countDropped(message, 1);
       else groups.push(group);
     this.#dropped += all.sessions.length - sessions.length;
-    return this.#give(message, { sessions, groups }, null);
+    return this.#fanOut(message, { sessions, groups }, null);
   }
 
   /**
@@ -175,7 +175,7 @@ export class Router {
    * message is dropped and the queue stays as it is, because the publisher can't be told. Source:
    * MQTT-3.3.1-8; MQTT 5.0 §3.3.1.3.
    */
-  deliverRetained(session: Session, message: Message, { qos, id }: Subscription, isOwed = true): void {
+  deliverRetained(session: Session, message: Message, { qos, id }: Subscription, mustBuffer = true): void {
     if (refuses(session, message, lowerQos(qos, message.qos))) {
       this.#dropped += 1;
       return;
@@ -184,12 +184,12 @@ export class Router {
       session,
       message,
       { granted: qos, isRetained: true, ids: id === 0 ? NO_IDS : [id] },
-      isOwed,
+      mustBuffer,
     );
     this.#locals.trim();
   }
 
-  #give(message: Message, { sessions, groups }: Recipients, from: string | null): Routed {
+  #fanOut(message: Message, { sessions, groups }: Recipients, from: string | null): RouteResult {
     for (const { session, qos, isAsPublished, ids } of sessions) {
       // A message that arrived through a forward is not sent back through it.
       if (session.declared !== null && session.clientId === from) continue;
@@ -206,8 +206,8 @@ export class Router {
    * identifiers of all of them in ascending order. Source: MQTT-3.3.4-2 to -4 of 5.0.
    */
   #recipientsOf(address: string, from: string | null): Recipients {
-    const known = this.#known.get(address);
-    if (known !== undefined) return known;
+    const cached = this.#routeCache.get(address);
+    if (cached !== undefined) return cached;
     const sessions: Writable<Recipient>[] = [];
     const groups: Group[] = [];
     const bySession = new Map<Session, Writable<Recipient>>();
@@ -238,7 +238,7 @@ export class Router {
     });
     const recipients = { sessions, groups };
     // With "no local" subscriptions, the recipients depend on the publisher, so they can't be reused.
-    if (noLocals === 0) this.#known.keep(address, recipients);
+    if (noLocals === 0) this.#routeCache.set(address, recipients);
     return recipients;
   }
 
@@ -246,19 +246,19 @@ export class Router {
   #deliver(
     session: Session,
     message: Message,
-    { granted, isRetained, ids }: Readonly<{ granted: Qos }> & Omit<Passing, 'message'>,
-    isOwed = false,
+    { granted, isRetained, ids }: Readonly<{ granted: Qos }> & Omit<TransientDelivery, 'message'>,
+    mustBuffer = false,
   ): void {
     const { declared } = session;
     // The other server never gets a message without an op ID.
-    if (declared !== null && message.place === NOWHERE) return;
-    const qos = declared?.terms.qos ?? lowerQos(granted, message.qos);
+    if (declared !== null && message.opId === NO_OP_ID) return;
+    const qos = declared?.settings.qos ?? lowerQos(granted, message.qos);
     if (qos !== 0) {
-      if (!this.#makeRoom(session, message)) return;
+      if (!this.#makeSpaceInSession(session, message)) return;
       session.queue.add(message, { qos, isRetained, ids });
     } else if (session.isAttached) {
-      if (isOwed) session.owed.push({ message, isRetained, ids });
-      else session.pass({ message, isRetained, ids });
+      if (mustBuffer) session.pendingQos0.push({ message, isRetained, ids });
+      else session.sendTransient({ message, isRetained, ids });
     }
     this.#ready.add(session);
   }
@@ -268,13 +268,13 @@ export class Router {
    * their packet identifiers and would take the next message under one for a repeat. Returns false if the new message
    * must be dropped.
    */
-  #makeRoom(session: Session, message: Message): boolean {
-    const { queue, bounds, handshakes } = session;
-    const from = handshakes.assignedThrough;
-    const { hasRoom, gone } = makeRoom(message, { queue, bounds, from }, (number) => queue.remove(number));
-    if (session.declared === null) this.#dropped += gone;
-    else this.#drops.count(session.declared.name, dropReason(bounds, message), gone);
-    return hasRoom;
+  #makeSpaceInSession(session: Session, message: Message): boolean {
+    const { queue, bounds, qos2 } = session;
+    const from = qos2.assignedThrough;
+    const { hasSpace, dropped } = makeSpace(message, { queue, bounds, from }, (number) => queue.remove(number));
+    if (session.declared === null) this.#dropped += dropped;
+    else this.#drops.count(session.declared.name, dropReason(bounds, message), dropped);
+    return hasSpace;
   }
 }
 
@@ -285,5 +285,5 @@ export class Router {
 const refuses = ({ isDurable, bounds, queue }: Session, message: Message, qos: Qos): boolean =>
   isDurable && qos !== 0 && bounds.whenFull === 'refuse' && isFullFor(queue, bounds, message);
 
-const lacksRoom = ({ session, qos }: Recipient, message: Message): boolean =>
+const isQueueFull = ({ session, qos }: Recipient, message: Message): boolean =>
   refuses(session, message, lowerQos(qos, message.qos));

@@ -3,49 +3,49 @@
  * PROTOCOL.md §1 (state).
  */
 import { ByteWriter } from '../../base/index.ts';
-import { counterValue, keyOf, messageValue, pageKey, timeValue } from './checkpoint/keys.ts';
-import { NOWHERE, type Place } from './operations/message.ts';
+import { counterValue, stateKey, messageValue, pageKey, timeValue } from './checkpoint/keys.ts';
+import { NO_OP_ID, type OpId } from './operations/message.ts';
 import type { MessageQueue } from './queues/queue.ts';
 import { retainedValue } from './retained/retained.ts';
-import { kindOf, placeOf, valueOf } from './sessions/durable-sessions.ts';
-import { handshakesValue, willValue } from './sessions/stored-session.ts';
+import { sessionKeyKind, sessionOpId, sessionKeyValue } from './sessions/durable-sessions.ts';
+import { qos2Value, willValue } from './sessions/stored-session.ts';
 import type { State } from './state.ts';
 
 /** Returns equal digests for equal durable states, however much of them is stored. Reads the whole state. */
 export function digestOf(state: State): string {
   const digest = new Digest();
   for (const { message, publisher } of state.retained.all()) {
-    digest.add(keyOf('message', message.place), messageValue(message));
-    digest.add(keyOf('retained', message.place), retainedValue(publisher, null));
+    digest.add(stateKey('message', message.opId), messageValue(message));
+    digest.add(stateKey('retained', message.opId), retainedValue(publisher, null));
   }
-  for (const held of state.wills.all()) digest.add(keyOf('will', held.place), willValue(held));
-  digest.add(keyOf('time', NOWHERE), timeValue(state.time.latest));
-  for (const { key, value } of state.access.parts()) digest.add(key, value);
+  for (const held of state.wills.all()) digest.add(stateKey('will', held.opId), willValue(held));
+  digest.add(stateKey('time', NO_OP_ID), timeValue(state.time.latest));
+  for (const { key, value } of state.access.entries()) digest.add(key, value);
   for (const session of state.sessions.all()) {
-    const place = placeOf(session);
-    digest.add(keyOf(kindOf(session), place), valueOf(session));
-    if (!session.handshakes.isEmpty)
-      digest.add(keyOf('handshakes', place), handshakesValue(session.handshakes));
-    addQueue(digest, place, session.queue);
+    const opId = sessionOpId(session);
+    digest.add(stateKey(sessionKeyKind(session), opId), sessionKeyValue(session));
+    if (!session.qos2.isEmpty)
+      digest.add(stateKey('handshakes', opId), qos2Value(session.qos2));
+    addQueue(digest, opId, session.queue);
   }
   for (const group of state.groups.durable()) {
     const { key, value } = group.entry();
     digest.add(key, value);
-    addQueue(digest, group.place, group.queue);
+    addQueue(digest, group.opId, group.queue);
   }
   return digest.text;
 }
 
-function addQueue(digest: Digest, place: Place, queue: MessageQueue): void {
+function addQueue(digest: Digest, opId: OpId, queue: MessageQueue): void {
   const { next, length: messages, bytes } = queue;
   // The first number is left out, because one server may know it more exactly than the other.
-  digest.add(keyOf('counter', place), counterValue({ next, first: 0, messages, bytes }));
+  digest.add(stateKey('counter', opId), counterValue({ next, first: 0, messages, bytes }));
   for (const { number, message, qos, isRetained, ids } of queue.since(0)) {
-    const marks = new ByteWriter(64).u64(message.place.seq).u32(message.place.index);
-    marks.u8(qos + (isRetained ? 4 : 0));
-    for (const id of ids) marks.u32(id);
-    digest.add(pageKey(place, number), marks.taken());
-    digest.add(keyOf('message', message.place), messageValue(message));
+    const flags = new ByteWriter(64).u64(message.opId.seq).u32(message.opId.index);
+    flags.u8(qos + (isRetained ? 4 : 0));
+    for (const id of ids) flags.u32(id);
+    digest.add(pageKey(opId, number), flags.take());
+    digest.add(stateKey('message', message.opId), messageValue(message));
   }
 }
 

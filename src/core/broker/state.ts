@@ -1,6 +1,6 @@
 /** The parts of the state, which are created together at each load. */
 import { AccessState } from '../access/index.ts';
-import { Ledger } from './checkpoint/ledger.ts';
+import { CheckpointTracker } from './checkpoint/ledger.ts';
 import type { PagingSizes } from './checkpoint/paging.ts';
 import type { StateReader } from './checkpoint/state-reader.ts';
 import { Groups, type Subscriber } from './groups/groups.ts';
@@ -8,21 +8,21 @@ import type { Subscription } from './operations/subscription.ts';
 import { PairTime } from './pair-time.ts';
 import { DropCounter } from './queues/drops.ts';
 import { LocalQueues } from './queues/local-queues.ts';
-import { Ready } from './queues/ready.ts';
-import { Retained } from './retained/retained.ts';
+import { ReadyMembers } from './queues/ready.ts';
+import { RetainedStore } from './retained/retained.ts';
 import { Router } from './router.ts';
 import { DurableSessions } from './sessions/durable-sessions.ts';
 import { Wills } from './sessions/wills.ts';
 import { FilterTree } from './topics/filter-tree.ts';
 
 export type State = Readonly<{
-  ledger: Ledger;
+  checkpoints: CheckpointTracker;
   sessions: DurableSessions;
-  retained: Retained;
+  retained: RetainedStore;
   wills: Wills;
   time: PairTime;
   access: AccessState;
-  ready: Ready;
+  ready: ReadyMembers;
   locals: LocalQueues;
   drops: DropCounter;
   groups: Groups;
@@ -34,20 +34,20 @@ export type MemorySizes = Readonly<{ paging: PagingSizes; localBytesMax: number 
 
 /** Creates an empty state. Stored data is read back from `reader`. */
 export function emptyState(reader: StateReader, { paging, localBytesMax }: MemorySizes): State {
-  const ledger = new Ledger(reader, paging);
-  const ready = new Ready();
+  const checkpoints = new CheckpointTracker(reader, paging);
+  const ready = new ReadyMembers();
   // One tree of filters finds all recipients, sessions as well as groups.
   const tree = new FilterTree<Subscriber, Subscription | null>();
   const locals = new LocalQueues(localBytesMax);
   const drops = new DropCounter();
-  const groups = new Groups({ ledger, ready, tree, locals, drops });
+  const groups = new Groups({ checkpoints, ready, tree, locals, drops });
   return {
-    ledger,
-    sessions: new DurableSessions(ledger),
-    retained: new Retained(ledger),
-    wills: new Wills(ledger),
-    time: new PairTime(ledger),
-    access: new AccessState(ledger),
+    checkpoints,
+    sessions: new DurableSessions(checkpoints),
+    retained: new RetainedStore(checkpoints),
+    wills: new Wills(checkpoints),
+    time: new PairTime(checkpoints),
+    access: new AccessState(checkpoints),
     ready,
     locals,
     drops,

@@ -1,9 +1,9 @@
 /** Lists the messages in a stored state, for people who examine a store that is no longer in use. */
-import { Bodies } from './checkpoint/bodies.ts';
-import { counterFrom, firstKeyOf, keyOf, KINDS, numberIn, placeIn, placeText } from './checkpoint/keys.ts';
+import { SharedBodies } from './checkpoint/bodies.ts';
+import { counterFrom, firstKeyOf, stateKey, KINDS, numberInKey, opIdInKey, opIdText } from './checkpoint/keys.ts';
 import type { StateReader } from './checkpoint/state-reader.ts';
 import { unpackPage } from './checkpoint/stored-page.ts';
-import type { Message, Place } from './operations/message.ts';
+import type { Message, OpId } from './operations/message.ts';
 import { retainedFrom } from './retained/retained.ts';
 
 /**
@@ -11,23 +11,23 @@ import { retainedFrom } from './retained/retained.ts';
  * without awaiting.
  */
 export function* storedMessages(reader: StateReader): Generator<Message> {
-  const bodies = new Bodies(reader);
+  const bodies = new SharedBodies(reader);
   let queue = '';
   let first = 0;
   for (const { key, value } of reader.range(firstKeyOf(KINDS.page), firstKeyOf(KINDS.page + 1))) {
-    const place = placeIn(key);
-    if (placeText(place) !== queue) first = firstIn(reader, place);
-    queue = placeText(place);
+    const opId = opIdInKey(key);
+    if (opIdText(opId) !== queue) first = firstIn(reader, opId);
+    queue = opIdText(opId);
     // A page also keeps settled messages, whose bodies may be gone.
-    for (const paged of unpackPage(numberIn(key), value, bodies))
+    for (const paged of unpackPage(numberInKey(key), value, bodies))
       if (paged.number >= first) yield paged.message;
   }
   for (const { key, value } of reader.range(firstKeyOf(KINDS.retained), firstKeyOf(KINDS.retained + 1)))
-    yield retainedFrom(placeIn(key), value).message ?? bodies.get(placeIn(key));
+    yield retainedFrom(opIdInKey(key), value).message ?? bodies.get(opIdInKey(key));
 }
 
 /** The number of the queue's oldest message. A queue without a counter has ended, so it has no messages. */
-function firstIn(reader: StateReader, queue: Place): number {
-  const counter = reader.get(keyOf('counter', queue));
+function firstIn(reader: StateReader, queue: OpId): number {
+  const counter = reader.get(stateKey('counter', queue));
   return counter === null ? Infinity : counterFrom(counter).first;
 }

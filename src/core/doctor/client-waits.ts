@@ -2,7 +2,7 @@
  * Calculates how long connected clients would wait if the active server's machine lost power, which closes no
  * connections. Source: docs/CLIENTS.md, "Wait after a power cut".
  */
-import { fine, think, timeText, type Finding } from './finding.ts';
+import { okFinding, warningFinding, roundedTimeText, type Finding } from './finding.ts';
 
 export type WaitingClient = Readonly<{
   /** As agreed, so `mqtt.keepAliveMax` is applied. 0: none. */
@@ -29,10 +29,10 @@ export type WaitingPair = Readonly<{
 }>;
 
 export const WAIT_CAUSES = ['ownAddress', 'notReset', 'balancer', 'localBalancer', 'reset', 'local'] as const;
-type Cause = (typeof WAIT_CAUSES)[number];
+type WaitCause = (typeof WAIT_CAUSES)[number];
 
 export type ClientWait = Readonly<{
-  cause: Cause;
+  cause: WaitCause;
   minMs: number;
   /** Null: no limit. */
   maxMs: number | null;
@@ -56,9 +56,9 @@ export function clientWait(client: WaitingClient, pair: WaitingPair): ClientWait
   return { cause, minMs, maxMs, isSlow: maxMs === null || maxMs > Math.max(takeoverMs, SLOW_MS) };
 }
 
-const canBeClosedEarly = (cause: Cause): boolean => cause === 'notReset' || cause === 'balancer';
+const canBeClosedEarly = (cause: WaitCause): boolean => cause === 'notReset' || cause === 'balancer';
 
-function causeOf({ localAddress, isProxied, isLocal }: WaitingClient, pair: WaitingPair): Cause {
+function causeOf({ localAddress, isProxied, isLocal }: WaitingClient, pair: WaitingPair): WaitCause {
   if (isLocal && !pair.isTrial) return isProxied ? 'localBalancer' : 'local';
   const isFloating = pair.floatingAddresses.includes(localAddress);
   if (isFloating && pair.whyNoReset === null) return 'reset';
@@ -70,7 +70,7 @@ function causeOf({ localAddress, isProxied, isLocal }: WaitingClient, pair: Wait
 export function waitText({ cause, minMs, maxMs }: ClientWait): string {
   if (cause === 'local') return 'loses power too';
   if (maxMs === null) return 'no limit';
-  const [min, max] = [timeText(minMs), timeText(maxMs)];
+  const [min, max] = [roundedTimeText(minMs), roundedTimeText(maxMs)];
   return min === max ? max : `${min.replace(/ s$/, '')} to ${max}`;
 }
 
@@ -79,7 +79,7 @@ type Group = { -readonly [K in keyof ClientWait]: ClientWait[K] } & { clients: n
 export type WaitSummary = Readonly<{ clients: number; slow: number; findings: readonly Finding[] }>;
 
 const SHORT_KEEP_ALIVE = `a keep-alive of at most ${SLOW_MS / 2_000} s`;
-const WHERE_TO_LOOK =
+const SEE_ALSO =
   'See docs/DEVICES.md, "Connect your devices". To list the clients, run lockstep clients list --slow-failover';
 
 /** Counts clients in a few groups, whatever their number. */
@@ -104,24 +104,24 @@ export class WaitCounts {
     const total = (groups: readonly Group[]): number => groups.reduce((sum, { clients }) => sum + clients, 0);
     const groups = this.#groups.toSorted((a, b) => b.clients - a.clients);
     const [clients, slow] = [total(groups), groups.filter(({ isSlow }) => isSlow)];
-    const who = (group: Group): string =>
+    const clientsText = (group: Group): string =>
       `${countText(group.clients)} of ${countText(clients)} ${clients === 1 ? 'client' : 'clients'}`;
     const problems = slow.map((group, n) => {
       const remedy = [
         remedyFor(group, pair),
         ...limitHint(group),
-        ...(n === slow.length - 1 ? [WHERE_TO_LOOK] : []),
+        ...(n === slow.length - 1 ? [SEE_ALSO] : []),
       ];
-      return think('clients', `${who(group)} ${slowText(group)}`, remedy.join(' '));
+      return warningFinding('clients', `${clientsText(group)} ${slowText(group)}`, remedy.join(' '));
     });
     const others = groups
       .filter(({ isSlow }) => !isSlow)
       .map((group) =>
-        fine(
+        okFinding(
           'clients',
           group.cause === 'local'
-            ? `${who(group)} would lose power with the active server's machine.`
-            : `${who(group)} could reconnect ${waitText(group)} after a power cut.`,
+            ? `${clientsText(group)} would lose power with the active server's machine.`
+            : `${clientsText(group)} could reconnect ${waitText(group)} after a power cut.`,
         ),
       );
     const findings = pair.hasStandby ? [...problems, ...others] : [NO_STANDBY, ...problems];
@@ -129,8 +129,8 @@ export class WaitCounts {
   }
 }
 
-const NO_CLIENTS = fine('clients', 'No client is connected, so the wait after a power cut is not known.');
-const NO_STANDBY = think(
+const NO_CLIENTS = okFinding('clients', 'No client is connected, so the wait after a power cut is not known.');
+const NO_STANDBY = warningFinding(
   'clients',
   'No standby is ready, so after a power cut all clients would wait until the active server is back.',
   'Run lockstep status to see why.',
@@ -144,7 +144,7 @@ function slowText(group: Group): string {
     maxMs === null
       ? 'would never notice a power cut while idle (no keep-alive)'
       : canBeClosedEarly(cause)
-        ? `would take up to ${timeText(maxMs)} to notice a power cut`
+        ? `would take up to ${roundedTimeText(maxMs)} to notice a power cut`
         : `would notice a power cut only after ${waitText(group)}`;
   switch (cause) {
     case 'notReset':

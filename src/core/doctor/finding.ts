@@ -1,9 +1,9 @@
 /** Defines the findings of the doctor, in sentences for operators. */
 
-/** `repair`: the problem breaks a guarantee. `think`: it might, or could not be checked. `fine`: no problem. */
-export type Gravity = 'repair' | 'think' | 'fine';
+/** `errorFinding`: the problem breaks a guarantee. `warningFinding`: it might, or could not be checked. `okFinding`: no problem. */
+export type Severity = 'repair' | 'think' | 'fine';
 
-export type Check =
+export type DoctorCheck =
   | 'share'
   | 'witness'
   | 'lease'
@@ -24,22 +24,22 @@ export type Check =
   | 'server';
 
 export type Finding = Readonly<{
-  check: Check;
-  gravity: Gravity;
+  check: DoctorCheck;
+  gravity: Severity;
   /** The problem and its consequences. */
   text: string;
-  /** What to do; empty for `fine`. */
+  /** What to do; empty for `okFinding`. */
   remedy: string;
 }>;
 
-export const fine = (check: Check, text: string): Finding => ({ check, gravity: 'fine', text, remedy: '' });
-export const think = (check: Check, text: string, remedy: string): Finding => ({
+export const okFinding = (check: DoctorCheck, text: string): Finding => ({ check, gravity: 'fine', text, remedy: '' });
+export const warningFinding = (check: DoctorCheck, text: string, remedy: string): Finding => ({
   check,
   gravity: 'think',
   text,
   remedy,
 });
-export const repair = (check: Check, text: string, remedy: string): Finding => ({
+export const errorFinding = (check: DoctorCheck, text: string, remedy: string): Finding => ({
   check,
   gravity: 'repair',
   text,
@@ -47,12 +47,12 @@ export const repair = (check: Check, text: string, remedy: string): Finding => (
 });
 
 /** Rounds a time for people: `0.15 ms`, `12 ms`, `3.5 s`, `95 s`. */
-export function timeText(ms: number): string {
+export function roundedTimeText(ms: number): string {
   if (ms < 10) return `${Number(ms.toPrecision(2))} ms`;
   if (ms < 1_000) return `${Math.round(ms)} ms`;
   return `${ms < 10_000 ? Number((ms / 1_000).toFixed(1)) : Math.round(ms / 1_000)} s`;
 }
 
 const GIB = 1024 ** 3;
-export const bytesText = (bytes: number): string =>
+export const gibibytesText = (bytes: number): string =>
   bytes < 10 * GIB ? `${Number((bytes / GIB).toFixed(1))} GiB` : `${Math.round(bytes / GIB)} GiB`;

@@ -9,46 +9,46 @@ export {
   type WaitSummary,
 } from './client-waits.ts';
 export {
-  bytesText,
-  fine,
-  repair,
-  think,
-  timeText,
-  type Check,
+  gibibytesText,
+  okFinding,
+  errorFinding,
+  warningFinding,
+  roundedTimeText,
+  type DoctorCheck,
   type Finding,
-  type Gravity,
+  type Severity,
 } from './finding.ts';
 export { leaseFindings, type LeaseFacts } from './lease.ts';
 export {
   certificateFinding,
   daysLeft,
   diskFindings,
-  filesFinding,
+  openFilesFinding,
   gatewayFinding,
-  lookFindings,
-  roomFinding,
-  sentence,
-  shareSpeedFinding,
-  type CertificateEnd,
-  type Speed,
+  healthCheckFindings,
+  diskSpaceFinding,
+  toSentence,
+  shareLatencyFinding,
+  type CertificateExpiry,
+  type SyncLatency,
 } from './machine.ts';
-export { kindOf, mountFindings, shareMount, type ShareFacts, type ShareKind } from './mount.ts';
+export { shareKindOf, mountFindings, shareMount, type ShareFacts, type ShareKind } from './mount.ts';
 export {
   clockFinding,
   lockFinding,
-  merged,
-  type Examination,
-  type LockTrial,
+  mergeFindings,
+  type DoctorReport,
+  type LockTestResult,
   type ServerFinding,
 } from './together.ts';
 export {
   PAUSE_KINDS,
-  pausesIn,
+  parsePauses,
   timeoutsFinding,
   toleratedPauses,
   type PauseKind,
   type Pauses,
   type Timeouts,
 } from './pauses.ts';
-export { powerCutMs, waitsOf, type Wait } from './waits.ts';
+export { powerCutMs, estimateFailovers, type FailoverEstimate } from './waits.ts';
 export { sameWitnessFinding, witnessFindings } from './witness.ts';

@@ -4,8 +4,8 @@
  * kernel).
  */
 import { mountOption } from '../../base/index.ts';
-import { fine, repair, think, timeText, type Finding } from './finding.ts';
-import { kindOf, shareMount, type ShareFacts } from './mount.ts';
+import { okFinding, errorFinding, warningFinding, roundedTimeText, type Finding } from './finding.ts';
+import { shareKindOf, shareMount, type ShareFacts } from './mount.ts';
 
 export type LeaseFacts = ShareFacts &
   Readonly<{
@@ -19,7 +19,7 @@ export type LeaseFacts = ShareFacts &
 
 /** Slightly above the recommendation in docs/SETUP.md. */
 const LEASE_S_MAX = 15;
-const SETTLE = 'lease-time=12 and grace-time=12';
+const RECOMMENDED_SETTINGS = 'lease-time=12 and grace-time=12';
 
 type Lease = Readonly<{ seconds: number; expiredFor: number }>;
 
@@ -36,7 +36,7 @@ function leaseOf(facts: LeaseFacts): Lease | null {
 
 export function leaseFindings(facts: LeaseFacts): Finding[] {
   const mount = shareMount(facts);
-  const kind = mount === null ? null : kindOf(mount);
+  const kind = mount === null ? null : shareKindOf(mount);
   if (mount === null || (kind !== 'nfs' && kind !== 'smb')) return [];
   const host = mountOption(mount, 'addr') ?? mount.source;
   if (kind === 'smb') return [smbFinding(host, facts.freeAfterMs)];
@@ -47,7 +47,7 @@ export function leaseFindings(facts: LeaseFacts): Finding[] {
 
 /** A long time is only a remark, because it only causes a delay after two failures. */
 const remark = (fact: string, advice: string): Finding =>
-  fine(
+  okFinding(
     'lease',
     `${fact} The standby takes over without waiting for the lock of a failed machine, but a server that starts has to wait. ${advice}`,
   );
@@ -59,37 +59,37 @@ function smbFinding(host: string, freeAfterMs: number): Finding {
       `With Samba's defaults, ${host} keeps the lock of a server that loses power for minutes or hours.`,
       advice,
     );
-  const fact = `${host} releases the lock of a server that loses power after ${timeText(freeAfterMs)} (lock.freeAfter).`;
-  return freeAfterMs > 1_000 * LEASE_S_MAX ? remark(fact, advice) : fine('lease', fact);
+  const fact = `${host} releases the lock of a server that loses power after ${roundedTimeText(freeAfterMs)} (lock.freeAfter).`;
+  return freeAfterMs > 1_000 * LEASE_S_MAX ? remark(fact, advice) : okFinding('lease', fact);
 }
 
 function leaseFinding(host: string, lease: Lease | null): Finding {
-  const advice = `To shorten this, set ${SETTLE} in /etc/nfs.conf on ${host}.`;
+  const advice = `To shorten this, set ${RECOMMENDED_SETTINGS} in /etc/nfs.conf on ${host}.`;
   if (lease === null) return remark(`Can't determine the lease of ${host}. The default is 90 s.`, advice);
   if (lease.expiredFor > 0)
-    return repair(
+    return errorFinding(
       'lease',
       `${host} has not renewed the lease of this machine for ${lease.expiredFor + lease.seconds} s, so it may give the lock to the other server.`,
       `Fix the NFS service on ${host}, or the network to it.`,
     );
   const fact = `The lease of ${host} is ${lease.seconds} s.`;
-  return lease.seconds > LEASE_S_MAX ? remark(fact, advice) : fine('lease', fact);
+  return lease.seconds > LEASE_S_MAX ? remark(fact, advice) : okFinding('lease', fact);
 }
 
 const PARAMETER = '/sys/module/nfs/parameters/recover_lost_locks';
 
 function recoveryFinding(value: string | null): Finding {
   if (value === null)
-    return think(
+    return warningFinding(
       'share',
       "Can't determine whether this machine would reclaim a lock that it has lost.",
       `Make sure that ${PARAMETER} contains N.`,
     );
   return /^[Y1]/i.test(value)
-    ? repair(
+    ? errorFinding(
         'share',
         'This machine would reclaim a lock that it has lost, although the other server may already have it.',
         `Add "options nfs recover_lost_locks=0" to /etc/modprobe.d/nfs.conf. To change it immediately, run echo N > ${PARAMETER}`,
       )
-    : fine('share', 'This machine does not reclaim locks that it has lost.');
+    : okFinding('share', 'This machine does not reclaim locks that it has lost.');
 }

@@ -1,17 +1,17 @@
 /** Evaluates the disk, its free space, open files, certificates and the gateway of one machine. */
-import { mountAbove, mountOption, mountsIn } from '../../base/index.ts';
-import type { Look } from '../pair/index.ts';
-import { bytesText, fine, repair, think, timeText, type Check, type Finding } from './finding.ts';
-import { kindOf, shareMount, type ShareFacts } from './mount.ts';
+import { mountContaining, mountOption, parseMounts } from '../../base/index.ts';
+import type { HealthCheck } from '../pair/index.ts';
+import { gibibytesText, okFinding, errorFinding, warningFinding, roundedTimeText, type DoctorCheck, type Finding } from './finding.ts';
+import { shareKindOf, shareMount, type ShareFacts } from './mount.ts';
 
 /** Times to store 4 KiB. `why`: reason if they could not be measured. */
-export type Speed = Readonly<{ usualMs: number; slowMs: number }> | Readonly<{ why: string }>;
+export type SyncLatency = Readonly<{ usualMs: number; slowMs: number }> | Readonly<{ why: string }>;
 
 export type DiskFacts = Readonly<{
   path: string;
   mountinfo: string | null;
   /** Null if it was not measured. */
-  speed: Speed | null;
+  latency: SyncLatency | null;
   diskTimeoutMs: number;
 }>;
 
@@ -19,33 +19,33 @@ const SLOW_MS = 100;
 const BARRIERS_OFF = /^(nobarrier|barrier=0)$/;
 const IN_MEMORY = ['tmpfs', 'ramfs'];
 
-export function diskFindings({ path, mountinfo, speed, diskTimeoutMs }: DiskFacts): Finding[] {
-  const found = [placeOfStore(path, mountinfo)];
-  if (speed !== null) found.push(speedFinding(path, speed, diskTimeoutMs));
+export function diskFindings({ path, mountinfo, latency, diskTimeoutMs }: DiskFacts): Finding[] {
+  const found = [storeLocationFinding(path, mountinfo)];
+  if (latency !== null) found.push(latencyFinding(path, latency, diskTimeoutMs));
   return found.filter((one) => one !== null);
 }
 
-function placeOfStore(path: string, mountinfo: string | null): Finding | null {
-  const mount = mountAbove(path, mountsIn(mountinfo ?? ''));
+function storeLocationFinding(path: string, mountinfo: string | null): Finding | null {
+  const mount = mountContaining(path, parseMounts(mountinfo ?? ''));
   const move =
     'Set store.path to a directory on a local disk, and start this server with an empty store there. It copies everything from the other server.';
   if (mount === null)
-    return think(
+    return warningFinding(
       'disk',
       `Can't determine which disk ${path} is on.`,
       'Make sure that it is a disk of this machine.',
     );
-  const kind = kindOf(mount);
+  const kind = shareKindOf(mount);
   if (kind === 'nfs' || kind === 'smb')
-    return repair(
+    return errorFinding(
       'disk',
       `The store ${path} is on a share. If the share fails, both servers lose their messages or hang.`,
       move,
     );
   if (IN_MEMORY.includes(mount.type))
-    return repair('disk', `The store ${path} is in memory, so a power failure deletes all messages.`, move);
+    return errorFinding('disk', `The store ${path} is in memory, so a power failure deletes all messages.`, move);
   if (mount.type === 'overlay')
-    return think(
+    return warningFinding(
       'disk',
       `The store ${path} is inside a container, and will be deleted with it.`,
       'Put it on a volume.',
@@ -53,99 +53,99 @@ function placeOfStore(path: string, mountinfo: string | null): Finding | null {
   const unsafe = mount.options.find((option) => BARRIERS_OFF.test(option));
   return unsafe === undefined
     ? null
-    : repair(
+    : errorFinding(
         'disk',
         `${mount.point} is mounted with "${unsafe}", so a power failure can delete acknowledged messages.`,
         `Remove "${unsafe}" from its line in /etc/fstab, and restart this machine.`,
       );
 }
 
-function speedFinding(path: string, speed: Speed, diskTimeoutMs: number): Finding {
-  if ('why' in speed && speed.why === 'ENOSPC')
-    return repair(
+function latencyFinding(path: string, latency: SyncLatency, diskTimeoutMs: number): Finding {
+  if ('why' in latency && latency.why === 'ENOSPC')
+    return errorFinding(
       'room',
       `The disk of ${path} is full.`,
       'Free at least 256 MB. If the server has stopped, start it again: systemctl start lockstep.',
     );
-  if ('why' in speed)
-    return think(
+  if ('why' in latency)
+    return warningFinding(
       'disk',
-      `Can't measure how fast ${path} stores data: ${speed.why}.`,
+      `Can't measure how fast ${path} stores data: ${latency.why}.`,
       'Start this server and run lockstep doctor again.',
     );
-  const { usualMs, slowMs } = speed;
-  const text = `${path} stores 4 KiB in ${timeText(usualMs)}, and sometimes in ${timeText(slowMs)}`;
+  const { usualMs, slowMs } = latency;
+  const text = `${path} stores 4 KiB in ${roundedTimeText(usualMs)}, and sometimes in ${roundedTimeText(slowMs)}`;
   const remedy = 'Use a faster disk, or one that only Lockstep uses.';
   if (slowMs > diskTimeoutMs / 5)
-    return repair(
+    return errorFinding(
       'disk',
-      `${text}. After ${timeText(diskTimeoutMs)}, the server would stop (timing.diskTimeout).`,
+      `${text}. After ${roundedTimeText(diskTimeoutMs)}, the server would stop (timing.diskTimeout).`,
       remedy,
     );
   return slowMs > SLOW_MS
-    ? think('disk', `${text}. This delays every acknowledgement.`, remedy)
-    : fine('disk', `${text}.`);
+    ? warningFinding('disk', `${text}. This delays every acknowledgement.`, remedy)
+    : okFinding('disk', `${text}.`);
 }
 
 /** `keeperTimeoutMs`: the lock counts as lost after this time without a response. */
-export function shareSpeedFinding(directory: string, speed: Speed, keeperTimeoutMs: number): Finding {
-  if ('why' in speed)
-    return repair(
+export function shareLatencyFinding(directory: string, latency: SyncLatency, keeperTimeoutMs: number): Finding {
+  if ('why' in latency)
+    return errorFinding(
       'share',
-      `Can't write to ${directory}: ${speed.why}.`,
+      `Can't write to ${directory}: ${latency.why}.`,
       "Check that the share is mounted there and responding, and that this server's user has permission to write to it.",
     );
-  const { usualMs, slowMs } = speed;
-  const text = `${directory} stores 4 KiB in ${timeText(usualMs)}, and sometimes in ${timeText(slowMs)}`;
+  const { usualMs, slowMs } = latency;
+  const text = `${directory} stores 4 KiB in ${roundedTimeText(usualMs)}, and sometimes in ${roundedTimeText(slowMs)}`;
   const remedy = 'Check what else is using the file server, or raise timing.keeperTimeout in both profiles.';
   if (slowMs > keeperTimeoutMs / 4)
-    return repair(
+    return errorFinding(
       'share',
-      `${text}. After ${timeText(keeperTimeoutMs)}, the lock would count as lost (timing.keeperTimeout).`,
+      `${text}. After ${roundedTimeText(keeperTimeoutMs)}, the lock would count as lost (timing.keeperTimeout).`,
       remedy,
     );
   return slowMs > 250
-    ? think('share', `${text}. A takeover has to wait for this four times.`, remedy)
-    : fine('share', `${text}.`);
+    ? warningFinding('share', `${text}. A takeover has to wait for this four times.`, remedy)
+    : okFinding('share', `${text}.`);
 }
 
-export type RoomFacts = Readonly<{ path: string; free: number; total: number }>;
+export type DiskSpaceFacts = Readonly<{ path: string; free: number; total: number }>;
 
 const GIB = 1024 ** 3;
 
 /** Warns early. A running server itself reports when there is too little space to continue. */
-export function roomFinding(path: string, room: Omit<RoomFacts, 'path'> | null): Finding {
-  if (room === null)
-    return think('room', `Can't determine the free space of ${path}.`, `Check it with df ${path}.`);
-  const text = `${bytesText(room.free)} of ${bytesText(room.total)} are free for the store`;
-  const isLittle = room.free < room.total / 5 && room.free < 10 * GIB;
+export function diskSpaceFinding(path: string, space: Omit<DiskSpaceFacts, 'path'> | null): Finding {
+  if (space === null)
+    return warningFinding('room', `Can't determine the free space of ${path}.`, `Check it with df ${path}.`);
+  const text = `${gibibytesText(space.free)} of ${gibibytesText(space.total)} are free for the store`;
+  const isLittle = space.free < space.total / 5 && space.free < 10 * GIB;
   return isLittle
-    ? think('room', `${text}. Queued messages could fill the disk.`, 'Free some space, or use a larger disk.')
-    : fine('room', `${text}.`);
+    ? warningFinding('room', `${text}. Queued messages could fill the disk.`, 'Free some space, or use a larger disk.')
+    : okFinding('room', `${text}.`);
 }
 
 /** Files that the server, its journal and its store need. */
 const OWN_FILES = 200;
 
-export function filesFinding(max: number | null, connectionsMax: number): Finding {
+export function openFilesFinding(max: number | null, connectionsMax: number): Finding {
   const raise = 'systemctl edit lockstep, with LimitNOFILE= below [Service]; without systemd: ulimit -n';
   if (max === null)
-    return think(
+    return warningFinding(
       'files',
       "Can't determine how many files this server may open.",
       `Make sure that the limit is high enough: ${raise}.`,
     );
   const clients = Math.max(max - OWN_FILES, 0);
   return clients < connectionsMax
-    ? think(
+    ? warningFinding(
         'files',
         `This server may open ${max} files, enough for about ${clients} clients. It refuses further ones, although the profile allows ${connectionsMax}.`,
         `Raise the limit (${raise}), or lower mqtt.connectionsMax.`,
       )
-    : fine('files', `This server may open ${max} files.`);
+    : okFinding('files', `This server may open ${max} files.`);
 }
 
-export type CertificateEnd = Readonly<{ file: string; name: string; until: number }>;
+export type CertificateExpiry = Readonly<{ file: string; name: string; until: number }>;
 
 const DAY_MS = 86_400_000;
 /** Returns 0 if it has expired. */
@@ -154,22 +154,22 @@ export const daysLeft = (until: number, now: number): number =>
 const RENEW =
   'Write a new certificate to that file, then run lockstep reload. If lockstep init created the certificate, run lockstep certificates.';
 
-export function certificateFinding({ file, name, until }: CertificateEnd, now: number): Finding {
+export function certificateFinding({ file, name, until }: CertificateExpiry, now: number): Finding {
   const day = new Date(until).toISOString().slice(0, 10);
   const days = daysLeft(until, now);
   if (until <= now)
-    return repair(
+    return errorFinding(
       'certificates',
       `The certificate of ${name} (${file}) expired on ${day}, so clients refuse it.`,
       RENEW,
     );
   return days < 30
-    ? think(
+    ? warningFinding(
         'certificates',
         `The certificate of ${name} (${file}) expires in ${days} ${days === 1 ? 'day' : 'days'}, on ${day}.`,
         RENEW,
       )
-    : fine('certificates', `The certificate of ${name} (${file}) is valid until ${day}.`);
+    : okFinding('certificates', `The certificate of ${name} (${file}) is valid until ${day}.`);
 }
 
 /** `addresses`: those of gateway.host; empty if it can't be resolved. */
@@ -180,23 +180,23 @@ export function gatewayFinding(
 ): Finding | null {
   const mount = shareMount(facts);
   const from = mount === null ? null : mountOption(mount, 'addr');
-  if (from === null || (mount !== null && kindOf(mount) === 'local')) return null;
+  if (from === null || (mount !== null && shareKindOf(mount) === 'local')) return null;
   if (addresses.length === 0)
-    return think(
+    return warningFinding(
       'gateway',
       `Can't resolve gateway.host, ${host}.`,
       `Set it to ${from}, which provides the share.`,
     );
   return addresses.includes(from)
-    ? fine('gateway', 'gateway.host is the machine that provides the share.')
-    : think(
+    ? okFinding('gateway', 'gateway.host is the machine that provides the share.')
+    : warningFinding(
         'gateway',
         `gateway.host is ${host}, but ${from} provides the share. One can be reachable while the other is not.`,
         `Set gateway.host to ${from} in the profile.`,
       );
 }
 
-const CHECKS: Readonly<Record<Look['need'], Check>> = {
+const CHECKS: Readonly<Record<HealthCheck['need'], DoctorCheck>> = {
   gateway: 'gateway',
   share: 'share',
   ports: 'ports',
@@ -209,16 +209,16 @@ const CHECKS: Readonly<Record<Look['need'], Check>> = {
 };
 
 /** Converts the results of the checks that a running server repeats all the time. */
-export const lookFindings = (looks: readonly Look[]): Finding[] =>
-  looks.map(({ need, isMet, value, why, remedy }) => {
+export const healthCheckFindings = (checks: readonly HealthCheck[]): Finding[] =>
+  checks.map(({ need, isMet, value, why, remedy }) => {
     const check = CHECKS[need];
-    if (isMet === false) return repair(check, sentence(why), sentence(remedy));
+    if (isMet === false) return errorFinding(check, toSentence(why), toSentence(remedy));
     return isMet === null
-      ? think(check, `${NAMES[need]}: could not be checked.`, 'Check the console of this server.')
-      : fine(check, `${NAMES[need]}: ${value}.`);
+      ? warningFinding(check, `${NAMES[need]}: could not be checked.`, 'Check the console of this server.')
+      : okFinding(check, `${NAMES[need]}: ${value}.`);
   });
 
-const NAMES: Readonly<Record<Look['need'], string>> = {
+const NAMES: Readonly<Record<HealthCheck['need'], string>> = {
   gateway: 'The gateway',
   share: 'The share',
   ports: 'The ports for clients',
@@ -230,5 +230,5 @@ const NAMES: Readonly<Record<Look['need'], string>> = {
   descriptors: 'Open files',
 };
 
-export const sentence = (words: string): string =>
-  `${words.charAt(0).toUpperCase()}${words.slice(1)}${/[.!?]$/.test(words) ? '' : '.'}`;
+export const toSentence = (text: string): string =>
+  `${text.charAt(0).toUpperCase()}${text.slice(1)}${/[.!?]$/.test(text) ? '' : '.'}`;

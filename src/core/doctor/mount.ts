@@ -2,8 +2,8 @@
  * Checks the mount options of the share for those that endanger the lock. Sources: nfs(5), mount.cifs(8), the
  * options as the kernel shows them (fs/nfs/super.c, fs/smb/client/cifsfs.c); docs/SETUP.md.
  */
-import { mountAbove, mountOption, mountsIn, shellWord, type MountEntry } from '../../base/index.ts';
-import { fine, repair, think, type Finding, type Gravity } from './finding.ts';
+import { mountContaining, mountOption, parseMounts, shellQuote, type MountEntry } from '../../base/index.ts';
+import { okFinding, errorFinding, warningFinding, type Finding, type Severity } from './finding.ts';
 
 export type ShareKind = 'nfs' | 'smb' | 'local' | 'other';
 
@@ -15,12 +15,12 @@ const KINDS: Readonly<Record<string, ShareKind>> = {
       .map((type) => [type, 'local'] as const),
   ),
 };
-export const kindOf = ({ type }: MountEntry): ShareKind => KINDS[type] ?? 'other';
+export const shareKindOf = ({ type }: MountEntry): ShareKind => KINDS[type] ?? 'other';
 
 /** `instead`: replacement for the option; empty to only remove it. */
-type Hazard = Readonly<{ option: RegExp; gravity: Gravity; harm: string; instead: string }>;
+type Hazard = Readonly<{ option: RegExp; gravity: Severity; harm: string; instead: string }>;
 
-const TWO_SERVE = 'each server gets its own lock, so both could be active at the same time';
+const SPLIT_BRAIN = 'each server gets its own lock, so both could be active at the same time';
 const READ_ONLY: Hazard = {
   option: /^ro$/,
   gravity: 'repair',
@@ -30,7 +30,7 @@ const READ_ONLY: Hazard = {
 
 const HAZARDS: Readonly<Record<ShareKind, readonly Hazard[]>> = {
   nfs: [
-    { option: /^(nolock|local_lock=(all|flock))$/, gravity: 'repair', harm: TWO_SERVE, instead: '' },
+    { option: /^(nolock|local_lock=(all|flock))$/, gravity: 'repair', harm: SPLIT_BRAIN, instead: '' },
     {
       option: /^vers=[23]$/,
       gravity: 'repair',
@@ -52,7 +52,7 @@ const HAZARDS: Readonly<Record<ShareKind, readonly Hazard[]>> = {
     READ_ONLY,
   ],
   smb: [
-    { option: /^(nobrl|nolock)$/, gravity: 'repair', harm: TWO_SERVE, instead: '' },
+    { option: /^(nobrl|nolock)$/, gravity: 'repair', harm: SPLIT_BRAIN, instead: '' },
     {
       // With these, even direct reads come from the cache of this machine.
       option: /^cache=(loose|ro|singleclient)$/,
@@ -82,30 +82,30 @@ export type ShareFacts = Readonly<{
 }>;
 
 export const shareMount = ({ directory, mountinfo }: ShareFacts): MountEntry | null =>
-  mountAbove(directory, mountsIn(mountinfo ?? ''));
+  mountContaining(directory, parseMounts(mountinfo ?? ''));
 
 export function mountFindings(facts: ShareFacts): Finding[] {
   const mount = shareMount(facts);
   if (mount === null)
     return [
-      think(
+      warningFinding(
         'share',
         `Can't determine how the share of ${facts.directory} is mounted.`,
         'Compare its mount options with "The share" in docs/SETUP.md.',
       ),
     ];
-  const kind = kindOf(mount);
+  const kind = shareKindOf(mount);
   const bad = HAZARDS[kind].flatMap((hazard) => {
     const option = mount.options.find((one) => hazard.option.test(one));
     return option === undefined ? [] : [hazardFinding(mount, option, hazard)];
   });
-  const place = placeFinding(facts, mount, kind);
-  return place.gravity === 'fine' && bad.length > 0 ? bad : [...bad, place];
+  const location = locationFinding(facts, mount, kind);
+  return location.gravity === 'fine' && bad.length > 0 ? bad : [...bad, location];
 }
 
 function hazardFinding({ point }: MountEntry, option: string, hazard: Hazard): Finding {
   const { gravity, harm, instead } = hazard;
-  const at = shellWord(point);
+  const at = shellQuote(point);
   return {
     check: 'share',
     gravity,
@@ -114,27 +114,27 @@ function hazardFinding({ point }: MountEntry, option: string, hazard: Hazard): F
   };
 }
 
-function placeFinding(
+function locationFinding(
   { directory, isPeerElsewhere }: ShareFacts,
   mount: MountEntry,
   kind: ShareKind,
 ): Finding {
   const { point, source, type } = mount;
   if (kind === 'other')
-    return think(
+    return warningFinding(
       'share',
       `Lockstep was not tested with the file system of ${point} (${type}).`,
       'Use NFSv4 or SMB 3. Otherwise, switch off the machine of the active server, and check that the other server takes over.',
     );
   if (kind === 'local' && isPeerElsewhere)
-    return repair(
+    return errorFinding(
       'share',
       `The lock file is on this machine's own disk (${directory}), where the other machine can't see it.`,
       'Mount the share there, or correct lock.file in both profiles.',
     );
-  if (kind === 'local') return fine('share', 'Both servers and the lock file are on this machine.');
+  if (kind === 'local') return okFinding('share', 'Both servers and the lock file are on this machine.');
   const version = mountOption(mount, 'vers');
-  return fine(
+  return okFinding(
     'share',
     `${point} is mounted from ${source} (${kind === 'nfs' ? 'NFS' : 'SMB'}${version === null ? '' : ` ${version}`}).`,
   );

@@ -3,7 +3,7 @@
  * docs/DOCTOR.md, "Timeouts"; PROTOCOL.md §2 Shrink, Keeper.
  */
 import { SHORT_TIMEOUTS, type PairOptions, type ServerName } from '../pair/index.ts';
-import { fine, think, timeText, type Finding } from './finding.ts';
+import { okFinding, warningFinding, roundedTimeText, type Finding } from './finding.ts';
 
 /** Causes come before their effects: a process that pauses also measures the later kinds too long. */
 export const PAUSE_KINDS = ['process', 'keeper', 'heartbeat', 'disk', 'lock'] as const;
@@ -42,13 +42,13 @@ export function toleratedPauses(timing: Timeouts, lock: LockKind): Record<PauseK
 }
 
 /** Reads the pauses that the other server has sent; null if its release sends none. */
-export function pausesIn(value: unknown): Pauses | null {
+export function parsePauses(value: unknown): Pauses | null {
   const { watchedMs, longestMs } = Object(value) as Partial<Pauses>; // Checked below.
   if (typeof watchedMs !== 'number' || longestMs === undefined) return null;
   return PAUSE_KINDS.every((kind) => Number.isFinite(longestMs[kind])) ? { watchedMs, longestMs } : null;
 }
 
-const WORDS: Readonly<
+const PAUSE_TEXTS: Readonly<
   Record<PauseKind, Readonly<{ what: (server: string, lock: string) => string; harm: string; key: string }>>
 > = {
   process: { what: (server) => `the ${server}'s process`, harm: 'a needless failover', key: 'peerTimeout' },
@@ -68,58 +68,58 @@ const WORDS: Readonly<
 
 export function timeoutsFinding(facts: PauseFacts): Finding {
   const { timing, pauses } = facts;
-  const all = compared(facts, timing);
-  const [now, short] = [worst(all), worst(compared(facts, SHORT_TIMEOUTS))];
+  const all = pauseRatios(facts, timing);
+  const [now, short] = [worst(all), worst(pauseRatios(facts, SHORT_TIMEOUTS))];
   const keys = new Set(
-    all.filter(({ part }) => part > TOO_SHORT).map(({ kind }) => `timing.${WORDS[kind].key}`),
+    all.filter(({ ratio }) => ratio > TOO_SHORT).map(({ kind }) => `timing.${PAUSE_TEXTS[kind].key}`),
   );
   const watchedMs = Math.min(...Object.values(pauses).map((one) => one.watchedMs));
-  const seen = ({ what, ms }: Compared): string =>
-    `In the last ${spanText(Math.max(...Object.values(pauses).map((one) => one.watchedMs)))}, the most serious pause was ${timeText(ms)}, in ${what}.`;
-  if (now.part > TOO_SHORT)
-    return think(
+  const describe = ({ what, ms }: PauseRatio): string =>
+    `In the last ${spanText(Math.max(...Object.values(pauses).map((one) => one.watchedMs)))}, the most serious pause was ${roundedTimeText(ms)}, in ${what}.`;
+  if (now.ratio > TOO_SHORT)
+    return warningFinding(
       'timeouts',
-      `The timeouts are too short for these machines. ${seen(now)} From ${timeText(now.limitMs)} on, such a pause can cause ${WORDS[now.kind].harm}.`,
+      `The timeouts are too short for these machines. ${describe(now)} From ${roundedTimeText(now.limitMs)} on, such a pause can cause ${PAUSE_TEXTS[now.kind].harm}.`,
       `Remove the cause of the pause, for example a snapshot, a backup or swapping. Otherwise, raise ${[...keys].join(' and ')} in both profiles (${MANUAL}).`,
     );
   const isShort = timing.peerTimeout <= SHORT_TIMEOUTS.peerTimeout;
   const shown = isShort ? now : short;
   const verdict = isShort
-    ? now.part > SAFE
+    ? now.ratio > SAFE
       ? 'The timeouts leave little margin.'
       : 'The timeouts are safe from needless failovers so far.'
-    : short.part > TOO_SHORT
+    : short.ratio > TOO_SHORT
       ? 'The timeouts suit these machines, but the short ones would be too short.'
-      : short.part > SAFE
+      : short.ratio > SAFE
         ? 'The timeouts suit these machines, but the short ones would leave little margin.'
         : `The timeouts suit these machines, and the short ones would be safe from needless failovers so far (${MANUAL}).`;
   const missing = (['primary', 'secondary'] as const).find((server) => pauses[server] === undefined);
-  const doubts = [
+  const caveats = [
     ...(missing === undefined ? [] : [`The pauses of the ${missing} are not included.`]),
     ...(watchedMs < 7 * DAY_MS ? ['Check again when both servers have run for a week.'] : []),
   ];
-  const limit = `The ${isShort ? '' : 'short '}timeouts allow ${timeText(shown.limitMs)}.`;
-  return fine('timeouts', [verdict, seen(shown), limit, ...(shown.part > SAFE ? [] : doubts)].join(' '));
+  const limit = `The ${isShort ? '' : 'short '}timeouts allow ${roundedTimeText(shown.limitMs)}.`;
+  return okFinding('timeouts', [verdict, describe(shown), limit, ...(shown.ratio > SAFE ? [] : caveats)].join(' '));
 }
 
-type Compared = Readonly<{ kind: PauseKind; what: string; ms: number; limitMs: number; part: number }>;
+type PauseRatio = Readonly<{ kind: PauseKind; what: string; ms: number; limitMs: number; ratio: number }>;
 
-function compared({ lock, pauses }: PauseFacts, timing: Timeouts): Compared[] {
+function pauseRatios({ lock, pauses }: PauseFacts, timing: Timeouts): PauseRatio[] {
   const limits = toleratedPauses(timing, lock);
   return Object.entries(pauses).flatMap(([server, { longestMs }]) =>
-    PAUSE_KINDS.map((kind): Compared => {
+    PAUSE_KINDS.map((kind): PauseRatio => {
       const [ms, limitMs] = [longestMs[kind], limits[kind]];
-      return { kind, what: WORDS[kind].what(server, lock), ms, limitMs, part: ms / limitMs };
+      return { kind, what: PAUSE_TEXTS[kind].what(server, lock), ms, limitMs, ratio: ms / limitMs };
     }),
   );
 }
 
 /** Returns the pause that comes closest to its limit. Of several that are too long, it returns the likely cause. */
-function worst(all: readonly Compared[]): Compared {
-  const cause = PAUSE_KINDS.find((kind) => all.some((one) => one.kind === kind && one.part > TOO_SHORT));
+function worst(all: readonly PauseRatio[]): PauseRatio {
+  const cause = PAUSE_KINDS.find((kind) => all.some((one) => one.kind === kind && one.ratio > TOO_SHORT));
   return all
     .filter(({ kind }) => kind === (cause ?? kind))
-    .reduce((one, other) => (other.part > one.part ? other : one));
+    .reduce((one, other) => (other.ratio > one.ratio ? other : one));
 }
 
 function spanText(ms: number): string {

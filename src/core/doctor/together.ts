@@ -1,15 +1,15 @@
 /** Evaluates the checks that need both servers of the pair, and combines the findings of both. */
 import type { ServerName } from '../pair/index.ts';
-import { fine, repair, think, timeText, type Finding } from './finding.ts';
+import { okFinding, errorFinding, warningFinding, roundedTimeText, type Finding } from './finding.ts';
 import type { Pauses } from './pauses.ts';
-import type { Wait } from './waits.ts';
+import type { FailoverEstimate } from './waits.ts';
 
 /**
  * Whether a lock held by one machine excludes the other. `free`: time until the other machine got the lock after the
  * holder was killed; null if it did not get it. `both`: both got it at the same time. `unseen`: one machine does not
  * see a file that the other has created.
  */
-export type LockTrial = Readonly<
+export type LockTestResult = Readonly<
   | { kind: 'free'; ms: number | null }
   | { kind: 'both' }
   | { kind: 'unseen' }
@@ -18,62 +18,62 @@ export type LockTrial = Readonly<
 
 const FREE_MS = 500;
 
-export function lockFinding(trial: LockTrial, directory: string): Finding {
-  switch (trial.kind) {
+export function lockFinding(result: LockTestResult, directory: string): Finding {
+  switch (result.kind) {
     case 'both':
-      return repair(
+      return errorFinding(
         'locks',
         `Both servers got the same lock in ${directory}, so both could be active at the same time, and messages would be lost.`,
         'Stop one server now. Mount the share on both machines as described in docs/SETUP.md, "The share".',
       );
     case 'unseen':
-      return repair(
+      return errorFinding(
         'locks',
         `One server does not see what the other writes to ${directory}, so these are different directories.`,
         'Compare the output of "findmnt -T" for that directory on both machines.',
       );
     case 'untried':
-      return think(
+      return warningFinding(
         'locks',
-        `Can't test whether a lock excludes the other server: ${trial.why}.`,
+        `Can't test whether a lock excludes the other server: ${result.why}.`,
         'Start both servers and run lockstep doctor again.',
       );
     case 'free': {
-      const { ms } = trial;
+      const { ms } = result;
       if (ms === null)
-        return repair(
+        return errorFinding(
           'locks',
           'A lock excludes the other server, but is not released when its holder dies, so the other server could not take over.',
           'Check the file server, which must release the locks of a process that has ended.',
         );
-      const text = `A lock excludes the other server, and is released ${timeText(ms)} after its holder dies`;
+      const text = `A lock excludes the other server, and is released ${roundedTimeText(ms)} after its holder dies`;
       return ms > FREE_MS
-        ? think(
+        ? warningFinding(
             'locks',
             `${text}. Clients have to wait for this.`,
             'Check what else is using the file server.',
           )
-        : fine('locks', `${text}.`);
+        : okFinding('locks', `${text}.`);
     }
   }
 }
 
 /** `aheadMs`: lead of this server's clock over the other's. */
 export function clockFinding(aheadMs: number): Finding {
-  const difference = timeText(Math.abs(aheadMs));
+  const difference = roundedTimeText(Math.abs(aheadMs));
   return Math.abs(aheadMs) > 2_000
-    ? think(
+    ? warningFinding(
         'clocks',
         `The clocks of the two servers differ by ${difference}. This affects times in logs and the expiry of certificates.`,
         'Synchronise both with a time server (chrony, ntpd).',
       )
-    : fine('clocks', 'The clocks of the two servers match.');
+    : okFinding('clocks', 'The clocks of the two servers match.');
 }
 
 /** `pair`: concerns the connection between the servers. `each`: applies to both machines. */
 export type ServerFinding = Finding & Readonly<{ on: ServerName | 'each' | 'pair' }>;
 
-export type Examination = Readonly<{
+export type DoctorReport = Readonly<{
   pair: string;
   /** The server that ran the checks. */
   server: ServerName;
@@ -81,7 +81,7 @@ export type Examination = Readonly<{
   isWhole: boolean;
   isQuick: boolean;
   findings: readonly ServerFinding[];
-  waits: readonly Wait[];
+  waits: readonly FailoverEstimate[];
   /** The longest pauses of each server that has reported them. Absent in older releases. */
   pauses?: Readonly<Partial<Record<ServerName, Pauses>>>;
 }>;
@@ -90,7 +90,7 @@ export type Examination = Readonly<{
 const isOfShare = ({ check }: Finding): boolean => check === 'lease';
 
 /** Combines the findings of both servers, and lists identical ones only once. */
-export function merged(own: readonly ServerFinding[], peer: readonly ServerFinding[]): ServerFinding[] {
+export function mergeFindings(own: readonly ServerFinding[], peer: readonly ServerFinding[]): ServerFinding[] {
   const isSame = (a: ServerFinding) => (b: ServerFinding) => a.text === b.text && a.remedy === b.remedy;
   return [
     ...own.map((one) =>

@@ -5,13 +5,13 @@
 import { reliefWait, type PairOptions } from '../pair/index.ts';
 import type { ShareKind } from './mount.ts';
 
-export type Wait = Readonly<{
+export type FailoverEstimate = Readonly<{
   what: string;
   /** Null if it can't be calculated here. */
   ms: number | null;
 }>;
 
-export type WaitFacts = Readonly<{
+export type FailoverFacts = Readonly<{
   timing: PairOptions;
   share: ShareKind | 'witness';
   /** How long the share takes to store 4 KiB; null if not measured. */
@@ -23,7 +23,7 @@ export type WaitFacts = Readonly<{
 const STEPS_MS = 30;
 const USUAL = { shareMs: 5, freeMs: 100 } as const;
 
-export function waitsOf({ timing, share, shareMs, freeMs }: WaitFacts): Wait[] {
+export function estimateFailovers({ timing, share, shareMs, freeMs }: FailoverFacts): FailoverEstimate[] {
   const claim = claimMs(shareMs);
   const free = freeMs ?? USUAL.freeMs;
   const { peerTimeout, keeperTimeout, ackTimeout, diskTimeout } = timing;

@@ -1,9 +1,9 @@
 /** Evaluates what a witness reports about itself. Source: docs/DOCTOR.md. */
-import { bytesText, fine, repair, think, timeText, type Finding } from './finding.ts';
-import { sentence } from './machine.ts';
+import { gibibytesText, okFinding, errorFinding, warningFinding, roundedTimeText, type Finding } from './finding.ts';
+import { toSentence } from './machine.ts';
 
 /** The answer of a witness. `storeMs`: its time to store 4 KiB; null if that was not measured, or failed. */
-export type WitnessAnswer = Readonly<{
+export type WitnessProbeResult = Readonly<{
   kind: 'answered';
   roundTripMs: number;
   release: string;
@@ -16,7 +16,7 @@ export type WitnessAnswer = Readonly<{
 export type WitnessFacts = Readonly<{
   host: string;
   /** `why`: the cause, and the remedy as a second sentence. */
-  asked: WitnessAnswer | Readonly<{ kind: 'refused' | 'unreachable'; why: string }>;
+  response: WitnessProbeResult | Readonly<{ kind: 'refused' | 'unreachable'; why: string }>;
   /** The release and the machine of this server. */
   own: Readonly<{ release: string; machine: string }>;
   /** False for a pair on one machine, which is only for trying Lockstep out. */
@@ -27,26 +27,26 @@ const SLOW_MS = 100;
 /** A pair needs a few kilobytes, but other programs fill the last megabytes quickly. */
 const FREE_BYTES_MIN = 16 * 1024 * 1024;
 
-export function witnessFindings({ host, asked, own, isPeerElsewhere }: WitnessFacts): Finding[] {
-  if (asked.kind !== 'answered') {
-    const [cause = '', ...remedy] = asked.why.split('. ');
-    const text = `${sentence(cause)} If a server fails now, service stops.`;
-    return [repair('witness', text, sentence(remedy.join('. ') || `check lockstep-witness on ${host}`))];
+export function witnessFindings({ host, response, own, isPeerElsewhere }: WitnessFacts): Finding[] {
+  if (response.kind !== 'answered') {
+    const [cause = '', ...remedy] = response.why.split('. ');
+    const text = `${toSentence(cause)} If a server fails now, service stops.`;
+    return [errorFinding('witness', text, toSentence(remedy.join('. ') || `check lockstep-witness on ${host}`))];
   }
   return [
-    asked.machine === own.machine && isPeerElsewhere
-      ? repair(
+    response.machine === own.machine && isPeerElsewhere
+      ? errorFinding(
           'witness',
           "The witness runs on this server's machine. If that machine fails, the other server can't take over.",
           'Move the witness to a third machine, as described in docs/WITNESS.md, "Move the witness".',
         )
-      : fine('witness', `The witness on ${host} responds in ${timeText(asked.roundTripMs)}.`),
-    ...diskFindings(host, asked),
-    ...(isOlder(asked.release, own.release)
+      : okFinding('witness', `The witness on ${host} responds in ${roundedTimeText(response.roundTripMs)}.`),
+    ...diskFindings(host, response),
+    ...(isOlder(response.release, own.release)
       ? [
-          think(
+          warningFinding(
             'witness',
-            `The witness runs release ${asked.release}, which is older than this server's, ${own.release}.`,
+            `The witness runs release ${response.release}, which is older than this server's, ${own.release}.`,
             `Upgrade Lockstep on ${host}. The pair stays in service meanwhile.`,
           ),
         ]
@@ -55,26 +55,26 @@ export function witnessFindings({ host, asked, own, isPeerElsewhere }: WitnessFa
 }
 
 /** Problems have no measured figures, so that both servers report the same one only once. */
-function diskFindings(host: string, { storeMs, freeBytes, pair }: WitnessAnswer): Finding[] {
+function diskFindings(host: string, { storeMs, freeBytes, pair }: WitnessProbeResult): Finding[] {
   if (pair.unwritable !== undefined || (freeBytes !== null && freeBytes < FREE_BYTES_MIN))
     return [
-      think(
+      warningFinding(
         'witness',
-        `${sentence(pair.unwritable?.split('. ')[0] ?? 'the disk of the witness has almost no free space')} A takeover fails if the witness can't store it.`,
+        `${toSentence(pair.unwritable?.split('. ')[0] ?? 'the disk of the witness has almost no free space')} A takeover fails if the witness can't store it.`,
         `On ${host}, free some space, and check that the disk can be written.`,
       ),
     ];
   if (storeMs === null) return [];
   if (storeMs > SLOW_MS)
     return [
-      think(
+      warningFinding(
         'witness',
-        `The witness takes more than ${timeText(SLOW_MS)} to store 4 KiB. A takeover has to wait for this four times.`,
+        `The witness takes more than ${roundedTimeText(SLOW_MS)} to store 4 KiB. A takeover has to wait for this four times.`,
         `Check what else is using the disk of ${host}, or use a faster one.`,
       ),
     ];
-  const free = freeBytes === null ? '' : `, and has ${bytesText(freeBytes)} free`;
-  return [fine('witness', `The witness stores 4 KiB in ${timeText(storeMs)}${free}.`)];
+  const free = freeBytes === null ? '' : `, and has ${gibibytesText(freeBytes)} free`;
+  return [okFinding('witness', `The witness stores 4 KiB in ${roundedTimeText(storeMs)}${free}.`)];
 }
 
 const numbersOf = (release: string): string => release.replace(/[-+].*/, '');
@@ -85,8 +85,8 @@ const isOlder = (release: string, other: string): boolean =>
 export function sameWitnessFinding(mine: string | null, theirs: string | null): Finding | null {
   if (mine === null || theirs === null) return null;
   return mine === theirs
-    ? fine('witness', 'Both servers use the same witness.')
-    : repair(
+    ? okFinding('witness', 'Both servers use the same witness.')
+    : errorFinding(
         'witness',
         "The two servers use different witnesses, so the pair can't be protected.",
         'Set lock.at to the same witness in both profiles. If it is a name, check that both machines resolve it to the same address. Then restart the server that uses the wrong one.',

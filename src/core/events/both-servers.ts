@@ -2,7 +2,7 @@
 import type { PairEvent } from './event.ts';
 
 /** The states of `server` as the other one saw them. They show when it was active if its own events are missing. */
-export const statesSeen = (events: readonly PairEvent[], server: PairEvent['server']): PairEvent[] =>
+export const observedStates = (events: readonly PairEvent[], server: PairEvent['server']): PairEvent[] =>
   events.flatMap((event) =>
     event.type === 'peer' && event.server !== server && event.fields.present !== 'DEAD'
       ? [{ at: event.at, server, type: 'state', fields: { ...event.fields, why: '' } }]
@@ -10,7 +10,7 @@ export const statesSeen = (events: readonly PairEvent[], server: PairEvent['serv
   );
 
 /** Keeps the first of several equal verdicts in a row. `events`: sorted by time. */
-export function withoutRepeats(events: readonly PairEvent[]): readonly PairEvent[] {
+export function withoutRepeatedVerdicts(events: readonly PairEvent[]): readonly PairEvent[] {
   let last = '';
   let hasStarted = false;
   return events.filter((event) => {

@@ -1,10 +1,10 @@
 /** An event as it is kept and shown, and as a line of the log file. */
-import { eventTable, type EventFields, type EventType, type Field } from './table.ts';
+import { eventTypes, type EventFields, type EventType, type EventField } from './table.ts';
 
 /** What happened, without the server that saw it and the time. */
-export type Happening = Readonly<{ [T in EventType]: { type: T; fields: EventFields<T> } }[EventType]>;
+export type EventPayload = Readonly<{ [T in EventType]: { type: T; fields: EventFields<T> } }[EventType]>;
 
-export type PairEvent = Happening &
+export type PairEvent = EventPayload &
   Readonly<{
     /** Wall clock of the server that saw it, in milliseconds. */
     at: number;
@@ -15,14 +15,14 @@ export type PairEvent = Happening &
  * Describes the event in one line for people, without server and time. Control characters are replaced,
  * because text that somebody typed in must not affect a terminal.
  */
-export function sentenceOf(event: Happening): string {
+export function describeEvent(event: EventPayload): string {
   // Each type's sentence takes the fields of that type, and TypeScript can't follow this through a table.
-  const sentence = eventTable[event.type].sentence as (fields: Happening['fields']) => string;
-  return sentence(event.fields).replaceAll(/[\p{Cc}\p{Zl}\p{Zp}]+/gu, ' ');
+  const describe = eventTypes[event.type].describe as (fields: EventPayload['fields']) => string;
+  return describe(event.fields).replaceAll(/[\p{Cc}\p{Zl}\p{Zp}]+/gu, ' ');
 }
 
 /** Returns the subject of a lasting event. A later event with the same subject replaces it. */
-export function subjectOf({ type, fields }: Happening): string {
+export function subjectOf({ type, fields }: EventPayload): string {
   switch (type) {
     case 'need':
       return `need ${fields.need}`;
@@ -47,7 +47,7 @@ export function subjectOf({ type, fields }: Happening): string {
  * Returns true if a lasting event is over permanently. Nothing needs to be remembered about its subject then,
  * because clients come and go.
  */
-export const isEnd = ({ type, fields }: Happening): boolean =>
+export const endsCondition = ({ type, fields }: EventPayload): boolean =>
   (type === 'queue' && fields.present === 'read again') ||
   (type === 'named-queue' && fields.present === 'well' && fields.deadLetters === 0) ||
   (type === 'forward' && fields.present === 'runs' && fields.why === '');
@@ -58,15 +58,15 @@ export const eventLine = (event: PairEvent): string => `${JSON.stringify(event)}
  * Returns the events in the text of a log file, in their order. Skips lines that a full disk has cut short,
  * and types that only a later release knows.
  */
-export function eventsIn(text: string): PairEvent[] {
+export function parseEvents(text: string): PairEvent[] {
   // A new file starts with the events that still apply, so these lines appear twice.
   return [...new Set(text.split('\n'))].flatMap((line) => {
-    const event = eventFrom(parsed(line));
+    const event = parseEvent(parseJson(line));
     return event === null ? [] : [event];
   });
 }
 
-function parsed(line: string): unknown {
+function parseJson(line: string): unknown {
   try {
     return JSON.parse(line) as unknown;
   } catch {
@@ -75,18 +75,18 @@ function parsed(line: string): unknown {
 }
 
 /** Returns null if the value is not an event. Adds fields that were missing in older releases. */
-export function eventFrom(value: unknown): PairEvent | null {
+export function parseEvent(value: unknown): PairEvent | null {
   if (typeof value !== 'object' || value === null) return null;
   const { type, at, server, fields } = value as Partial<Record<keyof PairEvent, unknown>>;
-  if (typeof type !== 'string' || !Object.hasOwn(eventTable, type)) return null;
+  if (typeof type !== 'string' || !Object.hasOwn(eventTypes, type)) return null;
   if (typeof at !== 'number' || (server !== 'primary' && server !== 'secondary')) return null;
   if (typeof fields !== 'object' || fields === null) return null;
   // The type was checked above.
-  const wanted: Readonly<Record<string, Field>> = eventTable[type as EventType].fields;
-  const whole: Record<string, unknown> = { ...fields };
-  for (const [name, { kind, formerly }] of Object.entries(wanted)) {
-    whole[name] ??= formerly;
-    if (typeof whole[name] !== (kind === 'number' ? 'number' : 'string')) return null;
+  const expected: Readonly<Record<string, EventField>> = eventTypes[type as EventType].fields;
+  const complete: Record<string, unknown> = { ...fields };
+  for (const [name, { kind, formerly }] of Object.entries(expected)) {
+    complete[name] ??= formerly;
+    if (typeof complete[name] !== (kind === 'number' ? 'number' : 'string')) return null;
   }
-  return { ...value, fields: whole } as PairEvent; // Each field was checked.
+  return { ...value, fields: complete } as PairEvent; // Each field was checked.
 }

@@ -5,89 +5,89 @@
  * there is none, that period is unknown.
  */
 import type { PairEvent } from './event.ts';
-import { isCause, type Cause } from './table.ts';
+import { isTakeoverCause, type TakeoverCause } from './table.ts';
 
 type ServerName = PairEvent['server'];
-export type Stretch = Readonly<{ from: number; to: number }>;
+export type TimeRange = Readonly<{ from: number; to: number }>;
 /** `cause`: that of the takeover with which it began, if an event has it. */
-export type Reign = Stretch & Readonly<{ server: ServerName; why: string; cause?: Cause }>;
+export type ActivePeriod = TimeRange & Readonly<{ server: ServerName; why: string; cause?: TakeoverCause }>;
 
 /** `isOrdered`: it is a switchover. */
-export type Takeover = Readonly<{ at: number; to: ServerName; isOrdered: boolean; cause: Cause }>;
-export type Interruption = Stretch & Readonly<{ next: ServerName; why: string }>;
+export type TakeoverRecord = Readonly<{ at: number; to: ServerName; isOrdered: boolean; cause: TakeoverCause }>;
+export type Interruption = TimeRange & Readonly<{ next: ServerName; why: string }>;
 
-export type History = Stretch &
+export type PairHistory = TimeRange &
   Readonly<{
     servedMs: number;
     /** Time during which either server could have failed. */
     protectedMs: number;
     interruptions: readonly Interruption[];
-    takeovers: readonly Takeover[];
-    unknown: readonly Stretch[];
+    takeovers: readonly TakeoverRecord[];
+    unknown: readonly TimeRange[];
   }>;
 
 const SERVING: readonly string[] = ['ACTIVE', 'ACTIVE_SYNC', 'STANDALONE'];
 /** The servers warn if their clocks differ by more than this. */
 const CLOCKS_MS_MAX = 5_000;
 /** Maximum age of a sign of life. */
-export const LIFE_SIGN_MS = 10_000;
+export const ALIVE_MARK_MS = 10_000;
 
 /**
  * Returns null if no server was active in this period, as far as the events show. `events`: those of both
  * servers, sorted by time, if possible from before `from`.
  */
-export function historyOf(events: readonly PairEvent[], { from, to }: Stretch): History | null {
-  const { reigns, unknown } = reignsIn(events, to);
-  const [first] = reigns;
+export function historyOf(events: readonly PairEvent[], { from, to }: TimeRange): PairHistory | null {
+  const { periods, unknown } = activePeriodsIn(events, to);
+  const [first] = periods;
   if (first === undefined || first.from >= to) return null;
   // The history starts when the pair is active for the first time.
-  const whole = { from: Math.max(from, first.from), to };
-  const within = <T extends Stretch>(stretches: readonly T[]): T[] =>
-    stretches.flatMap((one) => {
-      const cut = { ...one, from: Math.max(one.from, whole.from), to: Math.min(one.to, whole.to) };
+  const covered = { from: Math.max(from, first.from), to };
+  const within = <T extends TimeRange>(ranges: readonly T[]): T[] =>
+    ranges.flatMap((one) => {
+      const cut = { ...one, from: Math.max(one.from, covered.from), to: Math.min(one.to, covered.to) };
       return cut.from < cut.to ? [cut] : [];
     });
-  const holes = within(without(unknown, reigns));
-  const interruptions = reigns.slice(1).map((reign, n) => ({
-    from: reigns[n]?.to ?? reign.from,
-    to: reign.from,
-    next: reign.server,
-    why: reign.why,
+  const holes = within(subtractRanges(unknown, periods));
+  const interruptions = periods.slice(1).map((period, n) => ({
+    from: periods[n]?.to ?? period.from,
+    to: period.from,
+    next: period.server,
+    why: period.why,
   }));
-  const last = reigns.at(-1);
+  const last = periods.at(-1);
   if (last !== undefined && last.to < to)
     interruptions.push({ from: last.to, to, next: last.server, why: 'no server is active yet' });
   return {
-    ...whole,
-    servedMs: lengthOf(within(reigns)),
-    protectedMs: lengthOf(within(without(activeIn(events, reigns), lacksIn(events, to)))),
-    interruptions: within(without(interruptions, unknown)),
-    takeovers: takeoversIn(events, reigns).filter(({ at }) => at >= whole.from && at < to),
+    ...covered,
+    servedMs: totalDuration(within(periods)),
+    protectedMs: totalDuration(within(subtractRanges(inSyncRanges(events, periods), unmetNeedRanges(events, to)))),
+    interruptions: within(subtractRanges(interruptions, unknown)),
+    takeovers: takeoversIn(events, periods).filter(({ at }) => at >= covered.from && at < to),
     unknown: holes,
   };
 }
 
-export const lengthOf = (stretches: readonly Stretch[]): number =>
-  stretches.reduce((sum, { from, to }) => sum + to - from, 0);
+export const totalDuration = (ranges: readonly TimeRange[]): number =>
+  ranges.reduce((sum, { from, to }) => sum + to - from, 0);
 
 /**
  * Returns which server was active when. Two are never active at the same time: if the events suggest otherwise,
  * the server that became active later had already lost contact with the other.
  */
-export function reignsIn(events: readonly PairEvent[], end: number): { reigns: Reign[]; unknown: Stretch[] } {
-  const reigns: Reign[] = [];
-  const unknown: Stretch[] = [];
-  const now: { reign: Omit<Reign, 'to'> | null } = { reign: null };
+export function activePeriodsIn(events: readonly PairEvent[], end: number): { periods: ActivePeriod[]; unknown: TimeRange[] } {
+  const periods: ActivePeriod[] = [];
+  const unknown: TimeRange[] = [];
+  const now: { period: Omit<ActivePeriod, 'to'> | null } = { period: null };
   /** By server: when the other one lost it; its last event; its last sign of life. */
   const lost = new Map<ServerName, number>();
-  const heard = new Map<ServerName, number>();
+  const lastEventAt = new Map<ServerName, number>();
   const alive = new Map<ServerName, number>();
   const close = (to: number): void => {
-    if (now.reign !== null) reigns.push({ ...now.reign, to: Math.max(now.reign.from, to) });
-    now.reign = null;
+    if (now.period !== null) periods.push({ ...now.period, to: Math.max(now.period.from, to) });
+    now.period = null;
   };
   const unknownUntil = (to: number): void => {
-    const from = reigns.at(-1)?.to ?? to;
+    const from = periods.at(-1)?.to ?? to;
     if (unknown.at(-1)?.from === from) unknown.pop();
     if (from < to) unknown.push({ from, to });
   };
@@ -98,43 +98,43 @@ export function reignsIn(events: readonly PairEvent[], end: number): { reigns: R
   for (const event of events) {
     const { server, at } = event;
     if (at >= end) break;
-    const { reign } = now;
+    const { period } = now;
     if (event.type === 'peer' && event.fields.present === 'DEAD') lost.set(otherOf(server), at);
     if (event.type === 'server' && event.fields.what === 'ended') alive.set(server, at);
-    if (event.type === 'server' && event.fields.what === 'started' && reign?.server === server) {
-      const seen = lostSince(server, reign.from);
-      const sign = alive.get(server) ?? 0;
-      const last = Math.max(heard.get(server) ?? reign.from, sign);
-      close(seen ?? last);
-      if (seen === null)
-        unknown.push({ from: last, to: sign >= last ? Math.min(at, last + LIFE_SIGN_MS) : at });
+    if (event.type === 'server' && event.fields.what === 'started' && period?.server === server) {
+      const lostAt = lostSince(server, period.from);
+      const aliveAt = alive.get(server) ?? 0;
+      const last = Math.max(lastEventAt.get(server) ?? period.from, aliveAt);
+      close(lostAt ?? last);
+      if (lostAt === null)
+        unknown.push({ from: last, to: aliveAt >= last ? Math.min(at, last + ALIVE_MARK_MS) : at });
     }
     if (event.type === 'state') {
       const serves = SERVING.includes(event.fields.present);
-      if (serves && reign?.server !== server) {
-        if (reign !== null) close(lostSince(reign.server, reign.from) ?? at);
+      if (serves && period?.server !== server) {
+        if (period !== null) close(lostSince(period.server, period.from) ?? at);
         // Only the other server's view has this step. It doesn't show when this server became active.
         if (event.fields.previous === 'DEAD') unknownUntil(at);
-        now.reign = { server, from: at, why: event.fields.why };
-      } else if (!serves && reign?.server === server) close(at);
+        now.period = { server, from: at, why: event.fields.why };
+      } else if (!serves && period?.server === server) close(at);
     }
     const cause = causeIn(event);
-    if (cause !== null && reign?.server === server) now.reign = { ...reign, cause };
-    heard.set(server, at);
+    if (cause !== null && period?.server === server) now.period = { ...period, cause };
+    lastEventAt.set(server, at);
   }
   close(end);
-  return { reigns, unknown };
+  return { periods, unknown };
 }
 
-const causeIn = ({ type, fields }: PairEvent): Cause | null =>
-  type === 'takeover' && isCause(fields.cause) ? fields.cause : null;
+const causeIn = ({ type, fields }: PairEvent): TakeoverCause | null =>
+  type === 'takeover' && isTakeoverCause(fields.cause) ? fields.cause : null;
 
 const otherOf = (server: ServerName): ServerName => (server === 'primary' ? 'secondary' : 'primary');
 
 /** The periods in which the active server was in state ACTIVE, so that the record named both. */
-function activeIn(events: readonly PairEvent[], reigns: readonly Reign[]): Stretch[] {
-  return reigns.flatMap(({ server, from, to }) => {
-    const found: Stretch[] = [];
+function inSyncRanges(events: readonly PairEvent[], periods: readonly ActivePeriod[]): TimeRange[] {
+  return periods.flatMap(({ server, from, to }) => {
+    const found: TimeRange[] = [];
     let since: number | null = null;
     for (const event of events) {
       if (event.type !== 'state' || event.server !== server || event.at < from || event.at >= to) continue;
@@ -146,51 +146,51 @@ function activeIn(events: readonly PairEvent[], reigns: readonly Reign[]): Stret
 }
 
 /** The periods in which either server was missing something that it would have needed alone. */
-function lacksIn(events: readonly PairEvent[], end: number): Stretch[] {
+function unmetNeedRanges(events: readonly PairEvent[], end: number): TimeRange[] {
   const since = new Map<string, number>();
-  const found: Stretch[] = [];
-  const over = (name: string, at: number): void => {
+  const found: TimeRange[] = [];
+  const finish = (name: string, at: number): void => {
     const from = since.get(name);
     if (from !== undefined) found.push({ from, to: at });
     since.delete(name);
   };
   for (const event of events) {
     if (event.type === 'server')
-      for (const name of [...since.keys()]) if (name.startsWith(event.server)) over(name, event.at);
+      for (const name of [...since.keys()]) if (name.startsWith(event.server)) finish(name, event.at);
     if (event.type !== 'need') continue;
     const name = `${event.server} ${event.fields.need}`;
-    if (event.fields.met === 'yes') over(name, event.at);
+    if (event.fields.met === 'yes') finish(name, event.at);
     else if (!since.has(name)) since.set(name, event.at);
   }
-  for (const name of [...since.keys()]) over(name, end);
+  for (const name of [...since.keys()]) finish(name, end);
   return found;
 }
 
-export const kindOf = (cause: Cause): 'failover' | 'switchover' =>
+export const takeoverKind = (cause: TakeoverCause): 'failover' | 'switchover' =>
   cause === 'failure' ? 'failover' : 'switchover';
 
 /** Returns the reason for a switchover, from the state of the server that handed over; null if it did not. */
 export const switchoverReason = (why: string): string | null => /^switchover: (.*)$/s.exec(why)?.[1] ?? null;
 
-function takeoversIn(events: readonly PairEvent[], reigns: readonly Reign[]): Takeover[] {
-  return reigns.flatMap((reign, n) => {
-    const former = reigns[n - 1];
-    const isOther = former !== undefined && former.server !== reign.server;
-    const cause = reign.cause ?? (isOther ? causeByStates(events, former, reign) : null);
+function takeoversIn(events: readonly PairEvent[], periods: readonly ActivePeriod[]): TakeoverRecord[] {
+  return periods.flatMap((period, n) => {
+    const previous = periods[n - 1];
+    const isOther = previous !== undefined && previous.server !== period.server;
+    const cause = period.cause ?? (isOther ? causeByStates(events, previous, period) : null);
     if (cause === null) return [];
-    return [{ at: reign.from, to: reign.server, isOrdered: kindOf(cause) === 'switchover', cause }];
+    return [{ at: period.from, to: period.server, isOrdered: takeoverKind(cause) === 'switchover', cause }];
   });
 }
 
 /** Returns why `server`, which has just become active, took over. For a server that did not see the other one leave. */
-export function lastCause(events: readonly PairEvent[], server: ServerName): Cause {
-  const { reigns } = reignsIn(events, Infinity);
-  const [last] = takeoversIn(events, reigns).filter(({ at }) => at === reigns.at(-1)?.from);
+export function lastTakeoverCause(events: readonly PairEvent[], server: ServerName): TakeoverCause {
+  const { periods } = activePeriodsIn(events, Infinity);
+  const [last] = takeoversIn(events, periods).filter(({ at }) => at === periods.at(-1)?.from);
   return last?.to === server ? last.cause : 'failure';
 }
 
-/** Derives the cause from the way in which `former` ended. Releases up to 0.3.0 record no event `takeover`. */
-function causeByStates(events: readonly PairEvent[], former: Reign, next: Reign): Cause {
+/** Derives the cause from the way in which `previous` ended. Releases up to 0.3.0 record no event `takeover`. */
+function causeByStates(events: readonly PairEvent[], previous: ActivePeriod, next: ActivePeriod): TakeoverCause {
   const isForced = events.some(
     ({ at, server, type, fields }) =>
       type === 'order' &&
@@ -204,8 +204,8 @@ function causeByStates(events: readonly PairEvent[], former: Reign, next: Reign)
   if (next.why === 'switchover') return 'switchover';
   const end = events.find(
     ({ at, server, type, fields }) =>
-      server === former.server &&
-      at > former.from &&
+      server === previous.server &&
+      at > previous.from &&
       (type === 'state' ? !SERVING.includes(fields.present) : type === 'server' && fields.what === 'started'),
   );
   // A frozen server can wake up and stop long after the failover.
@@ -217,7 +217,7 @@ function causeByStates(events: readonly PairEvent[], former: Reign, next: Reign)
 }
 
 /** Removes the periods in `others` from these. */
-function without<T extends Stretch>(stretches: readonly T[], others: readonly Stretch[]): T[] {
+function subtractRanges<T extends TimeRange>(ranges: readonly T[], others: readonly TimeRange[]): T[] {
   return others.reduce<T[]>(
     (left, { from, to }) =>
       left.flatMap((one) =>
@@ -228,6 +228,6 @@ function without<T extends Stretch>(stretches: readonly T[], others: readonly St
               ...(to < one.to ? [{ ...one, from: to }] : []),
             ],
       ),
-    [...stretches],
+    [...ranges],
   );
 }

@@ -1,34 +1,34 @@
 /** The events of a pair: their table, a single event, and its line in the event log. */
 export {
-  eventFrom,
+  parseEvent,
   eventLine,
-  eventsIn,
-  isEnd,
-  sentenceOf,
+  parseEvents,
+  endsCondition,
+  describeEvent,
   subjectOf,
-  type Happening,
+  type EventPayload,
   type PairEvent,
 } from './event.ts';
 export {
-  CAUSE_WORDS,
-  eventTable,
+  TAKEOVER_CAUSES,
+  eventTypes,
   FORWARD_HOURS_MAX,
-  WORDS,
-  type Cause,
+  PAIR_CONDITIONS,
+  type TakeoverCause,
   type EventFields,
   type EventType,
-  type Field,
+  type EventField,
 } from './table.ts';
-export { statesSeen, withoutRepeats } from './both-servers.ts';
-export { partsOf, type Part } from './parts.ts';
+export { observedStates, withoutRepeatedVerdicts } from './both-servers.ts';
+export { timelineOf, type TimelineSegment } from './parts.ts';
 export {
   historyOf,
-  kindOf,
-  lastCause,
-  lengthOf,
+  takeoverKind,
+  lastTakeoverCause,
+  totalDuration,
   switchoverReason,
-  type History,
+  type PairHistory,
   type Interruption,
-  type Stretch,
-  type Takeover,
+  type TimeRange,
+  type TakeoverRecord,
 } from './history.ts';

@@ -3,15 +3,15 @@
  * Uses the events of both servers, like the history.
  */
 import type { PairEvent } from './event.ts';
-import { reignsIn, type Stretch } from './history.ts';
-import type { WORDS } from './table.ts';
+import { activePeriodsIn, type TimeRange } from './history.ts';
+import type { PAIR_CONDITIONS } from './table.ts';
 
-type Word = (typeof WORDS)[number] | 'NO ANSWER';
+type Condition = (typeof PAIR_CONDITIONS)[number] | 'NO ANSWER';
 
-export type Part = Stretch &
+export type TimelineSegment = TimeRange &
   Readonly<{
     /** NO ANSWER: the events don't show it. */
-    word: Word;
+    word: Condition;
     /** Null: none. */
     active: PairEvent['server'] | null;
   }>;
@@ -20,19 +20,19 @@ export type Part = Stretch &
 const LATE_MS = 1_000;
 
 /** `events`: sorted by time, if possible from before the period. */
-export function partsOf(events: readonly PairEvent[], period: Stretch): Part[] {
-  const { reigns, unknown } = reignsIn(events, period.to);
+export function timelineOf(events: readonly PairEvent[], period: TimeRange): TimelineSegment[] {
+  const { periods, unknown } = activePeriodsIn(events, period.to);
   const verdicts = events.flatMap(({ type, at, fields }) =>
     // The table of events lists the same words.
-    type === 'verdict' && 'word' in fields ? [{ at, word: fields.word as Word }] : [],
+    type === 'verdict' && 'word' in fields ? [{ at, word: fields.word as Condition }] : [],
   );
-  const parts: Part[] = [];
-  const add = (part: Part): void => {
-    const [from, to] = [Math.max(part.from, period.from), Math.min(part.to, period.to)];
-    const last = parts.at(-1);
+  const segments: TimelineSegment[] = [];
+  const add = (segment: TimelineSegment): void => {
+    const [from, to] = [Math.max(segment.from, period.from), Math.min(segment.to, period.to)];
+    const last = segments.at(-1);
     if (from >= to) return;
-    if (last?.word === part.word && last.active === part.active) parts[parts.length - 1] = { ...last, to };
-    else parts.push({ ...part, from, to });
+    if (last?.word === segment.word && last.active === segment.active) segments[segments.length - 1] = { ...last, to };
+    else segments.push({ ...segment, from, to });
   };
   /** No server was active. */
   const addGap = (from: number, to: number): void => {
@@ -42,7 +42,7 @@ export function partsOf(events: readonly PairEvent[], period: Stretch): Part[] {
     add({ from: known, to, word: 'DOWN', active: null });
   };
   let end: number | null = null;
-  for (const { server: active, from, to } of reigns) {
+  for (const { server: active, from, to } of periods) {
     if (end !== null) addGap(end, from);
     let now = {
       at: from,
@@ -56,5 +56,5 @@ export function partsOf(events: readonly PairEvent[], period: Stretch): Part[] {
     end = to;
   }
   if (end !== null) addGap(end, period.to);
-  return parts;
+  return segments;
 }

@@ -3,7 +3,7 @@
  * log, `lockstep log`, the triggers of a profile with their checks, and the manual all use this table.
  */
 
-export type Field = Readonly<{
+export type EventField = Readonly<{
   kind: 'text' | 'number';
   meaning: string;
   example: string | number;
@@ -16,7 +16,7 @@ export type Field = Readonly<{
   /** The value for events from releases without this field. Absent if every release has it. */
   formerly?: string;
 }>;
-type Fields = Readonly<Record<string, Field>>;
+type Fields = Readonly<Record<string, EventField>>;
 type ValuesOf<F extends Fields> = Readonly<{
   [K in keyof F]: F[K]['kind'] extends 'number' ? number : string;
 }>;
@@ -40,7 +40,7 @@ type EventKind<F extends Fields> = Readonly<{
    */
   isEnduring: boolean;
   /** One sentence for people, without server and time. */
-  sentence: (values: ValuesOf<F>) => string;
+  describe: (values: ValuesOf<F>) => string;
 }>;
 
 const text = (meaning: string, example: string) => ({ kind: 'text', meaning, example }) as const;
@@ -48,26 +48,26 @@ const choice = (meaning: string, example: string, choices: readonly string[]) =>
   ({ kind: 'text', meaning, example, choices }) as const;
 const number = (meaning: string, example: number) => ({ kind: 'number', meaning, example }) as const;
 type Traits = Readonly<Pick<EventKind<Fields>, 'isLasting' | 'isOwn' | 'isEnduring'>>;
-const maker =
+const eventDefiner =
   (traits: Traits) =>
   <F extends Fields>(
     meaning: string,
     fields: F,
-    sentence: (values: ValuesOf<F>) => string,
-  ): EventKind<F> => ({ meaning, fields, sentence, ...traits });
-const lasting = maker({ isLasting: true, isOwn: false, isEnduring: false });
-const lastingHere = maker({ isLasting: true, isOwn: true, isEnduring: false });
-const momentary = maker({ isLasting: false, isOwn: true, isEnduring: false });
-const enduring = maker({ isLasting: false, isOwn: true, isEnduring: true });
+    describe: (values: ValuesOf<F>) => string,
+  ): EventKind<F> => ({ meaning, fields, describe, ...traits });
+const lasting = eventDefiner({ isLasting: true, isOwn: false, isEnduring: false });
+const lastingHere = eventDefiner({ isLasting: true, isOwn: true, isEnduring: false });
+const momentary = eventDefiner({ isLasting: false, isOwn: true, isEnduring: false });
+const enduring = eventDefiner({ isLasting: false, isOwn: true, isEnduring: true });
 
-export const WORDS = ['PROTECTED', 'AT RISK', 'ALONE', 'CATCHING UP', 'DOWN'] as const;
+export const PAIR_CONDITIONS = ['PROTECTED', 'AT RISK', 'ALONE', 'CATCHING UP', 'DOWN'] as const;
 const STATES = ['WAITING', 'ACTIVE_SYNC', 'PASSIVE_SYNC', 'ACTIVE', 'PASSIVE', 'STANDALONE', 'STOPPED'];
 const YES_NO = ['yes', 'no'];
-const EXAMINED =
+const DOCTOR_CHECKS =
   'share witness lease gateway ports clients locks room services disk peer profiles clocks server forwards'.split(
     ' ',
   );
-const ORDERS = [
+const COMMANDS = [
   'switchover',
   'stop',
   'restart',
@@ -87,23 +87,23 @@ const ORDERS = [
 const because = (why: string): string => (why === '' ? '' : `: ${why}`);
 
 /** The causes of a takeover. */
-export const CAUSE_WORDS = {
+export const TAKEOVER_CAUSES = {
   failure: 'the other server failed or was cut off',
   switchover: 'the other server handed over',
   stop: 'the other server was stopped',
   'force-active': 'an operator forced it',
 } as const;
-export type Cause = keyof typeof CAUSE_WORDS;
-export const isCause = (word: string): word is Cause => Object.hasOwn(CAUSE_WORDS, word);
+export type TakeoverCause = keyof typeof TAKEOVER_CAUSES;
+export const isTakeoverCause = (value: string): value is TakeoverCause => Object.hasOwn(TAKEOVER_CAUSES, value);
 
-const ADDRESS_WORDS: Readonly<Record<string, string>> = {
+const ADDRESS_TEXTS: Readonly<Record<string, string>> = {
   here: 'is assigned there',
   gone: 'was removed there',
   foreign: 'is assigned there, but another machine uses it too',
   failed: 'could not be assigned there',
 };
 
-const NEED_WORDS: Readonly<Record<string, string>> = {
+const NEED_TEXTS: Readonly<Record<string, string>> = {
   gateway: 'the gateway',
   ports: 'its ports for clients',
   cable: 'its link to the clients',
@@ -114,7 +114,7 @@ const NEED_WORDS: Readonly<Record<string, string>> = {
   descriptors: 'open files',
 };
 
-const SERVICE_WORDS: Readonly<Record<string, string>> = {
+const SERVICE_TEXTS: Readonly<Record<string, string>> = {
   runs: 'is running there',
   ended: 'has stopped there',
   failed: 'has failed there',
@@ -123,7 +123,7 @@ const SERVICE_WORDS: Readonly<Record<string, string>> = {
 
 /** `FORWARD_HOURS_MAX`: the queue does not fill, or it is not known when. */
 export const FORWARD_HOURS_MAX = 9_999;
-const FORWARD_WORDS: Readonly<Record<string, string>> = {
+const FORWARD_TEXTS: Readonly<Record<string, string>> = {
   runs: 'is running again',
   waits: "can't send",
   stopped: 'has stopped',
@@ -133,13 +133,13 @@ const FORWARD_WORDS: Readonly<Record<string, string>> = {
   'left over': 'has left messages behind',
 };
 
-export const eventTable = {
+export const eventTypes = {
   verdict: lasting(
     'The status of the pair has changed for at least a second. The active server reports it; if there is none, both do.',
     {
-      word: choice('PROTECTED, AT RISK, ALONE, CATCHING UP or DOWN.', 'ALONE', WORDS),
+      word: choice('PROTECTED, AT RISK, ALONE, CATCHING UP or DOWN.', 'ALONE', PAIR_CONDITIONS),
       former: choice('The previous word; NO ANSWER if this server has just started.', 'PROTECTED', [
-        ...WORDS,
+        ...PAIR_CONDITIONS,
         'NO ANSWER',
       ]),
       means: text(
@@ -178,12 +178,12 @@ export const eventTable = {
       cause: choice(
         'failure (the only cause of a failover), switchover (by a command, or automatic), stop (a clean stop or restart, also by SIGTERM) or force-active.',
         'failure',
-        Object.keys(CAUSE_WORDS),
+        Object.keys(TAKEOVER_CAUSES),
       ),
       why: text('The reason that the other server or the operator gave; empty if there is none.', ''),
     },
     ({ kind, cause, why }) =>
-      `took over (${kind}), because ${isCause(cause) ? CAUSE_WORDS[cause] : cause}${because(why)}`,
+      `took over (${kind}), because ${isTakeoverCause(cause) ? TAKEOVER_CAUSES[cause] : cause}${because(why)}`,
   ),
   lock: lasting(
     'This server has taken or lost the lock.',
@@ -210,7 +210,7 @@ export const eventTable = {
       },
     },
     ({ need, met, why, lock }) => {
-      const what = need === 'share' ? `the ${lock}` : (NEED_WORDS[need] ?? need);
+      const what = need === 'share' ? `the ${lock}` : (NEED_TEXTS[need] ?? need);
       return met === 'yes' ? `has ${what} again` : `is missing ${what}${because(why)}`;
     },
   ),
@@ -221,11 +221,11 @@ export const eventTable = {
       present: choice(
         "runs; ended; failed: it is not restarted automatically; stuck: it can't be stopped.",
         'failed',
-        Object.keys(SERVICE_WORDS),
+        Object.keys(SERVICE_TEXTS),
       ),
       why: text('The reason; empty if it is running.', 'it exited with 1: no such table'),
     },
-    ({ service, present, why }) => `service ${service} ${SERVICE_WORDS[present] ?? present}${because(why)}`,
+    ({ service, present, why }) => `service ${service} ${SERVICE_TEXTS[present] ?? present}${because(why)}`,
   ),
   address: lastingHere(
     'An address in the profile was assigned to the machine of this server, or removed from it.',
@@ -234,11 +234,11 @@ export const eventTable = {
       present: choice(
         'here; gone; foreign: another machine uses it too; failed: it could not be assigned.',
         'foreign',
-        Object.keys(ADDRESS_WORDS),
+        Object.keys(ADDRESS_TEXTS),
       ),
       why: text('The reason; usually empty.', 'the machine with 02:42:0A:00:00:07 uses it too'),
     },
-    ({ address, present, why }) => `address ${address} ${ADDRESS_WORDS[present] ?? present}${because(why)}`,
+    ({ address, present, why }) => `address ${address} ${ADDRESS_TEXTS[present] ?? present}${because(why)}`,
   ),
   order: momentary(
     'This server got a command from an operator.',
@@ -246,7 +246,7 @@ export const eventTable = {
       order: choice(
         'switchover, stop, restart, reload, force-active, access (a change of users or rules), operators (a change of operators), profile (a change of settings), clients (sessions were ended), salvage (messages that had been set aside were published again), service, repository (a directory was copied or resumed, or a file was restored), trigger (one was muted or unmuted) or forward (one was paused or resumed, or its messages were set aside, sent again or removed).',
         'switchover',
-        ORDERS,
+        COMMANDS,
       ),
       why: text('The reason that was given.', 'new memory'),
       by: {
@@ -294,7 +294,7 @@ export const eventTable = {
   doctor: enduring(
     'This server has found a problem with its machine, its share or its witness. It runs the checks of `lockstep doctor --quick` at its start and once a day, and reports each finding once.',
     {
-      about: choice('The subject, such as share, lease, gateway or disk.', 'share', EXAMINED),
+      about: choice('The subject, such as share, lease, gateway or disk.', 'share', DOCTOR_CHECKS),
       gravity: choice('repair or think.', 'repair', ['repair', 'think']),
       text: text(
         'The problem.',
@@ -404,7 +404,7 @@ export const eventTable = {
       present: choice(
         'runs; waits: it is not connected or no message leaves, and it retries; stopped: it retries too, but an operator has to fix the cause; paused: by an operator; full: messages were dropped at a limit of the queue or the disk; expired: it is running, but messages were dropped because of their expiry or `limits.ageMax`; left over: it is no longer in any profile.',
         'waits',
-        Object.keys(FORWARD_WORDS),
+        Object.keys(FORWARD_TEXTS),
       ),
       waiting: number('Number of queued messages.', 812_400),
       since: text('Time at which this condition started.', '2026-12-18 02:10'),
@@ -418,7 +418,7 @@ export const eventTable = {
       todo: text('What to do; empty if nothing.', ''),
     },
     ({ forward, present, waiting, hours, dropped, why }) => {
-      const what = present === 'runs' && why !== '' ? 'needs attention' : (FORWARD_WORDS[present] ?? present);
+      const what = present === 'runs' && why !== '' ? 'needs attention' : (FORWARD_TEXTS[present] ?? present);
       const lost = dropped === 0 ? '' : `; ${dropped} messages were dropped`;
       const space = hours === FORWARD_HOURS_MAX ? '' : `, with space for another ${hours} h`;
       const queued = waiting === 0 ? '' : `; ${waiting} messages are queued${space}`;
@@ -439,6 +439,6 @@ export const eventTable = {
   ),
 } as const;
 
-export type EventType = keyof typeof eventTable;
+export type EventType = keyof typeof eventTypes;
 
-export type EventFields<T extends EventType = EventType> = ValuesOf<(typeof eventTable)[T]['fields']>;
+export type EventFields<T extends EventType = EventType> = ValuesOf<(typeof eventTypes)[T]['fields']>;

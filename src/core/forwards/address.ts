@@ -3,9 +3,9 @@
  * checked with `URL`, which also reads it when a forward connects.
  */
 
-export type Kind = 'mqtt' | 'sql' | 'http';
+export type DestinationKind = 'mqtt' | 'sql' | 'http';
 
-const KINDS: Readonly<Record<string, Kind>> = {
+const KINDS: Readonly<Record<string, DestinationKind>> = {
   mqtt: 'mqtt',
   mqtts: 'mqtt',
   postgres: 'sql',
@@ -27,7 +27,7 @@ const ALIASES: Readonly<Record<string, string>> = {
 const KNOWN = 'mqtt://, mqtts://, postgres://, http:// or https://';
 
 const SCHEME = /^([a-z][a-z\d+.-]*):\/\//i;
-const PLACE = /^(\[[\da-f:.]+\]|[^\s:/?#@[\]]+)(?::(\d{1,5}))?(?=[/?#]|$)/i;
+const HOST_PORT = /^(\[[\da-f:.]+\]|[^\s:/?#@[\]]+)(?::(\d{1,5}))?(?=[/?#]|$)/i;
 /** What follows one of these in a host is part of a connection string, a query or a path. */
 const BEYOND_HOST = /[;=&\\].*/s;
 
@@ -35,40 +35,40 @@ export const WITHOUT_PASSWORD =
   'an address without a password. Write it to a file, and its path to passwordFile';
 
 /** Null if the address is of no known kind. */
-export const kindOf = (address: string): Kind | null => {
+export const destinationKindOf = (address: string): DestinationKind | null => {
   const scheme = SCHEME.exec(address)?.[1] ?? '';
   return Object.hasOwn(KINDS, scheme) ? (KINDS[scheme] ?? null) : null;
 };
 
 /** The check of the profile ensures that all addresses of a forward have the same kind. */
-export const kindOfForward = ({ to: [first = ''] }: Readonly<{ to: readonly string[] }>): Kind | null =>
-  kindOf(first);
+export const kindOfForward = ({ to: [first = ''] }: Readonly<{ to: readonly string[] }>): DestinationKind | null =>
+  destinationKindOf(first);
 
 /** An address as it was typed. */
-type Parts = Readonly<{
+type ParsedAddress = Readonly<{
   start: string;
   scheme: string;
   login: string | null;
   /** Empty if the address has none. */
-  place: string;
+  hostPort: string;
   host: string;
   port: string;
   /** What follows host and port. */
   rest: string;
 }>;
 
-export function partsOf(address: string): Parts {
+export function parseDestination(address: string): ParsedAddress {
   const [start = '', scheme = ''] = SCHEME.exec(address) ?? [];
   const all = address.slice(start.length);
   const [, login = null, behind = all] = /^([^/?#]*)@(.*)$/s.exec(all) ?? [];
-  const [place = '', host = '', port = ''] = PLACE.exec(behind) ?? [];
-  return { start, scheme, login, place, host, port, rest: behind.slice(place.length) };
+  const [hostPort = '', host = '', port = ''] = HOST_PORT.exec(behind) ?? [];
+  return { start, scheme, login, hostPort, host, port, rest: behind.slice(hostPort.length) };
 }
 
 /** Returns the start of the address up to the port. The rest may contain passwords. */
-export function placeIn(address: string): string {
-  const { start, place } = partsOf(address);
-  return start + (place === '' ? '…' : place.replace(BEYOND_HOST, '…'));
+export function addressOrigin(address: string): string {
+  const { start, hostPort } = parseDestination(address);
+  return start + (hostPort === '' ? '…' : hostPort.replace(BEYOND_HOST, '…'));
 }
 
 /**
@@ -76,31 +76,31 @@ export function placeIn(address: string): string {
  * that part of a URL. An `@` in the value of a parameter is usual.
  */
 export function mayHavePassword(address: string): boolean {
-  const { login, port, rest } = partsOf(address);
+  const { login, port, rest } = parseDestination(address);
   return (login !== null || port !== '') && rest.replace(/\?[^@]*=.*/s, '').includes('@');
 }
 
 /** Returns the part of an address that an error or a warning may show. */
-export const shownAddress = (address: string): string =>
-  mayHavePassword(address) ? `${partsOf(address).start}…` : placeIn(address);
+export const redactedAddress = (address: string): string =>
+  mayHavePassword(address) ? `${parseDestination(address).start}…` : addressOrigin(address);
 
 /** Null if `URL` refuses the text. Its error is not passed on, because it contains the text. */
-export const urlIn = (text: string): URL | null => (URL.canParse(text) ? new URL(text) : null);
+export const tryParseUrl = (text: string): URL | null => (URL.canParse(text) ? new URL(text) : null);
 
 /** Returns null if a forward can use the address. */
-export function addressFault(address: string): Readonly<{ found: string; wanted: string }> | null {
+export function addressIssue(address: string): Readonly<{ found: string; wanted: string }> | null {
   if (/^jdbc:/i.test(address))
     return {
-      found: `jdbc:${shownAddress(address.slice('jdbc:'.length))}`,
+      found: `jdbc:${redactedAddress(address.slice('jdbc:'.length))}`,
       wanted: `an address such as ${example('sql', '')}: remove jdbc:`,
     };
   const wanted = wantedFor(address);
-  return wanted === null ? null : { found: shownAddress(address), wanted };
+  return wanted === null ? null : { found: redactedAddress(address), wanted };
 }
 
 function wantedFor(address: string): string | null {
-  const { scheme, login, place, port, rest } = partsOf(address);
-  const kind = kindOf(address);
+  const { scheme, login, hostPort, port, rest } = parseDestination(address);
+  const kind = destinationKindOf(address);
   if (/[\s,;][a-z]+:\/\//i.test(address)) return 'one address. Write several as a list: [mqtt://a, mqtt://b]';
   if (/^[\w ]+=/.test(address))
     return `an address such as ${example('sql', '')}, not a connection string. Write the password to a file, and its path to passwordFile`;
@@ -110,11 +110,11 @@ function wantedFor(address: string): string | null {
     return `an address that starts with ${typeof meant === 'string' ? `${meant}://` : KNOWN}`;
   }
   // A password with a slash looks like a port and a path.
-  const isCut = place === '' && rest.includes('@');
-  if (isCut || login?.includes(':') === true || /[?&][a-z]*password=/i.test(place + rest))
+  const isCut = hostPort === '' && rest.includes('@');
+  if (isCut || login?.includes(':') === true || /[?&][a-z]*password=/i.test(hostPort + rest))
     return WITHOUT_PASSWORD;
-  const url = urlIn(address);
-  if (place === '' || url === null || /^0+$/.test(port))
+  const url = tryParseUrl(address);
+  if (hostPort === '' || url === null || /^0+$/.test(port))
     return `${scheme}://, a host and perhaps a port, for example ${example(kind, scheme)}`;
   if (login !== null && kind !== 'sql') return 'an address without a user name. Write it to the key user';
   if (kind === 'mqtt' && !/^\/?$/.test(rest))
@@ -139,7 +139,7 @@ function isDecodable({ href }: URL): boolean {
   }
 }
 
-const example = (kind: Kind, scheme: string): string =>
+const example = (kind: DestinationKind, scheme: string): string =>
   ({
     mqtt: `${scheme}://broker.example.org:${scheme === 'mqtt' ? 1883 : 8883}`,
     sql: 'postgres://lockstep@db.example.org/site',

@@ -6,7 +6,7 @@
 import type { Forward } from './forward-options.ts';
 import { mappedTopic } from './topic.ts';
 
-export type Dialect = Readonly<{
+export type CloudLimits = Readonly<{
   /** For display. */
   name: string;
   inFlightMax: number;
@@ -34,7 +34,7 @@ export type Dialect = Readonly<{
   hasWill: boolean;
 }>;
 
-const PLAIN: Dialect = {
+const PLAIN: CloudLimits = {
   name: 'the other broker',
   inFlightMax: Infinity,
   rateMax: 0,
@@ -56,7 +56,7 @@ const PLAIN: Dialect = {
 
 const KIB = 1024;
 
-export const DIALECTS: Readonly<Record<Forward['mqtt']['dialect'], Dialect>> = {
+export const CLOUD_LIMITS: Readonly<Record<Forward['mqtt']['dialect'], CloudLimits>> = {
   plain: PLAIN,
   'aws-iot': {
     ...PLAIN,
@@ -107,7 +107,7 @@ export const DIALECTS: Readonly<Record<Forward['mqtt']['dialect'], Dialect>> = {
 const PROPERTY_VALUE = /\/messages\/events\/.*=[^&]*$/;
 
 /** Returns the topic that a message gets at the other broker. */
-export const topicFor = ({ topic: template, mqtt }: Forward, topic: string): string =>
+export const remoteTopicFor = ({ topic: template, mqtt }: Forward, topic: string): string =>
   mqtt.dialect === 'azure-iot-hub'
     ? mappedTopic(template, topic, (value, before) =>
         PROPERTY_VALUE.test(before) ? encodeURIComponent(value) : value,
@@ -115,14 +115,14 @@ export const topicFor = ({ topic: template, mqtt }: Forward, topic: string): str
     : mappedTopic(template, topic);
 
 /** Returns why the service would refuse such a message; null if it would accept it. */
-export function whyNotTaken(
-  dialect: Dialect,
-  whole: string,
+export function whyOverCloudLimits(
+  limits: CloudLimits,
+  fullTopic: string,
   payloadBytes: number,
   isRetained = false,
 ): string | null {
-  const { name, payloadMax, retainedPayloadMax, topicMax, slashesMax, freePrefix } = dialect;
-  const topic = freePrefix === null ? whole : whole.replace(freePrefix, '');
+  const { name, payloadMax, retainedPayloadMax, topicMax, slashesMax, freePrefix } = limits;
+  const topic = freePrefix === null ? fullTopic : fullTopic.replace(freePrefix, '');
   if (payloadBytes > payloadMax) return `${name} accepts payloads of up to ${payloadMax / KIB} KiB`;
   if (isRetained && payloadBytes > retainedPayloadMax)
     return `${name} accepts retained payloads of up to ${retainedPayloadMax / KIB} KiB`;

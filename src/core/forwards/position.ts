@@ -3,16 +3,16 @@
  * order of the queue, even after a backup is restored, because the epoch is then higher. So one comparison shows
  * whether the other system has a message.
  */
-export type Position = Readonly<{ epoch: number; seq: number; index: number }>;
+export type ForwardPosition = Readonly<{ epoch: number; seq: number; index: number }>;
 
 /** Negative if `a` is before `b`. */
-export const comparePositions = (a: Position, b: Position): number =>
+export const comparePositions = (a: ForwardPosition, b: ForwardPosition): number =>
   a.epoch - b.epoch || a.seq - b.seq || a.index - b.index;
 
-export const positionText = ({ epoch, seq, index }: Position): string => `${epoch}.${seq}.${index}`;
+export const positionText = ({ epoch, seq, index }: ForwardPosition): string => `${epoch}.${seq}.${index}`;
 
 /** Null if the text has another form. */
-export function positionIn(text: string): Position | null {
+export function parsePosition(text: string): ForwardPosition | null {
   const found = /^(\d{1,15})\.(\d{1,15})\.(\d{1,15})$/.exec(text);
   if (found === null) return null;
   const [, epoch, seq, index] = found.map(Number);

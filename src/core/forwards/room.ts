@@ -4,7 +4,7 @@ const MINUTE_MS = 60_000;
 /** A queue is expected to grow at the higher of its rates in the last ten minutes and in the last day. */
 const SPANS_MS = [10 * MINUTE_MS, 1440 * MINUTE_MS] as const;
 
-export class RoomForecast {
+export class CapacityForecast {
   /** The total number of messages added to the queue, sampled once a minute, oldest first. */
   #counts: Readonly<{ at: number; messages: number }>[] = [];
 
@@ -20,7 +20,7 @@ export class RoomForecast {
    * Returns the time until this many more messages have arrived; null if none are arriving, or if it is not known
    * yet.
    */
-  leftMs(now: number, messages: number): number | null {
+  timeLeftMs(now: number, messages: number): number | null {
     const last = this.#counts.at(-1);
     const times = SPANS_MS.flatMap((span) => {
       const first = this.#counts.find(({ at }) => now - at <= span);

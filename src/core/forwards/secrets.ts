@@ -25,18 +25,18 @@ function lettersIn(text: string): Letter[] {
 const joined = (letters: readonly Letter[]): string => letters.map(({ letter }) => letter).join('');
 
 /** Returns a function that returns the start of a text, with `…` in place of these secrets. */
-export function hiding(secrets: readonly string[]): (text: string) => string {
+export function secretRedactor(secrets: readonly string[]): (text: string) => string {
   const forms = new Set(
     secrets.flatMap((secret) => [secret, encodeURIComponent(String(Buffer.from(secret)))]),
   );
   const exact = [...forms].filter((form) => form.length >= SHORT || /[^ -~]/.test(form));
-  const words = new Set<string>();
+  const fragments = new Set<string>();
   for (const secret of secrets) {
     const all = joined(lettersIn(secret));
-    for (let at = 0; at <= Math.max(0, all.length - RUN); at++) words.add(all.slice(at, at + RUN));
+    for (let at = 0; at <= Math.max(0, all.length - RUN); at++) fragments.add(all.slice(at, at + RUN));
   }
-  return (whole) => {
-    const text = whole.slice(0, SEARCHED_MAX);
+  return (fullText) => {
+    const text = fullText.slice(0, SEARCHED_MAX);
     const isHidden = new Uint8Array(text.length);
     for (const form of exact)
       for (let at = text.indexOf(form); at >= 0; at = text.indexOf(form, at + 1))
@@ -46,7 +46,7 @@ export function hiding(secrets: readonly string[]): (text: string) => string {
     const startsWord = (n: number): boolean => letters[n - 1]?.end !== letters[n]?.start;
     for (const [from, { start }] of letters.entries())
       for (let to = from + 1; to <= Math.min(from + RUN, all.length) && start < SHOWN_MAX; to++)
-        if (words.has(all.slice(from, to)) && (to - from >= SHORT || (startsWord(from) && startsWord(to))))
+        if (fragments.has(all.slice(from, to)) && (to - from >= SHORT || (startsWord(from) && startsWord(to))))
           isHidden.fill(1, start, letters[to - 1]?.end);
     let shown = '';
     for (let at = 0; at < Math.min(text.length, SHOWN_MAX); at++)

@@ -13,9 +13,9 @@ export const mappedTopic = (
 ): string =>
   template === '{{topic}}'
     ? topic
-    : template.replaceAll(FIELD, (_, whole: string | undefined, part: string, number: string, at: number) => {
+    : template.replaceAll(FIELD, (_, topicField: string | undefined, part: string, number: string, at: number) => {
         const before = template.slice(0, at);
-        if (whole !== undefined) return escape(topic, before);
+        if (topicField !== undefined) return escape(topic, before);
         const levels = topic.split('/');
         const from = Number(number) - 1;
         return escape(part === 'level' ? (levels[from] ?? '') : levels.slice(from).join('/'), before);
@@ -24,7 +24,7 @@ export const mappedTopic = (
 const unchanged = (value: string): string => value;
 
 /** Returns what is wrong with a template, for example `{{levle.2}}`; null if nothing. */
-export const strangeField = (template: string): string | null =>
+export const unknownTopicField = (template: string): string | null =>
   /\{\{[^}]*\}?\}?/.exec(template.replaceAll(FIELD, ''))?.[0] ?? null;
 
 /** Returns the fields of a template that take levels, each with the first level that it takes. */

@@ -12,7 +12,7 @@ import { errorCode } from '../../base/index.ts';
  *     unclear      the request has failed, perhaps because of a message in it, as with 500 or a closed connection
  *     message      it refuses a message in the request
  */
-export type Trouble = Readonly<{
+export type ForwardFailure = Readonly<{
   kind: 'later' | 'setUp' | 'timeout' | 'unavailable' | 'unclear' | 'message';
   /** For display, for example `a.example.com refuses the password`. */
   why: string;
@@ -23,7 +23,7 @@ export type Trouble = Readonly<{
 }>;
 
 /** For an error that the code of forwards does not expect. Its message may contain secrets, so it is left out. */
-export function unexpectedError(error: unknown): Trouble {
+export function unexpectedFailure(error: unknown): ForwardFailure {
   const name = errorCode(error) ?? (error instanceof Error ? error.name : typeof error);
   return {
     kind: 'setUp',

@@ -1,15 +1,15 @@
 /** Warns about the settings of a forward that a server accepts, but that may not mean what was typed. */
 import { filterWarning, placeholderIn, textSize } from '../../base/index.ts';
 import {
-  addressFault,
-  kindOf,
+  addressIssue,
+  destinationKindOf,
   mayHavePassword,
-  partsOf,
-  shownAddress,
-  urlIn,
+  parseDestination,
+  redactedAddress,
+  tryParseUrl,
   WITHOUT_PASSWORD,
 } from './address.ts';
-import { isOld, type ForwardFault } from './check.ts';
+import { usesMqtt311, type ForwardIssue } from './check.ts';
 import { columnSource } from './column.ts';
 import type { Forward, Forwards } from './forward-options.ts';
 import { levelFields } from './topic.ts';
@@ -31,7 +31,7 @@ const USUAL_SCHEMES: Readonly<Record<string, string>> = {
 export const forwardWarnings = (
   forwards: Forwards,
   isSet: (path: readonly string[]) => boolean,
-): ForwardFault[] =>
+): ForwardIssue[] =>
   Object.entries(forwards).flatMap(([name, forward]) =>
     [
       ...addressWarnings(forward),
@@ -43,19 +43,19 @@ export const forwardWarnings = (
       ...keepAliveWarnings(forward),
       ...columnWarnings(forward),
       ...userWarnings(forward),
-      ...(isSet(['forwards', name, 'inFlightMax']) ? windowWarnings(forward) : []),
+      ...(isSet(['forwards', name, 'inFlightMax']) ? inFlightWarnings(forward) : []),
     ].map((warning) => ({ ...warning, path: ['forwards', name, ...warning.path] })),
   );
 
-const filterWarnings = (path: readonly string[], filters: readonly string[]): ForwardFault[] =>
+const filterWarnings = (path: readonly string[], filters: readonly string[]): ForwardIssue[] =>
   filters.flatMap((found) => {
     const wanted = filterWarning(found);
     return wanted === null ? [] : [{ path, found, wanted }];
   });
 
-const addressWarnings = (forward: Forward): ForwardFault[] =>
+const addressWarnings = (forward: Forward): ForwardIssue[] =>
   forward.to
-    .filter((address) => addressFault(address) === null)
+    .filter((address) => addressIssue(address) === null)
     .flatMap((address) => {
       // The other warnings would show parts of the password.
       const all = mayHavePassword(address)
@@ -64,20 +64,20 @@ const addressWarnings = (forward: Forward): ForwardFault[] =>
             hostWanted(address),
             portWanted(address),
             restWanted(address),
-            ...(kindOf(address) === 'sql' ? databaseWanted(new URL(address), forward) : []),
+            ...(destinationKindOf(address) === 'sql' ? databaseWanted(new URL(address), forward) : []),
           ];
       return all.flatMap((wanted) =>
-        wanted === null ? [] : [{ path: ['to'], found: shownAddress(address), wanted }],
+        wanted === null ? [] : [{ path: ['to'], found: redactedAddress(address), wanted }],
       );
     });
 
 function hostWanted(address: string): string | null {
-  const { host } = partsOf(address);
+  const { host } = parseDestination(address);
   const { hostname } = new URL(address);
   // IPv6 has several forms for one address, and PostgreSQL takes the directory of its socket as a host.
-  if (host.startsWith('[') || (kindOf(address) === 'sql' && /^%2f/i.test(host))) return null;
+  if (host.startsWith('[') || (destinationKindOf(address) === 'sql' && /^%2f/i.test(host))) return null;
   // `URL` reads numbers as an IPv4 address only for HTTP. For the others, the system's resolver does the same.
-  const read = urlIn(`http://${host}`)?.hostname;
+  const read = tryParseUrl(`http://${host}`)?.hostname;
   if (read === undefined || host.includes('\\') || !/^[\w.-]+$/.test(read))
     return 'one host name or IP address, with a colon before the port';
   if (/^[\d.]+$/.test(read) && read !== host)
@@ -86,14 +86,14 @@ function hostWanted(address: string): string | null {
 }
 
 function portWanted(address: string): string | null {
-  const { scheme, port } = partsOf(address);
+  const { scheme, port } = parseDestination(address);
   const other = USUAL_SCHEMES[`${scheme}:${port}`];
   if (other === undefined) return null;
   return `${other}:// or another port, because port ${port} is usually ${other.endsWith('s') ? 'for TLS' : 'without TLS'}`;
 }
 
 function restWanted(address: string): string | null {
-  const { login, rest } = partsOf(address);
+  const { login, rest } = parseDestination(address);
   if (placeholderIn(`${login ?? ''}${rest}`) !== null)
     return 'an address without fields or variables, because they are not replaced here';
   if (rest.includes('#'))
@@ -131,10 +131,10 @@ function databaseWanted(
   ];
 }
 
-function textWarnings({ topic, user, back, mqtt, sql }: Forward): ForwardFault[] {
+function textWarnings({ topic, user, back, mqtt, sql }: Forward): ForwardIssue[] {
   const templates = { topic, 'back.topic': back.topic };
   const texts = { user, 'mqtt.clientId': mqtt.clientId, 'mqtt.status': mqtt.status, 'sql.table': sql.table };
-  return Object.entries({ ...templates, ...texts }).flatMap(([key, text]): ForwardFault[] => {
+  return Object.entries({ ...templates, ...texts }).flatMap(([key, text]): ForwardIssue[] => {
     const path = key.split('.');
     const isTemplate = key in templates;
     const found = placeholderIn(isTemplate ? text.replaceAll(/(?<![${])\{\{.*?\}\}/g, '') : text);
@@ -151,7 +151,7 @@ function textWarnings({ topic, user, back, mqtt, sql }: Forward): ForwardFault[]
 }
 
 /** Mosquitto's bridges take a prefix in this place. The topic of Azure IoT Hub always ends with a slash. */
-const prefixWarnings = ({ topic, back, mqtt }: Forward): ForwardFault[] =>
+const prefixWarnings = ({ topic, back, mqtt }: Forward): ForwardIssue[] =>
   Object.entries({ ...(mqtt.dialect === 'azure-iot-hub' ? {} : { topic }), 'back.topic': back.topic })
     .filter(([, text]) => text.endsWith('/') && !text.includes('{'))
     .map(([key, text]) => ({
@@ -160,13 +160,13 @@ const prefixWarnings = ({ topic, back, mqtt }: Forward): ForwardFault[] =>
     }));
 
 /** Finds levels that none of the forwarded topics can have. */
-function levelWarnings({ from, topic, back, sql }: Forward): ForwardFault[] {
+function levelWarnings({ from, topic, back, sql }: Forward): ForwardIssue[] {
   const beyond = (
     filters: readonly string[],
     path: string[],
     found: string,
     level: number,
-  ): ForwardFault[] => {
+  ): ForwardIssue[] => {
     const most = Math.max(...filters.map((one) => (one.endsWith('#') ? Infinity : one.split('/').length)));
     if (filters.length === 0 || level <= most) return [];
     const key = path[0] === 'back' ? 'back.from' : 'from';
@@ -183,7 +183,7 @@ function levelWarnings({ from, topic, back, sql }: Forward): ForwardFault[] {
   ];
 }
 
-const keepAliveWarnings = ({ mqtt: { keepAlive } }: Forward): ForwardFault[] =>
+const keepAliveWarnings = ({ mqtt: { keepAlive } }: Forward): ForwardIssue[] =>
   keepAlive % 1000 === 0
     ? []
     : [
@@ -193,7 +193,7 @@ const keepAliveWarnings = ({ mqtt: { keepAlive } }: Forward): ForwardFault[] =>
         },
       ];
 
-const columnWarnings = ({ sql }: Forward): ForwardFault[] =>
+const columnWarnings = ({ sql }: Forward): ForwardIssue[] =>
   Object.keys(sql.columns)
     .filter((column) => textSize(column) > NAME_BYTES_MAX)
     .map((column) => ({
@@ -202,22 +202,22 @@ const columnWarnings = ({ sql }: Forward): ForwardFault[] =>
       wanted: `a name of up to ${NAME_BYTES_MAX} characters, because PostgreSQL cuts longer ones`,
     }));
 
-function userWarnings({ to, user, passwordFile }: Forward): ForwardFault[] {
+function userWarnings({ to, user, passwordFile }: Forward): ForwardIssue[] {
   const [first = ''] = to;
   if (user === '') return [];
-  if (kindOf(first) === 'http' && passwordFile === '')
+  if (destinationKindOf(first) === 'http' && passwordFile === '')
     return [
       { path: ['user'], wanted: 'passwordFile too, because without it no Authorization header is sent' },
     ];
   const isOverridden = (address: string): boolean =>
-    ![null, '', user, user.replaceAll('@', '%40')].includes(partsOf(address).login);
-  return kindOf(first) === 'sql' && to.every(isOverridden)
+    ![null, '', user, user.replaceAll('@', '%40')].includes(parseDestination(address).login);
+  return destinationKindOf(first) === 'sql' && to.every(isOverridden)
     ? [{ path: ['user'], wanted: 'no such key, because the user in `to` takes precedence' }]
     : [];
 }
 
-const windowWarnings = ({ inFlightMax, mqtt }: Forward): ForwardFault[] =>
-  isOld(mqtt) && mqtt.qos === '2' && inFlightMax > QOS_2_IN_FLIGHT_MAX
+const inFlightWarnings = ({ inFlightMax, mqtt }: Forward): ForwardIssue[] =>
+  usesMqtt311(mqtt) && mqtt.qos === '2' && inFlightMax > QOS_2_IN_FLIGHT_MAX
     ? [
         {
           path: ['inFlightMax'],

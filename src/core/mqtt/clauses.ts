@@ -2,9 +2,9 @@
  * The clauses that packets are checked against, for rules that exist in both versions under different
  * numbers. A number without `MQTT-` is a section, for rules that the specification does not number.
  */
-import type { Level } from './packet.ts';
+import type { ProtocolLevel } from './packet.ts';
 
-export type Clause = Readonly<Record<Level, string>>;
+export type Clause = Readonly<Record<ProtocolLevel, string>>;
 
 const both = (clause: string): Clause => ({ 4: clause, 5: clause });
 

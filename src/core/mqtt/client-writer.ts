@@ -5,7 +5,7 @@
  */
 import { textSize } from '../../base/index.ts';
 import { PACKET } from './fields.ts';
-import type { Level } from './packet.ts';
+import type { ProtocolLevel } from './packet.ts';
 import { PROPERTY } from './property-table.ts';
 import { PropertyWriter } from './property-writer.ts';
 import { varintSize, writeText, writeVarint } from './wire.ts';
@@ -18,8 +18,8 @@ const BRIDGE = 0x80;
 
 const [CLEAN, WILL, WILL_QOS_1, WILL_RETAINED, PASSWORD, USER] = [2, 4, 8, 32, 64, 128] as const;
 
-export type ConnectTerms = Readonly<{
-  level: Level;
+export type ConnectPacketFields = Readonly<{
+  level: ProtocolLevel;
   clientId: string;
   isClean: boolean;
   isBridge: boolean;
@@ -35,17 +35,17 @@ export type ConnectTerms = Readonly<{
   expirySeconds?: number;
 }>;
 
-export function connectPacket(terms: ConnectTerms): Buffer {
-  const { level, clientId, isClean, isBridge, keepAliveSeconds, user, password, will } = terms;
+export function connectPacket(settings: ConnectPacketFields): Buffer {
+  const { level, clientId, isClean, isBridge, keepAliveSeconds, user, password, will } = settings;
   const flags =
     (isClean ? CLEAN : 0) +
     (will === null ? 0 : WILL + WILL_QOS_1 + WILL_RETAINED) +
     (password === null ? 0 : PASSWORD) +
     (user === null ? 0 : USER);
   const own = new PropertyWriter()
-    .u32('sessionExpiry', terms.expirySeconds ?? 0xffff_ffff)
-    .u16('receiveMax', terms.receiveMax)
-    .u32('packetSizeMax', terms.packetSizeMax);
+    .u32('sessionExpiry', settings.expirySeconds ?? 0xffff_ffff)
+    .u16('receiveMax', settings.receiveMax)
+    .u32('packetSizeMax', settings.packetSizeMax);
   const none = new PropertyWriter();
   const properties = (writer: PropertyWriter): Buffer[] => {
     if (level !== 5) return [];
@@ -69,7 +69,7 @@ const [NO_LOCAL, AS_PUBLISHED, SEND_IF_NEW] = [4, 8, 16] as const;
 
 /** In MQTT 5, a bridge gets none of its own messages, and retained ones only for a new subscription. */
 export const subscribePacket = (
-  level: Level,
+  level: ProtocolLevel,
   packetId: number,
   filters: readonly string[],
   qos: 0 | 1 | 2,

@@ -6,9 +6,9 @@
  * MQTT 5.0 §2.1.4.
  */
 import { CLAUSE } from './clauses.ts';
-import { malformed, mqttFaults, MqttViolation } from './faults.ts';
+import { malformed, mqttErrors, MqttViolation } from './faults.ts';
 import { LEVEL, PACKET } from './fields.ts';
-import type { Level, Packet } from './packet.ts';
+import type { ProtocolLevel, Packet } from './packet.ts';
 import { parsePacket } from './parse.ts';
 import { parseServerPacket, type ServerPacket } from './parse-server.ts';
 import { PacketReader } from './reader.ts';
@@ -33,9 +33,9 @@ const GATHERED_BYTES = 4096;
  */
 const withoutDup = (head: number): number => (head >> 4 === PACKET.publish ? head : head & 0xf7);
 
-abstract class Splitter<P> {
+abstract class PacketFramer<P> {
   readonly #packetSizeMax: number;
-  protected level: Level;
+  protected level: ProtocolLevel;
   /** True until the first packet has been read. */
   #isFresh = true;
   /** The bytes that `next` reads. The packet at `#at` may be incomplete. */
@@ -51,7 +51,7 @@ abstract class Splitter<P> {
   #needed = 2;
 
   /** `packetSizeMax`: the longest accepted packet, in bytes. */
-  constructor(packetSizeMax: number, level: Level) {
+  constructor(packetSizeMax: number, level: ProtocolLevel) {
     this.#packetSizeMax = packetSizeMax;
     this.level = level;
   }
@@ -60,7 +60,7 @@ abstract class Splitter<P> {
   protected abstract parse(head: number, bytes: Buffer, start: number, end: number): P;
 
   /** Number of bytes received but not returned in packets yet. */
-  get held(): number {
+  get bufferedBytes(): number {
     return this.#bytes.length - this.#at + this.#laterBytes;
   }
 
@@ -83,12 +83,12 @@ abstract class Splitter<P> {
    * again after that.
    */
   next(): P | null {
-    if (this.held < this.#needed) return null;
+    if (this.bufferedBytes < this.#needed) return null;
     if (this.#bytes.length - this.#at < this.#needed) this.#join();
     const bytes = this.#bytes;
     const head = bytes[this.#at] ?? 0;
     if (this.#isFresh && head === TLS_HANDSHAKE && bytes[this.#at + 1] === TLS_VERSION)
-      throw new MqttViolation('LS_MQTT_TLS', REASON.malformedPacket, mqttFaults.LS_MQTT_TLS());
+      throw new MqttViolation('LS_MQTT_TLS', REASON.malformedPacket, mqttErrors.LS_MQTT_TLS());
     let size = 0;
     let at = this.#at + 1;
     let isOverlong = false;
@@ -103,27 +103,27 @@ abstract class Splitter<P> {
       break;
     }
     const end = at + size;
-    const whole = end - this.#at;
-    if (whole > this.#packetSizeMax) {
+    const packetSize = end - this.#at;
+    if (packetSize > this.#packetSizeMax) {
       // The first bytes of a CONNECT show whether the client's version allows an answer.
       const isConnect = this.#isFresh && head >> 4 === PACKET.connect && size >= VERSION_BYTES;
       if (isConnect && at + VERSION_BYTES > bytes.length) return this.#wait(at - this.#at + VERSION_BYTES);
       const level = isConnect ? versionIn(bytes, at) : this.level;
-      const text = mqttFaults.LS_MQTT_PACKET_SIZE(whole, this.#packetSizeMax);
+      const text = mqttErrors.LS_MQTT_PACKET_SIZE(packetSize, this.#packetSizeMax);
       throw new MqttViolation('LS_MQTT_PACKET_SIZE', REASON.packetTooLarge, text, level);
     }
-    if (end > bytes.length) return this.#wait(whole);
+    if (end > bytes.length) return this.#wait(packetSize);
     const packet = this.parse(head, bytes, at, end);
     // MQTT 3.1.1 does not require the shortest form. For a CONNECT, the version is known only after parsing.
     if (isOverlong && this.level === LEVEL.v5)
       throw malformed(this.level, 'MQTT-1.5.5-1', 'a remaining length with a byte too many');
     this.#isFresh = false;
-    this.#passOn(end);
+    this.#consume(end);
     return packet;
   }
 
   /** Releases the bytes of the packet that was read. */
-  #passOn(end: number): void {
+  #consume(end: number): void {
     this.#needed = 2;
     if (end < this.#bytes.length) this.#at = end;
     else {
@@ -135,7 +135,7 @@ abstract class Splitter<P> {
   /** Waits for more bytes, unless a later chunk already contains them. */
   #wait(needed: number): P | null {
     this.#needed = needed;
-    return this.held < needed ? null : this.next();
+    return this.bufferedBytes < needed ? null : this.next();
   }
 
   /** Returns true if `bytes` was added to a buffer for small chunks. */
@@ -167,7 +167,7 @@ abstract class Splitter<P> {
 }
 
 /** Reads the packets of clients. */
-export class Decoder extends Splitter<Packet> {
+export class Decoder extends PacketFramer<Packet> {
   #isV31 = false;
 
   constructor(packetSizeMax: number) {
@@ -186,7 +186,7 @@ export class Decoder extends Splitter<Packet> {
 }
 
 /** Reads the packets of another server, to which this one is a client. */
-export class ServerDecoder extends Splitter<ServerPacket> {
+export class ServerDecoder extends PacketFramer<ServerPacket> {
   protected override parse(head: number, bytes: Buffer, start: number, end: number): ServerPacket {
     return parseServerPacket(head, new PacketReader(this.level, bytes, start, end));
   }

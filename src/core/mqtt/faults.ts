@@ -2,13 +2,13 @@
  * Log texts for errors of MQTT clients. Each error closes only that connection. The texts contain no topic,
  * payload or password.
  */
-import type { Level } from './packet.ts';
+import type { ProtocolLevel } from './packet.ts';
 import { REASON, type Reason } from './reasons.ts';
 
-export const mqttFaults = {
-  LS_MQTT_MALFORMED: (level: Level, clause: string, what: string) =>
+export const mqttErrors = {
+  LS_MQTT_MALFORMED: (level: ProtocolLevel, clause: string, what: string) =>
     `sent a packet that is not valid ${versionOf(level)}: ${what} [${clause}]`,
-  LS_MQTT_UNEXPECTED: (level: Level, clause: string, what: string) =>
+  LS_MQTT_UNEXPECTED: (level: ProtocolLevel, clause: string, what: string) =>
     `violated ${versionOf(level)}: ${what} [${clause}]`,
   LS_MQTT_TLS: () =>
     'uses TLS, but this port does not. Connect the client to the port of listeners.mqtts, or turn off TLS in the client',
@@ -24,8 +24,8 @@ export const mqttFaults = {
     `sent a message to retain, but ${limit}. The message was refused; with QoS 0, it was delivered but not retained. Clear retained messages that are no longer needed, or raise the limit`,
   LS_MQTT_VERSION: (version: string) =>
     `uses ${version}, which this server does not support. Use MQTT 5, 3.1.1 or 3.1`,
-  LS_MQTT_CLIENT_ID: (isNaming: boolean) =>
-    isNaming
+  LS_MQTT_CLIENT_ID: (assignsClientIds: boolean) =>
+    assignsClientIds
       ? 'requested a durable session but sent no client ID. Set a client ID, or use a clean session'
       : 'sent no client ID, but mqtt.clientIdRequired is true. Set a client ID',
   LS_MQTT_AUTH_METHOD: () =>
@@ -40,23 +40,23 @@ export const mqttFaults = {
     'published a message that is larger than the sizeMax of a queue that would get it. The message was refused. Send smaller messages, or raise the limit',
 } as const;
 
-export type MqttFaultCode = keyof typeof mqttFaults;
+export type MqttErrorCode = keyof typeof mqttErrors;
 
-const versionOf = (level: Level): string => (level === 5 ? 'MQTT 5' : 'MQTT 3.1.1');
+const versionOf = (level: ProtocolLevel): string => (level === 5 ? 'MQTT 5' : 'MQTT 3.1.1');
 
 /** A client broke the protocol; its connection is closed. Source: MQTT 3.1.1 MQTT-4.8.0-1; MQTT 5.0 §4.13. */
 export class MqttViolation extends Error {
   override name = 'MqttViolation';
-  readonly code: MqttFaultCode;
+  readonly code: MqttErrorCode;
   /** The reason code that an MQTT 5 client gets in the CONNACK or DISCONNECT. */
   readonly reason: Reason;
   /**
    * The version whose rules the client broke. A refused CONNECT is answered in that version's format. Null: not
    * specific to a version.
    */
-  readonly level: Level | null;
+  readonly level: ProtocolLevel | null;
 
-  constructor(code: MqttFaultCode, reason: Reason, text: string, level: Level | null = null) {
+  constructor(code: MqttErrorCode, reason: Reason, text: string, level: ProtocolLevel | null = null) {
     super(text);
     this.code = code;
     this.reason = reason;
@@ -65,19 +65,19 @@ export class MqttViolation extends Error {
 }
 
 /** The packet does not have the format that the specification requires. `clause`: in the client's version. */
-export const malformed = (level: Level, clause: string, what: string): MqttViolation =>
+export const malformed = (level: ProtocolLevel, clause: string, what: string): MqttViolation =>
   new MqttViolation(
     'LS_MQTT_MALFORMED',
     REASON.malformedPacket,
-    mqttFaults.LS_MQTT_MALFORMED(level, clause, what),
+    mqttErrors.LS_MQTT_MALFORMED(level, clause, what),
     level,
   );
 
 /** The packet is readable, but the client may not send it, at least not at this point. */
 export const unexpected = (
-  level: Level,
+  level: ProtocolLevel,
   clause: string,
   what: string,
   reason: Reason = REASON.protocolError,
 ): MqttViolation =>
-  new MqttViolation('LS_MQTT_UNEXPECTED', reason, mqttFaults.LS_MQTT_UNEXPECTED(level, clause, what), level);
+  new MqttViolation('LS_MQTT_UNEXPECTED', reason, mqttErrors.LS_MQTT_UNEXPECTED(level, clause, what), level);

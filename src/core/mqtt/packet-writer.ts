@@ -4,14 +4,14 @@
  * wants no problem information or if they would make the packet longer than it accepts. Source: MQTT 3.1.1
  * §3; MQTT 5.0 §3, MQTT-3.1.2-29, MQTT-3.2.2-19, MQTT-3.2.2-20.
  */
-import type { Authentication, Level } from './packet.ts';
-import type { PublishCopies } from './publish-copies.ts';
-import type { PublishContent, PublishMarks } from './publish.ts';
+import type { Authentication, ProtocolLevel } from './packet.ts';
+import type { PublishCache } from './publish-copies.ts';
+import type { PublishContent, PublishHeader } from './publish.ts';
 import type { Reason } from './reasons.ts';
 
 /** What a writer needs to know of its client. */
-export type WriterParts = Readonly<{
-  level: Level;
+export type PacketWriterDeps = Readonly<{
+  level: ProtocolLevel;
   /** See `Connect`. */
   isV31: boolean;
   /** The longest packet that the client accepts, in bytes; null: no limit. */
@@ -21,7 +21,7 @@ export type WriterParts = Readonly<{
    * Cache for packets that go to many clients, shared by all writers. Null: each packet is encoded
    * separately.
    */
-  copies: PublishCopies | null;
+  publishCache: PublishCache | null;
 }>;
 
 /** Explanations for people only. Omitted in MQTT 3.1.1. */
@@ -57,7 +57,7 @@ export type ConnackProperties = Explanation &
 export type DisconnectProperties = Explanation & Readonly<{ serverReference?: string }>;
 
 export interface PacketWriter {
-  readonly level: Level;
+  readonly level: ProtocolLevel;
   /** Accepts the connection. Source: §3.2. */
   connack(isPresent: boolean, properties?: ConnackProperties): Buffer;
   /**
@@ -79,5 +79,5 @@ export interface PacketWriter {
   /** MQTT 5 only. */
   auth(reason: Reason, authentication: Authentication, explanation?: Explanation): Buffer;
   /** Returns the whole packet. Other connections may share the buffer, so don't write to it. */
-  publish(content: PublishContent, marks: PublishMarks): Buffer;
+  publish(content: PublishContent, header: PublishHeader): Buffer;
 }

@@ -7,7 +7,7 @@ import type { Qos, SharedFilter, Subscription, Will } from '../broker/index.ts';
 import type { Reason } from './reasons.ts';
 
 /** Protocol levels: 4 is MQTT 3.1.1, 5 is MQTT 5. */
-export type Level = 4 | 5;
+export type ProtocolLevel = 4 | 5;
 
 /**
  * The fields of enhanced authentication. `data`: null if the client sent none, which differs from empty data.
@@ -17,7 +17,7 @@ export type Authentication = Readonly<{ method: string; data: Buffer | null }>;
 
 export type Connect = Readonly<{
   type: 'connect';
-  level: Level;
+  level: ProtocolLevel;
   /**
    * The client speaks MQTT 3.1. It is treated as level 4, except for different flags and different CONNACK
    * and SUBACK packets.
@@ -30,8 +30,8 @@ export type Connect = Readonly<{
   /** MQTT 3.1.1: clean session; MQTT 5: clean start. */
   isClean: boolean;
   keepAliveSeconds: number;
-  /** The will, without `patienceMs`, which depends on the keep-alive. Payload and properties are views. */
-  will: Omit<Will, 'patienceMs'> | null;
+  /** The will, without `failoverDelayMs`, which depends on the keep-alive. Payload and properties are views. */
+  will: Omit<Will, 'failoverDelayMs'> | null;
   userName: string | null;
   /** A view. In MQTT 5, a client may send a password without a user name. */
   password: Buffer | null;
@@ -53,7 +53,7 @@ export type Connect = Readonly<{
 }>;
 
 /** A CONNECT of an unsupported version. The rest of it was not parsed. */
-export type ForeignConnect = Readonly<{
+export type UnsupportedConnect = Readonly<{
   type: 'foreignConnect';
   level: number;
   /** The protocol name is that of MQTT 3.1. */
@@ -114,7 +114,7 @@ export type Auth = Readonly<{ type: 'auth'; reason: Reason; authentication: Auth
 
 export type Packet =
   | Connect
-  | ForeignConnect
+  | UnsupportedConnect
   | Publish
   | Ack
   | Subscribe

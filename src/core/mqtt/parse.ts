@@ -6,10 +6,10 @@ import { NO_PROPERTIES, type RetainHandling, type SharedFilter } from '../broker
 import { CLAUSE } from './clauses.ts';
 import { malformed, unexpected } from './faults.ts';
 import { PACKET, qosOf, REQUIRED_FLAGS } from './fields.ts';
-import type { Ack, Auth, Disconnect, Level, Packet, Publish, Subscribe } from './packet.ts';
+import type { Ack, Auth, Disconnect, ProtocolLevel, Packet, Publish, Subscribe } from './packet.ts';
 import { parseConnect } from './parse-connect.ts';
 import { readMessageProperties, readProperties } from './property-reader.ts';
-import { CARRIED, PROPERTY } from './property-table.ts';
+import { ALLOWED_PROPERTIES, PROPERTY } from './property-table.ts';
 import { PacketReader } from './reader.ts';
 import { isClientReason, REASON, type Reason } from './reasons.ts';
 import { checkTopicName, sharedFilter } from './topics.ts';
@@ -18,7 +18,7 @@ import { checkTopicName, sharedFilter } from './topics.ts';
  * `head`: the first byte. The remaining length is skipped, and the rest of the packet is in `bytes` from
  * `start` to `end`. `level`: the client's level. A CONNECT contains its own.
  */
-export function parsePacket(level: Level, head: number, bytes: Buffer, start: number, end: number): Packet {
+export function parsePacket(level: ProtocolLevel, head: number, bytes: Buffer, start: number, end: number): Packet {
   const reader = new PacketReader(level, bytes, start, end);
   const type = head >> 4;
   if (type === PACKET.publish) return parsePublish(head & 0x0f, reader);
@@ -68,21 +68,21 @@ export function parsePublish(flags: number, reader: PacketReader): Publish {
   const topic = reader.text();
   if (topic !== '' || level !== 5) checkTopicName(level, topic);
   const packetId = qos === 0 ? 0 : reader.packetId();
-  const said = level === 5 ? readMessageProperties(reader, 'publish') : null;
-  if (topic === '' && said?.alias === 0)
+  const properties = level === 5 ? readMessageProperties(reader, 'publish') : null;
+  if (topic === '' && properties?.alias === 0)
     throw unexpected(level, '3.3.2.1', 'neither a topic name nor a topic alias');
   return {
     type: 'publish',
     topic,
-    alias: said === null ? 0 : said.alias,
+    alias: properties === null ? 0 : properties.alias,
     payload: reader.rest(),
     qos,
     isRetained: (flags & 1) === 1,
     isDup,
     packetId,
-    properties: said === null ? NO_PROPERTIES : said.forwarded,
-    expirySeconds: said === null ? null : said.expirySeconds,
-    isText: said !== null && said.isText,
+    properties: properties === null ? NO_PROPERTIES : properties.forwarded,
+    expirySeconds: properties === null ? null : properties.expirySeconds,
+    isText: properties !== null && properties.isText,
   };
 }
 
@@ -114,7 +114,7 @@ function parseAck(type: Ack['type'], reader: PacketReader): Ack {
   const packetId = reader.packetId();
   if (reader.level !== 5 || reader.left === 0) return { type, packetId, reason: REASON.success };
   const reason = parseReason(type, reader);
-  if (reader.left > 0) readProperties(reader, CARRIED[type]);
+  if (reader.left > 0) readProperties(reader, ALLOWED_PROPERTIES[type]);
   return { type, packetId, reason };
 }
 
@@ -122,11 +122,11 @@ function parseSubscribe(reader: PacketReader): Packet {
   const { level } = reader;
   const packetId = reader.packetId();
   const id =
-    level === 5 ? (readProperties(reader, CARRIED.subscribe).number(PROPERTY.subscriptionId) ?? 0) : 0;
+    level === 5 ? (readProperties(reader, ALLOWED_PROPERTIES.subscribe).number(PROPERTY.subscriptionId) ?? 0) : 0;
   const subscriptions: Subscribe['subscriptions'][number][] = [];
   while (reader.left > 0) {
     const { filter, group } = sharedFilter(level, reader.text());
-    subscriptions.push({ filter, group, ...parseWishes(reader, group !== null), id });
+    subscriptions.push({ filter, group, ...parseSubscriptionOptions(reader, group !== null), id });
   }
   if (subscriptions.length === 0)
     throw (level === 5 ? unexpected : malformed)(
@@ -140,7 +140,7 @@ function parseSubscribe(reader: PacketReader): Packet {
 const HANDLINGS: readonly RetainHandling[] = ['send', 'sendIfNew', 'keepBack'];
 
 /** Parses the options byte after a filter. Source: MQTT-3.8.3-4; MQTT 5.0 §3.8.3.1. */
-function parseWishes(
+function parseSubscriptionOptions(
   reader: PacketReader,
   isShared: boolean,
 ): Omit<Subscribe['subscriptions'][number], 'filter' | 'group' | 'id'> {
@@ -165,7 +165,7 @@ function parseWishes(
 function parseUnsubscribe(reader: PacketReader): Packet {
   const { level } = reader;
   const packetId = reader.packetId();
-  if (level === 5) readProperties(reader, CARRIED.unsubscribe);
+  if (level === 5) readProperties(reader, ALLOWED_PROPERTIES.unsubscribe);
   const filters: SharedFilter[] = [];
   while (reader.left > 0) filters.push(sharedFilter(level, reader.text()));
   if (filters.length === 0)
@@ -183,7 +183,7 @@ function parseDisconnect(reader: PacketReader): Disconnect {
   if (isPlain) return { type: 'disconnect', reason: REASON.normalDisconnection, expirySeconds: null };
   const reason = parseReason('disconnect', reader);
   const expirySeconds =
-    reader.left === 0 ? null : readProperties(reader, CARRIED.disconnect).number(PROPERTY.sessionExpiry);
+    reader.left === 0 ? null : readProperties(reader, ALLOWED_PROPERTIES.disconnect).number(PROPERTY.sessionExpiry);
   return { type: 'disconnect', reason, expirySeconds };
 }
 
@@ -193,7 +193,7 @@ function parseDisconnect(reader: PacketReader): Disconnect {
  */
 function parseAuth(reader: PacketReader): Auth {
   const reason = parseReason('auth', reader);
-  const { authentication } = readProperties(reader, CARRIED.auth);
+  const { authentication } = readProperties(reader, ALLOWED_PROPERTIES.auth);
   if (authentication === null)
     throw unexpected(reader.level, '3.15.2.2.2', 'an AUTH without an authentication method');
   return { type: 'auth', reason, authentication };

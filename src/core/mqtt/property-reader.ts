@@ -6,7 +6,7 @@ import { NO_PROPERTIES } from '../broker/index.ts';
 import type { Clause } from './clauses.ts';
 import { malformed, unexpected } from './faults.ts';
 import type { Authentication } from './packet.ts';
-import { CARRIED, FORMS, PROPERTY, type Carried, type PropertyForm } from './property-table.ts';
+import { ALLOWED_PROPERTIES, FORMS, PROPERTY, type AllowedProperties, type PropertyForm } from './property-table.ts';
 import type { PacketReader } from './reader.ts';
 import { REASON } from './reasons.ts';
 import { checkTopicName } from './topics.ts';
@@ -65,13 +65,13 @@ export class PropertySet {
 }
 
 /** Reads the properties of a packet that contains no message. */
-export function readProperties(reader: PacketReader, carried: Carried): PropertySet {
+export function readProperties(reader: PacketReader, allowed: AllowedProperties): PropertySet {
   const set = new PropertySet();
   reader.openProperties();
   while (reader.left > 0) {
     const id = reader.u8();
     const form = FORMS[id];
-    const section = carried[id];
+    const section = allowed[id];
     if (form === undefined || section === undefined) throw misplaced(id, reader);
     if (form !== 'pair' && set.has(id)) throw repeated(id, reader, section);
     set.take(id, form, reader, section);
@@ -107,12 +107,12 @@ export function readMessageProperties(reader: PacketReader, carrier: 'publish' |
     delaySeconds: 0,
   };
   reader.openProperties();
-  if (reader.left > 0) readEach(reader, CARRIED[carrier], found);
+  if (reader.left > 0) readEach(reader, ALLOWED_PROPERTIES[carrier], found);
   reader.closeProperties();
   return found;
 }
 
-function readEach(reader: PacketReader, carried: Carried, found: MessageProperties): void {
+function readEach(reader: PacketReader, allowed: AllowedProperties, found: MessageProperties): void {
   /** Identifiers read so far, one bit each. */
   let seen = 0;
   /** Start of the current run of properties that are passed on. */
@@ -121,9 +121,9 @@ function readEach(reader: PacketReader, carried: Carried, found: MessageProperti
   while (reader.left > 0) {
     const start = reader.at;
     const id = reader.u8();
-    const section = carried[id];
+    const section = allowed[id];
     if (section === undefined)
-      throw id === PROPERTY.subscriptionId && carried === CARRIED.publish
+      throw id === PROPERTY.subscriptionId && allowed === ALLOWED_PROPERTIES.publish
         ? unexpected(reader.level, 'MQTT-3.3.4-6', 'a subscription identifier in a PUBLISH from a client')
         : misplaced(id, reader);
     if (id !== PROPERTY.userProperty) {
@@ -179,7 +179,7 @@ function readOne(id: number, reader: PacketReader, section: string, found: Messa
 /**
  * Returns true if a message's properties mark its payload as UTF-8. `properties`: in the form of `Content`.
  */
-export function saysText(properties: Uint8Array): boolean {
+export function isMarkedUtf8(properties: Uint8Array): boolean {
   const size = (at: number): number => 2 + ((properties[at] ?? 0) << 8) + (properties[at + 1] ?? 0);
   for (let at = 0; at < properties.length;) {
     const id = properties[at];

@@ -56,14 +56,14 @@ export const FORMS: Readonly<Partial<Record<number, PropertyForm>>> = {
 };
 
 /** The properties that a kind of packet may carry, each with its section. */
-export type Carried = Readonly<Partial<Record<number, string>>>;
+export type AllowedProperties = Readonly<Partial<Record<number, string>>>;
 
-const acknowledgement = (section: string): Carried => ({
+const acknowledgement = (section: string): AllowedProperties => ({
   [PROPERTY.reasonString]: `${section}.2.2.2`,
   [PROPERTY.userProperty]: `${section}.2.2.3`,
 });
 
-export const CARRIED = {
+export const ALLOWED_PROPERTIES = {
   connect: {
     [PROPERTY.sessionExpiry]: '3.1.2.11.2',
     [PROPERTY.receiveMax]: '3.1.2.11.3',
@@ -111,4 +111,4 @@ export const CARRIED = {
     [PROPERTY.reasonString]: '3.15.2.2.4',
     [PROPERTY.userProperty]: '3.15.2.2.5',
   },
-} as const satisfies Readonly<Record<string, Carried>>;
+} as const satisfies Readonly<Record<string, AllowedProperties>>;

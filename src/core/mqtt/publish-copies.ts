@@ -4,57 +4,57 @@
  * keep their messages in memory, so call `clear` after each round of deliveries.
  */
 import { LEVEL } from './fields.ts';
-import type { Level } from './packet.ts';
-import { DUP, encodePublish, type PublishContent, publishFlags, type PublishMarks } from './publish.ts';
+import type { ProtocolLevel } from './packet.ts';
+import { DUP, encodePublish, type PublishContent, publishFlags, type PublishHeader } from './publish.ts';
 import { varintSize } from './wire.ts';
 
 /** Longer packets are not kept. Copying them takes most of the time, and `Outgoing` avoids that. */
 const PACKET_BYTES_MAX = 4096;
 
 /** Maximum number of packets, addressed by ten bits. They take at most 4 MiB. */
-const PLACES = 1024;
+const SLOTS = 1024;
 
-type Kept = Readonly<{
+type CacheEntry = Readonly<{
   content: PublishContent;
-  level: Level;
+  level: ProtocolLevel;
   /** The first byte, without DUP. */
   flags: number;
   expirySeconds: number | null;
   packet: Buffer;
 }>;
 
-export class PublishCopies {
-  readonly #places: (Kept | null)[] = Array.from({ length: PLACES }, () => null);
+export class PublishCache {
+  readonly #slots: (CacheEntry | null)[] = Array.from({ length: SLOTS }, () => null);
   /** Indexes of the slots in use. */
-  #taken: number[] = [];
+  #usedSlots: number[] = [];
 
   /** Only for a client without an alias and subscription identifiers. */
-  publish(level: Level, content: PublishContent, marks: PublishMarks): Buffer {
-    if (content.payload.length > PACKET_BYTES_MAX) return encodePublish(level, content, marks, true);
-    const flags = publishFlags(marks) & ~DUP;
-    const expirySeconds = level === LEVEL.v5 ? marks.expirySeconds : null;
-    const place = placeOf(content, level, flags);
-    const kept = this.#places[place] ?? null;
+  publish(level: ProtocolLevel, content: PublishContent, header: PublishHeader): Buffer {
+    if (content.payload.length > PACKET_BYTES_MAX) return encodePublish(level, content, header, true);
+    const flags = publishFlags(header) & ~DUP;
+    const expirySeconds = level === LEVEL.v5 ? header.expirySeconds : null;
+    const slot = slotOf(content, level, flags);
+    const cached = this.#slots[slot] ?? null;
     if (
-      kept !== null &&
-      kept.content === content &&
-      kept.level === level &&
-      kept.flags === flags &&
-      kept.expirySeconds === expirySeconds
+      cached !== null &&
+      cached.content === content &&
+      cached.level === level &&
+      cached.flags === flags &&
+      cached.expirySeconds === expirySeconds
     )
-      return marks.qos === 0 ? kept.packet : copyOf(kept, marks);
-    const packet = encodePublish(level, content, marks, true);
+      return header.qos === 0 ? cached.packet : copyOf(cached, header);
+    const packet = encodePublish(level, content, header, true);
     if (packet.length > PACKET_BYTES_MAX) return packet;
-    if (kept === null) this.#taken.push(place);
-    this.#places[place] = { content, level, flags, expirySeconds, packet };
+    if (cached === null) this.#usedSlots.push(slot);
+    this.#slots[slot] = { content, level, flags, expirySeconds, packet };
     return packet;
   }
 
   /** Releases all messages and their packets. */
   clear(): void {
-    if (this.#taken.length === 0) return;
-    for (const place of this.#taken) this.#places[place] = null;
-    this.#taken = [];
+    if (this.#usedSlots.length === 0) return;
+    for (const slot of this.#usedSlots) this.#slots[slot] = null;
+    this.#usedSlots = [];
   }
 }
 
@@ -63,11 +63,11 @@ export class PublishCopies {
  * batch, so the offset of the payload differs between them. If two packets share a slot, the later one
  * replaces the other.
  */
-const placeOf = ({ payload }: PublishContent, level: Level, flags: number): number =>
+const slotOf = ({ payload }: PublishContent, level: ProtocolLevel, flags: number): number =>
   // Fibonacci hashing: takes the highest ten bits of the product, so that messages at regular distances are spread too.
   Math.imul(payload.byteOffset + level + flags, 0x9e37_79b1) >>> 22;
 
-function copyOf({ packet, flags }: Kept, { packetId, isDup }: PublishMarks): Buffer {
+function copyOf({ packet, flags }: CacheEntry, { packetId, isDup }: PublishHeader): Buffer {
   const bytes = Buffer.allocUnsafe(packet.length);
   bytes.set(packet);
   bytes[0] = flags + (isDup ? DUP : 0);

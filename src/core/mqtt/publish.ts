@@ -5,7 +5,7 @@
 import { assert, textSize } from '../../base/index.ts';
 import type { Message, Qos } from '../broker/index.ts';
 import { LEVEL, PACKET } from './fields.ts';
-import type { Level } from './packet.ts';
+import type { ProtocolLevel } from './packet.ts';
 import { PROPERTY } from './property-table.ts';
 import { varintSize, writeText, writeVarint } from './wire.ts';
 
@@ -15,57 +15,57 @@ const REMAINING_MAX = 0x0fff_ffff;
 export const DUP = 8;
 
 /** The first byte. DUP is never set with QoS 0. Source: MQTT-3.3.1-2. */
-export const publishFlags = ({ qos, isRetained, isDup }: PublishMarks): number =>
+export const publishFlags = ({ qos, isRetained, isDup }: PublishHeader): number =>
   (PACKET.publish << 4) + (isDup && qos > 0 ? DUP : 0) + (qos << 1) + (isRetained ? 1 : 0);
 
 /** Length of the whole packet. */
-export function publishSize(level: Level, content: PublishContent, marks: PublishMarks): number {
-  const size = remainingSize(level, content, marks, textSize(content.address));
+export function publishSize(level: ProtocolLevel, content: PublishContent, header: PublishHeader): number {
+  const size = remainingSize(level, content, header, textSize(content.address));
   return 1 + varintSize(size) + size;
 }
 
 /** Without `withPayload`, returns everything before the payload. */
 export function encodePublish(
-  level: Level,
+  level: ProtocolLevel,
   content: PublishContent,
-  marks: PublishMarks,
-  isWhole: boolean,
+  header: PublishHeader,
+  withPayload: boolean,
 ): Buffer {
   const { address, payload } = content;
-  const { qos, packetId } = marks;
+  const { qos, packetId } = header;
   const addressSize = textSize(address);
-  const size = remainingSize(level, content, marks, addressSize);
+  const size = remainingSize(level, content, header, addressSize);
   assert(size <= REMAINING_MAX, 'a PUBLISH exceeds the maximum length in MQTT');
-  const bytes = Buffer.allocUnsafe(1 + varintSize(size) + size - (isWhole ? 0 : payload.length));
-  bytes[0] = publishFlags(marks);
+  const bytes = Buffer.allocUnsafe(1 + varintSize(size) + size - (withPayload ? 0 : payload.length));
+  bytes[0] = publishFlags(header);
   let at = writeVarint(bytes, size, 1);
-  at = isNamed(marks) ? writeText(bytes, address, addressSize, at) : writeText(bytes, '', 0, at);
+  at = isNamed(header) ? writeText(bytes, address, addressSize, at) : writeText(bytes, '', 0, at);
   if (qos !== 0) {
     bytes[at] = packetId >> 8;
     bytes[at + 1] = packetId;
     at += 2;
   }
-  if (level === LEVEL.v5) at = writeProperties(bytes, content, marks, at);
-  if (isWhole) bytes.set(payload, at);
+  if (level === LEVEL.v5) at = writeProperties(bytes, content, header, at);
+  if (withPayload) bytes.set(payload, at);
   return bytes;
 }
 
-const isNamed = ({ alias }: PublishMarks): boolean => alias === null || alias.isNew;
+const isNamed = ({ alias }: PublishHeader): boolean => alias === null || alias.isNew;
 
 function remainingSize(
-  level: Level,
+  level: ProtocolLevel,
   { payload, properties }: PublishContent,
-  marks: PublishMarks,
+  header: PublishHeader,
   addressSize: number,
 ): number {
-  const size = 2 + (isNamed(marks) ? addressSize : 0) + (marks.qos === 0 ? 0 : 2) + payload.length;
+  const size = 2 + (isNamed(header) ? addressSize : 0) + (header.qos === 0 ? 0 : 2) + payload.length;
   if (level !== LEVEL.v5) return size;
-  const propertiesSize = ownSize(marks) + properties.length;
+  const propertiesSize = ownSize(header) + properties.length;
   return size + varintSize(propertiesSize) + propertiesSize;
 }
 
 /** Size of the properties that differ between clients. */
-function ownSize({ ids, alias, expirySeconds }: PublishMarks): number {
+function ownSize({ ids, alias, expirySeconds }: PublishHeader): number {
   let size = (expirySeconds === null ? 0 : 5) + (alias === null ? 0 : 3);
   for (const id of ids) size += 1 + varintSize(id);
   return size;
@@ -74,11 +74,11 @@ function ownSize({ ids, alias, expirySeconds }: PublishMarks): number {
 function writeProperties(
   bytes: Buffer,
   { properties }: PublishContent,
-  marks: PublishMarks,
+  header: PublishHeader,
   start: number,
 ): number {
-  const { ids, alias, expirySeconds } = marks;
-  let at = writeVarint(bytes, ownSize(marks) + properties.length, start);
+  const { ids, alias, expirySeconds } = header;
+  let at = writeVarint(bytes, ownSize(header) + properties.length, start);
   if (expirySeconds !== null) {
     bytes[at] = PROPERTY.messageExpiry;
     at = bytes.writeUInt32BE(expirySeconds, at + 1);
@@ -96,7 +96,7 @@ function writeProperties(
 }
 
 /** How a message is sent to one client. */
-export type PublishMarks = Readonly<{
+export type PublishHeader = Readonly<{
   qos: Qos;
   /** 0 with QoS 0. */
   packetId: number;

@@ -4,12 +4,12 @@
  */
 import { CLAUSE } from './clauses.ts';
 import { malformed, unexpected } from './faults.ts';
-import type { Level } from './packet.ts';
+import type { ProtocolLevel } from './packet.ts';
 import { isUtf8 } from './utf8.ts';
 
 export class PacketReader {
   /** For a CONNECT, set when its first fields have been read. */
-  level: Level;
+  level: ProtocolLevel;
   readonly #bytes: Buffer;
   #end: number;
   #at: number;
@@ -17,7 +17,7 @@ export class PacketReader {
   #packetEnd = 0;
 
   /** Reads `bytes` from `start` up to `end`. */
-  constructor(level: Level, bytes: Buffer, start: number, end: number) {
+  constructor(level: ProtocolLevel, bytes: Buffer, start: number, end: number) {
     this.level = level;
     this.#bytes = bytes;
     this.#at = start;
@@ -69,8 +69,8 @@ export class PacketReader {
   packetId(): number {
     const packetId = this.u16();
     if (packetId !== 0) return packetId;
-    const fault = this.level === 5 ? unexpected : malformed;
-    throw fault(this.level, CLAUSE.packetId[this.level], 'packet identifier 0');
+    const violation = this.level === 5 ? unexpected : malformed;
+    throw violation(this.level, CLAUSE.packetId[this.level], 'packet identifier 0');
   }
 
   /** A byte order mark is kept (MQTT-1.5.3-3). Source: MQTT-1.5.3-1, MQTT-1.5.3-2. */

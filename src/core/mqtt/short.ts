@@ -5,7 +5,7 @@
 import { PACKET } from './fields.ts';
 
 /** First bytes. MQTT-3.6.1-1: the flags of PUBREL are 0010. */
-export const FIRST = {
+export const FIRST_BYTE = {
   connack: PACKET.connack << 4,
   puback: PACKET.puback << 4,
   pubrec: PACKET.pubrec << 4,
@@ -21,7 +21,7 @@ export const FIRST = {
 export const PINGRESP = Buffer.from([PACKET.pingresp << 4, 0]);
 
 /** An acknowledgement that contains only the packet identifier. */
-export function short(first: number, packetId: number): Buffer {
+export function shortAck(first: number, packetId: number): Buffer {
   const bytes = Buffer.allocUnsafe(4);
   bytes[0] = first;
   bytes[1] = 2;

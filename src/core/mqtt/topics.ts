@@ -8,8 +8,8 @@
  */
 import type { SharedFilter } from '../broker/index.ts';
 import { CLAUSE, type Clause } from './clauses.ts';
-import { malformed, mqttFaults } from './faults.ts';
-import type { Level } from './packet.ts';
+import { malformed, mqttErrors } from './faults.ts';
+import type { ProtocolLevel } from './packet.ts';
 
 /** Limits for topic names and filters. */
 export type TopicLimits = Readonly<{
@@ -23,14 +23,14 @@ const SHARE = '$share/';
 /**
  * Throws `MqttViolation` if clients can't publish to `name`. `wildcards`: the clause that forbids them there.
  */
-export function checkTopicName(level: Level, name: string, wildcards: Clause = CLAUSE.topicName): void {
+export function checkTopicName(level: ProtocolLevel, name: string, wildcards: Clause = CLAUSE.topicName): void {
   if (name === '') throw malformed(level, CLAUSE.topicLength[level], 'an empty topic name');
   if (name.includes('+') || name.includes('#'))
     throw malformed(level, wildcards[level], 'a wildcard in a topic name');
 }
 
 /** The same for a filter, without `$share`. */
-export function checkTopicFilter(level: Level, filter: string): void {
+export function checkTopicFilter(level: ProtocolLevel, filter: string): void {
   if (filter === '') throw malformed(level, CLAUSE.topicLength[level], 'an empty topic filter');
   if (!filter.includes('+') && !filter.includes('#')) return;
   const levels = filter.split('/');
@@ -51,7 +51,7 @@ export function checkTopicFilter(level: Level, filter: string): void {
 }
 
 /** Checks a filter of a SUBSCRIBE or UNSUBSCRIBE and splits it into its parts. */
-export function sharedFilter(level: Level, text: string): SharedFilter {
+export function sharedFilter(level: ProtocolLevel, text: string): SharedFilter {
   if (!text.startsWith(SHARE)) {
     checkTopicFilter(level, text);
     return { filter: text, group: null };
@@ -72,10 +72,10 @@ export function sharedFilter(level: Level, text: string): SharedFilter {
 export function excessOf(topic: string, { bytesMax, levelsMax }: TopicLimits): string | null {
   // A character takes at most three bytes.
   const bytes = topic.length * 3 <= bytesMax ? 0 : Buffer.byteLength(topic);
-  if (bytes > bytesMax) return mqttFaults.LS_MQTT_TOPIC(`${bytes} bytes`, `mqtt.topicSizeMax is ${bytesMax}`);
+  if (bytes > bytesMax) return mqttErrors.LS_MQTT_TOPIC(`${bytes} bytes`, `mqtt.topicSizeMax is ${bytesMax}`);
   const levels = topic.length < levelsMax ? 0 : levelsOf(topic);
   return levels > levelsMax
-    ? mqttFaults.LS_MQTT_TOPIC(`${levels} levels`, `mqtt.topicLevelsMax is ${levelsMax}`)
+    ? mqttErrors.LS_MQTT_TOPIC(`${levels} levels`, `mqtt.topicLevelsMax is ${levelsMax}`)
     : null;
 }
 

@@ -11,10 +11,10 @@
  * only after 65535 numbers. Reserved numbers are left unused once half of that distance has passed. Source:
  * MQTT-2.3.1-4, MQTT-4.3.3-1, MQTT-4.4.0-1, MQTT-4.6.0-1; MQTT 5.0 §4.9; PROTOCOL.md §2 Ack.
  */
-import { NumberTable, present } from '../../base/index.ts';
-import { Lent, type Delivery, type MessageQueue, type Queued, type Session } from '../broker/index.ts';
+import { IntMap, required } from '../../base/index.ts';
+import { UnackedDelivery, type Delivery, type MessageQueue, type QueuedMessage, type Session } from '../broker/index.ts';
 import { unexpected } from './faults.ts';
-import type { Level } from './packet.ts';
+import type { ProtocolLevel } from './packet.ts';
 
 /** Packet identifiers are 1 to 65535. Source: MQTT-2.3.1-1. */
 const PACKET_IDS = 0xffff;
@@ -33,15 +33,15 @@ const RESERVED_MAX = 8192;
 const RESERVED_MIN = 64;
 
 /** What a window uses of a session. */
-export type WindowSession = Pick<Session, 'isDurable' | 'membership' | 'unsentFrom'> &
+export type WindowSession = Pick<Session, 'isDurable' | 'groupDeliveries' | 'unsentFrom'> &
   Readonly<{
-    handshakes: Readonly<{ assignedThrough: number; releasing: Iterable<number> }>;
+    qos2: Readonly<{ assignedThrough: number; releasing: Iterable<number> }>;
     queue: Pick<MessageQueue, 'from' | 'get' | 'next' | 'skip'>;
   }>;
 
 /** The settings of one connection. */
-export type WindowTerms = Readonly<{
-  level: Level;
+export type WindowSettings = Readonly<{
+  level: ProtocolLevel;
   /**
    * Maximum number of messages with QoS 1 and 2 in flight: this server's limit or the client's, whichever is
    * lower. Source: MQTT5-3.3.4-9.
@@ -54,28 +54,28 @@ export type WindowTerms = Readonly<{
 }>;
 
 /** `isDup`: the message was or may have been sent before. Source: MQTT-3.3.1-1. */
-export type Sending = Readonly<{ delivery: Delivery; packetId: number; isDup: boolean }>;
+export type OutboundPublish = Readonly<{ delivery: Delivery; packetId: number; isDup: boolean }>;
 
 /** The next message has QoS 2 and can be sent once this is committed. */
 export type Unassigned = Readonly<{ assignThrough: number }>;
 
 /** What the client has settled: the number of a message in its own queue, or a message of a group. */
-export type Taken = number | Lent;
+export type SettledMessage = number | UnackedDelivery;
 
-type Sent = Queued | Lent;
+type UnackedMessage = QueuedMessage | UnackedDelivery;
 
 const allFits = (): boolean => true;
 
 /** Maximum number of messages dropped at a time. */
 const DROPPED_MAX = 1_000;
 
-export class Window {
+export class InflightWindow {
   readonly #session: WindowSession;
-  #terms: WindowTerms;
+  #settings: WindowSettings;
   /** Messages sent but not acknowledged, by packet identifier. */
-  readonly #sent = new NumberTable<Sent>();
+  readonly #unacked = new IntMap<UnackedMessage>();
   /** Those of them sent only on an earlier connection, in their original order. */
-  readonly #again = new Set<number>();
+  readonly #toRedeliver = new Set<number>();
   /**
    * Numbers of messages received with QoS 2 but not completed, by packet identifier, in the order of their
    * PUBRECs.
@@ -93,12 +93,12 @@ export class Window {
   #isReserving = false;
   #dropped: number[] = [];
 
-  constructor(session: WindowSession, terms: WindowTerms) {
+  constructor(session: WindowSession, settings: WindowSettings) {
     this.#session = session;
-    this.#terms = terms;
-    const { unsentFrom, handshakes } = session;
-    this.#perhapsSentThrough = { 1: unsentFrom, 2: Math.min(unsentFrom, handshakes.assignedThrough) };
-    for (const number of session.handshakes.releasing) this.#releasing.set(packetIdOf(number), number);
+    this.#settings = settings;
+    const { unsentFrom, qos2 } = session;
+    this.#perhapsSentThrough = { 1: unsentFrom, 2: Math.min(unsentFrom, qos2.assignedThrough) };
+    for (const number of session.qos2.releasing) this.#releasing.set(packetIdOf(number), number);
   }
 
   /**
@@ -106,7 +106,7 @@ export class Window {
    * a PUBCOMP.
    */
   get inFlight(): number {
-    return this.#sent.size - this.#again.size + this.#releasing.size;
+    return this.#unacked.size - this.#toRedeliver.size + this.#releasing.size;
   }
 
   /** The number from which the session's own messages are sent next. Change it only while none is in flight. */
@@ -122,16 +122,16 @@ export class Window {
    * Starts a connection. `next` first redelivers the messages that were sent on an earlier one and not
    * acknowledged. Messages of groups were requeued there.
    */
-  begin(terms: WindowTerms): void {
-    this.#terms = terms;
-    this.#again.clear();
-    const own: Queued[] = [];
-    for (const [, sent] of this.#sent.entries()) if (!(sent instanceof Lent)) own.push(sent);
-    this.#sent.clear();
-    for (const sent of own.sort((a, b) => a.number - b.number)) {
-      const packetId = packetIdOf(sent.number);
-      this.#sent.set(packetId, sent);
-      this.#again.add(packetId);
+  begin(settings: WindowSettings): void {
+    this.#settings = settings;
+    this.#toRedeliver.clear();
+    const queued: QueuedMessage[] = [];
+    for (const [, unacked] of this.#unacked.entries()) if (!(unacked instanceof UnackedDelivery)) queued.push(unacked);
+    this.#unacked.clear();
+    for (const unacked of queued.sort((a, b) => a.number - b.number)) {
+      const packetId = packetIdOf(unacked.number);
+      this.#unacked.set(packetId, unacked);
+      this.#toRedeliver.add(packetId);
     }
   }
 
@@ -139,9 +139,9 @@ export class Window {
    * Ends the connection with these settings. Nothing is sent until the next one begins, and no reference to the
    * old one is kept.
    */
-  end(terms: WindowTerms): void {
+  end(settings: WindowSettings): void {
     // The next connection may have begun already.
-    if (this.#terms === terms) this.#terms = { level: terms.level, inFlightMax: 0, fits: allFits };
+    if (this.#settings === settings) this.#settings = { level: settings.level, inFlightMax: 0, fits: allFits };
   }
 
   /**
@@ -156,9 +156,9 @@ export class Window {
    * Returns the next message to send; null if there is none or the window is full. `now`: pair time (ms).
    * Expired messages that were never sent are dropped. Call `takeDropped` afterwards.
    */
-  next(now: number): Sending | Unassigned | null {
-    if (this.inFlight >= this.#terms.inFlightMax) return null;
-    return this.#nextAgain() ?? this.#nextLent() ?? this.#nextOwn(now);
+  next(now: number): OutboundPublish | Unassigned | null {
+    if (this.inFlight >= this.#settings.inFlightMax) return null;
+    return this.#nextRedelivery() ?? this.#nextFromGroup() ?? this.#nextFromQueue(now);
   }
 
   /**
@@ -174,24 +174,24 @@ export class Window {
    * long for the client.
    */
   takeDropped(): readonly number[] {
-    const taken = this.#dropped;
-    if (taken.length > 0) this.#dropped = [];
-    return taken;
+    const dropped = this.#dropped;
+    if (dropped.length > 0) this.#dropped = [];
+    return dropped;
   }
 
   /** Returns true if all of the session's own messages numbered below `through` were sent or dropped. */
   hasSent(through: number): boolean {
     // Finding the next message skips dropped numbers at the end.
-    if (this.#sentThrough < through) this.#own();
+    if (this.#sentThrough < through) this.#peekQueue();
     return this.#sentThrough >= through;
   }
 
   /** Returns true if a message of a group could be sent immediately. */
-  hasRoom(): boolean {
-    const { membership, isDurable } = this.#session;
-    if (membership === null || this.#again.size > 0) return false;
-    if (this.inFlight + membership.waiting + membership.pending >= this.#terms.inFlightMax) return false;
-    return this.#own() === null && (!isDurable || this.#numbersLeft() > membership.waiting);
+  hasCapacity(): boolean {
+    const { groupDeliveries, isDurable } = this.#session;
+    if (groupDeliveries === null || this.#toRedeliver.size > 0) return false;
+    if (this.inFlight + groupDeliveries.waiting + groupDeliveries.pending >= this.#settings.inFlightMax) return false;
+    return this.#peekQueue() === null && (!isDurable || this.#numbersLeft() > groupDeliveries.waiting);
   }
 
   /**
@@ -199,10 +199,10 @@ export class Window {
    * calls `reserved`.
    */
   toReserve(): number {
-    const { membership, isDurable } = this.#session;
-    if (membership === null || !isDurable || this.#isReserving) return 0;
+    const { groupDeliveries, isDurable } = this.#session;
+    if (groupDeliveries === null || !isDurable || this.#isReserving) return 0;
     // Half of them last until the next ones are committed, however fast the client acknowledges.
-    const count = Math.min(Math.max(2 * this.#terms.inFlightMax, RESERVED_MIN), RESERVED_MAX);
+    const count = Math.min(Math.max(2 * this.#settings.inFlightMax, RESERVED_MIN), RESERVED_MAX);
     if (this.#numbersLeft() * 2 > count) return 0;
     this.#isReserving = true;
     return count;
@@ -217,15 +217,15 @@ export class Window {
    * Handles a PUBACK, whatever its reason. Returns what the client has settled; null if no message is waiting
    * under this identifier.
    */
-  settle(packetId: number): Taken | null {
+  settle(packetId: number): SettledMessage | null {
     if (this.#releasing.has(packetId))
-      throw unexpected(this.#terms.level, 'MQTT-4.3.3-2', 'a PUBACK instead of a PUBCOMP');
-    const sent = this.#sent.get(packetId);
-    if (sent === undefined) return null;
-    if (!(sent instanceof Lent) && sent.qos === 2)
-      throw unexpected(this.#terms.level, 'MQTT-4.3.3-2', 'a PUBACK for a message with QoS 2');
+      throw unexpected(this.#settings.level, 'MQTT-4.3.3-2', 'a PUBACK instead of a PUBCOMP');
+    const unacked = this.#unacked.get(packetId);
+    if (unacked === undefined) return null;
+    if (!(unacked instanceof UnackedDelivery) && unacked.qos === 2)
+      throw unexpected(this.#settings.level, 'MQTT-4.3.3-2', 'a PUBACK for a message with QoS 2');
     this.#forget(packetId);
-    return sent instanceof Lent ? sent : sent.number;
+    return unacked instanceof UnackedDelivery ? unacked : unacked.number;
   }
 
   /**
@@ -244,12 +244,12 @@ export class Window {
    * MQTT 5.0 §4.4.
    */
   refuse(packetId: number): number | null {
-    const sent = this.#sent.get(packetId);
-    if (sent === undefined) return null;
-    if (sent instanceof Lent || sent.qos === 1)
-      throw unexpected(this.#terms.level, 'MQTT-4.3.2-2', 'a PUBREC for a message with QoS 1');
+    const unacked = this.#unacked.get(packetId);
+    if (unacked === undefined) return null;
+    if (unacked instanceof UnackedDelivery || unacked.qos === 1)
+      throw unexpected(this.#settings.level, 'MQTT-4.3.2-2', 'a PUBREC for a message with QoS 1');
     this.#forget(packetId);
-    return sent.number;
+    return unacked.number;
   }
 
   /**
@@ -257,8 +257,8 @@ export class Window {
    * identifier.
    */
   complete(packetId: number): number | null {
-    if (this.#sent.has(packetId))
-      throw unexpected(this.#terms.level, 'MQTT-4.3.3-2', 'a PUBCOMP without a PUBREC');
+    if (this.#unacked.has(packetId))
+      throw unexpected(this.#settings.level, 'MQTT-4.3.3-2', 'a PUBCOMP without a PUBREC');
     const number = this.#releasing.get(packetId);
     if (number === undefined) return null;
     this.#releasing.delete(packetId);
@@ -268,42 +268,42 @@ export class Window {
   /**
    * Returns the next message to redeliver, even if it has expired. Source: MQTT5-4.4.0-1, MQTT5-4.3.3-7.
    */
-  #nextAgain(): Sending | null {
-    if (this.#again.size === 0) return null;
-    for (const packetId of this.#again) {
-      const sent = present(this.#sent.get(packetId), 'a message to send again');
-      if (sent instanceof Lent || this.#session.queue.get(sent.number) === null) {
+  #nextRedelivery(): OutboundPublish | null {
+    if (this.#toRedeliver.size === 0) return null;
+    for (const packetId of this.#toRedeliver) {
+      const unacked = required(this.#unacked.get(packetId), 'a message to send again');
+      if (unacked instanceof UnackedDelivery || this.#session.queue.get(unacked.number) === null) {
         // It was dropped from a full queue in the meantime.
         this.#forget(packetId);
-      } else if (this.#terms.fits(sent)) {
-        this.#again.delete(packetId);
-        return { delivery: sent, packetId, isDup: true };
+      } else if (this.#settings.fits(unacked)) {
+        this.#toRedeliver.delete(packetId);
+        return { delivery: unacked, packetId, isDup: true };
       } else {
         this.#forget(packetId);
-        this.#dropped.push(sent.number);
+        this.#dropped.push(unacked.number);
       }
     }
     return null;
   }
 
-  #nextLent(): Sending | null {
-    const { membership } = this.#session;
-    if (membership === null || membership.waiting === 0) return null;
+  #nextFromGroup(): OutboundPublish | null {
+    const { groupDeliveries } = this.#session;
+    if (groupDeliveries === null || groupDeliveries.waiting === 0) return null;
     const packetId = this.#takeReserved();
-    const lent = packetId === null ? null : membership.take();
-    if (packetId === null || lent === null) return null;
-    this.#sent.set(packetId, lent);
-    return { delivery: lent.delivery, packetId, isDup: lent.isDup };
+    const assigned = packetId === null ? null : groupDeliveries.take();
+    if (packetId === null || assigned === null) return null;
+    this.#unacked.set(packetId, assigned);
+    return { delivery: assigned.delivery, packetId, isDup: assigned.isRedelivery };
   }
 
-  #nextOwn(now: number): Sending | Unassigned | null {
-    let queued = this.#own();
-    while (queued !== null && this.#isHopeless(queued, now)) {
+  #nextFromQueue(now: number): OutboundPublish | Unassigned | null {
+    let queued = this.#peekQueue();
+    while (queued !== null && this.#mustDrop(queued, now)) {
       // Up to a million messages may have expired. `hasDroppedMany` tells the caller to ask again.
       if (this.#dropped.length >= DROPPED_MAX) return null;
       this.#dropped.push(queued.number);
       this.#sentThrough = queued.number + 1;
-      queued = this.#own();
+      queued = this.#peekQueue();
     }
     if (queued === null) return null;
     const { number, qos } = queued;
@@ -311,15 +311,15 @@ export class Window {
     // The identifier is still in use after 65535 messages, so nothing more is sent until it is acknowledged.
     if (!this.#isFree(packetId)) return null;
     // One entry covers as many messages as the window holds, instead of one entry for each.
-    if (qos === 2 && this.#session.isDurable && number >= this.#session.handshakes.assignedThrough)
-      return { assignThrough: number + this.#terms.inFlightMax };
+    if (qos === 2 && this.#session.isDurable && number >= this.#session.qos2.assignedThrough)
+      return { assignThrough: number + this.#settings.inFlightMax };
     this.#sentThrough = number + 1;
-    this.#sent.set(packetId, queued);
+    this.#unacked.set(packetId, queued);
     return { delivery: queued, packetId, isDup: number < this.#perhapsSentThrough[qos] };
   }
 
   /** Returns the next message of the session's own queue. */
-  #own(): Queued | null {
+  #peekQueue(): QueuedMessage | null {
     const queued = this.#session.queue.from(this.#sentThrough);
     // Skips the dropped numbers from now on.
     if (queued === null) this.#sentThrough = this.#session.queue.next;
@@ -327,9 +327,9 @@ export class Window {
   }
 
   /** Returns true if the message must be dropped. Source: MQTT-3.3.2-5, MQTT5-3.1.2-25, MQTT5-4.3.3-7. */
-  #isHopeless(queued: Queued, now: number): boolean {
+  #mustDrop(queued: QueuedMessage, now: number): boolean {
     const { number, qos, message } = queued;
-    if (!this.#terms.fits(queued)) return true;
+    if (!this.#settings.fits(queued)) return true;
     if (!message.hasExpired(now)) return false;
     return qos !== 2 || number >= this.#perhapsSentThrough[2];
   }
@@ -349,7 +349,7 @@ export class Window {
       }
     }
     while (this.#numbersLeft() > 0) {
-      const piece = present(this.#reserved[0], 'a piece of the reserved numbers');
+      const piece = required(this.#reserved[0], 'a piece of the reserved numbers');
       const packetId = packetIdOf(piece.next);
       piece.next += 1;
       if (this.#isFree(packetId)) return packetId;
@@ -370,11 +370,11 @@ export class Window {
   }
 
   #isFree(packetId: number): boolean {
-    return !this.#sent.has(packetId) && !this.#releasing.has(packetId);
+    return !this.#unacked.has(packetId) && !this.#releasing.has(packetId);
   }
 
   #forget(packetId: number): void {
-    this.#sent.delete(packetId);
-    this.#again.delete(packetId);
+    this.#unacked.delete(packetId);
+    this.#toRedeliver.delete(packetId);
   }
 }

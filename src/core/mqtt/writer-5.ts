@@ -8,13 +8,13 @@ import type {
   DisconnectProperties,
   Explanation,
   PacketWriter,
-  WriterParts,
+  PacketWriterDeps,
 } from './packet-writer.ts';
 import type { Authentication } from './packet.ts';
 import { PropertyWriter } from './property-writer.ts';
-import { encodePublish, type PublishContent, type PublishMarks } from './publish.ts';
+import { encodePublish, type PublishContent, type PublishHeader } from './publish.ts';
 import { isFailure, isServerReason, REASON, type Reason } from './reasons.ts';
-import { FIRST, PINGRESP, short } from './short.ts';
+import { FIRST_BYTE, PINGRESP, shortAck } from './short.ts';
 import { varintSize, writeVarint } from './wire.ts';
 
 const NOTHING: Explanation = {};
@@ -22,10 +22,10 @@ const EMPTY = Buffer.alloc(0);
 
 export class Writer5 implements PacketWriter {
   readonly level = 5;
-  readonly #parts: WriterParts;
+  readonly #deps: PacketWriterDeps;
 
-  constructor(parts: WriterParts) {
-    this.#parts = parts;
+  constructor(deps: PacketWriterDeps) {
+    this.#deps = deps;
   }
 
   connack(isPresent: boolean, properties: ConnackProperties = NOTHING): Buffer {
@@ -70,30 +70,30 @@ export class Writer5 implements PacketWriter {
     assert(isServerReason('disconnect', reason), 'a DISCONNECT has a reason that a server may give');
     const { serverReference } = properties;
     // A server must not send a session expiry: MQTT-3.14.2-2.
-    return this.#explained(FIRST.disconnect, Buffer.from([reason]), properties, (writer) =>
+    return this.#explained(FIRST_BYTE.disconnect, Buffer.from([reason]), properties, (writer) =>
       writer.text('serverReference', serverReference),
     );
   }
 
   auth(reason: Reason, authentication: Authentication, explanation: Explanation = NOTHING): Buffer {
     assert(isServerReason('auth', reason), 'an AUTH has a reason that a server may give');
-    return this.#explained(FIRST.auth, Buffer.from([reason]), explanation, (writer) =>
+    return this.#explained(FIRST_BYTE.auth, Buffer.from([reason]), explanation, (writer) =>
       writer.authentication(authentication),
     );
   }
 
-  publish(content: PublishContent, marks: PublishMarks): Buffer {
-    const { copies } = this.#parts;
-    const isOwn = copies === null || marks.alias !== null || marks.ids.length > 0;
+  publish(content: PublishContent, header: PublishHeader): Buffer {
+    const { publishCache } = this.#deps;
+    const isOwn = publishCache === null || header.alias !== null || header.ids.length > 0;
     return isOwn
-      ? encodePublish(this.level, content, marks, true)
-      : copies.publish(this.level, content, marks);
+      ? encodePublish(this.level, content, header, true)
+      : publishCache.publish(this.level, content, header);
   }
 
   #connack(isPresent: boolean, reason: Reason, properties: ConnackProperties): Buffer {
     assert(isServerReason('connack', reason), 'a CONNACK has a reason that a server may give');
     const head = Buffer.from([isPresent ? 1 : 0, reason]);
-    return this.#explained(FIRST.connack, head, properties, (writer) =>
+    return this.#explained(FIRST_BYTE.connack, head, properties, (writer) =>
       writer
         .u32('sessionExpiry', properties.expirySeconds)
         .u16('receiveMax', properties.receiveMax)
@@ -119,12 +119,12 @@ export class Writer5 implements PacketWriter {
     explanation: Explanation,
   ): Buffer {
     // A missing reason means success: §3.4.2.1 and the equivalent sections.
-    if (reason === REASON.success && explanation === NOTHING) return short(FIRST[type], packetId);
+    if (reason === REASON.success && explanation === NOTHING) return shortAck(FIRST_BYTE[type], packetId);
     assert(isServerReason(type, reason), 'an acknowledgement has a reason code that is valid for its type');
     const head = Buffer.from([packetId >> 8, packetId & 0xff, reason]);
-    const bytes = this.#explained(FIRST[type], head, explanation, (writer) => writer);
+    const bytes = this.#explained(FIRST_BYTE[type], head, explanation, (writer) => writer);
     // Without a property length, there are no properties: §3.4.2.2.1.
-    return bytes.length === 6 ? Buffer.from([FIRST[type], 3, ...head]) : bytes;
+    return bytes.length === 6 ? Buffer.from([FIRST_BYTE[type], 3, ...head]) : bytes;
   }
 
   #acks(
@@ -138,7 +138,7 @@ export class Writer5 implements PacketWriter {
       'each filter is answered with a valid reason code',
     );
     const head = Buffer.from([packetId >> 8, packetId & 0xff]);
-    return this.#explained(FIRST[type], head, explanation, (writer) => writer, Buffer.from(reasons));
+    return this.#explained(FIRST_BYTE[type], head, explanation, (writer) => writer, Buffer.from(reasons));
   }
 
   /**
@@ -153,7 +153,7 @@ export class Writer5 implements PacketWriter {
     fill: (writer: PropertyWriter) => PropertyWriter,
     tail: Buffer = EMPTY,
   ): Buffer {
-    const { packetSizeMax, wantsProblemInformation } = this.#parts;
+    const { packetSizeMax, wantsProblemInformation } = this.#deps;
     const { reasonString, userProperties } = explanation;
     const tries: readonly Explanation[] =
       !wantsProblemInformation || (reasonString === undefined && userProperties === undefined)

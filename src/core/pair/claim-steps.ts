@@ -4,20 +4,20 @@
  * state. Source: PROTOCOL.md §2 Claim (Order).
  */
 import type { PairFact } from './facts.ts';
-import { isJoinable, type PairMemory } from './memory.ts';
+import { isJoinable, type PairContext } from './memory.ts';
 import { as, createStateConfig, does } from './setup.ts';
 import { reliefOnRefusal } from './relief.ts';
-import { asksForLock, begins, claimDecision, claimWritten } from './reactions-claim.ts';
-import { givesBack } from './reactions-lifecycle.ts';
-import { heard } from './reactions-peer.ts';
-import { needsPeer, saves } from './reactions-rewrite.ts';
+import { takeLockEffect, becomeActive, claimDecision, claimWritten } from './reactions-claim.ts';
+import { releaseLock } from './reactions-lifecycle.ts';
+import { contextUpdate } from './reactions-peer.ts';
+import { needsPeer, saveRecord } from './reactions-rewrite.ts';
 
 /** The tag of every step here. Other states have steps with the same names that don't belong to a claim. */
 export const CLAIMING = 'claiming';
 
 type LockTaken = Extract<PairFact, { type: 'lockTaken' }>;
 
-type Exit = Readonly<{ target: string; when?: (memory: PairMemory) => boolean; description?: string }>;
+type Exit = Readonly<{ target: string; when?: (context: PairContext) => boolean; description?: string }>;
 
 /** Where an abandoned claim leads. `description`: the row of the table, if the target is another state. */
 type Exits = Readonly<{
@@ -32,48 +32,48 @@ const exits = (list: readonly Exit[], actions: ReturnType<typeof does>) =>
   list.map(({ target, when, description }) => ({
     target,
     actions,
-    ...(when === undefined ? {} : { guard: ({ context }: { context: PairMemory }) => when(context) }),
+    ...(when === undefined ? {} : { guard: ({ context }: { context: PairContext }) => when(context) }),
     ...(description === undefined ? {} : { description }),
   }));
 
 export const resting = createStateConfig({
   tags: CLAIMING,
-  entry: does(() => ({ orders: [{ type: 'restJournal' }] })),
+  entry: does(() => ({ effects: [{ type: 'restJournal' }] })),
   on: {
     journalRested: {
       target: 'locking',
-      actions: does((_, fact) => ({ remember: { ids: as(fact, 'journalRested').ids } })),
+      actions: does((_, fact) => ({ update: { ids: as(fact, 'journalRested').ids } })),
     },
   },
 });
 
 export const saving = createStateConfig({
   tags: CLAIMING,
-  entry: does((memory) => saves(memory)),
+  entry: does((context) => saveRecord(context)),
   on: { recordSaved: 'opening' },
 });
 
 /**
  * The state to which a successful claim leads, by its row of the table. `why`: the reason shown to people.
  */
-type Begin = Readonly<{ description: string; why: string }>;
+type ClaimTarget = Readonly<{ description: string; why: string }>;
 
 /**
  * Appends and syncs the first entry of the epoch. If the record names only this server, the whole journal now
  * counts as committed. Then the server becomes active: with the peer that the claim keeps, alone with a peer
  * that may join, or alone.
  */
-export const opening = (begin: Readonly<{ kept: Begin; joinable: Begin; alone: Begin }>) => {
-  const leads = ({ description, why }: Begin) => ({
+export const opening = (begin: Readonly<{ kept: ClaimTarget; joinable: ClaimTarget; alone: ClaimTarget }>) => {
+  const leads = ({ description, why }: ClaimTarget) => ({
     description,
-    actions: does((memory) => begins(memory, why)),
+    actions: does((context) => becomeActive(context, why)),
   });
   return createStateConfig({
     tags: CLAIMING,
     entry: does(({ claim, confirmed }) =>
       claim === null || confirmed === null
         ? {}
-        : { orders: [{ type: 'openEpoch', ...claim, inSync: confirmed.inSync }] },
+        : { effects: [{ type: 'openEpoch', ...claim, inSync: confirmed.inSync }] },
     ),
     on: {
       epochOpened: [
@@ -89,31 +89,31 @@ export const opening = (begin: Readonly<{ kept: Begin; joinable: Begin; alone: B
 export const locking = ({ later, mayNot }: Exits) =>
   createStateConfig({
     tags: CLAIMING,
-    entry: does((memory) => ({ orders: [asksForLock(memory, memory.wasPassive || memory.met !== null)] })),
+    entry: does((context) => ({ effects: [takeLockEffect(context, context.wasPassive || context.met !== null)] })),
     on: {
       lockTaken: [
         {
-          guard: ({ context, event }: { context: PairMemory; event: LockTaken }) =>
+          guard: ({ context, event }: { context: PairContext; event: LockTaken }) =>
             claimDecision(context, event).kind === 'claim',
           target: 'binding',
-          actions: does((memory, fact) => {
-            const decision = claimDecision(memory, as(fact, 'lockTaken'));
+          actions: does((context, fact) => {
+            const decision = claimDecision(context, as(fact, 'lockTaken'));
             const intended = decision.kind === 'claim' ? decision.write : null;
-            return { remember: { ...heard(memory, fact), intended } };
+            return { update: { ...contextUpdate(context, fact), intended } };
           }),
         },
         ...exits(
           mayNot,
-          does((memory, fact) => {
-            const decision = claimDecision(memory, as(fact, 'lockTaken'));
-            return givesBack(decision.kind === 'mayNot' ? decision.why : '');
+          does((context, fact) => {
+            const decision = claimDecision(context, as(fact, 'lockTaken'));
+            return releaseLock(decision.kind === 'mayNot' ? decision.why : '');
           }),
         ),
       ],
       lockRefused: exits(
         later,
         does(({ relief }, fact) => ({
-          remember: {
+          update: {
             why: `the lock is held by ${as(fact, 'lockRefused').holder}`,
             force: null,
             relief: reliefOnRefusal(relief),
@@ -122,7 +122,7 @@ export const locking = ({ later, mayNot }: Exits) =>
       ),
       shareUnreachable: exits(
         later,
-        does((_, fact) => ({ remember: { why: as(fact, 'shareUnreachable').why, force: null } })),
+        does((_, fact) => ({ update: { why: as(fact, 'shareUnreachable').why, force: null } })),
       ),
     },
   });
@@ -134,22 +134,22 @@ export const locking = ({ later, mayNot }: Exits) =>
 export const binding = ({ later }: Exits) =>
   createStateConfig({
     tags: CLAIMING,
-    entry: does(() => ({ orders: [{ type: 'bindPorts' }] })),
+    entry: does(() => ({ effects: [{ type: 'bindPorts' }] })),
     on: {
       portsBound: {
         target: 'writing',
         actions: does(({ intended }) => ({
           // The server has now started a claim of its own, so no active server can take it back as its
           // passive (rule Resume).
-          remember: { intended: null, follows: null },
-          orders: intended === null ? [] : [intended],
+          update: { intended: null, follows: null },
+          effects: intended === null ? [] : [intended],
         })),
       },
       portsRefused: exits(
         later,
         does((_, fact) => {
-          const back = givesBack(as(fact, 'portsRefused').why);
-          return { ...back, remember: { ...back.remember, intended: null, force: null } };
+          const back = releaseLock(as(fact, 'portsRefused').why);
+          return { ...back, update: { ...back.update, intended: null, force: null } };
         }),
       ),
     },
@@ -168,11 +168,11 @@ export const writing = ({ later, mayNot }: Exits) =>
       },
       recordMovedOn: exits(
         mayNot,
-        does(() => givesBack('the record has moved on while it was being claimed')),
+        does(() => releaseLock('the record has moved on while it was being claimed')),
       ),
       recordUnresolved: exits(
         later,
-        does((_, fact) => ({ remember: { hold: null, force: null, why: as(fact, 'recordUnresolved').why } })),
+        does((_, fact) => ({ update: { hold: null, force: null, why: as(fact, 'recordUnresolved').why } })),
       ),
     },
   });

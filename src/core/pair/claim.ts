@@ -20,7 +20,7 @@ import {
 } from './words.ts';
 
 /** Null if it may claim. Otherwise the reason, in words that complete the sentence "… may not serve: ". */
-export type Refusal = string | null;
+export type ClaimRefusal = string | null;
 
 /**
  * `record`: R, or its substitute (rule None). `mark`: written by the holder's last probe; null if there is
@@ -32,13 +32,13 @@ export function mayClaim(
   record: ArbitrationRecord,
   mark: Mark | null,
   left: JournalEnd | null = null,
-): Refusal {
+): ClaimRefusal {
   if (store.pairId !== null && store.pairId !== record.pairId) return 'the share belongs to another pair';
   if (!store.isComplete) return 'a full synchronisation into this store has not finished';
   const isNamed = record.inSync[me] === store.storeId;
   if (!isNamed && (left === null || !reachesEnd(store, record, left)))
     return 'the record does not name this store';
-  const disagreement = seenDisagrees(store.recordSeen, record);
+  const disagreement = conflictWithRecordSeen(store.recordSeen, record);
   if (disagreement !== null) return disagreement;
   const floor = record.floor[store.storeId];
   if (floor !== undefined && isNewer(floor, store.stamp))
@@ -55,7 +55,7 @@ export function mayClaim(
  * Checks that the record is not older than the newest one this store has seen, and continues the same
  * history.
  */
-export function seenDisagrees(seen: ArbitrationRecord | null, record: ArbitrationRecord): Refusal {
+export function conflictWithRecordSeen(seen: ArbitrationRecord | null, record: ArbitrationRecord): ClaimRefusal {
   if (seen === null) return null;
   if (seen.pairId !== record.pairId) return 'the share belongs to another pair';
   if (seen.version > record.version) return 'the record on the share is older than one this server has seen';

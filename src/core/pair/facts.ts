@@ -4,7 +4,7 @@
  * values only. Source: PROTOCOL.md §2, §3.
  */
 import type { FreshIds } from './claim.ts';
-import type { ForceWord } from './force.ts';
+import type { ForceRequest } from './force.ts';
 import type { Hello, StateReport } from './frames.ts';
 import type { JoinerProof } from './grow.ts';
 import type {
@@ -64,7 +64,7 @@ export type PairFact =
   // Commands of operators, and failures of this server's own disk.
   | { type: 'switchoverAsked'; why: string }
   | { type: 'drained' }
-  | { type: 'forceAsked'; word: ForceWord }
+  | { type: 'forceAsked'; request: ForceRequest }
   | { type: 'stopAsked'; why: string }
   | { type: 'diskFailed'; why: string };
 
@@ -78,7 +78,7 @@ export type TimerFact = Readonly<{ type: `xstate.after.${string}` }> | Readonly<
 
 export type WritePurpose = 'claim' | 'shrink' | 'grow' | 'refill';
 
-export type PairOrder =
+export type PairEffect =
   | { type: 'askGateway' }
   | { type: 'readShare' }
   /**

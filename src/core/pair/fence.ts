@@ -8,7 +8,7 @@ import { epoch, type Epoch, type ReplicationSession, type StoreView } from './wo
  * Decides whether this server stops, if both `mine` and `theirs` are active. If two claims have the same
  * epoch, that is an error, and both stop.
  */
-export function meetServing(
+export function fenceDecision(
   mine: ReplicationSession,
   theirs: ReplicationSession,
 ): 'goOn' | 'stop' | 'bothStop' {

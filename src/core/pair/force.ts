@@ -17,9 +17,9 @@ import {
 } from './words.ts';
 
 /** Distance between a forced claim and everything seen, so that nothing overlooked comes close. */
-export const FORCE_LEAP = 1000;
+export const FORCE_MARGIN = 1000;
 
-export type ForceWord = Readonly<{ by: string; why: string; at: string }>;
+export type ForceRequest = Readonly<{ by: string; why: string; at: string }>;
 
 /**
  * Returns null if forcing may be tried. If the peer is connected and active, it has the messages, and forcing
@@ -35,7 +35,7 @@ export const mayForce = (store: StoreView, peerServes: boolean): string | null =
 export function forceClaim(
   me: ServerName,
   store: StoreView,
-  base: Readonly<{ reading: ShareReading; seen: Epoch; ids: FreshIds; word: ForceWord }>,
+  base: Readonly<{ reading: ShareReading; seen: Epoch; ids: FreshIds; request: ForceRequest }>,
 ): { draft: RecordDraft; replaces: Version; above: Version } {
   const record: ArbitrationRecord | null = base.reading.kind === 'record' ? base.reading.record : null;
   const newest = Math.max(record?.version ?? 0, store.recordSeen?.version ?? 0);
@@ -45,10 +45,10 @@ export function forceClaim(
     seen: base.seen,
     ids: base.ids,
   });
-  const raised = epoch(draft.epoch + FORCE_LEAP);
+  const raised = epoch(draft.epoch + FORCE_MARGIN);
   return {
-    draft: { ...draft, epoch: raised, forced: [...draft.forced, { ...base.word, epoch: raised }] },
+    draft: { ...draft, epoch: raised, forced: [...draft.forced, { ...base.request, epoch: raised }] },
     replaces: record?.version ?? version(0),
-    above: version(newest + FORCE_LEAP),
+    above: version(newest + FORCE_MARGIN),
   };
 }

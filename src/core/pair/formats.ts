@@ -54,8 +54,8 @@ const FIRST_RELEASE: Release = {
   uses: { journal: FIRST_FORMATS.journal, store: FIRST_FORMATS.store },
 };
 
-type Speaker = Readonly<{ server: ServerName; release?: Release }>;
-export const releaseOf = ({ release }: Pick<Speaker, 'release'>): Release => release ?? FIRST_RELEASE;
+type ReleaseSource = Readonly<{ server: ServerName; release?: Release }>;
+export const releaseOf = ({ release }: Pick<ReleaseSource, 'release'>): Release => release ?? FIRST_RELEASE;
 
 /** Returns true if a server with these `knows` can read everything in `uses`. */
 export const covers = (knows: StoreFormats, uses: StoreFormats): boolean =>
@@ -71,8 +71,8 @@ export const higherOf = (a: StoreFormats, b: StoreFormats): StoreFormats => ({
  * Returns null if the two servers may have a session, because each knows what the other's store uses. Otherwise
  * returns the reason and the remedy, in the same words in both logs.
  */
-export function whyApart(one: Speaker, other: Speaker): string | null {
-  const unknownTo = (reader: Speaker, holder: Speaker): string | null => {
+export function whyIncompatible(one: ReleaseSource, other: ReleaseSource): string | null {
+  const unknownTo = (reader: ReleaseSource, holder: ReleaseSource): string | null => {
     const [its, held] = [releaseOf(reader), releaseOf(holder)];
     return covers(its.knows, held.uses)
       ? null

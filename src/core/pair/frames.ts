@@ -3,7 +3,7 @@
  * the runtime sends them. Source: PROTOCOL.md §2 (Turn, Grow, Fence, Tail), §3 (broadcasts), §4, §5.
  */
 import type { Release, StoreFormats } from './formats.ts';
-import type { Lack } from './needs.ts';
+import type { UnmetNeed } from './needs.ts';
 import type {
   ArbitrationRecord,
   ClaimId,
@@ -33,7 +33,7 @@ export type StateReport = Readonly<{
 }>;
 
 /** What a server reports about its view of the share. */
-export type ShareSight = Readonly<
+export type ShareView = Readonly<
   | { kind: 'record'; lockId: LockId; version: Version; record: ArbitrationRecord; isSettled: boolean }
   | { kind: 'none' }
   | { kind: 'damaged' }
@@ -52,7 +52,7 @@ export type Hello = Readonly<{
   server: ServerName;
   incarnation: Incarnation;
   store: StoreView;
-  share: ShareSight;
+  share: ShareView;
   /** True if the last role before WAITING was PASSIVE. For rule Turn. */
   wasPassive: boolean;
   /**
@@ -72,7 +72,7 @@ export type Hello = Readonly<{
 }>;
 
 /** A server's wall clock, and pair time if it is active, in milliseconds since 1970. */
-export type TimeTold = Readonly<{ wall: number; pair: number | null }>;
+export type ClockReport = Readonly<{ wall: number; pair: number | null }>;
 
 export type Frame = Readonly<
   | { type: 'hello'; hello: Hello }
@@ -86,12 +86,12 @@ export type Frame = Readonly<
       type: 'beat';
       number: number;
       echo: number;
-      lacks?: readonly Lack[];
+      lacks?: readonly UnmetNeed[];
       has?: readonly string[];
       takesClients?: boolean;
       clients?: number;
       uses?: StoreFormats;
-      time?: TimeTold;
+      time?: ClockReport;
     }
   | { type: 'state'; report: StateReport }
   /** It is my turn to claim, but I can't or haven't in time, so it is yours. */
@@ -144,7 +144,7 @@ export type Frame = Readonly<
       storeId: StoreId;
       isComplete: boolean;
       durable: Stamp;
-      share: ShareSight;
+      share: ShareView;
     }
   /** Serving server → joiner: the record names you. Save it as `recordSeen`, then you are PASSIVE. */
   | { type: 'named'; session: ReplicationSession; record: ArbitrationRecord }

@@ -3,7 +3,7 @@
  * state-active-sync.ts determines when this happens. Source: PROTOCOL.md §2 Grow; REASONS.md A4, A8, C8.
  */
 import { isCloneOfHolder } from './clone.ts';
-import type { ShareSight } from './frames.ts';
+import type { ShareView } from './frames.ts';
 import {
   otherServer,
   type ArbitrationRecord,
@@ -18,11 +18,11 @@ export type JoinerProof = Readonly<{
   storeId: StoreId;
   isComplete: boolean;
   durable: Stamp;
-  share: ShareSight;
+  share: ShareView;
 }>;
 
 /** Returns null if the proof is sufficient; otherwise the reason, for the log. */
-export function unproved(record: ArbitrationRecord, proof: JoinerProof): string | null {
+export function whyProofFails(record: ArbitrationRecord, proof: JoinerProof): string | null {
   if (!proof.isComplete) return 'its store is not complete';
   if (isCloneOfHolder(proof.storeId, record)) return 'its store is a clone of this one';
   switch (proof.share.kind) {

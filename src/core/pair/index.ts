@@ -4,11 +4,11 @@
  * clause. The code takes facts and returns effects as data, and executes none.
  */
 export { committedSeq, requiredSet } from './ack.ts';
-export { mayClaim, seenDisagrees, type FreshIds } from './claim.ts';
+export { mayClaim, conflictWithRecordSeen, type FreshIds } from './claim.ts';
 export {
   type JoinedStamps,
   type PairFact,
-  type PairOrder,
+  type PairEffect,
   type TimerFact,
   type WritePurpose,
 } from './facts.ts';
@@ -20,28 +20,28 @@ export {
   QUEUE_FORMATS,
   higherOf,
   releaseOf,
-  whyApart,
+  whyIncompatible,
   type Formats,
   type FormatTable,
   type Release,
   type StoreFormats,
 } from './formats.ts';
-export { mayForce, type ForceWord } from './force.ts';
+export { mayForce, type ForceRequest } from './force.ts';
 export { isCloneOfHolder } from './clone.ts';
 export {
   type Frame,
   type Hello,
   type KnownAddress,
-  type ShareSight,
+  type ShareView,
   type StateReport,
-  type TimeTold,
+  type ClockReport,
 } from './frames.ts';
 export { type JoinerProof } from './grow.ts';
-export { type PairMemory } from './memory.ts';
-export { met, NEEDED_TO_CLAIM, type Lack, type Look, type Need, type Sight } from './needs.ts';
-export { grounds, isVirgin } from './none.ts';
+export { type PairContext } from './memory.ts';
+export { checkPassed, NEEDED_TO_CLAIM, type UnmetNeed, type HealthCheck, type Need, type CheckResult } from './needs.ts';
+export { claimBasis, isVirgin } from './none.ts';
 export {
-  BLOCK_BYTES,
+  SHARE_BLOCK_BYTES,
   combineCopies,
   COPY_BYTES,
   damagedBlocks,
@@ -53,10 +53,10 @@ export {
   encodeCopy,
   encodeMark,
   encodeNote,
-  isShape,
-  isText,
-  isWhole,
-  knownPart,
+  isJsonObject,
+  isNonEmptyString,
+  isNonNegativeInteger,
+  withKnownFields,
   MARK_BYTES,
   NOTE_BYTES,
   readJournalEnd,
@@ -64,8 +64,8 @@ export {
   readShare,
   readStamp,
   recordFits,
-  sealed,
-  unsealed,
+  encodeChecksummed,
+  decodeChecksummed,
   type BlockContent,
   type BlockReading,
   type CopyReading,
@@ -76,7 +76,7 @@ export {
   firstStep,
   followingOf,
   isClaiming,
-  memoryOf,
+  contextOf,
   peerStateOf,
   servingOf,
   stateOf,
@@ -84,11 +84,11 @@ export {
   stepPair,
   type PairSnapshot,
   type PairStep,
-  type TimerOrder,
+  type TimerEffect,
 } from './step.ts';
-export { rowText, transitionTable, type Row } from './table.ts';
+export { rowText, transitionTable, type TransitionRow } from './table.ts';
 export { highestMark, namesBoth, reliefWait, spentReliefs } from './relief.ts';
-export { noteOf, noteWanted, reachesEnd, withNote, type StopNote } from './stop.ts';
+export { stopNoteOf, stopNoteAuthor, reachesEnd, withStopNote, type StopNote } from './stop.ts';
 export { turnOrder } from './turn.ts';
 export {
   claimId,
@@ -134,11 +134,11 @@ export {
   nextWrite,
   numberAbove,
   type WriteInput,
-  type WriteOrder,
+  type WriteEffect,
   type WriteResult,
   type WriteStart,
   type WriteState,
   type WriteStep,
 } from './write.ts';
 export { whyYield, YIELD_PAUSE_MS, type NeedsReport } from './yield.ts';
-export { inOwnWords, lockWords, type LockSite } from './lock-words.ts';
+export { withLockLabels, lockLabels, type LockLocation } from './lock-words.ts';

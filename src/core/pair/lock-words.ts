@@ -4,17 +4,17 @@
  */
 
 /** `path`: the lock file, or the address of the witness. `kind`: absent in older releases, which have a share. */
-export type LockSite = Readonly<{ kind?: 'share' | 'witness'; path: string }>;
+export type LockLocation = Readonly<{ kind?: 'share' | 'witness'; path: string }>;
 
-export type LockWords = Readonly<{
+export type LockLabels = Readonly<{
   /** Follows "the". */
   name: string;
   /** Where the record is. */
-  place: string;
+  where: string;
   /** The name of `path`. */
   pathName: string;
   /** What to check if the lock is lost. Follows "Check". */
-  parts: string;
+  toCheck: string;
   /** Remedies if it does not answer, has lost the record, or has a damaged one. */
   ifSilent: string;
   ifEmpty: string;
@@ -23,24 +23,24 @@ export type LockWords = Readonly<{
 
 const MOUNT = 'check that the share is mounted and that this server may write there';
 
-const SHARE: LockWords = {
+const SHARE: LockLabels = {
   name: 'share',
-  place: 'on the share',
+  where: 'on the share',
   pathName: 'lock file',
-  parts: 'the share and its file server',
+  toCheck: 'the share and its file server',
   ifSilent: MOUNT,
   ifEmpty: MOUNT,
   ifDamaged: MOUNT,
 };
 
-export function lockWords(site?: LockSite): LockWords {
-  if (site?.kind !== 'witness') return SHARE;
-  const host = site.path.replace(/:\d+$/, '');
+export function lockLabels(location?: LockLocation): LockLabels {
+  if (location?.kind !== 'witness') return SHARE;
+  const host = location.path.replace(/:\d+$/, '');
   return {
     name: 'witness',
-    place: 'at the witness',
+    where: 'at the witness',
     pathName: 'lock at',
-    parts: `the witness on ${host} and the network to it`,
+    toCheck: `the witness on ${host} and the network to it`,
     ifSilent: `start lockstep-witness on ${host}, or fix the network to it`,
     ifEmpty: `check that ${host} is the witness of both servers, and start both. They then write the record again. Only if one is permanently lost, run lockstep force-active on the other`,
     ifDamaged: `on ${host}, run lockstep witness remove and lockstep witness add for this pair, and start both servers`,
@@ -64,7 +64,7 @@ const WITNESS_PHRASES: readonly (readonly [RegExp, string])[] = [
 ];
 
 /** Adapts a reason from a rule to this pair's kind of lock. */
-export const inOwnWords = (site: LockSite | undefined, why: string): string =>
-  site?.kind === 'witness'
+export const withLockLabels = (location: LockLocation | undefined, why: string): string =>
+  location?.kind === 'witness'
     ? WITNESS_PHRASES.reduce((text, [phrase, own]) => text.replaceAll(phrase, own), why)
     : why;

@@ -2,10 +2,10 @@
  * What the active server does when it loses the lock. While the peer is connected, it stays active and tries to
  * get the lock back. Source: PROTOCOL.md §3.
  */
-import { asksForLock } from './reactions-claim.ts';
-import { heard } from './reactions-peer.ts';
-import { isOwn } from './reactions-rewrite.ts';
-import { down, FENCED, listens, type Guarded } from './serving.ts';
+import { takeLockEffect } from './reactions-claim.ts';
+import { contextUpdate } from './reactions-peer.ts';
+import { isOwnRecord } from './reactions-rewrite.ts';
+import { down, FENCED, listens, type GuardArgs } from './serving.ts';
 import { as, cancelRaised, does, raiseLater } from './setup.ts';
 
 /**
@@ -17,10 +17,10 @@ const retriesAfter = (delay: 'activeInterval' | 'passiveInterval') =>
   raiseLater({ type: 'lockRetryDue' }, { delay, id: LOCK_RETRY });
 export const retriesLock = retriesAfter('activeInterval');
 export const retriesLockSlowly = retriesAfter('passiveInterval');
-export const takesLock = does((memory) => ({ orders: [asksForLock(memory, false)] }));
-const warnsOfLock = does((memory, fact) => ({
-  remember: heard(memory, fact),
-  orders: [
+export const takesLock = does((context) => ({ effects: [takeLockEffect(context, false)] }));
+const warnsOfLock = does((context, fact) => ({
+  update: contextUpdate(context, fact),
+  effects: [
     {
       type: 'warn',
       code: 'LS_PAIR_LOCK_LOST',
@@ -36,7 +36,7 @@ export const keepsLock = {
   shareUnreachable: { actions: retriesLock },
   lockTaken: [
     {
-      guard: ({ context, event }: Guarded<'lockTaken'>) => isOwn(context, event),
+      guard: ({ context, event }: GuardArgs<'lockTaken'>) => isOwnRecord(context, event),
       actions: [listens, cancelRaised(LOCK_RETRY)],
     },
     { target: '#WAITING', description: FENCED, actions: down('the record has moved on') },

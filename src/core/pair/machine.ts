@@ -4,8 +4,8 @@
  * compares its rows with those of the page, in both directions.
  */
 import { as, does, createMachine, createStateConfig } from './setup.ts';
-import { blankMemory, peerState, type PairInput } from './memory.ts';
-import { standsDown } from './reactions-lifecycle.ts';
+import { initialContext, peerState, type PairInput } from './memory.ts';
+import { stepDown } from './reactions-lifecycle.ts';
 import { PASSIVE, PASSIVE_SYNC } from './state-passive.ts';
 import { ACTIVE_SYNC } from './state-active-sync.ts';
 import { ACTIVE } from './state-active.ts';
@@ -22,25 +22,25 @@ const STOPPED = createStateConfig({
  * it, blankMemory would throw. xstate would catch the exception, but that takes longer than the step itself.
  * The timing is never read.
  */
-const NOBODY: PairInput = { me: 'primary', timing: {} as PairInput['timing'], mayFoundAlone: false };
+const PLACEHOLDER_INPUT: PairInput = { me: 'primary', timing: {} as PairInput['timing'], mayFoundAlone: false };
 
 export const pairMachine = createMachine({
   id: 'pair',
-  context: ({ input }) => blankMemory((input as PairInput | undefined) ?? NOBODY),
+  context: ({ input }) => initialContext((input as PairInput | undefined) ?? PLACEHOLDER_INPUT),
   initial: 'STOPPED',
   on: {
     stopAsked: {
       target: '.STOPPED',
       description: 'stopped by its operator',
-      actions: does((memory, fact) => {
-        const end = standsDown(as(fact, 'stopAsked').why);
+      actions: does((context, fact) => {
+        const end = stepDown(as(fact, 'stopAsked').why);
         // If there is a passive, it takes over immediately. Otherwise the server keeps the lock until it has
         // left its note on the share (rule Stop). The lock keeper releases it when it stops.
-        const isAwaited = peerState(memory) === 'PASSIVE';
-        const orders = (end.orders ?? []).filter(({ type }) => isAwaited || type !== 'releaseLock');
+        const isAwaited = peerState(context) === 'PASSIVE';
+        const effects = (end.effects ?? []).filter(({ type }) => isAwaited || type !== 'releaseLock');
         return {
-          remember: end.remember ?? {},
-          orders: [{ type: 'leaveSession', why: 'stopped' }, ...orders],
+          update: end.update ?? {},
+          effects: [{ type: 'leaveSession', why: 'stopped' }, ...effects],
         };
       }),
     },

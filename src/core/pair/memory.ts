@@ -2,10 +2,10 @@
  * The state machine's context: what it remembers between two facts. It consists of plain values, so a state of the
  * pair can be hashed, printed and compared.
  */
-import { meetServing } from './fence.ts';
-import type { JoinedStamps, PairOrder } from './facts.ts';
-import type { ForceWord } from './force.ts';
-import { whyApart } from './formats.ts';
+import { fenceDecision } from './fence.ts';
+import type { JoinedStamps, PairEffect } from './facts.ts';
+import type { ForceRequest } from './force.ts';
+import { whyIncompatible } from './formats.ts';
 import type { Hello, StateReport } from './frames.ts';
 import type { FreshIds } from './claim.ts';
 import type { PairOptions } from './options.ts';
@@ -25,9 +25,9 @@ import {
 } from './words.ts';
 
 /** Both servers' hellos on the current connection. */
-export type Met = Readonly<{ mine: Hello; theirs: Hello }>;
+export type HelloExchange = Readonly<{ mine: Hello; theirs: Hello }>;
 
-export type PairMemory = Readonly<{
+export type PairContext = Readonly<{
   me: ServerName;
   timing: PairOptions;
   /** The operator has used `--new-pair`. */
@@ -35,7 +35,7 @@ export type PairMemory = Readonly<{
   /** The record is at a witness (rule Refill). */
   mayRefill: boolean;
   /** Null if there is no channel. */
-  met: Met | null;
+  met: HelloExchange | null;
   /** The last report received before the channel was lost. It shows whether the peer held the lock. */
   lastReport: StateReport | null;
   /** A session that the serving peer has offered and this server has not joined yet. */
@@ -50,7 +50,7 @@ export type PairMemory = Readonly<{
   /** Generated for the claim in progress. */
   ids: FreshIds | null;
   /** The write with which the lock's holder will claim, once the ports are bound. */
-  intended: PairOrder | null;
+  intended: PairEffect | null;
   /** The record that is being saved as `recordSeen`. */
   saving: ArbitrationRecord | null;
   /** The store that the joiner has proven, and what both stores had durable when it caught up. */
@@ -77,7 +77,7 @@ export type PairMemory = Readonly<{
   round: number;
   /** This server's own attempt in this round of turns has failed. */
   hasTried: boolean;
-  force: ForceWord | null;
+  force: ForceRequest | null;
   /** The reason for the last change of state, or for none happening. Shown to operators. */
   why: string;
 }>;
@@ -89,7 +89,7 @@ export type PairInput = Readonly<{
   mayRefill?: boolean;
 }>;
 
-export const blankMemory = ({ me, timing, mayFoundAlone, mayRefill = false }: PairInput): PairMemory => ({
+export const initialContext = ({ me, timing, mayFoundAlone, mayRefill = false }: PairInput): PairContext => ({
   me,
   timing,
   mayFoundAlone,
@@ -122,24 +122,24 @@ export const blankMemory = ({ me, timing, mayFoundAlone, mayRefill = false }: Pa
 });
 
 /** The claim as a session. Number 0 stands for the claim itself. */
-export const ownSession = (memory: PairMemory): ReplicationSession | null =>
-  memory.claim === null ? null : { ...memory.claim, number: memory.sessionNumber };
+export const ownSession = (context: PairContext): ReplicationSession | null =>
+  context.claim === null ? null : { ...context.claim, number: context.sessionNumber };
 
-export const peerState = (memory: PairMemory): StateName | 'DEAD' =>
-  memory.met?.theirs.report.present ?? 'DEAD';
+export const peerState = (context: PairContext): StateName | 'DEAD' =>
+  context.met?.theirs.report.present ?? 'DEAD';
 
 /**
  * True if the peer is connected and may have a session, because each server knows what the other's store uses
  * (rule Formats).
  */
-export const isJoinable = ({ met }: PairMemory): boolean =>
-  met !== null && whyApart(met.mine, met.theirs) === null;
+export const isJoinable = ({ met: hellos }: PairContext): boolean =>
+  hellos !== null && whyIncompatible(hellos.mine, hellos.theirs) === null;
 
-export const peerReport = (memory: PairMemory): StateReport | null => memory.met?.theirs.report ?? null;
+export const peerReport = (context: PairContext): StateReport | null => context.met?.theirs.report ?? null;
 
 /** Decides what an active server does if its peer is active too; null if the peer is not active. */
-export function encounter(memory: PairMemory): 'goOn' | 'stop' | 'bothStop' | null {
-  const mine = ownSession(memory);
-  const theirs = peerReport(memory)?.serving ?? null;
-  return mine === null || theirs === null ? null : meetServing(mine, theirs);
+export function activePeerDecision(context: PairContext): 'goOn' | 'stop' | 'bothStop' | null {
+  const mine = ownSession(context);
+  const theirs = peerReport(context)?.serving ?? null;
+  return mine === null || theirs === null ? null : fenceDecision(mine, theirs);
 }

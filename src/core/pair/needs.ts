@@ -16,7 +16,7 @@ export type Need =
 export const NEEDED_TO_CLAIM: readonly string[] = ['share', 'ports'];
 
 /** The last health check of a need. */
-export type Look = Readonly<{
+export type HealthCheck = Readonly<{
   need: Need;
   /** Null if it could not be checked, which never counts as met. */
   isMet: boolean | null;
@@ -32,13 +32,13 @@ export type Look = Readonly<{
 }>;
 
 /** The result of a check, before need and time are added. */
-export type Sight = Omit<Look, 'need' | 'at'>;
+export type CheckResult = Omit<HealthCheck, 'need' | 'at'>;
 
 /** A need that is met. `value`: what the check found. */
-export const met = (value: string): Sight => ({ isMet: true, value, why: '', remedy: '' });
+export const checkPassed = (value: string): CheckResult => ({ isMet: true, value, why: '', remedy: '' });
 
 /**
  * A need that is not met, as reported to the other server. A newer release may have needs that this one knows
  * only as text.
  */
-export type Lack = Readonly<{ need: string; why: string; remedy: string }>;
+export type UnmetNeed = Readonly<{ need: string; why: string; remedy: string }>;

@@ -2,9 +2,9 @@
  * Rule None: what a claim may be based on if R is missing or older than a record seen before, and how a pair
  * is founded. Source: PROTOCOL.md §2 None; REASONS.md A8, A10.
  */
-import { mayClaim, seenDisagrees } from './claim.ts';
+import { mayClaim, conflictWithRecordSeen } from './claim.ts';
 import { namesOneTwice } from './clone.ts';
-import type { Hello, ShareSight } from './frames.ts';
+import type { Hello, ShareView } from './frames.ts';
 import {
   isNewer,
   version,
@@ -16,7 +16,7 @@ import {
 } from './words.ts';
 
 /** The basis of a claim: the record itself, a substitute for it, or the founding of a pair. */
-export type Grounds = Readonly<
+export type ClaimBasis = Readonly<
   | { kind: 'record'; record: ArbitrationRecord; replaces: Version; keepsLockId: boolean }
   | { kind: 'found'; replaces: Version }
   | { kind: 'nothing'; why: string }
@@ -36,22 +36,22 @@ export const isOfAnotherPair = (store: StoreView, peer: StoreView): boolean =>
  * `peer`: the other store; null if there is no channel. `mayFoundAlone`: the operator has used `--new-pair`.
  * `me`: if both stores are virgin, the primary founds the pair.
  */
-export function grounds(
+export function claimBasis(
   store: StoreView,
   reading: ShareReading,
   peer: StoreView | null,
   { me, mayFoundAlone }: Readonly<{ me: ServerName; mayFoundAlone: boolean }>,
-): Grounds {
+): ClaimBasis {
   if (reading.kind === 'damaged') return { kind: 'nothing', why: damageText(reading.blocks) };
   const replaces = reading.kind === 'record' ? reading.record.version : version(0);
-  if (reading.kind === 'record' && seenDisagrees(store.recordSeen, reading.record) === null) {
+  if (reading.kind === 'record' && conflictWithRecordSeen(store.recordSeen, reading.record) === null) {
     const newerAtPeer =
       peer !== null &&
       !isOfAnotherPair(store, peer) &&
       // A hello may have been sent before a substitute got a new lockId. This store has saved a later record since.
       (peer.recordSeen?.version ?? 0) >= (store.recordSeen?.version ?? 0) &&
-      seenDisagrees(peer.recordSeen, reading.record) !== null;
-    if (!newerAtPeer) return onRecord(reading.record, peer, me);
+      conflictWithRecordSeen(peer.recordSeen, reading.record) !== null;
+    if (!newerAtPeer) return recordBasis(reading.record, peer, me);
   }
   if (reading.kind === 'record' && isVirgin(store))
     return {
@@ -73,16 +73,16 @@ export function grounds(
       why:
         reading.kind === 'none'
           ? 'there is no record on the share; either both servers must be connected, or an operator must decide'
-          : (seenDisagrees(store.recordSeen, reading.record) ?? "the record on the share can't be trusted"),
+          : (conflictWithRecordSeen(store.recordSeen, reading.record) ?? "the record on the share can't be trusted"),
     };
-  return standIn(store, peer, reading, replaces);
+  return substituteBasis(store, peer, reading, replaces);
 }
 
 /**
  * Decides if the record names one id for both stores. Without the peer, only the holder may claim, because
  * its store has everything acknowledged. If both are connected, the newer one may (rule Turn).
  */
-function onRecord(record: ArbitrationRecord, peer: StoreView | null, me: ServerName): Grounds {
+function recordBasis(record: ArbitrationRecord, peer: StoreView | null, me: ServerName): ClaimBasis {
   if (peer === null && namesOneTwice(record) && record.holder !== me)
     return {
       kind: 'nothing',
@@ -92,7 +92,7 @@ function onRecord(record: ArbitrationRecord, peer: StoreView | null, me: ServerN
 }
 
 /** If both servers are connected, the newest record that either has seen is the substitute for R. */
-function standIn(store: StoreView, peer: StoreView, reading: ShareReading, replaces: Version): Grounds {
+function substituteBasis(store: StoreView, peer: StoreView, reading: ShareReading, replaces: Version): ClaimBasis {
   const newest = newestOf(store.recordSeen, peer.recordSeen);
   if (newest === null)
     return { kind: 'nothing', why: 'neither server has seen a record; an operator must decide' };
@@ -121,20 +121,20 @@ function standIn(store: StoreView, peer: StoreView, reading: ShareReading, repla
  * Returns the store as it would be after reading a substitute for R. A store saves every newer record of its
  * pair that it reads, so a new lockId in the substitute must not count against it (REASONS.md N13).
  */
-export const havingSeen = (store: StoreView, substitute: ArbitrationRecord): StoreView => ({
+export const withRecordSeen = (store: StoreView, substitute: ArbitrationRecord): StoreView => ({
   ...store,
   recordSeen: newestOf(store.recordSeen, substitute),
 });
 
 /** Returns true if a server has found the record of this version; 0: that there is none. */
-export const findsVersion = (sight: ShareSight, found: Version): boolean =>
-  sight.kind === 'record' ? sight.version === found : sight.kind === 'none' && found === 0;
+export const findsVersion = (view: ShareView, found: Version): boolean =>
+  view.kind === 'record' ? view.version === found : view.kind === 'none' && found === 0;
 
 /**
  * Returns the reason why this store may not claim by a substitute for R; null if it may. `replaces`: the
  * version that it has read in place of R.
  */
-export function whyNoStandIn(
+export function whyNoSubstitute(
   store: StoreView,
   { record, replaces }: Readonly<{ record: ArbitrationRecord; replaces: Version }>,
   peer: Hello | null,
@@ -145,7 +145,7 @@ export function whyNoStandIn(
   if (!findsVersion(peer.share, replaces) || isNewer(peer.report.stamp, peer.store.stamp))
     return 'the record is missing or old here, and the other server does not confirm this';
   // The peer may have acknowledged alone before it had saved the record that allowed it (REASONS.md N6).
-  const mayPeer = mayClaim(peer.server, havingSeen(peer.store, record), record, null) === null;
+  const mayPeer = mayClaim(peer.server, withRecordSeen(peer.store, record), record, null) === null;
   return mayPeer && isNewer(peer.store.stamp, store.stamp) ? 'the other server has the newer store' : null;
 }
 

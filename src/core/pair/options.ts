@@ -98,26 +98,26 @@ export const SHORT_TIMEOUTS = {
  * product keys.
  */
 export function checkPairOptions(options: PairOptions): { key: keyof PairOptions; wanted: string }[] {
-  const faults: { key: keyof PairOptions; wanted: string }[] = [];
+  const issues: { key: keyof PairOptions; wanted: string }[] = [];
   const {
     pingInterval,
     activeLockReacquisitionInterval: active,
     passiveLockAcquisitionInterval: passive,
   } = options;
   if ((active * 2) % pingInterval !== 0)
-    faults.push({
+    issues.push({
       key: 'activeLockReacquisitionInterval',
       wanted: `a multiple of pingInterval/2 (${pingInterval / 2} ms)`,
     });
   if (passive <= 2 * active)
-    faults.push({
+    issues.push({
       key: 'passiveLockAcquisitionInterval',
       wanted: `more than twice activeLockReacquisitionInterval (more than ${2 * active} ms)`,
     });
   if (options.peerTimeout < 2 * pingInterval)
-    faults.push({
+    issues.push({
       key: 'peerTimeout',
       wanted: `at least twice pingInterval (at least ${2 * pingInterval} ms)`,
     });
-  return faults;
+  return issues;
 }

@@ -2,26 +2,26 @@
  * Reactions that rewrite the record of this server's own claim, and change the required set with it. Source:
  * PROTOCOL.md §2 Grow, Shrink, Ack; §3.
  */
-import { present } from '../../base/index.ts';
-import type { FactOf, PairOrder } from './facts.ts';
+import { required } from '../../base/index.ts';
+import type { FactOf, PairEffect } from './facts.ts';
 import { growDraft } from './grow.ts';
-import type { PairMemory } from './memory.ts';
+import type { PairContext } from './memory.ts';
 import { versionOf } from './record.ts';
-import type { Doing } from './setup.ts';
+import type { Reaction } from './setup.ts';
 import { shrinkDraft } from './shrink.ts';
 import { otherServer, type ArbitrationRecord, type InSync } from './words.ts';
 
 /** Returns true if any write attempted in this claim names the peer. Only a *written* shrink ends that. */
-export function needsPeer(memory: PairMemory): boolean {
-  const peer = otherServer(memory.me);
-  return [memory.confirmed?.inSync ?? {}, ...memory.attempted].some(
+export function needsPeer(context: PairContext): boolean {
+  const peer = otherServer(context.me);
+  return [context.confirmed?.inSync ?? {}, ...context.attempted].some(
     (inSync: InSync) => inSync[peer] !== undefined,
   );
 }
 
-export const requires = (memory: PairMemory, attempted: readonly InSync[]): PairOrder => ({
+export const requireEffect = (context: PairContext, attempted: readonly InSync[]): PairEffect => ({
   type: 'require',
-  confirmed: present(memory.confirmed, 'the record of the claim').inSync,
+  confirmed: required(context.confirmed, 'the record of the claim').inSync,
   attempted,
 });
 
@@ -29,7 +29,7 @@ export const requires = (memory: PairMemory, attempted: readonly InSync[]): Pair
  * Returns true if the record read under the lock belongs to this server's own claim. No other server can have
  * written it. A record that was restored from a copy does not count (REASONS.md N4).
  */
-export const isOwn = ({ claim, confirmed }: PairMemory, { reading, store }: FactOf<'lockTaken'>): boolean =>
+export const isOwnRecord = ({ claim, confirmed }: PairContext, { reading, store }: FactOf<'lockTaken'>): boolean =>
   reading.kind === 'record' &&
   reading.record.claimId === claim?.claimId &&
   reading.record.version >= Math.max(versionOf(confirmed), versionOf(store.recordSeen));
@@ -37,17 +37,17 @@ export const isOwn = ({ claim, confirmed }: PairMemory, { reading, store }: Fact
 /**
  * Replaces this claim's record, as just read under the lock, with one that names only this server, or both.
  */
-export function rewrites(memory: PairMemory, fact: FactOf<'lockTaken'>, purpose: 'shrink' | 'grow'): Doing {
+export function rewriteRecord(context: PairContext, fact: FactOf<'lockTaken'>, purpose: 'shrink' | 'grow'): Reaction {
   const { hold, reading, store } = fact;
   if (reading.kind !== 'record') return {};
   const { record } = reading;
   const own = { storeId: store.storeId, stamp: store.stamp };
-  const draft = purpose === 'shrink' ? shrinkDraft(record, memory.me, own) : grown(memory, record, own);
-  const attempted = [...memory.attempted, draft.inSync];
+  const draft = purpose === 'shrink' ? shrinkDraft(record, context.me, own) : draftWithJoiner(context, record, own);
+  const attempted = [...context.attempted, draft.inSync];
   return {
-    remember: { hold, attempted },
-    orders: [
-      requires(memory, attempted),
+    update: { hold, attempted },
+    effects: [
+      requireEffect(context, attempted),
       {
         type: 'writeRecord',
         purpose,
@@ -61,16 +61,16 @@ export function rewrites(memory: PairMemory, fact: FactOf<'lockTaken'>, purpose:
   };
 }
 
-function grown(
-  memory: PairMemory,
+function draftWithJoiner(
+  context: PairContext,
   record: ArbitrationRecord,
   own: Parameters<typeof growDraft>[2],
 ): ReturnType<typeof growDraft> {
-  const joiner = present(memory.joiner, 'the joiner that is level');
-  const stamps = present(joiner.stamps, 'the stamps at which the joiner drew level');
+  const joiner = required(context.joiner, 'the joiner that is level');
+  const stamps = required(joiner.stamps, 'the stamps at which the joiner drew level');
   return growDraft(
     record,
-    memory.me,
+    context.me,
     { ...own, stamp: stamps.mine },
     { storeId: joiner.storeId, stamp: stamps.theirs },
   );
@@ -80,11 +80,11 @@ function grown(
  * Changes the required set to that of this record, because only *written* confirms a record (rule Ack;
  * REASONS.md W2).
  */
-export const confirms = (record: ArbitrationRecord): Doing => ({
-  remember: { confirmed: record, attempted: [], saving: record },
-  orders: [{ type: 'require', confirmed: record.inSync, attempted: [] }],
+export const confirmRecord = (record: ArbitrationRecord): Reaction => ({
+  update: { confirmed: record, attempted: [], saving: record },
+  effects: [{ type: 'require', confirmed: record.inSync, attempted: [] }],
 });
 
-export const saves = (memory: PairMemory): Doing => ({
-  orders: [{ type: 'saveRecordSeen', record: present(memory.saving, 'the record to be saved') }],
+export const saveRecord = (context: PairContext): Reaction => ({
+  effects: [{ type: 'saveRecordSeen', record: required(context.saving, 'the record to be saved') }],
 });

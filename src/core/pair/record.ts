@@ -30,7 +30,7 @@ import {
 
 export const COPY_BYTES = 8192;
 /** Copy 1 begins at 0, and copy 2 directly after it. */
-export const BLOCK_BYTES = 2 * COPY_BYTES;
+export const SHARE_BLOCK_BYTES = 2 * COPY_BYTES;
 export const MARK_BYTES = 128;
 export const NOTE_BYTES = 8192;
 
@@ -69,13 +69,13 @@ export function encodeCopy(content: BlockContent): Buffer {
     fits(text),
     `a block's content of ${Buffer.byteLength(text)} bytes has no room in a copy of ${COPY_BYTES}`,
   );
-  return sealed(HEAD, text, COPY_BYTES);
+  return encodeChecksummed(HEAD, text, COPY_BYTES);
 }
 
 const fits = (text: string): boolean => headBytes(HEAD) + Buffer.byteLength(text) + 1 <= COPY_BYTES;
 
 /** Returns the text under a checksum, padded to `size` bytes. */
-export function sealed(head: string, text: string, size: number): Buffer {
+export function encodeChecksummed(head: string, text: string, size: number): Buffer {
   const bytes = Buffer.alloc(size, ' ');
   bytes.write(text, headBytes(head));
   bytes[size - 1] = NEWLINE;
@@ -84,7 +84,7 @@ export function sealed(head: string, text: string, size: number): Buffer {
 }
 
 /** Returns the value in such a text; null if the checksum is wrong. */
-export function unsealed(head: string, bytes: Uint8Array): unknown {
+export function decodeChecksummed(head: string, bytes: Uint8Array): unknown {
   const first = Buffer.from(bytes.subarray(0, headBytes(head))).toString('latin1');
   const body = bytes.subarray(headBytes(head));
   return first === `${head}${checksumOf(body)}\n` ? parsed(Buffer.from(body).toString('utf8')) : null;
@@ -97,7 +97,7 @@ export const recordFits = (record: ArbitrationRecord): boolean =>
 export function decodeCopy(bytes: Uint8Array): CopyReading {
   if (bytes.every((byte) => byte === 0)) return { kind: 'blank' };
   if (bytes.length !== COPY_BYTES) return { kind: 'bad' };
-  const content = readContent(unsealed(HEAD, bytes));
+  const content = readContent(decodeChecksummed(HEAD, bytes));
   return content === null ? { kind: 'bad' } : { kind: 'good', content };
 }
 
@@ -106,7 +106,7 @@ export function decodeBlock(bytes: Uint8Array | null): BlockReading {
   if (bytes === null) return { kind: 'empty' };
   return combineCopies(
     decodeCopy(bytes.subarray(0, COPY_BYTES)),
-    decodeCopy(bytes.subarray(COPY_BYTES, BLOCK_BYTES)),
+    decodeCopy(bytes.subarray(COPY_BYTES, SHARE_BLOCK_BYTES)),
   );
 }
 
@@ -202,17 +202,17 @@ export function decodeMark(bytes: Uint8Array): Mark | null {
 /** Encodes a stop note for its file (rule Stop). Returns null if its entries take too much space. */
 export function encodeNote(note: StopNote): Buffer | null {
   const text = JSON.stringify(note, null, 2);
-  const hasRoom = headBytes(NOTE_HEAD) + Buffer.byteLength(text) + 1 <= NOTE_BYTES;
-  return hasRoom ? sealed(NOTE_HEAD, text, NOTE_BYTES) : null;
+  const hasSpace = headBytes(NOTE_HEAD) + Buffer.byteLength(text) + 1 <= NOTE_BYTES;
+  return hasSpace ? encodeChecksummed(NOTE_HEAD, text, NOTE_BYTES) : null;
 }
 
 /** Returns null if the note is missing or bad. Then only the record determines who may be active. */
 export function decodeNote(bytes: Uint8Array | null): StopNote | null {
-  const note = bytes === null || bytes.length !== NOTE_BYTES ? null : unsealed(NOTE_HEAD, bytes);
+  const note = bytes === null || bytes.length !== NOTE_BYTES ? null : decodeChecksummed(NOTE_HEAD, bytes);
   if (!hasExactly(note, ['pairId', 'lockId', 'version', 'end'])) return null;
   const { pairId: pair, lockId: lock, version: number } = note;
   const end = readJournalEnd(note['end']);
-  if (!isText(pair) || !isText(lock) || !isWhole(number) || end === null) return null;
+  if (!isNonEmptyString(pair) || !isNonEmptyString(lock) || !isNonNegativeInteger(number) || end === null) return null;
   return { pairId: pairId(pair), lockId: lockId(lock), version: version(number), end };
 }
 
@@ -220,13 +220,13 @@ export function readJournalEnd(value: unknown): JournalEnd | null {
   if (!hasExactly(value, ['last', 'chain', 'entries', 'after'])) return null;
   const { chain, entries } = value;
   const [last, after] = [readStamp(value['last']), readStamp(value['after'])];
-  if (last === null || after === null || !isWhole(chain) || typeof entries !== 'string') return null;
+  if (last === null || after === null || !isNonNegativeInteger(chain) || typeof entries !== 'string') return null;
   return { last, chain, entries, after };
 }
 
 // Strict checks of JSON values, written by hand because the core uses no library for this.
 
-type Shape = Readonly<Record<string, unknown>>;
+type JsonObject = Readonly<Record<string, unknown>>;
 
 const parsed = (text: string): unknown => {
   try {
@@ -235,17 +235,17 @@ const parsed = (text: string): unknown => {
     return null;
   }
 };
-export const isShape = (value: unknown): value is Shape =>
+export const isJsonObject = (value: unknown): value is JsonObject =>
   typeof value === 'object' && value !== null && !Array.isArray(value);
-const hasExactly = (value: unknown, keys: readonly string[]): value is Shape =>
-  isShape(value) &&
+const hasExactly = (value: unknown, keys: readonly string[]): value is JsonObject =>
+  isJsonObject(value) &&
   Object.keys(value).length === keys.length &&
   keys.every((key) => Object.hasOwn(value, key));
-export const isWhole = (value: unknown): value is number => Number.isSafeInteger(value) && Number(value) >= 0;
-export const isText = (value: unknown): value is string => typeof value === 'string' && value !== '';
+export const isNonNegativeInteger = (value: unknown): value is number => Number.isSafeInteger(value) && Number(value) >= 0;
+export const isNonEmptyString = (value: unknown): value is string => typeof value === 'string' && value !== '';
 
 function readContent(value: unknown): BlockContent | null {
-  if (!hasExactly(value, ['announced', 'record']) || !isWhole(value['announced'])) return null;
+  if (!hasExactly(value, ['announced', 'record']) || !isNonNegativeInteger(value['announced'])) return null;
   const announced = version(value['announced']);
   if (value['record'] === null) return { announced, record: null };
   const record = readRecord(value['record']);
@@ -274,7 +274,7 @@ export function readRecord(value: unknown): ArbitrationRecord | null {
   const inSync = readInSync(value['inSync']);
   const floor = readFloor(value['floor']);
   const forced = readForcedList(value['forced']);
-  if (!isText(pair) || !isText(lock) || !isText(by) || !isWhole(number) || number === 0 || !isWhole(claim))
+  if (!isNonEmptyString(pair) || !isNonEmptyString(lock) || !isNonEmptyString(by) || !isNonNegativeInteger(number) || number === 0 || !isNonNegativeInteger(claim))
     return null;
   if (holder !== 'primary' && holder !== 'secondary') return null;
   if (inSync === null || floor === null || forced === null) return null;
@@ -295,24 +295,24 @@ export function readRecord(value: unknown): ArbitrationRecord | null {
  * Removes the fields of a received record that only newer releases know. A store that contained them would be
  * refused at its next start.
  */
-export const knownPart = (record: ArbitrationRecord): ArbitrationRecord => {
+export const withKnownFields = (record: ArbitrationRecord): ArbitrationRecord => {
   const { pairId, lockId, version, epoch, claimId, holder, inSync, floor, forced } = record;
   return { pairId, lockId, version, epoch, claimId, holder, inSync, floor, forced };
 };
 
 function readInSync(value: unknown): InSync | null {
-  if (!isShape(value)) return null;
+  if (!isJsonObject(value)) return null;
   const { primary, secondary, ...others } = value;
   const names = [primary, secondary].filter((name) => name !== undefined);
-  if (names.length === 0 || !names.every(isText) || Object.keys(others).length > 0) return null;
+  if (names.length === 0 || !names.every(isNonEmptyString) || Object.keys(others).length > 0) return null;
   return {
-    ...(isText(primary) ? { primary: storeId(primary) } : {}),
-    ...(isText(secondary) ? { secondary: storeId(secondary) } : {}),
+    ...(isNonEmptyString(primary) ? { primary: storeId(primary) } : {}),
+    ...(isNonEmptyString(secondary) ? { secondary: storeId(secondary) } : {}),
   };
 }
 
 function readFloor(value: unknown): Readonly<Record<string, Stamp>> | null {
-  if (!isShape(value)) return null;
+  if (!isJsonObject(value)) return null;
   const stamps = Object.entries(value).flatMap(([store, stamp]) => {
     const read = readStamp(stamp);
     return read === null ? [] : [[store, read] as const];
@@ -321,7 +321,7 @@ function readFloor(value: unknown): Readonly<Record<string, Stamp>> | null {
 }
 
 export function readStamp(value: unknown): Stamp | null {
-  if (!hasExactly(value, ['epoch', 'seq']) || !isWhole(value['epoch']) || !isWhole(value['seq'])) return null;
+  if (!hasExactly(value, ['epoch', 'seq']) || !isNonNegativeInteger(value['epoch']) || !isNonNegativeInteger(value['seq'])) return null;
   return { epoch: epoch(value['epoch']), seq: seq(value['seq']) };
 }
 
@@ -334,7 +334,7 @@ function readForcedList(value: unknown): readonly Forced[] | null {
 function readForced(value: unknown): Forced | null {
   if (!hasExactly(value, ['by', 'why', 'at', 'epoch'])) return null;
   const { by, why, at, epoch: claim } = value;
-  if (typeof by !== 'string' || typeof why !== 'string' || typeof at !== 'string' || !isWhole(claim))
+  if (typeof by !== 'string' || typeof why !== 'string' || typeof at !== 'string' || !isNonNegativeInteger(claim))
     return null;
   return { by, why, at, epoch: epoch(claim) };
 }

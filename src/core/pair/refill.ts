@@ -3,20 +3,20 @@
  * record can no longer show that the passive has not claimed, so the passive must confirm this first.
  * refilling.ts determines when this happens. Source: PROTOCOL.md §2 Refill; REASONS.md N1 to N3.
  */
-import type { PairFact, PairOrder } from './facts.ts';
-import type { ShareSight } from './frames.ts';
-import type { PairMemory } from './memory.ts';
+import type { PairFact, PairEffect } from './facts.ts';
+import type { ShareView } from './frames.ts';
+import type { PairContext } from './memory.ts';
 import { findsVersion } from './none.ts';
 import { version } from './words.ts';
 
-type Write = Extract<PairOrder, { type: 'writeRecord' }>;
+type Write = Extract<PairEffect, { type: 'writeRecord' }>;
 
 /**
  * Returns the write that replaces what was read under this hold. Returns null if the record may not be
  * written again: it is damaged, current, or another pair's, or this server has seen a later claim.
  */
 export function refillOf(
-  { mayRefill, confirmed }: PairMemory,
+  { mayRefill, confirmed }: PairContext,
   { hold, reading, store: { recordSeen } }: Extract<PairFact, { type: 'lockTaken' }>,
 ): Write | null {
   if (!mayRefill || confirmed === null || recordSeen?.claimId !== confirmed.claimId) return null;
@@ -30,7 +30,7 @@ export function refillOf(
 }
 
 /** Returns null if the passive finds at its witness what the write replaces; otherwise the reason. */
-export function whyNoRefill({ intended }: PairMemory, theirs: ShareSight): string | null {
+export function whyNoRefill({ intended }: PairContext, theirs: ShareView): string | null {
   if (intended?.type === 'writeRecord' && findsVersion(theirs, intended.replaces)) return null;
   return theirs.kind === 'unreachable'
     ? "the other server can't reach the witness"

@@ -4,23 +4,23 @@
  */
 import { keepsLock, retriesLock, retriesLockSlowly, takesLock } from './lost-lock.ts';
 import { refillOf, whyNoRefill } from './refill.ts';
-import type { Guarded } from './serving.ts';
+import type { GuardArgs } from './serving.ts';
 import { as, createStateConfig, does } from './setup.ts';
 
-const guard = ({ context, event }: Guarded<'lockTaken'>): boolean => refillOf(context, event) !== null;
+const guard = ({ context, event }: GuardArgs<'lockTaken'>): boolean => refillOf(context, event) !== null;
 
 /** Begins a refill. The lock protects nothing without the record, so it does not count as held. */
 export const refills = {
   guard,
   target: '#ACTIVE.refilling',
-  actions: does((memory, fact) => ({
-    remember: { hold: null, intended: refillOf(memory, as(fact, 'lockTaken')) },
+  actions: does((context, fact) => ({
+    update: { hold: null, intended: refillOf(context, as(fact, 'lockTaken')) },
   })),
 } as const;
 
 /** Handles the lock in the other steps of ACTIVE, where a refill has to wait. */
 export const refillsLater = [
-  { guard, actions: [does(() => ({ remember: { hold: null } })), retriesLock] },
+  { guard, actions: [does(() => ({ update: { hold: null } })), retriesLock] },
   ...keepsLock.lockTaken,
 ] as const;
 
@@ -28,11 +28,11 @@ const again = { target: '#ACTIVE.together', actions: retriesLock } as const;
 
 export const refilling = createStateConfig({
   initial: 'proving',
-  exit: does(() => ({ remember: { intended: null } })),
+  exit: does(() => ({ update: { intended: null } })),
   states: {
     /** Only one request is open at a time, so the passive has answered after this hold was taken. */
     proving: {
-      entry: does(() => ({ orders: [{ type: 'proveJoiner' }] })),
+      entry: does(() => ({ effects: [{ type: 'proveJoiner' }] })),
       on: {
         joinerProved: [
           {
@@ -42,13 +42,13 @@ export const refilling = createStateConfig({
           {
             target: '#ACTIVE.together',
             actions: [
-              does((memory, fact) => ({
-                orders: [
+              does((context, fact) => ({
+                effects: [
                   {
                     type: 'warn',
                     code: 'LS_PAIR_REFILL_WAITS',
                     text: `the witness does not have the pair's record, and it can't be written yet: ${
-                      whyNoRefill(memory, as(fact, 'joinerProved').proof.share) ?? ''
+                      whyNoRefill(context, as(fact, 'joinerProved').proof.share) ?? ''
                     }`,
                   },
                 ],
@@ -60,7 +60,7 @@ export const refilling = createStateConfig({
       },
     },
     writing: {
-      entry: does(({ intended }) => ({ orders: intended === null ? [] : [intended] })),
+      entry: does(({ intended }) => ({ effects: intended === null ? [] : [intended] })),
       on: {
         // Reading the record under the lock saves it as `recordSeen`, and makes the lock count again.
         recordWritten: {
@@ -71,8 +71,8 @@ export const refilling = createStateConfig({
               const text =
                 "the witness had lost the pair's record, or had an old one; the record has been written again";
               return {
-                remember: { confirmed: record },
-                orders: [
+                update: { confirmed: record },
+                effects: [
                   { type: 'tellNamed', record },
                   { type: 'warn', code: 'LS_PAIR_RECORD_REFILLED', text },
                 ],

@@ -47,7 +47,7 @@ export const reliefOnRefusal = (relief: Relief | null): Relief | null =>
  * Decides after reading a record that names this server. `follows`: the claim that the server has followed in this
  * run without starting one of its own. A new announcement shows that the active server is alive.
  */
-export function reliefOnLook(
+export function reliefOnRead(
   relief: Relief | null,
   follows: Readonly<{ claimId: ClaimId }> | null,
   reading: ShareReading,

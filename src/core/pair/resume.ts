@@ -4,7 +4,7 @@
  * reports again what it has. Source: PROTOCOL.md §2 Resume; REASONS.md A12, C2, F4, F5.
  */
 import type { Hello } from './frames.ts';
-import type { PairMemory } from './memory.ts';
+import type { PairContext } from './memory.ts';
 import { otherServer, type ClaimId, type Epoch } from './words.ts';
 
 type Claim = Readonly<{ epoch: Epoch; claimId: ClaimId }>;
@@ -16,8 +16,8 @@ const sameClaim = (a: Claim | null, b: Claim | null): boolean =>
  * Decides for the active, which is holding back all answers. The hello must come from the same run of its
  * passive, which still follows this claim. No write of this server may be in progress or unresolved.
  */
-export function mayTakeBack(memory: PairMemory, theirs: Hello): boolean {
-  const { me, claim, confirmed, attempted, passiveRun } = memory;
+export function mayResumePassive(context: PairContext, theirs: Hello): boolean {
+  const { me, claim, confirmed, attempted, passiveRun } = context;
   return (
     theirs.incarnation === passiveRun &&
     sameClaim(theirs.following, claim) &&
@@ -30,14 +30,14 @@ export function mayTakeBack(memory: PairMemory, theirs: Hello): boolean {
  * Decides for a passive that has not started a claim. The sender of this hello must still serve the claim
  * that the passive follows, and must not have continued alone.
  */
-export const mayReturn = ({ follows }: PairMemory, { report }: Hello): boolean =>
+export const mayResumeFollowing = ({ follows }: PairContext, { report }: Hello): boolean =>
   report.present === 'ACTIVE' && sameClaim(report.serving, follows);
 
 /**
  * Returns true if the offered session belongs to the claim that the passive follows, and the record still
  * names the passive.
  */
-export const continues = (
-  { me, follows }: PairMemory,
-  { session, record }: NonNullable<PairMemory['offered']>,
+export const continuesClaim = (
+  { me, follows }: PairContext,
+  { session, record }: NonNullable<PairContext['offered']>,
 ): boolean => sameClaim(session, follows) && record.inSync[me] !== undefined;

@@ -1,7 +1,7 @@
 /** The steps by which an active server rewrites the record of its own claim. Source: PROTOCOL.md §2 Shrink, Grow. */
 import { takesLock } from './lost-lock.ts';
-import { confirms, isOwn, rewrites, saves } from './reactions-rewrite.ts';
-import { down, FENCED, type Guarded } from './serving.ts';
+import { confirmRecord, isOwnRecord, rewriteRecord, saveRecord } from './reactions-rewrite.ts';
+import { down, FENCED, type GuardArgs } from './serving.ts';
 import { as, createStateConfig, does } from './setup.ts';
 
 /**
@@ -18,9 +18,9 @@ export const rewriting = (
     on: {
       lockTaken: [
         {
-          guard: ({ context, event }: Guarded<'lockTaken'>) => isOwn(context, event),
+          guard: ({ context, event }: GuardArgs<'lockTaken'>) => isOwnRecord(context, event),
           target: 'writing',
-          actions: does((memory, fact) => rewrites(memory, as(fact, 'lockTaken'), purpose)),
+          actions: does((context, fact) => rewriteRecord(context, as(fact, 'lockTaken'), purpose)),
         },
         { target: '#WAITING', description: FENCED, actions: down('the record has moved on') },
       ],
@@ -32,14 +32,14 @@ export const rewriting = (
     on: {
       recordWritten: {
         target: 'saving',
-        actions: does((_, fact) => confirms(as(fact, 'recordWritten').record)),
+        actions: does((_, fact) => confirmRecord(as(fact, 'recordWritten').record)),
       },
-      recordUnresolved: { target: 'pausing', actions: does(() => ({ remember: { hold: null } })) },
+      recordUnresolved: { target: 'pausing', actions: does(() => ({ update: { hold: null } })) },
     },
   }),
   pausing: createStateConfig({ after: { activeInterval: 'locking' } }),
   saving: createStateConfig({
-    entry: does((memory) => saves(memory)),
+    entry: does((context) => saveRecord(context)),
     on: { recordSaved: saved },
   }),
 });

@@ -3,21 +3,21 @@
  * serving. Source: PROTOCOL.md §2 Fence; §3.
  */
 import type { PairFact } from './facts.ts';
-import type { PairMemory } from './memory.ts';
-import { offersAgain, standsDown } from './reactions-lifecycle.ts';
-import { bothStopWarning, heard, isFenced } from './reactions-peer.ts';
+import type { PairContext } from './memory.ts';
+import { repeatOffer, stepDown } from './reactions-lifecycle.ts';
+import { bothStopWarning, contextUpdate, isFenced } from './reactions-peer.ts';
 import { does } from './setup.ts';
 
 /** Remembers what the peer reports and what happens to the lock, and does nothing else. */
-export const listens = does((memory, fact) => ({ remember: heard(memory, fact) }));
+export const listens = does((context, fact) => ({ update: contextUpdate(context, fact) }));
 
 /** Stops serving for the given reason. */
 export const down = (why: string) =>
-  does((memory, fact) => {
-    const end = standsDown('why' in fact ? `${why}: ${fact.why}` : why);
+  does((context, fact) => {
+    const end = stepDown('why' in fact ? `${why}: ${fact.why}` : why);
     return {
-      remember: { ...heard(memory, fact), ...end.remember },
-      orders: [...bothStopWarning(memory, fact), ...(end.orders ?? [])],
+      update: { ...contextUpdate(context, fact), ...end.update },
+      effects: [...bothStopWarning(context, fact), ...(end.effects ?? [])],
     };
   });
 
@@ -30,19 +30,19 @@ export const FENCED = 'R moved on, higher epoch serves, or own disk fails';
  */
 export const fenced = {
   channelUp: {
-    guard: ({ context, event }: Guarded<'channelUp'>) => isFenced(context, event),
+    guard: ({ context, event }: GuardArgs<'channelUp'>) => isFenced(context, event),
     target: '#WAITING',
     description: FENCED,
     actions: down('the peer is active in a higher epoch'),
   },
   hellosRenewed: {
-    guard: ({ context, event }: Guarded<'hellosRenewed'>) => isFenced(context, event),
+    guard: ({ context, event }: GuardArgs<'hellosRenewed'>) => isFenced(context, event),
     target: '#WAITING',
     description: FENCED,
     actions: down('the peer is active in a higher epoch'),
   },
   peerReported: {
-    guard: ({ context, event }: Guarded<'peerReported'>) => isFenced(context, event),
+    guard: ({ context, event }: GuardArgs<'peerReported'>) => isFenced(context, event),
     target: '#WAITING',
     description: FENCED,
     actions: down('the peer is active in a higher epoch'),
@@ -50,14 +50,14 @@ export const fenced = {
   diskFailed: { target: '#WAITING', description: FENCED, actions: down('own disk failed') },
 } as const;
 /** The arguments of a guard, for guards defined outside their transition. */
-export type Guarded<T extends PairFact['type']> = {
-  context: PairMemory;
+export type GuardArgs<T extends PairFact['type']> = {
+  context: PairContext;
   event: Extract<PairFact, { type: T }>;
 };
 
 /** Repeats an offer when the peer comes to WAITING, because it ignored one received earlier (rule Fence). */
 export const offersAnew = {
-  guard: ({ context, event }: Guarded<'peerReported'>) =>
+  guard: ({ context, event }: GuardArgs<'peerReported'>) =>
     event.report.present === 'WAITING' && !context.isJoined,
-  actions: does(offersAgain),
+  actions: does(repeatOffer),
 };

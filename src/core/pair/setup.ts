@@ -4,19 +4,19 @@
  * file, the states, the machine, the step and the transition table use xstate.
  */
 import { assign, setup } from 'xstate';
-import type { PairFact, PairOrder } from './facts.ts';
-import type { PairInput, PairMemory } from './memory.ts';
+import type { PairFact, PairEffect } from './facts.ts';
+import type { PairInput, PairContext } from './memory.ts';
 import { reliefWait } from './relief.ts';
 
-const ground = setup({
+const machineSetup = setup({
   types: {
-    context: {} as PairMemory, // xstate reads only the type, never the value
+    context: {} as PairContext, // xstate reads only the type, never the value
     events: {} as PairFact | { type: 'lockRetryDue' },
     input: {} as PairInput,
   },
   actions: {
     /** Returned as data by the pure transition. Nothing is executed here. */
-    order: (_, _order: PairOrder) => undefined,
+    order: (_, _effect: PairEffect) => undefined,
   },
   delays: {
     seekDelay: ({ context }) =>
@@ -38,23 +38,23 @@ const ground = setup({
   },
 });
 
-export const { createMachine, createStateConfig } = ground;
-export const raiseLater = ground.raise;
-export const cancelRaised = ground.cancel;
+export const { createMachine, createStateConfig } = machineSetup;
+export const raiseLater = machineSetup.raise;
+export const cancelRaised = machineSetup.cancel;
 
 /** The result of one fact inside the machine. */
-export type Doing = Readonly<{ remember?: Partial<PairMemory>; orders?: readonly PairOrder[] }>;
+export type Reaction = Readonly<{ update?: Partial<PairContext>; effects?: readonly PairEffect[] }>;
 
 /**
  * Makes an action from a pure function of context and fact. The effects keep their sequence. They are returned
  * after the context has been updated.
  */
-export const does = (react: (memory: PairMemory, fact: PairFact) => Doing) =>
-  ground.enqueueActions(({ context, event, enqueue }) => {
+export const does = (react: (context: PairContext, fact: PairFact) => Reaction) =>
+  machineSetup.enqueueActions(({ context, event, enqueue }) => {
     // The lock's timer is the only event that is not a fact, and its reaction doesn't read the event.
-    const { remember, orders } = react(context, event as PairFact);
-    if (remember !== undefined) enqueue(assign(remember));
-    for (const order of orders ?? []) enqueue({ type: 'order', params: order });
+    const { update, effects } = react(context, event as PairFact);
+    if (update !== undefined) enqueue(assign(update));
+    for (const effect of effects ?? []) enqueue({ type: 'order', params: effect });
   });
 
 /** Narrows a fact to the type that the state has named, because xstate loses this type in shared actions. */

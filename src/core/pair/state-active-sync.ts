@@ -2,14 +2,14 @@
  * ACTIVE_SYNC: serving while the peer catches up, proves that it sees the same share, and is named in the
  * record. Source: PROTOCOL.md §2 Grow, §3.
  */
-import { unproved } from './grow.ts';
-import type { PairMemory } from './memory.ts';
-import { offersSession, standsDown } from './reactions-lifecycle.ts';
-import { heard, knowsHigher, leavesRole } from './reactions-peer.ts';
-import { needsPeer, requires } from './reactions-rewrite.ts';
+import { whyProofFails } from './grow.ts';
+import type { PairContext } from './memory.ts';
+import { offerSession, stepDown } from './reactions-lifecycle.ts';
+import { contextUpdate, knowsHigherEpoch, leavesRole } from './reactions-peer.ts';
+import { needsPeer, requireEffect } from './reactions-rewrite.ts';
 import { keepsLock } from './lost-lock.ts';
 import { rewriting } from './rewriting.ts';
-import { down, FENCED, fenced, listens, offersAnew, type Guarded } from './serving.ts';
+import { down, FENCED, fenced, listens, offersAnew, type GuardArgs } from './serving.ts';
 import { as, createStateConfig, does } from './setup.ts';
 import { shrinking } from './shrinking.ts';
 import { otherServer } from './words.ts';
@@ -22,32 +22,32 @@ const ALONE = 'peer lost, no grow attempted';
  */
 const losesJoiner = [
   {
-    guard: ({ context }: { context: PairMemory }) => !needsPeer(context),
+    guard: ({ context }: { context: PairContext }) => !needsPeer(context),
     target: '#STANDALONE',
     description: ALONE,
-    actions: does((memory, fact) => ({
-      remember: {
-        ...heard(memory, fact),
+    actions: does((context, fact) => ({
+      update: {
+        ...contextUpdate(context, fact),
         why: 'why' in fact ? `the peer is lost: ${fact.why}` : 'the peer is lost',
         joiner: null,
         isJoined: false,
       },
-      orders: [{ type: 'endSession', why: 'the peer is lost' }],
+      effects: [{ type: 'endSession', why: 'the peer is lost' }],
     })),
   },
   { target: '#ACTIVE_SYNC.shrinking', actions: listens },
 ] as const;
 
-const losesJoinerWhenItLeaves = losesJoiner.map((way, n) => ({
-  ...way,
-  guard: ({ context, event }: Guarded<'peerReported'>) =>
+const losesJoinerWhenItLeaves = losesJoiner.map((transition, n) => ({
+  ...transition,
+  guard: ({ context, event }: GuardArgs<'peerReported'>) =>
     leavesRole(context, event) && (n > 0 || !needsPeer(context)),
 }));
 
 export const ACTIVE_SYNC = createStateConfig({
   id: 'ACTIVE_SYNC',
   initial: 'catchingUp',
-  entry: does((memory) => (memory.met === null ? {} : offersSession(memory))),
+  entry: does((context) => (context.met === null ? {} : offerSession(context))),
   on: {
     // `lockLost`, and the results of trying to get the lock back.
     ...keepsLock,
@@ -66,44 +66,44 @@ export const ACTIVE_SYNC = createStateConfig({
         // The channel was lost while the claim was being written.
         { guard: ({ context }) => context.met === null, target: '#STANDALONE', description: ALONE },
         {
-          guard: ({ context }) => knowsHigher(context),
+          guard: ({ context }) => knowsHigherEpoch(context),
           target: '#WAITING',
           description: FENCED,
-          actions: does(() => standsDown('the peer knows a higher epoch; claiming again above it')),
+          actions: does(() => stepDown('the peer knows a higher epoch; claiming again above it')),
         },
       ],
       on: { joinerNear: 'proving', peerReported: offersAnew },
     },
     proving: {
-      entry: does(() => ({ orders: [{ type: 'proveJoiner' }] })),
+      entry: does(() => ({ effects: [{ type: 'proveJoiner' }] })),
       on: {
         joinerProved: [
           {
             guard: ({ context, event }) =>
-              context.confirmed !== null && unproved(context.confirmed, event.proof) === null,
+              context.confirmed !== null && whyProofFails(context.confirmed, event.proof) === null,
             target: 'levelling',
-            actions: does((memory, fact) => {
+            actions: does((context, fact) => {
               const { proof, store } = as(fact, 'joinerProved');
-              const both = { [memory.me]: store.storeId, [otherServer(memory.me)]: proof.storeId };
+              const both = { [context.me]: store.storeId, [otherServer(context.me)]: proof.storeId };
               return {
-                remember: {
+                update: {
                   joiner: { storeId: proof.storeId, stamps: null },
-                  attempted: [...memory.attempted, both],
+                  attempted: [...context.attempted, both],
                 },
               };
             }),
           },
           {
             target: 'unproven',
-            actions: does((memory, fact) => ({
-              orders: [
+            actions: does((context, fact) => ({
+              effects: [
                 {
                   type: 'warn',
                   code: 'LS_PAIR_JOINER_UNPROVEN',
                   text: `the peer has caught up but can't be protected by the record yet: ${
-                    memory.confirmed === null
+                    context.confirmed === null
                       ? ''
-                      : (unproved(memory.confirmed, as(fact, 'joinerProved').proof) ?? '')
+                      : (whyProofFails(context.confirmed, as(fact, 'joinerProved').proof) ?? '')
                   }`,
                 },
               ],
@@ -115,12 +115,12 @@ export const ACTIVE_SYNC = createStateConfig({
     unproven: { after: { passiveInterval: 'proving' } },
     /** From here on both stores are required, whatever the result of the write. */
     levelling: {
-      entry: does((memory) => ({ orders: [requires(memory, memory.attempted), { type: 'awaitLevel' }] })),
+      entry: does((context) => ({ effects: [requireEffect(context, context.attempted), { type: 'awaitLevel' }] })),
       on: {
         joinerLevel: {
           target: 'locking',
           actions: does(({ joiner }, fact) => ({
-            remember: {
+            update: {
               joiner: joiner === null ? null : { ...joiner, stamps: as(fact, 'joinerLevel').stamps },
             },
           })),
@@ -131,8 +131,8 @@ export const ACTIVE_SYNC = createStateConfig({
       target: '#ACTIVE',
       description: 'grow written',
       actions: does(({ confirmed }) => ({
-        remember: { why: 'the record names both' },
-        orders: confirmed === null ? [] : [{ type: 'tellNamed', record: confirmed }],
+        update: { why: 'the record names both' },
+        effects: confirmed === null ? [] : [{ type: 'tellNamed', record: confirmed }],
       })),
     }),
     shrinking: shrinking({

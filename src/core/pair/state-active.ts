@@ -2,10 +2,10 @@
  * ACTIVE: serving, and every acknowledgement waits for the peer. This also applies while the peer catches up
  * after a claim with consent or an interruption of the channel. Source: PROTOCOL.md §2 Consent, Resume; §3.
  */
-import { regainsLock } from './reactions-claim.ts';
-import { offersSession, standsDown } from './reactions-lifecycle.ts';
-import { heard, leavesRole } from './reactions-peer.ts';
-import { mayTakeBack } from './resume.ts';
+import { reacquireLockEffects } from './reactions-claim.ts';
+import { offerSession, stepDown } from './reactions-lifecycle.ts';
+import { contextUpdate, leavesRole } from './reactions-peer.ts';
+import { mayResumePassive } from './resume.ts';
 import { keepsLock } from './lost-lock.ts';
 import { refilling, refills, refillsLater } from './refilling.ts';
 import { fenced, listens, offersAnew } from './serving.ts';
@@ -39,7 +39,7 @@ export const ACTIVE = createStateConfig({
      * the peer reports that it has it.
      */
     catchingUp: {
-      entry: does((memory) => (memory.met === null ? {} : offersSession(memory))),
+      entry: does((context) => (context.met === null ? {} : offerSession(context))),
       always: { guard: ({ context }) => context.met === null, target: 'shrinking' },
       on: { joinerNear: 'levelling', peerReported: offersAnew },
     },
@@ -48,47 +48,47 @@ export const ACTIVE = createStateConfig({
      * if it leaves it.
      */
     resuming: {
-      entry: does((memory) => {
-        const offer = offersSession(memory);
-        return { ...offer, remember: { ...offer.remember, isJoined: true } };
+      entry: does((context) => {
+        const offer = offerSession(context);
+        return { ...offer, update: { ...offer.update, isJoined: true } };
       }),
       on: { joinerNear: 'levelling' },
     },
     levelling: {
-      entry: does(() => ({ orders: [{ type: 'awaitLevel' }] })),
+      entry: does(() => ({ effects: [{ type: 'awaitLevel' }] })),
       on: {
         joinerLevel: {
           target: 'together',
           actions: does(({ confirmed }) => ({
-            orders: confirmed === null ? [] : [{ type: 'tellNamed', record: confirmed }],
+            effects: confirmed === null ? [] : [{ type: 'tellNamed', record: confirmed }],
           })),
         },
       },
     },
     together: {
-      entry: does(({ met }) => ({ remember: { passiveRun: met?.theirs.incarnation ?? null } })),
+      entry: does(({ met }) => ({ update: { passiveRun: met?.theirs.incarnation ?? null } })),
       on: {
         lockTaken: refills,
         switchoverAsked: {
           target: 'draining',
           actions: does((_, fact) => ({
-            remember: { why: `switchover: ${as(fact, 'switchoverAsked').why}` },
+            update: { why: `switchover: ${as(fact, 'switchoverAsked').why}` },
           })),
         },
       },
     },
     refilling,
     draining: {
-      entry: does(() => ({ orders: [{ type: 'drain' }] })),
+      entry: does(() => ({ effects: [{ type: 'drain' }] })),
       on: {
         drained: {
           target: '#WAITING',
           description: 'switchover: drained, handed over',
-          actions: does((memory) => {
-            const end = standsDown(memory.why);
+          actions: does((context) => {
+            const end = stepDown(context.why);
             return {
-              remember: { ...end.remember, handsOver: true },
-              orders: [...(end.orders ?? []), { type: 'tellHandover' }],
+              update: { ...end.update, handsOver: true },
+              effects: [...(end.effects ?? []), { type: 'tellHandover' }],
             };
           }),
         },
@@ -97,8 +97,8 @@ export const ACTIVE = createStateConfig({
         handoverTimeout: {
           target: 'together',
           actions: does(({ why }) => ({
-            remember: { why: `cancelled, because draining took longer than handoverTimeout: ${why}` },
-            orders: [{ type: 'undrain' }],
+            update: { why: `cancelled, because draining took longer than handoverTimeout: ${why}` },
+            effects: [{ type: 'undrain' }],
           })),
         },
       },
@@ -106,14 +106,14 @@ export const ACTIVE = createStateConfig({
     shrinking: shrinking({
       written: 'peer lost, shrink written',
       givenUp: 'peer lost, shrink not written or gateway silent',
-      takesBack: {
-        guard: ({ context, event }) => mayTakeBack(context, event.theirs),
+      resume: {
+        guard: ({ context, event }) => mayResumePassive(context, event.theirs),
         target: '#ACTIVE.resuming',
         description: 'the same run of the passive resumes',
         // If the lock was lost while the peer was lost too, nothing has been done about it yet.
-        actions: does((memory, fact) => ({
-          remember: { ...heard(memory, fact), why: 'the passive is back' },
-          orders: regainsLock(memory),
+        actions: does((context, fact) => ({
+          update: { ...contextUpdate(context, fact), why: 'the passive is back' },
+          effects: reacquireLockEffects(context),
         })),
       },
     }),

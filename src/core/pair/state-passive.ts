@@ -3,22 +3,22 @@
  * ready to take its place. Source: PROTOCOL.md §2 Grow, Turn, Resume, Relief; §3; §4.3.
  */
 import { binding, locking, opening, resting, saving, writing } from './claim-steps.ts';
-import type { PairMemory } from './memory.ts';
-import { whyNotTry } from './reactions-claim.ts';
-import { givesBack } from './reactions-lifecycle.ts';
-import { heard } from './reactions-peer.ts';
-import { saves } from './reactions-rewrite.ts';
-import { reliefAt, reliefOnLook, reliefOnNaming } from './relief.ts';
-import { continues, mayReturn } from './resume.ts';
+import type { PairContext } from './memory.ts';
+import { whyNotTryLock } from './reactions-claim.ts';
+import { releaseLock } from './reactions-lifecycle.ts';
+import { contextUpdate } from './reactions-peer.ts';
+import { saveRecord } from './reactions-rewrite.ts';
+import { reliefAt, reliefOnRead, reliefOnNaming } from './relief.ts';
+import { continuesClaim, mayResumeFollowing } from './resume.ts';
 import { as, createStateConfig, does } from './setup.ts';
 import type { PairFact } from './facts.ts';
 
-const listens = does((memory, fact) => ({ remember: heard(memory, fact) }));
+const listens = does((context, fact) => ({ update: contextUpdate(context, fact) }));
 
 const leaves = (why: string) =>
-  does((memory, fact) => ({
-    remember: { ...heard(memory, fact), why: 'why' in fact ? `${why}: ${fact.why}` : why },
-    orders: [{ type: 'leaveSession', why }],
+  does((context, fact) => ({
+    update: { ...contextUpdate(context, fact), why: 'why' in fact ? `${why}: ${fact.why}` : why },
+    effects: [{ type: 'leaveSession', why }],
   }));
 
 /** Returns true if the peer has stopped serving or serves alone. Either ends this session. */
@@ -31,11 +31,11 @@ const leavesSync = "channel lost, can't install, peer left its role, or serves a
 export const PASSIVE_SYNC = createStateConfig({
   id: 'PASSIVE_SYNC',
   initial: 'joining',
-  entry: does(() => ({ remember: { wasPassive: false, isFresh: false, why: 'the peer is active' } })),
+  entry: does(() => ({ update: { wasPassive: false, isFresh: false, why: 'the peer is active' } })),
   on: {
     hellosRenewed: { actions: listens },
     lockLost: { actions: listens },
-    lockTaken: { actions: does(() => givesBack('the lock came too late')) },
+    lockTaken: { actions: does(() => releaseLock('the lock came too late')) },
     channelLost: {
       target: '#WAITING',
       description: leavesSync,
@@ -49,7 +49,7 @@ export const PASSIVE_SYNC = createStateConfig({
     joinFailed: {
       target: '#WAITING',
       description: leavesSync,
-      actions: [leaves("can't install"), does(() => ({ remember: { backsOff: true } }))],
+      actions: [leaves("can't install"), does(() => ({ update: { backsOff: true } }))],
     },
     peerReported: [
       {
@@ -65,7 +65,7 @@ export const PASSIVE_SYNC = createStateConfig({
   states: {
     joining: {
       entry: does(({ offered }) =>
-        offered === null ? {} : { remember: { offered: null }, orders: [{ type: 'join', ...offered }] },
+        offered === null ? {} : { update: { offered: null }, effects: [{ type: 'join', ...offered }] },
       ),
       on: {
         named: {
@@ -73,7 +73,7 @@ export const PASSIVE_SYNC = createStateConfig({
           actions: does(({ met }, fact) => {
             const { record } = as(fact, 'named');
             return {
-              remember: {
+              update: {
                 saving: record,
                 follows: { epoch: record.epoch, claimId: record.claimId },
                 relief: reliefOnNaming(record, met?.theirs),
@@ -84,7 +84,7 @@ export const PASSIVE_SYNC = createStateConfig({
       },
     },
     saving: {
-      entry: does((memory) => saves(memory)),
+      entry: does((context) => saveRecord(context)),
       on: { recordSaved: { target: '#PASSIVE', description: 'R names it' } },
     },
   },
@@ -95,8 +95,8 @@ export const PASSIVE_SYNC = createStateConfig({
  * continue with it (rule Resume).
  */
 const returns = {
-  guard: ({ context, event }: { context: PairMemory; event: Extract<PairFact, { type: 'channelUp' }> }) =>
-    mayReturn(context, event.theirs),
+  guard: ({ context, event }: { context: PairContext; event: Extract<PairFact, { type: 'channelUp' }> }) =>
+    mayResumeFollowing(context, event.theirs),
   target: 'returning',
   actions: listens,
 } as const;
@@ -105,13 +105,13 @@ const returns = {
  * The active has reported that it has stopped, or that it held the lock. If it held the lock, the lock is
  * free only when the active is gone.
  */
-const peerIsGone = ({ lastReport }: PairMemory): boolean =>
+const peerIsGone = ({ lastReport }: PairContext): boolean =>
   lastReport?.lockHeld === true || lastReport?.present === 'STOPPED';
 
 const claimExits = {
   later: [
     {
-      when: ({ met }: PairMemory) => met !== null,
+      when: ({ met }: PairContext) => met !== null,
       target: '#WAITING',
       description: "switchover asked, can't claim",
     },
@@ -119,7 +119,7 @@ const claimExits = {
   ],
   mayNot: [
     {
-      when: ({ met }: PairMemory) => met !== null,
+      when: ({ met }: PairContext) => met !== null,
       target: '#WAITING',
       description: "switchover asked, can't claim",
     },
@@ -130,7 +130,7 @@ const claimExits = {
 export const PASSIVE = createStateConfig({
   id: 'PASSIVE',
   initial: 'following',
-  entry: does(() => ({ remember: { wasPassive: true, isFresh: true, why: 'the record names it' } })),
+  entry: does(() => ({ update: { wasPassive: true, isFresh: true, why: 'the record names it' } })),
   on: {
     channelUp: { actions: listens },
     hellosRenewed: { actions: listens },
@@ -138,7 +138,7 @@ export const PASSIVE = createStateConfig({
     channelLost: { actions: listens },
     sessionOffered: { actions: listens },
     lockLost: { actions: listens },
-    lockTaken: { actions: does(() => givesBack('the lock came too late')) },
+    lockTaken: { actions: does(() => releaseLock('the lock came too late')) },
   },
   states: {
     following: {
@@ -162,14 +162,14 @@ export const PASSIVE = createStateConfig({
         // The active has released its lock. If it had a relief file, a dead machine may still have `lock.lck`.
         handedOver: {
           target: 'resting',
-          actions: does((memory, fact) => ({
-            remember: { ...heard(memory, fact), relief: reliefAt(memory.relief, 'allowed') },
+          actions: does((context, fact) => ({
+            update: { ...contextUpdate(context, fact), relief: reliefAt(context.relief, 'allowed') },
           })),
         },
         // After a refill, this keeps the server from claiming by a copy of the previous record.
         named: {
           actions: does((_, fact) => ({
-            orders: [{ type: 'saveRecordSeen', record: as(fact, 'named').record }],
+            effects: [{ type: 'saveRecordSeen', record: as(fact, 'named').record }],
           })),
         },
         peerReported: [
@@ -178,9 +178,9 @@ export const PASSIVE = createStateConfig({
           {
             guard: ({ event }) => event.report.present === 'STOPPED',
             target: 'asking',
-            actions: does((memory, fact) => ({
-              remember: { ...heard(memory, fact), met: null },
-              orders: [{ type: 'dropChannel', why: 'the peer has stopped' }],
+            actions: does((context, fact) => ({
+              update: { ...contextUpdate(context, fact), met: null },
+              effects: [{ type: 'dropChannel', why: 'the peer has stopped' }],
             })),
           },
           {
@@ -196,7 +196,7 @@ export const PASSIVE = createStateConfig({
 
     /** The channel is back. The active holds back all answers until it has decided. */
     returning: {
-      entry: does(({ relief }) => ({ remember: { relief: reliefAt(relief, 'possible') } })),
+      entry: does(({ relief }) => ({ update: { relief: reliefAt(relief, 'possible') } })),
       on: {
         channelLost: { target: 'asking', actions: listens },
         channelUp: [
@@ -209,11 +209,11 @@ export const PASSIVE = createStateConfig({
         ],
         sessionOffered: [
           {
-            guard: ({ context, event }) => continues(context, event),
+            guard: ({ context, event }) => continuesClaim(context, event),
             target: 'following',
             actions: does((_, fact) => {
               const { session, record } = as(fact, 'sessionOffered');
-              return { remember: { isFresh: true }, orders: [{ type: 'join', session, record }] };
+              return { update: { isFresh: true }, effects: [{ type: 'join', session, record }] };
             }),
           },
           {
@@ -237,7 +237,7 @@ export const PASSIVE = createStateConfig({
     // The channel is lost -----------------------------------------------------------------------------------
     asking: {
       entry: does(() => ({
-        orders: [{ type: 'leaveSession', why: 'channel lost' }, { type: 'askGateway' }],
+        effects: [{ type: 'leaveSession', why: 'channel lost' }, { type: 'askGateway' }],
       })),
       on: {
         channelUp: [returns, { actions: listens }],
@@ -250,7 +250,7 @@ export const PASSIVE = createStateConfig({
           target: '#WAITING',
           description: 'channel lost, gateway silent',
           actions: does(() => ({
-            remember: { why: 'the gateway is not responding, so this server is cut off' },
+            update: { why: 'the gateway is not responding, so this server is cut off' },
           })),
         },
       },
@@ -261,35 +261,35 @@ export const PASSIVE = createStateConfig({
      * Relief applies.
      */
     looking: {
-      entry: does(() => ({ orders: [{ type: 'readShare' }] })),
+      entry: does(() => ({ effects: [{ type: 'readShare' }] })),
       on: {
         channelUp: [returns, { actions: listens }],
         shareRead: [
           {
-            guard: ({ context, event }) => whyNotTry(context, event) === null,
+            guard: ({ context, event }) => whyNotTryLock(context, event) === null,
             target: 'resting',
             actions: does(({ relief, follows, met }, fact) => ({
-              remember: {
-                relief: met === null ? reliefOnLook(relief, follows, as(fact, 'shareRead').reading) : null,
+              update: {
+                relief: met === null ? reliefOnRead(relief, follows, as(fact, 'shareRead').reading) : null,
               },
             })),
           },
           {
             target: '#WAITING',
             description: 'channel lost, R no longer names it',
-            actions: does((memory, fact) => ({
-              remember: { why: whyNotTry(memory, as(fact, 'shareRead')) ?? '' },
+            actions: does((context, fact) => ({
+              update: { why: whyNotTryLock(context, as(fact, 'shareRead')) ?? '' },
             })),
           },
         ],
         shareUnreachable: {
           target: 'pausing',
-          actions: does((_, fact) => ({ remember: { why: as(fact, 'shareUnreachable').why } })),
+          actions: does((_, fact) => ({ update: { why: as(fact, 'shareUnreachable').why } })),
         },
       },
     },
     pausing: {
-      entry: does(() => ({ remember: { isFresh: false } })),
+      entry: does(() => ({ update: { isFresh: false } })),
       on: { channelUp: [returns, { actions: listens }] },
       after: { pauseDelay: 'asking' },
       always: {

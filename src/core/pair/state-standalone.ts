@@ -1,9 +1,9 @@
 /** STANDALONE: serving alone, with the lock. Source: PROTOCOL.md §3; REASONS.md C3. */
 import { isJoinable, peerState } from './memory.ts';
-import { asksForLock, regainsLock } from './reactions-claim.ts';
-import { standsDown } from './reactions-lifecycle.ts';
-import { knowsHigher } from './reactions-peer.ts';
-import { isOwn } from './reactions-rewrite.ts';
+import { takeLockEffect, reacquireLockEffects } from './reactions-claim.ts';
+import { stepDown } from './reactions-lifecycle.ts';
+import { knowsHigherEpoch } from './reactions-peer.ts';
+import { isOwnRecord } from './reactions-rewrite.ts';
 import { keepsLock } from './lost-lock.ts';
 import { down, FENCED, fenced, listens } from './serving.ts';
 import { createStateConfig, does } from './setup.ts';
@@ -22,16 +22,16 @@ export const STANDALONE = createStateConfig({
   },
   always: [
     {
-      guard: ({ context }) => knowsHigher(context),
+      guard: ({ context }) => knowsHigherEpoch(context),
       target: '#WAITING',
       description: FENCED,
-      actions: does(() => standsDown('the peer knows a higher epoch; claiming again above it')),
+      actions: does(() => stepDown('the peer knows a higher epoch; claiming again above it')),
     },
     {
       guard: ({ context }) => isJoinable(context) && peerState(context) === 'WAITING',
       target: '#ACTIVE_SYNC',
       description: 'channel up, peer WAITING',
-      actions: does((memory) => ({ remember: { why: 'the peer is back' }, orders: regainsLock(memory) })),
+      actions: does((context) => ({ update: { why: 'the peer is back' }, effects: reacquireLockEffects(context) })),
     },
   ],
   states: {
@@ -49,13 +49,13 @@ export const STANDALONE = createStateConfig({
       },
       on: {
         lockTaken: [
-          { guard: ({ context, event }) => isOwn(context, event), target: 'holding', actions: listens },
+          { guard: ({ context, event }) => isOwnRecord(context, event), target: 'holding', actions: listens },
           { target: '#WAITING', description: FENCED, actions: down('the record has moved on') },
         ],
       },
       states: {
         taking: {
-          entry: does((memory) => ({ orders: [asksForLock(memory, true)] })),
+          entry: does((context) => ({ effects: [takeLockEffect(context, true)] })),
           on: { lockRefused: 'pausing', shareUnreachable: 'pausing' },
         },
         pausing: { after: { retryInterval: 'taking' } },

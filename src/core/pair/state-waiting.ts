@@ -4,14 +4,14 @@
  * is. Source: PROTOCOL.md §2 Turn, Claim, None; §3; §4.1.
  */
 import { binding, locking, opening, resting, saving, writing } from './claim-steps.ts';
-import { whyNotTry } from './reactions-claim.ts';
-import { givesBack } from './reactions-lifecycle.ts';
-import { heard } from './reactions-peer.ts';
-import { isLastTurn, turn, whyNobody } from './reactions-turn.ts';
-import { whyApart } from './formats.ts';
+import { whyNotTryLock } from './reactions-claim.ts';
+import { releaseLock } from './reactions-lifecycle.ts';
+import { contextUpdate } from './reactions-peer.ts';
+import { isLastTurn, whoseTurn, whyNeitherMayClaim } from './reactions-turn.ts';
+import { whyIncompatible } from './formats.ts';
 import { as, createStateConfig, does } from './setup.ts';
 
-const listens = does((memory, fact) => ({ remember: heard(memory, fact) }));
+const listens = does((context, fact) => ({ update: contextUpdate(context, fact) }));
 const exits = { later: [{ target: 'refused' }], mayNot: [{ target: 'refused' }] };
 
 /** Determines the turn again after news from the peer, unless a claim of this server is in progress. */
@@ -24,7 +24,7 @@ const reconsiders = {
 export const WAITING = createStateConfig({
   id: 'WAITING',
   initial: 'entered',
-  entry: does(() => ({ remember: { relief: null } })),
+  entry: does(() => ({ update: { relief: null } })),
   on: {
     channelUp: { actions: listens },
     hellosRenewed: { actions: listens },
@@ -32,10 +32,10 @@ export const WAITING = createStateConfig({
     sessionOffered: { actions: listens },
     channelLost: { actions: listens },
     lockLost: { actions: listens },
-    lockTaken: { actions: does(() => givesBack('the lock came too late')) },
+    lockTaken: { actions: does(() => releaseLock('the lock came too late')) },
     forceAsked: {
       target: '.resting',
-      actions: does((_, fact) => ({ remember: { force: as(fact, 'forceAsked').word } })),
+      actions: does((_, fact) => ({ update: { force: as(fact, 'forceAsked').request } })),
     },
   },
   states: {
@@ -54,37 +54,37 @@ export const WAITING = createStateConfig({
       after: { seekDelay: 'asking' },
     },
     asking: {
-      entry: does(() => ({ remember: { isFresh: false }, orders: [{ type: 'askGateway' }] })),
+      entry: does(() => ({ update: { isFresh: false }, effects: [{ type: 'askGateway' }] })),
       on: {
         ...reconsiders,
         gatewayAnswered: 'looking',
         gatewaySilent: {
           target: 'seeking',
           actions: does(() => ({
-            remember: { why: 'the gateway is not responding, so this server is cut off' },
+            update: { why: 'the gateway is not responding, so this server is cut off' },
           })),
         },
       },
     },
     looking: {
-      entry: does(() => ({ orders: [{ type: 'readShare' }] })),
+      entry: does(() => ({ effects: [{ type: 'readShare' }] })),
       on: {
         ...reconsiders,
         shareRead: [
           {
-            guard: ({ context, event }) => whyNotTry(context, event) === null,
+            guard: ({ context, event }) => whyNotTryLock(context, event) === null,
             target: 'resting',
           },
           {
             target: 'seeking',
-            actions: does((memory, fact) => ({
-              remember: { why: whyNotTry(memory, as(fact, 'shareRead')) ?? '' },
+            actions: does((context, fact) => ({
+              update: { why: whyNotTryLock(context, as(fact, 'shareRead')) ?? '' },
             })),
           },
         ],
         shareUnreachable: {
           target: 'seeking',
-          actions: does((_, fact) => ({ remember: { why: as(fact, 'shareUnreachable').why } })),
+          actions: does((_, fact) => ({ update: { why: as(fact, 'shareUnreachable').why } })),
         },
       },
     },
@@ -92,7 +92,7 @@ export const WAITING = createStateConfig({
     // With a channel ----------------------------------------------------------------------------------------
     /** Both servers read the share again, so that the turn is based on the current situation. */
     greeting: {
-      entry: does(() => ({ orders: [{ type: 'sayHello' }] })),
+      entry: does(() => ({ effects: [{ type: 'sayHello' }] })),
       on: { hellosRenewed: { target: 'met', actions: listens } },
       always: { guard: ({ context }) => context.met === null, target: 'seeking' },
     },
@@ -104,16 +104,16 @@ export const WAITING = createStateConfig({
           target: '#PASSIVE_SYNC',
           description: 'channel up, peer serves and has decided',
         },
-        { guard: ({ context }) => turn(context) === 'mine', target: 'resting' },
-        { guard: ({ context }) => turn(context) === 'theirs', target: 'yielding' },
-        { guard: ({ context }) => turn(context) === 'nobody', target: 'stuck' },
+        { guard: ({ context }) => whoseTurn(context) === 'mine', target: 'resting' },
+        { guard: ({ context }) => whoseTurn(context) === 'theirs', target: 'yielding' },
+        { guard: ({ context }) => whoseTurn(context) === 'nobody', target: 'stuck' },
         { target: 'attending' },
       ],
     },
     /** The peer is active or has not left its role yet, and will report what comes next. */
     attending: {
       entry: does(({ met, why }) => ({
-        remember: { why: met === null ? why : (whyApart(met.mine, met.theirs) ?? why) },
+        update: { why: met === null ? why : (whyIncompatible(met.mine, met.theirs) ?? why) },
       })),
       on: { ...reconsiders, sessionOffered: { target: 'met', actions: listens } },
       always: { guard: ({ context }) => context.met === null, target: 'seeking' },
@@ -124,19 +124,19 @@ export const WAITING = createStateConfig({
         sessionOffered: { target: 'met', actions: listens },
         peerCannotClaim: [
           { guard: ({ context }) => context.hasTried || isLastTurn(context), target: 'stuck' },
-          { target: 'met', actions: does(({ round }) => ({ remember: { round: round + 1 } })) },
+          { target: 'met', actions: does(({ round }) => ({ update: { round: round + 1 } })) },
         ],
       },
       after: {
         claimTimeout: [
           { guard: ({ context }) => isLastTurn(context), target: 'greeting' },
-          { target: 'met', actions: does(({ round }) => ({ remember: { round: round + 1 } })) },
+          { target: 'met', actions: does(({ round }) => ({ update: { round: round + 1 } })) },
         ],
       },
       always: { guard: ({ context }) => context.met === null, target: 'seeking' },
     },
     stuck: {
-      entry: does((memory) => ({ remember: { why: memory.hasTried ? memory.why : whyNobody(memory) } })),
+      entry: does((context) => ({ update: { why: context.hasTried ? context.why : whyNeitherMayClaim(context) } })),
       on: { ...reconsiders, sessionOffered: { target: 'met', actions: listens } },
       after: { passiveInterval: 'greeting' },
       always: { guard: ({ context }) => context.met === null, target: 'seeking' },
@@ -146,7 +146,7 @@ export const WAITING = createStateConfig({
      * offer that arrives during this time is kept.
      */
     backingOff: {
-      exit: does(() => ({ remember: { backsOff: false } })),
+      exit: does(() => ({ update: { backsOff: false } })),
       after: { passiveInterval: 'met' },
       always: { guard: ({ context }) => context.met === null, target: 'seeking' },
     },
@@ -155,7 +155,7 @@ export const WAITING = createStateConfig({
      * long.
      */
     handedOver: {
-      exit: does(() => ({ remember: { handsOver: false } })),
+      exit: does(() => ({ update: { handsOver: false } })),
       on: {
         sessionOffered: { target: 'met', actions: listens },
         peerCannotClaim: 'greeting',
@@ -197,9 +197,9 @@ export const WAITING = createStateConfig({
         {
           guard: ({ context }) => context.met !== null,
           target: 'yielding',
-          actions: does((memory) => ({
-            remember: { hasTried: true },
-            orders: [{ type: 'tellCannotClaim', why: memory.why }],
+          actions: does((context) => ({
+            update: { hasTried: true },
+            effects: [{ type: 'tellCannotClaim', why: context.why }],
           })),
         },
         { target: 'seeking' },

@@ -4,15 +4,15 @@
  */
 import { initialTransition, transition } from 'xstate';
 import { CLAIMING } from './claim-steps.ts';
-import type { PairFact, PairOrder, TimerFact } from './facts.ts';
+import type { PairFact, PairEffect, TimerFact } from './facts.ts';
 import { pairMachine } from './machine.ts';
-import { ownSession, peerState, type PairInput, type PairMemory } from './memory.ts';
+import { ownSession, peerState, type PairInput, type PairContext } from './memory.ts';
 import { serves, type ReplicationSession, type StateName } from './words.ts';
 
 /** The complete state of one server of the pair, as plain data that can be stored, compared and continued. */
 export type PairSnapshot = ReturnType<typeof initialTransition<typeof pairMachine>>[0];
 
-export type TimerOrder = Readonly<
+export type TimerEffect = Readonly<
   | { type: 'startTimer'; id: string; ms: number; fact: TimerFact }
   /** Has no effect if the timer has already expired. */
   | { type: 'stopTimer'; id: string }
@@ -20,8 +20,8 @@ export type TimerOrder = Readonly<
 
 export type PairStep = Readonly<{
   snapshot: PairSnapshot;
-  orders: readonly PairOrder[];
-  timers: readonly TimerOrder[];
+  effects: readonly PairEffect[];
+  timers: readonly TimerEffect[];
 }>;
 
 export function firstStep(input: PairInput): PairStep {
@@ -38,20 +38,20 @@ export function stepPair(snapshot: PairSnapshot, fact: PairFact | TimerFact): Pa
 type Action = ReturnType<typeof transition<typeof pairMachine>>[1][number];
 
 function stepFrom(snapshot: PairSnapshot, actions: readonly Action[]): PairStep {
-  const orders: PairOrder[] = [];
-  const timers: TimerOrder[] = [];
+  const effects: PairEffect[] = [];
+  const timers: TimerEffect[] = [];
   for (const action of actions) {
     // xstate types the parameters of its actions as unknown. `does` and `after` have set them.
     const params: unknown = action.params;
     const type: string = action.type;
-    if (type === 'order') orders.push(params as PairOrder);
+    if (type === 'order') effects.push(params as PairEffect);
     else if (type === 'xstate.raise') {
       const raised = params as { id: string; delay: number; event: TimerFact };
       timers.push({ type: 'startTimer', id: raised.id, ms: raised.delay, fact: raised.event });
     } else if (type === 'xstate.cancel')
       timers.push({ type: 'stopTimer', id: (params as { sendId: string }).sendId });
   }
-  return { snapshot, orders, timers };
+  return { snapshot, effects, timers };
 }
 
 /** Returns the name of the state, as in PROTOCOL.md §3. */
@@ -72,13 +72,13 @@ export function stepOf(snapshot: PairSnapshot): string {
   }
 }
 
-/** Returns true while this server is making a claim: from the effect `restJournal` until it is active or gives up. */
+/** Returns true while this server is making a claim: from the effect `quiesceJournal` until it is active or gives up. */
 export const isClaiming = (snapshot: PairSnapshot): boolean => snapshot.hasTag(CLAIMING);
 
-export const memoryOf = (snapshot: PairSnapshot): PairMemory => snapshot.context;
+export const contextOf = (snapshot: PairSnapshot): PairContext => snapshot.context;
 
 /** Returns the claim that this server follows as PASSIVE, for its hello (rule Resume). */
-export const followingOf = (snapshot: PairSnapshot): PairMemory['follows'] =>
+export const followingOf = (snapshot: PairSnapshot): PairContext['follows'] =>
   stateOf(snapshot) === 'PASSIVE' ? snapshot.context.follows : null;
 
 /** Returns the claim of this server; null if it is not active. */

@@ -24,7 +24,7 @@ export type StopNote = Readonly<{ pairId: PairId; lockId: LockId; version: Versi
  * Returns the note of a server that has stopped, under the current record. Null if the record names the other
  * server too, or another holder.
  */
-export function noteOf(me: ServerName, reading: ShareReading, end: JournalEnd): StopNote | null {
+export function stopNoteOf(me: ServerName, reading: ShareReading, end: JournalEnd): StopNote | null {
   if (reading.kind !== 'record') return null;
   const { pairId, lockId, version, holder, inSync } = reading.record;
   const isLast = holder === me && inSync[me] !== undefined && inSync[otherServer(me)] === undefined;
@@ -35,11 +35,11 @@ export function noteOf(me: ServerName, reading: ShareReading, end: JournalEnd): 
  * Returns the server whose note this server looks for. Null if the record names this server or there is no
  * record.
  */
-export const noteWanted = (me: ServerName, reading: ShareReading): ServerName | null =>
+export const stopNoteAuthor = (me: ServerName, reading: ShareReading): ServerName | null =>
   reading.kind === 'record' && reading.record.inSync[me] === undefined ? reading.record.holder : null;
 
 /** Adds the note to the reading if it was written under this record. */
-export function withNote(reading: ShareReading, note: StopNote | null): ShareReading {
+export function withStopNote(reading: ShareReading, note: StopNote | null): ShareReading {
   if (reading.kind !== 'record' || note === null) return reading;
   const { pairId, lockId, version } = reading.record;
   const counts = note.version === version && note.pairId === pairId && note.lockId === lockId;

@@ -5,7 +5,7 @@
  */
 import { pairMachine } from './machine.ts';
 
-export type Row = Readonly<{ from: string; when: string; to: string }>;
+export type TransitionRow = Readonly<{ from: string; when: string; to: string }>;
 
 /** The fields that are read of xstate's nodes, whose own type contains `any`. */
 type Node = Readonly<{
@@ -19,8 +19,8 @@ type Transition = Readonly<{ target?: readonly Node[] | undefined; description?:
 const top = (node: Node): string => node.path[0] ?? 'each';
 
 /** Returns each row once, sorted. */
-export function transitionTable(): Row[] {
-  const rows = new Map<string, Row>();
+export function transitionTable(): TransitionRow[] {
+  const rows = new Map<string, TransitionRow>();
   const visit = (node: Node): void => {
     for (const transition of [...[...node.transitions.values()].flat(), ...(node.always ?? [])])
       for (const target of transition.target ?? []) {
@@ -34,4 +34,4 @@ export function transitionTable(): Row[] {
   return [...rows.values()].sort((a, b) => (rowText(a) < rowText(b) ? -1 : 1));
 }
 
-export const rowText = ({ from, when, to }: Row): string => `${from} | ${when} | ${to}`;
+export const rowText = ({ from, when, to }: TransitionRow): string => `${from} | ${when} | ${to}`;

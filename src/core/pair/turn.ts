@@ -3,9 +3,9 @@
  * function of both hellos, so both servers get the same result. It only saves time, because the lock and the
  * record decide in the end. Source: PROTOCOL.md §2 Turn; REASONS.md B2.
  */
-import { mayClaim, type Refusal } from './claim.ts';
+import { mayClaim, type ClaimRefusal } from './claim.ts';
 import type { Hello } from './frames.ts';
-import { grounds, havingSeen } from './none.ts';
+import { claimBasis, withRecordSeen } from './none.ts';
 import { isNewer, otherServer, type ServerName, type ShareReading } from './words.ts';
 
 /**
@@ -34,17 +34,17 @@ export function turnOrder(mine: Hello, theirs: Hello): TurnOrder {
   return { order, refusals };
 }
 
-function refusalOf(own: Hello, other: Hello): Refusal {
+function refusalOf(own: Hello, other: Hello): ClaimRefusal {
   if (own.share.kind === 'unreachable') return "it can't reach the share";
   const reading = asReading(own);
-  const base = grounds(own.store, reading, other.store, {
+  const base = claimBasis(own.store, reading, other.store, {
     me: own.server,
     mayFoundAlone: false,
   });
   if (base.kind === 'nothing') return base.why;
   if (base.kind === 'found') return null;
   const isR = reading.kind === 'record' && reading.record === base.record;
-  return mayClaim(own.server, isR ? own.store : havingSeen(own.store, base.record), base.record, null);
+  return mayClaim(own.server, isR ? own.store : withRecordSeen(own.store, base.record), base.record, null);
 }
 
 /**

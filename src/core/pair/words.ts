@@ -23,14 +23,14 @@ export type Version = Branded<number, 'Version'>;
  */
 export type Hold = Branded<number, 'Hold'>;
 
-const whole = (value: number): number => {
+const nonNegativeInteger = (value: number): number => {
   assert(Number.isSafeInteger(value) && value >= 0, `not a whole number: ${value}`);
   return value;
 };
-export const epoch = (value: number): Epoch => whole(value) as Epoch;
-export const seq = (value: number): Seq => whole(value) as Seq;
-export const version = (value: number): Version => whole(value) as Version;
-export const hold = (value: number): Hold => whole(value) as Hold;
+export const epoch = (value: number): Epoch => nonNegativeInteger(value) as Epoch;
+export const seq = (value: number): Seq => nonNegativeInteger(value) as Seq;
+export const version = (value: number): Version => nonNegativeInteger(value) as Version;
+export const hold = (value: number): Hold => nonNegativeInteger(value) as Hold;
 export const storeId = (value: string): StoreId => value as StoreId;
 export const pairId = (value: string): PairId => value as PairId;
 export const lockId = (value: string): LockId => value as LockId;

@@ -36,7 +36,7 @@ export type WriteStart = Readonly<{
   repairs: boolean;
 }>;
 
-export type WriteOrder = Readonly<
+export type WriteEffect = Readonly<
   /** Read both blocks afresh. Answered by `both`. */
   | { type: 'readBoth' }
   /** Rename these block files, so that they read as empty. Answered by `done`. */
@@ -88,7 +88,7 @@ export type WriteState = Readonly<{
   mark: Mark | null;
 }>;
 
-export type WriteStep = Readonly<{ state: WriteState; do: WriteOrder }>;
+export type WriteStep = Readonly<{ state: WriteState; do: WriteEffect }>;
 
 export function beginWrite(start: WriteStart): WriteStep {
   const none = version(0);
@@ -104,26 +104,26 @@ export function nextWrite(state: WriteState, input: WriteInput): WriteStep {
   if (input.type === 'failed') return end(state, { kind: 'unresolved', why: input.why });
   switch (state.place) {
     case 'look':
-      return looked(state, wanted(input, 'both'));
+      return afterFirstRead(state, expectInput(input, 'both'));
     case 'moveAside':
-      wanted(input, 'done');
+      expectInput(input, 'done');
       return { state: { ...state, place: 'look', isRepaired: true }, do: { type: 'readBoth' } };
     case 'announceFirst':
-      wanted(input, 'done');
+      expectInput(input, 'done');
       return put(state, 'announceSecond', 2, announcement(state));
     case 'announceSecond':
-      wanted(input, 'done');
+      expectInput(input, 'done');
       return { state: { ...state, place: 'lookAgain' }, do: { type: 'readPeer' } };
     case 'lookAgain':
-      return lookedAgain(state, wanted(input, 'peer').peer);
+      return afterSecondRead(state, expectInput(input, 'peer').peer);
     case 'putFirst':
-      wanted(input, 'done');
+      expectInput(input, 'done');
       return put(state, 'putSecond', 2, finished(state));
     case 'putSecond':
-      wanted(input, 'done');
+      expectInput(input, 'done');
       return { state: { ...state, place: 'lookLast' }, do: { type: 'readPeer' } };
     case 'lookLast':
-      return lookedLast(state, wanted(input, 'peer').peer);
+      return afterLastRead(state, expectInput(input, 'peer').peer);
     case 'ended':
       assert(false, 'a write that has ended goes no further');
       break;
@@ -133,7 +133,7 @@ export function nextWrite(state: WriteState, input: WriteInput): WriteStep {
 }
 
 /** Steps 1 and 2: checks the hold and the version, then announces. */
-function looked(state: WriteState, input: Extract<WriteInput, { type: 'both' }>): WriteStep {
+function afterFirstRead(state: WriteState, input: Extract<WriteInput, { type: 'both' }>): WriteStep {
   const { start } = state;
   const { primary, secondary } = input.blocks;
   const reading = readShare(primary, secondary, input.mark);
@@ -164,7 +164,7 @@ function looked(state: WriteState, input: Extract<WriteInput, { type: 'both' }>)
  * Step 3: checks whether the peer has announced a higher number or has finished a write. The version is that
  * of R over both blocks. Otherwise no server could replace its own record.
  */
-function lookedAgain(state: WriteState, peer: BlockReading): WriteStep {
+function afterSecondRead(state: WriteState, peer: BlockReading): WriteStep {
   const reading = readingWith(state, announcement(state), peer);
   const present = reading.kind === 'record' ? reading.record.version : version(0);
   if (reading.kind === 'damaged' || announcedIn(peer) > state.number || present !== state.replaces)
@@ -173,7 +173,7 @@ function lookedAgain(state: WriteState, peer: BlockReading): WriteStep {
 }
 
 /** Step 5: a server that has announced a higher number in the meantime may not have seen this record. */
-function lookedLast(state: WriteState, peer: BlockReading): WriteStep {
+function afterLastRead(state: WriteState, peer: BlockReading): WriteStep {
   const reading = readingWith(state, finished(state), peer);
   if (reading.kind === 'damaged')
     return end(state, { kind: 'unresolved', why: "the peer's block is damaged" });
@@ -213,7 +213,7 @@ export function numberAbove(server: ServerName, numbers: readonly Version[]): Ve
   return isNumberOf(server, next) ? next : version(next + 1);
 }
 
-function wanted<T extends WriteInput['type']>(input: WriteInput, type: T): Extract<WriteInput, { type: T }> {
+function expectInput<T extends WriteInput['type']>(input: WriteInput, type: T): Extract<WriteInput, { type: T }> {
   assert(isOfType(input, type), `rule Write awaits ${type}, not ${input.type}`);
   return input;
 }

@@ -3,14 +3,14 @@
  * ordinary switchover, and no claim depends on it. To add a reason, let both servers check a need, and add a line
  * to the table here. Source: PROTOCOL.md §2 Yield.
  */
-import { NEEDED_TO_CLAIM, type Lack, type Need } from './needs.ts';
+import { NEEDED_TO_CLAIM, type UnmetNeed, type Need } from './needs.ts';
 
 /**
  * The needs that a server meets and does not meet, according to its own checks. Needs that it can't check are in
  * neither list.
  */
 export type NeedsReport = Readonly<{
-  lacks: readonly Lack[];
+  lacks: readonly UnmetNeed[];
   /** Needs that are met with something to spare. */
   has: readonly string[];
 }>;
@@ -44,12 +44,12 @@ export function whyYield(
   if (peer === null || peer.lacks.some(({ need }) => NEEDED_TO_CLAIM.includes(need))) return null;
   for (const reason of YIELD_REASONS) {
     const { need } = reason;
-    const lack = own.lacks.find((one) => one.need === need);
+    const unmet = own.lacks.find((one) => one.need === need);
     const peerHas = peer.has.includes(need);
-    if (lack !== undefined && peerHas) return { ...reason, why: lack.why };
+    if (unmet !== undefined && peerHas) return { ...reason, why: unmet.why };
     // The passive may be worse off in a more serious matter.
     if (
-      lack === undefined &&
+      unmet === undefined &&
       !peerHas &&
       (own.has.includes(need) || peer.lacks.some((one) => one.need === need))
     )

@@ -4,12 +4,12 @@
  */
 import { ByteReader, type ByteWriter } from '../../base/index.ts';
 
-export function putPair(chunk: ByteWriter, key: Uint8Array, value: Uint8Array): void {
+export function putKeyValue(chunk: ByteWriter, key: Uint8Array, value: Uint8Array): void {
   chunk.bytes(key).bytes(value);
 }
 
-/** Returns the pairs of a chunk, as views into it. Throws `BytesEnded` if the chunk is incomplete. */
-export function* pairsIn(chunk: Uint8Array): Generator<{ key: Buffer; value: Buffer }> {
+/** Returns the pairs of a chunk, as views into it. Throws `TruncatedDataError` if the chunk is incomplete. */
+export function* keyValuesIn(chunk: Uint8Array): Generator<{ key: Buffer; value: Buffer }> {
   const reader = new ByteReader(chunk);
   while (reader.left > 0) yield { key: reader.bytes(), value: reader.bytes() };
 }

@@ -58,7 +58,7 @@ const EMPTY_HEAD = new Uint8Array(ENTRY_HEAD_BYTES);
  * Completes an entry begun with `openEntry`: fills in the head and takes the bytes. The body is not copied.
  */
 export function sealEntry(writer: ByteWriter, head: EntryHead): Entry {
-  const bytes = writer.taken();
+  const bytes = writer.take();
   const size = bytes.length - ENTRY_HEAD_BYTES;
   assert(size >= 0 && size <= ENTRY_BODY_BYTES_MAX, "an entry's body has too many bytes", size);
   bytes.writeUInt32LE(head.before, 4);
@@ -155,8 +155,8 @@ export function lastSeqOf(bytes: Buffer): Seq {
   return seq(last);
 }
 
-const kindOf = (word: number): EntryKind | null =>
-  word === MAGIC + KINDS.claim ? 'claim' : word === MAGIC + KINDS.batch ? 'batch' : null;
+const kindOf = (magic: number): EntryKind | null =>
+  magic === MAGIC + KINDS.claim ? 'claim' : magic === MAGIC + KINDS.batch ? 'batch' : null;
 
 const writeU64 = (bytes: Buffer, at: number, value: number): void => {
   bytes.writeUInt32LE(value % 0x1_0000_0000, at);

@@ -15,7 +15,7 @@ export {
   type EntryKind,
   type EntryReading,
 } from './entry.ts';
-export { pairsIn, putPair } from './chunk.ts';
+export { keyValuesIn, putKeyValue } from './chunk.ts';
 export { endOf, epochAt, epochsThrough, sharedEpochs } from './epoch-table.ts';
-export { follow, journalStart, type Position } from './position.ts';
+export { positionAfter, journalStart, type JournalPosition } from './position.ts';
 export { commonPoint, type CommonPoint, type JoinerJournal, type ServingJournal } from './tail.ts';

@@ -1,12 +1,12 @@
 /**
  * A position between two entries of a journal, and the check of the next entry. All entries from elsewhere (disk,
- * peer) go through `follow`: seq must be dense, the running checksum must match, and only the entry of a claim may
+ * peer) go through `positionAfter`: seq must be dense, the running checksum must match, and only the entry of a claim may
  * raise the epoch. Source: PROTOCOL.md §1 (journal), §2 Tail.
  */
 import { noStamp, type EpochStart, type Stamp } from '../pair/index.ts';
 import { claimIdIn, type Entry } from './entry.ts';
 
-export type Position = Readonly<{
+export type JournalPosition = Readonly<{
   /** The entry before this position. */
   last: Stamp;
   /** The running checksum after it. */
@@ -15,10 +15,10 @@ export type Position = Readonly<{
 }>;
 
 /** Before the very first entry. */
-export const journalStart: Position = { last: noStamp, chain: 0, epochs: [] };
+export const journalStart: JournalPosition = { last: noStamp, chain: 0, epochs: [] };
 
 /** Returns the position after `entry`, or the reason why it can't follow `position`. */
-export function follow(position: Position, entry: Entry): Position | string {
+export function positionAfter(position: JournalPosition, entry: Entry): JournalPosition | string {
   const { last, chain, epochs } = position;
   if (entry.seq !== last.seq + 1) return `entry ${entry.seq} after entry ${last.seq}`;
   if (entry.before !== chain) return `entry ${entry.seq} follows another entry ${last.seq}`;

@@ -6,7 +6,7 @@ import type { RepositoriesSettings, SwapsSettings } from './repository-options.t
 import { isIPv6 } from './swap.ts';
 
 /** `path`: from the top of the profile. */
-export type RepositoryFault = Readonly<{
+export type RepositoryIssue = Readonly<{
   path: readonly string[];
   found?: string;
   wanted: string;
@@ -21,13 +21,13 @@ export type RepositoryFault = Readonly<{
 export function checkRepositories(
   repositories: RepositoriesSettings,
   own: Readonly<Record<string, unknown>>,
-): RepositoryFault[] {
+): RepositoryIssue[] {
   const all = Object.entries(repositories);
   const patterns = all.flatMap(([name, { path, ignore, swapIn }]) => [
-    ...patternFaults(['repositories', name, 'ignore'], ignore, path),
-    ...patternFaults(['repositories', name, 'swapIn'], swapIn, path),
+    ...patternIssues(['repositories', name, 'ignore'], ignore, path),
+    ...patternIssues(['repositories', name, 'swapIn'], swapIn, path),
   ]);
-  const places = all.flatMap(([name, { path }], at): RepositoryFault[] => {
+  const pathIssues = all.flatMap(([name, { path }], at): RepositoryIssue[] => {
     const inside = Object.entries(own).find(
       ([, file]) => typeof file === 'string' && file !== '' && isWithin(file, path),
     );
@@ -47,7 +47,7 @@ export function checkRepositories(
           },
         ];
   });
-  return [...places, ...patterns];
+  return [...pathIssues, ...patterns];
 }
 
 /**
@@ -58,23 +58,23 @@ const FOREIGN_SIGN = /\*\*|^!|^\.\.?\/|\{.*,.*\}|\[(?:([a-z])\1|(?:\w-\w)+)\]|\\
 /** Several patterns in one text: `*.bak;*.old`, `Thumbs.db,desktop.ini`, `*.aa *.bb`. */
 const SEVERAL = /[*.].*;.*[*.]|\.\w+,[^\s*,]+\.\w+$|^\*\.[^\s,]+ +\*\./;
 
-function patternFaults(
+function patternIssues(
   path: readonly string[],
   patterns: readonly string[],
-  folder: string,
-): RepositoryFault[] {
+  directory: string,
+): RepositoryIssue[] {
   const wrong = patterns.filter(
     (pattern) =>
       FOREIGN_SIGN.test(pattern) ||
       SEVERAL.test(pattern) ||
-      (folder.startsWith('/') && isWithin(pattern, folder)),
+      (directory.startsWith('/') && isWithin(pattern, directory)),
   );
   const wanted =
     'names such as "*.log" or "cache", which match at every depth, or paths from the top of the directory such as "conf/local.yaml". The only wildcards are * and ?. Write several patterns as a list: ["*.log", "cache"]';
   return wrong.map((found) => ({ path, found, wanted, isWarning: true }));
 }
 
-const isWithin = (path: string, folder: string): boolean => `${plain(path)}/`.startsWith(`${plain(folder)}/`);
+const isWithin = (path: string, directory: string): boolean => `${plain(path)}/`.startsWith(`${plain(directory)}/`);
 const plain = (path: string): string =>
   path
     .replace(/^\.\//, '')
@@ -82,10 +82,10 @@ const plain = (path: string): string =>
     .replaceAll(/\/+(\.\/)*/g, '/');
 
 /** Checks that each address has only one partner. With two, it could not be changed back. */
-export function checkSwaps(swaps: SwapsSettings, repositories: RepositoriesSettings): RepositoryFault[] {
+export function checkSwaps(swaps: SwapsSettings, repositories: RepositoriesSettings): RepositoryIssue[] {
   const taken = new Map<string, string>();
   const wrong = Object.entries(swaps).flatMap(([name, addresses]) =>
-    (['primary', 'secondary'] as const).flatMap((server): RepositoryFault[] => {
+    (['primary', 'secondary'] as const).flatMap((server): RepositoryIssue[] => {
       const [address, path] = [addresses[server], ['swaps', name, server]];
       const other = taken.get(address);
       taken.set(address, `swaps.${name}.${server}`);

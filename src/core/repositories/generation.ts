@@ -7,7 +7,7 @@ export type Generation = Readonly<{
   by: string;
 }>;
 
-export const noteOf = (repository: string): string => `repository/${repository}`;
+export const generationKey = (repository: string): string => `repository/${repository}`;
 export const generationText = (generation: Generation): string => JSON.stringify(generation);
 
 /** Returns null if there is none yet. */

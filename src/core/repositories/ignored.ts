@@ -3,7 +3,7 @@
  * profile names.
  */
 
-const MOMENTARY = [
+const TEMPORARY_FILES = [
   '*~',
   '.*.sw?',
   '4913',
@@ -17,24 +17,24 @@ const MOMENTARY = [
   '.nfs*',
 ];
 
-export const ignoring = (patterns: readonly string[]): ((path: string) => boolean) =>
-  isMatching([...MOMENTARY, ...patterns]);
+export const ignoreMatcher = (patterns: readonly string[]): ((path: string) => boolean) =>
+  pathMatcher([...TEMPORARY_FILES, ...patterns]);
 
 /**
  * A pattern without a slash matches every file and directory of that name. One with a slash matches a path
  * from the top. `*` stands for any characters within one name, `?` for one character.
  */
-export function isMatching(given: readonly string[]): (path: string) => boolean {
+export function pathMatcher(given: readonly string[]): (path: string) => boolean {
   const patterns = given.flatMap(separate);
   const plain = (pattern: string): string => pattern.replace(/^\/|\/$/g, '');
-  const names = patterns.filter((pattern) => !isPlaced(pattern)).map(plain);
-  const places = patterns.filter(isPlaced).map((pattern) => plain(pattern).split('/'));
+  const names = patterns.filter((pattern) => !isAnchored(pattern)).map(plain);
+  const anchored = patterns.filter(isAnchored).map((pattern) => plain(pattern).split('/'));
   return (path) => {
     const parts = path.split('/');
     return (
-      parts.some((part) => names.some((name) => isLike(part, name))) ||
-      places.some(
-        (place) => place.length <= parts.length && place.every((name, at) => isLike(parts[at] ?? '', name)),
+      parts.some((part) => names.some((name) => matchesGlob(part, name))) ||
+      anchored.some(
+        (segments) => segments.length <= parts.length && segments.every((name, at) => matchesGlob(parts[at] ?? '', name)),
       )
     );
   };
@@ -51,10 +51,10 @@ const separate = (text: string): string[] =>
     .filter((pattern) => pattern !== '');
 
 /** A slash at the end only means that the pattern is for a directory. */
-const isPlaced = (pattern: string): boolean => pattern.replace(/\/$/, '').includes('/');
+const isAnchored = (pattern: string): boolean => pattern.replace(/\/$/, '').includes('/');
 
 /** Goes back only to the last `*`, so that no pattern takes long. */
-export function isLike(text: string, pattern: string): boolean {
+export function matchesGlob(text: string, pattern: string): boolean {
   let [at, of, star, from] = [0, 0, -1, 0];
   while (at < text.length) {
     const wanted = pattern[of];

@@ -3,28 +3,28 @@
  * which changes are complete, and what to publish and install. They have no side effects; `runtime/repositories`
  * executes the decisions.
  */
-export { differences, isOfList, isSame, type Difference, type Seen, type Sight } from './differences.ts';
+export { differences, concernsManifest, matchesEntry, type Difference, type FileStat, type ScanResult } from './differences.ts';
 export {
-  countOf,
-  foldersOf,
-  isFolder,
-  isRights,
+  manifestFileCount,
+  parentDirectoriesOf,
+  isDirectoryPath,
+  isValidPermissions,
   LINK,
   NO_CONTENT,
-  NOTHING,
-  OWN_FOLDER,
-  rowLine,
-  rowsFrom,
-  sizeOf,
-  whyNoPath,
-  type FileList,
-  type Row,
+  EMPTY_MANIFEST,
+  OWN_DIRECTORY,
+  manifestLine,
+  parseManifestLine,
+  manifestBytes,
+  whyInvalidPath,
+  type Manifest,
+  type ManifestEntry,
 } from './file-list.ts';
-export { generationFrom, generationText, noteOf, type Generation } from './generation.ts';
-export { ignoring } from './ignored.ts';
-export { movesFor, pathOf, type Former, type Move } from './installation.ts';
-export { whyNoLink } from './links.ts';
-export { nextList } from './publication.ts';
-export { isSwappedIn, swapping } from './swap.ts';
-export { Settling } from './settling.ts';
-export { done, type Steps } from './steps.ts';
+export { generationFrom, generationText, generationKey, type Generation } from './generation.ts';
+export { ignoreMatcher } from './ignored.ts';
+export { planMoves, pathOfMove, type FileOrigin, type FileMove } from './installation.ts';
+export { whyInvalidLink } from './links.ts';
+export { nextManifest } from './publication.ts';
+export { swapMatcher, addressSwapper } from './swap.ts';
+export { ChangeDebouncer } from './settling.ts';
+export { runToCompletion, type ChunkedWork } from './steps.ts';

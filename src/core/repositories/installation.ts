@@ -2,61 +2,61 @@
  * Plans an installation: the moves that make a directory match a manifest. Nothing is deleted: removed files are
  * set aside.
  */
-import { isSame, type Difference } from './differences.ts';
-import { isFolder, type FileList, type Row } from './file-list.ts';
-import { entriesOf, entryOf } from './publication.ts';
+import { matchesEntry, type Difference } from './differences.ts';
+import { isDirectoryPath, type Manifest, type ManifestEntry } from './file-list.ts';
+import { topLevelNamesOf, topLevelNameOf } from './publication.ts';
 import type { SyncKind } from './repository-options.ts';
-import type { Steps } from './steps.ts';
+import type { ChunkedWork } from './steps.ts';
 
 /**
  * `known`: an earlier list contained it, so the other server had it too. `foreign`: it was created or changed
  * on this server.
  */
-export type Former = 'known' | 'foreign';
+export type FileOrigin = 'known' | 'foreign';
 
-export type Move = Readonly<
-  | { type: 'place'; row: Row; /** The file now at that path; null if none. */ former: Former | null }
-  | { type: 'remove'; path: string; former: Former }
+export type FileMove = Readonly<
+  | { type: 'place'; row: ManifestEntry; /** The file now at that path; null if none. */ former: FileOrigin | null }
+  | { type: 'remove'; path: string; former: FileOrigin }
 >;
 
 export type Installation = Readonly<{
   sync: SyncKind;
-  list: FileList;
+  list: Manifest;
   /** The lists that the directory last matched; empty if it never matched any. */
-  bases: readonly FileList[];
+  bases: readonly Manifest[];
   /** Differences between the directory and `list`. All these files have been read. */
   changes: readonly Difference[];
   /** For partial synchronisation: entries whose installation has already started. */
   begun: readonly string[];
 }>;
 
-export const pathOf = (move: Move): string => (move.type === 'place' ? move.row.path : move.path);
+export const pathOfMove = (move: FileMove): string => (move.type === 'place' ? move.row.path : move.path);
 
 /**
  * Returns the steps in the order of execution. Removals come first, because they may be in the way of new
  * files.
  */
-export function* movesFor(installation: Installation): Steps<Move[]> {
+export function* planMoves(installation: Installation): ChunkedWork<FileMove[]> {
   const { sync, bases, changes } = installation;
   const isWanted = sync === 'full' ? () => true : yield* wantedEntries(installation);
-  const former = ({ path, hash }: Difference): Former =>
+  const former = ({ path, hash }: Difference): FileOrigin =>
     bases.some((base) => base.get(path)?.hash === hash) ? 'known' : 'foreign';
-  const [removals, folders, moves]: [Move[], Move[], Move[]] = [[], [], []];
+  const [removals, directories, moves]: [FileMove[], FileMove[], FileMove[]] = [[], [], []];
   for (const change of changes) {
     yield;
-    const { path, row, seen } = change;
-    if (isSame(change) || !isWanted(entryOf(path))) continue;
-    if (isFolder(path)) {
+    const { path, row, stat } = change;
+    if (matchesEntry(change) || !isWanted(topLevelNameOf(path))) continue;
+    if (isDirectoryPath(path)) {
       // A directory is removed with its last file.
-      if (row !== null) folders.push({ type: 'place', row, former: null });
+      if (row !== null) directories.push({ type: 'place', row, former: null });
       continue;
     }
-    if (row !== null) moves.push({ type: 'place', row, former: seen === null ? null : former(change) });
+    if (row !== null) moves.push({ type: 'place', row, former: stat === null ? null : former(change) });
     else if (sync === 'full') removals.push({ type: 'remove', path, former: former(change) });
   }
   // A directory gets its permissions before its files, so that no other user can read them in between.
-  folders.sort((a, b) => (pathOf(a) < pathOf(b) ? -1 : 1));
-  return removals.concat(folders, moves);
+  directories.sort((a, b) => (pathOfMove(a) < pathOfMove(b) ? -1 : 1));
+  return removals.concat(directories, moves);
 }
 
 /**
@@ -69,20 +69,20 @@ function* wantedEntries({
   changes,
   list,
   begun,
-}: Installation): Steps<(entry: string) => boolean> {
+}: Installation): ChunkedWork<(entry: string) => boolean> {
   if (sync === 'none') return () => false;
   const had = new Set<string>();
-  for (const base of bases) for (const entry of yield* entriesOf(base)) had.add(entry);
+  for (const base of bases) for (const entry of yield* topLevelNamesOf(base)) had.add(entry);
   const [missing, there] = [new Map<string, number>(), new Set<string>()];
-  for (const { path, seen } of changes) {
+  for (const { path, stat } of changes) {
     yield;
-    if (seen === null) missing.set(entryOf(path), (missing.get(entryOf(path)) ?? 0) + 1);
-    else there.add(entryOf(path));
+    if (stat === null) missing.set(topLevelNameOf(path), (missing.get(topLevelNameOf(path)) ?? 0) + 1);
+    else there.add(topLevelNameOf(path));
   }
   const rows = new Map<string, number>();
   for (const path of list.keys()) {
     yield;
-    rows.set(entryOf(path), (rows.get(entryOf(path)) ?? 0) + 1);
+    rows.set(topLevelNameOf(path), (rows.get(topLevelNameOf(path)) ?? 0) + 1);
   }
   return (entry) =>
     begun.includes(entry) || (!had.has(entry) && !there.has(entry) && missing.get(entry) === rows.get(entry));

@@ -4,13 +4,13 @@
  */
 
 /** The same limit as in Linux. */
-const THROUGH_MAX = 40;
+const LINK_DEPTH_MAX = 40;
 
 /**
  * `targetOf`: returns the target of the link at a path; undefined if it is not a link. Returns why the link
  * can't be copied; null if it can.
  */
-export function whyNoLink(
+export function whyInvalidLink(
   path: string,
   target: string,
   targetOf: (path: string) => string | undefined = () => undefined,
@@ -18,9 +18,9 @@ export function whyNoLink(
   const outside = `it points outside the directory, to ${target}`;
   if (target.startsWith('/') || target === '') return outside;
   const at = path.split('/').slice(0, -1);
-  const way = target.split('/').reverse();
-  for (let through = 0; way.length > 0;) {
-    const part = way.pop() ?? '';
+  const remaining = target.split('/').reverse();
+  for (let depth = 0; remaining.length > 0;) {
+    const part = remaining.pop() ?? '';
     if (part === '' || part === '.') continue;
     if (part === '..') {
       if (at.pop() === undefined) return outside;
@@ -29,10 +29,10 @@ export function whyNoLink(
     at.push(part);
     const next = targetOf(at.join('/'));
     if (next === undefined) continue;
-    through += 1;
-    if (next.startsWith('/') || through > THROUGH_MAX) return outside;
+    depth += 1;
+    if (next.startsWith('/') || depth > LINK_DEPTH_MAX) return outside;
     at.pop();
-    way.push(...next.split('/').reverse());
+    remaining.push(...next.split('/').reverse());
   }
   return null;
 }

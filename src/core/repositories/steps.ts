@@ -2,12 +2,12 @@
  * Chunked work on long lists, which can be interrupted at each `yield`. A repository may have 100,000 files, and
  * messages must wait no longer than a few steps take.
  */
-export type Steps<T> = Generator<undefined, T, undefined>;
+export type ChunkedWork<T> = Generator<undefined, T, undefined>;
 
 /** Runs all steps without interruption. */
-export function done<T>(steps: Steps<T>): T {
+export function runToCompletion<T>(work: ChunkedWork<T>): T {
   for (;;) {
-    const step = steps.next();
+    const step = work.next();
     if (step.done === true) return step.value;
   }
 }

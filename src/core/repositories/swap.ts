@@ -3,7 +3,7 @@
  * the secondary contains the secondary's. Swapping twice changes nothing. So both servers agree on one form of
  * each file, that of the primary.
  */
-import { isMatching } from './ignored.ts';
+import { pathMatcher } from './ignored.ts';
 
 export type Swap = Readonly<{ primary: string; secondary: string }>;
 
@@ -22,11 +22,11 @@ const TEXT_FILES = [
 ];
 
 /** Selects files by name or path, as in `ignore`. */
-export const isSwappedIn = (patterns: readonly string[]): ((path: string) => boolean) =>
-  isMatching(patterns.length === 0 ? TEXT_FILES : patterns);
+export const swapMatcher = (patterns: readonly string[]): ((path: string) => boolean) =>
+  pathMatcher(patterns.length === 0 ? TEXT_FILES : patterns);
 
 /** Replaces only complete addresses: 10.0.0.1 is not part of 10.0.0.10, nor plant of plant.example.org. */
-export function swapping(swaps: readonly Swap[]): (text: string) => string {
+export function addressSwapper(swaps: readonly Swap[]): (text: string) => string {
   const partners = new Map(
     swaps.flatMap(({ primary, secondary }) => [
       [primary, secondary],

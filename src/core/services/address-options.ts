@@ -1,6 +1,6 @@
 /** Options for floating addresses (virtual IPs), which follow the active server. Profile section `addresses`. */
 import { named, text, type ValuesOf } from '../../base/index.ts';
-import type { ServiceFault } from './service-options.ts';
+import type { ServiceIssue } from './service-options.ts';
 
 const addressOption = {
   address: text(
@@ -16,7 +16,7 @@ export const addressesOption = named(
   { countMax: 16 },
 );
 
-export type Address = ValuesOf<typeof addressOption>;
+export type AddressOptions = ValuesOf<typeof addressOption>;
 export type Addresses = ValuesOf<typeof addressesOption>;
 
 const BYTE = '(?:25[0-5]|2[0-4]\\d|1?\\d?\\d)';
@@ -28,7 +28,7 @@ function isNetwork(text: string): boolean {
   return six === undefined ? NETWORK.test(text) : URL.canParse(`http://[${six}]`);
 }
 
-export const checkAddresses = (addresses: Addresses): ServiceFault[] =>
+export const checkAddresses = (addresses: Addresses): ServiceIssue[] =>
   Object.entries(addresses).flatMap(([name, { address, interface: device }]) => [
     ...(isNetwork(address)
       ? []

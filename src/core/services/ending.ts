@@ -1,17 +1,17 @@
 /** Determines the order in which services stop, and how long this may take for all of them. */
-import type { ServiceOptions, Services } from './service-options.ts';
+import type { ServiceOptions, ServiceDefinitions } from './service-options.ts';
 
 /** Time that a service may take beyond its `stopTimeout`: to be killed, and to be recognised as hanging. */
-const MORE_MS = 5_000;
+const STOP_MARGIN_MS = 5_000;
 
-type Named = Readonly<{ name: string; options: ServiceOptions }>;
+type NamedService = Readonly<{ name: string; options: ServiceOptions }>;
 
 /**
  * Returns true if `later` must have stopped before `earlier` does. A service with `up` keeps its place in the
  * order of all services, because programs may have their files on the disk that it mounts, or provide that
  * disk.
  */
-export const restsOn = (later: Named, earlier: Named): boolean =>
+export const mustStopBefore = (later: NamedService, earlier: NamedService): boolean =>
   later.options.needs.includes(earlier.name) || later.options.up.length > 0 || earlier.options.up.length > 0;
 
 /**
@@ -19,18 +19,18 @@ export const restsOn = (later: Named, earlier: Named): boolean =>
  * `up`. The latter doesn't apply if one has `autostart: false`, because it may be missing, or `run: one`,
  * because it may be on another server.
  */
-export const uses = (later: Named, earlier: Named): boolean =>
+export const requiresService = (later: NamedService, earlier: NamedService): boolean =>
   later.options.needs.includes(earlier.name) ||
   (earlier.options.up.length > 0 &&
     earlier.options.autostart &&
     [earlier, later].every(({ options }) => options.run === 'active'));
 
 /** Milliseconds after which every service has stopped or is known to hang. */
-export function endMsMax(services: Services): number {
-  const ends: (Named & { ms: number })[] = [];
+export function serviceStopMsMax(services: ServiceDefinitions): number {
+  const stops: (NamedService & { ms: number })[] = [];
   for (const [name, options] of Object.entries(services).toReversed()) {
-    const before = ends.filter((later) => restsOn(later, { name, options })).map(({ ms }) => ms);
-    ends.push({ name, options, ms: Math.max(0, ...before) + options.stopTimeout + MORE_MS });
+    const before = stops.filter((later) => mustStopBefore(later, { name, options })).map(({ ms }) => ms);
+    stops.push({ name, options, ms: Math.max(0, ...before) + options.stopTimeout + STOP_MARGIN_MS });
   }
-  return Math.max(0, ...ends.map(({ ms }) => ms));
+  return Math.max(0, ...stops.map(({ ms }) => ms));
 }

@@ -5,23 +5,23 @@
 export {
   KILL_AFTER_MS,
   NO_SERVICES,
-  REST_MORE_MS,
-  RoleLease,
-  type Answer,
-  type Question,
-  type Role,
+  LEASE_MARGIN_MS,
+  ServiceLease,
+  type LeaseResponse,
+  type LeaseRequest,
+  type ServiceRole,
 } from './lease.ts';
 export {
-  Roster,
-  type Ended,
-  type ServiceOrder,
-  type ServiceStanding,
+  ServiceScheduler,
+  type ProcessExit,
+  type ServiceEffect,
+  type ServiceStatus,
   type ServiceState,
-  type Situation,
-  type Word,
+  type SchedulerInput,
+  type OperatorOverride,
 } from './roster.ts';
-export { endMsMax } from './ending.ts';
-export { RowLease, type Row } from './row-lease.ts';
+export { serviceStopMsMax } from './ending.ts';
+export { RegistryLease, type RegistryRow } from './row-lease.ts';
 export { type RegistryOptions } from './registry-options.ts';
-export { type Address, type Addresses } from './address-options.ts';
-export { leaseMsOf, withoutFolders, type ServiceOptions, type Services } from './service-options.ts';
+export { type AddressOptions, type Addresses } from './address-options.ts';
+export { serviceLeaseMs, withoutRepositories, type ServiceOptions, type ServiceDefinitions } from './service-options.ts';

@@ -17,11 +17,11 @@
 /** Time between SIGTERM and SIGKILL when the lease has expired. */
 export const KILL_AFTER_MS = 1_000;
 /** Time that the other server waits in addition to the lease: for `KILL_AFTER_MS`, and for a slow machine. */
-export const REST_MORE_MS = 2_000;
+export const LEASE_MARGIN_MS = 2_000;
 
 /** Identifies a server's term by the epoch of its claim. Each new claim has a higher one. */
-export type Question = Readonly<{ token: number }>;
-export type Answer = Readonly<{
+export type LeaseRequest = Readonly<{ token: number }>;
+export type LeaseResponse = Readonly<{
   /** The highest token known to this server. */
   token: number;
   /** Services that are still running on it. */
@@ -34,7 +34,7 @@ export type Answer = Readonly<{
 export const NO_SERVICES = { token: 0, running: null } as const;
 
 /** This server's role in the pair. */
-export type Role = Readonly<{
+export type ServiceRole = Readonly<{
   /** Null if it is not active. */
   token: number | null;
   /** No record, written or attempted, names the other server. */
@@ -46,10 +46,10 @@ export type Role = Readonly<{
 type Term = Readonly<{
   token: number;
   /** The last response of the other server in this term; null if there was none. */
-  others: Readonly<{ running: readonly string[]; at: number }> | null;
+  peerResponse: Readonly<{ running: readonly string[]; at: number }> | null;
 }>;
 
-export class RoleLease {
+export class ServiceLease {
   readonly #leaseMs: number;
   #term: Term | null = null;
   #until = -Infinity;
@@ -79,7 +79,7 @@ export class RoleLease {
    * Call this often, and at every change of the pair's state, because a server may join and be named within a
    * moment.
    */
-  see({ token, isAlone, isJoining }: Role, now: number): void {
+  update({ token, isAlone, isJoining }: ServiceRole, now: number): void {
     if (isJoining) this.#promisedAt = now;
     if (token === null) {
       // Running services may take the time that they already had to stop.
@@ -87,26 +87,26 @@ export class RoleLease {
       return;
     }
     if (this.#term?.token !== token) {
-      this.#term = { token, others: null };
+      this.#term = { token, peerResponse: null };
       this.#highest = Math.max(this.#highest, token);
     }
-    if (isAlone) this.#lasts(now);
+    if (isAlone) this.#extend(now);
   }
 
-  /** `asked.at`: a time before the request was sent. */
-  answered(
-    { token, running }: Answer | typeof NO_SERVICES,
-    asked: Question & Readonly<{ at: number }>,
+  /** `request.at`: a time before the request was sent. */
+  onResponse(
+    { token, running }: LeaseResponse | typeof NO_SERVICES,
+    request: LeaseRequest & Readonly<{ at: number }>,
     now: number,
   ): void {
     this.#highest = Math.max(this.#highest, token);
-    if (this.#term?.token !== asked.token || this.token === null) return;
-    if (running !== null) this.#term = { token: asked.token, others: { running, at: now } };
-    this.#lasts(asked.at);
+    if (this.#term?.token !== request.token || this.token === null) return;
+    if (running !== null) this.#term = { token: request.token, peerResponse: { running, at: now } };
+    this.#extend(request.at);
   }
 
   /** `running`: services that are running or about to start here. */
-  answer({ token }: Question, running: readonly string[], now: number): Answer {
+  respond({ token }: LeaseRequest, running: readonly string[], now: number): LeaseResponse {
     if (token >= this.#highest) {
       this.#highest = token;
       this.#promisedAt = now;
@@ -117,14 +117,14 @@ export class RoleLease {
   /** Returns null if the service may start now. Otherwise returns when it may, as far as that is known. */
   waitsUntil(service: string, now: number): number | null {
     if (this.token === null || this.#term === null || this.#until <= now) return Infinity;
-    const { others } = this.#term;
-    if (others !== null && !others.running.includes(service)) return null;
-    const from = Math.max(this.#promisedAt, others?.at ?? -Infinity);
-    const at = from + this.#leaseMs + REST_MORE_MS;
+    const { peerResponse } = this.#term;
+    if (peerResponse !== null && !peerResponse.running.includes(service)) return null;
+    const from = Math.max(this.#promisedAt, peerResponse?.at ?? -Infinity);
+    const at = from + this.#leaseMs + LEASE_MARGIN_MS;
     return now >= at ? null : at;
   }
 
-  #lasts(from: number): void {
+  #extend(from: number): void {
     this.#until = Math.max(this.#until, from + this.#leaseMs);
   }
 }

@@ -1,12 +1,12 @@
 /** The options of services and addresses, and the rules between them. */
-export { addressesOption, checkAddresses, type Address, type Addresses } from './address-options.ts';
-export { endMsMax } from './ending.ts';
+export { addressesOption, checkAddresses, type AddressOptions, type Addresses } from './address-options.ts';
+export { serviceStopMsMax } from './ending.ts';
 export { checkRegistry, registryOptions, type RegistryOptions } from './registry-options.ts';
 export {
   checkServices,
-  leaseMsOf,
+  serviceLeaseMs,
   servicesOption,
   serviceTimeOptions,
   type ServiceOptions,
-  type Services,
+  type ServiceDefinitions,
 } from './service-options.ts';

@@ -3,7 +3,7 @@
  * `registry`.
  */
 import { choice, milliseconds, path, text, type Options } from '../../base/index.ts';
-import type { ServiceFault } from './service-options.ts';
+import type { ServiceIssue } from './service-options.ts';
 
 export const registryOptions = {
   kind: choice(
@@ -52,7 +52,7 @@ export const registryOptions = {
 export type RegistryOptions = Options<typeof registryOptions>;
 
 /** The URL scheme of each kind of database. */
-const BEGINNINGS = { postgres: /^postgres(ql)?:\/\//, mariadb: /^(mariadb|mysql):\/\// } as const;
+const URL_SCHEMES = { postgres: /^postgres(ql)?:\/\//, mariadb: /^(mariadb|mysql):\/\// } as const;
 
 /** TLS parameters after the database name. They have the same names as in MySQL's own programs. */
 const TLS = '(ssl-mode=(disabled|required|verify_ca|verify_identity)|ssl-ca=[^&]+)';
@@ -60,8 +60,8 @@ const TLS = '(ssl-mode=(disabled|required|verify_ca|verify_identity)|ssl-ca=[^&]
 const PART = '([^/?#%]|%[\\da-f]{2})+';
 const MARIADB_URL = new RegExp(`^\\w+://${PART}/${PART}(\\?${TLS}(&${TLS})*)?$`, 'i');
 
-export const checkRegistry = ({ kind, url, heartbeat, lease }: RegistryOptions): ServiceFault[] => [
-  ...(kind === 'pair' ? [] : urlFaults(kind, url)),
+export const checkRegistry = ({ kind, url, heartbeat, lease }: RegistryOptions): ServiceIssue[] => [
+  ...(kind === 'pair' ? [] : urlIssues(kind, url)),
   ...(lease < 3 * heartbeat
     ? [
         {
@@ -74,21 +74,21 @@ export const checkRegistry = ({ kind, url, heartbeat, lease }: RegistryOptions):
 ];
 
 /** Checks the address. Errors show only its start, because it may contain a password. */
-function urlFaults(kind: keyof typeof BEGINNINGS, url: string): ServiceFault[] {
-  const fault = (found: string, wanted: string): ServiceFault[] => [
+function urlIssues(kind: keyof typeof URL_SCHEMES, url: string): ServiceIssue[] {
+  const issue = (found: string, wanted: string): ServiceIssue[] => [
     { path: ['registry', 'url'], found, wanted },
   ];
   const wanted = `the address of the database, for example ${kind}://lockstep@db.example.org/site`;
-  if (!BEGINNINGS[kind].test(url)) {
-    const [beginning = ''] = /^[\w+.:-]{1,32}:\/\//.exec(url) ?? [];
-    const [other] = Object.entries(BEGINNINGS).find(([, one]) => one.test(url)) ?? [];
-    return fault(beginning, other === undefined ? wanted : `${wanted}; or registry.kind: ${other}`);
+  if (!URL_SCHEMES[kind].test(url)) {
+    const [scheme = ''] = /^[\w+.:-]{1,32}:\/\//.exec(url) ?? [];
+    const [other] = Object.entries(URL_SCHEMES).find(([, one]) => one.test(url)) ?? [];
+    return issue(scheme, other === undefined ? wanted : `${wanted}; or registry.kind: ${other}`);
   }
   // The library would look for `localhost` in the certificate.
   if (kind === 'mariadb' && /^\w+:\/\/([^/]*@)?(\[|[\d.]+[:/]).*verify_identity/i.test(url))
-    return fault('', 'the host name instead of the IP address, because ssl-mode=VERIFY_IDENTITY checks it');
+    return issue('', 'the host name instead of the IP address, because ssl-mode=VERIFY_IDENTITY checks it');
   if (kind === 'mariadb' && !MARIADB_URL.test(url))
-    return fault(
+    return issue(
       '',
       `${wanted}, with the password in registry.passwordFile. For TLS, append ?ssl-mode=REQUIRED or ?ssl-mode=VERIFY_IDENTITY&ssl-ca=/etc/lockstep/database.crt`,
     );

@@ -9,15 +9,15 @@
  * No server depends on another machine's clock: an owner counts from before its renewal was written, and the
  * next one from after it was read.
  */
-import { REST_MORE_MS } from './lease.ts';
+import { LEASE_MARGIN_MS } from './lease.ts';
 
 /** `owner`: null if there is none. */
-export type Row = Readonly<{ owner: string | null; token: number; beats: number }>;
+export type RegistryRow = Readonly<{ owner: string | null; token: number; beats: number }>;
 
-export class RowLease {
+export class RegistryLease {
   readonly #me: string;
   readonly #leaseMs: number;
-  #seen: Readonly<{ row: Row; at: number }> | null = null;
+  #lastChange: Readonly<{ row: RegistryRow; at: number }> | null = null;
   /** The highest token ever seen. */
   #highest = 0;
   /**
@@ -34,53 +34,53 @@ export class RowLease {
   }
 
   /** Records the row as it was just read. */
-  see(row: Row, now: number): void {
-    const former = this.#seen?.row;
+  update(row: RegistryRow, now: number): void {
+    const previous = this.#lastChange?.row;
     const isSame =
-      former !== undefined &&
-      former.owner === row.owner &&
-      former.token === row.token &&
-      former.beats === row.beats;
-    if (!isSame) this.#seen = { row, at: now };
+      previous !== undefined &&
+      previous.owner === row.owner &&
+      previous.token === row.token &&
+      previous.beats === row.beats;
+    if (!isSame) this.#lastChange = { row, at: now };
     this.#highest = Math.max(this.#highest, row.token);
     if (row.token > 0) return;
     this.#wasEmptied ||= this.#unownedBeats !== null && this.#unownedBeats !== row.beats;
     this.#unownedBeats = row.beats;
   }
 
-  get row(): Row | null {
-    return this.#seen?.row ?? null;
+  get row(): RegistryRow | null {
+    return this.#lastChange?.row ?? null;
   }
 
   /**
    * Returns the row if this server may take it in its present form. Null if it belongs to another server or
    * already to this one.
    */
-  takeable(now: number): Row | null {
-    if (this.#seen === null || this.token(now) !== null) return null;
-    const { row, at } = this.#seen;
+  acquirableRow(now: number): RegistryRow | null {
+    if (this.#lastChange === null || this.token(now) !== null) return null;
+    const { row, at } = this.#lastChange;
     // An earlier process of this server has left no running programs.
     const isFree = row.owner === null || row.owner === this.#me;
     // A registry that was restored or has lost its data doesn't know the present owner.
     const isKnown = row.token >= this.#highest && !(row.token === 0 && this.#wasEmptied);
-    return (isFree && isKnown) || now - at > this.#leaseMs + REST_MORE_MS ? row : null;
+    return (isFree && isKnown) || now - at > this.#leaseMs + LEASE_MARGIN_MS ? row : null;
   }
 
-  /** The registry has given the service to this server. `askedAt`: a time before the request. */
-  taken(token: number, askedAt: number): void {
+  /** The registry has given the service to this server. `requestedAt`: a time before the request. */
+  onAcquired(token: number, requestedAt: number): void {
     this.#highest = Math.max(this.#highest, token);
-    this.#own = { token, until: askedAt + this.#leaseMs };
+    this.#own = { token, until: requestedAt + this.#leaseMs };
   }
 
   /** The registry has renewed it. If the lease has expired in the meantime, a new token is needed. */
-  kept(askedAt: number, now: number): void {
+  onRenewed(requestedAt: number, now: number): void {
     const token = this.token(now);
-    if (token === null) this.lost();
-    else this.taken(token, askedAt);
+    if (token === null) this.onLost();
+    else this.onAcquired(token, requestedAt);
   }
 
   /** This server no longer has the service. */
-  lost(): void {
+  onLost(): void {
     this.#own = null;
   }
 

@@ -16,7 +16,7 @@ import {
 } from '../../base/index.ts';
 
 const HOUR_MS = 3_600_000;
-const WORDS = { countMax: 100 };
+const ARGUMENT_LIMITS = { countMax: 100 };
 const NO_SHELL =
   "Write the program's full path, then its arguments. They are passed as written, without a shell.";
 
@@ -24,7 +24,7 @@ const serviceOption = {
   command: list(
     'a word',
     `Program to run. ${NO_SHELL} If it exits with 0, its work is done, and it runs again after the next takeover. Otherwise it is restarted.`,
-    WORDS,
+    ARGUMENT_LIMITS,
   ),
   folder: path(
     '',
@@ -43,9 +43,9 @@ const serviceOption = {
   up: list(
     'a word',
     `Command to run when this server becomes active, for example to mount a disk. Use it instead of \`command\`. ${NO_SHELL}`,
-    WORDS,
+    ARGUMENT_LIMITS,
   ),
-  down: list('a word', `Command that undoes \`up\`. ${NO_SHELL}`, WORDS),
+  down: list('a word', `Command that undoes \`up\`. ${NO_SHELL}`, ARGUMENT_LIMITS),
   run: choice(
     'active',
     ['active', 'one'] as const,
@@ -76,7 +76,7 @@ const serviceOption = {
   check: list(
     'a word',
     `Health check: exit code 0 means that the service is healthy. ${NO_SHELL} Empty: none.`,
-    WORDS,
+    ARGUMENT_LIMITS,
   ),
   checkInterval: milliseconds(30_000, 'Interval between health checks.', { min: 100, max: HOUR_MS }),
   checkTimeout: milliseconds(10_000, 'Timeout for a health check.', { min: 100, max: HOUR_MS }),
@@ -116,7 +116,7 @@ export const serviceTimeOptions = {
 } as const;
 
 export type ServiceOptions = ValuesOf<typeof serviceOption>;
-export type Services = ValuesOf<typeof servicesOption>;
+export type ServiceDefinitions = ValuesOf<typeof servicesOption>;
 
 type Times = Options<typeof serviceTimeOptions> &
   Readonly<{ peerTimeout: number; activeLockReacquisitionInterval: number }>;
@@ -128,17 +128,17 @@ type Times = Options<typeof serviceTimeOptions> &
 const leaseMsMin = ({ peerTimeout, activeLockReacquisitionInterval }: Times): number =>
   peerTimeout + activeLockReacquisitionInterval + 1_000;
 
-export const leaseMsOf = (times: Times): number => times.serviceLease || leaseMsMin(times) + 1_000;
+export const serviceLeaseMs = (times: Times): number => times.serviceLease || leaseMsMin(times) + 1_000;
 
 /** `path`: from the top of the profile. */
-export type ServiceFault = Readonly<{ path: readonly string[]; found?: unknown; wanted: string }>;
+export type ServiceIssue = Readonly<{ path: readonly string[]; found?: unknown; wanted: string }>;
 
 /** Checks that the options of the services are consistent. */
 export function checkServices(
-  services: Services,
+  services: ServiceDefinitions,
   times: Times,
   repositories: readonly string[],
-): ServiceFault[] {
+): ServiceIssue[] {
   const names = Object.keys(services);
   const least = leaseMsMin(times);
   const isShort = names.length > 0 && times.serviceLease > 0 && times.serviceLease < least;
@@ -153,15 +153,15 @@ export function checkServices(
         ]
       : []),
     ...Object.entries(services).flatMap(([name, service]) =>
-      [...keyFaults(service), ...needFaults(name, services, repositories)].map((fault) => ({
-        ...fault,
-        path: ['services', name, ...fault.path],
+      [...keyIssues(service), ...dependencyIssues(name, services, repositories)].map((issue) => ({
+        ...issue,
+        path: ['services', name, ...issue.path],
       })),
     ),
   ];
 }
 
-function needFaults(name: string, services: Services, repositories: readonly string[]): ServiceFault[] {
+function dependencyIssues(name: string, services: ServiceDefinitions, repositories: readonly string[]): ServiceIssue[] {
   const follows = (one: string): boolean => services[one]?.run === 'active';
   const names = Object.keys(services);
   const earlier = follows(name) ? names.slice(0, names.indexOf(name)).filter(follows) : [];
@@ -179,7 +179,7 @@ function needFaults(name: string, services: Services, repositories: readonly str
  * Returns the services without the repositories in `needs`. If a repository and a service have the same name, it
  * means the repository.
  */
-export const withoutFolders = (services: Services, repositories: readonly string[]): Services =>
+export const withoutRepositories = (services: ServiceDefinitions, repositories: readonly string[]): ServiceDefinitions =>
   Object.fromEntries(
     Object.entries(services).map(([name, service]) => [
       name,
@@ -187,53 +187,53 @@ export const withoutFolders = (services: Services, repositories: readonly string
     ]),
   );
 
-function keyFaults(service: ServiceOptions): ServiceFault[] {
-  const faults: ServiceFault[] = [];
+function keyIssues(service: ServiceOptions): ServiceIssue[] {
+  const issues: ServiceIssue[] = [];
   for (const key of ['command', 'up', 'down', 'check'] as const) {
     const [program] = service[key];
     if (program !== undefined && !program.startsWith('/'))
-      faults.push({ path: [key], found: program, wanted: 'the full path of a program, then its arguments' });
+      issues.push({ path: [key], found: program, wanted: 'the full path of a program, then its arguments' });
   }
   if (service.command.length > 0 && service.up.length + service.down.length > 0)
-    faults.push({
+    issues.push({
       path: ['up'],
       wanted: 'no `up` or `down` together with a command. Use a separate service before this one',
     });
   if (service.folder !== '' && service.command.length > 0 === (service.topic !== ''))
-    faults.push({ path: ['folder'], wanted: 'either a command or a topic for the files' });
+    issues.push({ path: ['folder'], wanted: 'either a command or a topic for the files' });
   if (service.folder === '' && service.topic !== '')
-    faults.push({
+    issues.push({
       path: ['topic'],
       found: service.topic,
       wanted: 'a `folder` whose files are published to it',
     });
   if (/^\$|[+#\u0000]/.test(service.topic))
-    faults.push({
+    issues.push({
       path: ['topic'],
       found: service.topic,
       wanted: 'a topic that has no wildcards and does not start with $',
     });
   if (service.topic !== '' && service.run !== 'active')
-    faults.push({
+    issues.push({
       path: ['run'],
       found: service.run,
       wanted: 'active, because only the active server can publish',
     });
   if (service.up.length > 0 !== service.down.length > 0)
-    faults.push({ path: [service.up.length > 0 ? 'up' : 'down'], wanted: 'both up and down' });
+    issues.push({ path: [service.up.length > 0 ? 'up' : 'down'], wanted: 'both up and down' });
   if (service.whenChanged === 'restart' && service.needs.length === 0)
-    faults.push({
+    issues.push({
       path: ['whenChanged'],
       found: service.whenChanged,
       wanted: 'nothing, or in `needs` the repositories whose files it uses',
     });
   if (service.whenFailed === 'switchover' && service.run !== 'active')
-    faults.push({
+    issues.push({
       path: ['whenFailed'],
       found: service.whenFailed,
       wanted: 'nothing, because with `run: one` another server takes the service anyway',
     });
   if (service.user !== '' && !/^[A-Za-z_][\w.-]*$/.test(service.user))
-    faults.push({ path: ['user'], found: service.user, wanted: 'the name of a system user' });
-  return faults;
+    issues.push({ path: ['user'], found: service.user, wanted: 'the name of a system user' });
+  return issues;
 }

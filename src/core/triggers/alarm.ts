@@ -4,14 +4,14 @@
  * Source: docs/ALARMS.md.
  */
 import type { Condition } from '../../base/index.ts';
-import { eventTable, isEnd, subjectOf, type PairEvent } from '../events/index.ts';
+import { eventTypes, endsCondition, subjectOf, type PairEvent } from '../events/index.ts';
 import type { Trigger } from './trigger-options.ts';
 
 /** What survives a failover. */
-export type Memory = Readonly<{
+export type AlertHistory = Readonly<{
   /** Time of the last notice; null if there was none. */
   toldAt: number | null;
-  /** Severity of that notice; see `gravityOf`. */
+  /** Severity of that notice; see `severityOf`. */
   gravity: number;
   /** Number of matching events since then, and the last one. */
   unsaid: number;
@@ -24,7 +24,7 @@ export type Memory = Readonly<{
   isHushed: boolean;
 }>;
 
-export const NEW_MEMORY: Memory = {
+export const EMPTY_ALERT_HISTORY: AlertHistory = {
   toldAt: null,
   gravity: 0,
   unsaid: 0,
@@ -35,61 +35,61 @@ export const NEW_MEMORY: Memory = {
 };
 
 /** Maximum number of subjects to store for a notice. */
-const ABOUT_MAX = 20;
+const SUBJECTS_MAX = 20;
 
 /** Something to report. `past`: it has started and is already over. `test`: nothing has happened. */
-export type Notice = Readonly<{ phase: 'begun' | 'over' | 'past' | 'test'; count: number; event: PairEvent }>;
+export type AlertNotice = Readonly<{ phase: 'begun' | 'over' | 'past' | 'test'; count: number; event: PairEvent }>;
 
 /** A shorter interruption does not count as the end. */
-const OVER_MS = 10_000;
+const RESOLVE_MS = 10_000;
 
-type Present = Readonly<{ event: PairEvent; since: number; isCounted: boolean }>;
+type ActiveCondition = Readonly<{ event: PairEvent; since: number; isCounted: boolean }>;
 
-export class Alarm {
+export class AlertPolicy {
   readonly #trigger: Trigger;
-  #memory: Memory;
+  #history: AlertHistory;
   /** The events that match now, by subject. */
-  readonly #present = new Map<string, Present>();
+  readonly #active = new Map<string, ActiveCondition>();
   /** The event that ended the condition; null if it has not ended or this is not known. */
-  #over: PairEvent | null = null;
+  #resolvedBy: PairEvent | null = null;
   /** Muting has ended, but it is not known yet which events still apply. */
-  #isAnew: boolean;
+  #isJustUnmuted: boolean;
 
-  constructor(trigger: Trigger, memory: Memory = NEW_MEMORY) {
+  constructor(trigger: Trigger, history: AlertHistory = EMPTY_ALERT_HISTORY) {
     this.#trigger = trigger;
-    this.#memory = memory;
-    this.#isAnew = memory.isHushed;
+    this.#history = history;
+    this.#isJustUnmuted = history.isHushed;
   }
 
-  get memory(): Memory {
-    return this.#memory;
+  get history(): AlertHistory {
+    return this.#history;
   }
 
   matches({ type, fields }: PairEvent): boolean {
     const { on, when } = this.#trigger;
     return (
       type === on &&
-      Object.entries(when).every(([name, condition]) => isMet(condition, Reflect.get(fields, name)))
+      Object.entries(when).every(([name, condition]) => meetsCondition(condition, Reflect.get(fields, name)))
     );
   }
 
-  take(event: PairEvent): void {
+  onEvent(event: PairEvent): void {
     if (event.type !== this.#trigger.on) return;
-    const isMatch = this.matches(event) && !isEnd(event);
+    const isMatch = this.matches(event) && !endsCondition(event);
     const subject = subjectOf(event);
-    if (!eventTable[event.type].isLasting) {
-      if (isMatch && (!this.#memory.isHushed || eventTable[event.type].isEnduring)) this.#count(event);
+    if (!eventTypes[event.type].isLasting) {
+      if (isMatch && (!this.#history.isHushed || eventTypes[event.type].isEnduring)) this.#count(event);
     } else if (isMatch) {
-      const since = this.#present.get(subject)?.since ?? event.at;
-      this.#present.set(subject, { event, since, isCounted: false });
-      this.#over = null;
+      const since = this.#active.get(subject)?.since ?? event.at;
+      this.#active.set(subject, { event, since, isCounted: false });
+      this.#resolvedBy = null;
     } else {
-      const wasSo = this.#present.delete(subject);
-      const { about } = this.#memory;
+      const wasActive = this.#active.delete(subject);
+      const { about } = this.#history;
       // After a failover, this server does not know everything that was reported. A service that is healthy
       // says nothing about another one.
-      const isIts = wasSo || about.length === 0 || about.includes(subject);
-      if (this.#present.size === 0 && isIts) this.#over ??= event;
+      const isIts = wasActive || about.length === 0 || about.includes(subject);
+      if (this.#active.size === 0 && isIts) this.#resolvedBy ??= event;
     }
   }
 
@@ -100,108 +100,108 @@ export class Alarm {
   resume(events: readonly PairEvent[]): void {
     for (const event of events) {
       const subject = subjectOf(event);
-      if (this.#present.get(subject)?.event === event) continue;
-      this.take(event);
-      const present = this.#present.get(subject);
-      if (present?.event === event && this.#memory.isOpen && !this.#isAnew)
-        this.#present.set(subject, { ...present, isCounted: true });
+      if (this.#active.get(subject)?.event === event) continue;
+      this.onEvent(event);
+      const condition = this.#active.get(subject);
+      if (condition?.event === event && this.#history.isOpen && !this.#isJustUnmuted)
+        this.#active.set(subject, { ...condition, isCounted: true });
     }
-    this.#isAnew = false;
+    this.#isJustUnmuted = false;
   }
 
   /**
    * Mutes the trigger. Events that start and end meanwhile are forgotten. Those that still apply afterwards
    * count as new.
    */
-  hush(): void {
-    for (const [subject, present] of this.#present)
-      if (present.isCounted) this.#present.set(subject, { ...present, isCounted: false });
-    const { isHushed, last } = this.#memory;
-    const isForgotten = last !== null && !eventTable[last.type].isEnduring;
+  mute(): void {
+    for (const [subject, condition] of this.#active)
+      if (condition.isCounted) this.#active.set(subject, { ...condition, isCounted: false });
+    const { isHushed, last } = this.#history;
+    const isForgotten = last !== null && !eventTypes[last.type].isEnduring;
     if (isHushed && !isForgotten) return;
-    this.#memory = { ...this.#memory, isHushed: true, ...(isForgotten ? { unsaid: 0, last: null } : {}) };
+    this.#history = { ...this.#history, isHushed: true, ...(isForgotten ? { unsaid: 0, last: null } : {}) };
   }
 
   /** Returns what to report now, and counts it as reported. */
-  due(now: number): Notice | null {
-    if (this.#memory.isHushed) this.#memory = { ...this.#memory, isHushed: false, toldAt: null };
-    for (const [subject, present] of this.#present)
-      if (!present.isCounted && now >= present.since + this.#trigger.for) {
-        this.#present.set(subject, { ...present, isCounted: true });
-        this.#count(present.event);
+  takeDue(now: number): AlertNotice | null {
+    if (this.#history.isHushed) this.#history = { ...this.#history, isHushed: false, toldAt: null };
+    for (const [subject, condition] of this.#active)
+      if (!condition.isCounted && now >= condition.since + this.#trigger.for) {
+        this.#active.set(subject, { ...condition, isCounted: true });
+        this.#count(condition.event);
       }
-    const { unsaid: count, last, isOpen } = this.#memory;
-    const isOver = this.#present.size === 0 && eventTable[this.#trigger.on].isLasting;
-    if (last !== null && now >= this.#mayTellAt(last)) {
-      this.#memory = {
+    const { unsaid: count, last, isOpen } = this.#history;
+    const isResolved = this.#active.size === 0 && eventTypes[this.#trigger.on].isLasting;
+    if (last !== null && now >= this.#nextAllowedAt(last)) {
+      this.#history = {
         toldAt: now,
-        gravity: gravityOf(last),
+        gravity: severityOf(last),
         unsaid: 0,
         last: null,
-        isOpen: !isOver && this.#isLasting,
-        about: isOver ? [] : [...this.#present.keys()].slice(0, ABOUT_MAX),
+        isOpen: !isResolved && this.#isLasting,
+        about: isResolved ? [] : [...this.#active.keys()].slice(0, SUBJECTS_MAX),
         isHushed: false,
       };
-      return { phase: isOver ? 'past' : 'begun', count, event: last };
+      return { phase: isResolved ? 'past' : 'begun', count, event: last };
     }
-    if (!isOpen || this.#over === null || now < this.#over.at + this.#overMs) return null;
-    this.#memory = { ...this.#memory, unsaid: 0, last: null, isOpen: false, about: [] };
-    return this.#trigger.whenOver ? { phase: 'over', count, event: this.#over } : null;
+    if (!isOpen || this.#resolvedBy === null || now < this.#resolvedBy.at + this.#resolveMs) return null;
+    this.#history = { ...this.#history, unsaid: 0, last: null, isOpen: false, about: [] };
+    return this.#trigger.whenOver ? { phase: 'over', count, event: this.#resolvedBy } : null;
   }
 
   /** Returns when to call `takeDue` again; null if only after the next event. */
-  next(): number | null {
-    const { last, isOpen } = this.#memory;
+  nextDueAt(): number | null {
+    const { last, isOpen } = this.#history;
     const times = [
-      ...[...this.#present.values()]
+      ...[...this.#active.values()]
         .filter(({ isCounted }) => !isCounted)
         .map(({ since }) => since + this.#trigger.for),
-      ...(last === null ? [] : [this.#mayTellAt(last)]),
-      ...(isOpen && this.#over !== null ? [this.#over.at + this.#overMs] : []),
+      ...(last === null ? [] : [this.#nextAllowedAt(last)]),
+      ...(isOpen && this.#resolvedBy !== null ? [this.#resolvedBy.at + this.#resolveMs] : []),
     ];
     return times.length === 0 ? null : Math.min(...times);
   }
 
   #count(event: PairEvent): void {
-    this.#memory = { ...this.#memory, unsaid: this.#memory.unsaid + 1, last: event };
+    this.#history = { ...this.#history, unsaid: this.#history.unsaid + 1, last: event };
   }
 
   /** A deterioration is reported immediately, whatever `atMostEvery` is. */
-  #mayTellAt(last: PairEvent): number {
-    const { toldAt, gravity } = this.#memory;
-    return toldAt === null || gravityOf(last) > gravity ? 0 : toldAt + this.#trigger.atMostEvery;
+  #nextAllowedAt(last: PairEvent): number {
+    const { toldAt, gravity } = this.#history;
+    return toldAt === null || severityOf(last) > gravity ? 0 : toldAt + this.#trigger.atMostEvery;
   }
 
   get #isLasting(): boolean {
-    return eventTable[this.#trigger.on].isLasting;
+    return eventTypes[this.#trigger.on].isLasting;
   }
 
-  get #overMs(): number {
-    return Math.max(OVER_MS, this.#trigger.for);
+  get #resolveMs(): number {
+    return Math.max(RESOLVE_MS, this.#trigger.for);
   }
 }
 
-const GRAVITY: readonly string[] = ['PROTECTED', 'CATCHING UP', 'AT RISK', 'ALONE', 'DOWN'];
+const SEVERITY: readonly string[] = ['PROTECTED', 'CATCHING UP', 'AT RISK', 'ALONE', 'DOWN'];
 
 /** Only the pair's verdict has different severities. */
-const gravityOf = (event: PairEvent): number =>
-  event.type === 'verdict' ? GRAVITY.indexOf(event.fields.word) : 0;
+const severityOf = (event: PairEvent): number =>
+  event.type === 'verdict' ? SEVERITY.indexOf(event.fields.word) : 0;
 
 /** Returns true if a field meets the condition of a trigger. Ignores case. */
-export function isMet(condition: Condition, value: unknown): boolean {
+export function meetsCondition(condition: Condition, value: unknown): boolean {
   if ('above' in condition) return Number(value) > condition.above;
   if ('below' in condition) return Number(value) < condition.below;
   const text = String(value).toLowerCase();
   return 'anyOf' in condition
     ? condition.anyOf.some((one) => one.toLowerCase() === text)
-    : isLike(text, condition.matches.toLowerCase().split('*'));
+    : matchesPattern(text, condition.matches.toLowerCase().split('*'));
 }
 
 /**
  * Finds the pieces in their order, the first at the start and the last at the end. A regular expression could
  * take very long for some texts.
  */
-function isLike(text: string, [first = '', ...rest]: readonly string[]): boolean {
+function matchesPattern(text: string, [first = '', ...rest]: readonly string[]): boolean {
   if (!text.startsWith(first)) return false;
   const last = rest.pop();
   if (last === undefined) return text === first;

@@ -3,17 +3,17 @@
  * address or command that could be secret.
  */
 import type { Condition } from '../../base/index.ts';
-import type { Way } from './owed.ts';
+import type { AlertMethod } from './owed.ts';
 import type { Trigger } from './trigger-options.ts';
 
 /** For example `verdict with word AT RISK or ALONE, for 30 s`. */
-export function conditionText({ on, when, for: lasting }: Trigger): string {
-  const conditions = Object.entries(when).map(([field, condition]) => `${field} ${wordsOf(condition)}`);
+export function triggerConditionText({ on, when, for: lasting }: Trigger): string {
+  const conditions = Object.entries(when).map(([field, condition]) => `${field} ${describeCondition(condition)}`);
   const event = conditions.length === 0 ? on : `${on} with ${conditions.join(', ')}`;
-  return lasting === 0 ? event : `${event}, for ${spanText(lasting)}`;
+  return lasting === 0 ? event : `${event}, for ${exactDurationText(lasting)}`;
 }
 
-function wordsOf(condition: Condition): string {
+function describeCondition(condition: Condition): string {
   if ('anyOf' in condition) {
     const last = condition.anyOf.at(-1) ?? '';
     return condition.anyOf.length < 2 ? last : `${condition.anyOf.slice(0, -1).join(', ')} or ${last}`;
@@ -31,14 +31,14 @@ const UNITS = [
 ] as const;
 
 /** Uses the largest unit that gives a whole number, for example `90 min`. */
-export function spanText(ms: number): string {
+export function exactDurationText(ms: number): string {
   const [size, unit] = UNITS.find(([one]) => ms >= one && ms % one === 0) ?? [1, 'ms'];
   return `${ms / size} ${unit}`;
 }
 
 /** Chat programs have a secret in the path of the URL, and SMS gateways get theirs as an argument. */
-export function recipientOf({ email, script, webhook, message }: Trigger, way: Way): string {
-  switch (way) {
+export function recipientOf({ email, script, webhook, message }: Trigger, method: AlertMethod): string {
+  switch (method) {
     case 'email':
       return email.to.join(', ');
     case 'script':

@@ -6,7 +6,7 @@
 import type { PairEvent } from '../events/index.ts';
 
 /** Fields whose content comes from clients and other people. */
-const OUTSIDE: Readonly<Partial<Record<PairEvent['type'], readonly string[]>>> = {
+const UNTRUSTED_FIELDS: Readonly<Partial<Record<PairEvent['type'], readonly string[]>>> = {
   queue: ['client'],
   dropped: ['client'],
   // A database quotes the payload that it refuses.
@@ -23,11 +23,11 @@ const FULL_WIDTH = 0xfee0;
 const wide = (sign: string): string => String.fromCodePoint((sign.codePointAt(0) ?? 0) + FULL_WIDTH);
 
 /** These programs also turn plain URLs into links. */
-export const withoutMarkup = (text: string): string =>
+export const escapeMarkup = (text: string): string =>
   text.replaceAll(SIGNS, wide).replaceAll('://', `:${wide('/')}${wide('/')}`);
 
-export function forChat(event: PairEvent): PairEvent {
+export function escapeEventMarkup(event: PairEvent): PairEvent {
   const fields: Record<string, string | number> = { ...event.fields };
-  for (const name of OUTSIDE[event.type] ?? []) fields[name] = withoutMarkup(String(fields[name]));
+  for (const name of UNTRUSTED_FIELDS[event.type] ?? []) fields[name] = escapeMarkup(String(fields[name]));
   return { ...event, fields } as PairEvent; // Returns the same fields with safe texts. Their types stay the same.
 }

@@ -3,13 +3,13 @@
  * an alert is due.
  */
 import type { Condition } from '../../base/index.ts';
-import { eventTable, type Field } from '../events/index.ts';
-import { isMet } from './alarm.ts';
+import { eventTypes, type EventField } from '../events/index.ts';
+import { meetsCondition } from './alarm.ts';
 import type { MailOptions, Trigger, Triggers } from './trigger-options.ts';
-import { COMMON_FIELDS, fieldsIn } from './template.ts';
+import { COMMON_FIELDS, templateFieldNames } from './template.ts';
 
 /** `path`: from the top of the profile. */
-export type TriggerFault = Readonly<{
+export type TriggerIssue = Readonly<{
   path: readonly string[];
   found?: unknown;
   wanted: string;
@@ -20,57 +20,57 @@ export type TriggerFault = Readonly<{
 /** The names defined in the profile, keyed by the event field in which they appear. */
 export type NamesByField = Readonly<Record<string, readonly string[]>>;
 
-export const checkTriggers = (triggers: Triggers, mail: MailOptions, names: NamesByField): TriggerFault[] => [
-  ...hostFaults(mail),
+export const checkTriggers = (triggers: Triggers, mail: MailOptions, names: NamesByField): TriggerIssue[] => [
+  ...hostIssues(mail),
   ...Object.entries(triggers).flatMap(([name, trigger]) =>
-    [...wayFaults(trigger, mail), ...conditionFaults(trigger, names), ...templateFaults(trigger)].map(
-      (fault) => ({
-        ...fault,
-        path: fault.path[0] === 'mail' ? fault.path : ['triggers', name, ...fault.path],
+    [...methodIssues(trigger, mail), ...conditionIssues(trigger, names), ...templateIssues(trigger)].map(
+      (issue) => ({
+        ...issue,
+        path: issue.path[0] === 'mail' ? issue.path : ['triggers', name, ...issue.path],
       }),
     ),
   ),
 ];
 
 /** Warns if `mail.host` contains more than a host name. It could not be resolved, and every e-mail would be lost. */
-function hostFaults({ host }: MailOptions): TriggerFault[] {
+function hostIssues({ host }: MailOptions): TriggerIssue[] {
   const [, name, port] = /^(?:\w+:\/+)?([^:/\s]+)(?::(\d+))?\/*$/.exec(host) ?? [];
   if (name === undefined || name === host) return [];
   const wanted = `only the host: ${name}${port === undefined ? '' : `, with the port in mail.port: ${port}`}`;
   return [{ path: ['mail', 'host'], found: host, wanted, isWarning: true }];
 }
 
-function wayFaults({ email, script, webhook, message }: Trigger, mail: MailOptions): TriggerFault[] {
-  const faults: TriggerFault[] = [];
-  const wrong = (path: readonly string[], found: unknown, wanted: string): void =>
-    void faults.push({ path, found, wanted });
+function methodIssues({ email, script, webhook, message }: Trigger, mail: MailOptions): TriggerIssue[] {
+  const issues: TriggerIssue[] = [];
+  const addIssue = (path: readonly string[], found: unknown, wanted: string): void =>
+    void issues.push({ path, found, wanted });
   if (email.to.length === 0 && script.length === 0 && webhook.url === '' && message.topic === '')
-    wrong([], {}, 'at least one of email.to, script, webhook.url and message.topic');
+    addIssue([], {}, 'at least one of email.to, script, webhook.url and message.topic');
   for (const address of email.to)
-    if (!isAddress(address)) wrong(['email', 'to'], address, 'addresses such as ops@example.org');
+    if (!isAddress(address)) addIssue(['email', 'to'], address, 'addresses such as ops@example.org');
   if (email.to.length > 0 && mail.host === '')
-    wrong(['mail', 'host'], mail.host, 'a mail server, because triggers send e-mails');
+    addIssue(['mail', 'host'], mail.host, 'a mail server, because triggers send e-mails');
   if (email.to.length > 0 && !isAddress(mail.from))
-    wrong(
+    addIssue(
       ['mail', 'from'],
       mail.from,
       'an address such as lockstep@example.org, because triggers send e-mails',
     );
   if (script[0] !== undefined && !script[0].startsWith('/'))
-    wrong(['script'], script[0], 'the full path of a program, then its arguments');
+    addIssue(['script'], script[0], 'the full path of a program, then its arguments');
   if (webhook.url !== '' && !/^https?:\/\/[^\s{}]+$/.test(webhook.url))
-    wrong(
+    addIssue(
       ['webhook', 'url'],
       hostIn(webhook.url),
       'an address that starts with http:// or https:// and contains no event fields',
     );
   if (message.topic !== '' && /^\$|[+#{}\u0000-\u001f]/.test(message.topic))
-    wrong(
+    addIssue(
       ['message', 'topic'],
       message.topic,
       'a topic that has no wildcards or event fields and does not start with $',
     );
-  return faults;
+  return issues;
 }
 
 /** Hides everything after the host, because that part may be a secret that allows sending messages. */
@@ -82,9 +82,9 @@ function hostIn(url: string): string {
 /** True for a single plain address, without a display name or a comment. */
 const isAddress = (text: string): boolean => /^[^\s@<>()[\]\\,;:"]{1,64}@[A-Za-z0-9.-]{1,255}$/.test(text);
 
-function conditionFaults({ on, when, for: lasting }: Trigger, names: NamesByField): TriggerFault[] {
-  const { fields, isLasting } = eventTable[on];
-  const known: Readonly<Record<string, Field>> = fields;
+function conditionIssues({ on, when, for: lasting }: Trigger, names: NamesByField): TriggerIssue[] {
+  const { fields, isLasting } = eventTypes[on];
+  const known: Readonly<Record<string, EventField>> = fields;
   const unknown = Object.entries(when).flatMap(([name, condition]) => {
     const path = ['when', name];
     const field = Object.hasOwn(known, name) ? known[name] : undefined;
@@ -99,7 +99,7 @@ function conditionFaults({ on, when, for: lasting }: Trigger, names: NamesByFiel
     const isNumeric = 'above' in condition || 'below' in condition;
     if (isNumeric && field.kind !== 'number')
       return [{ path, wanted: `one or more texts, because ${name} is not a number` }];
-    const never = neverMet(field, condition, names[name] ?? field.choices);
+    const never = unsatisfiableIssue(field, condition, names[name] ?? field.choices);
     return never === null ? [] : [{ path, ...never, isWarning: true }];
   });
   return lasting > 0 && !isLasting
@@ -108,41 +108,41 @@ function conditionFaults({ on, when, for: lasting }: Trigger, names: NamesByFiel
 }
 
 /** Returns an error if the field can never meet the condition; otherwise null. */
-function neverMet(
-  { kind, isExact, isOperator }: Field,
+function unsatisfiableIssue(
+  { kind, isExact, isOperator }: EventField,
   condition: Condition,
-  choices: Field['choices'],
-): Pick<TriggerFault, 'found' | 'wanted'> | null {
-  const words = 'anyOf' in condition ? condition.anyOf : 'matches' in condition ? [condition.matches] : [];
-  if (kind === 'number' && words.length > 0 && isExact !== true) {
-    const [, sign, bound = words[0] ?? ''] = /^\s*([<>])?=?\s*(.*)$/.exec(words[0] ?? '') ?? [];
+  choices: EventField['choices'],
+): Pick<TriggerIssue, 'found' | 'wanted'> | null {
+  const values = 'anyOf' in condition ? condition.anyOf : 'matches' in condition ? [condition.matches] : [];
+  if (kind === 'number' && values.length > 0 && isExact !== true) {
+    const [, sign, bound = values[0] ?? ''] = /^\s*([<>])?=?\s*(.*)$/.exec(values[0] ?? '') ?? [];
     const example = `{ ${sign === '<' ? 'below' : 'above'}: ${bound} }`;
-    return { found: words[0], wanted: `above or below with a number, for example ${example}` };
+    return { found: values[0], wanted: `above or below with a number, for example ${example}` };
   }
-  const several = isOperator === true ? words.find((word) => word.includes(',')) : undefined;
+  const several = isOperator === true ? values.find((value) => value.includes(',')) : undefined;
   if (several !== undefined) {
     const names = several.split(',').map((name) => name.trim());
     return { found: several, wanted: `one name. Write several as a list: [${names.join(', ')}]` };
   }
-  const wrong = words.find(
-    (word) =>
-      choices?.every((one) => !isMet('matches' in condition ? condition : { anyOf: [word] }, one)) === true,
+  const invalid = values.find(
+    (value) =>
+      choices?.every((one) => !meetsCondition('matches' in condition ? condition : { anyOf: [value] }, one)) === true,
   );
-  return wrong === undefined || choices === undefined
+  return invalid === undefined || choices === undefined
     ? null
     : {
-        found: wrong,
+        found: invalid,
         wanted:
           choices.length === 0
             ? 'a name from the profile, but it has none'
-            : 'anyOf' in condition && wrong.includes('*')
-              ? `one of ${choices.join(', ')}, or a pattern such as { matches: "${wrong}" }`
+            : 'anyOf' in condition && invalid.includes('*')
+              ? `one of ${choices.join(', ')}, or a pattern such as { matches: "${invalid}" }`
               : `one of ${choices.join(', ')}. Write several as a list: [${choices.slice(0, 2).join(', ')}]`,
       };
 }
 
-function templateFaults({ on, email, webhook, message }: Trigger): TriggerFault[] {
-  const known = [...Object.keys(eventTable[on].fields), ...COMMON_FIELDS];
+function templateIssues({ on, email, webhook, message }: Trigger): TriggerIssue[] {
+  const known = [...Object.keys(eventTypes[on].fields), ...COMMON_FIELDS];
   const templates: readonly (readonly [path: readonly string[], template: string])[] = [
     [['email', 'subject'], email.subject],
     [['email', 'text'], email.text],
@@ -150,7 +150,7 @@ function templateFaults({ on, email, webhook, message }: Trigger): TriggerFault[
     [['message', 'payload'], message.payload],
   ];
   return templates.flatMap(([path, template]) =>
-    fieldsIn(template)
+    templateFieldNames(template)
       .filter((name) => !known.includes(name))
       .map((name) => ({
         path,

@@ -1,23 +1,23 @@
 /**
  * Alerts: decides which event is reported to whom, when, and with which text. No side effects; the runtime sends them.
  */
-export { Alarm, NEW_MEMORY, type Memory, type Notice } from './alarm.ts';
-export { forChat, withoutMarkup } from './chat-text.ts';
-export { conditionText, recipientOf, spanText } from './brief.ts';
-export { MUTE_MS_MAX, MUTES_NOTE, mutesFrom, mutesText, type Mute, type Mutes } from './mutes.ts';
+export { AlertPolicy, EMPTY_ALERT_HISTORY, type AlertHistory, type AlertNotice } from './alarm.ts';
+export { escapeEventMarkup, escapeMarkup } from './chat-text.ts';
+export { triggerConditionText, recipientOf, exactDurationText } from './brief.ts';
+export { MUTE_MS_MAX, MUTES_KEY, parseMutes, mutesText, type Mute, type Mutes } from './mutes.ts';
 export {
-  NEW_RECORD,
-  noteOf,
-  OWED_MAX,
-  patienceMs,
-  recordFrom,
-  recordText,
-  waysOf,
-  type Arrival,
-  type Arrivals,
-  type Owed,
+  EMPTY_TRIGGER_RECORD,
+  triggerRecordKey,
+  PENDING_ALERTS_MAX,
+  alertBackoffMs,
+  parseTriggerRecord,
+  triggerRecordText,
+  alertMethodsOf,
+  type AlertResult,
+  type AlertResults,
+  type PendingAlert,
   type TriggerRecord,
-  type Way,
+  type AlertMethod,
 } from './owed.ts';
-export { filledIn, plain, type TemplateFields } from './template.ts';
-export { fieldsOf, type Wording } from './wording.ts';
+export { renderTemplate, singleLine, type TemplateFields } from './template.ts';
+export { alertFieldsOf, type AlertLabels } from './wording.ts';

@@ -14,13 +14,13 @@ export type Mute = Readonly<{
 export type Mutes = Readonly<Record<string, Mute>>;
 
 /** Name of the metadata entry that stores them on both servers. */
-export const MUTES_NOTE = 'muted';
+export const MUTES_KEY = 'muted';
 
 /** Muting that an operator has forgotten ends after this time. */
 export const MUTE_MS_MAX = 7 * 86_400_000;
 
 /** Returns the mutes that apply now. Ignores invalid ones, which can come from a later release. */
-export function mutesFrom(text: string | null, now: number): Mutes {
+export function parseMutes(text: string | null, now: number): Mutes {
   try {
     const kept = JSON.parse(text ?? '') as Record<string, Partial<Record<keyof Mute, unknown>>>; // Written by `mutesText`, maybe in another release. Checked below.
     return Object.fromEntries(

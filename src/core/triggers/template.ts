@@ -20,15 +20,15 @@ export type TemplateFields = Readonly<Record<string, string | number>>;
 
 const FIELD = /\{\{\s*([\w-]+)\s*\}\}/g;
 
-export const fieldsIn = (template: string): string[] =>
+export const templateFieldNames = (template: string): string[] =>
   [...template.matchAll(FIELD)].map(([, name = '']) => name);
 
 /** Only `details` may have several lines, because this program builds it from plain ones. */
-export const filledIn = (template: string, fields: TemplateFields): string =>
+export const renderTemplate = (template: string, fields: TemplateFields): string =>
   template.replaceAll(FIELD, (_, name: string) => {
     const value = Object.hasOwn(fields, name) ? String(fields[name]) : '';
-    return name === 'details' ? value : plain(value);
+    return name === 'details' ? value : singleLine(value);
   });
 
-export const plain = (text: string): string =>
+export const singleLine = (text: string): string =>
   text.replaceAll(/[\u0000-\u001f\u007f-\u009f\u2028\u2029]+/g, ' ');

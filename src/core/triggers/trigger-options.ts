@@ -15,15 +15,15 @@ import {
   text,
   type ValuesOf,
 } from '../../base/index.ts';
-import { eventTable, type EventType } from '../events/index.ts';
+import { eventTypes, type EventType } from '../events/index.ts';
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
 
 /** A failed alert must not cause another one. */
-type Tellable = Exclude<EventType, 'trigger'>;
+type AlertableEvent = Exclude<EventType, 'trigger'>;
 // `Object.keys` loses the type of the table's keys.
-const TELLABLE = Object.keys(eventTable).filter((type) => type !== 'trigger') as Tellable[];
+const ALERTABLE_EVENTS = Object.keys(eventTypes).filter((type) => type !== 'trigger') as AlertableEvent[];
 
 const optional = { isEmptyAllowed: true };
 
@@ -61,7 +61,7 @@ const FILLED = 'Fields of the event can be inserted, for example {{why}}.';
 const triggerOption = {
   on: choice(
     'verdict',
-    TELLABLE,
+    ALERTABLE_EVENTS,
     'Event that fires the trigger. docs/ALARMS.md lists the events and their fields.',
   ),
   when: named(

@@ -1,32 +1,32 @@
 /** Builds the text of an alert: the fields that templates can use, which programs get too. */
 import { dateText } from '../../base/index.ts';
-import { sentenceOf, type EventFields } from '../events/index.ts';
-import type { Notice } from './alarm.ts';
-import { plain, type TemplateFields } from './template.ts';
+import { describeEvent, type EventFields } from '../events/index.ts';
+import type { AlertNotice } from './alarm.ts';
+import { singleLine, type TemplateFields } from './template.ts';
 
-export type Wording = Readonly<{ pair: string; trigger: string }>;
+export type AlertLabels = Readonly<{ pair: string; trigger: string }>;
 
 /** Prefixes for the headline, so that a past problem or a test is not mistaken for a current problem. */
-const PREFIXES: Readonly<Record<Notice['phase'], string>> = {
+const PREFIXES: Readonly<Record<AlertNotice['phase'], string>> = {
   begun: '',
   over: 'over: ',
   past: 'already over: ',
   test: 'only a test: ',
 };
 
-export function fieldsOf({ event, phase, count }: Notice, { pair, trigger }: Wording): TemplateFields {
+export function alertFieldsOf({ event, phase, count }: AlertNotice, { pair, trigger }: AlertLabels): TemplateFields {
   const fields: Readonly<Record<string, string | number>> = event.fields;
   const time = dateText(event.at);
   const isVerdict = event.type === 'verdict';
   const headline = `${PREFIXES[phase]}${
     isVerdict
       ? `${event.fields.word} since ${time.slice(11, 16)}`
-      : `the ${event.server} ${sentenceOf(event)}`
+      : `the ${event.server} ${describeEvent(event)}`
   }`;
   const times = count > 1 ? ` (${count} times since the last message)` : '';
   const details = Object.entries<string | number>({ time, server: event.server, ...fields })
     .filter(([, value]) => value !== '')
-    .map(([name, value]) => `${name}: ${plain(String(value))}`)
+    .map(([name, value]) => `${name}: ${singleLine(String(value))}`)
     .join('\n');
   return {
     ...fields,
@@ -36,8 +36,8 @@ export function fieldsOf({ event, phase, count }: Notice, { pair, trigger }: Wor
     event: event.type,
     trigger,
     count,
-    headline: plain(headline),
-    summary: plain(`${headline}${isVerdict ? explained(event.fields) : ''}${times}`),
+    headline: singleLine(headline),
+    summary: singleLine(`${headline}${isVerdict ? explainVerdict(event.fields) : ''}${times}`),
     details,
   };
 }
@@ -46,5 +46,5 @@ export function fieldsOf({ event, phase, count }: Notice, { pair, trigger }: Wor
  * Explains a verdict, so that the summary alone shows how urgent it is: the reason, the consequences and what to
  * do.
  */
-const explained = ({ word, means, why, todo }: EventFields<'verdict'>): string =>
+const explainVerdict = ({ word, means, why, todo }: EventFields<'verdict'>): string =>
   word === 'PROTECTED' ? `. ${means}` : `: ${why}. ${means} ${todo}`;

@@ -2,11 +2,11 @@
  * Decides what an operator should do now, for `lockstep`, the banner of the web console and `--nagios`. The verdict
  * covers the two servers. The advice adds what runs on them: forwards, queues, services, addresses and repositories.
  */
-import { shellWord } from '../../base/index.ts';
+import { shellQuote } from '../../base/index.ts';
 import { otherServer, type ServerName } from '../pair/index.ts';
 import { collectsNothing, forwardText, type ForwardReport } from './forward-report.ts';
 import type { PairVerdict } from './pair-verdict.ts';
-import { isFull, queueText, type QueueFacts, type QueueReport } from './queue-report.ts';
+import { isQueueReportFull, queueText, type QueueFacts, type QueueReport } from './queue-report.ts';
 
 /** A monitor warns of a forward that has been stuck for this long. */
 const STUCK_MS = 5 * 60_000;
@@ -29,7 +29,7 @@ type Status = Readonly<{
   repositories?: Listed<{ name: string; state: string; text: string }>;
 }>;
 
-export type Situation = Readonly<Record<ServerName, Status | null>> &
+export type AdviceInput = Readonly<Record<ServerName, Status | null>> &
   Readonly<{
     verdict: Pick<PairVerdict, 'word' | 'todo'>;
     now: number;
@@ -54,21 +54,21 @@ type Problem = Readonly<{
   isWarning?: boolean;
 }>;
 
-export function adviceFor(situation: Situation): Advice {
-  const { primary, secondary, now } = situation;
+export function adviceFor(input: AdviceInput): Advice {
+  const { primary, secondary, now } = input;
   const all = [primary, secondary]
     .flatMap((status) => (status === null ? [] : problemsOf(status, now)))
     .sort((a, b) => Number(b.isWarning === true) - Number(a.isWarning === true));
   const isWarning = all[0]?.isWarning === true;
   const more = all.length - PROBLEMS_MAX;
-  const silences = [primary, secondary].flatMap((status) => silenceOf(status, situation.verdict.word));
+  const lostContacts = [primary, secondary].flatMap((status) => lostContactTexts(status, input.verdict.word));
   return {
     problems: [
-      ...silences,
+      ...lostContacts,
       ...all.slice(0, PROBLEMS_MAX).map(({ text }) => text),
       ...(more > 0 ? [`And ${more} more.`] : []),
     ],
-    todo: silences.length > 0 ? 'check again in a few seconds.' : todoOf(situation, all, isWarning),
+    todo: lostContacts.length > 0 ? 'check again in a few seconds.' : todoOf(input, all, isWarning),
     isWarning,
   };
 }
@@ -77,7 +77,7 @@ export function adviceFor(situation: Situation): Advice {
  * Describes a loss of contact that the verdict does not show yet. It is no warning, because the other server may
  * answer before `peerTimeout`.
  */
-function silenceOf(status: Status | null, word: PairVerdict['word']): string[] {
+function lostContactTexts(status: Status | null, word: PairVerdict['word']): string[] {
   if (status?.peer === undefined) return [];
   const { server, peer } = status;
   const other = otherServer(server);
@@ -93,11 +93,11 @@ function silenceOf(status: Status | null, word: PairVerdict['word']): string[] {
 }
 
 function todoOf(
-  { verdict, stranger, forced }: Situation,
+  { verdict, stranger, forced }: AdviceInput,
   problems: readonly Problem[],
   isWarning: boolean,
 ): string {
-  if (stranger !== undefined) return strangerWords(stranger);
+  if (stranger !== undefined) return wrongSecretAdvice(stranger);
   const lists = [...new Set(problems.map(({ command }) => `lockstep ${command}`))].join(' and ');
   if (verdict.word !== 'PROTECTED') {
     const todo = isWarning ? verdict.todo.replace('This is not urgent. ', '') : verdict.todo;
@@ -109,7 +109,7 @@ function todoOf(
 }
 
 /** Explains what to do if a server has another secret than the profile. */
-export const strangerWords = (name: ServerName): string =>
+export const wrongSecretAdvice = (name: ServerName): string =>
   `The ${name} has a different pair.secret from the profile here. Write the same secret to both profiles, on both machines. Then run systemctl restart lockstep on the machine whose server still uses the old one.`;
 
 function problemsOf(status: Status, now: number): Problem[] {
@@ -159,7 +159,7 @@ function forwardProblem(forward: ForwardReport, now: number): Problem[] {
   // For example, it sends, but a subscription was refused.
   const runsInPart = state === 'runs' && todo !== '';
   const isWarning =
-    collectsNothing(forward) || isFull(forward) || runsInPart || (isStuck && now - since >= STUCK_MS);
+    collectsNothing(forward) || isQueueReportFull(forward) || runsInPart || (isStuck && now - since >= STUCK_MS);
   const isProblem =
     isStuck || state === 'leftOver' || aside > 0 || missing !== undefined || needsAttention(forward, now);
   return isWarning || isProblem
@@ -169,9 +169,9 @@ function forwardProblem(forward: ForwardReport, now: number): Problem[] {
 
 function queueProblem(queue: QueueReport, now: number): Problem[] {
   const { name, state, deadLetters } = queue;
-  const isWarning = state === 'waits' || isFull(queue);
+  const isWarning = state === 'waits' || isQueueReportFull(queue);
   return isWarning || state === 'leftOver' || deadLetters > 0 || needsAttention(queue, now)
-    ? [{ command: 'queue list', text: `Queue ${shellWord(name)}: ${queueText(queue)}.`, isWarning }]
+    ? [{ command: 'queue list', text: `Queue ${shellQuote(name)}: ${queueText(queue)}.`, isWarning }]
     : [];
 }
 

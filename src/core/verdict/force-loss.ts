@@ -3,11 +3,11 @@
  * other server's status if it is responding, its last report, and its last mark on the share. Source:
  * PROTOCOL.md §1 (mark), §2 Force.
  */
-import { isNewer, lockWords, otherServer, type ServerName, type Stamp } from '../pair/index.ts';
-import type { Standing } from './standing.ts';
+import { isNewer, lockLabels, otherServer, type ServerName, type Stamp } from '../pair/index.ts';
+import type { ReportedStatus } from './standing.ts';
 
 /** The origin of a stamp. `at`: its time (ms since 1970); null if not known. */
-export type Known = Readonly<{
+export type StampSource = Readonly<{
   stamp: Stamp;
   from: 'its status' | 'its last report' | `its last mark ${string}`;
   at: number | null;
@@ -17,7 +17,7 @@ export type ForceLoss = Readonly<{
   server: ServerName;
   own: Stamp;
   /** The newest stamp that is known of the other server's store; null if there is none. */
-  other: Known | null;
+  other: StampSource | null;
   /**
    * The number of journal entries that the other server certainly has and this one is missing. There may be
    * more.
@@ -28,7 +28,7 @@ export type ForceLoss = Readonly<{
 }>;
 
 /** `peer`: the current status of the other server; null if it is not responding. */
-export function forceLoss(own: Standing, peer: Standing | null): ForceLoss {
+export function forceLoss(own: ReportedStatus, peer: ReportedStatus | null): ForceLoss {
   const other = newestOf(own, peer);
   return {
     server: own.server,
@@ -40,17 +40,17 @@ export function forceLoss(own: Standing, peer: Standing | null): ForceLoss {
   };
 }
 
-function newestOf(own: Standing, peer: Standing | null): Known | null {
+function newestOf(own: ReportedStatus, peer: ReportedStatus | null): StampSource | null {
   const { mark = null } = own.share;
   const { stamp = null, since, state } = own.peer;
-  const known: (Known | null)[] = [
+  const sources: (StampSource | null)[] = [
     peer === null ? null : { stamp: peer.stamp, from: 'its status', at: null },
     mark?.holder === otherServer(own.server)
-      ? { stamp: mark.stamp, from: `its last mark ${lockWords(own.lock).place}`, at: timeIn(mark.at) }
+      ? { stamp: mark.stamp, from: `its last mark ${lockLabels(own.lock).where}`, at: timeIn(mark.at) }
       : null,
     stamp === null ? null : { stamp, from: 'its last report', at: state === 'DEAD' ? since : null },
   ];
-  return known.reduce((best, next) =>
+  return sources.reduce((best, next) =>
     next !== null && (best === null || isNewer(next.stamp, best.stamp)) ? next : best,
   );
 }

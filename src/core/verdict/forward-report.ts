@@ -1,6 +1,6 @@
 /** What a server reports about a forward, and the same in words. */
 import { dateText, minuteText } from '../../base/index.ts';
-import { isFull, notCollectedText, queueNotes, type QueueFacts } from './queue-report.ts';
+import { isQueueReportFull, notCollectedText, queueNotes, type QueueFacts } from './queue-report.ts';
 
 const HOUR_MS = 3_600_000;
 
@@ -50,7 +50,7 @@ export function forwardText(forward: ForwardReport, now: number): string {
 export function forwardNotes(forward: ForwardReport): string[] {
   const { drops, dropped, missing } = forward;
   return [
-    ...(isFull(forward) ? ['its queue is full'] : []),
+    ...(isQueueReportFull(forward) ? ['its queue is full'] : []),
     // Older releases report no reasons.
     ...(drops === undefined && dropped > 0
       ? [`${numberText(dropped)} dropped, because the queue had reached a limit`]

@@ -2,7 +2,7 @@
  * Derives from the states of both servers whether the pair is in service, whether messages are safe, and what
  * to do. Screens, alerts, events and health checks use it.
  */
-export { adviceFor, strangerWords, type Advice } from './advice.ts';
+export { adviceFor, wrongSecretAdvice, type Advice } from './advice.ts';
 export { forceLoss, type ForceLoss } from './force-loss.ts';
 export {
   collectsNothing,
@@ -12,26 +12,26 @@ export {
   type ForwardReport,
 } from './forward-report.ts';
 export { obstacleOf, type Obstacle } from './obstacle.ts';
-export { outageOf, publishersWait, type Outage } from './outage.ts';
+export { outageOf, diskFullOutage, type Outage } from './outage.ts';
 export {
   NOTHING_TO_DO,
   pairVerdict,
   type PairVerdict,
-  type PairWord,
-  type Standings,
+  type PairCondition,
+  type ReportedStatuses,
 } from './pair-verdict.ts';
 export {
-  countOf,
+  countWithNoun,
   dropReasonsText,
   FULL_FROM,
-  isFull,
+  isQueueReportFull,
   notCollectedText,
   queueNotes,
   queueText,
   type DropReport,
   type QueueReport,
 } from './queue-report.ts';
-export type { Standing, SyncProgress } from './standing.ts';
+export type { ReportedStatus, SyncReport } from './standing.ts';
 export {
   costOfStop,
   dependsOn,
@@ -39,6 +39,6 @@ export {
   timeOfDay,
   verdict,
   type Risk,
-  type Verdict,
+  type ServerVerdict,
   type VerdictKind,
 } from './verdict.ts';

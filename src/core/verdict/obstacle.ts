@@ -2,27 +2,27 @@
  * Explains what prevents a server from becoming active, and what to do about it. Every text about this uses
  * the same answer. Source: PROTOCOL.md §2 Claim.
  */
-import { isNewer, lockWords, otherServer } from '../pair/index.ts';
-import type { Standing } from './standing.ts';
+import { isNewer, lockLabels, otherServer } from '../pair/index.ts';
+import type { ReportedStatus } from './standing.ts';
 
 export type Obstacle = Readonly<{ why: string; todo: string }>;
 
-export function obstacleOf(own: Standing): Obstacle {
+export function obstacleOf(own: ReportedStatus): Obstacle {
   const other = otherServer(own.server);
   if (own.state === 'STOPPED') return { why: 'stopped', todo: `Start the ${own.server}.` };
   if (own.state === 'PASSIVE_SYNC')
     return {
-      why: `still catching up${progress(own)}`,
+      why: `still catching up${syncProgressText(own)}`,
       todo: `Wait until the ${own.server} has caught up. Don't stop the other server until then.`,
     };
   const share = own.looks?.find(({ need, isMet }) => need === 'share' && isMet === false);
   if (share !== undefined || !own.share.isReachable) {
-    const { name, ifSilent } = lockWords(own.lock);
+    const { name, ifSilent } = lockLabels(own.lock);
     return {
       why: share?.why ?? `the ${name} is not responding`,
       todo:
         own.lock.kind === 'witness'
-          ? sentence(share?.remedy ?? ifSilent)
+          ? verdictSentence(share?.remedy ?? ifSilent)
           : `Fix the file server, or its mount on the machine of the ${own.server}.`,
     };
   }
@@ -46,9 +46,9 @@ export function obstacleOf(own: Standing): Obstacle {
   };
 }
 
-export const progress = ({ sync }: Standing): string =>
+export const syncProgressText = ({ sync }: ReportedStatus): string =>
   sync === null ? '' : ` (${Math.floor(sync.percent)} %, ${sync.entriesToGo} entries left)`;
 
 /** Turns `fix it` into `Fix it.` */
-export const sentence = (words: string): string =>
-  `${words.charAt(0).toUpperCase()}${words.slice(1)}${/[.!?]$/.test(words) ? '' : '.'}`;
+export const verdictSentence = (text: string): string =>
+  `${text.charAt(0).toUpperCase()}${text.slice(1)}${/[.!?]$/.test(text) ? '' : '.'}`;

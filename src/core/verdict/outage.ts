@@ -3,26 +3,26 @@
  * clients can be down, it can hold back all answers until the record names it alone, or it can wait for disk
  * space. Either server can report this about both. Source: PROTOCOL.md §2 Shrink, Yield.
  */
-import { lockWords, otherServer, serves, type Lack, type ServerName } from '../pair/index.ts';
-import type { Standing } from './standing.ts';
+import { lockLabels, otherServer, serves, type UnmetNeed, type ServerName } from '../pair/index.ts';
+import type { ReportedStatus } from './standing.ts';
 
 /** `why` and `todo` are as in a verdict on the pair. */
 export type Outage = Readonly<{ why: string; todo: string }>;
 
 /** Returns null if the active server answers its clients, as far as `own` knows, or if there is none. */
-export function outageOf(own: Standing): Outage | null {
+export function outageOf(own: ReportedStatus): Outage | null {
   const active = activeOf(own);
   if (active === null) return null;
   const other = otherServer(active);
   if (own.isHoldingBack === true) {
     const share = own.looks?.find(({ need, isMet }) => need === 'share' && isMet === false);
-    const { name, place, parts } = lockWords(own.lock);
+    const { name, where, toCheck } = lockLabels(own.lock);
     return {
-      why: `the ${active} can't answer clients: it has lost contact with the ${other}, and must not continue alone before the record ${place} allows it${share === undefined ? '' : `. ${share.why}`}`,
-      todo: `Check ${parts}, and the ${other}. Service resumes as soon as the ${name} or the ${other} is back.`,
+      why: `the ${active} can't answer clients: it has lost contact with the ${other}, and must not continue alone before the record ${where} allows it${share === undefined ? '' : `. ${share.why}`}`,
+      todo: `Check ${toCheck}, and the ${other}. Service resumes as soon as the ${name} or the ${other} is back.`,
     };
   }
-  const cable = lackOf(own, active, 'cable');
+  const cable = unmetNeedOf(own, active, 'cable');
   return cable === null
     ? null
     : {
@@ -35,23 +35,23 @@ export function outageOf(own: Standing): Outage | null {
  * Returns the disk that publishers are waiting for; null if they aren't. While both servers must store each
  * message, the active one also waits for the other's disk.
  */
-export function publishersWait(own: Standing): Outage | null {
+export function diskFullOutage(own: ReportedStatus): Outage | null {
   const active = activeOf(own);
   if (active === null) return null;
   const other = otherServer(active);
   for (const server of own.inSync.includes(other) ? [active, other] : [active]) {
-    const lack = lackOf(own, server, 'room');
-    if (lack !== null) return { why: `${server}: ${lack.why}`, todo: lack.remedy };
+    const unmet = unmetNeedOf(own, server, 'room');
+    if (unmet !== null) return { why: `${server}: ${unmet.why}`, todo: unmet.remedy };
   }
   return null;
 }
 
-function activeOf({ server, state, peer }: Standing): ServerName | null {
+function activeOf({ server, state, peer }: ReportedStatus): ServerName | null {
   if (serves(state)) return server;
   return peer.state !== 'DEAD' && serves(peer.state) ? otherServer(server) : null;
 }
 
-function lackOf(own: Standing, server: ServerName, need: string): Omit<Lack, 'need'> | null {
-  const lacks = own.server === server ? own.looks?.filter(({ isMet }) => isMet === false) : own.peerLacks;
-  return lacks?.find((lack) => lack.need === need) ?? null;
+function unmetNeedOf(own: ReportedStatus, server: ServerName, need: string): Omit<UnmetNeed, 'need'> | null {
+  const unmetNeeds = own.server === server ? own.looks?.filter(({ isMet }) => isMet === false) : own.peerLacks;
+  return unmetNeeds?.find((unmet) => unmet.need === need) ?? null;
 }

@@ -3,16 +3,16 @@
  * the verdicts on the two servers. The screen, alerts and recorded events use it. Every verdict has a reason
  * and a next step.
  */
-import { lockWords, otherServer, serves, type ServerName } from '../pair/index.ts';
-import { obstacleOf, progress, sentence } from './obstacle.ts';
-import { outageOf, publishersWait } from './outage.ts';
-import { verdict, type Verdict } from './verdict.ts';
-import { type Standing } from './standing.ts';
+import { lockLabels, otherServer, serves, type ServerName } from '../pair/index.ts';
+import { obstacleOf, syncProgressText, verdictSentence } from './obstacle.ts';
+import { outageOf, diskFullOutage } from './outage.ts';
+import { verdict, type ServerVerdict } from './verdict.ts';
+import { type ReportedStatus } from './standing.ts';
 
-export type PairWord = 'PROTECTED' | 'AT RISK' | 'ALONE' | 'CATCHING UP' | 'DOWN' | 'NO ANSWER';
+export type PairCondition = 'PROTECTED' | 'AT RISK' | 'ALONE' | 'CATCHING UP' | 'DOWN' | 'NO ANSWER';
 
 export type PairVerdict = Readonly<{
-  word: PairWord;
+  word: PairCondition;
   /** What this means for service and messages, in a whole sentence. */
   means: string;
   why: string;
@@ -21,24 +21,24 @@ export type PairVerdict = Readonly<{
 }>;
 
 /** `null`: this server is not responding, so the verdict uses what the other one knows about it. */
-export type Standings = Readonly<Record<ServerName, Standing | null>>;
+export type ReportedStatuses = Readonly<Record<ServerName, ReportedStatus | null>>;
 
 export const NOTHING_TO_DO = 'Nothing.';
 
-export function pairVerdict({ primary, secondary }: Standings): PairVerdict {
+export function pairVerdict({ primary, secondary }: ReportedStatuses): PairVerdict {
   const active = [primary, secondary].find((one) => one !== null && serves(one.state)) ?? null;
   const other = active?.server === 'primary' ? secondary : primary;
-  if (active !== null) return asClientsSee(active, served(active, other));
+  if (active !== null) return withClientOutage(active, activeVerdict(active, other));
   const own = [primary, secondary].find((one) => one?.state === 'PASSIVE') ?? primary ?? secondary;
-  if (own === null) return SILENCE;
+  if (own === null) return NO_RESPONSE;
   const peer = own === primary ? secondary : primary;
-  if (peer === null && own.lock.isPeers === true) return cutOff(own);
+  if (peer === null && own.lock.isPeers === true) return partitionedVerdict(own);
   return peer === null && own.peer.state !== 'DEAD' && serves(own.peer.state)
-    ? asClientsSee(own, seenFromOutside(own))
-    : down(own, peer);
+    ? withClientOutage(own, standbyVerdict(own))
+    : downVerdict(own, peer);
 }
 
-const SILENCE: PairVerdict = {
+const NO_RESPONSE: PairVerdict = {
   word: 'NO ANSWER',
   means: 'Neither server is responding here, so it is unknown whether one is active.',
   why: 'both servers are stopped, or unreachable from this machine',
@@ -46,13 +46,13 @@ const SILENCE: PairVerdict = {
 };
 
 /** Returns `found`, unless clients get no answers now, or only some. */
-function asClientsSee(own: Standing, found: PairVerdict): PairVerdict {
+function withClientOutage(own: ReportedStatus, found: PairVerdict): PairVerdict {
   const outage = outageOf(own);
   if (outage !== null)
     return { word: 'DOWN', means: 'No client is served. Acknowledged messages are safe.', ...outage };
-  const wait = publishersWait(own);
+  const wait = diskFullOutage(own);
   if (wait === null) return found;
-  const [why, todo] = [wait.why, sentence(wait.todo)];
+  const [why, todo] = [wait.why, verdictSentence(wait.todo)];
   return {
     word: found.word,
     means: 'Publishers are waiting because a disk is full. Subscribers are served, and no messages are lost.',
@@ -62,14 +62,14 @@ function asClientsSee(own: Standing, found: PairVerdict): PairVerdict {
 }
 
 /** For an active `own`. */
-function served(own: Standing, peer: Standing | null): PairVerdict {
+function activeVerdict(own: ReportedStatus, peer: ReportedStatus | null): PairVerdict {
   const name = otherServer(own.server);
   const found = verdict(own, peer);
   if (found.word === 'atRisk') return atRisk(own, found);
   // The standby learns a moment later than the active server that it is in sync.
-  if (peer?.state === 'PASSIVE_SYNC') return catchingUp(own.server, progress(peer));
+  if (peer?.state === 'PASSIVE_SYNC') return catchingUp(own.server, syncProgressText(peer));
   if (found.kind === 'protected') return own.lock.isHeld ? PROTECTED : withoutLock(own);
-  if (own.state === 'ACTIVE_SYNC') return catchingUp(own.server, progress(own));
+  if (own.state === 'ACTIVE_SYNC') return catchingUp(own.server, syncProgressText(own));
   const isStopped = own.peer.isStopped === true;
   const isPeerThere = peer !== null || (own.peer.state !== 'DEAD' && !isStopped);
   const obstacle = peer === null || serves(peer.state) ? null : obstacleOf(peer);
@@ -85,7 +85,7 @@ function served(own: Standing, peer: Standing | null): PairVerdict {
   };
 }
 
-const aloneMeans = (server: ServerName, { lock }: Standing): string =>
+const aloneMeans = (server: ServerName, { lock }: ReportedStatus): string =>
   `Only the ${server} is active, and nothing is lost. If it ${lock.kind === 'witness' ? 'or the witness ' : ''}fails, service stops.`;
 
 const PROTECTED: PairVerdict = {
@@ -95,11 +95,11 @@ const PROTECTED: PairVerdict = {
   todo: NOTHING_TO_DO,
 };
 
-const withoutLock = ({ server, lock }: Standing): PairVerdict => ({
+const withoutLock = ({ server, lock }: ReportedStatus): PairVerdict => ({
   word: 'AT RISK',
   means: 'The pair is in service, and nothing is lost. After a second failure, service stops.',
   why: `the ${server} is active without the lock`,
-  todo: `Check ${lockWords(lock).parts}. Don't restart either server.`,
+  todo: `Check ${lockLabels(lock).toCheck}. Don't restart either server.`,
 });
 
 const catchingUp = (server: ServerName, done: string): PairVerdict => ({
@@ -109,7 +109,7 @@ const catchingUp = (server: ServerName, done: string): PairVerdict => ({
   todo: `Wait, and don't stop the ${server} until then.`,
 });
 
-function atRisk({ lock }: Standing, { risks }: Verdict): PairVerdict {
+function atRisk({ lock }: ReportedStatus, { risks }: ServerVerdict): PairVerdict {
   // A reason that applies to both servers is shown once.
   const whys = risks.map(({ server, why }) =>
     lock.kind === 'witness' && risks.some((other) => other.server !== server && other.why === why)
@@ -121,7 +121,7 @@ function atRisk({ lock }: Standing, { risks }: Verdict): PairVerdict {
     word: 'AT RISK',
     means: `The pair is in service, and nothing is lost. ${failureMeans(without.map(({ server }) => server))}`,
     why: distinct(whys).join('. Also: '),
-    todo: `${distinct(risks.map(({ remedy }) => sentence(remedy))).join(' ')} Don't restart either server until then.`,
+    todo: `${distinct(risks.map(({ remedy }) => verdictSentence(remedy))).join(' ')} Don't restart either server until then.`,
   };
 }
 
@@ -133,12 +133,12 @@ function failureMeans([without, second]: readonly ServerName[]): string {
 }
 
 /** For a passive `own`, if the other server is active but not responding to requests. */
-function seenFromOutside(own: Standing): PairVerdict {
+function standbyVerdict(own: ReportedStatus): PairVerdict {
   const found = verdict(own, null);
   const name = otherServer(own.server);
   if (found.word === 'atRisk') return atRisk(own, found);
   if (found.kind === 'protected') return PROTECTED;
-  if (own.state === 'PASSIVE_SYNC') return catchingUp(name, progress(own));
+  if (own.state === 'PASSIVE_SYNC') return catchingUp(name, syncProgressText(own));
   const { why, todo } = obstacleOf(own);
   return {
     word: 'ALONE',
@@ -149,24 +149,24 @@ function seenFromOutside(own: Standing): PairVerdict {
 }
 
 /** For an `own` that can't reach the other server, which is active according to the share. */
-function cutOff(own: Standing): PairVerdict {
+function partitionedVerdict(own: ReportedStatus): PairVerdict {
   const { server, lock } = own;
   const name = otherServer(server);
   return {
     word: 'ALONE',
     means: aloneMeans(name, own),
-    why: `the ${server} can't reach the ${name}, but the ${lockWords(lock).name} shows that it is active`,
+    why: `the ${server} can't reach the ${name}, but the ${lockLabels(lock).name} shows that it is active`,
     todo: `This is not urgent. Check the network between the two servers. The ${server} then catches up automatically.`,
   };
 }
 
 /** For a pair without an active server. `own` is responding, and is the most likely to become active next. */
-function down(own: Standing, peer: Standing | null): PairVerdict {
+function downVerdict(own: ReportedStatus, peer: ReportedStatus | null): PairVerdict {
   const name = otherServer(own.server);
   const means = 'No server is active. Acknowledged messages are safe.';
   if (own.state === 'PASSIVE' && own.isNamed) {
-    const lack = (own.looks ?? []).find(({ isMet }) => isMet === false);
-    return lack === undefined
+    const unmet = (own.looks ?? []).find(({ isMet }) => isMet === false);
+    return unmet === undefined
       ? {
           word: 'DOWN',
           means,
@@ -176,21 +176,21 @@ function down(own: Standing, peer: Standing | null): PairVerdict {
       : {
           word: 'DOWN',
           means,
-          why: `the ${name} is no longer active, and the ${own.server} can't take over: ${lack.why}`,
-          todo: `${sentence(lack.remedy)} The ${own.server} then takes over automatically.`,
+          why: `the ${name} is no longer active, and the ${own.server} can't take over: ${unmet.why}`,
+          todo: `${verdictSentence(unmet.remedy)} The ${own.server} then takes over automatically.`,
         };
   }
   const obstacles = [own, ...(peer === null ? [] : [peer])].map((one) => ({
     server: one.server,
     ...obstacleOf(one),
   }));
-  const seen =
+  const peerText =
     own.peer.isStopped === true ? 'stopped' : own.peer.state === 'DEAD' ? 'not responding' : 'running';
-  const silent = peer === null ? [`${name}: ${seen}`] : [];
+  const absent = peer === null ? [`${name}: ${peerText}`] : [];
   return {
     word: 'DOWN',
     means,
-    why: [...obstacles.map(({ server, why }) => `${server}: ${why}`), ...silent].join('. '),
+    why: [...obstacles.map(({ server, why }) => `${server}: ${why}`), ...absent].join('. '),
     todo: distinct(obstacles.map(({ todo }) => todo)).join(' '),
   };
 }

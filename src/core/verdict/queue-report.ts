@@ -1,17 +1,17 @@
 /** What a server reports about a queue of the profile, and the same in words. */
-import { minuteText, shellWord } from '../../base/index.ts';
+import { minuteText, shellQuote } from '../../base/index.ts';
 
 /** A queue counts as full at this `fill` or above, because the next message may not fit. */
 export const FULL_FROM = 0.95;
 
-const DROP_WORDS = {
+const DROP_TEXTS = {
   full: 'the queue was full',
   tooLarge: 'too large for the queue',
   expired: 'expired',
   age: 'older than limits.ageMax',
   disk: 'a disk was nearly full',
 } as const;
-type DropReason = keyof typeof DROP_WORDS;
+type DropReason = keyof typeof DROP_TEXTS;
 type Drops = Readonly<Record<DropReason, number>>;
 /** Since the queue was created. `at`: pair time (ms) of the last drop; null if there was none. */
 export type DropReport = Drops & Readonly<{ at: number | null }>;
@@ -39,9 +39,9 @@ export type QueueReport = QueueFacts &
     deadLetters: number;
   }>;
 
-export const isFull = ({ fill = 0 }: QueueFacts): boolean => fill >= FULL_FROM;
+export const isQueueReportFull = ({ fill = 0 }: QueueFacts): boolean => fill >= FULL_FROM;
 
-export const countOf = (count: number, what: string): string =>
+export const countWithNoun = (count: number, what: string): string =>
   `${count.toLocaleString('en-US')} ${what}${count === 1 ? '' : 's'}`;
 
 /** For example `12 messages, the oldest since 2026-12-18 02:10; 2 readers; 1 dead letter`. */
@@ -49,13 +49,13 @@ export function queueText(queue: QueueReport): string {
   if (queue.state === 'waits') return notCollectedText(queue.whyNot);
   const oldest = queue.oldestAt === null ? '' : `, the oldest since ${minuteText(queue.oldestAt)}`;
   return [
-    `${countOf(queue.messages, 'message')}${oldest}`,
-    ...(isFull(queue) ? ['full'] : []),
-    countOf(queue.readers, 'reader'),
-    ...(queue.deadLetters === 0 ? [] : [countOf(queue.deadLetters, 'dead letter')]),
+    `${countWithNoun(queue.messages, 'message')}${oldest}`,
+    ...(isQueueReportFull(queue) ? ['full'] : []),
+    countWithNoun(queue.readers, 'reader'),
+    ...(queue.deadLetters === 0 ? [] : [countWithNoun(queue.deadLetters, 'dead letter')]),
     ...queueNotes(queue, true),
     ...(queue.state === 'leftOver'
-      ? [`no longer in any profile; to remove it: lockstep queue end ${shellWord(queue.name)}`]
+      ? [`no longer in any profile; to remove it: lockstep queue end ${shellQuote(queue.name)}`]
       : []),
   ].join('; ');
 }
@@ -74,16 +74,16 @@ export const queueNotes = ({ drops, deadLetterDrops, whyNot }: QueueFacts, isDec
 function droppedText(drops: DropReport | undefined, what: string): string[] {
   if (drops === undefined || drops.at === null) return [];
   const count = reasonsIn(drops).reduce((sum, reason) => sum + drops[reason], 0);
-  return [`${countOf(count, what)} dropped (${dropReasonsText(drops)}), the last at ${minuteText(drops.at)}`];
+  return [`${countWithNoun(count, what)} dropped (${dropReasonsText(drops)}), the last at ${minuteText(drops.at)}`];
 }
 
 /** For example `expired`, or `the queue was full: 1,200, expired: 3`. */
 export const dropReasonsText = (drops: Drops): string =>
   reasonsIn(drops)
     .map((reason, _, { length }) =>
-      length === 1 ? DROP_WORDS[reason] : `${DROP_WORDS[reason]}: ${drops[reason].toLocaleString('en-US')}`,
+      length === 1 ? DROP_TEXTS[reason] : `${DROP_TEXTS[reason]}: ${drops[reason].toLocaleString('en-US')}`,
     )
     .join(', ');
 
 const reasonsIn = (drops: Drops): DropReason[] =>
-  (Object.keys(DROP_WORDS) as DropReason[]).filter((reason) => drops[reason] > 0); // Its own keys.
+  (Object.keys(DROP_TEXTS) as DropReason[]).filter((reason) => drops[reason] > 0); // Its own keys.

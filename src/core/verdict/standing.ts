@@ -1,10 +1,10 @@
 /** The status that a server reports about itself and the pair, for people and for programs that evaluate it. */
-import type { Lack, LockSite, Look, Mark, ServerName, Stamp, StateName } from '../pair/index.ts';
+import type { UnmetNeed, LockLocation, HealthCheck, Mark, ServerName, Stamp, StateName } from '../pair/index.ts';
 
-export type SyncProgress = Readonly<{ percent: number; megabytesPerSecond: number; entriesToGo: number }>;
+export type SyncReport = Readonly<{ percent: number; megabytesPerSecond: number; entriesToGo: number }>;
 
 /** The basis of a verdict: everything about the pair, except for what takes long to count. */
-export type Standing = Readonly<{
+export type ReportedStatus = Readonly<{
   server: ServerName;
   state: StateName;
   /** Time of the last change of state (wall clock in milliseconds). */
@@ -38,7 +38,7 @@ export type Standing = Readonly<{
     /** The peer's last report was a clean stop. Absent otherwise, and in older releases. */
     isStopped?: boolean;
   }>;
-  lock: LockSite &
+  lock: LockLocation &
     Readonly<{
       isHeld: boolean;
       /** The lock is on this file, because a lost machine still has `path`. Absent in older releases. */
@@ -71,7 +71,7 @@ export type Standing = Readonly<{
   /** What the standby has not stored yet; null if there is none. */
   lag: Readonly<{ entries: number; bytes: number }> | null;
   /** The synchronisation in progress; null if there is none. */
-  sync: SyncProgress | null;
+  sync: SyncReport | null;
   share: Readonly<{
     isReachable: boolean;
     recordVersion: number | null;
@@ -86,7 +86,7 @@ export type Standing = Readonly<{
   /**
    * The results of this server's own checks, with their times. Like `peerLacks`, absent in older releases.
    */
-  looks?: readonly Look[];
+  looks?: readonly HealthCheck[];
   /** What the peer reports as missing; null if it is not connected or does not report this. */
-  peerLacks?: readonly Lack[] | null;
+  peerLacks?: readonly UnmetNeed[] | null;
 }>;

@@ -3,10 +3,10 @@
  * (states).
  */
 import { dateText } from '../../base/index.ts';
-import { otherServer, serves, type Lack, type ServerName } from '../pair/index.ts';
-import { obstacleOf, progress } from './obstacle.ts';
-import { outageOf, publishersWait } from './outage.ts';
-import type { Standing } from './standing.ts';
+import { otherServer, serves, type UnmetNeed, type ServerName } from '../pair/index.ts';
+import { obstacleOf, syncProgressText } from './obstacle.ts';
+import { outageOf, diskFullOutage } from './outage.ts';
+import type { ReportedStatus } from './standing.ts';
 
 /**
  * `protected`: either server can fail without consequences. `alone`: one is active, and its failure stops the
@@ -18,9 +18,9 @@ export type VerdictKind = 'protected' | 'alone' | 'standby' | 'down' | 'unknown'
 /**
  * Something that a server is missing although both work. If the other server failed, the service would stop.
  */
-export type Risk = Readonly<{ server: ServerName }> & Lack;
+export type Risk = Readonly<{ server: ServerName }> & UnmetNeed;
 
-export type Verdict = Readonly<{
+export type ServerVerdict = Readonly<{
   /**
    * What each server could do for the other. `atRisk` has no kind of its own: the active server is `alone`, and the
    * standby is `standby`.
@@ -33,36 +33,36 @@ export type Verdict = Readonly<{
   risks: readonly Risk[];
 }>;
 
-const judged = (kind: VerdictKind, text: string): Verdict => ({ kind, word: kind, text, risks: [] });
+const plainVerdict = (kind: VerdictKind, text: string): ServerVerdict => ({ kind, word: kind, text, risks: [] });
 
 /**
  * Evaluates `own` for an operator, in one line. `null` stands for a server that is not responding. The status
  * of the other server shows whether a takeover would really work. All texts about the pair use this verdict.
  */
-export function verdict(own: Standing | null, peer: Standing | null): Verdict {
-  if (own === null) return judged('unknown', 'not responding: it is stopped, or unreachable from here');
+export function verdict(own: ReportedStatus | null, peer: ReportedStatus | null): ServerVerdict {
+  if (own === null) return plainVerdict('unknown', 'not responding: it is stopped, or unreachable from here');
   if (serves(own.state)) return servingVerdict(own, peer);
   const peerServes = peer === null ? own.peer.state !== 'DEAD' && serves(own.peer.state) : serves(peer.state);
   if (own.state === 'PASSIVE' && own.isNamed && peerServes)
-    return atRisk(own, peer, 'standby') ?? judged('protected', 'protected');
+    return atRisk(own, peer, 'standby') ?? plainVerdict('protected', 'protected');
   if (own.state === 'PASSIVE' && own.isNamed) {
-    const lack = lacksOf(own)[0];
+    const unmet = unmetNeedsOf(own)[0];
     const other = otherServer(own.server);
-    return lack === undefined
-      ? judged('down', `about to take over, because ${other} is not active`)
-      : judged('down', `unable to take over: ${lack.why}; ${lack.remedy}`);
+    return unmet === undefined
+      ? plainVerdict('down', `about to take over, because ${other} is not active`)
+      : plainVerdict('down', `unable to take over: ${unmet.why}; ${unmet.remedy}`);
   }
   const obstacle = obstacleOf(own).why;
   return peerServes
-    ? judged('standby', `not ready to take over: ${obstacle}`)
-    : judged('down', `not active: ${obstacle}`);
+    ? plainVerdict('standby', `not ready to take over: ${obstacle}`)
+    : plainVerdict('down', `not active: ${obstacle}`);
 }
 
 /**
  * Returns the consequences of stopping `own`, for a confirmation; null if the other server takes over or the
  * service does not depend on this one.
  */
-export function costOfStop(own: Standing, peer: Standing | null): string | null {
+export function costOfStop(own: ReportedStatus, peer: ReportedStatus | null): string | null {
   if (!serves(own.state)) return null;
   const other = verdict(peer, own);
   // The other server does not need what only the stopped one is missing.
@@ -73,22 +73,22 @@ export function costOfStop(own: Standing, peer: Standing | null): string | null 
 }
 
 /** Returns true if a failure of `own` would stop the service, by this verdict. */
-export const dependsOn = (own: Standing, { kind, word, risks }: Verdict): boolean =>
+export const dependsOn = (own: ReportedStatus, { kind, word, risks }: ServerVerdict): boolean =>
   word === 'atRisk' ? risks.some(({ server }) => server !== own.server) : kind === 'alone';
 
-function servingVerdict(own: Standing, peer: Standing | null): Verdict {
+function servingVerdict(own: ReportedStatus, peer: ReportedStatus | null): ServerVerdict {
   const other = otherServer(own.server);
   const outage = outageOf(own);
   if (outage !== null)
     return {
-      ...judged('down', `active, but serving no clients: ${outage.why}`),
+      ...plainVerdict('down', `active, but serving no clients: ${outage.why}`),
       risks: atRisk(own, peer, 'alone')?.risks ?? [],
     };
   switch (own.state) {
     case 'ACTIVE':
       return (
         atRisk(own, peer, 'alone') ??
-        judged(
+        plainVerdict(
           'protected',
           own.lock.isHeld
             ? 'protected'
@@ -96,11 +96,11 @@ function servingVerdict(own: Standing, peer: Standing | null): Verdict {
         )
       );
     case 'ACTIVE_SYNC':
-      return judged('alone', `running alone until ${other} has caught up${progress(own)}`);
+      return plainVerdict('alone', `running alone until ${other} has caught up${syncProgressText(own)}`);
     default: {
-      const wait = publishersWait(own);
+      const wait = diskFullOutage(own);
       const since = `running alone since ${timeOfDay(own.since)}: ${other} is ${own.peer.state}`;
-      return judged(
+      return plainVerdict(
         'alone',
         wait === null ? since : `${since}. Publishers are waiting because of ${wait.why}; ${wait.todo}`,
       );
@@ -109,19 +109,19 @@ function servingVerdict(own: Standing, peer: Standing | null): Verdict {
 }
 
 /** Returns null if neither server is missing anything. */
-function atRisk(own: Standing, peer: Standing | null, kind: VerdictKind): Verdict | null {
+function atRisk(own: ReportedStatus, peer: ReportedStatus | null, kind: VerdictKind): ServerVerdict | null {
   const other = otherServer(own.server);
   const all = [
-    ...lacksOf(own).map((lack) => ({ server: own.server, ...lack })),
-    ...(peer?.looks === undefined ? (own.peerLacks ?? []) : lacksOf(peer)).map((lack) => ({
+    ...unmetNeedsOf(own).map((unmet) => ({ server: own.server, ...unmet })),
+    ...(peer?.looks === undefined ? (own.peerLacks ?? []) : unmetNeedsOf(peer)).map((unmet) => ({
       server: other,
-      ...lack,
+      ...unmet,
     })),
   ].sort((a, b) => (a.server < b.server ? -1 : a.server > b.server ? 1 : 0));
   // The witness is usually the gateway, and one reason is enough.
-  const isTold = ({ server, need }: Risk): boolean =>
+  const isRedundant = ({ server, need }: Risk): boolean =>
     need === 'gateway' && all.some((one) => one.server === server && one.need === 'share');
-  const risks = own.lock.kind === 'witness' ? all.filter((risk) => !isTold(risk)) : all;
+  const risks = own.lock.kind === 'witness' ? all.filter((risk) => !isRedundant(risk)) : all;
   if (risks.length === 0) return null;
   return { kind, word: 'atRisk', text: `at risk: ${risks.map(riskText).join('. Also: ')}`, risks };
 }
@@ -131,7 +131,7 @@ export const riskText = ({ server, need, why, remedy }: Risk): string =>
     ? `publishers are waiting because of ${server}: ${why}; ${remedy}`
     : `the service would stop if ${otherServer(server)} failed, because of ${server}: ${why}; ${remedy}`;
 
-const lacksOf = ({ looks }: Standing): readonly Lack[] =>
+const unmetNeedsOf = ({ looks }: ReportedStatus): readonly UnmetNeed[] =>
   (looks ?? [])
     .filter(({ isMet }) => isMet === false)
     .map(({ need, why, remedy }) => ({ need, why, remedy }));

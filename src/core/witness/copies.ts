@@ -2,9 +2,9 @@
  * The two copies in which a witness stores a pair. Each is text under a checksum, of a fixed size, so that it
  * can be replaced in place on a full disk. Source: PROTOCOL.md §1; REASONS.md A3, W4.
  */
-import { isShape, isWhole, sealed, unsealed } from '../pair/index.ts';
+import { isJsonObject, isNonNegativeInteger, encodeChecksummed, decodeChecksummed } from '../pair/index.ts';
 import { readStored } from './forms.ts';
-import { damagedStored, nothingStored, type Stored } from './words.ts';
+import { damagedStored, nothingStored, type StoredPairState } from './words.ts';
 
 /** Space for the longest record and the longest note together. */
 export const WITNESS_COPY_BYTES = 20_480;
@@ -15,21 +15,21 @@ export type WitnessCopy = Readonly<{
   serial: number;
   /** Time of the last request from a server, in milliseconds since 1970, for display. Null if there was none. */
   askedAt: number | null;
-  stored: Stored;
+  stored: StoredPairState;
 }>;
 
 export const encodeWitnessCopy = (copy: WitnessCopy): Buffer =>
-  sealed(HEAD, JSON.stringify(copy), WITNESS_COPY_BYTES);
+  encodeChecksummed(HEAD, JSON.stringify(copy), WITNESS_COPY_BYTES);
 
 export type FoundCopy = WitnessCopy | 'missing' | 'bad';
 
 export function decodeWitnessCopy(bytes: Uint8Array): FoundCopy {
-  const value = bytes.length === WITNESS_COPY_BYTES ? unsealed(HEAD, bytes) : null;
-  if (!isShape(value)) return 'bad';
+  const value = bytes.length === WITNESS_COPY_BYTES ? decodeChecksummed(HEAD, bytes) : null;
+  if (!isJsonObject(value)) return 'bad';
   const { serial, askedAt } = value;
   const stored = readStored(value['stored']);
-  return isWhole(serial) && stored !== null
-    ? { serial, askedAt: isWhole(askedAt) ? askedAt : null, stored }
+  return isNonNegativeInteger(serial) && stored !== null
+    ? { serial, askedAt: isNonNegativeInteger(askedAt) ? askedAt : null, stored }
     : 'bad';
 }
 

@@ -4,9 +4,9 @@
  */
 import {
   encodeNote,
-  isShape,
-  isText,
-  isWhole,
+  isJsonObject,
+  isNonEmptyString,
+  isNonNegativeInteger,
   lockId,
   pairId,
   readJournalEnd,
@@ -20,27 +20,27 @@ import {
   type ShareReading,
   type Version,
 } from '../pair/index.ts';
-import type { Answer, Question, Stored, StoredHold } from './words.ts';
+import type { WitnessResponse, WitnessRequest, StoredPairState, StoredHold } from './words.ts';
 
 /** The longest `peerTimeout`. */
 const HOLD_MS_MAX = 600_000;
 /** Keeps a mark and a hold small enough for one line and one copy. */
-const WORD = /^[\w.:+-]{1,64}$/;
+const TOKEN = /^[\w.:+-]{1,64}$/;
 
 const isServer = (value: unknown): value is ServerName => value === 'primary' || value === 'secondary';
-const isWord = (value: unknown): value is string => typeof value === 'string' && WORD.test(value);
-const isHoldTime = (value: unknown): value is number => isWhole(value) && value > 0 && value <= HOLD_MS_MAX;
+const isToken = (value: unknown): value is string => typeof value === 'string' && TOKEN.test(value);
+const isHoldTime = (value: unknown): value is number => isNonNegativeInteger(value) && value > 0 && value <= HOLD_MS_MAX;
 /** Leaves room for the numbers above it. */
-const isVersion = (value: unknown): value is Version => isWhole(value) && value < 2 ** 52;
+const isVersion = (value: unknown): value is Version => isNonNegativeInteger(value) && value < 2 ** 52;
 
 /** `unknown`: it has the form of a request, but this release does not know its type. */
-export function readQuestion(value: unknown): Question | 'unknown' | null {
-  if (!isShape(value) || !isText(value['type'])) return null;
+export function parseWitnessRequest(value: unknown): WitnessRequest | 'unknown' | null {
+  if (!isJsonObject(value) || !isNonEmptyString(value['type'])) return null;
   const { type, hold } = value;
   switch (type) {
     case 'hello': {
       const { pair, server, run, knows } = value;
-      const isGood = isText(pair) && isServer(server) && isWord(run) && isWhole(knows);
+      const isGood = isNonEmptyString(pair) && isServer(server) && isToken(run) && isNonNegativeInteger(knows);
       return isGood ? { type, pair, server, run, knows } : null;
     }
     case 'read':
@@ -49,20 +49,20 @@ export function readQuestion(value: unknown): Question | 'unknown' | null {
       return isHoldTime(value['forMs']) ? { type, forMs: value['forMs'] } : null;
     case 'beat': {
       const [seen, mark] = [value['version'], readMark(value['mark'])];
-      return isWhole(hold) && isVersion(seen) && mark !== null ? { type, hold, version: seen, mark } : null;
+      return isNonNegativeInteger(hold) && isVersion(seen) && mark !== null ? { type, hold, version: seen, mark } : null;
     }
     case 'set': {
       const { replaces, above, repairs } = value;
       const draft = readDraft(value['draft']);
-      if (!isWhole(hold) || !isVersion(replaces) || !isVersion(above) || draft === null) return null;
+      if (!isNonNegativeInteger(hold) || !isVersion(replaces) || !isVersion(above) || draft === null) return null;
       return typeof repairs === 'boolean' ? { type, hold, replaces, draft, above, repairs } : null;
     }
     case 'leave': {
       const end = readJournalEnd(value['end']);
-      return isWhole(hold) && end !== null && endFits(end) ? { type, hold, end } : null;
+      return isNonNegativeInteger(hold) && end !== null && endFits(end) ? { type, hold, end } : null;
     }
     case 'release':
-      return isWhole(hold) ? { type, hold } : null;
+      return isNonNegativeInteger(hold) ? { type, hold } : null;
     default:
       return 'unknown';
   }
@@ -72,18 +72,18 @@ export function readQuestion(value: unknown): Question | 'unknown' | null {
 export const endFits = (end: JournalEnd): boolean =>
   encodeNote({ pairId: pairId(''), lockId: lockId(''), version: version(0), end }) !== null;
 
-export function readAnswer(value: unknown): Answer | null {
-  if (!isShape(value)) return null;
+export function parseWitnessResponse(value: unknown): WitnessResponse | null {
+  if (!isJsonObject(value)) return null;
   const { type, hold, holder, knows, why, unwritable } = value;
   const reading = readReading(value['reading']);
   switch (type) {
     case 'welcome':
-      return isWhole(knows) ? { type, knows } : null;
+      return isNonNegativeInteger(knows) ? { type, knows } : null;
     case 'read':
       if (reading === null || !(holder === null || isServer(holder))) return null;
-      return { type, reading, holder, ...(isText(unwritable) ? { unwritable } : {}) };
+      return { type, reading, holder, ...(isNonEmptyString(unwritable) ? { unwritable } : {}) };
     case 'held':
-      return isWhole(hold) && reading !== null ? { type, hold, reading } : null;
+      return isNonNegativeInteger(hold) && reading !== null ? { type, hold, reading } : null;
     case 'refused':
       return isServer(holder) ? { type, holder } : null;
     case 'done':
@@ -97,14 +97,14 @@ export function readAnswer(value: unknown): Answer | null {
     case 'lost':
       return { type, why: why === 'forgotten' ? why : 'over' };
     case 'failed':
-      return isText(why) ? { type, why } : null;
+      return isNonEmptyString(why) ? { type, why } : null;
     default:
       return null;
   }
 }
 
-export function readStored(value: unknown): Stored | null {
-  if (!isShape(value) || !isWhole(value['holds'])) return null;
+export function readStored(value: unknown): StoredPairState | null {
+  if (!isJsonObject(value) || !isNonNegativeInteger(value['holds'])) return null;
   const record = value['record'] === 'damaged' ? 'damaged' : orNull(value['record'], readRecord);
   const left = orNull(value['left'], readJournalEnd);
   const mark = orNull(value['mark'], readMark);
@@ -114,7 +114,7 @@ export function readStored(value: unknown): Stored | null {
 }
 
 function readReading(value: unknown): ShareReading | null {
-  if (!isShape(value)) return null;
+  if (!isJsonObject(value)) return null;
   const { kind, isSettled } = value;
   const mark = orNull(value['mark'], readMark);
   if (mark === undefined) return null;
@@ -130,20 +130,20 @@ const orNull = <T>(value: unknown, read: (value: unknown) => T | null): T | null
   value === null ? null : (read(value) ?? undefined);
 
 function readMark(value: unknown): Mark | null {
-  if (!isShape(value)) return null;
+  if (!isJsonObject(value)) return null;
   const { holder, at } = value;
   const stamp = readStamp(value['stamp']);
-  return isServer(holder) && stamp !== null && isWord(at) ? { holder, stamp, at } : null;
+  return isServer(holder) && stamp !== null && isToken(at) ? { holder, stamp, at } : null;
 }
 
 function readHold(value: unknown): StoredHold | null {
-  if (!isShape(value)) return null;
+  if (!isJsonObject(value)) return null;
   const { server, run, forMs } = value;
-  return isServer(server) && isWord(run) && isHoldTime(forMs) ? { server, run, forMs } : null;
+  return isServer(server) && isToken(run) && isHoldTime(forMs) ? { server, run, forMs } : null;
 }
 
 function readDraft(value: unknown): RecordDraft | null {
-  const record = isShape(value) ? readRecord({ ...value, version: 1 }) : null;
+  const record = isJsonObject(value) ? readRecord({ ...value, version: 1 }) : null;
   if (record === null) return null;
   const { version: _, ...draft } = record;
   return draft;

@@ -3,7 +3,7 @@
  * responses mean. A broken connection changes nothing here. Source: PROTOCOL.md §2 Write, Keeper.
  */
 import { version, type Mark, type Version, type WriteResult, type WriteStart } from '../pair/index.ts';
-import type { Answer, Question } from './words.ts';
+import type { WitnessResponse, WitnessRequest } from './words.ts';
 
 export type HoldTimes = Readonly<{ forMs: number; beatMs: number }>;
 
@@ -13,7 +13,7 @@ export function holdTimes(timing: Readonly<{ peerTimeout: number; pingInterval: 
   return { forMs, beatMs: Math.min(timing.pingInterval, forMs / 4) };
 }
 
-export type Holding = Readonly<{
+export type WitnessLease = Readonly<{
   /** The witness's number of the hold. */
   hold: number;
   /** The newest version seen under this hold. */
@@ -27,47 +27,47 @@ export type Holding = Readonly<{
  * Returns the hold after a response; null if there is none. `sentAt`: when the request was sent. The time counts
  * from then, so the keeper never relies on a hold for longer than the witness keeps it.
  */
-export function holdingAfter(
-  holding: Holding | null,
-  { question, askedAt, answer }: Readonly<{ question: Question; askedAt: number; answer: Answer }>,
-): Holding | null {
-  if (question.type === 'hold' && answer.type === 'held') {
-    const { reading, hold } = answer;
+export function leaseAfter(
+  lease: WitnessLease | null,
+  { request, sentAt, response }: Readonly<{ request: WitnessRequest; sentAt: number; response: WitnessResponse }>,
+): WitnessLease | null {
+  if (request.type === 'hold' && response.type === 'held') {
+    const { reading, hold } = response;
     const seen = reading.kind === 'record' ? reading.record.version : version(0);
-    return { hold, version: seen, forMs: question.forMs, until: askedAt + question.forMs };
+    return { hold, version: seen, forMs: request.forMs, until: sentAt + request.forMs };
   }
-  if (holding === null || !('hold' in question) || question.hold !== holding.hold) return holding;
-  if (answer.type === 'lost' || question.type === 'release') return null;
-  if (answer.type === 'failed') return holding;
-  const until = Math.max(holding.until, askedAt + holding.forMs);
-  return { ...holding, until, version: answer.type === 'written' ? answer.record.version : holding.version };
+  if (lease === null || !('hold' in request) || request.hold !== lease.hold) return lease;
+  if (response.type === 'lost' || request.type === 'release') return null;
+  if (response.type === 'failed') return lease;
+  const until = Math.max(lease.until, sentAt + lease.forMs);
+  return { ...lease, until, version: response.type === 'written' ? response.record.version : lease.version };
 }
 
-export const beatOf = (holding: Holding, mark: Mark): Question => ({
+export const beatRequest = (lease: WitnessLease, mark: Mark): WitnessRequest => ({
   type: 'beat',
-  hold: holding.hold,
-  version: holding.version,
+  hold: lease.hold,
+  version: lease.version,
   mark,
 });
 
 /** A keeper sends this once. Without a response, the write is unresolved. */
-export const setOf = (
-  holding: Holding,
+export const setRequest = (
+  lease: WitnessLease,
   { replaces, draft, above, repairs }: Omit<WriteStart, 'server' | 'hold'>,
-): Question => ({ type: 'set', hold: holding.hold, replaces, draft, above, repairs });
+): WitnessRequest => ({ type: 'set', hold: lease.hold, replaces, draft, above, repairs });
 
 /** Interprets the response to `set`. An expired hold counts as a lost lock, so the server takes the lock again. */
-export function writeResultOf(answer: Answer): WriteResult {
-  if (answer.type === 'written') return { kind: 'written', record: answer.record };
-  if (answer.type === 'moved') return { kind: 'movedOn', reading: answer.reading };
-  return { kind: 'unresolved', why: whyNot(answer) };
+export function writeResultOf(response: WitnessResponse): WriteResult {
+  if (response.type === 'written') return { kind: 'written', record: response.record };
+  if (response.type === 'moved') return { kind: 'movedOn', reading: response.reading };
+  return { kind: 'unresolved', why: describeWitnessFailure(response) };
 }
 
 /** Explains an unsuccessful response to operators. */
-export function whyNot(answer: Answer): string {
-  if (answer.type === 'failed') return answer.why;
-  if (answer.type !== 'lost') return `the witness gave the unexpected answer "${answer.type}"`;
-  return answer.why === 'over'
+export function describeWitnessFailure(response: WitnessResponse): string {
+  if (response.type === 'failed') return response.why;
+  if (response.type !== 'lost') return `the witness gave the unexpected answer "${response.type}"`;
+  return response.why === 'over'
     ? 'the witness no longer keeps the lock for this server'
     : 'the witness has an older record than before, so it was restored from a backup';
 }

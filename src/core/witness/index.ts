@@ -11,21 +11,21 @@ export {
   type FoundCopy,
   type WitnessCopy,
 } from './copies.ts';
-export { endFits, readAnswer, readQuestion } from './forms.ts';
+export { endFits, parseWitnessResponse, parseWitnessRequest } from './forms.ts';
 export {
-  beatOf,
-  holdingAfter,
+  beatRequest,
+  leaseAfter,
   holdTimes,
-  setOf,
-  whyNot,
+  setRequest,
+  describeWitnessFailure,
   writeResultOf,
-  type Holding,
+  type WitnessLease,
   type HoldTimes,
 } from './holding.ts';
 export {
   holderOf,
   readingOf,
-  startedWith,
+  initialWitnessState,
   stepWitness,
   type WitnessInput,
   type WitnessState,
@@ -35,7 +35,7 @@ export {
   damagedStored,
   nothingStored,
   WITNESS_KNOWS,
-  type Answer,
-  type Question,
-  type Stored,
+  type WitnessResponse,
+  type WitnessRequest,
+  type StoredPairState,
 } from './words.ts';

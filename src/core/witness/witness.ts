@@ -6,8 +6,8 @@
 import { unreachable } from '../../base/index.ts';
 import {
   isNewer,
-  noteOf,
-  noteWanted,
+  stopNoteOf,
+  stopNoteAuthor,
   numberAbove,
   recordFits,
   version,
@@ -15,22 +15,22 @@ import {
   type ShareReading,
   type Version,
 } from '../pair/index.ts';
-import { WITNESS_KNOWS, type Answer, type Question, type Stored } from './words.ts';
+import { WITNESS_KNOWS, type WitnessResponse, type WitnessRequest, type StoredPairState } from './words.ts';
 
 /** A mark changes with every beat, and the disk may be an SD card. So it is stored only this often. */
 export const MARK_STORED_MS = 3_600_000;
 /** The end of a hold is stored after this time, so that a takeover does not wait for the disk twice. */
 export const END_STORED_MS = 200;
-const STORED_AGAIN_MS = 2_000;
+const STORE_RETRY_MS = 2_000;
 
 /** A connection on which a keeper has said hello. The caller never uses a number twice. */
-export type Caller = Readonly<{ connection: number; server: ServerName; run: string }>;
+export type KeeperConnection = Readonly<{ connection: number; server: ServerName; run: string }>;
 
 export type WitnessState = Readonly<{
-  kept: Stored;
+  kept: StoredPairState;
   /** False if only one copy on disk has the record. */
   isSettled: boolean;
-  callers: readonly Caller[];
+  callers: readonly KeeperConnection[];
   /** The time that `kept.hold` has left without a beat. */
   leftMs: number;
   /**
@@ -43,7 +43,7 @@ export type WitnessState = Readonly<{
 }>;
 
 export type WitnessInput = Readonly<
-  | { type: 'asked'; connection: number; question: Question }
+  | { type: 'asked'; connection: number; request: WitnessRequest }
   | { type: 'closed'; connection: number }
   /** Only time in which the witness could have heard a beat. */
   | { type: 'passed'; ms: number }
@@ -52,18 +52,18 @@ export type WitnessInput = Readonly<
 export type WitnessStep = Readonly<{
   state: WitnessState;
   /** Null if nothing was asked, or on a connection that has ended or has not said hello. */
-  answer: Answer | null;
+  response: WitnessResponse | null;
   /**
    * If not null, `stored` must be durable first. If that fails, the witness continues with `otherwise` in
    * place of `state`, and answers `failed`.
    */
-  store: Readonly<{ stored: Stored; otherwise: WitnessState }> | null;
+  store: Readonly<{ stored: StoredPairState; otherwise: WitnessState }> | null;
   /** Connections that the witness closes. */
   ends: readonly number[];
 }>;
 
 /** The state after the witness's start. The last holder has the whole time of its hold to come back. */
-export const startedWith = (kept: Stored, isSettled = true): WitnessState => ({
+export const initialWitnessState = (kept: StoredPairState, isSettled = true): WitnessState => ({
   kept,
   isSettled,
   callers: [],
@@ -77,12 +77,12 @@ export function stepWitness(state: WitnessState, input: WitnessInput): WitnessSt
     case 'passed':
       return passed(state, input.ms);
     case 'closed':
-      return just(closed(state, input.connection), null);
+      return withoutStoring(closed(state, input.connection), null);
     case 'asked': {
-      const { connection, question } = input;
-      if (question.type === 'hello') return greeted(state, connection, question);
+      const { connection, request } = input;
+      if (request.type === 'hello') return onHello(state, connection, request);
       const caller = state.callers.find((one) => one.connection === connection);
-      return caller === undefined ? just(state, null) : asked(state, caller, question);
+      return caller === undefined ? withoutStoring(state, null) : onRequest(state, caller, request);
     }
     default:
       return unreachable(input);
@@ -99,39 +99,39 @@ export function readingOf({ kept, isSettled }: WitnessState, server: ServerName 
   if (record === null) return { kind: 'none', mark };
   if (record === 'damaged') return { kind: 'damaged', blocks: [], mark };
   const reading = { kind: 'record', record, isSettled, mark } as const;
-  return left === null || server === null || noteWanted(server, reading) === null
+  return left === null || server === null || stopNoteAuthor(server, reading) === null
     ? reading
     : { ...reading, left };
 }
 
-type Asked<Type extends Question['type']> = Extract<Question, { type: Type }>;
+type RequestOf<Type extends WitnessRequest['type']> = Extract<WitnessRequest, { type: Type }>;
 
-function asked(
+function onRequest(
   state: WitnessState,
-  caller: Caller,
-  question: Exclude<Question, Asked<'hello'>>,
+  caller: KeeperConnection,
+  request: Exclude<WitnessRequest, RequestOf<'hello'>>,
 ): WitnessStep {
-  if (question.type === 'read')
-    return just(state, { type: 'read', reading: readingOf(state, caller.server), holder: holderOf(state) });
-  if (question.type === 'hold') return held(state, caller, question.forMs);
+  if (request.type === 'read')
+    return withoutStoring(state, { type: 'read', reading: readingOf(state, caller.server), holder: holderOf(state) });
+  if (request.type === 'hold') return onHold(state, caller, request.forMs);
   const { hold, holds } = state.kept;
   // The number alone is not enough, because a witness restored from a backup issues the same numbers again.
-  if (hold === null || question.hold !== holds || !isSameRun(hold, caller))
-    return just(state, question.type === 'release' ? DONE : { type: 'lost', why: 'over' });
+  if (hold === null || request.hold !== holds || !isSameRun(hold, caller))
+    return withoutStoring(state, request.type === 'release' ? DONE : { type: 'lost', why: 'over' });
   const renewed: WitnessState = { ...state, leftMs: hold.forMs, openTo: 'nobody' };
-  switch (question.type) {
+  switch (request.type) {
     case 'beat':
-      return beaten(renewed, caller, question);
+      return onBeat(renewed, caller, request);
     case 'set':
-      return set(renewed, caller, question);
+      return set(renewed, caller, request);
     case 'leave':
-      return noteOf(caller.server, readingOf(state, null), question.end) === null
-        ? just(renewed, DONE)
-        : storing(renewed, { ...renewed, kept: { ...state.kept, left: question.end } }, () => DONE);
+      return stopNoteOf(caller.server, readingOf(state, null), request.end) === null
+        ? withoutStoring(renewed, DONE)
+        : withStoring(renewed, { ...renewed, kept: { ...state.kept, left: request.end } }, () => DONE);
     case 'release':
-      return just(ended(state), DONE);
+      return withoutStoring(ended(state), DONE);
     default:
-      return unreachable(question);
+      return unreachable(request);
   }
 }
 
@@ -139,53 +139,53 @@ function asked(
  * Ends the previous connection of this run, so that nothing asked there is done later. The connection of
  * another run stays: that may be a second machine with the same profile, which must not take over the hold.
  */
-function greeted(state: WitnessState, connection: number, { server, run }: Asked<'hello'>): WitnessStep {
+function onHello(state: WitnessState, connection: number, { server, run }: RequestOf<'hello'>): WitnessStep {
   const caller = { connection, server, run };
   const others = closed(state, connection);
-  const former = others.callers.filter((one) => isSameRun(one, caller));
-  const callers = [...others.callers.filter((one) => !former.includes(one)), caller];
+  const previous = others.callers.filter((one) => isSameRun(one, caller));
+  const callers = [...others.callers.filter((one) => !previous.includes(one)), caller];
   return {
-    ...just({ ...others, callers }, { type: 'welcome', knows: WITNESS_KNOWS }),
-    ends: former.map((one) => one.connection),
+    ...withoutStoring({ ...others, callers }, { type: 'welcome', knows: WITNESS_KNOWS }),
+    ends: previous.map((one) => one.connection),
   };
 }
 
-function held(state: WitnessState, caller: Caller, forMs: number): WitnessStep {
+function onHold(state: WitnessState, caller: KeeperConnection, forMs: number): WitnessStep {
   const { kept, openTo } = state;
   const { server, run } = caller;
   if (kept.hold !== null && openTo !== 'anybody') {
     const isOwn = openTo === 'sameServer' ? kept.hold.server === server : isSameRun(kept.hold, caller);
-    if (!isOwn) return just(state, { type: 'refused', holder: kept.hold.server });
+    if (!isOwn) return withoutStoring(state, { type: 'refused', holder: kept.hold.server });
   }
   const holds = kept.holds + 1;
-  return storing(
+  return withStoring(
     state,
     { ...state, kept: { ...kept, holds, hold: { server, run, forMs } }, leftMs: forMs, openTo: 'nobody' },
     (next) => ({ type: 'held', hold: holds, reading: readingOf(next, server) }),
   );
 }
 
-function beaten(state: WitnessState, caller: Caller, beat: Asked<'beat'>): WitnessStep {
-  if (versionIn(state.kept) < beat.version) return forgotten(state);
+function onBeat(state: WitnessState, caller: KeeperConnection, beat: RequestOf<'beat'>): WitnessStep {
+  if (versionIn(state.kept) < beat.version) return onOlderRecord(state);
   const before = state.kept.mark;
   const stamp = before !== null && isNewer(before.stamp, beat.mark.stamp) ? before.stamp : beat.mark.stamp;
   const marked = {
     ...state,
     kept: { ...state.kept, mark: { holder: caller.server, stamp, at: beat.mark.at } },
   };
-  return just(dueIn(marked, MARK_STORED_MS), DONE);
+  return withoutStoring(dueIn(marked, MARK_STORED_MS), DONE);
 }
 
 /** Rule Write in one step. The hold has been compared already. */
-function set(state: WitnessState, { server }: Caller, write: Asked<'set'>): WitnessStep {
+function set(state: WitnessState, { server }: KeeperConnection, write: RequestOf<'set'>): WitnessStep {
   const present = versionIn(state.kept);
   const isDamaged = state.kept.record === 'damaged';
   if (isDamaged ? !write.repairs : present > write.replaces)
-    return just(state, { type: 'moved', reading: readingOf(state, server) });
-  if (!isDamaged && present < write.replaces) return forgotten(state);
+    return withoutStoring(state, { type: 'moved', reading: readingOf(state, server) });
+  if (!isDamaged && present < write.replaces) return onOlderRecord(state);
   const record = { ...write.draft, version: numberAbove(server, [write.replaces, write.above]) };
-  if (!recordFits(record)) return just(state, { type: 'failed', why: 'the record is too long' });
-  return storing(state, { ...state, kept: { ...state.kept, record, left: null } }, () => ({
+  if (!recordFits(record)) return withoutStoring(state, { type: 'failed', why: 'the record is too long' });
+  return withStoring(state, { ...state, kept: { ...state.kept, record, left: null } }, () => ({
     type: 'written',
     record,
   }));
@@ -196,8 +196,8 @@ function set(state: WitnessState, { server }: Caller, write: Asked<'set'>): Witn
  * server has replaced the record. The hold ends, and the server decides what to write when it reads the record
  * under a new one.
  */
-const forgotten = (state: WitnessState): WitnessStep =>
-  just(ended(state), { type: 'lost', why: 'forgotten' });
+const onOlderRecord = (state: WitnessState): WitnessStep =>
+  withoutStoring(ended(state), { type: 'lost', why: 'forgotten' });
 
 function closed(state: WitnessState, connection: number): WitnessState {
   const caller = state.callers.find((one) => one.connection === connection);
@@ -215,7 +215,7 @@ function passed(before: WitnessState, ms: number): WitnessStep {
     dueMs: before.dueMs === null ? null : Math.max(0, before.dueMs - ms),
   };
   const state = counted.kept.hold !== null && counted.leftMs === 0 ? ended(counted) : counted;
-  return state.dueMs === 0 ? storing({ ...state, dueMs: null }, state, () => null) : just(state, null);
+  return state.dueMs === 0 ? withStoring({ ...state, dueMs: null }, state, () => null) : withoutStoring(state, null);
 }
 
 const ended = (state: WitnessState): WitnessState =>
@@ -227,26 +227,26 @@ const dueIn = (state: WitnessState, ms: number): WitnessState => ({
 });
 
 /** A failed write may have reached one copy. The next successful write replaces both. */
-function storing(
+function withStoring(
   before: WitnessState,
   after: WitnessState,
-  answer: (state: WitnessState) => Answer | null,
+  response: (state: WitnessState) => WitnessResponse | null,
 ): WitnessStep {
   const state = { ...after, isSettled: true, dueMs: null };
-  const store = { stored: state.kept, otherwise: dueIn(before, STORED_AGAIN_MS) };
-  return { state, answer: answer(state), store, ends: [] };
+  const store = { stored: state.kept, otherwise: dueIn(before, STORE_RETRY_MS) };
+  return { state, response: response(state), store, ends: [] };
 }
 
-const DONE: Answer = { type: 'done' };
-const just = (state: WitnessState, answer: Answer | null): WitnessStep => ({
+const DONE: WitnessResponse = { type: 'done' };
+const withoutStoring = (state: WitnessState, response: WitnessResponse | null): WitnessStep => ({
   state,
-  answer,
+  response,
   store: null,
   ends: [],
 });
 
-type Run = Pick<Caller, 'server' | 'run'>;
+type Run = Pick<KeeperConnection, 'server' | 'run'>;
 const isSameRun = (a: Run, b: Run): boolean => a.server === b.server && a.run === b.run;
 
-const versionIn = ({ record }: Stored): Version =>
+const versionIn = ({ record }: StoredPairState): Version =>
   record === null || record === 'damaged' ? version(0) : record.version;

@@ -16,7 +16,7 @@ import type {
 export const WITNESS_KNOWS = 1;
 
 /** `hold`: the witness's number of a hold. It counts only together with the run that got it. */
-export type Question = Readonly<
+export type WitnessRequest = Readonly<
   /** `run`: identifies one keeper process. Ends the previous connection of that run. */
   | { type: 'hello'; pair: string; server: ServerName; run: string; knows: number }
   | { type: 'read' }
@@ -30,7 +30,7 @@ export type Question = Readonly<
   | { type: 'release'; hold: number }
 >;
 
-export type Answer = Readonly<
+export type WitnessResponse = Readonly<
   | { type: 'welcome'; knows: number }
   /** `unwritable`: why the witness could not store its last change. */
   | { type: 'read'; reading: ShareReading; holder: ServerName | null; unwritable?: string }
@@ -49,7 +49,7 @@ export type Answer = Readonly<
 export type StoredHold = Readonly<{ server: ServerName; run: string; forMs: number }>;
 
 /** Everything that a witness keeps on disk for one pair. It is always stored as a whole. */
-export type Stored = Readonly<{
+export type StoredPairState = Readonly<{
   /** `damaged`: the witness found no good copy. Only Force replaces that. */
   record: ArbitrationRecord | 'damaged' | null;
   /** The note of rule Stop. It goes with the record under which it was left. */
@@ -61,5 +61,5 @@ export type Stored = Readonly<{
   hold: StoredHold | null;
 }>;
 
-export const nothingStored: Stored = { record: null, left: null, mark: null, holds: 0, hold: null };
-export const damagedStored: Stored = { ...nothingStored, record: 'damaged' };
+export const nothingStored: StoredPairState = { record: null, left: null, mark: null, holds: 0, hold: null };
+export const damagedStored: StoredPairState = { ...nothingStored, record: 'damaged' };

@@ -8,17 +8,17 @@ import { firstOf, viewOf } from '../world/journal.ts';
 import { leftFor, readingFor, takenOver } from '../world/share.ts';
 import type { Invariant } from './invariant.ts';
 
-export const aStoreThatMayClaimHoldsEverythingAcknowledged: Invariant = {
-  sentence: 'a store that may claim holds everything acknowledged',
-  broken: ({ me, own: { store }, share, ledger }) => {
+export const claimableStore: Invariant = {
+  statement: 'a store that may claim holds everything acknowledged',
+  broken: ({ me, own: { store }, share, counters }) => {
     const own = firstOf(store.journal, store.durable);
     const left = leftFor(me, share);
     const held = left === null ? own : takenOver(own, left);
     const reading = readingFor(me, share);
     if (reading.kind !== 'record' || held === null) return null;
     if (mayClaim(me, viewOf(store), reading.record, null, reading.left ?? null) !== null) return null;
-    return held.startsWith(ledger.committed)
+    return held.startsWith(counters.committed)
       ? null
-      : `the ${me} may claim by record ${reading.record.version}; it holds [${held.trim()}], acknowledged is [${ledger.committed.trim()}]`;
+      : `the ${me} may claim by record ${reading.record.version}; it holds [${held.trim()}], acknowledged is [${counters.committed.trim()}]`;
   },
 };

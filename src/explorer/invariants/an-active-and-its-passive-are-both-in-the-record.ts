@@ -8,8 +8,8 @@ import { lastRecord } from '../world/share.ts';
 import { SERVERS, type World } from '../world/world.ts';
 
 /** This involves both servers, so checking one of them is enough. */
-export const anActiveAndItsPassiveAreBothInTheRecord = {
-  sentence: 'an active server and its standby are both in the record',
+export const protectedPair = {
+  statement: 'an active server and its standby are both in the record',
   broken: (world: World, machines: Machines): string | null => {
     for (const me of SERVERS) {
       const [active, passive] = [world[me], world[otherServer(me)]];

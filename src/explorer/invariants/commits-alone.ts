@@ -4,7 +4,7 @@
  */
 import type { Server } from '../world/world.ts';
 
-export const commitsAlone = ({ desk, store, replication }: Server): boolean =>
-  desk.isRunning &&
+export const commitsAlone = ({ pending, store, replication }: Server): boolean =>
+  pending.isRunning &&
   replication.pipeline !== null &&
   replication.pipeline.required.every((required) => required === store.storeId);

@@ -3,12 +3,12 @@
  * server's data and the data that is visible to all.
  */
 import type { ServerName } from '../../core/pair/index.ts';
-import type { Ledger, Server, Share } from '../world/world.ts';
+import type { BoundCounters, Server, Share } from '../world/world.ts';
 
-export type Judged = Readonly<{ me: ServerName; own: Server; share: Share; ledger: Ledger }>;
+export type InvariantInput = Readonly<{ me: ServerName; own: Server; share: Share; counters: BoundCounters }>;
 
 export type Invariant = Readonly<{
-  sentence: string;
+  statement: string;
   /** Returns null if the invariant holds. Otherwise describes the violation for people. */
-  broken: (judged: Judged) => string | null;
+  broken: (input: InvariantInput) => string | null;
 }>;

@@ -4,10 +4,10 @@
  */
 import type { Invariant } from './invariant.ts';
 
-export const noTwoEntriesAreAcknowledgedAtOnePosition: Invariant = {
-  sentence: 'no two different entries are acknowledged at one position',
-  broken: ({ ledger }) =>
-    ledger.isContradicted
-      ? `an entry was committed at a position where [${ledger.committed.trim()}] has a different one`
+export const acknowledgedEntries: Invariant = {
+  statement: 'no two different entries are acknowledged at one position',
+  broken: ({ counters }) =>
+    counters.isContradicted
+      ? `an entry was committed at a position where [${counters.committed.trim()}] has a different one`
       : null,
 };

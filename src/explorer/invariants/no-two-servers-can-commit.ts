@@ -6,8 +6,8 @@ import type { Server } from '../world/world.ts';
 import { commitsAlone } from './commits-alone.ts';
 
 /** This involves both servers, so checking one of them is enough. */
-export const noTwoServersCanCommit = {
-  sentence: 'no two servers can commit without each other',
+export const noSplitBrain = {
+  statement: 'no two servers can commit without each other',
   broken: (primary: Server, secondary: Server): string | null =>
     commitsAlone(primary) && commitsAlone(secondary)
       ? 'both servers are active, and each requires only its own store'

@@ -4,10 +4,10 @@
  */
 import type { Invariant } from './invariant.ts';
 
-export const nothingAppliedIsEverCut: Invariant = {
-  sentence: 'nothing applied is ever cut',
-  broken: ({ ledger }) =>
-    ledger.isAppliedCut
+export const safeTruncation: Invariant = {
+  statement: 'nothing applied is ever cut',
+  broken: ({ counters }) =>
+    counters.isAppliedCut
       ? 'a follower would have to cut entries that it has applied, or the journals have diverged'
       : null,
 };

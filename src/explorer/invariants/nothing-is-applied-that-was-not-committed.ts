@@ -5,12 +5,12 @@
 import { firstOf } from '../world/journal.ts';
 import type { Invariant } from './invariant.ts';
 
-export const nothingIsAppliedThatWasNotCommitted: Invariant = {
-  sentence: 'nothing is applied that was not committed',
-  broken: ({ me, own: { store }, ledger }) => {
+export const appliedEntries: Invariant = {
+  statement: 'nothing is applied that was not committed',
+  broken: ({ me, own: { store }, counters }) => {
     const applied = firstOf(store.journal, store.applied);
-    return ledger.committed.startsWith(applied)
+    return counters.committed.startsWith(applied)
       ? null
-      : `the ${me} has applied [${applied.trim()}], committed is [${ledger.committed.trim()}]`;
+      : `the ${me} has applied [${applied.trim()}], committed is [${counters.committed.trim()}]`;
   },
 };

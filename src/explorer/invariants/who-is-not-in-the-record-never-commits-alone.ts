@@ -6,8 +6,8 @@ import { lastRecord } from '../world/share.ts';
 import { commitsAlone } from './commits-alone.ts';
 import type { Invariant } from './invariant.ts';
 
-export const whoIsNotInTheRecordNeverCommitsAlone: Invariant = {
-  sentence: 'a server that is not in the record never serves and commits alone',
+export const activeServerInRecord: Invariant = {
+  statement: 'a server that is not in the record never serves and commits alone',
   broken: ({ me, own, share }) => {
     if (!commitsAlone(own)) return null;
     return lastRecord(share)?.inSync[me] === own.store.storeId

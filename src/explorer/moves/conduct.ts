@@ -3,12 +3,12 @@
  * `runtime/pair/driver.ts`.
  */
 import { unreachable } from '../../base/index.ts';
-import { servingOf, type PairOrder } from '../../core/pair/index.ts';
-import { ask } from './calls.ts';
-import type { Conduct, Draft } from './draft.ts';
+import { servingOf, type PairEffect } from '../../core/pair/index.ts';
+import { enqueueCall } from './calls.ts';
+import type { EffectHandlers, MoveBuilder } from './draft.ts';
 import { join, leaveSession } from './joiner.ts';
-import { askForLock, askForRelease, askForWrite } from './keeper.ts';
-import { report, reportNow, sayHello, send } from './link.ts';
+import { requestLock, requestRelease, requestWrite } from './keeper.ts';
+import { report, reportNow, startHello, send } from './link.ts';
 import {
   awaitLevel,
   beginSession,
@@ -18,77 +18,77 @@ import {
   require,
   setDraining,
 } from './serving.ts';
-import type { Desk } from '../world/world.ts';
+import type { PendingWork } from '../world/world.ts';
 
 /** Every change of state is broadcast. */
-export const conduct: Conduct = { obey, changed: report };
+export const effectHandlers: EffectHandlers = { execute, changed: report };
 
-const begin = (draft: Draft, change: Partial<Desk>): void => {
-  draft.own.desk = { ...draft.own.desk, ...change };
+const begin = (move: MoveBuilder, change: Partial<PendingWork>): void => {
+  move.own.pending = { ...move.own.pending, ...change };
 };
 
-function obey(draft: Draft, order: PairOrder): void {
-  switch (order.type) {
+function execute(move: MoveBuilder, effect: PairEffect): void {
+  switch (effect.type) {
     case 'askGateway':
-      return begin(draft, { asksGateway: true });
+      return begin(move, { probesGateway: true });
     case 'readShare':
-      return ask(draft, { type: 'read', wants: 'look' });
+      return enqueueCall(move, { type: 'read', wants: 'look' });
     case 'restJournal':
-      endSession(draft);
-      leaveSession(draft);
-      return begin(draft, { rests: true });
+      endSession(move);
+      leaveSession(move);
+      return begin(move, { rests: true });
     case 'takeLock':
-      return askForLock(draft, order.relief ?? null);
+      return requestLock(move, effect.relief ?? null);
     case 'releaseLock':
-      return askForRelease(draft);
+      return requestRelease(move);
     case 'bindPorts':
-      return begin(draft, { binds: true });
+      return begin(move, { binds: true });
     case 'writeRecord':
-      return askForWrite(draft, order);
+      return requestWrite(move, effect);
     case 'saveRecordSeen':
-      return begin(draft, { saves: [...draft.own.desk.saves, order.record] });
+      return begin(move, { saves: [...move.own.pending.saves, effect.record] });
     case 'openEpoch':
-      return begin(draft, {
-        opens: { epoch: order.epoch, claimId: order.claimId, inSync: order.inSync },
+      return begin(move, {
+        opens: { epoch: effect.epoch, claimId: effect.claimId, inSync: effect.inSync },
       });
     case 'serve':
     case 'warn':
       return;
     case 'stopServing':
-      return closeEpoch(draft);
+      return closeEpoch(move);
     case 'require':
-      return require(draft, order.confirmed, order.attempted);
+      return require(move, effect.confirmed, effect.attempted);
     case 'beginSession':
-      return beginSession(draft, order.session, order.record);
+      return beginSession(move, effect.session, effect.record);
     case 'endSession':
-      return endSession(draft);
+      return endSession(move);
     case 'proveJoiner':
-      return proveJoiner(draft);
+      return proveJoiner(move);
     case 'awaitLevel':
-      return awaitLevel(draft);
+      return awaitLevel(move);
     case 'tellNamed': {
-      const session = servingOf(draft.model.machines.snapshot(draft.own.machine));
-      if (session !== null) send(draft, { type: 'named', session, record: order.record });
+      const session = servingOf(move.model.machines.snapshot(move.own.machine));
+      if (session !== null) send(move, { type: 'named', session, record: effect.record });
       return;
     }
     case 'join':
-      return join(draft, order.session, order.record);
+      return join(move, effect.session, effect.record);
     case 'leaveSession':
-      return leaveSession(draft);
+      return leaveSession(move);
     case 'sayHello':
-      return sayHello(draft);
+      return startHello(move);
     case 'tellCannotClaim':
-      return send(draft, { type: 'cannotClaim' });
+      return send(move, { type: 'cannotClaim' });
     case 'tellHandover':
-      return send(draft, { type: 'handover', report: reportNow(draft) });
+      return send(move, { type: 'handover', report: reportNow(move) });
     case 'drain':
-      setDraining(draft, true);
-      return begin(draft, { drains: true });
+      setDraining(move, true);
+      return begin(move, { drains: true });
     case 'undrain':
-      return setDraining(draft, false);
+      return setDraining(move, false);
     case 'dropChannel':
-      return draft.changeChannel({ type: 'cut' });
+      return move.changeChannel({ type: 'cut' });
     default:
-      return unreachable(order);
+      return unreachable(effect);
   }
 }

@@ -5,30 +5,30 @@
  * calculated once. Facts are processed as in the driver: immediately, or after the step in progress. Source:
  * `runtime/pair/driver.ts`.
  */
-import { present } from '../../base/index.ts';
-import type { PairFact, PairMemory, PairOrder, ServerName, StateName } from '../../core/pair/index.ts';
-import type { Clause, Setting } from '../setting.ts';
+import { required } from '../../base/index.ts';
+import type { PairFact, PairContext, PairEffect, ServerName, StateName } from '../../core/pair/index.ts';
+import type { Clause, ExplorerSettings } from '../setting.ts';
 import type { ChannelChange } from '../world/channel.ts';
 import { viewOf } from '../world/journal.ts';
-import type { Machines, Stepped } from '../world/machines.ts';
-import type { Pool } from '../world/pool.ts';
+import type { Machines, Transition } from '../world/machines.ts';
+import type { Interner } from '../world/pool.ts';
 import { changedShare, type ShareChange } from '../world/share.ts';
-import type { Frame, Ledger, Server, Share } from '../world/world.ts';
+import type { Frame, BoundCounters, Server, Share } from '../world/world.ts';
 
 /** What all worlds of an exploration have in common. */
-export type Model = Readonly<{ setting: Setting; machines: Machines; frames: Pool<Frame> }>;
+export type Model = Readonly<{ settings: ExplorerSettings; machines: Machines; frames: Interner<Frame> }>;
 
 /** Executes effects, and reacts to the server's own change of state. */
-export type Conduct = Readonly<{
-  obey: (draft: Draft, order: PairOrder) => void;
-  changed: (draft: Draft) => void;
+export type EffectHandlers = Readonly<{
+  execute: (move: MoveBuilder, effect: PairEffect) => void;
+  changed: (move: MoveBuilder) => void;
 }>;
 
 /** Everything that a server sees of the world during a move. */
-export type Scene = Readonly<{
+export type ServerInputs = Readonly<{
   me: ServerName;
   own: Server;
-  ledger: Ledger;
+  counters: BoundCounters;
   /** The next frame that has arrived, and the next one that has outlived its connection. */
   frame: Frame | null;
   lateFrame: Frame | null;
@@ -37,35 +37,35 @@ export type Scene = Readonly<{
 }>;
 
 /** A fact for a state machine, for the transcript. */
-export type Told = Readonly<{ server: ServerName; fact: string; before: string; after: string }>;
+export type TraceStep = Readonly<{ server: ServerName; fact: string; before: string; after: string }>;
 
 type MutableServer = { -readonly [Part in keyof Server]: Server[Part] };
 
-export class Draft {
+export class MoveBuilder {
   readonly model: Model;
   readonly me: ServerName;
   readonly own: MutableServer;
-  ledger: Ledger;
-  readonly told: Told[] = [];
+  counters: BoundCounters;
+  readonly steps: TraceStep[] = [];
   readonly channelChanges: ChannelChange[] = [];
   readonly shareChanges: ShareChange[] = [];
   #share: Share | null;
-  readonly #conduct: Conduct;
+  readonly #handlers: EffectHandlers;
   readonly #facts: PairFact[] = [];
   #isStepping = false;
 
-  constructor({ me, own, ledger, share }: Scene, model: Model, conduct: Conduct) {
+  constructor({ me, own, counters, share }: ServerInputs, model: Model, handlers: EffectHandlers) {
     this.model = model;
     this.me = me;
     this.own = { ...own };
-    this.ledger = ledger;
+    this.counters = counters;
     this.#share = share;
-    this.#conduct = conduct;
+    this.#handlers = handlers;
   }
 
   /** Returns the current share, including the changes of this move. */
   get share(): Share {
-    return present(this.#share, 'the share, for a move that reads it');
+    return required(this.#share, 'the share, for a move that reads it');
   }
 
   changeShare(change: ShareChange): void {
@@ -78,10 +78,10 @@ export class Draft {
   }
 
   without(clause: Clause): boolean {
-    return this.model.setting.without.has(clause);
+    return this.model.settings.without.has(clause);
   }
 
-  memory(): PairMemory {
+  memory(): PairContext {
     return this.model.machines.memory(this.own.machine);
   }
 
@@ -93,7 +93,7 @@ export class Draft {
     return viewOf(this.own.store);
   }
 
-  tell(fact: PairFact): void {
+  emit(fact: PairFact): void {
     this.#facts.push(fact);
     this.#stepAll();
   }
@@ -113,17 +113,17 @@ export class Draft {
     this.#isStepping = false;
   }
 
-  #take(fact: string, { machine, orders }: Stepped): void {
+  #take(fact: string, { machine, effects }: Transition): void {
     const { machines } = this.model;
     const before = this.own.machine;
     this.own.machine = machine;
-    this.told.push({
+    this.steps.push({
       server: this.me,
       fact,
       before: machines.stepName(before),
       after: machines.stepName(machine),
     });
-    for (const order of orders) this.#conduct.obey(this, order);
-    if (machines.state(before) !== machines.state(machine)) this.#conduct.changed(this);
+    for (const effect of effects) this.#handlers.execute(this, effect);
+    if (machines.state(before) !== machines.state(machine)) this.#handlers.changed(this);
   }
 }

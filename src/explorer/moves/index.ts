@@ -1,6 +1,6 @@
 /** Determines what can happen next to one server, in the terms of the model. */
-export { Draft, type Model, type Scene, type Told } from './draft.ts';
-export { looksAtShare } from './keeper.ts';
-export { counted, isLeft } from './ledger.ts';
+export { MoveBuilder, type Model, type ServerInputs, type TraceStep } from './draft.ts';
+export { readsShare } from './keeper.ts';
+export { counted, isWithinBound } from './ledger.ts';
 export { connected, movesOf, type Group } from './moves.ts';
 export { type Need, type ServerMove } from './server-moves.ts';

@@ -11,33 +11,33 @@ import {
   seenEpoch,
   type ArbitrationRecord,
   type ReplicationSession,
-  type ShareSight,
+  type ShareView,
 } from '../../core/pair/index.ts';
-import { ask } from './calls.ts';
-import type { Draft } from './draft.ts';
+import { enqueueCall } from './calls.ts';
+import type { MoveBuilder } from './draft.ts';
 import { lengthOf } from '../world/journal.ts';
 import { send } from './link.ts';
 import { append, apply, cutTo, joinPair, sync } from './store.ts';
 import { newStore, type Frame, type Joiner, type JoinerWork } from '../world/world.ts';
 
-export function join(draft: Draft, session: ReplicationSession, record: ArbitrationRecord): void {
-  const isAligned = draft.without('alignment');
-  setJoiner(draft, { session, record, work: [{ type: 'join' }], received: [], committed: 0, isAligned });
+export function join(move: MoveBuilder, session: ReplicationSession, record: ArbitrationRecord): void {
+  const isAligned = move.without('alignment');
+  setJoiner(move, { session, record, work: [{ type: 'join' }], received: [], committed: 0, isAligned });
 }
 
-export const leaveSession = (draft: Draft): void => setJoiner(draft, null);
+export const leaveSession = (move: MoveBuilder): void => setJoiner(move, null);
 
-const setJoiner = (draft: Draft, joiner: Joiner | null): void => {
-  draft.own.replication = { ...draft.own.replication, joiner };
+const setJoiner = (move: MoveBuilder, joiner: Joiner | null): void => {
+  move.own.replication = { ...move.own.replication, joiner };
 };
 
 /** Handles a frame from the active server. Frames of other sessions are dropped (rule Fence). */
-export function heardByJoiner(draft: Draft, frame: Frame): void {
-  const { joiner } = draft.own.replication;
+export function onFrameAtJoiner(move: MoveBuilder, frame: Frame): void {
+  const { joiner } = move.own.replication;
   if (joiner === null || !('session' in frame)) return;
-  if (!sameSession(frame.session, joiner.session) && !draft.without('sessionCheck')) return;
+  if (!sameSession(frame.session, joiner.session) && !move.without('sessionCheck')) return;
   const queue = (work: JoinerWork, change: Partial<Joiner> = {}): void =>
-    setJoiner(draft, { ...joiner, ...change, work: [...joiner.work, work] });
+    setJoiner(move, { ...joiner, ...change, work: [...joiner.work, work] });
   switch (frame.type) {
     case 'delta':
       return queue({ type: 'delta', shared: frame.shared });
@@ -46,12 +46,12 @@ export function heardByJoiner(draft: Draft, frame: Frame): void {
       const { before, entries } = frame;
       const received = [...joiner.received, { before, entries }];
       const isQueued = joiner.received.length > 0;
-      if (isQueued) return setJoiner(draft, { ...joiner, received, committed });
+      if (isQueued) return setJoiner(move, { ...joiner, received, committed });
       return queue({ type: 'append' }, { received, committed });
     }
     case 'committed':
-      setJoiner(draft, { ...joiner, committed: Math.max(joiner.committed, frame.committed) });
-      return applyCommitted(draft);
+      setJoiner(move, { ...joiner, committed: Math.max(joiner.committed, frame.committed) });
+      return applyCommitted(move);
     case 'proofWanted':
       return queue({ type: 'prove', isReading: false });
     case 'named':
@@ -62,90 +62,90 @@ export function heardByJoiner(draft: Draft, frame: Frame): void {
 }
 
 /** Returns the next piece of work; null if there is none, or if it waits for the share. */
-export function nextWork(draft: Draft): JoinerWork | null {
-  const work = draft.own.replication.joiner?.work[0];
+export function nextWork(move: MoveBuilder): JoinerWork | null {
+  const work = move.own.replication.joiner?.work[0];
   return work === undefined || (work.type === 'prove' && work.isReading) ? null : work;
 }
 
-export function doWork(draft: Draft): void {
-  const { joiner } = draft.own.replication;
+export function doWork(move: MoveBuilder): void {
+  const { joiner } = move.own.replication;
   const [work, ...left] = joiner?.work ?? [];
   if (joiner === null || work === undefined) return;
   if (work.type === 'prove') {
-    setJoiner(draft, { ...joiner, work: [{ type: 'prove', isReading: true }, ...left] });
-    sync(draft);
-    return ask(draft, { type: 'read', wants: 'proof' });
+    setJoiner(move, { ...joiner, work: [{ type: 'prove', isReading: true }, ...left] });
+    sync(move);
+    return enqueueCall(move, { type: 'read', wants: 'proof' });
   }
-  setJoiner(draft, { ...joiner, work: left });
+  setJoiner(move, { ...joiner, work: left });
   switch (work.type) {
     case 'join':
-      return sayJoin(draft, joiner);
+      return sendJoin(move, joiner);
     case 'delta':
-      return cut(draft, joiner, work.shared);
+      return cut(move, joiner, work.shared);
     case 'append':
-      return store(draft, joiner);
+      return store(move, joiner);
     case 'named':
-      return draft.tell({ type: 'named', record: work.record });
+      return move.emit({ type: 'named', record: work.record });
     default:
       return unreachable(work);
   }
 }
 
-function fails(draft: Draft): void {
-  leaveSession(draft);
-  draft.tell({ type: 'joinFailed', why: '' });
+function failJoin(move: MoveBuilder): void {
+  leaveSession(move);
+  move.emit({ type: 'joinFailed', why: '' });
 }
 
-function sayJoin(draft: Draft, { session, record }: Joiner): void {
-  sync(draft);
-  const view = draft.view();
-  if (view.pairId !== null && view.pairId !== record.pairId) return fails(draft);
-  if (view.pairId === null && !isVirgin(view)) return fails(draft);
-  if (seenEpoch(view) > session.epoch) return fails(draft);
+function sendJoin(move: MoveBuilder, { session, record }: Joiner): void {
+  sync(move);
+  const view = move.view();
+  if (view.pairId !== null && view.pairId !== record.pairId) return failJoin(move);
+  if (view.pairId === null && !isVirgin(view)) return failJoin(move);
+  if (seenEpoch(view) > session.epoch) return failJoin(move);
   // A full synchronisation. Journals are not trimmed here, so an empty store gets everything as a delta.
-  if (isCloneOfHolder(view.storeId, record) && !draft.without('cloneReplaced'))
-    draft.own.store = newStore(draft.me, draft.ledger.happened.wipes);
-  send(draft, { type: 'join', session, store: draft.view(), applied: draft.own.store.applied });
+  if (isCloneOfHolder(view.storeId, record) && !move.without('cloneReplaced'))
+    move.own.store = newStore(move.me, move.counters.happened.wipes);
+  send(move, { type: 'join', session, store: move.view(), applied: move.own.store.applied });
 }
 
 /**
  * Rule Tail. The entries to cut were never applied. Otherwise the whole store would be set aside, which
  * counts as a violation here.
  */
-function cut(draft: Draft, joiner: Joiner, shared: string): void {
+function cut(move: MoveBuilder, joiner: Joiner, shared: string): void {
   const { session, record, work } = joiner;
-  const { store: own } = draft.own;
+  const { store: own } = move.own;
   if (lengthOf(shared) < own.applied || !own.journal.startsWith(shared)) {
-    draft.ledger = { ...draft.ledger, isAppliedCut: true };
-    return fails(draft);
+    move.counters = { ...move.counters, isAppliedCut: true };
+    return failJoin(move);
   }
-  joinPair(draft, record.pairId);
-  cutTo(draft, shared);
-  setJoiner(draft, { ...joiner, work: work.slice(1), isAligned: true });
-  send(draft, { type: 'durable', session, seq: lengthOf(shared) });
+  joinPair(move, record.pairId);
+  cutTo(move, shared);
+  setJoiner(move, { ...joiner, work: work.slice(1), isAligned: true });
+  send(move, { type: 'durable', session, seq: lengthOf(shared) });
 }
 
-function store(draft: Draft, joiner: Joiner): void {
-  setJoiner(draft, { ...joiner, work: joiner.work.slice(1), received: [] });
+function store(move: MoveBuilder, joiner: Joiner): void {
+  setJoiner(move, { ...joiner, work: joiner.work.slice(1), received: [] });
   for (const { before, entries } of joiner.received) {
-    if (draft.own.store.journal !== before) return fails(draft);
-    append(draft, entries);
+    if (move.own.store.journal !== before) return failJoin(move);
+    append(move, entries);
   }
-  sync(draft);
-  send(draft, { type: 'durable', session: joiner.session, seq: draft.own.store.durable });
-  applyCommitted(draft);
+  sync(move);
+  send(move, { type: 'durable', session: joiner.session, seq: move.own.store.durable });
+  applyCommitted(move);
 }
 
-function applyCommitted(draft: Draft): void {
-  const { joiner } = draft.own.replication;
-  if (joiner?.isAligned === true) apply(draft, Math.min(joiner.committed, draft.own.store.durable));
+function applyCommitted(move: MoveBuilder): void {
+  const { joiner } = move.own.replication;
+  if (joiner?.isAligned === true) apply(move, Math.min(joiner.committed, move.own.store.durable));
 }
 
 /** The proof can continue, because the share was read. */
-export function proveWith(draft: Draft, share: ShareSight): void {
-  const { joiner } = draft.own.replication;
+export function proveWith(move: MoveBuilder, share: ShareView): void {
+  const { joiner } = move.own.replication;
   const [work, ...left] = joiner?.work ?? [];
   if (joiner === null || work?.type !== 'prove' || !work.isReading) return;
-  setJoiner(draft, { ...joiner, work: left });
-  send(draft, { type: 'proof', session: joiner.session, store: draft.view(), share });
+  setJoiner(move, { ...joiner, work: left });
+  send(move, { type: 'proof', session: joiner.session, store: move.view(), share });
 }

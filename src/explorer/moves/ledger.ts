@@ -2,13 +2,13 @@
  * Counts the events that have a bound. Other events are not counted, so that the worlds before and after them can
  * be equal.
  */
-import type { Bounds, Setting } from '../setting.ts';
-import type { Ledger } from '../world/world.ts';
+import type { Bounds, ExplorerSettings } from '../setting.ts';
+import type { BoundCounters } from '../world/world.ts';
 
-export const isLeft = (ledger: Ledger, { bounds }: Setting, what: keyof Bounds): boolean =>
-  ledger.happened[what] < bounds[what];
+export const isWithinBound = (counters: BoundCounters, { bounds }: ExplorerSettings, what: keyof Bounds): boolean =>
+  counters.happened[what] < bounds[what];
 
-export function counted(ledger: Ledger, { bounds }: Setting, what: keyof Bounds): Ledger {
-  if (bounds[what] === Infinity) return ledger;
-  return { ...ledger, happened: { ...ledger.happened, [what]: ledger.happened[what] + 1 } };
+export function counted(counters: BoundCounters, { bounds }: ExplorerSettings, what: keyof Bounds): BoundCounters {
+  if (bounds[what] === Infinity) return counters;
+  return { ...counters, happened: { ...counters.happened, [what]: counters.happened[what] + 1 } };
 }

@@ -12,115 +12,115 @@ import {
   servingOf,
   type Hello,
   type Release,
-  type ShareSight,
+  type ShareView,
   type StateReport,
 } from '../../core/pair/index.ts';
-import { ask } from './calls.ts';
-import type { Draft } from './draft.ts';
+import { enqueueCall } from './calls.ts';
+import type { MoveBuilder } from './draft.ts';
 import { linkDown, reportOf, type Frame } from '../world/world.ts';
 
 const RELEASE: Release = { program: '', knows: FORMATS.knows, uses: FIRST_FORMATS };
 
-export const hasMet = (draft: Draft): boolean =>
-  draft.own.link.mine !== null && draft.own.link.theirs !== null;
+export const hasHellos = (move: MoveBuilder): boolean =>
+  move.own.link.mine !== null && move.own.link.theirs !== null;
 
 /** Sends a frame if both hellos were exchanged. On a connection that is cut, it is lost. */
-export function send(draft: Draft, frame: Frame): void {
-  if (hasMet(draft)) put(draft, frame);
+export function send(move: MoveBuilder, frame: Frame): void {
+  if (hasHellos(move)) put(move, frame);
 }
 
-const put = (draft: Draft, frame: Frame): void =>
-  draft.changeChannel({
+const put = (move: MoveBuilder, frame: Frame): void =>
+  move.changeChannel({
     type: 'sent',
-    to: otherServer(draft.me),
-    frame: draft.model.frames.numberOf(frame),
+    to: otherServer(move.me),
+    frame: move.model.frames.numberOf(frame),
   });
 
 /** Opens this end of a new connection, without anything from an earlier one. */
-export function connect(draft: Draft): void {
-  const { greeting } = draft.own.link;
-  draft.own.link = { ...linkDown, isUp: true, greeting };
-  sayHello(draft);
+export function connect(move: MoveBuilder): void {
+  const { greeting } = move.own.link;
+  move.own.link = { ...linkDown, isUp: true, greeting };
+  startHello(move);
 }
 
 /** Starts to read the share for a hello, one at a time. `hello` then sends the frame. */
-export function sayHello(draft: Draft): void {
-  const { link } = draft.own;
+export function startHello(move: MoveBuilder): void {
+  const { link } = move.own;
   if (!link.isUp || link.greeting !== 'none') return;
-  draft.own.link = { ...link, greeting: 'asked' };
-  ask(draft, { type: 'read', wants: 'hello' });
+  move.own.link = { ...link, greeting: 'asked' };
+  enqueueCall(move, { type: 'read', wants: 'hello' });
 }
 
 /** The share was read for a hello. If the connection has changed since, it is read again. */
-export function hello(draft: Draft, share: ShareSight): void {
-  const { link } = draft.own;
-  draft.own.link = { ...link, greeting: 'none' };
-  if (link.greeting === 'outdated') return sayHello(draft);
+export function hello(move: MoveBuilder, share: ShareView): void {
+  const { link } = move.own;
+  move.own.link = { ...link, greeting: 'none' };
+  if (link.greeting === 'outdated') return startHello(move);
   const mine: Hello = {
     protocol: 1,
-    server: draft.me,
-    incarnation: incarnation(`run ${draft.own.desk.run}`),
-    store: draft.view(),
+    server: move.me,
+    incarnation: incarnation(`run ${move.own.pending.run}`),
+    store: move.view(),
     share,
-    wasPassive: draft.memory().wasPassive,
-    following: followingOf(draft.model.machines.snapshot(draft.own.machine)),
-    report: reportNow(draft),
+    wasPassive: move.memory().wasPassive,
+    following: followingOf(move.model.machines.snapshot(move.own.machine)),
+    report: reportNow(move),
     release: RELEASE,
   };
-  const isNew = !hasMet(draft);
-  draft.own.link = { ...draft.own.link, mine };
-  put(draft, { type: 'hello', hello: mine });
-  meet(draft, isNew);
+  const isNew = !hasHellos(move);
+  move.own.link = { ...move.own.link, mine };
+  put(move, { type: 'hello', hello: mine });
+  completeHellos(move, isNew);
 }
 
-export function heardHello(draft: Draft, theirs: Hello): void {
-  const isNew = !hasMet(draft);
-  draft.own.link = { ...draft.own.link, theirs };
-  meet(draft, isNew);
+export function onHello(move: MoveBuilder, theirs: Hello): void {
+  const isNew = !hasHellos(move);
+  move.own.link = { ...move.own.link, theirs };
+  completeHellos(move, isNew);
 }
 
 /** Uses the peer's latest report instead of the one in its hello. */
-export function heardReport(draft: Draft, heard: StateReport): void {
-  const { link } = draft.own;
-  if (link.theirs !== null) draft.own.link = { ...link, theirs: { ...link.theirs, report: heard } };
-  draft.tell({ type: 'peerReported', report: heard });
+export function onReport(move: MoveBuilder, peerReport: StateReport): void {
+  const { link } = move.own;
+  if (link.theirs !== null) move.own.link = { ...link, theirs: { ...link.theirs, report: peerReport } };
+  move.emit({ type: 'peerReported', report: peerReport });
 }
 
-function meet(draft: Draft, isNew: boolean): void {
-  const { mine, theirs } = draft.own.link;
+function completeHellos(move: MoveBuilder, isNew: boolean): void {
+  const { mine, theirs } = move.own.link;
   if (mine === null || theirs === null) return;
   // The peer has not been told about changes since the hello was created.
-  if (mine.report.present !== draft.state() && !draft.without('lateReport')) report(draft);
-  draft.tell({ type: isNew ? 'channelUp' : 'hellosRenewed', mine, theirs });
+  if (mine.report.present !== move.state() && !move.without('lateReport')) report(move);
+  move.emit({ type: isNew ? 'channelUp' : 'hellosRenewed', mine, theirs });
 }
 
 /** Sends the current state to the peer. */
-export function report(draft: Draft): void {
-  send(draft, { type: 'state', report: reportNow(draft) });
+export function report(move: MoveBuilder): void {
+  send(move, { type: 'state', report: reportNow(move) });
 }
 
-export function reportNow(draft: Draft): StateReport {
-  const serving = servingOf(draft.model.machines.snapshot(draft.own.machine));
+export function reportNow(move: MoveBuilder): StateReport {
+  const serving = servingOf(move.model.machines.snapshot(move.own.machine));
   // Only the claim of an active server is ever used.
   const claim = serving === null ? null : { ...serving, number: 0 };
-  return reportOf(draft.state(), claim, draft.memory().hold !== null, draft.view().stamp);
+  return reportOf(move.state(), claim, move.memory().hold !== null, move.view().stamp);
 }
 
 /** This end notices that the connection has ended. Frames that it has not received by now are lost. */
-export function lose(draft: Draft): void {
-  const hadMet = hasMet(draft);
-  hangUp(draft);
-  if (hadMet) draft.tell({ type: 'channelLost', why: '' });
+export function lose(move: MoveBuilder): void {
+  const hadHellos = hasHellos(move);
+  disconnect(move);
+  if (hadHellos) move.emit({ type: 'channelLost', why: '' });
 }
 
 /** Removes this end, with all frames on their way to it. */
-export function hangUp(draft: Draft): void {
-  const { greeting, isUp } = draft.own.link;
-  draft.own.link = { ...linkDown, greeting: greeting === 'none' ? 'none' : 'outdated' };
-  draft.changeChannel({
+export function disconnect(move: MoveBuilder): void {
+  const { greeting, isUp } = move.own.link;
+  move.own.link = { ...linkDown, greeting: greeting === 'none' ? 'none' : 'outdated' };
+  move.changeChannel({
     type: 'hungUp',
-    by: draft.me,
+    by: move.me,
     wasUp: isUp,
-    outlives: draft.without('connectionEnds'),
+    outlives: move.without('connectionEnds'),
   });
 }

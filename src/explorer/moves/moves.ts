@@ -5,16 +5,16 @@
  */
 import { unreachable } from '../../base/index.ts';
 import type { Frame } from '../world/world.ts';
-import { conduct } from './conduct.ts';
-import { movesOfDesk } from './desk.ts';
-import { Draft, type Model, type Scene } from './draft.ts';
+import { effectHandlers } from './conduct.ts';
+import { movesOfPendingWork } from './desk.ts';
+import { MoveBuilder, type Model, type ServerInputs } from './draft.ts';
 import { faultsOf, faultsOfWitness, movesOfStopped } from './faults.ts';
-import { doWork, heardByJoiner, nextWork } from './joiner.ts';
-import { looksAtShare, lostWithAll, nextCall, renew, work } from './keeper.ts';
-import { counted, isLeft } from './ledger.ts';
-import { connect, hasMet, heardHello, heardReport, lose } from './link.ts';
+import { doWork, onFrameAtJoiner, nextWork } from './joiner.ts';
+import { readsShare, loseKeeper, nextCall, renew, work } from './keeper.ts';
+import { counted, isWithinBound } from './ledger.ts';
+import { connect, hasHellos, onHello, onReport, lose } from './link.ts';
 import { Moves, type ServerMove } from './server-moves.ts';
-import { heardByServing, isWriting, ownSynced, propose } from './serving.ts';
+import { onFrameAtActive, isWriting, ownSynced, propose } from './serving.ts';
 
 /**
  * Groups of moves that are possible under the same conditions. Rare ones are only calculated when they are
@@ -26,8 +26,8 @@ export type Group = 'own' | 'looks' | 'hears' | 'losesChannel' | 'losesLock' | '
 const RACING = 'shrinking.hoping';
 
 /** Returns the moves of one group, always in the same order. */
-export function movesOf(group: Group, scene: Scene, model: Model): readonly ServerMove[] {
-  const moves = new Moves(scene, model);
+export function movesOf(group: Group, inputs: ServerInputs, model: Model): readonly ServerMove[] {
+  const moves = new Moves(inputs, model);
   switch (group) {
     case 'own':
       ownMoves(moves);
@@ -42,13 +42,13 @@ export function movesOf(group: Group, scene: Scene, model: Model): readonly Serv
       moves.may('loses the channel', lose);
       break;
     case 'losesLock':
-      moves.may('keeper: learns that the lock is lost', (draft) => lostWithAll(draft));
+      moves.may('keeper: learns that the lock is lost', (move) => loseKeeper(move));
       break;
     case 'timers':
     case 'races':
-      for (const timer of model.machines.timers(scene.own.machine))
+      for (const timer of model.machines.timers(inputs.own.machine))
         if (timer.includes(RACING) === (group === 'races'))
-          moves.may(`timer ${timer.replace('xstate.after.', '')}`, (draft) => draft.fire(timer));
+          moves.may(`timer ${timer.replace('xstate.after.', '')}`, (move) => move.fire(timer));
       break;
     default:
       return unreachable(group);
@@ -58,72 +58,72 @@ export function movesOf(group: Group, scene: Scene, model: Model): readonly Serv
 
 function ownMoves(moves: Moves): void {
   faultsOfWitness(moves);
-  if (!moves.scene.own.desk.isRunning) return movesOfStopped(moves);
-  movesOfDesk(moves);
+  if (!moves.inputs.own.pending.isRunning) return movesOfStopped(moves);
+  movesOfPendingWork(moves);
   movesOfKeeper(moves);
   movesOfReplication(moves);
   faultsOf(moves);
 }
 
 /** Returns this server's end of a new connection. */
-export function connected(scene: Scene, model: Model): Draft {
-  const draft = new Draft(scene, model, conduct);
-  connect(draft);
-  return draft;
+export function connected(inputs: ServerInputs, model: Model): MoveBuilder {
+  const move = new MoveBuilder(inputs, model, effectHandlers);
+  connect(move);
+  return move;
 }
 
 function movesOfKeeper(moves: Moves): void {
-  const { keeper } = moves.scene.own;
+  const { keeper } = moves.inputs.own;
   const next = nextCall(moves.probe);
-  if (next !== null && !looksAtShare(keeper)) moves.may(`keeper: ${next}`, work);
+  if (next !== null && !readsShare(keeper)) moves.may(`keeper: ${next}`, work);
   moves.may('keeper: begins with a new block file', renew, { needs: 'formerFile' });
 }
 
 function movesOfReplication(moves: Moves): void {
-  const { probe, scene, model } = moves;
+  const { probe, inputs, model } = moves;
   const next = nextWork(probe);
   if (next !== null) moves.may(`joiner: ${next.type}`, doWork);
   if (isWriting(probe)) moves.may('has synced its journal', ownSynced);
-  const { pipeline } = scene.own.replication;
+  const { pipeline } = inputs.own.replication;
   if (pipeline === null || pipeline.isDraining || isWriting(probe)) return;
-  if (isLeft(scene.ledger, model.setting, 'operations'))
-    moves.may('takes an operation of a client', (draft) => {
-      draft.ledger = counted(draft.ledger, model.setting, 'operations');
-      propose(draft, draft.ledger.happened.operations);
+  if (isWithinBound(inputs.counters, model.settings, 'operations'))
+    moves.may('takes an operation of a client', (move) => {
+      move.counters = counted(move.counters, model.settings, 'operations');
+      propose(move, move.counters.happened.operations);
     });
 }
 
 function movesOfFrames(moves: Moves): void {
-  const { own, frame, lateFrame } = moves.scene;
+  const { own, frame, lateFrame } = moves.inputs;
   if (own.link.isUp && frame !== null)
-    moves.may(`hears ${frame.type}`, (draft) => {
-      draft.changeChannel({ type: 'taken', by: draft.me, isLate: false });
-      hears(draft, frame);
+    moves.may(`hears ${frame.type}`, (move) => {
+      move.changeChannel({ type: 'taken', by: move.me, isLate: false });
+      onFrame(move, frame);
     });
   if (lateFrame !== null)
-    moves.may('hears a frame of a former connection', (draft) => {
-      draft.changeChannel({ type: 'taken', by: draft.me, isLate: true });
-      heardByServing(draft, lateFrame);
-      heardByJoiner(draft, lateFrame);
+    moves.may('hears a frame of a former connection', (move) => {
+      move.changeChannel({ type: 'taken', by: move.me, isLate: true });
+      onFrameAtActive(move, lateFrame);
+      onFrameAtJoiner(move, lateFrame);
     });
 }
 
-function hears(draft: Draft, frame: Frame): void {
-  if (frame.type === 'hello') return heardHello(draft, frame.hello);
-  if (!hasMet(draft)) return;
+function onFrame(move: MoveBuilder, frame: Frame): void {
+  if (frame.type === 'hello') return onHello(move, frame.hello);
+  if (!hasHellos(move)) return;
   switch (frame.type) {
     case 'state':
-      return heardReport(draft, frame.report);
+      return onReport(move, frame.report);
     case 'cannotClaim':
-      return draft.tell({ type: 'peerCannotClaim', why: '' });
+      return move.emit({ type: 'peerCannotClaim', why: '' });
     case 'switchoverWanted':
-      return draft.tell({ type: 'switchoverAsked', why: '' });
+      return move.emit({ type: 'switchoverAsked', why: '' });
     case 'handover':
-      return draft.tell({ type: 'handedOver', report: frame.report });
+      return move.emit({ type: 'handedOver', report: frame.report });
     case 'session':
-      return draft.tell({ type: 'sessionOffered', session: frame.session, record: frame.record });
+      return move.emit({ type: 'sessionOffered', session: frame.session, record: frame.record });
     default:
-      heardByServing(draft, frame);
-      heardByJoiner(draft, frame);
+      onFrameAtActive(move, frame);
+      onFrameAtJoiner(move, frame);
   }
 }

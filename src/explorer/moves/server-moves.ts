@@ -1,8 +1,8 @@
 /** Collects the moves of one server, each with its result. */
 import type { Bounds } from '../setting.ts';
-import { conduct } from './conduct.ts';
-import { Draft, type Scene, type Model } from './draft.ts';
-import { counted, isLeft } from './ledger.ts';
+import { effectHandlers } from './conduct.ts';
+import { MoveBuilder, type ServerInputs, type Model } from './draft.ts';
+import { counted, isWithinBound } from './ledger.ts';
 
 /** What the share must contain so that the move is possible. */
 export type Need = 'nothing' | 'lockHeld' | 'formerFile';
@@ -11,38 +11,38 @@ export type ServerMove = Readonly<{
   what: string;
   isFault: boolean;
   needs: Need;
-  after: Draft;
+  after: MoveBuilder;
 }>;
 
 export class Moves {
   readonly all: ServerMove[] = [];
-  readonly scene: Scene;
+  readonly inputs: ServerInputs;
   readonly model: Model;
   /** A read-only draft. No move changes it. */
-  readonly probe: Draft;
+  readonly probe: MoveBuilder;
 
-  constructor(scene: Scene, model: Model) {
-    this.scene = scene;
+  constructor(inputs: ServerInputs, model: Model) {
+    this.inputs = inputs;
     this.model = model;
-    this.probe = new Draft(scene, model, conduct);
+    this.probe = new MoveBuilder(inputs, model, effectHandlers);
   }
 
   may(
     what: string,
-    change: (draft: Draft) => void,
+    change: (move: MoveBuilder) => void,
     kind: Partial<Pick<ServerMove, 'isFault' | 'needs'>> = {},
   ): void {
-    const after = new Draft(this.scene, this.model, conduct);
+    const after = new MoveBuilder(this.inputs, this.model, effectHandlers);
     change(after);
     this.all.push({ what, isFault: false, needs: 'nothing', ...kind, after });
   }
 
   /** Adds a fault, if it is still within its bound. */
-  fault(what: string, bound: keyof Bounds, change: (draft: Draft) => void, needs: Need = 'nothing'): void {
-    const fall = (draft: Draft): void => {
-      draft.ledger = counted(draft.ledger, this.model.setting, bound);
-      change(draft);
+  fault(what: string, bound: keyof Bounds, change: (move: MoveBuilder) => void, needs: Need = 'nothing'): void {
+    const inject = (move: MoveBuilder): void => {
+      move.counters = counted(move.counters, this.model.settings, bound);
+      change(move);
     };
-    if (isLeft(this.scene.ledger, this.model.setting, bound)) this.may(what, fall, { isFault: true, needs });
+    if (isWithinBound(this.inputs.counters, this.model.settings, bound)) this.may(what, inject, { isFault: true, needs });
   }
 }

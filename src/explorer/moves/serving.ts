@@ -20,7 +20,7 @@ import {
 } from '../../core/pair/index.ts';
 import { commonPoint } from '../../core/replication/index.ts';
 import { SESSIONS } from '../world/machines.ts';
-import type { Draft } from './draft.ts';
+import type { MoveBuilder } from './draft.ts';
 import { afterFirst, entryText, firstOf, lengthOf, parseJournal, stampOf } from '../world/journal.ts';
 import { send } from './link.ts';
 import { acknowledge, append, sync } from './store.ts';
@@ -33,81 +33,81 @@ import type { Frame, Pipeline, Sender } from '../world/world.ts';
  * the peer, the peer must have it too.
  */
 export function openEpoch(
-  draft: Draft,
+  move: MoveBuilder,
   claim: Readonly<{ epoch: Epoch; claimId: ClaimId }>,
   inSync: InSync,
 ): void {
-  assert(draft.own.replication.pipeline === null, 'one claim at a time');
-  const own = { [draft.me]: draft.own.store.storeId };
-  const required = [...requiredSet(draft.without('untilPeerHolds') ? own : inSync, [])].sort();
-  setPipeline(draft, { claim, required, peer: null, isDraining: false });
-  append(draft, entryText(claim, null));
-  sync(draft);
-  advance(draft);
+  assert(move.own.replication.pipeline === null, 'one claim at a time');
+  const own = { [move.me]: move.own.store.storeId };
+  const required = [...requiredSet(move.without('untilPeerHolds') ? own : inSync, [])].sort();
+  setPipeline(move, { claim, required, peer: null, isDraining: false });
+  append(move, entryText(claim, null));
+  sync(move);
+  advance(move);
 }
 
 /** Stops all answers. What was written stays. */
-export const closeEpoch = (draft: Draft): void => setPipeline(draft, null);
+export const closeEpoch = (move: MoveBuilder): void => setPipeline(move, null);
 
-const setPipeline = (draft: Draft, pipeline: Pipeline | null): void => {
-  draft.own.replication = { ...draft.own.replication, pipeline };
+const setPipeline = (move: MoveBuilder, pipeline: Pipeline | null): void => {
+  move.own.replication = { ...move.own.replication, pipeline };
 };
 
-export function require(draft: Draft, confirmed: InSync, attempted: readonly InSync[]): void {
-  const { pipeline } = draft.own.replication;
+export function require(move: MoveBuilder, confirmed: InSync, attempted: readonly InSync[]): void {
+  const { pipeline } = move.own.replication;
   if (pipeline === null) return;
-  const required = [...requiredSet(confirmed, draft.without('union') ? [] : attempted)].sort();
-  setPipeline(draft, { ...pipeline, required });
-  advance(draft);
+  const required = [...requiredSet(confirmed, move.without('union') ? [] : attempted)].sort();
+  setPipeline(move, { ...pipeline, required });
+  advance(move);
 }
 
-export function setDraining(draft: Draft, isDraining: boolean): void {
-  const { pipeline } = draft.own.replication;
-  if (pipeline !== null) setPipeline(draft, { ...pipeline, isDraining });
+export function setDraining(move: MoveBuilder, isDraining: boolean): void {
+  const { pipeline } = move.own.replication;
+  if (pipeline !== null) setPipeline(move, { ...pipeline, isDraining });
 }
 
 /** Returns true if everything proposed is committed, or if the server is no longer active. */
-export const isIdle = (draft: Draft): boolean =>
-  draft.own.replication.pipeline === null || draft.own.store.applied === lengthOf(draft.own.store.journal);
+export const isIdle = (move: MoveBuilder): boolean =>
+  move.own.replication.pipeline === null || move.own.store.applied === lengthOf(move.own.store.journal);
 
-export const isWriting = (draft: Draft): boolean =>
-  draft.own.store.durable < lengthOf(draft.own.store.journal);
+export const isWriting = (move: MoveBuilder): boolean =>
+  move.own.store.durable < lengthOf(move.own.store.journal);
 
 /** Turns a client's operation into an entry and sends it. It is not durable on any server yet. */
-export function propose(draft: Draft, operation: number): void {
-  const { pipeline } = draft.own.replication;
+export function propose(move: MoveBuilder, operation: number): void {
+  const { pipeline } = move.own.replication;
   if (pipeline === null) return;
-  append(draft, entryText(pipeline.claim, operation));
-  pump(draft);
+  append(move, entryText(pipeline.claim, operation));
+  pump(move);
 }
 
-export function ownSynced(draft: Draft): void {
-  sync(draft);
-  advance(draft);
+export function ownSynced(move: MoveBuilder): void {
+  sync(move);
+  advance(move);
 }
 
-function advance(draft: Draft): void {
-  const { store, replication } = draft.own;
+function advance(move: MoveBuilder): void {
+  const { store, replication } = move.own;
   const { pipeline } = replication;
   if (pipeline === null) return;
   const durable = new Map<StoreId, ReturnType<typeof seq>>([[store.storeId, seq(store.durable)]]);
   if (pipeline.peer !== null) durable.set(pipeline.peer.storeId, seq(pipeline.peer.seq));
   const committed = committedSeq(durable, new Set(pipeline.required));
   if (committed <= store.applied) return;
-  acknowledge(draft, committed);
-  pump(draft);
+  acknowledge(move, committed);
+  pump(move);
 }
 
-function peerDurable(draft: Draft, store: StoreId, through: number): void {
-  const { pipeline } = draft.own.replication;
+function peerDurable(move: MoveBuilder, store: StoreId, through: number): void {
+  const { pipeline } = move.own.replication;
   if (pipeline === null) return;
-  setPipeline(draft, { ...pipeline, peer: { storeId: store, seq: through } });
-  advance(draft);
+  setPipeline(move, { ...pipeline, peer: { storeId: store, seq: through } });
+  advance(move);
 }
 
 /** Returns true if an entry is waiting for the peer, so that `ackTimeout` can expire. */
-export function waitsForPeer(draft: Draft): boolean {
-  const { store, replication } = draft.own;
+export function waitsForPeer(move: MoveBuilder): boolean {
+  const { store, replication } = move.own;
   return (
     (replication.pipeline?.required.length ?? 0) > 1 &&
     (replication.pipeline?.peer?.seq ?? 0) < lengthOf(store.journal)
@@ -116,13 +116,13 @@ export function waitsForPeer(draft: Draft): boolean {
 
 // The sender -----------------------------------------------------------------------------------------------------
 
-const setSender = (draft: Draft, change: Partial<Sender>): void => {
-  const { sender } = draft.own.replication;
-  if (sender !== null) draft.own.replication = { ...draft.own.replication, sender: { ...sender, ...change } };
+const setSender = (move: MoveBuilder, change: Partial<Sender>): void => {
+  const { sender } = move.own.replication;
+  if (sender !== null) move.own.replication = { ...move.own.replication, sender: { ...sender, ...change } };
 };
 
-export function beginSession(draft: Draft, offered: ReplicationSession, record: ArbitrationRecord): void {
-  endSession(draft);
+export function beginSession(move: MoveBuilder, offered: ReplicationSession, record: ArbitrationRecord): void {
+  endSession(move);
   const session = { ...offered, number: offered.number % SESSIONS };
   const sender: Sender = {
     session,
@@ -132,47 +132,47 @@ export function beginSession(draft: Draft, offered: ReplicationSession, record: 
     committedSent: 0,
     level: null,
     isNear: false,
-    required: record.inSync[otherServer(draft.me)] ?? null,
+    required: record.inSync[otherServer(move.me)] ?? null,
     proved: null,
   };
-  draft.own.replication = { ...draft.own.replication, sender };
-  send(draft, { type: 'session', session, record });
-  if (sender.required !== null && draft.without('saysAnew'))
-    peerDurable(draft, sender.required, lengthOf(draft.own.store.journal));
+  move.own.replication = { ...move.own.replication, sender };
+  send(move, { type: 'session', session, record });
+  if (sender.required !== null && move.without('saysAnew'))
+    peerDurable(move, sender.required, lengthOf(move.own.store.journal));
 }
 
 /** Ignores what the peer has reported in the session. */
-export function endSession(draft: Draft): void {
-  const { pipeline, sender } = draft.own.replication;
+export function endSession(move: MoveBuilder): void {
+  const { pipeline, sender } = move.own.replication;
   if (sender === null) return;
-  draft.own.replication = { ...draft.own.replication, sender: null };
-  if (pipeline !== null) setPipeline(draft, { ...pipeline, peer: null });
+  move.own.replication = { ...move.own.replication, sender: null };
+  if (pipeline !== null) setPipeline(move, { ...pipeline, peer: null });
 }
 
-export function proveJoiner(draft: Draft): void {
-  const { sender } = draft.own.replication;
-  if (sender !== null) send(draft, { type: 'proofWanted', session: sender.session });
+export function proveJoiner(move: MoveBuilder): void {
+  const { sender } = move.own.replication;
+  if (sender !== null) send(move, { type: 'proofWanted', session: sender.session });
 }
 
-export function awaitLevel(draft: Draft): void {
-  setSender(draft, { level: lengthOf(draft.own.store.journal) });
-  checkLevel(draft);
+export function awaitLevel(move: MoveBuilder): void {
+  setSender(move, { level: lengthOf(move.own.store.journal) });
+  checkLevel(move);
 }
 
 /** Handles a frame from the joiner. Frames of other sessions are dropped (rule Fence). */
-export function heardByServing(draft: Draft, frame: Frame): void {
-  const { sender } = draft.own.replication;
+export function onFrameAtActive(move: MoveBuilder, frame: Frame): void {
+  const { sender } = move.own.replication;
   if (sender === null || !('session' in frame)) return;
-  if (!sameSession(frame.session, sender.session) && !draft.without('sessionCheck')) return;
+  if (!sameSession(frame.session, sender.session) && !move.without('sessionCheck')) return;
   switch (frame.type) {
     case 'join':
-      return compare(draft, frame);
+      return compare(move, frame);
     case 'durable':
-      return stored(draft, frame.seq);
+      return stored(move, frame.seq);
     case 'proof':
-      setSender(draft, { proved: frame.store.storeId });
-      peerDurable(draft, frame.store.storeId, sender.durable);
-      return draft.tell({
+      setSender(move, { proved: frame.store.storeId });
+      peerDurable(move, frame.store.storeId, sender.durable);
+      return move.emit({
         type: 'joinerProved',
         proof: {
           storeId: frame.store.storeId,
@@ -180,7 +180,7 @@ export function heardByServing(draft: Draft, frame: Frame): void {
           durable: frame.store.stamp,
           share: frame.share,
         },
-        store: draft.view(),
+        store: move.view(),
       });
     default:
       return;
@@ -191,13 +191,13 @@ export function heardByServing(draft: Draft, frame: Frame): void {
  * Rule Tail: determines where the joiner continues. Journals are not trimmed here, so a delta is only
  * impossible if the two histories differ.
  */
-function compare(draft: Draft, frame: Extract<Frame, { type: 'join' }>): void {
-  const { store, replication } = draft.own;
+function compare(move: MoveBuilder, frame: Extract<Frame, { type: 'join' }>): void {
+  const { store, replication } = move.own;
   if (replication.sender?.phase !== 'offered') return;
   const { required } = replication.sender;
   if (required !== null && required !== frame.store.storeId) {
-    setSender(draft, { phase: 'failed' });
-    return draft.tell({ type: 'sessionFailed', why: '' });
+    setSender(move, { phase: 'failed' });
+    return move.emit({ type: 'sessionFailed', why: '' });
   }
   const { epochs, entries } = parseJournal(store.journal);
   const found = commonPoint(
@@ -210,42 +210,42 @@ function compare(draft: Draft, frame: Extract<Frame, { type: 'join' }>): void {
     },
   );
   if (found.kind !== 'common') {
-    draft.ledger = { ...draft.ledger, isAppliedCut: true };
-    return setSender(draft, { phase: 'failed' });
+    move.counters = { ...move.counters, isAppliedCut: true };
+    return setSender(move, { phase: 'failed' });
   }
-  setSender(draft, { phase: 'streaming', sent: found.seq, proved: required });
+  setSender(move, { phase: 'streaming', sent: found.seq, proved: required });
   const { session } = replication.sender;
-  send(draft, { type: 'delta', session, shared: firstOf(store.journal, found.seq) });
+  send(move, { type: 'delta', session, shared: firstOf(store.journal, found.seq) });
 }
 
-function stored(draft: Draft, through: number): void {
-  assert(through <= lengthOf(draft.own.store.journal), 'a joiner stores only what it was sent');
-  setSender(draft, { durable: through });
-  const proved = draft.own.replication.sender?.proved ?? null;
-  if (proved !== null) peerDurable(draft, proved, through);
-  if (draft.own.replication.sender?.isNear === false) {
-    setSender(draft, { isNear: true });
-    draft.tell({ type: 'joinerNear' });
+function stored(move: MoveBuilder, through: number): void {
+  assert(through <= lengthOf(move.own.store.journal), 'a joiner stores only what it was sent');
+  setSender(move, { durable: through });
+  const proved = move.own.replication.sender?.proved ?? null;
+  if (proved !== null) peerDurable(move, proved, through);
+  if (move.own.replication.sender?.isNear === false) {
+    setSender(move, { isNear: true });
+    move.emit({ type: 'joinerNear' });
   }
-  checkLevel(draft);
-  pump(draft);
+  checkLevel(move);
+  pump(move);
 }
 
-function checkLevel(draft: Draft): void {
-  const { sender } = draft.own.replication;
+function checkLevel(move: MoveBuilder): void {
+  const { sender } = move.own.replication;
   if (sender === null || sender.level === null || sender.durable < sender.level) return;
-  setSender(draft, { level: null });
-  const { journal, durable } = draft.own.store;
+  setSender(move, { level: null });
+  const { journal, durable } = move.own.store;
   const { epoch } = sender.session;
   const mine = stampOf(journal, durable);
-  draft.tell({ type: 'joinerLevel', stamps: { mine, theirs: { epoch, seq: seq(sender.durable) } } });
+  move.emit({ type: 'joinerLevel', stamps: { mine, theirs: { epoch, seq: seq(sender.durable) } } });
 }
 
 /** Called when a new entry was written or the commit index has increased. */
-function pump(draft: Draft): void {
-  const { sender } = draft.own.replication;
+function pump(move: MoveBuilder): void {
+  const { sender } = move.own.replication;
   if (sender?.phase !== 'streaming') return;
-  const { journal, applied } = draft.own.store;
+  const { journal, applied } = move.own.store;
   const { session } = sender;
   const last = lengthOf(journal);
   let { committedSent } = sender;
@@ -253,11 +253,11 @@ function pump(draft: Draft): void {
     committedSent = Math.min(applied, last);
     const entries = afterFirst(journal, sender.sent);
     const before = firstOf(journal, sender.sent);
-    send(draft, { type: 'entries', session, before, entries, committed: committedSent });
+    send(move, { type: 'entries', session, before, entries, committed: committedSent });
   }
   if (committedSent < applied) {
     committedSent = applied;
-    send(draft, { type: 'committed', session, committed: applied });
+    send(move, { type: 'committed', session, committed: applied });
   }
-  setSender(draft, { sent: last, committedSent });
+  setSender(move, { sent: last, committedSent });
 }

@@ -2,14 +2,14 @@
  * Lists of the possible moves of a server, by number. They are calculated once for each combination of server,
  * frame, counters and, if it is read, share. In most worlds, only the combination of the two servers' parts is new.
  */
-import { present } from '../../base/index.ts';
-import type { Model, Scene } from '../moves/draft.ts';
+import { required } from '../../base/index.ts';
+import type { Model, ServerInputs } from '../moves/draft.ts';
 import { movesOf, type Group, type Need, type ServerMove } from '../moves/index.ts';
 import type { ChannelChange } from '../world/channel.ts';
-import { Pool } from '../world/pool.ts';
+import { Interner } from '../world/pool.ts';
 import type { ShareChange } from '../world/share.ts';
 import type { Server } from '../world/world.ts';
-import type { Parts } from './parts.ts';
+import type { WorldParts } from './parts.ts';
 import { Tuples } from './tuples.ts';
 
 export const IS_FAULT = 1;
@@ -23,7 +23,7 @@ export const needOf = (flags: number): number => flags >>> NEEDS_SHIFT;
 /** The fields of a move. */
 export const FLAGS = 0;
 export const OWN = 1;
-export const LEDGER_AFTER = 2;
+export const COUNTERS_AFTER = 2;
 export const CHANNEL_CHANGE = 3;
 export const SHARE_CHANGE = 4;
 export const FIELDS = 5;
@@ -49,22 +49,22 @@ export type Key = Readonly<{
   /** Numbers start at 1; 0 for none. */
   frame: number;
   lateFrame: number;
-  ledger: number;
+  counters: number;
   /** Numbers start at 1; 0 if the share is not read. */
   share: number;
 }>;
 
 export class MoveLists {
-  readonly channelChanges = new Pool<readonly ChannelChange[]>();
-  readonly shareChanges = new Pool<readonly ShareChange[]>();
+  readonly channelChanges = new Interner<readonly ChannelChange[]>();
+  readonly shareChanges = new Interner<readonly ShareChange[]>();
   /** All fields of all moves in all lists, one list after another. */
   fields = new Uint32Array(1 << 14);
-  readonly #parts: Parts;
+  readonly #parts: WorldParts;
   readonly #model: Model;
   #keys = new Tuples(6);
   #starts: number[] = [0];
 
-  constructor(parts: Parts, model: Model) {
+  constructor(parts: WorldParts, model: Model) {
     this.#parts = parts;
     this.#model = model;
     // Number 0 is "no change".
@@ -77,17 +77,17 @@ export class MoveLists {
   }
 
   /** Returns the list for this key, and calculates it if it is new. */
-  listOf({ kind, own, frame, lateFrame, ledger, share }: Key): number {
+  listOf({ kind, own, frame, lateFrame, counters, share }: Key): number {
     const { next } = this.#keys;
     next[0] = kind;
     next[1] = own;
     next[2] = frame;
     next[3] = lateFrame;
-    next[4] = ledger;
+    next[4] = counters;
     next[5] = share;
     const before = this.#keys.count;
     const list = this.#keys.add();
-    if (list === before) this.#keep(this.movesOf({ kind, own, frame, lateFrame, ledger, share }));
+    if (list === before) this.#keep(this.movesOf({ kind, own, frame, lateFrame, counters, share }));
     return list;
   }
 
@@ -107,18 +107,18 @@ export class MoveLists {
   }
 
   /** Calculates the moves of a list again, with their names. */
-  movesOf({ kind, own, frame, lateFrame, ledger, share }: Key): readonly ServerMove[] {
+  movesOf({ kind, own, frame, lateFrame, counters, share }: Key): readonly ServerMove[] {
     const { frames } = this.#model;
-    const { shares, ledgers } = this.#parts;
-    const scene: Scene = {
+    const { shares, counterSets } = this.#parts;
+    const inputs: ServerInputs = {
       me: isPrimaryKind(kind) ? 'primary' : 'secondary',
       own: this.#parts.server(own),
-      ledger: ledgers.at(ledger),
+      counters: counterSets.at(counters),
       frame: frame === 0 ? null : frames.at(frame - 1),
       lateFrame: lateFrame === 0 ? null : frames.at(lateFrame - 1),
       share: share === 0 ? null : shares.at(share - 1),
     };
-    return movesOf(present(GROUPS[kind >>> 1], 'a group'), scene, this.#model);
+    return movesOf(required(GROUPS[kind >>> 1], 'a group'), inputs, this.#model);
   }
 
   #keep(moves: readonly ServerMove[]): void {
@@ -134,7 +134,7 @@ export class MoveLists {
       const flags = (isFault ? IS_FAULT : 0) | (isTooLong(own) ? IS_TOO_LONG : 0);
       this.fields[at + FLAGS] = flags | (NEEDS.indexOf(needs) << NEEDS_SHIFT);
       this.fields[at + OWN] = this.#parts.serverNumber(own);
-      this.fields[at + LEDGER_AFTER] = this.#parts.ledgers.numberOf(after.ledger);
+      this.fields[at + COUNTERS_AFTER] = this.#parts.counterSets.numberOf(after.counters);
       this.fields[at + CHANNEL_CHANGE] = this.channelChanges.numberOf(after.channelChanges);
       this.fields[at + SHARE_CHANGE] = this.shareChanges.numberOf(after.shareChanges);
       at += FIELDS;
@@ -143,7 +143,7 @@ export class MoveLists {
   }
 }
 
-const isTooLong = ({ keeper, desk, replication: { joiner } }: Server): boolean =>
+const isTooLong = ({ keeper, pending, replication: { joiner } }: Server): boolean =>
   keeper.calls.length > CALLS_MAX ||
-  desk.saves.length > SAVES_MAX ||
+  pending.saves.length > SAVES_MAX ||
   (joiner !== null && (joiner.work.length > WORK_MAX || joiner.received.length > WORK_MAX));

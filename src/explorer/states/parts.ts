@@ -4,13 +4,13 @@
  */
 import type { ServerName } from '../../core/pair/index.ts';
 import type { Model } from '../moves/draft.ts';
-import { Pool } from '../world/pool.ts';
+import { Interner } from '../world/pool.ts';
 import { highestOn, versionsIn, type Renamer, type VersionSet } from '../world/versions.ts';
 import {
   SERVERS,
   type Channel,
-  type Desk,
-  type Ledger,
+  type PendingWork,
+  type BoundCounters,
   type Server,
   type Share,
   type World,
@@ -20,37 +20,37 @@ import { Tuples } from './tuples.ts';
 /** The numbers of a world's parts, in this order. */
 export const SHARE = 0;
 export const CHANNEL = 1;
-export const LEDGER = 2;
+export const COUNTERS = 2;
 export const PRIMARY = 3;
 export const SECONDARY = 4;
 export const WIDTH = 5;
 
-type Notes<Name extends string> = Readonly<Record<Name, number[]>>;
+type Columns<Name extends string> = Readonly<Record<Name, number[]>>;
 
 type PerServer = Readonly<Record<ServerName, number[]>>;
 
 const perServer = (): PerServer => ({ primary: [], secondary: [] });
 const bit = (is: boolean): number => (is ? 1 : 0);
 
-export class Parts {
+export class WorldParts {
   readonly #model: Model;
-  readonly ofShare: Notes<'versions' | 'highest' | 'late'> &
-    Readonly<{ isHeld: PerServer; isFormer: PerServer }> = {
+  readonly ofShare: Columns<'versions' | 'highest' | 'late'> &
+    Readonly<{ isHeld: PerServer; isPrevious: PerServer }> = {
     versions: [],
     highest: [],
     /** Bit 0: a late copy for the primary's block. Bit 1: one for the secondary's. */
     late: [],
     isHeld: perServer(),
-    isFormer: perServer(),
+    isPrevious: perServer(),
   };
-  readonly ofChannel: Notes<'versions' | 'isWhole'> & Readonly<{ frame: PerServer; lateFrame: PerServer }> = {
+  readonly ofChannel: Columns<'versions' | 'isWhole'> & Readonly<{ frame: PerServer; lateFrame: PerServer }> = {
     versions: [],
     isWhole: [],
     /** The next frame for a server, starting at 1; 0 for none. */
     frame: perServer(),
     lateFrame: perServer(),
   };
-  readonly ofServer: Notes<'versions' | 'isRunning' | 'isUp' | 'looks' | 'holds'> = {
+  readonly ofServer: Columns<'versions' | 'isRunning' | 'isUp' | 'looks' | 'holds'> = {
     versions: [],
     isRunning: [],
     isUp: [],
@@ -59,19 +59,19 @@ export class Parts {
     /** The keeper believes that it has the lock. */
     holds: [],
   };
-  readonly shares = new Pool<Share>((share) => {
+  readonly shares = new Interner<Share>((share) => {
     const { ofShare } = this;
     ofShare.versions.push(versionsIn(share));
     ofShare.highest.push(highestOn(share));
     ofShare.late.push(bit(share.late.primary !== null) + 2 * bit(share.late.secondary !== null));
     for (const me of SERVERS) {
       ofShare.isHeld[me].push(bit(share.holders.includes(me)));
-      ofShare.isFormer[me].push(bit(share.isFormer[me]));
+      ofShare.isPrevious[me].push(bit(share.isPrevious[me]));
     }
   });
-  readonly channels = new Pool<Channel>((channel) => {
+  readonly channels = new Interner<Channel>((channel) => {
     const { ofChannel } = this;
-    ofChannel.isWhole.push(bit(channel.isWhole));
+    ofChannel.isWhole.push(bit(channel.isConnected));
     let versions: VersionSet = 0;
     for (const me of SERVERS) {
       for (const frame of [...channel.to[me], ...channel.late[me]])
@@ -81,18 +81,18 @@ export class Parts {
     }
     ofChannel.versions.push(versions);
   });
-  readonly ledgers = new Pool<Ledger>();
-  readonly #stores = new Pool<Server['store']>();
-  readonly #keepers = new Pool<Server['keeper']>();
-  readonly #links = new Pool<Server['link']>();
-  readonly #desks = new Pool<Desk>();
-  readonly #replications = new Pool<Server['replication']>();
+  readonly counterSets = new Interner<BoundCounters>();
+  readonly #stores = new Interner<Server['store']>();
+  readonly #keepers = new Interner<Server['keeper']>();
+  readonly #links = new Interner<Server['link']>();
+  readonly #pendingWork = new Interner<PendingWork>();
+  readonly #replications = new Interner<Server['replication']>();
   readonly #servers = new Tuples(6);
-  readonly #looksAtShare: (keeper: Server['keeper']) => boolean;
+  readonly #readsShare: (keeper: Server['keeper']) => boolean;
 
-  constructor(model: Model, looksAtShare: (keeper: Server['keeper']) => boolean) {
+  constructor(model: Model, readsShare: (keeper: Server['keeper']) => boolean) {
     this.#model = model;
-    this.#looksAtShare = looksAtShare;
+    this.#readsShare = readsShare;
   }
 
   get servers(): number {
@@ -105,7 +105,7 @@ export class Parts {
     next[1] = this.#stores.numberOf(server.store);
     next[2] = this.#keepers.numberOf(server.keeper);
     next[3] = this.#links.numberOf(server.link);
-    next[4] = this.#desks.numberOf(server.desk);
+    next[4] = this.#pendingWork.numberOf(server.pending);
     next[5] = this.#replications.numberOf(server.replication);
     const before = this.#servers.count;
     const number = this.#servers.add();
@@ -120,28 +120,28 @@ export class Parts {
       store: this.#stores.at(part(1)),
       keeper: this.#keepers.at(part(2)),
       link: this.#links.at(part(3)),
-      desk: this.#desks.at(part(4)),
+      pending: this.#pendingWork.at(part(4)),
       replication: this.#replications.at(part(5)),
     };
   }
 
   #noteServer(server: Server): void {
-    const { machine, store, keeper, link, desk, replication } = server;
+    const { machine, store, keeper, link, pending, replication } = server;
     let versions = versionsIn(this.#model.machines.memory(machine));
-    for (const part of [store, keeper, link, desk, replication]) versions |= versionsIn(part);
+    for (const part of [store, keeper, link, pending, replication]) versions |= versionsIn(part);
     this.ofServer.versions.push(versions);
-    this.ofServer.isRunning.push(bit(desk.isRunning));
+    this.ofServer.isRunning.push(bit(pending.isRunning));
     this.ofServer.isUp.push(bit(link.isUp));
     this.ofServer.holds.push(bit(keeper.hold !== null));
-    this.ofServer.looks.push(bit(this.#looksAtShare(keeper)));
+    this.ofServer.looks.push(bit(this.#readsShare(keeper)));
   }
 
   world(row: readonly number[]): World {
-    const [share = 0, channel = 0, ledger = 0, primary = 0, secondary = 0] = row;
+    const [share = 0, channel = 0, counters = 0, primary = 0, secondary = 0] = row;
     return {
       share: this.shares.at(share),
       channel: this.channels.at(channel),
-      ledger: this.ledgers.at(ledger),
+      counters: this.counterSets.at(counters),
       primary: this.server(primary),
       secondary: this.server(secondary),
     };
@@ -151,7 +151,7 @@ export class Parts {
     return [
       this.shares.numberOf(world.share),
       this.channels.numberOf(world.channel),
-      this.ledgers.numberOf(world.ledger),
+      this.counterSets.numberOf(world.counters),
       this.serverNumber(world.primary),
       this.serverNumber(world.secondary),
     ];

@@ -3,7 +3,7 @@
  * compared exactly, not only by hash, and are stored outside the JavaScript heap. A tuple takes four bytes
  * per number, and another 8 to 20 bytes for the index.
  */
-import { present } from '../../base/index.ts';
+import { required } from '../../base/index.ts';
 
 const CHUNK_BITS = 14;
 const CHUNK_MASK = (1 << CHUNK_BITS) - 1;
@@ -39,13 +39,13 @@ export class Tuples {
     const width = this.#width;
     let slot = hashOf(next, 0, width) & mask;
     for (; ; slot = (slot + 1) & mask) {
-      const met = slots[slot] ?? NONE;
-      if (met === NONE) break;
-      const chunk = this.#chunks[met >>> CHUNK_BITS];
-      const from = (met & CHUNK_MASK) * width;
+      const found = slots[slot] ?? NONE;
+      if (found === NONE) break;
+      const chunk = this.#chunks[found >>> CHUNK_BITS];
+      const from = (found & CHUNK_MASK) * width;
       let n = 0;
       while (n < width && chunk?.[from + n] === next[n]) n += 1;
-      if (n === width) return met;
+      if (n === width) return found;
     }
     const number = this.#count;
     this.#count += 1;
@@ -62,7 +62,7 @@ export class Tuples {
   }
 
   #chunk(number: number): Uint32Array {
-    return present(this.#chunks[number >>> CHUNK_BITS], 'a chunk of tuples');
+    return required(this.#chunks[number >>> CHUNK_BITS], 'a chunk of tuples');
   }
 
   #grow(): void {
@@ -107,6 +107,6 @@ export class NumberList {
   }
 
   at(n: number): number {
-    return present(this.#chunks[n >>> CHUNK_BITS]?.[n & CHUNK_MASK], 'a number of the list');
+    return required(this.#chunks[n >>> CHUNK_BITS]?.[n & CHUNK_MASK], 'a number of the list');
   }
 }

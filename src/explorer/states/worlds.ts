@@ -3,24 +3,24 @@
  * that server and the counters, and applies numbered changes to the channel and the share. So only the combination
  * of these parts is new in each world.
  */
-import { assert, present, unreachable } from '../../base/index.ts';
+import { assert, required, unreachable } from '../../base/index.ts';
 import { sameSession, type ServerName, type ReplicationSession } from '../../core/pair/index.ts';
 import {
   connected,
   counted,
-  isLeft,
-  looksAtShare,
+  isWithinBound,
+  readsShare,
   type Group,
   type Model,
-  type Told,
+  type TraceStep,
 } from '../moves/index.ts';
 import { changedChannel } from '../world/channel.ts';
 import { changedShare } from '../world/share.ts';
 import { Renamer, renamingOf } from '../world/versions.ts';
 import { SERVERS, type Channel, type Frame, type World } from '../world/world.ts';
-import { Changes } from './changes.ts';
+import { ChangeCache } from './changes.ts';
 import * as list from './move-lists.ts';
-import { CHANNEL, LEDGER, Parts, PRIMARY, SECONDARY, SHARE, WIDTH } from './parts.ts';
+import { CHANNEL, COUNTERS, WorldParts, PRIMARY, SECONDARY, SHARE, WIDTH } from './parts.ts';
 import { NONE, Tuples } from './tuples.ts';
 
 const FRAMES_MAX = 8;
@@ -32,11 +32,11 @@ const [CONNECT, CUT, LATE] = [list.KINDS, list.KINDS + 1, list.KINDS + 2];
 const KINDS = list.KINDS + 3;
 
 /** A move with its name. */
-export type Named = Readonly<{
+export type NamedMove = Readonly<{
   server: ServerName | null;
   what: string;
   isFault: boolean;
-  told: readonly Told[];
+  steps: readonly TraceStep[];
 }>;
 
 /**
@@ -45,55 +45,55 @@ export type Named = Readonly<{
 export type Visitor = (isFault: boolean, origin: Origin) => void;
 
 export class Worlds {
-  readonly parts: Parts;
+  readonly parts: WorldParts;
   readonly #model: Model;
   readonly #rows = new Tuples(WIDTH);
   readonly #lists: list.MoveLists;
-  readonly #channels: Changes;
-  readonly #shares: Changes;
+  readonly #channels: ChangeCache;
+  readonly #shares: ChangeCache;
   readonly #renamings: Renamer[] = [];
   /**
    * By versions, and the highest one on the share. 0 if nothing is renumbered, otherwise the number of the
    * renumbering, starting at 1.
    */
   readonly #renamingBy = new Map<number, number>();
-  readonly #renamed: readonly Changes[];
+  readonly #renamed: readonly ChangeCache[];
   readonly #renames: boolean;
-  readonly #connected: Changes;
-  readonly #countings: Readonly<Record<'timers' | 'cuts', Changes>>;
-  readonly #deeds: Readonly<{ connected: number; cut: number; landed: readonly number[] }>;
+  readonly #connected: ChangeCache;
+  readonly #countings: Readonly<Record<'timers' | 'cuts', ChangeCache>>;
+  readonly #changeIds: Readonly<{ connected: number; cut: number; landed: readonly number[] }>;
   readonly #offers: (ReplicationSession | null)[] = [];
-  readonly #looksAlways: boolean;
+  readonly #alwaysReadsShare: boolean;
   #heldBack = 0;
 
   constructor(model: Model) {
     this.#model = model;
-    this.parts = new Parts(model, looksAtShare);
+    this.parts = new WorldParts(model, readsShare);
     this.#lists = new list.MoveLists(this.parts, model);
     // The highest version falls when a witness is emptied.
-    this.#renames = model.setting.without.size === 0 && model.setting.bounds.emptyings === 0;
-    this.#looksAlways = model.setting.without.has('readUnderLock');
+    this.#renames = model.settings.without.size === 0 && model.settings.bounds.emptyings === 0;
+    this.#alwaysReadsShare = model.settings.without.has('readUnderLock');
     const { channels, shares } = this.parts;
-    this.#channels = new Changes((channel, deed) => {
+    this.#channels = new ChangeCache((channel, changeId) => {
       const changed = this.#lists.channelChanges
-        .at(deed)
+        .at(changeId)
         .reduce<Channel>(
           (before, change) => changedChannel(before, change, model.frames),
           channels.at(channel),
         );
       return isTooLong(changed) ? NONE : channels.numberOf(changed);
     });
-    this.#shares = new Changes((share, deed) =>
-      shares.numberOf(this.#lists.shareChanges.at(deed).reduce(changedShare, shares.at(share))),
+    this.#shares = new ChangeCache((share, changeId) =>
+      shares.numberOf(this.#lists.shareChanges.at(changeId).reduce(changedShare, shares.at(share))),
     );
-    this.#connected = new Changes((own, me) => this.#connectedEnd(own, me === 0 ? 'primary' : 'secondary'));
-    const counting = (what: 'timers' | 'cuts'): Changes =>
-      new Changes((ledger) =>
-        this.parts.ledgers.numberOf(counted(this.parts.ledgers.at(ledger), model.setting, what)),
+    this.#connected = new ChangeCache((own, me) => this.#connectedEnd(own, me === 0 ? 'primary' : 'secondary'));
+    const counting = (what: 'timers' | 'cuts'): ChangeCache =>
+      new ChangeCache((counters) =>
+        this.parts.counterSets.numberOf(counted(this.parts.counterSets.at(counters), model.settings, what)),
       );
     this.#countings = { timers: counting('timers'), cuts: counting('cuts') };
     const { channelChanges, shareChanges } = this.#lists;
-    this.#deeds = {
+    this.#changeIds = {
       connected: channelChanges.numberOf([{ type: 'connected' }]),
       cut: channelChanges.numberOf([{ type: 'cut' }]),
       landed: SERVERS.map((server) => shareChanges.numberOf([{ type: 'lateLanded', server }])),
@@ -101,8 +101,8 @@ export class Worlds {
     this.#renamed = Array.from(
       { length: WIDTH },
       (_, kind) =>
-        new Changes((part, renaming) =>
-          this.parts.renamed(kind, part, present(this.#renamings[renaming - 1], 'a renaming')),
+        new ChangeCache((part, renaming) =>
+          this.parts.renamed(kind, part, required(this.#renamings[renaming - 1], 'a renaming')),
         ),
     );
   }
@@ -126,8 +126,8 @@ export class Worlds {
   }
 
   put(world: World): number {
-    const [share = 0, channel = 0, ledger = 0, primary = 0, secondary = 0] = this.parts.rowOf(world);
-    this.#lay(share, channel, ledger, primary, secondary);
+    const [share = 0, channel = 0, counters = 0, primary = 0, secondary = 0] = this.parts.rowOf(world);
+    this.#writeNext(share, channel, counters, primary, secondary);
     return this.#rows.add();
   }
 
@@ -140,10 +140,10 @@ export class Worlds {
   }
 
   #connectedEnd(own: number, me: ServerName): number {
-    const { ledgers } = this.parts;
+    const { counterSets } = this.parts;
     const nothing = { frame: null, lateFrame: null, share: null };
     const { own: after } = connected(
-      { me, own: this.parts.server(own), ledger: ledgers.at(this.#ledger), ...nothing },
+      { me, own: this.parts.server(own), counters: counterSets.at(this.#counters), ...nothing },
       this.#model,
     );
     return this.parts.serverNumber({ ...after });
@@ -155,7 +155,7 @@ export class Worlds {
   expand(number: number, visit: Visitor): void {
     const lists = this.#lists;
     lists.forgetIfMany();
-    this.#here(number);
+    this.#load(number);
     let isEarly = false;
     for (const isPrimary of [true, false]) {
       for (const group of EARLY_GROUPS)
@@ -164,7 +164,7 @@ export class Worlds {
     }
     if (this.#between(visit)) isEarly = true;
     for (const isPrimary of [true, false]) this.#follow(list.kindOf('races', isPrimary), visit);
-    if (isEarly && !isLeft(this.parts.ledgers.at(this.#ledger), this.#model.setting, 'timers')) return;
+    if (isEarly && !isWithinBound(this.parts.counterSets.at(this.#counters), this.#model.settings, 'timers')) return;
     this.#isTimerCounted = isEarly;
     for (const isPrimary of [true, false]) this.#follow(list.kindOf('timers', isPrimary), visit);
     this.#isTimerCounted = false;
@@ -172,16 +172,16 @@ export class Worlds {
 
   #share = 0;
   #channel = 0;
-  #ledger = 0;
+  #counters = 0;
   #primary = 0;
   #secondary = 0;
   #isTimerCounted = false;
 
-  #here(number: number): void {
+  #load(number: number): void {
     const rows = this.#rows;
     this.#share = rows.part(number, SHARE);
     this.#channel = rows.part(number, CHANNEL);
-    this.#ledger = rows.part(number, LEDGER);
+    this.#counters = rows.part(number, COUNTERS);
     this.#primary = rows.part(number, PRIMARY);
     this.#secondary = rows.part(number, SECONDARY);
   }
@@ -213,15 +213,15 @@ export class Worlds {
     const { frame, lateFrame } = this.parts.ofChannel;
     const isPrimary = list.isPrimaryKind(kind);
     const me = isPrimary ? 'primary' : 'secondary';
-    const hears = kind === list.kindOf('hears', isPrimary);
-    const looks = this.#looksAlways || kind === list.kindOf('looks', isPrimary);
+    const receivesFrame = kind === list.kindOf('hears', isPrimary);
+    const needsShare = this.#alwaysReadsShare || kind === list.kindOf('looks', isPrimary);
     return {
       kind,
       own: isPrimary ? this.#primary : this.#secondary,
-      frame: hears ? (frame[me][this.#channel] ?? 0) : 0,
-      lateFrame: hears ? (lateFrame[me][this.#channel] ?? 0) : 0,
-      ledger: this.#ledger,
-      share: looks ? this.#share + 1 : 0,
+      frame: receivesFrame ? (frame[me][this.#channel] ?? 0) : 0,
+      lateFrame: receivesFrame ? (lateFrame[me][this.#channel] ?? 0) : 0,
+      counters: this.#counters,
+      share: needsShare ? this.#share + 1 : 0,
     };
   }
 
@@ -235,28 +235,28 @@ export class Worlds {
     let isEarly = false;
     for (let at = start; at < end; at += list.FIELDS) {
       const flags = fields[at] ?? 0;
-      if (!this.#isMet(list.needOf(flags), isPrimary)) continue;
+      if (!this.#hasNeed(list.needOf(flags), isPrimary)) continue;
       const isFault = (flags & list.IS_FAULT) !== 0;
       if (!isFault) isEarly = true;
-      const channelDeed = fields[at + list.CHANNEL_CHANGE] ?? 0;
-      const shareDeed = fields[at + list.SHARE_CHANGE] ?? 0;
-      const channel = channelDeed === 0 ? this.#channel : this.#channels.of(this.#channel, channelDeed);
+      const channelChange = fields[at + list.CHANNEL_CHANGE] ?? 0;
+      const shareChange = fields[at + list.SHARE_CHANGE] ?? 0;
+      const channel = channelChange === 0 ? this.#channel : this.#channels.of(this.#channel, channelChange);
       if (channel === NONE || (flags & list.IS_TOO_LONG) !== 0) {
         this.#heldBack += 1;
         continue;
       }
-      if (channelDeed !== 0) this.#checkOffer(channelDeed, isPrimary ? this.#secondary : this.#primary);
-      const share = shareDeed === 0 ? this.#share : this.#shares.of(this.#share, shareDeed);
+      if (channelChange !== 0) this.#checkOffer(channelChange, isPrimary ? this.#secondary : this.#primary);
+      const share = shareChange === 0 ? this.#share : this.#shares.of(this.#share, shareChange);
       const own = fields[at + list.OWN] ?? 0;
-      let ledger = fields[at + list.LEDGER_AFTER] ?? 0;
-      if (this.#isTimerCounted) ledger = this.#counted(ledger, 'timers');
-      this.#lay(share, channel, ledger, isPrimary ? own : this.#primary, isPrimary ? this.#secondary : own);
+      let counters = fields[at + list.COUNTERS_AFTER] ?? 0;
+      if (this.#isTimerCounted) counters = this.#counted(counters, 'timers');
+      this.#writeNext(share, channel, counters, isPrimary ? own : this.#primary, isPrimary ? this.#secondary : own);
       visit(isFault, ((at - start) / list.FIELDS) * KINDS + kind);
     }
     return isEarly;
   }
 
-  #isMet(need: number, isPrimary: boolean): boolean {
+  #hasNeed(need: number, isPrimary: boolean): boolean {
     const { ofShare } = this.parts;
     const me = isPrimary ? 'primary' : 'secondary';
     switch (need) {
@@ -265,7 +265,7 @@ export class Worlds {
       case 1:
         return ofShare.isHeld[me][this.#share] === 1;
       default:
-        return ofShare.isFormer[me][this.#share] === 1;
+        return ofShare.isPrevious[me][this.#share] === 1;
     }
   }
 
@@ -274,33 +274,33 @@ export class Worlds {
    * is not a fault.
    */
   #between(visit: Visitor): boolean {
-    const { ofServer, ofShare, ofChannel, ledgers } = this.parts;
+    const { ofServer, ofShare, ofChannel, counterSets } = this.parts;
     let isEarly = false;
     const isUp = ofServer.isUp[this.#primary] === 1 || ofServer.isUp[this.#secondary] === 1;
     const areRunning = ofServer.isRunning[this.#primary] === 1 && ofServer.isRunning[this.#secondary] === 1;
     if (areRunning && !isUp) {
-      const channel = this.#channels.of(this.#channel, this.#deeds.connected);
+      const channel = this.#channels.of(this.#channel, this.#changeIds.connected);
       const [primary, secondary] = [
         this.#connected.of(this.#primary, 0),
         this.#connected.of(this.#secondary, 1),
       ];
-      this.#lay(this.#share, channel, this.#ledger, primary, secondary);
+      this.#writeNext(this.#share, channel, this.#counters, primary, secondary);
       visit(false, CONNECT);
       isEarly = true;
     }
     if (
       ofChannel.isWhole[this.#channel] === 1 &&
-      isLeft(ledgers.at(this.#ledger), this.#model.setting, 'cuts')
+      isWithinBound(counterSets.at(this.#counters), this.#model.settings, 'cuts')
     ) {
-      const channel = this.#channels.of(this.#channel, this.#deeds.cut);
-      this.#lay(this.#share, channel, this.#counted(this.#ledger, 'cuts'), this.#primary, this.#secondary);
+      const channel = this.#channels.of(this.#channel, this.#changeIds.cut);
+      this.#writeNext(this.#share, channel, this.#counted(this.#counters, 'cuts'), this.#primary, this.#secondary);
       visit(true, CUT);
     }
     const late = ofShare.late[this.#share] ?? 0;
     for (const me of [0, 1]) {
       if ((late & (1 << me)) === 0) continue;
-      const share = this.#shares.of(this.#share, present(this.#deeds.landed[me], 'a deed'));
-      this.#lay(share, this.#channel, this.#ledger, this.#primary, this.#secondary);
+      const share = this.#shares.of(this.#share, required(this.#changeIds.landed[me], 'a deed'));
+      this.#writeNext(share, this.#channel, this.#counters, this.#primary, this.#secondary);
       visit(false, me * KINDS + LATE);
       isEarly = true;
     }
@@ -308,12 +308,12 @@ export class Worlds {
   }
 
   /** Writes a world to `next`, with the lowest possible numbers for its versions. */
-  #lay(share: number, channel: number, ledger: number, primary: number, secondary: number): void {
+  #writeNext(share: number, channel: number, counters: number, primary: number, secondary: number): void {
     const { next } = this.#rows;
     const renaming = this.#renames ? this.#renamingFor(share, channel, primary, secondary) : 0;
     next[SHARE] = renaming === 0 ? share : this.#rename(SHARE, share, renaming);
     next[CHANNEL] = renaming === 0 ? channel : this.#rename(CHANNEL, channel, renaming);
-    next[LEDGER] = ledger;
+    next[COUNTERS] = counters;
     next[PRIMARY] = renaming === 0 ? primary : this.#rename(PRIMARY, primary, renaming);
     next[SECONDARY] = renaming === 0 ? secondary : this.#rename(SECONDARY, secondary, renaming);
   }
@@ -337,19 +337,19 @@ export class Worlds {
   }
 
   #rename(kind: number, part: number, renaming: number): number {
-    return present(this.#renamed[kind], 'a kind of part').of(part, renaming);
+    return required(this.#renamed[kind], 'a kind of part').of(part, renaming);
   }
 
-  #counted(ledger: number, what: 'timers' | 'cuts'): number {
-    return this.#countings[what].of(ledger, 0);
+  #counted(counters: number, what: 'timers' | 'cuts'): number {
+    return this.#countings[what].of(counters, 0);
   }
 
   /**
    * Session numbers wrap around, so an offer must not have a number that any part still uses for another
    * session.
    */
-  #checkOffer(deed: number, peer: number): void {
-    const offer = this.#offerIn(deed);
+  #checkOffer(changeId: number, peer: number): void {
+    const offer = this.#offerIn(changeId);
     if (offer === null) return;
     const { machine, replication } = this.parts.server(peer);
     const { to } = this.parts.channels.at(this.#channel);
@@ -364,36 +364,36 @@ export class Worlds {
     );
   }
 
-  #offerIn(deed: number): ReplicationSession | null {
-    const known = this.#offers[deed];
+  #offerIn(changeId: number): ReplicationSession | null {
+    const known = this.#offers[changeId];
     if (known !== undefined) return known;
     const sent = this.#lists.channelChanges
-      .at(deed)
+      .at(changeId)
       .flatMap((change) => (change.type === 'sent' ? [this.#model.frames.at(change.frame)] : []))
       .find((frame) => frame.type === 'session');
     const offer = sent?.type === 'session' ? sent.session : null;
-    this.#offers[deed] = offer;
+    this.#offers[changeId] = offer;
     return offer;
   }
 
   // Names ----------------------------------------------------------------------------------------------------------
 
   /** Returns the move by which `expand` left a world. */
-  explain(number: number, origin: Origin): Named {
-    this.#here(number);
+  explain(number: number, origin: Origin): NamedMove {
+    this.#load(number);
     const kind = origin % KINDS;
     const n = Math.floor(origin / KINDS);
-    if (kind === CONNECT) return { server: null, what: 'the channel comes up', isFault: false, told: [] };
-    if (kind === CUT) return { server: null, what: 'the channel is cut', isFault: true, told: [] };
+    if (kind === CONNECT) return { server: null, what: 'the channel comes up', isFault: false, steps: [] };
+    if (kind === CUT) return { server: null, what: 'the channel is cut', isFault: true, steps: [] };
     if (kind === LATE) {
       const what = `a late copy lands in the block of the ${n === 0 ? 'primary' : 'secondary'}`;
-      return { server: null, what, isFault: false, told: [] };
+      return { server: null, what, isFault: false, steps: [] };
     }
-    const { what, isFault, after } = present(
+    const { what, isFault, after } = required(
       this.#lists.movesOf(this.#keyOf(kind))[n],
       'the move between two worlds',
     );
-    return { server: list.isPrimaryKind(kind) ? 'primary' : 'secondary', what, isFault, told: after.told };
+    return { server: list.isPrimaryKind(kind) ? 'primary' : 'secondary', what, isFault, steps: after.steps };
   }
 }
 

@@ -4,7 +4,7 @@
  */
 import { unreachable } from '../../base/index.ts';
 import type { ServerName } from '../../core/pair/index.ts';
-import type { Pool } from './pool.ts';
+import type { Interner } from './pool.ts';
 import type { Channel, Frame } from './world.ts';
 
 export type ChannelChange = Readonly<
@@ -20,15 +20,15 @@ export type ChannelChange = Readonly<
   | { type: 'hungUp'; by: ServerName; wasUp: boolean; outlives: boolean }
 >;
 
-export function changedChannel(channel: Channel, change: ChannelChange, frames: Pool<Frame>): Channel {
+export function changedChannel(channel: Channel, change: ChannelChange, frames: Interner<Frame>): Channel {
   switch (change.type) {
     case 'connected':
-      return { ...channel, isWhole: true };
+      return { ...channel, isConnected: true };
     case 'cut':
-      return { ...channel, isWhole: false };
+      return { ...channel, isConnected: false };
     case 'sent': {
       const { to, frame } = change;
-      return channel.isWhole ? withQueue(channel, to, [...channel.to[to], frame]) : channel;
+      return channel.isConnected ? withQueue(channel, to, [...channel.to[to], frame]) : channel;
     }
     case 'taken': {
       const { by, isLate } = change;
@@ -39,7 +39,7 @@ export function changedChannel(channel: Channel, change: ChannelChange, frames: 
       const { by, wasUp, outlives } = change;
       const left = outlives ? channel.to[by].filter((number) => 'session' in frames.at(number)) : [];
       const late = { ...channel.late, [by]: [...channel.late[by], ...left] };
-      return withQueue({ ...channel, isWhole: channel.isWhole && !wasUp, late }, by, []);
+      return withQueue({ ...channel, isConnected: channel.isConnected && !wasUp, late }, by, []);
     }
     default:
       return unreachable(change);

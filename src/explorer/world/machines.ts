@@ -3,26 +3,26 @@
  * up, because a step of xstate takes as long as a hundred look-ups. A machine is represented by a number that
  * stands for its complete state, including running timers.
  */
-import { present } from '../../base/index.ts';
+import { required } from '../../base/index.ts';
 import {
   firstStep,
-  memoryOf,
+  contextOf,
   pairOptions,
   serves,
   stateOf,
   stepOf,
   stepPair,
   type PairFact,
-  type PairMemory,
+  type PairContext,
   type PairOptions,
-  type PairOrder,
+  type PairEffect,
   type PairSnapshot,
   type PairStep,
   type ServerName,
   type StateName,
   type TimerFact,
 } from '../../core/pair/index.ts';
-import { Pool } from './pool.ts';
+import { Interner } from './pool.ts';
 
 /** Durations only identify the timers. A running timer can expire at any time. */
 const timing: PairOptions = {
@@ -51,7 +51,7 @@ export type MachineNumber = number;
 
 export type Timers = Readonly<Record<string, TimerFact>>;
 
-export type Stepped = Readonly<{ machine: MachineNumber; orders: readonly PairOrder[] }>;
+export type Transition = Readonly<{ machine: MachineNumber; effects: readonly PairEffect[] }>;
 
 type Machine = Readonly<{
   snapshot: PairSnapshot;
@@ -63,8 +63,8 @@ type Machine = Readonly<{
 export class Machines {
   readonly #machines: Machine[] = [];
   readonly #byText = new Map<string, MachineNumber>();
-  readonly #steps = new Map<string, Stepped>();
-  readonly #values = new Pool<object>();
+  readonly #steps = new Map<string, Transition>();
+  readonly #values = new Interner<object>();
 
   readonly #mayRefill: boolean;
 
@@ -79,12 +79,12 @@ export class Machines {
 
   /** Returns the machine of a process that has just started, in STOPPED. */
   first(me: ServerName): MachineNumber {
-    const make = (): Stepped =>
+    const make = (): Transition =>
       this.#keep(firstStep({ me, timing, mayFoundAlone: false, mayRefill: this.#mayRefill }), {});
     return this.#remembered(me, make).machine;
   }
 
-  step(machine: MachineNumber, fact: PairFact): Stepped {
+  step(machine: MachineNumber, fact: PairFact): Transition {
     return this.#remembered(`${machine} ${this.#textOf(fact)}`, () => {
       const { snapshot, timers } = this.#at(machine);
       return this.#keep(stepPair(snapshot, fact), timers);
@@ -92,11 +92,11 @@ export class Machines {
   }
 
   /** Expires a timer of this machine. */
-  fire(machine: MachineNumber, timer: string): Stepped {
+  fire(machine: MachineNumber, timer: string): Transition {
     return this.#remembered(`${machine} timer ${timer}`, () => {
       const { snapshot, timers } = this.#at(machine);
       const { [timer]: fact, ...left } = timers;
-      return this.#keep(stepPair(snapshot, present(fact, `timer ${timer}`)), left);
+      return this.#keep(stepPair(snapshot, required(fact, `timer ${timer}`)), left);
     });
   }
 
@@ -113,8 +113,8 @@ export class Machines {
     return this.#at(machine).step;
   }
 
-  memory(machine: MachineNumber): PairMemory {
-    return memoryOf(this.#at(machine).snapshot);
+  memory(machine: MachineNumber): PairContext {
+    return contextOf(this.#at(machine).snapshot);
   }
 
   snapshot(machine: MachineNumber): PairSnapshot {
@@ -122,10 +122,10 @@ export class Machines {
   }
 
   #at(machine: MachineNumber): Machine {
-    return present(this.#machines[machine], `machine ${machine}`);
+    return required(this.#machines[machine], `machine ${machine}`);
   }
 
-  #remembered(key: string, make: () => Stepped): Stepped {
+  #remembered(key: string, make: () => Transition): Transition {
     const known = this.#steps.get(key);
     if (known !== undefined) return known;
     const made = make();
@@ -139,18 +139,18 @@ export class Machines {
     return this.#number({ ...snapshot, context: rename(snapshot.context) }, timers);
   }
 
-  #keep({ snapshot, orders, timers: changes }: PairStep, before: Timers): Stepped {
+  #keep({ snapshot, effects, timers: changes }: PairStep, before: Timers): Transition {
     const running = new Map(Object.entries(before));
     for (const change of changes)
       if (change.type === 'startTimer') running.set(change.id, change.fact);
       else running.delete(change.id);
-    const context = whatDecides(memoryOf(snapshot), stateOf(snapshot), stepOf(snapshot));
-    return { machine: this.#number({ ...snapshot, context }, Object.fromEntries(running)), orders };
+    const context = whatDecides(contextOf(snapshot), stateOf(snapshot), stepOf(snapshot));
+    return { machine: this.#number({ ...snapshot, context }, Object.fromEntries(running)), effects };
   }
 
   #number(snapshot: PairSnapshot, timers: Timers): MachineNumber {
     // Removes reasons, which are only for people, and times, which are always the same.
-    const { why: _why, timing: _timing, ...memory } = memoryOf(snapshot);
+    const { why: _why, timing: _timing, ...memory } = contextOf(snapshot);
     const text = JSON.stringify([snapshot.value, memory, Object.keys(timers).sort()]);
     let machine = this.#byText.get(text);
     if (machine === undefined) {
@@ -183,8 +183,8 @@ export class Machines {
  * - the joiner: in ACTIVE_SYNC; whether PASSIVE is fresh: in PASSIVE (elsewhere this only selects a duration)
  * - the round of turns: while the channel is up. With two servers, every second turn belongs to the same one
  */
-function whatDecides(memory: PairMemory, state: StateName, step: string): PairMemory {
-  const isMet = memory.met !== null;
+function whatDecides(memory: PairContext, state: StateName, step: string): PairContext {
+  const hasHellos = memory.met !== null;
   const { lastReport } = memory;
   return {
     ...memory,
@@ -192,12 +192,12 @@ function whatDecides(memory: PairMemory, state: StateName, step: string): PairMe
     saving: null,
     sessionNumber: serves(state) ? memory.sessionNumber % SESSIONS : 0,
     lastReport:
-      lastReport !== null && (isMet || state === 'PASSIVE')
+      lastReport !== null && (hasHellos || state === 'PASSIVE')
         ? { ...lastReport, previous: 'STOPPED', present: 'STOPPED', serving: null }
         : null,
     joiner: state === 'ACTIVE_SYNC' ? memory.joiner : null,
     isFresh: state === 'PASSIVE' && memory.isFresh,
-    round: isMet ? memory.round % 2 : 0,
-    hasTried: isMet && memory.hasTried,
+    round: hasHellos ? memory.round % 2 : 0,
+    hasTried: hasHellos && memory.hasTried,
   };
 }

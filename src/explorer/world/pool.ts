@@ -2,10 +2,10 @@
  * Interns values: equal ones get the same number, so that worlds can be stored and compared as tuples of numbers.
  * Nested values are numbered first, and only once. If part of a value has changed, only the new part is processed.
  */
-import { present } from '../../base/index.ts';
+import { required } from '../../base/index.ts';
 
 /** Numbers for all nested values, of any type. */
-class Insides {
+class NestedInterner {
   readonly #byText = new Map<string, number>();
   /** Objects inside stored values. Those of a value that turns out to be known are soon removed. */
   readonly #known = new Map<object, number>();
@@ -43,18 +43,18 @@ class Insides {
   }
 }
 
-const insides = new Insides();
+const nested = new NestedInterner();
 
-export class Pool<T extends object> {
+export class Interner<T extends object> {
   readonly #values: T[] = [];
   readonly #byText = new Map<string, number>();
   /** The values themselves, because most parts of a world are the same as in the previous one. */
   readonly #known = new Map<T, number>();
-  readonly #note: (value: T) => void;
+  readonly #onNew: (value: T) => void;
 
-  /** `note`: called once for each value, in the order of their numbers. */
-  constructor(note: (value: T) => void = () => undefined) {
-    this.#note = note;
+  /** `onNew`: called once for each value, in the order of their numbers. */
+  constructor(onNew: (value: T) => void = () => undefined) {
+    this.#onNew = onNew;
   }
 
   get size(): number {
@@ -64,20 +64,20 @@ export class Pool<T extends object> {
   numberOf(value: T): number {
     const known = this.#known.get(value);
     if (known !== undefined) return known;
-    const text = insides.textOf(value);
+    const text = nested.textOf(value);
     let number = this.#byText.get(text);
     if (number === undefined) {
       number = this.#values.length;
       this.#values.push(value);
       this.#byText.set(text, number);
       this.#known.set(value, number);
-      insides.keep(value);
-      this.#note(value);
+      nested.keep(value);
+      this.#onNew(value);
     }
     return number;
   }
 
   at(number: number): T {
-    return present(this.#values[number], `number ${number} of a pool`);
+    return required(this.#values[number], `number ${number} of a pool`);
   }
 }

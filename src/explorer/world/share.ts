@@ -2,8 +2,8 @@
 import {
   combineCopies,
   emptyContent,
-  noteOf,
-  noteWanted,
+  stopNoteOf,
+  stopNoteAuthor,
   otherServer,
   readShare,
   spentReliefs,
@@ -15,7 +15,7 @@ import {
   type JournalEnd,
   type ServerName,
   type ShareReading,
-  type ShareSight,
+  type ShareView,
   type Version,
 } from '../../core/pair/index.ts';
 import { unreachable } from '../../base/index.ts';
@@ -69,7 +69,7 @@ export function readingFor(me: ServerName, share: Share): ShareReading {
 /** Returns the journal that was left, if it counts. */
 export function leftFor(me: ServerName, share: Share): string | null {
   const reading = readBoth(share);
-  const writer = noteWanted(me, reading);
+  const writer = stopNoteAuthor(me, reading);
   const note = writer === null ? null : share.notes[writer];
   if (note === null || reading.kind !== 'record') return null;
   return note.version === null || note.version === reading.record.version ? note.journal : null;
@@ -93,7 +93,7 @@ export function takenOver(own: string, left: string): string | null {
   return left.startsWith(own) && !left.slice(own.length).includes('#') ? left : null;
 }
 
-export function sightOf(reading: ShareReading): ShareSight {
+export function shareViewOf(reading: ShareReading): ShareView {
   if (reading.kind !== 'record') return { kind: reading.kind };
   const { record, isSettled } = reading;
   return { kind: 'record', lockId: record.lockId, version: record.version, record, isSettled };
@@ -155,13 +155,13 @@ export function changedShare(share: Share, change: ShareChange): Share {
     }
     case 'endLeft': {
       const { journal, isForAny } = change;
-      const note = noteOf(server, readBoth(share), endOfJournal(journal));
+      const note = stopNoteOf(server, readBoth(share), endOfJournal(journal));
       if (note === null) return share;
       const version = isForAny ? null : note.version;
       return { ...share, notes: { ...share.notes, [server]: { version, journal } } };
     }
     case 'fileRenewed':
-      return share.isFormer[server] ? renewed(share, server) : share;
+      return share.isPrevious[server] ? renewed(share, server) : share;
     case 'lockTaken': {
       const holders = [...withoutLock(share, server).holders, server].sort();
       const isFenced = share.late.primary?.copy === 'both' || share.late.secondary?.copy === 'both';
@@ -179,8 +179,8 @@ export function changedShare(share: Share, change: ShareChange): Share {
     case 'keeperGone': {
       // A witness has no block files.
       if (share.late[server]?.copy === 'both') return withoutLock(share, server);
-      const isFormer = { ...share.isFormer, [server]: true };
-      return asNew({ ...withoutLock(share, server), isFormer }, server);
+      const isPrevious = { ...share.isPrevious, [server]: true };
+      return asNew({ ...withoutLock(share, server), isPrevious }, server);
     }
     default:
       return unreachable(change);
@@ -225,14 +225,14 @@ function renewed(share: Share, server: ServerName): Share {
     ...share,
     ...(content === null ? {} : { [server]: [content, content] }),
     late: { ...share.late, [server]: null },
-    isFormer: { ...share.isFormer, [server]: false },
+    isPrevious: { ...share.isPrevious, [server]: false },
   };
 }
 
 /** A file with two equal copies and no late data is equivalent to that of a new keeper. */
 function asNew(share: Share, server: ServerName): Share {
   const [first, second] = share[server];
-  const isWhole = first !== 'torn' && JSON.stringify(first) === JSON.stringify(second);
-  if (!isWhole || share.late[server] !== null) return share;
-  return { ...share, isFormer: { ...share.isFormer, [server]: false } };
+  const isIntact = first !== 'torn' && JSON.stringify(first) === JSON.stringify(second);
+  if (!isIntact || share.late[server] !== null) return share;
+  return { ...share, isPrevious: { ...share.isPrevious, [server]: false } };
 }

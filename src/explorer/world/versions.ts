@@ -7,7 +7,7 @@
  * version ever appears in the gaps below.) If a clause is left out, this may not be true, and nothing is
  * renumbered.
  */
-import { assert, present } from '../../base/index.ts';
+import { assert, required } from '../../base/index.ts';
 import type { Share } from './world.ts';
 import { readBlock } from './share.ts';
 
@@ -90,7 +90,7 @@ export class Renamer {
       const inside: unknown = value[key];
       const named =
         typeof inside === 'number' && isVersion(key, value)
-          ? present(this.#names[inside], `a name for version ${inside}`)
+          ? required(this.#names[inside], `a name for version ${inside}`)
           : this.of(inside);
       (made as Record<string, unknown>)[key] = named;
     }

@@ -18,7 +18,7 @@ import {
   type PairId,
   type ServerName,
   type ReplicationSession,
-  type ShareSight,
+  type ShareView,
   type StateReport,
   type StoreId,
   type StoreView,
@@ -52,7 +52,7 @@ export type Share = Readonly<{
   notes: Readonly<Record<ServerName, StopNote | null>>;
   late: Readonly<Record<ServerName, LatePut | null>>;
   /** The block file still belongs to a keeper that has gone. The next one starts with a new file (Keeper). */
-  isFormer: Readonly<Record<ServerName, boolean>>;
+  isPrevious: Readonly<Record<ServerName, boolean>>;
   /** The lock holders, as the file server sees them. There are two if locks don't exclude, or by rule Relief. */
   holders: readonly ServerName[];
   /** For a holder that has a relief file instead of `lock.lck`: its epoch. Holds don't move here. */
@@ -80,16 +80,16 @@ export type Frame = Readonly<
   | { type: 'committed'; session: ReplicationSession; committed: number }
   | { type: 'durable'; session: ReplicationSession; seq: number }
   | { type: 'proofWanted'; session: ReplicationSession }
-  | { type: 'proof'; session: ReplicationSession; store: StoreView; share: ShareSight }
+  | { type: 'proof'; session: ReplicationSession; store: StoreView; share: ShareView }
   | { type: 'named'; session: ReplicationSession; record: ArbitrationRecord }
 >;
 
 /**
- * Numbers of the frames, oldest first, by the server that will receive them. `isWhole`: false if the channel
+ * Numbers of the frames, oldest first, by the server that will receive them. `isConnected`: false if the channel
  * is cut, which an end may not know yet.
  */
 export type Channel = Readonly<{
-  isWhole: boolean;
+  isConnected: boolean;
   to: Readonly<Record<ServerName, readonly number[]>>;
   /** Frames that have outlived their connection, if the clause against this is left out. */
   late: Readonly<Record<ServerName, readonly number[]>>;
@@ -133,7 +133,7 @@ export type Keeper = Readonly<{
   /** The hold that the keeper believes it has. The file server may have taken the lock away. */
   hold: Hold | null;
   /** The broker knows that the lock is held, and does not know of a loss yet. */
-  isTold: boolean;
+  isReported: boolean;
   calls: readonly Call[];
   /**
    * Both blocks before the lock was taken, if the clause that they must be read under the lock is left out.
@@ -152,21 +152,21 @@ export type Link = Readonly<{
 export const linkDown: Link = { isUp: false, greeting: 'none', mine: null, theirs: null };
 
 /** Work that the driver has started and not finished. */
-export type Desk = Readonly<{
+export type PendingWork = Readonly<{
   isRunning: boolean;
   /** A run only needs to differ from the previous one. */
   run: 0 | 1;
-  asksGateway: boolean;
+  probesGateway: boolean;
   rests: boolean;
   binds: boolean;
   drains: boolean;
   saves: readonly ArbitrationRecord[];
   opens: Readonly<{ epoch: Epoch; claimId: ClaimId; inSync: InSync }> | null;
 }>;
-export const deskEmpty: Desk = {
+export const noPendingWork: PendingWork = {
   isRunning: false,
   run: 0,
-  asksGateway: false,
+  probesGateway: false,
   rests: false,
   binds: false,
   drains: false,
@@ -227,12 +227,12 @@ export type Server = Readonly<{
   store: Store;
   keeper: Keeper;
   link: Link;
-  desk: Desk;
+  pending: PendingWork;
   replication: Replication;
 }>;
 
 /** What no server knows: what was acknowledged, what went wrong, and how often each event has happened. */
-export type Ledger = Readonly<{
+export type BoundCounters = Readonly<{
   /** Everything that an active server has ever considered committed, as a journal. */
   committed: string;
   /** Two servers have considered different entries committed at the same position. */
@@ -245,7 +245,7 @@ export type Ledger = Readonly<{
 }>;
 
 export type World = Readonly<Record<ServerName, Server>> &
-  Readonly<{ share: Share; channel: Channel; ledger: Ledger }>;
+  Readonly<{ share: Share; channel: Channel; counters: BoundCounters }>;
 
 export const initialOf = (server: ServerName): string => (server === 'primary' ? 'p' : 's');
 
@@ -259,7 +259,7 @@ export const newStore = (server: ServerName, generation: number): Store => ({
   applied: 0,
 });
 
-export const newKeeper: Keeper = { hold: null, isTold: false, calls: [], seen: null };
+export const newKeeper: Keeper = { hold: null, isReported: false, calls: [], seen: null };
 
 /** Returns a world with two servers that were never started, and a share that was never written. */
 export function newWorld(machine: (server: ServerName) => MachineNumber, none: Bounds): World {
@@ -268,7 +268,7 @@ export function newWorld(machine: (server: ServerName) => MachineNumber, none: B
     store: newStore(name, 0),
     keeper: newKeeper,
     link: linkDown,
-    desk: deskEmpty,
+    pending: noPendingWork,
     replication: replicationIdle,
   });
   const block: Block = [emptyContent, emptyContent];
@@ -281,14 +281,14 @@ export function newWorld(machine: (server: ServerName) => MachineNumber, none: B
       secondary: block,
       notes: { primary: null, secondary: null },
       late: { primary: null, secondary: null },
-      isFormer: { primary: false, secondary: false },
+      isPrevious: { primary: false, secondary: false },
       holders: [],
       reliefs: { primary: null, secondary: null },
       isKept: false,
       forgotten: null,
     },
-    channel: { isWhole: false, to: nothing, late: nothing },
-    ledger: {
+    channel: { isConnected: false, to: nothing, late: nothing },
+    counters: {
       committed: '',
       isContradicted: false,
       isAppliedCut: false,

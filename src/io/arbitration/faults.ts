@@ -2,16 +2,16 @@
  * The errors of the share, the lock file and its keeper, as messages for operators. The manual explains each code.
  * Source: PROTOCOL.md §2 Keeper; REASONS.md B11.
  */
-import { CodedFault, errorCode, errorText } from '../../base/index.ts';
-export const arbitrationFaults = {
+import { CodedError, errorCode, errorText } from '../../base/index.ts';
+export const arbitrationErrors = {
   LS_LOCK_LOST: (path: string, why: string, kind: string) =>
     `The lock on ${path} was lost: ${why}. The server acquires it again as soon as possible. If this happens repeatedly, check the ${kind}.`,
   LS_LOCK_DIRECTORY: (directory: string) =>
     `the directory of the lock file, ${directory}, does not exist. Mount the share, or correct lock.file`,
   LS_LOCK_SHARE: (path: string, why: string) =>
     `${path} can't be used (${why}). Check the mount, its permissions and its free space`,
-  LS_LOCK_DENIED: (path: string, right: string, user: number | null, errno: string) =>
-    `this server's user${user === null ? '' : ` (uid ${user})`} has no permission to ${right} ${path} (${errno}). Give this permission to the users of both servers, through a common group or the mount options`,
+  LS_LOCK_DENIED: (path: string, access: string, user: number | null, errno: string) =>
+    `this server's user${user === null ? '' : ` (uid ${user})`} has no permission to ${access} ${path} (${errno}). Give this permission to the users of both servers, through a common group or the mount options`,
   LS_LOCK_CACHED: (path: string) =>
     `the mount does not allow direct reads (O_DIRECT) of ${path}, and this machine's cache may be out of date. Mount the share as described in docs/SETUP.md, with a newer kernel if necessary`,
   LS_LOCK_LOCAL: (path: string, option: string) =>
@@ -40,15 +40,15 @@ export const arbitrationFaults = {
   LS_LOCK_UNREACHABLE: (why: string) => `This server could not take over now: ${why}`,
 } as const;
 
-export type ArbitrationFault = keyof typeof arbitrationFaults;
+export type ArbitrationErrorCode = keyof typeof arbitrationErrors;
 
 /** An operation on the share or on one of its files failed. `message` is for operators. */
-export class ShareFailure extends CodedFault<ArbitrationFault> {
+export class ShareError extends CodedError<ArbitrationErrorCode> {
   override name = 'ShareFailure';
 }
 
 /** Describes any error. Those of a file system get the file's name and a remedy. */
-export function sentenceOf(error: unknown, path: string): string {
-  if (error instanceof ShareFailure) return error.message;
-  return arbitrationFaults.LS_LOCK_SHARE(path, errorCode(error) ?? errorText(error));
+export function describeShareError(error: unknown, path: string): string {
+  if (error instanceof ShareError) return error.message;
+  return arbitrationErrors.LS_LOCK_SHARE(path, errorCode(error) ?? errorText(error));
 }

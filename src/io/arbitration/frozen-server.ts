@@ -5,7 +5,7 @@
  * Source: PROTOCOL.md §2 Keeper; REASONS.md M8.
  */
 import { readFileSync, writeSync } from 'node:fs';
-import { arbitrationFaults } from './faults.ts';
+import { arbitrationErrors } from './faults.ts';
 
 /** Set by the program that restarts the server: `scripts/server.sh --daemon` or a service manager's unit. */
 const RESTARTS = 'LOCKSTEP_RESTARTS';
@@ -19,15 +19,15 @@ export const isStartedAgain = (): boolean => process.env[RESTARTS] === 'yes';
  * Returns a function that kills the parent process and no other. Null if nothing would restart that process,
  * or if this is uncertain.
  */
-export function frozenServerEnd(): (() => void) | null {
+export function frozenServerKiller(): (() => void) | null {
   const server = process.ppid;
-  const began = beginOf(server);
+  const began = startTimeOf(server);
   if (!isStartedAgain() || began === null) return null;
   return () => {
     // The PID may belong to another process by now. The start time tells them apart.
-    if (process.ppid !== server || beginOf(server) !== began) return;
+    if (process.ppid !== server || startTimeOf(server) !== began) return;
     // Standard error is the server's own log, and the server can't write to it now.
-    writeSync(2, `${arbitrationFaults.LS_LOCK_SERVER_FROZEN(server)} [LS_LOCK_SERVER_FROZEN]\n`);
+    writeSync(2, `${arbitrationErrors.LS_LOCK_SERVER_FROZEN(server)} [LS_LOCK_SERVER_FROZEN]\n`);
     // Not SIGKILL: the program that restarts the server couldn't tell that from an operator's kill. A stopped
     // process handles SIGALRM once SIGCONT continues it.
     process.kill(server, 'SIGALRM');
@@ -36,7 +36,7 @@ export function frozenServerEnd(): (() => void) | null {
 }
 
 /** Start time of a process, in the kernel's ticks. Null if there is no such process, or no /proc. */
-function beginOf(pid: number): string | null {
+function startTimeOf(pid: number): string | null {
   try {
     const text = readFileSync(`/proc/${pid}/stat`, 'utf8');
     // The second field is the program's name in brackets, which may contain spaces and brackets.

@@ -25,7 +25,7 @@ export const addressesOf = async (name: string): Promise<readonly string[]> =>
   (await lookup(name)).map(({ address }) => address);
 
 /** Errors that only an existing host can cause. */
-const ANSWERS: readonly (string | null)[] = ['ECONNREFUSED', 'ECONNRESET'];
+const HOST_UP_ERRORS: readonly (string | null)[] = ['ECONNREFUSED', 'ECONNRESET'];
 
 export class TcpGateway implements Gateway {
   readonly #settings: TcpGatewaySettings;
@@ -45,7 +45,7 @@ export class TcpGateway implements Gateway {
   }
 
   /** True with the first answer; false once all probes have failed or `timeoutMs` has passed. Never rejects. */
-  answers(): Promise<boolean> {
+  isReachable(): Promise<boolean> {
     const { probes, timeoutMs } = this.#settings;
     return new Promise((resolve) => {
       const sockets: Socket[] = [];
@@ -59,7 +59,7 @@ export class TcpGateway implements Gateway {
         resolve(isAnswered);
       };
       /** Fulfils when the probe has failed. */
-      const ask = (address: string): Promise<void> =>
+      const tryAddress = (address: string): Promise<void> =>
         new Promise((fail) => {
           if (isDecided) return;
           const answered = (): void => {
@@ -70,15 +70,15 @@ export class TcpGateway implements Gateway {
           sockets.push(socket);
           socket.once('connect', answered);
           // This listener stays, because a destroyed socket can still emit errors.
-          socket.on('error', (error) => (ANSWERS.includes(errorCode(error)) ? answered() : fail()));
+          socket.on('error', (error) => (HOST_UP_ERRORS.includes(errorCode(error)) ? answered() : fail()));
         });
       const probe = async (isFirst: boolean): Promise<void> => {
         const known = this.#known;
         await Promise.all([
-          known === null ? undefined : ask(known),
+          known === null ? undefined : tryAddress(known),
           isFirst && known !== null
             ? undefined
-            : this.#others(known).then((all) => Promise.all(all.map(ask))),
+            : this.#others(known).then((all) => Promise.all(all.map(tryAddress))),
         ]);
         failed += 1;
         if (failed === probes) decide(false);

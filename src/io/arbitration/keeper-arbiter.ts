@@ -25,13 +25,13 @@ import type {
   WriteOutcome,
   WriteRequest,
 } from '../../ports/index.ts';
-import { warmsUp } from '../system/index.ts';
-import { arbitrationFaults } from './faults.ts';
+import { isWarmUpEnabled } from '../system/index.ts';
+import { arbitrationErrors } from './faults.ts';
 import {
   lockText,
   readFromKeeper,
   type FromKeeper,
-  type KeeperAnswer,
+  type KeeperResponse,
   type KeeperCall,
   type LockSettings,
   type ToKeeper,
@@ -58,11 +58,11 @@ export const keeperProgram = (): string[] => [
 ];
 
 /** The keeper did not answer in time. */
-type Silence = Readonly<{ kind: 'silent'; why: string }>;
-type Question = Readonly<{ settle: (answer: KeeperAnswer | Silence) => void; bound: NodeJS.Timeout }>;
+type KeeperTimeout = Readonly<{ kind: 'silent'; why: string }>;
+type PendingRequest = Readonly<{ settle: (response: KeeperResponse | KeeperTimeout) => void; timeout: NodeJS.Timeout }>;
 
 /**
- * One keeper process. `lastHeard` is null until the process has started and sent its first message. Earlier
+ * One keeper process. `lastMessageAt` is null until the process has started and sent its first message. Earlier
  * calls wait in `unsent`: a caller that is told that there was no answer in time can then rely on the keeper
  * never carrying out the call.
  */
@@ -72,7 +72,7 @@ type KeeperProcess = {
   readonly beats: NodeJS.Timeout;
   readonly gone: Promise<void>;
   readonly unsent: { id: number; call: KeeperCall }[];
-  lastHeard: number | null;
+  lastMessageAt: number | null;
 };
 
 /** Time allowed for the start of the Node process, on a machine that is busy starting everything else too. */
@@ -83,15 +83,15 @@ const HOLDS_PER_KEEPER = 1_000_000_000;
 export class KeeperArbiter implements Arbiter {
   readonly #settings: KeeperArbiterSettings;
   readonly #timeoutMs: number;
-  readonly #questions = new Map<number, Question>();
+  readonly #pending = new Map<number, PendingRequest>();
   /** Every keeper that was started and isn't known to be gone yet, including the current one. */
   readonly #processes = new Set<KeeperProcess>();
   #keeper: KeeperProcess | null = null;
   #hold: Hold | null = null;
   #committed: Stamp | null = null;
-  #obstacle: string | null = null;
+  #lastFailure: string | null = null;
   #startedKeepers = 0;
-  #askedQuestions = 0;
+  #lastRequestId = 0;
   #isClosed = false;
 
   constructor(settings: KeeperArbiterSettings) {
@@ -100,41 +100,41 @@ export class KeeperArbiter implements Arbiter {
   }
 
   async read(follows?: Epoch): Promise<ReadOutcome> {
-    const answer = await this.#ask({ type: 'read', follows });
-    if (answer.kind === 'silent') return { kind: 'unreachable', why: answer.why };
-    assert(answer.kind === 'read' || answer.kind === 'unreachable', `an answer to read: ${answer.kind}`);
-    return answer;
+    const response = await this.#request({ type: 'read', follows });
+    if (response.kind === 'silent') return { kind: 'unreachable', why: response.why };
+    assert(response.kind === 'read' || response.kind === 'unreachable', `an answer to read: ${response.kind}`);
+    return response;
   }
 
   /** Settles within the sum of `patienceMs` and `keeperTimeout`. */
   async lock(patienceMs: number, relief?: Epoch): Promise<LockOutcome> {
-    const answer = await this.#ask({ type: 'lock', patienceMs, relief }, patienceMs);
-    if (answer.kind === 'silent') return { kind: 'unreachable', why: answer.why };
+    const response = await this.#request({ type: 'lock', patienceMs, relief }, patienceMs);
+    if (response.kind === 'silent') return { kind: 'unreachable', why: response.why };
     assert(
-      answer.kind === 'held' || answer.kind === 'refused' || answer.kind === 'unreachable',
-      `an answer to lock: ${answer.kind}`,
+      response.kind === 'held' || response.kind === 'refused' || response.kind === 'unreachable',
+      `an answer to lock: ${response.kind}`,
     );
-    if (answer.kind === 'refused')
-      this.#settings.log.say({
+    if (response.kind === 'refused')
+      this.#settings.log.write({
         level: 'debug',
-        text: `The lock on ${lockText(this.#settings.lock)} was refused. It was last held by: ${answer.holder}`,
+        text: `The lock on ${lockText(this.#settings.lock)} was refused. It was last held by: ${response.holder}`,
       });
-    return answer;
+    return response;
   }
 
   async write(request: WriteRequest): Promise<WriteOutcome> {
-    const answer = await this.#ask({ type: 'write', request });
-    if (answer.kind === 'silent') return { kind: 'unresolved', why: answer.why };
+    const response = await this.#request({ type: 'write', request });
+    if (response.kind === 'silent') return { kind: 'unresolved', why: response.why };
     assert(
-      answer.kind === 'written' || answer.kind === 'movedOn' || answer.kind === 'unresolved',
-      `an answer to write: ${answer.kind}`,
+      response.kind === 'written' || response.kind === 'movedOn' || response.kind === 'unresolved',
+      `an answer to write: ${response.kind}`,
     );
-    return answer;
+    return response;
   }
 
   async release(): Promise<void> {
     this.#hold = null;
-    if (this.#keeper !== null) await this.#ask({ type: 'release' });
+    if (this.#keeper !== null) await this.#request({ type: 'release' });
   }
 
   committed(stamp: Stamp): void {
@@ -144,26 +144,26 @@ export class KeeperArbiter implements Arbiter {
   async close(end?: JournalEnd): Promise<void> {
     this.#hold = null;
     const closing =
-      this.#keeper === null ? null : this.#ask({ type: 'close', ...(end === undefined ? {} : { end }) });
+      this.#keeper === null ? null : this.#request({ type: 'close', ...(end === undefined ? {} : { end }) });
     this.#isClosed = true;
     await closing;
     // A keeper that is stuck in the kernel is left behind. Its locks are free once the share answers.
-    const bound = new Promise((resolve) => setTimeout(resolve, this.#timeoutMs).unref());
-    await Promise.race([Promise.all([...this.#processes].map((keeper) => keeper.gone)), bound]);
-    this.#leave('closed');
+    const timeout = new Promise((resolve) => setTimeout(resolve, this.#timeoutMs).unref());
+    await Promise.race([Promise.all([...this.#processes].map((keeper) => keeper.gone)), timeout]);
+    this.#dropKeeper('closed');
     for (const keeper of this.#processes) keeper.child.unref();
   }
 
-  #ask(call: KeeperCall, patienceMs = 0): Promise<KeeperAnswer | Silence> {
+  #request(call: KeeperCall, waitMs = 0): Promise<KeeperResponse | KeeperTimeout> {
     assert(!this.#isClosed, 'a closed arbiter must not be called');
     const keeper = this.#running();
-    this.#askedQuestions += 1;
-    const id = this.#askedQuestions;
+    this.#lastRequestId += 1;
+    const id = this.#lastRequestId;
     return new Promise((settle) => {
       // If this process itself was held up, the answer may already be in the pipe. One turn of the event loop reads it.
-      const overdue = (): void => void setImmediate(() => this.#unanswered(id, keeper));
-      this.#questions.set(id, { settle, bound: setTimeout(overdue, this.#timeoutMs + patienceMs) });
-      if (keeper.lastHeard === null) keeper.unsent.push({ id, call });
+      const overdue = (): void => void setImmediate(() => this.#onTimeout(id, keeper));
+      this.#pending.set(id, { settle, timeout: setTimeout(overdue, this.#timeoutMs + waitMs) });
+      if (keeper.lastMessageAt === null) keeper.unsent.push({ id, call });
       else send(keeper, { type: 'call', id, call });
     });
   }
@@ -182,10 +182,10 @@ export class KeeperArbiter implements Arbiter {
       beats: setInterval(() => this.#beat(keeper), this.#timeoutMs / 4),
       gone: new Promise((resolve) => child.once('exit', () => resolve()).once('error', () => resolve())),
       unsent: [],
-      lastHeard: null,
+      lastMessageAt: null,
     };
-    const { LS_LOCK_KEEPER_ENDED, LS_LOCK_KEEPER_START } = arbitrationFaults;
-    child.on('message', (value) => this.#heard(keeper, readFromKeeper(value)));
+    const { LS_LOCK_KEEPER_ENDED, LS_LOCK_KEEPER_START } = arbitrationErrors;
+    child.on('message', (value) => this.#onMessage(keeper, readFromKeeper(value)));
     child.on('exit', (code, signal) =>
       this.#ended(keeper, LS_LOCK_KEEPER_ENDED(signal ?? `exit code ${code ?? '?'}`)),
     );
@@ -194,7 +194,7 @@ export class KeeperArbiter implements Arbiter {
     this.#processes.add(keeper);
     const { keeperTimeout, activeLockReacquisitionInterval: probeInterval } = timing;
     const firstHold = holdNumber(this.#startedKeepers * HOLDS_PER_KEEPER + 1);
-    const rehearses = this.#startedKeepers === 0 && lock.kind === 'share' && warmsUp();
+    const rehearses = this.#startedKeepers === 0 && lock.kind === 'share' && isWarmUpEnabled();
     this.#startedKeepers += 1;
     send(keeper, {
       type: 'open',
@@ -203,62 +203,62 @@ export class KeeperArbiter implements Arbiter {
     return keeper;
   }
 
-  #heard(keeper: KeeperProcess, message: FromKeeper | null): void {
+  #onMessage(keeper: KeeperProcess, message: FromKeeper | null): void {
     if (keeper !== this.#keeper || message === null) return;
-    keeper.lastHeard = performance.now();
+    keeper.lastMessageAt = performance.now();
     for (const { id, call } of keeper.unsent.splice(0))
-      if (this.#questions.has(id)) send(keeper, { type: 'call', id, call });
+      if (this.#pending.has(id)) send(keeper, { type: 'call', id, call });
     switch (message.type) {
       case 'beat':
         return;
       case 'remark':
-        this.#settings.log.say({ level: 'warn', code: message.code, text: message.text });
+        this.#settings.log.write({ level: 'warn', code: message.code, text: message.text });
         return;
       case 'paused':
         this.#settings.paused?.(message.kind, message.ms);
         return;
       case 'moved':
         if (this.#hold === null) return;
-        this.#sayAcquired();
+        this.#logAcquired();
         this.#settings.events.lockMoved();
         return;
       case 'lost':
-        this.#leave(message.why);
+        this.#dropKeeper(message.why);
         return;
       case 'answer':
-        this.#answered(message.id, message.answer);
+        this.#onResponse(message.id, message.answer);
         return;
       default:
         return unreachable(message);
     }
   }
 
-  #answered(id: number, answer: KeeperAnswer): void {
-    const question = this.#questions.get(id);
-    if (question === undefined) return;
-    this.#questions.delete(id);
-    clearTimeout(question.bound);
-    if (answer.kind === 'held' && answer.hold !== this.#hold) {
-      this.#hold = answer.hold;
-      this.#sayAcquired(answer.reliefFile);
+  #onResponse(id: number, response: KeeperResponse): void {
+    const pendingRequest = this.#pending.get(id);
+    if (pendingRequest === undefined) return;
+    this.#pending.delete(id);
+    clearTimeout(pendingRequest.timeout);
+    if (response.kind === 'held' && response.hold !== this.#hold) {
+      this.#hold = response.hold;
+      this.#logAcquired(response.reliefFile);
     }
-    if (answer.kind === 'unresolved') this.#lost(answer.why);
-    this.#noteObstacle(answer);
-    question.settle(answer);
+    if (response.kind === 'unresolved') this.#lost(response.why);
+    this.#logFailure(response);
+    pendingRequest.settle(response);
   }
 
-  #sayAcquired(path: string = lockText(this.#settings.lock)): void {
-    this.#settings.log.say({ level: 'info', text: `Successfully acquired lock on: ${path}` });
+  #logAcquired(path: string = lockText(this.#settings.lock)): void {
+    this.#settings.log.write({ level: 'info', text: `Successfully acquired lock on: ${path}` });
   }
 
   /** Logs why the share can't be used when the problem starts, and again only if the share has worked in between. */
-  #noteObstacle(answer: KeeperAnswer): void {
-    const isUsable = answer.kind === 'read' && answer.unwritable === undefined;
-    if (isUsable || answer.kind === 'held') this.#obstacle = null;
-    if (answer.kind !== 'unreachable' || answer.why === this.#obstacle) return;
-    this.#obstacle = answer.why;
+  #logFailure(response: KeeperResponse): void {
+    const isUsable = response.kind === 'read' && response.unwritable === undefined;
+    if (isUsable || response.kind === 'held') this.#lastFailure = null;
+    if (response.kind !== 'unreachable' || response.why === this.#lastFailure) return;
+    this.#lastFailure = response.why;
     const code = 'LS_LOCK_UNREACHABLE';
-    this.#settings.log.say({ level: 'warn', code, text: arbitrationFaults[code](answer.why) });
+    this.#settings.log.write({ level: 'warn', code, text: arbitrationErrors[code](response.why) });
   }
 
   #beat(keeper: KeeperProcess): void {
@@ -267,66 +267,66 @@ export class KeeperArbiter implements Arbiter {
     setImmediate(() => {
       const silentMs = this.#silentMs(keeper);
       if (keeper === this.#keeper && silentMs !== null)
-        this.#leave(
-          arbitrationFaults.LS_LOCK_KEEPER_SILENT(keeper.child.pid ?? 0, silentMs, this.#settings.lock.kind),
+        this.#dropKeeper(
+          arbitrationErrors.LS_LOCK_KEEPER_SILENT(keeper.child.pid ?? 0, silentMs, this.#settings.lock.kind),
         );
     });
   }
 
   /** Returns how long the keeper has been silent, or null if that is still within the limit. */
   #silentMs(keeper: KeeperProcess): number | null {
-    const isStarting = keeper.lastHeard === null;
-    const silentMs = performance.now() - (keeper.lastHeard ?? keeper.startedAt);
+    const isStarting = keeper.lastMessageAt === null;
+    const silentMs = performance.now() - (keeper.lastMessageAt ?? keeper.startedAt);
     return silentMs > this.#timeoutMs + (isStarting ? START_ALLOWANCE_MS : 0) ? silentMs : null;
   }
 
-  #unanswered(id: number, keeper: KeeperProcess): void {
-    const question = this.#questions.get(id);
-    if (question === undefined) return;
+  #onTimeout(id: number, keeper: KeeperProcess): void {
+    const pendingRequest = this.#pending.get(id);
+    if (pendingRequest === undefined) return;
     const pid = keeper.child.pid ?? 0;
-    if (keeper.lastHeard !== null && keeper === this.#keeper) {
-      this.#leave(arbitrationFaults.LS_LOCK_KEEPER_SILENT(pid, this.#timeoutMs, this.#settings.lock.kind));
+    if (keeper.lastMessageAt !== null && keeper === this.#keeper) {
+      this.#dropKeeper(arbitrationErrors.LS_LOCK_KEEPER_SILENT(pid, this.#timeoutMs, this.#settings.lock.kind));
       return;
     }
     // The keeper is still starting and gets time for that. The caller isn't kept waiting, and the call is never sent.
-    this.#questions.delete(id);
-    question.settle({
+    this.#pending.delete(id);
+    pendingRequest.settle({
       kind: 'silent',
-      why: arbitrationFaults.LS_LOCK_KEEPER_STARTING(pid, performance.now() - keeper.startedAt),
+      why: arbitrationErrors.LS_LOCK_KEEPER_STARTING(pid, performance.now() - keeper.startedAt),
     });
   }
 
   #ended(keeper: KeeperProcess, why: string): void {
     this.#processes.delete(keeper);
     clearInterval(keeper.beats);
-    if (keeper === this.#keeper) this.#leave(why);
+    if (keeper === this.#keeper) this.#dropKeeper(why);
   }
 
   /** Abandons the current keeper: kills it, reports its lock as lost and settles its open calls as silent. */
-  #leave(why: string): void {
+  #dropKeeper(why: string): void {
     const keeper = this.#keeper;
     if (keeper === null) return;
     this.#keeper = null;
     clearInterval(keeper.beats);
-    const questions = [...this.#questions.values()];
-    this.#questions.clear();
-    for (const question of questions) clearTimeout(question.bound);
+    const pending = [...this.#pending.values()];
+    this.#pending.clear();
+    for (const pendingRequest of pending) clearTimeout(pendingRequest.timeout);
     keeper.child.kill('SIGKILL');
     if (keeper.child.connected) keeper.child.disconnect();
     this.#watchEnd(keeper);
     this.#lost(why);
-    for (const question of questions) question.settle({ kind: 'silent', why });
+    for (const pendingRequest of pending) pendingRequest.settle({ kind: 'silent', why });
     // A keeper that had started is replaced immediately, so that the next call need not wait. One that never
     // started is replaced only when the next call comes.
-    if (keeper.lastHeard !== null && !this.#isClosed) this.#running();
+    if (keeper.lastMessageAt !== null && !this.#isClosed) this.#running();
   }
 
   #watchEnd(keeper: KeeperProcess): void {
     const { lock, log } = this.#settings;
     const code = 'LS_LOCK_KEEPER_STUCK';
-    const tell = (): void =>
-      log.say({ level: 'warn', code, text: arbitrationFaults[code](lockText(lock), keeper.child.pid ?? 0) });
-    const watch = setTimeout(tell, this.#timeoutMs).unref();
+    const warn = (): void =>
+      log.write({ level: 'warn', code, text: arbitrationErrors[code](lockText(lock), keeper.child.pid ?? 0) });
+    const watch = setTimeout(warn, this.#timeoutMs).unref();
     void keeper.gone.then(() => clearTimeout(watch));
   }
 
@@ -334,10 +334,10 @@ export class KeeperArbiter implements Arbiter {
     if (this.#hold === null) return;
     this.#hold = null;
     const code = 'LS_LOCK_LOST';
-    this.#settings.log.say({
+    this.#settings.log.write({
       level: 'warn',
       code,
-      text: arbitrationFaults[code](lockText(this.#settings.lock), why, this.#settings.lock.kind),
+      text: arbitrationErrors[code](lockText(this.#settings.lock), why, this.#settings.lock.kind),
     });
     this.#settings.events.lockLost(why);
   }

@@ -4,39 +4,39 @@
  * share.
  * Source: PROTOCOL.md §2 Keeper.
  */
-import { frozenServerEnd } from './frozen-server.ts';
-import { Keeper } from './keeper.ts';
-import { rehearseKeeper } from './keeper-rehearsal.ts';
+import { frozenServerKiller } from './frozen-server.ts';
+import { LockKeeper } from './keeper.ts';
+import { warmUpKeeper } from './keeper-rehearsal.ts';
 import { lockText, readToKeeper, type FromKeeper, type KeeperSettings } from './keeper-messages.ts';
 
 /**
  * How long the last message may take to go out. A frozen broker does not read its pipe, and that must not delay
  * the release of the lock.
  */
-const LAST_WORDS_MS = 20;
+const FLUSH_TIMEOUT_MS = 20;
 
 const endNow = (): void => {
   process.kill(process.pid, 'SIGKILL');
 };
 
-let lastWords = Promise.resolve();
-const tell = (message: FromKeeper): void => {
+let lastSend = Promise.resolve();
+const emit = (message: FromKeeper): void => {
   if (!process.connected) return;
-  lastWords = new Promise((resolve) => process.send?.(message, undefined, undefined, () => resolve()));
+  lastSend = new Promise((resolve) => process.send?.(message, undefined, undefined, () => resolve()));
 };
 const end = (): void => {
-  void lastWords.then(endNow);
-  setTimeout(endNow, LAST_WORDS_MS);
+  void lastSend.then(endNow);
+  setTimeout(endNow, FLUSH_TIMEOUT_MS);
 };
 
 // Ctrl-C in a terminal signals every process in the group. The keeper ignores it, because the broker decides
 // when to release the lock.
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => undefined);
 
-const endServer = frozenServerEnd();
-let keeper: Keeper | null = null;
+const endServer = frozenServerKiller();
+let keeper: LockKeeper | null = null;
 /** Settings for a warm-up that has not started yet. */
-let rehearsal: KeeperSettings | null = null;
+let warmUp: KeeperSettings | null = null;
 
 // The pipe closes when the broker ends, however it ends.
 process.on('disconnect', () => {
@@ -53,12 +53,12 @@ process.on('message', (value: unknown) => {
   if (message === null) return;
   if (message.type === 'open') {
     process.title = `lockstep-keeper ${message.settings.server} ${lockText(message.settings.lock)}`;
-    keeper ??= new Keeper({ settings: message.settings, tell, end, endServer });
-    if (message.settings.rehearses) rehearsal ??= message.settings;
+    keeper ??= new LockKeeper({ settings: message.settings, emit, end, endServer });
+    if (message.settings.rehearses) warmUp ??= message.settings;
   }
-  keeper?.heard(message);
+  keeper?.onMessage(message);
   // The warm-up waits for a heartbeat, so that the broker's first calls go first.
-  if (message.type !== 'beat' || rehearsal === null) return;
-  void rehearseKeeper(rehearsal);
-  rehearsal = null;
+  if (message.type !== 'beat' || warmUp === null) return;
+  void warmUpKeeper(warmUp);
+  warmUp = null;
 });

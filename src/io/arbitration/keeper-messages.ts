@@ -7,7 +7,7 @@ import type { Epoch, Hold, JournalEnd, ServerName, Stamp } from '../../core/pair
 import type { HoldTimes } from '../../core/witness/index.ts';
 import type { LockOutcome, ReadOutcome, WriteOutcome, WriteRequest } from '../../ports/index.ts';
 import { witnessText, type WitnessAccess } from '../witness-client/index.ts';
-import type { ArbitrationFault } from './faults.ts';
+import type { ArbitrationErrorCode } from './faults.ts';
 
 export type WitnessLock = Readonly<{ kind: 'witness' }> & WitnessAccess & HoldTimes;
 
@@ -48,14 +48,14 @@ export type ToKeeper = Readonly<
   | { type: 'call'; id: number; call: KeeperCall }
 >;
 
-export type KeeperAnswer = ReadOutcome | LockOutcome | WriteOutcome | Readonly<{ kind: 'done' }>;
+export type KeeperResponse = ReadOutcome | LockOutcome | WriteOutcome | Readonly<{ kind: 'done' }>;
 
 export type FromKeeper = Readonly<
   /** Answers `open` and each heartbeat. */
   | { type: 'beat' }
-  | { type: 'answer'; id: number; answer: KeeperAnswer }
+  | { type: 'answer'; id: number; answer: KeeperResponse }
   /** A line for the log, sent once. */
-  | { type: 'remark'; code: ArbitrationFault; text: string }
+  | { type: 'remark'; code: ArbitrationErrorCode; text: string }
   /** The keeper's own event loop was late, or the share or the witness has taken this long for a request. */
   | { type: 'paused'; kind: 'keeper' | 'lock'; ms: number }
   /** The hold has moved from a relief file to the lock file. */

@@ -17,13 +17,13 @@ import {
   type RecordDraft,
   type ServerName,
 } from '../../core/pair/index.ts';
-import type { KeeperAnswer, KeeperCall, KeeperSettings } from './keeper-messages.ts';
-import { Keeper } from './keeper.ts';
+import type { KeeperResponse, KeeperCall, KeeperSettings } from './keeper-messages.ts';
+import { LockKeeper } from './keeper.ts';
 
 const ROUNDS = 4;
 
 /** Never rejects, because the keeper works without a warm-up too. */
-export async function rehearseKeeper(settings: KeeperSettings): Promise<void> {
+export async function warmUpKeeper(settings: KeeperSettings): Promise<void> {
   const directory = join(settings.storeDirectory, 'keeper.rehearsal');
   try {
     await rm(directory, { recursive: true, force: true });
@@ -44,17 +44,17 @@ async function perform(settings: KeeperSettings): Promise<void> {
   const scratch = new ScratchKeeper(settings);
   try {
     for (let round = 0; round < ROUNDS; round += 1) {
-      await scratch.ask({ type: 'read' });
-      const lock = await scratch.ask({ type: 'lock', patienceMs: 0 });
+      await scratch.request({ type: 'read' });
+      const lock = await scratch.request({ type: 'lock', patienceMs: 0 });
       assert(lock.kind === 'held', `the lock of a scratch share: ${lock.kind}`);
       const { hold, reading } = lock;
       const replaces = reading.kind === 'record' ? reading.record.version : version(0);
       const draft = draftOf(settings.server, round);
-      await scratch.ask({
+      await scratch.request({
         type: 'write',
         request: { hold, replaces, draft, above: version(0), repairs: false },
       });
-      await scratch.ask({ type: 'release' });
+      await scratch.request({ type: 'release' });
     }
   } finally {
     await scratch.leave();
@@ -62,14 +62,14 @@ async function perform(settings: KeeperSettings): Promise<void> {
 }
 
 class ScratchKeeper {
-  readonly #keeper: Keeper;
-  readonly #waiting = new Map<number, (answer: KeeperAnswer) => void>();
-  #asked = 0;
+  readonly #keeper: LockKeeper;
+  readonly #waiting = new Map<number, (response: KeeperResponse) => void>();
+  #lastRequestId = 0;
 
   constructor(settings: KeeperSettings) {
-    this.#keeper = new Keeper({
+    this.#keeper = new LockKeeper({
       settings,
-      tell: (message) => {
+      emit: (message) => {
         if (message.type === 'answer') this.#waiting.get(message.id)?.(message.answer);
       },
       end: () => undefined,
@@ -81,12 +81,12 @@ class ScratchKeeper {
     return this.#keeper.leave();
   }
 
-  ask(call: KeeperCall): Promise<KeeperAnswer> {
-    this.#asked += 1;
-    const id = this.#asked;
+  request(call: KeeperCall): Promise<KeeperResponse> {
+    this.#lastRequestId += 1;
+    const id = this.#lastRequestId;
     return new Promise((settle) => {
       this.#waiting.set(id, settle);
-      this.#keeper.heard({ type: 'call', id, call });
+      this.#keeper.onMessage({ type: 'call', id, call });
     });
   }
 }

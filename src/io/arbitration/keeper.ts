@@ -17,17 +17,17 @@ import {
   type Stamp,
 } from '../../core/pair/index.ts';
 import type { LockOutcome, ReadOutcome, WriteOutcome, WriteRequest } from '../../ports/index.ts';
-import { arbitrationFaults } from './faults.ts';
-import type { FromKeeper, KeeperAnswer, KeeperCall, KeeperSettings, ToKeeper } from './keeper-messages.ts';
-import type { LockPlace, PlaceKeeper } from './lock-place.ts';
+import { arbitrationErrors } from './faults.ts';
+import type { FromKeeper, KeeperResponse, KeeperCall, KeeperSettings, ToKeeper } from './keeper-messages.ts';
+import type { LockBackend, BackendCallbacks } from './lock-place.ts';
 import { StoreLock } from './only-keeper.ts';
-import { SharePlace } from './share-place.ts';
-import { WitnessPlace } from './witness-place.ts';
+import { ShareBackend } from './share-place.ts';
+import { WitnessBackend } from './witness-place.ts';
 
-export type KeeperSurroundings = Readonly<{
+export type LockKeeperContext = Readonly<{
   settings: KeeperSettings;
-  tell: (message: FromKeeper) => void;
-  /** Ends the process, whatever its threads are waiting for. Messages passed to `tell` before still go out. */
+  emit: (message: FromKeeper) => void;
+  /** Ends the process, whatever its threads are waiting for. Messages passed to `emit` before still go out. */
   end: () => void;
   /** Kills a frozen server; null if nothing would restart it. */
   endServer: (() => void) | null;
@@ -43,13 +43,13 @@ const POLL_MAX_MS = 25;
 /** Shorter pauses don't matter for any timeout, and are not reported. */
 const PAUSE_MIN_MS = 10;
 
-export class Keeper {
+export class LockKeeper {
   readonly #settings: KeeperSettings;
-  readonly #tell: KeeperSurroundings['tell'];
-  readonly #end: KeeperSurroundings['end'];
-  readonly #endServer: KeeperSurroundings['endServer'];
+  readonly #emit: LockKeeperContext['emit'];
+  readonly #end: LockKeeperContext['end'];
+  readonly #endServer: LockKeeperContext['endServer'];
   readonly #store: StoreLock;
-  readonly #place: LockPlace;
+  readonly #backend: LockBackend;
   /** Timeouts within `keeperTimeout`, so that the keeper can still report a problem before the broker abandons it. */
   readonly #shareMs: number;
   readonly #storeMs: number;
@@ -61,21 +61,21 @@ export class Keeper {
   #work: Promise<void> = Promise.resolve();
   #hasEnded = false;
 
-  constructor(surroundings: KeeperSurroundings) {
-    const { settings } = surroundings;
+  constructor(context: LockKeeperContext) {
+    const { settings } = context;
     this.#settings = settings;
-    this.#tell = surroundings.tell;
-    this.#end = surroundings.end;
-    this.#endServer = surroundings.endServer;
+    this.#emit = context.emit;
+    this.#end = context.end;
+    this.#endServer = context.endServer;
     this.#store = new StoreLock(settings.storeDirectory);
-    this.#place = placeOf(settings, {
+    this.#backend = createBackend(settings, {
       hold: () => this.#hold,
-      isOver: () => this.#hasEnded,
+      isStopped: () => this.#hasEnded,
       committed: () => this.#committed,
       lose: (why) => this.#lose(why),
-      remark: (code, text) => this.#tell({ type: 'remark', code, text }),
-      took: (ms) => this.#paused('lock', ms),
-      moved: () => this.#tell({ type: 'moved' }),
+      warn: (code, text) => this.#emit({ type: 'remark', code, text }),
+      reportLatency: (ms) => this.#paused('lock', ms),
+      moved: () => this.#emit({ type: 'moved' }),
     });
     this.#shareMs = settings.keeperTimeout * 0.5;
     this.#storeMs = settings.keeperTimeout * 0.3;
@@ -88,10 +88,10 @@ export class Keeper {
       this.#checkBeats();
     }, watchMs);
     this.#enqueue(() => this.#prepare());
-    this.#tell({ type: 'beat' });
+    this.#emit({ type: 'beat' });
   }
 
-  heard(message: ToKeeper): void {
+  onMessage(message: ToKeeper): void {
     this.#lastBeat = performance.now();
     if (this.#hasEnded) {
       // The server was frozen and is awake again. It already knows that the lock is lost, and starts another keeper.
@@ -104,11 +104,11 @@ export class Keeper {
       case 'beat':
         if (message.committed !== null && isNewer(message.committed, this.#committed))
           this.#committed = message.committed;
-        this.#tell({ type: 'beat' });
+        this.#emit({ type: 'beat' });
         return;
       case 'call':
         this.#enqueue(async () => {
-          this.#answer(message.id, await this.#perform(message.call));
+          this.#respond(message.id, await this.#perform(message.call));
           if (message.call.type === 'close') this.#finish();
         });
         return;
@@ -123,7 +123,7 @@ export class Keeper {
    */
   abandon(): void {
     this.#hasEnded = true;
-    this.#place.abandon();
+    this.#backend.abandon();
   }
 
   /**
@@ -134,33 +134,33 @@ export class Keeper {
     this.#hasEnded = true;
     clearInterval(this.#watch);
     await this.#work;
-    await this.#letGo();
+    await this.#unlock();
     await this.#store.release();
   }
 
   #paused(kind: 'keeper' | 'lock', ms: number): void {
-    if (ms >= PAUSE_MIN_MS && !this.#hasEnded) this.#tell({ type: 'paused', kind, ms });
+    if (ms >= PAUSE_MIN_MS && !this.#hasEnded) this.#emit({ type: 'paused', kind, ms });
   }
 
   /** Runs one piece of work at a time. An unexpected failure ends the process, and with it the lock. */
   #enqueue(work: () => Promise<void>): void {
     this.#work = this.#work
       .then(() => (this.#hasEnded ? undefined : work()))
-      .catch((error: unknown) => this.#lose(this.#sentence(error)));
+      .catch((error: unknown) => this.#lose(this.#describeError(error)));
   }
 
   /** Prepares everything that the first call would otherwise have to do, as far as the store and the share allow it. */
   async #prepare(): Promise<void> {
     try {
       await this.#store.take(0);
-      await this.#bounded(this.#place.prepare());
+      await this.#withTimeout(this.#backend.prepare());
     } catch (error) {
-      if (error instanceof ShareSilence) this.#lose(error.message);
+      if (error instanceof ShareTimeoutError) this.#lose(error.message);
       // The first call that needs the result retries after any other error, and reports it.
     }
   }
 
-  async #perform(call: KeeperCall): Promise<KeeperAnswer> {
+  async #perform(call: KeeperCall): Promise<KeeperResponse> {
     switch (call.type) {
       case 'read':
         return this.#read(call.follows);
@@ -171,54 +171,54 @@ export class Keeper {
       case 'close':
         // Nothing relies on the note of rule Stop. Without it, the record alone decides who may claim.
         if (call.end !== undefined && this.#hold !== null)
-          await this.#bounded(this.#place.leaveEnd(call.end)).catch(() => undefined);
-        await this.#letGo();
+          await this.#withTimeout(this.#backend.writeStopNote(call.end)).catch(() => undefined);
+        await this.#unlock();
         return { kind: 'done' };
       case 'release':
-        await this.#letGo();
+        await this.#unlock();
         return { kind: 'done' };
       default:
         return unreachable(call);
     }
   }
 
-  #answer(id: number, answer: KeeperAnswer): void {
-    this.#tell({ type: 'answer', id, answer });
+  #respond(id: number, response: KeeperResponse): void {
+    this.#emit({ type: 'answer', id, answer: response });
     // Rule Write: an unresolved write means that the lock is lost.
-    if (answer.kind === 'unresolved') this.#lose(answer.why);
+    if (response.kind === 'unresolved') this.#lose(response.why);
   }
 
   async #read(follows?: Epoch): Promise<ReadOutcome> {
     try {
       await this.#store.take(this.#storeMs);
-      const { reading, unwritable } = await this.#bounded(this.#place.look(follows));
+      const { reading, unwritable } = await this.#withTimeout(this.#backend.checkHealth(follows));
       return { kind: 'read', reading, ...(unwritable === null ? {} : { unwritable }) };
     } catch (error) {
-      return { kind: 'unreachable', why: this.#doubt(error) };
+      return { kind: 'unreachable', why: this.#onCallFailed(error) };
     }
   }
 
-  async #lock(patienceMs: number, relief?: Epoch): Promise<LockOutcome> {
-    const asked = performance.now();
+  async #lock(waitMs: number, relief?: Epoch): Promise<LockOutcome> {
+    const startedAt = performance.now();
     try {
       await this.#store.take(this.#storeMs);
       const hold = this.#hold;
-      if (hold !== null) return { kind: 'held', hold, reading: await this.#bounded(this.#place.reading()) };
-      await this.#bounded(this.#place.prepare());
+      if (hold !== null) return { kind: 'held', hold, reading: await this.#withTimeout(this.#backend.reading()) };
+      await this.#withTimeout(this.#backend.prepare());
       while (true) {
-        const outcome = await this.#bounded(this.#tryLock(relief));
-        const waited = performance.now() - asked;
-        if (outcome.kind !== 'refused' || waited >= patienceMs) return outcome;
+        const outcome = await this.#withTimeout(this.#tryLock(relief));
+        const waited = performance.now() - startedAt;
+        if (outcome.kind !== 'refused' || waited >= waitMs) return outcome;
         const wait = Math.min(Math.max(POLL_MIN_MS, waited / 10), POLL_MAX_MS);
-        await pause(Math.min(wait, patienceMs - waited));
+        await pause(Math.min(wait, waitMs - waited));
       }
     } catch (error) {
-      return { kind: 'unreachable', why: this.#doubt(error) };
+      return { kind: 'unreachable', why: this.#onCallFailed(error) };
     }
   }
 
   async #tryLock(relief?: Epoch): Promise<LockOutcome> {
-    const attempt = await this.#place.tryLock(relief);
+    const attempt = await this.#backend.tryLock(relief);
     if (attempt.kind === 'refused') return attempt;
     const { mark } = attempt.reading;
     // The mark never decreases: a store that is missing committed entries must not claim because of an old mark.
@@ -233,15 +233,15 @@ export class Keeper {
   async #write(request: WriteRequest): Promise<WriteOutcome> {
     try {
       await this.#store.take(this.#storeMs);
-      return await this.#bounded(this.#place.write(request));
+      return await this.#withTimeout(this.#backend.write(request));
     } catch (error) {
-      return { kind: 'unresolved', why: this.#sentence(error) };
+      return { kind: 'unresolved', why: this.#describeError(error) };
     }
   }
 
-  async #letGo(): Promise<void> {
+  async #unlock(): Promise<void> {
     this.#hold = null;
-    await this.#place.letGo();
+    await this.#backend.unlock();
   }
 
   #probeLater(hold: Hold): void {
@@ -249,7 +249,7 @@ export class Keeper {
       if (this.#hold !== hold) return;
       this.#enqueue(async () => {
         if (this.#hold !== hold) return;
-        await this.#bounded(this.#place.probe(this.#committed), this.#settings.keeperTimeout);
+        await this.#withTimeout(this.#backend.probe(this.#committed), this.#settings.keeperTimeout);
         this.#probeLater(hold);
       });
     }, this.#settings.probeInterval);
@@ -261,9 +261,9 @@ export class Keeper {
     // If this process itself was held up, heartbeats may still be in the pipe. One turn of the event loop reads them.
     setImmediate(() => {
       if (silentMs() <= this.#settings.keeperTimeout) return;
-      const why = arbitrationFaults.LS_LOCK_BROKER_SILENT(silentMs());
+      const why = arbitrationErrors.LS_LOCK_BROKER_SILENT(silentMs());
       if (this.#endServer === null || this.#hold === null) this.#lose(why);
-      else void this.#attend(this.#endServer, why);
+      else void this.#handleFrozenServer(this.#endServer, why);
     });
   }
 
@@ -272,48 +272,48 @@ export class Keeper {
    * Once the record names the other server, the keeper kills the frozen one, because it keeps clients waiting. If
    * the frozen server sends a message first, this process ends instead.
    */
-  async #attend(endServer: () => void, why: string): Promise<void> {
+  async #handleFrozenServer(endServer: () => void, why: string): Promise<void> {
     if (this.#hasEnded) return;
     this.#hasEnded = true;
     clearInterval(this.#watch);
-    this.#tell({ type: 'lost', why });
+    this.#emit({ type: 'lost', why });
     try {
-      await this.#bounded(this.#work.then(() => this.#letGo()));
+      await this.#withTimeout(this.#work.then(() => this.#unlock()));
     } catch {
       // The share hangs: only the end of the process frees the lock.
       this.#end();
       return;
     }
-    const lookMs = this.#settings.keeperTimeout / 4;
+    const pollMs = this.#settings.keeperTimeout / 4;
     // If the whole machine was paused, the server wakes together with this process. This pause gives it time
     // to send a message before the first check.
-    await pause(2 * lookMs);
-    while (!(await this.#isOthers().catch(() => false))) await pause(lookMs);
+    await pause(2 * pollMs);
+    while (!(await this.#isPeerHolder().catch(() => false))) await pause(pollMs);
     endServer();
   }
 
-  async #isOthers(): Promise<boolean> {
-    const holder = await this.#bounded(this.#place.recordHolder());
+  async #isPeerHolder(): Promise<boolean> {
+    const holder = await this.#withTimeout(this.#backend.recordHolder());
     return holder !== null && holder !== this.#settings.server;
   }
 
   /**
-   * Rejects with `ShareSilence` if the share takes longer than `ms`. The call itself continues in a thread,
+   * Rejects with `ShareTimeoutError` if the share takes longer than `ms`. The call itself continues in a thread,
    * so this process must end afterwards.
    */
-  async #bounded<T>(work: Promise<T>, ms: number = this.#shareMs): Promise<T> {
-    const silence = new AbortController();
+  async #withTimeout<T>(work: Promise<T>, ms: number = this.#shareMs): Promise<T> {
+    const abort = new AbortController();
     const began = performance.now();
-    const bound = pause(ms, null, { signal: silence.signal }).then(() => {
-      throw new ShareSilence(this.#place.silence(ms));
+    const timeout = pause(ms, null, { signal: abort.signal }).then(() => {
+      throw new ShareTimeoutError(this.#backend.describeTimeout(ms));
     });
     try {
-      return await Promise.race([work, bound]);
+      return await Promise.race([work, timeout]);
     } finally {
       // A witness's requests are timed one by one, without the wait for a witness that is restarting.
       if (this.#settings.lock.kind === 'share') this.#paused('lock', performance.now() - began);
-      silence.abort();
-      bound.catch(() => undefined);
+      abort.abort();
+      timeout.catch(() => undefined);
       work.catch(() => undefined);
     }
   }
@@ -322,18 +322,18 @@ export class Keeper {
    * Returns the error message for a failed call. After a timeout a thread is stuck, so this process exits once it
    * has sent its answer.
    */
-  #doubt(error: unknown): string {
-    if (error instanceof ShareSilence) setImmediate(() => this.#lose(error.message));
-    return this.#sentence(error);
+  #onCallFailed(error: unknown): string {
+    if (error instanceof ShareTimeoutError) setImmediate(() => this.#lose(error.message));
+    return this.#describeError(error);
   }
 
-  #sentence(error: unknown): string {
-    return error instanceof ShareSilence ? error.message : this.#place.sentence(error);
+  #describeError(error: unknown): string {
+    return error instanceof ShareTimeoutError ? error.message : this.#backend.describeError(error);
   }
 
   #lose(why: string): void {
     if (this.#hasEnded) return;
-    this.#tell({ type: 'lost', why });
+    this.#emit({ type: 'lost', why });
     this.#finish();
   }
 
@@ -343,19 +343,19 @@ export class Keeper {
   }
 }
 
-function placeOf(settings: KeeperSettings, keeper: PlaceKeeper): LockPlace {
+function createBackend(settings: KeeperSettings, keeper: BackendCallbacks): LockBackend {
   const { server, lock } = settings;
   switch (lock.kind) {
     case 'share':
-      return new SharePlace(server, lock.file, keeper);
+      return new ShareBackend(server, lock.file, keeper);
     case 'witness':
-      return new WitnessPlace(settings, lock, keeper);
+      return new WitnessBackend(settings, lock, keeper);
     default:
       return unreachable(lock);
   }
 }
 
 /** The share did not answer in time. */
-class ShareSilence extends Error {
+class ShareTimeoutError extends Error {
   override name = 'ShareSilence';
 }

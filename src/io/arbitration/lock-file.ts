@@ -2,7 +2,7 @@
 import { stat, type FileHandle } from 'node:fs/promises';
 import { errorCode } from '../../base/index.ts';
 import { decodeMark, encodeMark, MARK_BYTES, type Mark } from '../../core/pair/index.ts';
-import { closeSoon, readStart, writeAll } from './share-directory.ts';
+import { closeSoon, readStart, writeAllAt } from './share-directory.ts';
 
 /** The lock belongs to this descriptor and ends when it is closed. */
 export class LockFile {
@@ -45,7 +45,7 @@ export class LockFile {
    * shows here.
    */
   async writeMark(mark: Mark): Promise<void> {
-    await writeAll(this.#file, encodeMark(mark), 0);
+    await writeAllAt(this.#file, encodeMark(mark), 0);
     await this.#file.sync();
   }
 

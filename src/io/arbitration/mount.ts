@@ -5,7 +5,7 @@
  * Source: PROTOCOL.md §2 Write; REASONS.md M1 to M6.
  */
 import { readFile } from 'node:fs/promises';
-import { mountsIn } from '../../base/index.ts';
+import { parseMounts } from '../../base/index.ts';
 
 export type Mount = Readonly<{
   kind: 'nfs' | 'smb' | 'local';
@@ -33,7 +33,7 @@ export async function mountOf(device: bigint): Promise<Mount> {
 export function mountIn(table: string, device: bigint): Mount {
   const major = ((device >> 8n) & 0xfffn) | ((device >> 32n) & ~0xfffn);
   const minor = (device & 0xffn) | ((device >> 12n) & 0xffffff00n);
-  const mount = mountsIn(table).find(({ device: found }) => found === `${major}:${minor}`);
+  const mount = parseMounts(table).find(({ device: found }) => found === `${major}:${minor}`);
   const kind = KINDS[mount?.type ?? ''] ?? 'local';
   if (mount === undefined || kind === 'local') return LOCAL;
   return { kind, localLocks: LOCAL_LOCKS.find((option) => mount.options.includes(option)) ?? null };

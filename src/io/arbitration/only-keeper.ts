@@ -8,7 +8,7 @@ import { open, type FileHandle } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { errorCode } from '../../base/index.ts';
-import { arbitrationFaults, ShareFailure } from './faults.ts';
+import { arbitrationErrors, ShareError } from './faults.ts';
 import { tryFlock } from './flock.ts';
 
 const POLL_MS = 5;
@@ -22,21 +22,21 @@ export class StoreLock {
   }
 
   /**
-   * Takes the lock, unless this process has it already. Tries for `patienceMs`, then rejects with an error that
+   * Takes the lock, unless this process has it already. Tries for `waitMs`, then rejects with an error that
    * names the process that holds it.
    */
-  async take(patienceMs: number): Promise<void> {
+  async take(waitMs: number): Promise<void> {
     if (this.#held !== null) return;
     const file = await this.#open();
-    const until = performance.now() + patienceMs;
+    const until = performance.now() + waitMs;
     while (!(await tryFlock(file.fd))) {
       if (performance.now() >= until) {
         const holder = await file.readFile('utf8');
         await file.close();
         const pid = holder.trim() === '' ? 'unknown' : holder.trim();
-        throw new ShareFailure(
+        throw new ShareError(
           'LS_LOCK_STORE_HELD',
-          arbitrationFaults.LS_LOCK_STORE_HELD(this.#directory, pid),
+          arbitrationErrors.LS_LOCK_STORE_HELD(this.#directory, pid),
         );
       }
       await pause(POLL_MS);
@@ -60,7 +60,7 @@ export class StoreLock {
       return await open(path, constants.O_RDWR | constants.O_CREAT, 0o600);
     } catch (error) {
       const why = errorCode(error) ?? String(error);
-      throw new ShareFailure('LS_LOCK_STORE', arbitrationFaults.LS_LOCK_STORE(path, why));
+      throw new ShareError('LS_LOCK_STORE', arbitrationErrors.LS_LOCK_STORE(path, why));
     }
   }
 }

@@ -7,13 +7,13 @@
 import { constants, type BigIntStats } from 'node:fs';
 import { open, stat, type FileHandle } from 'node:fs/promises';
 import { errorCode } from '../../base/index.ts';
-import { arbitrationFaults, ShareFailure } from './faults.ts';
+import { arbitrationErrors, ShareError } from './faults.ts';
 import { LOCAL, mountOf, type Mount } from './mount.ts';
 
 const { O_CREAT, O_DIRECT, O_EXCL, O_RDONLY, O_RDWR } = constants;
 const DENIED: readonly (string | null)[] = ['EACCES', 'EPERM', 'EROFS'];
 
-export type Right = 'read' | 'read and write' | 'create' | 'replace';
+export type FileAccess = 'read' | 'read and write' | 'create' | 'replace';
 
 export class ShareDirectory {
   readonly path: string;
@@ -28,24 +28,24 @@ export class ShareDirectory {
   }
 
   /** Finds out how the directory is mounted. Rejects if the directory does not exist. */
-  async look(): Promise<void> {
-    this.#mount = await mountOf((await this.#stands()).dev);
+  async detectMount(): Promise<void> {
+    this.#mount = await mountOf((await this.#statDirectory()).dev);
   }
 
   /** Opens an existing file for one use. */
-  async open(path: string, right: 'read' | 'read and write', more = 0): Promise<FileHandle> {
+  async open(path: string, access: 'read' | 'read and write', more = 0): Promise<FileHandle> {
     // An NFS client remembers which file a name led to, even if that file has been renamed since. Opening the
     // directory makes it ask the server.
     if (this.#mount.kind === 'nfs') await (await open(this.path, O_RDONLY)).close();
-    return this.#open(path, (right === 'read' ? O_RDONLY : O_RDWR) | more, right);
+    return this.#open(path, (access === 'read' ? O_RDONLY : O_RDWR) | more, access);
   }
 
   /** Creates a file. Rejects with EEXIST if the other server was faster. */
   async make(path: string): Promise<void> {
-    const directory = await this.#stands();
+    const directory = await this.#statDirectory();
     const file = await this.#open(path, O_RDWR | O_CREAT | O_EXCL, 'create');
     try {
-      await share(file, directory);
+      await grantAccess(file, directory);
     } finally {
       await file.close();
     }
@@ -56,16 +56,16 @@ export class ShareDirectory {
    * and rejects.
    */
   async read(path: string, bytesMax: number): Promise<Buffer | null> {
-    for (let look = 1; ; look += 1) {
+    for (let attempt = 1; ; attempt += 1) {
       try {
         return await this.#readOnce(path, bytesMax);
       } catch (error) {
         if (errorCode(error) === 'ENOENT') {
-          await this.#stands();
+          await this.#statDirectory();
           return null;
         }
         // The peer's new keeper has renamed a new file over this one in the meantime.
-        if (errorCode(error) !== 'ESTALE' || look === 2) throw error;
+        if (errorCode(error) !== 'ESTALE' || attempt === 2) throw error;
       }
     }
   }
@@ -74,11 +74,11 @@ export class ShareDirectory {
    * Adds missing permissions to a file that this user created under a narrower umask, or that an earlier
    * version created. Never rejects.
    */
-  async mendRights(path: string): Promise<void> {
+  async fixPermissions(path: string): Promise<void> {
     try {
-      const [file, directory] = await Promise.all([this.open(path, 'read'), this.#stands()]);
+      const [file, directory] = await Promise.all([this.open(path, 'read'), this.#statDirectory()]);
       try {
-        await share(file, directory);
+        await grantAccess(file, directory);
       } finally {
         await file.close();
       }
@@ -104,23 +104,23 @@ export class ShareDirectory {
    * and goes there. An NFS server then also grants no delegation. The other server would have to wait for one
    * if this machine were cut off.
    */
-  async #open(path: string, flags: number, right: Right): Promise<FileHandle> {
+  async #open(path: string, flags: number, access: FileAccess): Promise<FileHandle> {
     const isRemote = this.#mount.kind !== 'local';
     try {
       return await open(path, flags | (isRemote ? O_DIRECT : 0), FILE_MODE);
     } catch (error) {
       if (isRemote && errorCode(error) === 'EINVAL')
-        throw new ShareFailure('LS_LOCK_CACHED', arbitrationFaults.LS_LOCK_CACHED(path));
-      throw refusal(error, path, right);
+        throw new ShareError('LS_LOCK_CACHED', arbitrationErrors.LS_LOCK_CACHED(path));
+      throw asPermissionError(error, path, access);
     }
   }
 
-  async #stands(): Promise<BigIntStats> {
+  async #statDirectory(): Promise<BigIntStats> {
     try {
       return await stat(this.path, { bigint: true });
     } catch (error) {
-      if (errorCode(error) !== 'ENOENT') throw refusal(error, this.path, 'read');
-      throw new ShareFailure('LS_LOCK_DIRECTORY', arbitrationFaults.LS_LOCK_DIRECTORY(this.path));
+      if (errorCode(error) !== 'ENOENT') throw asPermissionError(error, this.path, 'read');
+      throw new ShareError('LS_LOCK_DIRECTORY', arbitrationErrors.LS_LOCK_DIRECTORY(this.path));
     }
   }
 
@@ -143,7 +143,7 @@ const NO_DIRECTORY_SYNC: readonly (string | null)[] = ['EINVAL', 'ENOTSUP', 'EOP
  * Lets every user who may write in the directory write the file too, whatever this process's umask is,
  * because the other server may run as another user. A mount without owners keeps its own permissions.
  */
-async function share(file: FileHandle, directory: BigIntStats): Promise<void> {
+async function grantAccess(file: FileHandle, directory: BigIntStats): Promise<void> {
   const present = await file.stat({ bigint: true });
   const [group, others] = [directory.mode & 0o020n, directory.mode & 0o002n].map((bit) => bit !== 0n);
   const wanted = present.mode | (group === true ? 0o660n : 0o600n) | (others === true ? 0o666n : 0n);
@@ -153,13 +153,13 @@ async function share(file: FileHandle, directory: BigIntStats): Promise<void> {
 }
 
 /** Turns a permission error of the file system into a sentence. Other errors are returned unchanged. */
-export function refusal(error: unknown, path: string, right: Right): unknown {
+export function asPermissionError(error: unknown, path: string, access: FileAccess): unknown {
   const errno = errorCode(error);
   if (!DENIED.includes(errno)) return error;
   // A file that will replace another has a random name, which means nothing to operators.
   const known = path.replace(/\.[0-9a-f]{16}\.new$/, '');
-  const text = arbitrationFaults.LS_LOCK_DENIED(known, right, process.getuid?.() ?? null, errno ?? '');
-  return new ShareFailure('LS_LOCK_DENIED', text);
+  const text = arbitrationErrors.LS_LOCK_DENIED(known, access, process.getuid?.() ?? null, errno ?? '');
+  return new ShareError('LS_LOCK_DENIED', text);
 }
 
 export async function readStart(file: FileHandle, bytesMax: number): Promise<Buffer> {
@@ -173,7 +173,7 @@ export async function readStart(file: FileHandle, bytesMax: number): Promise<Buf
   return buffer.subarray(0, size);
 }
 
-export async function writeAll(file: FileHandle, bytes: Uint8Array, position: number): Promise<void> {
+export async function writeAllAt(file: FileHandle, bytes: Uint8Array, position: number): Promise<void> {
   for (let at = 0; at < bytes.length;) {
     const { bytesWritten } = await file.write(bytes, at, bytes.length - at, position + at);
     at += bytesWritten;

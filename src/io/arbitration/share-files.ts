@@ -12,7 +12,7 @@ import { basename, dirname, join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { errorCode, nullIfMissing } from '../../base/index.ts';
 import {
-  BLOCK_BYTES,
+  SHARE_BLOCK_BYTES,
   type BlockContent,
   type BlockReading,
   COPY_BYTES,
@@ -29,7 +29,7 @@ import {
 } from '../../core/pair/index.ts';
 import { LockFile } from './lock-file.ts';
 import type { Mount } from './mount.ts';
-import { refusal, ShareDirectory, writeAll } from './share-directory.ts';
+import { asPermissionError, ShareDirectory, writeAllAt } from './share-directory.ts';
 
 export type Blocks = Readonly<Record<ServerName, BlockReading>>;
 
@@ -37,7 +37,7 @@ export type Blocks = Readonly<Record<ServerName, BlockReading>>;
  * How often a damaged block is read before it counts as damaged. A block looks damaged while its writer is
  * between the two copies, and a writer finishes long before these attempts do.
  */
-const DAMAGE_LOOKS = 4;
+const DAMAGE_ATTEMPTS = 4;
 const DAMAGE_PAUSE_MS = 5;
 const RELIEF = '.after-';
 
@@ -69,9 +69,9 @@ export class ShareFiles {
 
   /** Reads one block afresh. */
   async block(server: ServerName): Promise<BlockReading> {
-    for (let look = 1; ; look += 1) {
-      const reading = decodeBlock(await this.#directory.read(this.#blockPath(server), BLOCK_BYTES));
-      if (reading.kind !== 'damaged' || look === DAMAGE_LOOKS) return reading;
+    for (let attempt = 1; ; attempt += 1) {
+      const reading = decodeBlock(await this.#directory.read(this.#blockPath(server), SHARE_BLOCK_BYTES));
+      if (reading.kind !== 'damaged' || attempt === DAMAGE_ATTEMPTS) return reading;
       await pause(DAMAGE_PAUSE_MS);
     }
   }
@@ -142,10 +142,10 @@ export class ShareFiles {
   async renewOwnBlock(): Promise<void> {
     const path = this.#blockPath(this.#server);
     if (this.#ownFile !== null && this.#ownFile === (await identityAt(path))) return;
-    await this.#directory.look();
+    await this.#directory.detectMount();
     await this.#removeLeftovers();
-    await this.#directory.mendRights(this.#lockFile);
-    const bytes = await this.#directory.read(path, BLOCK_BYTES);
+    await this.#directory.fixPermissions(this.#lockFile);
+    const bytes = await this.#directory.read(path, SHARE_BLOCK_BYTES);
     const reading = decodeBlock(bytes);
     const content =
       reading.kind === 'good' ? { announced: reading.announced, record: reading.record } : emptyContent;
@@ -169,7 +169,7 @@ export class ShareFiles {
     for (const server of blocks) {
       const path = this.#blockPath(server);
       await rename(path, `${path}.damaged-${Date.now().toString()}`).catch((error: unknown) => {
-        throw refusal(error, path, 'replace');
+        throw asPermissionError(error, path, 'replace');
       });
     }
     await this.#directory.sync();
@@ -187,7 +187,7 @@ export class ShareFiles {
     if ((await identityAt(path)) === null) await this.#directory.make(path);
     const file = await this.#directory.open(path, 'read and write', constants.O_SYNC);
     try {
-      await writeAll(file, bytes, 0);
+      await writeAllAt(file, bytes, 0);
     } finally {
       await file.close();
     }
@@ -218,7 +218,7 @@ export class ShareFiles {
       return new LockFile(path, await this.#directory.open(path, 'read and write'));
     } catch (error) {
       if (errorCode(error) !== 'ENOENT') throw error;
-      await this.#directory.look();
+      await this.#directory.detectMount();
       return null;
     }
   }
@@ -250,13 +250,13 @@ export class ShareFiles {
     await this.#directory.make(fresh);
     const file = await this.#directory.open(fresh, 'read and write');
     try {
-      await writeAll(file, bytes, 0);
+      await writeAllAt(file, bytes, 0);
       await file.sync();
     } finally {
       await file.close();
     }
     await rename(fresh, path).catch((error: unknown) => {
-      throw refusal(error, path, 'replace');
+      throw asPermissionError(error, path, 'replace');
     });
     await this.#directory.sync();
   }
@@ -280,7 +280,7 @@ export class OwnBlock {
 
   /** Durable on return. */
   put(copy: 1 | 2, content: BlockContent): Promise<void> {
-    return writeAll(this.#file, encodeCopy(content), (copy - 1) * COPY_BYTES);
+    return writeAllAt(this.#file, encodeCopy(content), (copy - 1) * COPY_BYTES);
   }
 
   /** Every copy is already durable, so callers need not wait. */

@@ -13,13 +13,13 @@ import {
   type Mark,
   type ShareReading,
 } from '../../core/pair/index.ts';
-import { arbitrationFaults, ShareFailure } from './faults.ts';
+import { arbitrationErrors, ShareError } from './faults.ts';
 import { tryFlock, unlockNow } from './flock.ts';
 import type { LockFile } from './lock-file.ts';
-import type { Attempt } from './lock-place.ts';
+import type { LockAttempt } from './lock-place.ts';
 import type { ShareFiles } from './share-files.ts';
 
-export type ShareLockParts = Readonly<{
+export type ShareLockDeps = Readonly<{
   files: Pick<ShareFiles, 'openLock' | 'openRelief' | 'reliefs' | 'removeRelief' | 'mark' | 'locked'>;
   /** Reads the share, with the mark of the file that was passed to `files.locked`. */
   reading: () => Promise<ShareReading>;
@@ -39,16 +39,16 @@ type Held = {
 };
 
 export class ShareLock {
-  readonly #parts: ShareLockParts;
+  readonly #deps: ShareLockDeps;
   #held: Held | null = null;
 
-  constructor(parts: ShareLockParts) {
-    this.#parts = parts;
+  constructor(deps: ShareLockDeps) {
+    this.#deps = deps;
   }
 
   /** Tries `lock.lck` once, and then the relief file of `relief`. A relief file is never created here. */
-  async take(relief?: Epoch): Promise<Attempt> {
-    const { files } = this.#parts;
+  async take(relief?: Epoch): Promise<LockAttempt> {
+    const { files } = this.#deps;
     const first = await this.#hold(await files.openLock(), false);
     if (first?.kind === 'held') return first;
     const mark = await files.mark();
@@ -80,10 +80,10 @@ export class ShareLock {
     if (this.#held !== null) this.#held.sweepsBelow = namesBoth(record) ? record.epoch : null;
   }
 
-  async letGo(): Promise<void> {
+  async unlock(): Promise<void> {
     const files = this.#files();
     this.#held = null;
-    this.#parts.files.locked(null);
+    this.#deps.files.locked(null);
     // `lock.lck` goes last, so that its next holder finds the others free.
     for (const file of files) await file.close();
   }
@@ -100,9 +100,9 @@ export class ShareLock {
    * Locks the file and reads the share. Returns null if the file is refused, and a refusal if an earlier relief
    * file is.
    */
-  async #hold(file: LockFile, isRelief: boolean): Promise<Attempt | null> {
+  async #hold(file: LockFile, isRelief: boolean): Promise<LockAttempt | null> {
     if (!(await locks(file))) return null;
-    const { files } = this.#parts;
+    const { files } = this.#deps;
     const held: Held = { file, isRelief, spent: [], sweepsBelow: null, isTending: false };
     this.#held = held;
     files.locked(file);
@@ -110,7 +110,7 @@ export class ShareLock {
     try {
       const [isInPlace, reading, epochs] = await Promise.all([
         file.isInPlace(),
-        this.#parts.reading(),
+        this.#deps.reading(),
         isRelief ? [] : files.reliefs(),
       ]);
       // The file may have been replaced between opening and locking. The lock would then be on a file that
@@ -128,12 +128,12 @@ export class ShareLock {
       isHeld = true;
       return { kind: 'held', reading: { ...reading, mark: highestMark(marks) } };
     } finally {
-      if (!isHeld) await this.letGo();
+      if (!isHeld) await this.unlock();
     }
   }
 
   async #move(held: Held): Promise<void> {
-    const { files, moved } = this.#parts;
+    const { files, moved } = this.#deps;
     const file = await files.openLock();
     if (!(await locks(file))) return;
     if (this.#held !== held) return file.close();
@@ -146,7 +146,7 @@ export class ShareLock {
 
   /** Removes earlier relief files. The probe before this has written their highest mark to `lock.lck`. */
   async #sweep(held: Held): Promise<void> {
-    const { files } = this.#parts;
+    const { files } = this.#deps;
     const below = held.sweepsBelow;
     if (below === null) return;
     held.sweepsBelow = null;
@@ -168,5 +168,5 @@ async function locks(file: LockFile): Promise<boolean> {
   }
 }
 
-const replaced = ({ path }: LockFile): ShareFailure =>
-  new ShareFailure('LS_LOCK_REPLACED', arbitrationFaults.LS_LOCK_REPLACED(path));
+const replaced = ({ path }: LockFile): ShareError =>
+  new ShareError('LS_LOCK_REPLACED', arbitrationErrors.LS_LOCK_REPLACED(path));

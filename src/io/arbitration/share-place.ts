@@ -7,31 +7,31 @@ import {
   encodeNote,
   type Epoch,
   type JournalEnd,
-  noteOf,
-  noteWanted,
+  stopNoteOf,
+  stopNoteAuthor,
   readShare,
   type ServerName,
   type ShareReading,
   type Stamp,
-  withNote,
+  withStopNote,
 } from '../../core/pair/index.ts';
 import type { WriteOutcome, WriteRequest } from '../../ports/index.ts';
-import { arbitrationFaults, sentenceOf } from './faults.ts';
-import type { Attempt, LockPlace, Look, PlaceKeeper } from './lock-place.ts';
+import { arbitrationErrors, describeShareError } from './faults.ts';
+import type { LockAttempt, LockBackend, BackendCheck, BackendCallbacks } from './lock-place.ts';
 import { ShareFiles } from './share-files.ts';
 import { ShareLock } from './share-lock.ts';
 import { whyNotWritable } from './share-writing.ts';
 import { runWrite } from './write-run.ts';
 
-export class SharePlace implements LockPlace {
+export class ShareBackend implements LockBackend {
   readonly #server: ServerName;
   readonly #lockFile: string;
-  readonly #keeper: PlaceKeeper;
+  readonly #keeper: BackendCallbacks;
   readonly #files: ShareFiles;
   readonly #lock: ShareLock;
-  #hasRemarked = false;
+  #hasWarned = false;
 
-  constructor(server: ServerName, lockFile: string, keeper: PlaceKeeper) {
+  constructor(server: ServerName, lockFile: string, keeper: BackendCallbacks) {
     this.#server = server;
     this.#lockFile = lockFile;
     this.#keeper = keeper;
@@ -42,19 +42,19 @@ export class SharePlace implements LockPlace {
   async prepare(): Promise<void> {
     await this.#files.renewOwnBlock();
     const { localLocks } = this.#files.mount;
-    if (localLocks === null || this.#hasRemarked) return;
-    this.#hasRemarked = true;
+    if (localLocks === null || this.#hasWarned) return;
+    this.#hasWarned = true;
     const code = 'LS_LOCK_LOCAL';
-    this.#keeper.remark(code, arbitrationFaults[code](this.#lockFile, localLocks));
+    this.#keeper.warn(code, arbitrationErrors[code](this.#lockFile, localLocks));
   }
 
   /** A share that can't be written may still be readable. */
-  async look(follows?: Epoch): Promise<Look> {
+  async checkHealth(follows?: Epoch): Promise<BackendCheck> {
     const refused = await this.prepare()
       .then(() => (follows === undefined ? undefined : this.#files.makeRelief(follows)))
       .then(
         () => null,
-        (error: unknown) => this.sentence(error),
+        (error: unknown) => this.describeError(error),
       );
     const [reading, obstacle] = await Promise.all([
       this.reading(),
@@ -66,18 +66,18 @@ export class SharePlace implements LockPlace {
   async reading(): Promise<ShareReading> {
     const [blocks, mark] = await Promise.all([this.#files.blocks(), this.#files.mark()]);
     const reading = readShare(blocks.primary, blocks.secondary, mark);
-    const writer = noteWanted(this.#server, reading);
-    return writer === null ? reading : withNote(reading, await this.#files.stopNote(writer));
+    const writer = stopNoteAuthor(this.#server, reading);
+    return writer === null ? reading : withStopNote(reading, await this.#files.stopNote(writer));
   }
 
-  tryLock(relief?: Epoch): Promise<Attempt> {
+  tryLock(relief?: Epoch): Promise<LockAttempt> {
     return this.#lock.take(relief);
   }
 
   async write(request: WriteRequest): Promise<WriteOutcome> {
-    const { hold, isOver } = this.#keeper;
+    const { hold, isStopped } = this.#keeper;
     const server = this.#server;
-    const outcome = await runWrite({ start: { ...request, server }, files: this.#files, hold, isOver });
+    const outcome = await runWrite({ start: { ...request, server }, files: this.#files, hold, isStopped });
     if (outcome.kind === 'written') this.#lock.wrote(outcome.record);
     return outcome;
   }
@@ -86,8 +86,8 @@ export class SharePlace implements LockPlace {
     return this.#lock.probe({ holder: this.#server, stamp: committed, at: new Date().toISOString() });
   }
 
-  async leaveEnd(end: JournalEnd): Promise<void> {
-    const note = noteOf(this.#server, await this.#record(), end);
+  async writeStopNote(end: JournalEnd): Promise<void> {
+    const note = stopNoteOf(this.#server, await this.#record(), end);
     const bytes = note === null ? null : encodeNote(note);
     if (bytes !== null) await this.#files.leaveStopNote(bytes);
   }
@@ -97,20 +97,20 @@ export class SharePlace implements LockPlace {
     return reading.kind === 'record' ? reading.record.holder : null;
   }
 
-  letGo(): Promise<void> {
-    return this.#lock.letGo();
+  unlock(): Promise<void> {
+    return this.#lock.unlock();
   }
 
   abandon(): void {
     this.#lock.abandon();
   }
 
-  sentence(error: unknown): string {
-    return sentenceOf(error, this.#lockFile);
+  describeError(error: unknown): string {
+    return describeShareError(error, this.#lockFile);
   }
 
-  silence(ms: number): string {
-    return arbitrationFaults.LS_LOCK_SHARE_HANGS(this.#lockFile, ms);
+  describeTimeout(ms: number): string {
+    return arbitrationErrors.LS_LOCK_SHARE_HANGS(this.#lockFile, ms);
   }
 
   /** A reading without mark and note. */

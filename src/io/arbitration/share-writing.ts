@@ -8,14 +8,14 @@ import { access, statfs } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { errorCode } from '../../base/index.ts';
 import type { ServerName } from '../../core/pair/index.ts';
-import { arbitrationFaults } from './faults.ts';
+import { arbitrationErrors } from './faults.ts';
 
 /** Null if it could write. */
 export async function whyNotWritable(lockFile: string, server: ServerName): Promise<string | null> {
   const directory = dirname(lockFile);
   const obstacles = await Promise.all([
     ...[directory, lockFile, `${lockFile}.${server}`].map(whyNotOpen),
-    whyNoRoom(directory),
+    whyNoSpace(directory),
   ]);
   return obstacles.find((obstacle) => obstacle !== null) ?? null;
 }
@@ -27,14 +27,14 @@ async function whyNotOpen(path: string): Promise<string | null> {
   } catch (error) {
     // A missing file is created by the first server that needs it.
     const code = errorCode(error);
-    return code === 'ENOENT' ? null : arbitrationFaults.LS_LOCK_SHARE(path, String(code));
+    return code === 'ENOENT' ? null : arbitrationErrors.LS_LOCK_SHARE(path, String(code));
   }
 }
 
 /** Checks the free space, because a new keeper starts with a new block file. */
-async function whyNoRoom(directory: string): Promise<string | null> {
-  const room = await statfs(directory).catch(() => null);
+async function whyNoSpace(directory: string): Promise<string | null> {
+  const space = await statfs(directory).catch(() => null);
   // Some file systems don't report free space and return 0 of 0.
-  const isFull = room !== null && room.blocks > 0 && room.bavail === 0;
-  return isFull ? arbitrationFaults.LS_LOCK_SHARE(directory, 'ENOSPC') : null;
+  const isFull = space !== null && space.blocks > 0 && space.bavail === 0;
+  return isFull ? arbitrationErrors.LS_LOCK_SHARE(directory, 'ENOSPC') : null;
 }

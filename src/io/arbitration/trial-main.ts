@@ -23,23 +23,23 @@ import { tryFlock } from './flock.ts';
 
 const PIECE = Buffer.alloc(4096, 'x');
 const SPEED_MS_MAX = 1_500;
-const SEEN_MS_MAX = 2_000;
+const VISIBLE_MS_MAX = 2_000;
 const STALE_MS = 60_000;
 const PREFIX = '.doctor-';
 
-const [job = '', directory = '', word = '', user] = process.argv.slice(2);
+const [job = '', directory = '', argument = '', user] = process.argv.slice(2);
 
 /** The pipe takes the line immediately, because this process may be killed a moment later. */
-const say = (what: unknown): void => void process.stdout.write(`${JSON.stringify(what)}\n`);
+const print = (what: unknown): void => void process.stdout.write(`${JSON.stringify(what)}\n`);
 
-async function speed(place = directory): Promise<void> {
-  await sweep(place);
-  const path = join(place, `${PREFIX}${randomBytes(8).toString('hex')}`);
+async function speed(target = directory): Promise<void> {
+  await sweep(target);
+  const path = join(target, `${PREFIX}${randomBytes(8).toString('hex')}`);
   const file = await open(path, constants.O_RDWR | constants.O_CREAT | constants.O_EXCL, 0o600);
   const took: number[] = [];
   try {
     const end = performance.now() + SPEED_MS_MAX;
-    while (took.length < Number(word) && (took.length === 0 || performance.now() < end)) {
+    while (took.length < Number(argument) && (took.length === 0 || performance.now() < end)) {
       const began = performance.now();
       await file.write(PIECE, 0, PIECE.length, 0);
       await file.datasync();
@@ -50,30 +50,30 @@ async function speed(place = directory): Promise<void> {
     await rm(path, { force: true });
   }
   took.sort((a, b) => a - b);
-  const { bavail, blocks, bsize } = await statfs(place);
-  say({
+  const { bavail, blocks, bsize } = await statfs(target);
+  print({
     usualMs: took[took.length >> 1],
     slowMs: took.at(-1),
     free: bavail * bsize,
     total: blocks * bsize,
-    path: await realpath(place),
+    path: await realpath(target),
   });
 }
 
 /** Tests the nearest parent directory that exists. */
-async function store(place = directory): Promise<void> {
-  const isThere = await stat(place).then(
+async function store(target = directory): Promise<void> {
+  const isThere = await stat(target).then(
     () => true,
     () => false,
   );
-  return isThere || place === dirname(place) ? speed(place) : store(dirname(place));
+  return isThere || target === dirname(target) ? speed(target) : store(dirname(target));
 }
 
 /** Removes the files of a process that was killed during a test. */
-async function sweep(place: string): Promise<void> {
-  for (const name of await readdir(place)) {
+async function sweep(target: string): Promise<void> {
+  for (const name of await readdir(target)) {
     if (!name.startsWith(PREFIX)) continue;
-    const path = join(place, name);
+    const path = join(target, name);
     const age = await stat(path).then(
       ({ mtimeMs }) => Date.now() - mtimeMs,
       () => 0,
@@ -83,29 +83,29 @@ async function sweep(place: string): Promise<void> {
 }
 
 async function hold(): Promise<void> {
-  const path = join(directory, word);
+  const path = join(directory, argument);
   // World-writable, because the other server may run as another user.
   const file = await open(path, constants.O_RDWR | constants.O_CREAT | constants.O_EXCL, 0o666);
   await file.chmod(0o666).catch(() => undefined);
-  say({ isHeld: await tryFlock(file.fd) });
+  print({ isHeld: await tryFlock(file.fd) });
   await sleep(60_000);
   await file.close();
 }
 
 async function take(): Promise<void> {
-  const path = join(directory, word);
-  const file = await seen(path);
-  if (file === null) return say({ sees: false });
+  const path = join(directory, argument);
+  const file = await openWhenVisible(path);
+  if (file === null) return print({ sees: false });
   const isHeld = await tryFlock(file.fd);
-  say({ sees: true, isHeld });
+  print({ sees: true, isHeld });
   while (!isHeld && !(await tryFlock(file.fd))) await sleep(2);
   await rm(path, { force: true });
-  say({ isFree: true });
+  print({ isFree: true });
   await file.close();
 }
 
-async function seen(path: string): Promise<FileHandle | null> {
-  for (const end = performance.now() + SEEN_MS_MAX; ; await sleep(50)) {
+async function openWhenVisible(path: string): Promise<FileHandle | null> {
+  for (const end = performance.now() + VISIBLE_MS_MAX; ; await sleep(50)) {
     try {
       return await open(path, constants.O_RDWR);
     } catch (error) {
@@ -115,8 +115,8 @@ async function seen(path: string): Promise<FileHandle | null> {
   }
 }
 
-function become(words: string): void {
-  const [uid = 0, gid = 0] = words.split(':').map(Number);
+function switchUser(ids: string): void {
+  const [uid = 0, gid = 0] = ids.split(':').map(Number);
   // @types/node does not declare this function.
   const initgroups: unknown = Reflect.get(process, 'initgroups');
   if (typeof initgroups === 'function') Reflect.apply(initgroups, process, [uid, gid]);
@@ -129,16 +129,16 @@ const JOBS: Readonly<Record<string, () => Promise<void>>> = {
   store,
   hold,
   take,
-  remove: () => rm(join(directory, word), { force: true }),
+  remove: () => rm(join(directory, argument), { force: true }),
 };
 
 // The parent process is gone, so nothing needs the results. Ending the process releases any lock.
 process.stdin.on('end', () => process.kill(process.pid, 'SIGKILL')).resume();
-say({ begins: true });
+print({ begins: true });
 try {
-  if (user !== undefined) become(user);
+  if (user !== undefined) switchUser(user);
   await JOBS[job]?.();
 } catch (error) {
-  say({ why: errorCode(error) ?? String(error) });
+  print({ why: errorCode(error) ?? String(error) });
 }
 process.stdin.destroy();

@@ -8,40 +8,40 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 
 /** Timeout for each line of output. */
-const ANSWER_MS = 5_000;
+const RESPONSE_TIMEOUT_MS = 5_000;
 /** Timeout for the start of the process. A busy machine may need seconds for it, which says nothing about the share. */
 const START_MS = 20_000;
 
-export type Tried = Readonly<Record<string, unknown>>;
+export type DiskProbeResult = Readonly<Record<string, unknown>>;
 
 /** The program of an installed Lockstep. */
-export const trialProgram = (): string[] => [
+export const diskProbeProgram = (): string[] => [
   process.execPath,
   fileURLToPath(new URL('./trial-main.js', import.meta.url)),
 ];
 
-type TrialParts = Readonly<{ program: readonly string[]; startMs: number; answerMs: number }>;
+type DiskProbeOptions = Readonly<{ program: readonly string[]; startMs: number; responseTimeoutMs: number }>;
 
-export class Trial {
-  readonly #answers: Tried[] = [];
-  #told: () => void = () => undefined;
+export class DiskProbe {
+  readonly #results: DiskProbeResult[] = [];
+  #notify: () => void = () => undefined;
   #hasBegun = false;
-  #isOver = false;
-  #patience: NodeJS.Timeout;
-  readonly #answerMs: number;
+  #isStopped = false;
+  #timeout: NodeJS.Timeout;
+  readonly #responseTimeoutMs: number;
   readonly #end: () => void;
 
   constructor(
-    words: readonly string[],
-    { program = trialProgram(), startMs = START_MS, answerMs = ANSWER_MS }: Partial<TrialParts> = {},
+    args: readonly string[],
+    { program = diskProbeProgram(), startMs = START_MS, responseTimeoutMs = RESPONSE_TIMEOUT_MS }: Partial<DiskProbeOptions> = {},
   ) {
-    this.#answerMs = answerMs;
+    this.#responseTimeoutMs = responseTimeoutMs;
     const [command = '', ...rest] = program;
-    const child = spawn(command, [...rest, ...words], { stdio: ['pipe', 'pipe', 'ignore'] });
-    const over = (): void => {
-      this.#isOver = true;
-      clearTimeout(this.#patience);
-      this.#told();
+    const child = spawn(command, [...rest, ...args], { stdio: ['pipe', 'pipe', 'ignore'] });
+    const onEnd = (): void => {
+      this.#isStopped = true;
+      clearTimeout(this.#timeout);
+      this.#notify();
     };
     // A process that hangs on the share may outlive SIGKILL. This process waits neither for it nor for its pipes.
     this.#end = () => {
@@ -49,37 +49,37 @@ export class Trial {
       child.stdin.destroy();
       child.stdout.destroy();
       child.unref();
-      over();
+      onEnd();
     };
-    this.#patience = setTimeout(() => {
-      this.#answers.push({
+    this.#timeout = setTimeout(() => {
+      this.#results.push({
         why: `this machine is too busy: no test could start within ${startMs / 1_000} s`,
       });
       this.#end();
     }, startMs);
-    child.once('error', over);
+    child.once('error', onEnd);
     child.stdin.on('error', () => undefined);
     createInterface({ input: child.stdout })
       .on('line', (line) => {
-        const said = JSON.parse(line) as Tried; // Printed by trial-main.ts of the same installation.
-        if (said['begins'] === true) {
+        const result = JSON.parse(line) as DiskProbeResult; // Printed by trial-main.ts of the same installation.
+        if (result['begins'] === true) {
           this.#hasBegun = true;
           this.#wait();
         } else {
-          clearTimeout(this.#patience);
-          this.#answers.push(said);
-          this.#told();
+          clearTimeout(this.#timeout);
+          this.#results.push(result);
+          this.#notify();
         }
       })
-      .on('close', over);
+      .on('close', onEnd);
   }
 
   /** Returns the next result; null if the process has ended or has been silent for too long. */
-  async next(): Promise<Tried | null> {
-    if (this.#hasBegun && this.#answers.length === 0) this.#wait();
-    while (this.#answers.length === 0 && !this.#isOver)
-      await new Promise<void>((resolve) => (this.#told = resolve));
-    return this.#answers.shift() ?? null;
+  async next(): Promise<DiskProbeResult | null> {
+    if (this.#hasBegun && this.#results.length === 0) this.#wait();
+    while (this.#results.length === 0 && !this.#isStopped)
+      await new Promise<void>((resolve) => (this.#notify = resolve));
+    return this.#results.shift() ?? null;
   }
 
   /** Kills the process immediately, which also releases any lock that it holds. */
@@ -88,7 +88,7 @@ export class Trial {
   }
 
   #wait(): void {
-    clearTimeout(this.#patience);
-    if (!this.#isOver) this.#patience = setTimeout(this.#end, this.#answerMs);
+    clearTimeout(this.#timeout);
+    if (!this.#isStopped) this.#timeout = setTimeout(this.#end, this.#responseTimeoutMs);
   }
 }

@@ -8,47 +8,47 @@ import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promi
 import { errorText } from '../../base/index.ts';
 import type { JournalEnd, ServerName, ShareReading } from '../../core/pair/index.ts';
 import {
-  beatOf,
+  beatRequest,
   endFits,
-  holdingAfter,
-  readAnswer,
-  setOf,
-  whyNot,
+  leaseAfter,
+  parseWitnessResponse,
+  setRequest,
+  describeWitnessFailure,
   WITNESS_KNOWS,
   writeResultOf,
-  type Answer,
-  type Holding,
-  type Question,
+  type WitnessResponse,
+  type WitnessLease,
+  type WitnessRequest,
 } from '../../core/witness/index.ts';
 import type { WriteOutcome, WriteRequest } from '../../ports/index.ts';
-import { WitnessConnection, witnessFaults, witnessText } from '../witness-client/index.ts';
+import { WitnessConnection, witnessErrors, witnessText } from '../witness-client/index.ts';
 import type { WitnessLock } from './keeper-messages.ts';
-import type { Attempt, LockPlace, Look, PlaceKeeper } from './lock-place.ts';
+import type { LockAttempt, LockBackend, BackendCheck, BackendCallbacks } from './lock-place.ts';
 
-const DIAL_AGAIN_MS = 25;
+const RECONNECT_MS = 25;
 
 type Settings = Readonly<{ server: ServerName; keeperTimeout: number }>;
-type Line = Readonly<{ connection: WitnessConnection; welcomed: Promise<void> }>;
+type WitnessLink = Readonly<{ connection: WitnessConnection; welcomed: Promise<void> }>;
 
-export class WitnessPlace implements LockPlace {
+export class WitnessBackend implements LockBackend {
   readonly #settings: Settings;
   readonly #witness: WitnessLock;
-  readonly #keeper: PlaceKeeper;
+  readonly #keeper: BackendCallbacks;
   readonly #run = randomUUID();
   /**
    * Shorter than the keeper's own timeout for a call, because an unreachable witness is no reason for the keeper
    * to exit.
    */
   readonly #callMs: number;
-  #line: Line | null = null;
-  #holding: Holding | null = null;
+  #link: WitnessLink | null = null;
+  #lease: WitnessLease | null = null;
   #beats: NodeJS.Timeout | undefined;
   #expiry: NodeJS.Timeout | undefined;
   #isBeating = false;
   /** Why the last heartbeat failed; null if it was answered. */
-  #trouble: string | null = null;
+  #lastFailure: string | null = null;
 
-  constructor(settings: Settings, witness: WitnessLock, keeper: PlaceKeeper) {
+  constructor(settings: Settings, witness: WitnessLock, keeper: BackendCallbacks) {
     this.#settings = settings;
     this.#witness = witness;
     this.#keeper = keeper;
@@ -56,38 +56,38 @@ export class WitnessPlace implements LockPlace {
   }
 
   async prepare(): Promise<void> {
-    this.#line ??= this.#dial();
+    this.#link ??= this.#dial();
   }
 
-  async look(): Promise<Look> {
-    const answer = await this.#ask({ type: 'read' });
-    if (answer.type !== 'read') throw new Error(whyNot(answer));
-    return { reading: answer.reading, unwritable: answer.unwritable ?? null };
+  async checkHealth(): Promise<BackendCheck> {
+    const response = await this.#request({ type: 'read' });
+    if (response.type !== 'read') throw new Error(describeWitnessFailure(response));
+    return { reading: response.reading, unwritable: response.unwritable ?? null };
   }
 
   async reading(): Promise<ShareReading> {
-    return (await this.look()).reading;
+    return (await this.checkHealth()).reading;
   }
 
-  async tryLock(): Promise<Attempt> {
-    const answer = await this.#ask({ type: 'hold', forMs: this.#witness.forMs });
-    if (answer.type === 'refused') return { kind: 'refused', holder: answer.holder };
-    if (answer.type !== 'held') throw new Error(whyNot(answer));
-    return { kind: 'held', reading: answer.reading };
+  async tryLock(): Promise<LockAttempt> {
+    const response = await this.#request({ type: 'hold', forMs: this.#witness.forMs });
+    if (response.type === 'refused') return { kind: 'refused', holder: response.holder };
+    if (response.type !== 'held') throw new Error(describeWitnessFailure(response));
+    return { kind: 'held', reading: response.reading };
   }
 
   async write(request: WriteRequest): Promise<WriteOutcome> {
-    if (this.#holding === null || request.hold !== this.#keeper.hold())
+    if (this.#lease === null || request.hold !== this.#keeper.hold())
       return { kind: 'movedOn', reading: await this.reading() };
-    return writeResultOf(await this.#ask(setOf(this.#holding, request)));
+    return writeResultOf(await this.#request(setRequest(this.#lease, request)));
   }
 
   /** Heartbeats carry the mark. They bypass the keeper's work queue. */
   async probe(): Promise<void> {}
 
-  async leaveEnd(end: JournalEnd): Promise<void> {
-    if (this.#holding !== null && endFits(end))
-      await this.#ask({ type: 'leave', hold: this.#holding.hold, end });
+  async writeStopNote(end: JournalEnd): Promise<void> {
+    if (this.#lease !== null && endFits(end))
+      await this.#request({ type: 'leave', hold: this.#lease.hold, end });
   }
 
   async recordHolder(): Promise<ServerName | null> {
@@ -96,36 +96,36 @@ export class WitnessPlace implements LockPlace {
   }
 
   /** If the witness does not receive this, the hold ends when the connection closes or the hold expires. */
-  async letGo(): Promise<void> {
-    const holding = this.#holding;
+  async unlock(): Promise<void> {
+    const lease = this.#lease;
     this.#hold(null);
-    if (holding !== null) await this.#ask({ type: 'release', hold: holding.hold }).catch(() => undefined);
+    if (lease !== null) await this.#request({ type: 'release', hold: lease.hold }).catch(() => undefined);
   }
 
   abandon(): void {
     this.#hold(null);
-    this.#line?.connection.close();
+    this.#link?.connection.close();
   }
 
-  sentence(error: unknown): string {
+  describeError(error: unknown): string {
     return errorText(error);
   }
 
-  silence(): string {
-    return witnessFaults.LS_WITNESS_SILENT(witnessText(this.#witness));
+  describeTimeout(): string {
+    return witnessErrors.LS_WITNESS_SILENT(witnessText(this.#witness));
   }
 
-  #dial(): Line {
+  #dial(): WitnessLink {
     const { server, keeperTimeout } = this.#settings;
     let isWelcome = false;
     const connection = new WitnessConnection(this.#witness, () => {
-      clearTimeout(bound);
-      this.#line = null;
+      clearTimeout(timeout);
+      this.#link = null;
       // The witness gives the lock to the other server until this one is back.
       if (isWelcome) void this.#beat();
     });
-    const bound = setTimeout(() => connection.close(), keeperTimeout);
-    const hello: Question = {
+    const timeout = setTimeout(() => connection.close(), keeperTimeout);
+    const hello: WitnessRequest = {
       type: 'hello',
       pair: this.#witness.pair,
       server,
@@ -133,9 +133,9 @@ export class WitnessPlace implements LockPlace {
       knows: WITNESS_KNOWS,
     };
     const welcomed = connection
-      .ask(hello, (value) => (readAnswer(value)?.type === 'welcome' ? true : null))
+      .request(hello, (value) => (parseWitnessResponse(value)?.type === 'welcome' ? true : null))
       .then(() => {
-        clearTimeout(bound);
+        clearTimeout(timeout);
         isWelcome = true;
       });
     welcomed.catch(() => undefined);
@@ -146,47 +146,47 @@ export class WitnessPlace implements LockPlace {
    * Sends a request with a timeout of `#callMs`. Reconnects if a connection breaks, and during a hold also if the
    * witness refuses connections, since it may be restarting. Never sends a write twice.
    */
-  async #ask(question: Question): Promise<Answer> {
+  async #request(request: WitnessRequest): Promise<WitnessResponse> {
     const until = performance.now() + this.#callMs;
     while (true) {
-      const wasDialled = this.#line !== null;
-      const { connection, welcomed } = (this.#line ??= this.#dial());
+      const wasDialled = this.#link !== null;
+      const { connection, welcomed } = (this.#link ??= this.#dial());
       let isSent = false;
       try {
-        await this.#within(welcomed, until);
+        await this.#withDeadline(welcomed, until);
         isSent = true;
-        return await this.#within(this.#exchange(connection, question), until);
+        return await this.#withDeadline(this.#exchange(connection, request), until);
       } catch (error) {
         // A hold that the witness grants too late ends with the connection.
-        if (isSent && this.#holding === null) connection.close();
-        const isLate = performance.now() + DIAL_AGAIN_MS >= until;
-        if (isLate || (isSent && question.type === 'set') || !(wasDialled || this.#holding !== null))
+        if (isSent && this.#lease === null) connection.close();
+        const isLate = performance.now() + RECONNECT_MS >= until;
+        if (isLate || (isSent && request.type === 'set') || !(wasDialled || this.#lease !== null))
           throw error;
-        await pause(DIAL_AGAIN_MS);
+        await pause(RECONNECT_MS);
       }
     }
   }
 
-  async #exchange(connection: WitnessConnection, question: Question): Promise<Answer> {
+  async #exchange(connection: WitnessConnection, request: WitnessRequest): Promise<WitnessResponse> {
     // A heartbeat that was waiting for a new connection would take the hold back.
-    if ((question.type === 'set' || question.type === 'beat') && this.#keeper.isOver())
+    if ((request.type === 'set' || request.type === 'beat') && this.#keeper.isStopped())
       throw new Error('the lock was released');
-    const askedAt = performance.now();
-    const answer = await connection.ask(question, readAnswer);
-    this.#keeper.took(performance.now() - askedAt);
-    const before = this.#holding;
-    this.#hold(holdingAfter(before, { question, askedAt, answer }));
-    if (before !== null && this.#holding === null) this.#keeper.lose(whyNot(answer));
-    return answer;
+    const sentAt = performance.now();
+    const response = await connection.request(request, parseWitnessResponse);
+    this.#keeper.reportLatency(performance.now() - sentAt);
+    const before = this.#lease;
+    this.#hold(leaseAfter(before, { request, sentAt, response }));
+    if (before !== null && this.#lease === null) this.#keeper.lose(describeWitnessFailure(response));
+    return response;
   }
 
-  async #within<T>(work: Promise<T>, until: number): Promise<T> {
+  async #withDeadline<T>(work: Promise<T>, until: number): Promise<T> {
     const done = new AbortController();
     const late = pause(Math.max(0, until - performance.now()), null, { signal: done.signal }).then(
       async () => {
         // If this process itself was held up, the answer may have arrived. One turn of the event loop reads it.
         await nextTurn();
-        throw new Error(this.silence());
+        throw new Error(this.describeTimeout());
       },
     );
     try {
@@ -196,28 +196,28 @@ export class WitnessPlace implements LockPlace {
     }
   }
 
-  #hold(holding: Holding | null): void {
-    if (holding === this.#holding) return;
-    this.#holding = holding;
+  #hold(lease: WitnessLease | null): void {
+    if (lease === this.#lease) return;
+    this.#lease = lease;
     clearTimeout(this.#expiry);
-    if (holding === null) {
+    if (lease === null) {
       clearInterval(this.#beats);
       this.#beats = undefined;
       return;
     }
-    this.#trouble = null;
+    this.#lastFailure = null;
     this.#beats ??= setInterval(() => void this.#beat(), this.#witness.beatMs);
     const expired = (): void => {
-      if (this.#holding !== holding) return;
-      const why = this.#trouble ?? this.silence();
+      if (this.#lease !== lease) return;
+      const why = this.#lastFailure ?? this.describeTimeout();
       this.#hold(null);
       this.#keeper.lose(why);
     };
-    this.#expiry = setTimeout(() => setImmediate(expired), Math.max(0, holding.until - performance.now()));
+    this.#expiry = setTimeout(() => setImmediate(expired), Math.max(0, lease.until - performance.now()));
   }
 
   async #beat(): Promise<void> {
-    if (this.#holding === null || this.#isBeating || this.#keeper.isOver()) return;
+    if (this.#lease === null || this.#isBeating || this.#keeper.isStopped()) return;
     const mark = {
       holder: this.#settings.server,
       stamp: this.#keeper.committed(),
@@ -225,9 +225,9 @@ export class WitnessPlace implements LockPlace {
     };
     this.#isBeating = true;
     try {
-      await this.#ask(beatOf(this.#holding, mark));
+      await this.#request(beatRequest(this.#lease, mark));
     } catch (error) {
-      this.#trouble = errorText(error);
+      this.#lastFailure = errorText(error);
     } finally {
       this.#isBeating = false;
     }

@@ -10,7 +10,7 @@ import {
   nextWrite,
   otherServer,
   type WriteInput,
-  type WriteOrder,
+  type WriteEffect,
   type WriteResult,
   type WriteStart,
 } from '../../core/pair/index.ts';
@@ -28,7 +28,7 @@ export type WriteRun = Readonly<{
   /** The current hold; null if there is none. */
   hold: () => Hold | null;
   /** True once the write has been abandoned. It then stops after the access in progress. */
-  isOver: () => boolean;
+  isStopped: () => boolean;
 }>;
 
 /**
@@ -36,12 +36,12 @@ export type WriteRun = Readonly<{
  * then unresolved.
  */
 export async function runWrite(run: WriteRun): Promise<WriteResult> {
-  const own = new OpenedOnce(() => run.files.openOwnBlock());
+  const own = new LazyBlock(() => run.files.openOwnBlock());
   try {
     let step = beginWrite(run.start);
     while (step.do.type !== 'end') {
-      if (run.isOver()) throw new Error('the write was abandoned');
-      step = nextWrite(step.state, await obey(run, step.do, own));
+      if (run.isStopped()) throw new Error('the write was abandoned');
+      step = nextWrite(step.state, await execute(run, step.do, own));
     }
     return step.do.outcome;
   } finally {
@@ -49,32 +49,32 @@ export async function runWrite(run: WriteRun): Promise<WriteResult> {
   }
 }
 
-async function obey(
+async function execute(
   run: WriteRun,
-  order: Exclude<WriteOrder, { type: 'end' }>,
-  own: OpenedOnce,
+  effect: Exclude<WriteEffect, { type: 'end' }>,
+  own: LazyBlock,
 ): Promise<WriteInput> {
   const { files, start } = run;
-  switch (order.type) {
+  switch (effect.type) {
     case 'readBoth': {
       const [blocks, mark] = await Promise.all([files.blocks(), files.mark()]);
       return { type: 'both', hold: run.hold(), blocks, mark };
     }
     case 'moveAside':
-      await files.moveAside(order.blocks);
+      await files.moveAside(effect.blocks);
       return { type: 'done' };
     case 'put':
-      await (await own.block()).put(order.copy, order.content);
+      await (await own.block()).put(effect.copy, effect.content);
       return { type: 'done' };
     case 'readPeer':
       return { type: 'peer', peer: await files.block(otherServer(start.server)) };
     default:
-      return unreachable(order);
+      return unreachable(effect);
   }
 }
 
 /** This server's own block, opened when the first copy is written. */
-class OpenedOnce {
+class LazyBlock {
   readonly #open: WriteFiles['openOwnBlock'];
   #block: WritableBlock | null = null;
 

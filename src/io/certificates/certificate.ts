@@ -3,10 +3,10 @@
  * need.
  */
 import { createHash, X509Certificate } from 'node:crypto';
-import { der, extension, newKey, octets, oid, sequence, signed, subjectNames, TRUE } from './x509.ts';
+import { der, extension, newKey, octets, oid, sequence, signCertificate, subjectNames, TRUE } from './x509.ts';
 
 /** Both values are PEM. */
-export type Issued = Readonly<{ certificate: string; key: string }>;
+export type IssuedCertificate = Readonly<{ certificate: string; key: string }>;
 
 /**
  * The authority outlives the machines. Apple's systems refuse server certificates that are valid for more
@@ -19,14 +19,14 @@ const SERVER_DAYS = 824;
 const keyIdentifier = (publicKey: Buffer): Buffer =>
   createHash('sha1').update(publicKey.subarray(-65)).digest();
 
-export function newAuthority(name: string): Issued {
+export function newAuthority(name: string): IssuedCertificate {
   const { key, publicKey } = newKey();
   const extensions = [
     extension('basicConstraints', sequence(TRUE, der(0x02, [0])), true),
     extension('keyUsage', der(0x03, [1, 0x06]), true),
     extension('subjectKey', octets(keyIdentifier(publicKey))),
   ];
-  const certificate = signed({
+  const certificate = signCertificate({
     subject: [name],
     issuer: name,
     days: AUTHORITY_DAYS,
@@ -38,7 +38,7 @@ export function newAuthority(name: string): Issued {
 }
 
 /** `hosts`: names and addresses to which clients connect. */
-export function serverCertificate(authority: Issued, name: string, hosts: readonly string[]): Issued {
+export function serverCertificate(authority: IssuedCertificate, name: string, hosts: readonly string[]): IssuedCertificate {
   const { key, publicKey } = newKey();
   const issuer = new X509Certificate(authority.certificate);
   const issuerKey = issuer.publicKey.export({ type: 'spki', format: 'der' });
@@ -50,7 +50,7 @@ export function serverCertificate(authority: Issued, name: string, hosts: readon
     extension('subjectKey', octets(keyIdentifier(publicKey))),
     extension('authorityKey', sequence(der(0x80, keyIdentifier(issuerKey)))),
   ];
-  const certificate = signed({
+  const certificate = signCertificate({
     subject: [name],
     issuer: issuer.subject.replace(/^CN=/, ''),
     days: SERVER_DAYS,

@@ -67,7 +67,7 @@ type Content = Readonly<{
   signer: string;
 }>;
 
-export function signed({ subject, issuer, days, extensions, publicKey, signer }: Content): string {
+export function signCertificate({ subject, issuer, days, extensions, publicKey, signer }: Content): string {
   const now = Date.now();
   const content = sequence(
     der(0xa0, der(0x02, [2])),

@@ -9,23 +9,23 @@ import { WebSocket } from 'ws';
 import type { Cancel, Clock, Random } from '../../base/index.ts';
 import { keyedClient } from '../tls-port/index.ts';
 import {
-  answerTo,
+  respondToChallenge,
   nonceIn,
   REFUSALS,
-  refusalOf,
-  type Answering,
-  type Credentials,
-  type Refusal,
+  refusalOfCloseCode,
+  type ChallengeResponse,
+  type PairCredentials,
+  type HandshakeRefusal,
 } from './proof.ts';
-import { PROOF_TIMEOUT_MS, UNPROVEN_BYTES_MAX } from './unproven.ts';
-import { nonceWith, tlsIn, wayBetween, type TlsMode, type Way } from './way.ts';
-import { isLoopback, textOf, webSocketOptions, type Address } from './web-socket.ts';
+import { HANDSHAKE_TIMEOUT_MS, UNAUTHENTICATED_BYTES_MAX } from './unproven.ts';
+import { nonceWith, tlsIn, negotiateEncryption, type TlsMode, type Encryption } from './way.ts';
+import { isLoopbackIp, webSocketText, webSocketOptions, type BackchannelAddress } from './web-socket.ts';
 
-export type DialEnding = Readonly<
+export type DialResult = Readonly<
   /** The welcome has arrived, and frames may follow it. The receiver owns the socket from now on. */
-  | { kind: 'proven'; socket: WebSocket; way: Way }
+  | { kind: 'proven'; socket: WebSocket; encryption: Encryption }
   /** One server refused the other. */
-  | { kind: 'refused'; refusal: Refusal }
+  | { kind: 'refused'; refusal: HandshakeRefusal }
   /** The machine answers, but nothing is listening on the port, or not yet. */
   | { kind: 'nobody' }
   | { kind: 'unreachable' }
@@ -34,28 +34,28 @@ export type DialEnding = Readonly<
   | { kind: 'notLockstep' }
 >;
 
-export type DialParts = Credentials & Readonly<{ peer: Address; clock: Clock; random: Random }>;
+export type DialDeps = PairCredentials & Readonly<{ peer: BackchannelAddress; clock: Clock; random: Random }>;
 
 export class Dial {
-  readonly #parts: DialParts;
+  readonly #deps: DialDeps;
   readonly #tls: TlsMode;
-  readonly #ended: (ending: DialEnding) => void;
+  readonly #ended: (result: DialResult) => void;
   readonly #cancelDeadline: Cancel;
   /** Starts without TLS. If both servers use TLS, a second connection replaces this one. */
-  #way: Way = 'plain';
+  #encryption: Encryption = 'plain';
   #tcp: Socket;
   #socket: WebSocket;
   #isProving = false;
-  #isOver = false;
+  #isStopped = false;
 
-  constructor(self: DialParts, tls: TlsMode, ended: (ending: DialEnding) => void) {
-    this.#parts = self;
+  constructor(self: DialDeps, tls: TlsMode, ended: (result: DialResult) => void) {
+    this.#deps = self;
     this.#tls = tls;
     this.#ended = ended;
     const { host, port } = self.peer;
     this.#tcp = connect({ host, port });
     this.#socket = this.#open(this.#tcp);
-    this.#cancelDeadline = self.clock.after(PROOF_TIMEOUT_MS, () => {
+    this.#cancelDeadline = self.clock.after(HANDSHAKE_TIMEOUT_MS, () => {
       this.#fail({ kind: 'unreachable' });
       this.#socket.terminate();
     });
@@ -66,11 +66,11 @@ export class Dial {
    * this connection at any moment.
    */
   get isProving(): boolean {
-    return this.#isProving && !this.#isOver;
+    return this.#isProving && !this.#isStopped;
   }
 
-  giveUp(): void {
-    this.#isOver = true;
+  abort(): void {
+    this.#isStopped = true;
     this.#socket.terminate();
   }
 
@@ -81,80 +81,80 @@ export class Dial {
       createConnection: () => tcp,
       generateMask: unmasked,
     });
-    const isPresent = (): boolean => tcp === this.#tcp;
+    const isCurrent = (): boolean => tcp === this.#tcp;
     // Counts before every other listener, and only once `ws` has put back the data that came with the upgrade.
     socket.on('open', () => tcp.prependListener('data', this.#count));
     socket.on('unexpected-response', () => this.#fail({ kind: 'notLockstep' }));
     socket.on('error', (error) => {
-      if (isPresent()) this.#fail(endingOf(error, this.#way));
+      if (isCurrent()) this.#fail(resultOf(error, this.#encryption));
     });
     socket.on('close', (code) => {
-      if (!isPresent()) return;
+      if (!isCurrent()) return;
       this.#cancelDeadline();
-      const refusal = refusalOf(code);
+      const refusal = refusalOfCloseCode(code);
       this.#fail(refusal === null ? { kind: 'unreachable' } : { kind: 'refused', refusal });
     });
     socket.once('message', (challenge, isBinary) => {
-      if (!this.#isOver) this.#take(isBinary ? '' : textOf(challenge));
+      if (!this.#isStopped) this.#onChallenge(isBinary ? '' : webSocketText(challenge));
     });
     return socket;
   }
 
-  #take(challenge: string): void {
-    const isNear = isLoopback(this.#tcp.remoteAddress);
-    const answering = answerTo(challenge, this.#parts, nonceWith(this.#parts.random.id(), this.#tls));
-    if (answering.kind === 'refused') {
-      this.#refuse(answering.refusal);
+  #onChallenge(challenge: string): void {
+    const isLocal = isLoopbackIp(this.#tcp.remoteAddress);
+    const response = respondToChallenge(challenge, this.#deps, nonceWith(this.#deps.random.id(), this.#tls));
+    if (response.kind === 'refused') {
+      this.#refuse(response.refusal);
       return;
     }
-    const way = wayBetween(this.#tls, tlsIn(nonceIn(challenge)), isNear);
-    if (way === 'none') this.#refuse('tls');
-    else if (way === 'tls' && this.#way === 'plain') this.#comeWithTls();
-    else this.#prove(answering);
+    const encryption = negotiateEncryption(this.#tls, tlsIn(nonceIn(challenge)), isLocal);
+    if (encryption === 'none') this.#refuse('tls');
+    else if (encryption === 'tls' && this.#encryption === 'plain') this.#redialWithTls();
+    else this.#prove(response);
   }
 
-  #comeWithTls(): void {
-    const { peer, pairName: name, secret } = this.#parts;
-    const former = this.#socket;
-    this.#way = 'tls';
+  #redialWithTls(): void {
+    const { peer, pairName: name, secret } = this.#deps;
+    const previous = this.#socket;
+    this.#encryption = 'tls';
     const { host, port } = peer;
     this.#tcp = connectTls({ host, port, ...keyedClient({ use: 'backchannel', name, secret }) });
     this.#socket = this.#open(this.#tcp);
-    former.terminate();
+    previous.terminate();
   }
 
-  #prove(answer: Extract<Answering, { kind: 'answer' }>): void {
+  #prove(response: Extract<ChallengeResponse, { kind: 'answer' }>): void {
     this.#isProving = true;
     this.#socket.once('message', (welcome, isBinary) => {
-      if (this.#isOver) return;
-      if (isBinary || !answer.isWelcomedBy(textOf(welcome))) {
+      if (this.#isStopped) return;
+      if (isBinary || !response.isWelcomedBy(webSocketText(welcome))) {
         this.#refuse('secret');
         return;
       }
       this.#tcp.off('data', this.#count);
       this.#cancelDeadline();
-      this.#isOver = true;
-      this.#ended({ kind: 'proven', socket: this.#socket, way: this.#way });
+      this.#isStopped = true;
+      this.#ended({ kind: 'proven', socket: this.#socket, encryption: this.#encryption });
     });
-    this.#socket.send(answer.text);
+    this.#socket.send(response.text);
   }
 
   /** Tells the peer the reason. The deadline closes the socket even if the peer doesn't respond. */
-  #refuse(refusal: Refusal): void {
-    this.#isOver = true;
+  #refuse(refusal: HandshakeRefusal): void {
+    this.#isStopped = true;
     this.#socket.close(REFUSALS[refusal]);
     this.#ended({ kind: 'refused', refusal });
   }
 
-  #fail(ending: DialEnding): void {
-    if (this.#isOver) return;
-    this.#isOver = true;
+  #fail(result: DialResult): void {
+    if (this.#isStopped) return;
+    this.#isStopped = true;
     this.#socket.terminate();
-    this.#ended(ending);
+    this.#ended(result);
   }
 
   readonly #count = (): void => {
-    if (this.#tcp.bytesRead > UNPROVEN_BYTES_MAX) this.#fail({ kind: 'notLockstep' });
+    if (this.#tcp.bytesRead > UNAUTHENTICATED_BYTES_MAX) this.#fail({ kind: 'notLockstep' });
   };
 }
 
@@ -167,13 +167,13 @@ const unmasked = (mask: Buffer): void => {
   mask.fill(0);
 };
 
-function endingOf(error: NodeJS.ErrnoException, way: Way): DialEnding {
+function resultOf(error: NodeJS.ErrnoException, encryption: Encryption): DialResult {
   const code = error.code ?? '';
   // The TLS alerts with which the peer refuses a wrong key, and a key of another pair. They are in the code or in
   // the text, depending on OpenSSL's version and on when they arrive.
-  const told = way === 'tls' ? `${code} ${error.message}` : '';
-  if (/illegal.parameter|decrypt.error/i.test(told)) return { kind: 'refused', refusal: 'secret' };
-  if (/handshake.failure/i.test(told)) return { kind: 'refused', refusal: 'pairName' };
+  const alert = encryption === 'tls' ? `${code} ${error.message}` : '';
+  if (/illegal.parameter|decrypt.error/i.test(alert)) return { kind: 'refused', refusal: 'secret' };
+  if (/handshake.failure/i.test(alert)) return { kind: 'refused', refusal: 'pairName' };
   if (code === 'ENOTFOUND' || code === 'EAI_AGAIN') return { kind: 'unknownHost' };
   // HPE_: the answer is not HTTP. WS_ERR_: it is not WebSocket. No code: HTTP, but not a valid upgrade.
   if (code === '' || code.startsWith('HPE_') || code.startsWith('WS_ERR_')) return { kind: 'notLockstep' };

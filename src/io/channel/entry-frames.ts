@@ -5,7 +5,7 @@
  */
 import { pack } from 'msgpackr';
 import { sameSession, type Frame, type ReplicationSession } from '../../core/pair/index.ts';
-import { isWhole } from './shape.ts';
+import { isUnsignedInteger } from './shape.ts';
 
 /** The bytes in front of the number, which is a 64-bit float. */
 type Heads = Readonly<{ session: ReplicationSession; entries: Buffer; durable: Buffer }>;
@@ -69,7 +69,7 @@ function withHead(head: Buffer, number: number, more: number): Buffer {
 
 function numberAfter(head: Buffer, bytes: Buffer): number | null {
   const number = bytes.readDoubleBE(head.length);
-  return matchesAt(bytes, head, 0) && isWhole(number) ? number : null;
+  return matchesAt(bytes, head, 0) && isUnsignedInteger(number) ? number : null;
 }
 
 function matchesAt(bytes: Buffer, part: Buffer, at: number): boolean {

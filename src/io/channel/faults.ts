@@ -1,9 +1,9 @@
 /** Defines the errors of the backchannel. They contain only addresses and names, never a secret or a message. */
-import { CodedFault } from '../../base/index.ts';
+import { CodedError } from '../../base/index.ts';
 
-export const channelFaults = {
-  LS_CHANNEL_PORT: (place: string, why: string) =>
-    `the backchannel can't listen on ${place}: ${why}. Stop the program that uses this port, or change backchannel.port or backchannel.host`,
+export const channelErrors = {
+  LS_CHANNEL_PORT: (hostPort: string, why: string) =>
+    `the backchannel can't listen on ${hostPort}: ${why}. Stop the program that uses this port, or change backchannel.port or backchannel.host`,
   LS_CHANNEL_SECRET: (peer: string) =>
     `${peer} was refused, because it does not know this pair's secret. Set the same pair.secret in both profiles`,
   LS_CHANNEL_PAIR_NAME: (peer: string) =>
@@ -28,9 +28,9 @@ export const channelFaults = {
     `the connection was closed, because a frame has ${bytes} bytes and the backchannel allows only ${max}. Send smaller messages`,
 } as const;
 
-export type ChannelFaultCode = keyof typeof channelFaults;
+export type ChannelErrorCode = keyof typeof channelErrors;
 
 /** The backchannel could not be opened. */
-export class ChannelFault extends CodedFault<ChannelFaultCode> {
+export class ChannelError extends CodedError<ChannelErrorCode> {
   override name = 'ChannelFault';
 }

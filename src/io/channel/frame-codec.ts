@@ -12,27 +12,27 @@ import type {
   Frame,
   Hello,
   KnownAddress,
-  Lack,
+  UnmetNeed,
   Release,
   ServerName,
   ReplicationSession,
-  ShareSight,
+  ShareView,
   Stamp,
   StateName,
   StateReport,
   StoreFormats,
   StoreId,
   StoreView,
-  TimeTold,
+  ClockReport,
 } from '../../core/pair/index.ts';
 import { entryFrameBytes, entryFrameFrom } from './entry-frames.ts';
 import {
   is,
   isBytes,
-  isFlag,
-  isText,
-  isWhole,
-  listOf,
+  isBoolean,
+  isString,
+  isUnsignedInteger,
+  arrayOf,
   mapOf,
   orAbsent,
   orNull,
@@ -76,63 +76,63 @@ const STATES: Readonly<Record<StateName, true>> = {
 
 const isServer = is(...SERVERS);
 const isState = is(...Object.keys(STATES));
-const isStamp = shape<Stamp>({ epoch: isWhole, seq: isWhole });
-const isEpochStart = shape<EpochStart>({ epoch: isWhole, claimId: isText, firstSeq: isWhole });
-const isSession = shape<ReplicationSession>({ epoch: isWhole, claimId: isText, number: isWhole });
+const isStamp = shape<Stamp>({ epoch: isUnsignedInteger, seq: isUnsignedInteger });
+const isEpochStart = shape<EpochStart>({ epoch: isUnsignedInteger, claimId: isString, firstSeq: isUnsignedInteger });
+const isSession = shape<ReplicationSession>({ epoch: isUnsignedInteger, claimId: isString, number: isUnsignedInteger });
 const isRecord = shape<ArbitrationRecord>({
-  pairId: isText,
-  lockId: isText,
-  version: isWhole,
-  epoch: isWhole,
-  claimId: isText,
+  pairId: isString,
+  lockId: isString,
+  version: isUnsignedInteger,
+  epoch: isUnsignedInteger,
+  claimId: isString,
   holder: isServer,
   inSync: shape<Partial<Record<ServerName, StoreId>>>({
-    primary: orAbsent(isText),
-    secondary: orAbsent(isText),
+    primary: orAbsent(isString),
+    secondary: orAbsent(isString),
   }),
   floor: mapOf(isStamp),
-  forced: listOf(
-    shape<ArbitrationRecord['forced'][number]>({ by: isText, why: isText, at: isText, epoch: isWhole }),
+  forced: arrayOf(
+    shape<ArbitrationRecord['forced'][number]>({ by: isString, why: isString, at: isString, epoch: isUnsignedInteger }),
   ),
 });
 const isStore = shape<StoreView>({
-  storeId: isText,
-  pairId: orNull(isText),
-  isComplete: isFlag,
+  storeId: isString,
+  pairId: orNull(isString),
+  isComplete: isBoolean,
   recordSeen: orNull(isRecord),
   stamp: isStamp,
-  epochs: listOf(isEpochStart),
+  epochs: arrayOf(isEpochStart),
 });
-const SIGHTS: { readonly [K in ShareSight['kind']]: Fields<Omit<Extract<ShareSight, { kind: K }>, 'kind'>> } =
+const SHARE_VIEWS: { readonly [K in ShareView['kind']]: Fields<Omit<Extract<ShareView, { kind: K }>, 'kind'>> } =
   {
-    record: { lockId: isText, version: isWhole, record: isRecord, isSettled: isFlag },
+    record: { lockId: isString, version: isUnsignedInteger, record: isRecord, isSettled: isBoolean },
     none: {},
     damaged: {},
     unreachable: {},
   };
-const isShare = tagged('kind', SIGHTS);
+const isShare = tagged('kind', SHARE_VIEWS);
 const isReport = shape<StateReport>({
   previous: isState,
   present: isState,
   serving: orNull(isSession),
   stamp: isStamp,
-  lockHeld: isFlag,
-  why: isText,
+  lockHeld: isBoolean,
+  why: isString,
 });
-const isUse = shape<StoreFormats>({ journal: isWhole, store: isWhole });
-const isKnown = shape<Formats>({ backchannel: isWhole, journal: isWhole, store: isWhole });
+const isUse = shape<StoreFormats>({ journal: isUnsignedInteger, store: isUnsignedInteger });
+const isKnown = shape<Formats>({ backchannel: isUnsignedInteger, journal: isUnsignedInteger, store: isUnsignedInteger });
 const isHello = shape<Hello>({
   protocol: is(1),
   server: isServer,
-  incarnation: isText,
+  incarnation: isString,
   store: isStore,
   share: isShare,
-  wasPassive: isFlag,
-  following: orNull(shape<NonNullable<Hello['following']>>({ epoch: isWhole, claimId: isText })),
+  wasPassive: isBoolean,
+  following: orNull(shape<NonNullable<Hello['following']>>({ epoch: isUnsignedInteger, claimId: isString })),
   report: isReport,
-  release: orAbsent(shape<Release>({ program: isText, knows: isKnown, uses: isUse })),
-  answers: orAbsent(listOf(isText)),
-  yourAddress: orAbsent(shape<KnownAddress>({ host: isText, isAssumed: isFlag })),
+  release: orAbsent(shape<Release>({ program: isString, knows: isKnown, uses: isUse })),
+  answers: orAbsent(arrayOf(isString)),
+  yourAddress: orAbsent(shape<KnownAddress>({ host: isString, isAssumed: isBoolean })),
 });
 
 /**
@@ -142,41 +142,41 @@ const isHello = shape<Hello>({
 const FRAMES: { readonly [T in Frame['type']]: Fields<Omit<Extract<Frame, { type: T }>, 'type'>> } = {
   hello: { hello: isHello },
   beat: {
-    number: isWhole,
-    echo: isWhole,
-    lacks: orAbsent(listOf(shape<Lack>({ need: isText, why: isText, remedy: isText }))),
-    has: orAbsent(listOf(isText)),
+    number: isUnsignedInteger,
+    echo: isUnsignedInteger,
+    lacks: orAbsent(arrayOf(shape<UnmetNeed>({ need: isString, why: isString, remedy: isString }))),
+    has: orAbsent(arrayOf(isString)),
     uses: orAbsent(isUse),
-    time: orAbsent(shape<TimeTold>({ wall: isWhole, pair: orNull(isWhole) })),
-    takesClients: orAbsent(isFlag),
-    clients: orAbsent(isWhole),
+    time: orAbsent(shape<ClockReport>({ wall: isUnsignedInteger, pair: orNull(isUnsignedInteger) })),
+    takesClients: orAbsent(isBoolean),
+    clients: orAbsent(isUnsignedInteger),
   },
   state: { report: isReport },
-  cannotClaim: { why: isText },
-  switchoverWanted: { why: isText },
-  handover: { report: isReport, yields: orAbsent(isFlag) },
-  session: { session: isSession, pairId: isText, record: isRecord },
-  join: { session: isSession, store: isStore, firstSeq: isWhole, appliedSeq: isWhole },
-  delta: { session: isSession, common: isWhole, chain: isWhole },
-  fullWanted: { session: isSession, why: isText },
+  cannotClaim: { why: isString },
+  switchoverWanted: { why: isString },
+  handover: { report: isReport, yields: orAbsent(isBoolean) },
+  session: { session: isSession, pairId: isString, record: isRecord },
+  join: { session: isSession, store: isStore, firstSeq: isUnsignedInteger, appliedSeq: isUnsignedInteger },
+  delta: { session: isSession, common: isUnsignedInteger, chain: isUnsignedInteger },
+  fullWanted: { session: isSession, why: isString },
   full: {
     session: isSession,
-    parted: orNull(isText),
+    parted: orNull(isString),
     origin: shape<Extract<Frame, { type: 'full' }>['origin']>({
       last: isStamp,
-      chain: isWhole,
-      epochs: listOf(isEpochStart),
+      chain: isUnsignedInteger,
+      epochs: arrayOf(isEpochStart),
     }),
-    bytes: isWhole,
+    bytes: isUnsignedInteger,
   },
-  chunk: { session: isSession, number: isWhole, body: isBytes },
-  chunkTaken: { session: isSession, number: isWhole },
+  chunk: { session: isSession, number: isUnsignedInteger, body: isBytes },
+  chunkTaken: { session: isSession, number: isUnsignedInteger },
   chunksEnd: { session: isSession },
-  entries: { session: isSession, committed: isWhole, body: isBytes },
-  committed: { session: isSession, committed: isWhole },
-  durable: { session: isSession, seq: isWhole },
+  entries: { session: isSession, committed: isUnsignedInteger, body: isBytes },
+  committed: { session: isSession, committed: isUnsignedInteger },
+  durable: { session: isSession, seq: isUnsignedInteger },
   proofWanted: { session: isSession },
-  proof: { session: isSession, storeId: isText, isComplete: isFlag, durable: isStamp, share: isShare },
+  proof: { session: isSession, storeId: isString, isComplete: isBoolean, durable: isStamp, share: isShare },
   named: { session: isSession, record: isRecord },
 };
 

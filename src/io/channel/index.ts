@@ -2,8 +2,8 @@
  * The backchannel over WebSocket: one authenticated connection between the two servers, whichever of them
  * could dial. It carries frames, and the runtime interprets them.
  */
-export { channelFaults, ChannelFault } from './faults.ts';
+export { channelErrors, ChannelError } from './faults.ts';
 export { frameBytes, frameFrom } from './frame-codec.ts';
 export { backchannelOptions, pairIdentityOptions, peerOptions, type BackchannelOptions } from './options.ts';
-export { HttpQuestions } from './questions.ts';
-export { WsChannel, type WsChannelParts } from './ws-channel.ts';
+export { HttpPeerRpc } from './questions.ts';
+export { WsChannel, type WsChannelDeps } from './ws-channel.ts';

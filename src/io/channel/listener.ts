@@ -8,25 +8,25 @@ import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { WebSocketServer, type WebSocket } from 'ws';
 import type { Clock, Random } from '../../base/index.ts';
-import { ChannelFault, channelFaults } from './faults.ts';
+import { ChannelError, channelErrors } from './faults.ts';
 import { isSecure, keyedServer, TlsPort } from '../tls-port/index.ts';
-import { challengeText, judge, REFUSALS, type Credentials, type Refusal } from './proof.ts';
-import { Unproven } from './unproven.ts';
-import { nonceWith, type TlsMode, type Way } from './way.ts';
-import { addressText, textOf, webSocketOptions, type Address } from './web-socket.ts';
+import { challengeText, verifyResponse, REFUSALS, type PairCredentials, type HandshakeRefusal } from './proof.ts';
+import { UnauthenticatedSockets } from './unproven.ts';
+import { nonceWith, type TlsMode, type Encryption } from './way.ts';
+import { backchannelAddressText, webSocketText, webSocketOptions, type BackchannelAddress } from './web-socket.ts';
 
-export type ListenerEvents = Readonly<{
+export type BackchannelListenerEvents = Readonly<{
   /**
    * Called when a peer has authenticated. False refuses its connection, because another one is about to be
    * established.
    */
-  isWelcome: () => boolean;
+  shouldAccept: () => boolean;
   /** The welcome has been sent, and frames may follow it. */
-  entered: (socket: WebSocket, way: Way) => void;
-  refused: (refusal: Refusal, remote: string) => void;
-  strange: (remote: string, did: string) => void;
+  accepted: (socket: WebSocket, encryption: Encryption) => void;
+  refused: (refusal: HandshakeRefusal, remote: string) => void;
+  onStranger: (remote: string, did: string) => void;
   /** False if this is not one of the peer's requests. */
-  asked: (request: IncomingMessage, response: ServerResponse, proven: () => void) => boolean;
+  onRequest: (request: IncomingMessage, response: ServerResponse, authenticated: () => void) => boolean;
   /**
    * The port itself has an error, for example because the process has no file descriptors left. It continues
    * to listen.
@@ -43,23 +43,23 @@ const HTTP_HEADER_BYTES_MAX = 4 * 1024;
  */
 const BROKEN_OFF = ['ECONNRESET', 'EPIPE', 'HPE_INVALID_EOF_STATE'];
 
-export type ListenerParts = Credentials & Readonly<{ listen: Address; clock: Clock; random: Random }>;
+export type BackchannelListenerDeps = PairCredentials & Readonly<{ listen: BackchannelAddress; clock: Clock; random: Random }>;
 
-export class PairListener {
-  readonly #self: ListenerParts;
+export class BackchannelListener {
+  readonly #deps: BackchannelListenerDeps;
   readonly #tls: TlsMode;
-  readonly #events: ListenerEvents;
+  readonly #events: BackchannelListenerEvents;
   readonly #port: TlsPort;
-  readonly #unproven: Unproven;
+  readonly #unauthenticated: UnauthenticatedSockets;
   readonly #server: Server;
   readonly #upgrader = new WebSocketServer({ noServer: true, clientTracking: false, ...webSocketOptions });
 
-  constructor(self: ListenerParts, tls: TlsMode, events: ListenerEvents) {
-    this.#self = self;
+  constructor(deps: BackchannelListenerDeps, tls: TlsMode, events: BackchannelListenerEvents) {
+    this.#deps = deps;
     this.#tls = tls;
     this.#events = events;
-    this.#unproven = new Unproven(self.clock, (socket, did) => events.strange(remoteOf(socket), did));
-    // Node's own timeouts are off, because `Unproven` has one for everything.
+    this.#unauthenticated = new UnauthenticatedSockets(deps.clock, (socket, did) => events.onStranger(remoteOf(socket), did));
+    // Node's own timeouts are off, because `UnauthenticatedSockets` has one for everything.
     const limits = {
       maxHeaderSize: HTTP_HEADER_BYTES_MAX,
       requestTimeout: 0,
@@ -67,14 +67,14 @@ export class PairListener {
       keepAlive: true,
     };
     this.#server = createServer(limits, (request, response) => {
-      const proven = (): void => this.#unproven.proven(this.#port.carrierOf(request.socket));
-      if (this.#isEncryptedEnough(request.socket) && events.asked(request, response, proven)) return;
+      const authenticated = (): void => this.#unauthenticated.authenticated(this.#port.carrierOf(request.socket));
+      if (this.#isEncryptedEnough(request.socket) && events.onRequest(request, response, authenticated)) return;
       response.writeHead(426, { connection: 'close', upgrade: 'websocket', 'content-type': 'text/plain' });
       response.end('This is the backchannel of a Lockstep pair. It accepts only the other server.\n');
-      events.strange(remoteOf(request.socket), 'sent a plain HTTP request');
+      events.onStranger(remoteOf(request.socket), 'sent a plain HTTP request');
     });
     this.#port = this.#portFor(this.#server);
-    this.#server.on('connection', (socket) => this.#unproven.enter(socket));
+    this.#server.on('connection', (socket) => this.#unauthenticated.add(socket));
     this.#server.on('clientError', ({ code }: NodeJS.ErrnoException, stream) =>
       this.#failed(code, this.#port.carrierOf(stream)),
     );
@@ -87,7 +87,7 @@ export class PairListener {
 
   /** Makes clients that use TLS prove that they know the pair's secret before anything they send is read. */
   #portFor(server: Server): TlsPort {
-    const { pairName: name, secret } = this.#self;
+    const { pairName: name, secret } = this.#deps;
     const ofOtherPairs = new WeakSet();
     const options = keyedServer({ use: 'backchannel', name, secret }, (socket) => ofOtherPairs.add(socket));
     return new TlsPort(server, {
@@ -111,7 +111,7 @@ export class PairListener {
    */
   #failed(code = '', socket: Duplex): void {
     if (BROKEN_OFF.includes(code)) socket.destroy();
-    else this.#unproven.cutOff(socket, 'sent data that is not HTTP');
+    else this.#unauthenticated.reject(socket, 'sent data that is not HTTP');
   }
 
   #isEncryptedEnough(socket: Duplex): boolean {
@@ -120,11 +120,11 @@ export class PairListener {
 
   /** Fulfils when the port is bound; rejects with LS_CHANNEL_PORT. */
   open(): Promise<void> {
-    const { host, port } = this.#self.listen;
+    const { host, port } = this.#deps.listen;
     return new Promise((resolve, reject) => {
       const refused = (error: NodeJS.ErrnoException) => {
-        const text = channelFaults.LS_CHANNEL_PORT(addressText(this.#self.listen), listenFault(error));
-        reject(new ChannelFault('LS_CHANNEL_PORT', text));
+        const text = channelErrors.LS_CHANNEL_PORT(backchannelAddressText(this.#deps.listen), describeListenError(error));
+        reject(new ChannelError('LS_CHANNEL_PORT', text));
       };
       this.#server.once('error', refused);
       this.#server.listen({ host, port, exclusive: true }, () => {
@@ -136,15 +136,15 @@ export class PairListener {
   }
 
   /** Cuts off all connections that have not authenticated yet. */
-  dropUnproven(): void {
-    this.#unproven.clear();
+  dropUnauthenticated(): void {
+    this.#unauthenticated.clear();
   }
 
   /** Fulfils when the port is free and no connection is left. The caller must have ended the accepted ones. */
   close(): Promise<void> {
     return new Promise((resolve) => {
       this.#server.close(() => resolve());
-      this.#unproven.clear();
+      this.#unauthenticated.clear();
       this.#server.closeAllConnections();
     });
   }
@@ -152,27 +152,27 @@ export class PairListener {
   #challenge(socket: WebSocket, tcp: Socket): void {
     const carrier = this.#port.carrierOf(tcp);
     // A client that got through the TLS handshake knows the secret.
-    if (!isSecure(tcp)) this.#unproven.count(tcp);
-    const nonce = nonceWith(this.#self.random.id(), this.#tls);
+    if (!isSecure(tcp)) this.#unauthenticated.count(tcp);
+    const nonce = nonceWith(this.#deps.random.id(), this.#tls);
     const remote = remoteOf(tcp);
     // The client broke the rules of WebSocket. `ws` closes the connection itself.
-    socket.on('error', () => this.#unproven.cutOff(carrier, 'violated the WebSocket protocol'));
+    socket.on('error', () => this.#unauthenticated.reject(carrier, 'violated the WebSocket protocol'));
     socket.once('message', (data, isBinary) => {
       if (tcp.destroyed) return;
-      const judgement = judge(isBinary ? '' : textOf(data), this.#self, nonce);
-      if (judgement.kind === 'refused') {
-        const { refusal } = judgement;
+      const result = verifyResponse(isBinary ? '' : webSocketText(data), this.#deps, nonce);
+      if (result.kind === 'refused') {
+        const { refusal } = result;
         socket.close(REFUSALS[refusal]);
-        if (refusal === 'nonsense') this.#events.strange(remote, 'sent data that no Lockstep server sends');
+        if (refusal === 'nonsense') this.#events.onStranger(remote, 'sent data that no Lockstep server sends');
         else this.#events.refused(refusal, remote);
       } else if (!this.#isEncryptedEnough(tcp)) {
         // Only a server of the first release answers this challenge without TLS, and it understands this refusal.
         socket.close(REFUSALS.version);
         this.#events.refused('tls', remote);
-      } else if (this.#events.isWelcome()) {
-        this.#unproven.proven(carrier);
-        socket.send(judgement.welcome);
-        this.#events.entered(socket, isSecure(tcp) ? 'tls' : 'plain');
+      } else if (this.#events.shouldAccept()) {
+        this.#unauthenticated.authenticated(carrier);
+        socket.send(result.welcome);
+        this.#events.accepted(socket, isSecure(tcp) ? 'tls' : 'plain');
       } else socket.close(REFUSALS.crossed);
     });
     socket.send(challengeText(nonce));
@@ -182,9 +182,9 @@ export class PairListener {
 const remoteOf = (socket: Socket): string =>
   socket.remoteAddress === undefined
     ? 'someone'
-    : addressText({ host: socket.remoteAddress, port: socket.remotePort ?? 0 });
+    : backchannelAddressText({ host: socket.remoteAddress, port: socket.remotePort ?? 0 });
 
-function listenFault(error: NodeJS.ErrnoException): string {
+function describeListenError(error: NodeJS.ErrnoException): string {
   switch (error.code) {
     case 'EADDRINUSE':
       return 'the port is already in use';

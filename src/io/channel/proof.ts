@@ -14,8 +14,8 @@
  */
 import { createHmac } from 'node:crypto';
 import { otherServer, type Incarnation, type ServerName } from '../../core/pair/index.ts';
-import { isSameText } from '../tls-port/index.ts';
-import { is, isObject, isText, isWhole, shape } from './shape.ts';
+import { isSameSecret } from '../tls-port/index.ts';
+import { is, isObject, isString, isUnsignedInteger, shape } from './shape.ts';
 
 /** The version of these messages and of everything that follows them. Both servers must have the same. */
 const VERSION = 1;
@@ -33,17 +33,17 @@ export const REFUSALS = {
   /** One server requires TLS, and the other does not support it or has it turned off. */
   tls: 4007,
 } as const;
-export type Refusal = keyof typeof REFUSALS;
+export type HandshakeRefusal = keyof typeof REFUSALS;
 
 /** The refusal that belongs to a close code; null for every other code. */
-export function refusalOf(code: number): Refusal | null {
+export function refusalOfCloseCode(code: number): HandshakeRefusal | null {
   const found = Object.entries(REFUSALS).find(([, each]) => each === code);
   // The cast is safe, because the keys of the table are the refusals.
-  return found === undefined ? null : (found[0] as Refusal);
+  return found === undefined ? null : (found[0] as HandshakeRefusal);
 }
 
 /** Identifies this server, and holds the secret that it shares with its peer. */
-export type Credentials = Readonly<{
+export type PairCredentials = Readonly<{
   server: ServerName;
   incarnation: Incarnation;
   pairName: string;
@@ -51,7 +51,7 @@ export type Credentials = Readonly<{
 }>;
 
 type Challenge = Readonly<{ lockstep: typeof VERSION; nonce: string }>;
-type Answer = Readonly<{
+type DialerProof = Readonly<{
   lockstep: typeof VERSION;
   pair: string;
   server: ServerName;
@@ -61,16 +61,16 @@ type Answer = Readonly<{
 }>;
 type Welcome = Readonly<{ proof: string }>;
 
-const isChallenge = shape<Challenge>({ lockstep: is(VERSION), nonce: isText });
-const isAnswer = shape<Answer>({
+const isChallenge = shape<Challenge>({ lockstep: is(VERSION), nonce: isString });
+const isDialerProof = shape<DialerProof>({
   lockstep: is(VERSION),
-  pair: isText,
+  pair: isString,
   server: is('primary', 'secondary'),
-  incarnation: isText,
-  nonce: isText,
-  proof: isText,
+  incarnation: isString,
+  nonce: isString,
+  proof: isString,
 });
-const isWelcome = shape<Welcome>({ proof: isText });
+const isWelcome = shape<Welcome>({ proof: isString });
 
 /** The listener's first message. `nonce` must be fresh for each connection. */
 export const challengeText = (nonce: string): string =>
@@ -82,47 +82,47 @@ export function nonceIn(challenge: string): string {
   return isChallenge(read) ? read.nonce : '';
 }
 
-export type Answering =
+export type ChallengeResponse =
   | { kind: 'answer'; text: string; isWelcomedBy: (text: string) => boolean }
-  | { kind: 'refused'; refusal: Refusal };
+  | { kind: 'refused'; refusal: HandshakeRefusal };
 
 /** The dialer's answer to a challenge, with a function that checks the listener's welcome. */
-export function answerTo(challenge: string, self: Credentials, nonce: string): Answering {
+export function respondToChallenge(challenge: string, self: PairCredentials, nonce: string): ChallengeResponse {
   const read = parsed(challenge);
   if (isOtherVersion(read)) return { kind: 'refused', refusal: 'version' };
   if (!isChallenge(read)) return { kind: 'refused', refusal: 'nonsense' };
   const { server, incarnation, pairName: pair } = self;
-  const matter = { server, incarnation, pair, listenerNonce: read.nonce, dialerNonce: nonce };
-  const proof = proofOf('dialer', matter, self.secret);
+  const fields = { server, incarnation, pair, listenerNonce: read.nonce, dialerNonce: nonce };
+  const proof = proofOf('dialer', fields, self.secret);
   return {
     kind: 'answer',
-    text: JSON.stringify({ lockstep: VERSION, pair, server, incarnation, nonce, proof } satisfies Answer),
+    text: JSON.stringify({ lockstep: VERSION, pair, server, incarnation, nonce, proof } satisfies DialerProof),
     isWelcomedBy: (text) => {
       const welcome = parsed(text);
-      return isWelcome(welcome) && isSameText(welcome.proof, proofOf('listener', matter, self.secret));
+      return isWelcome(welcome) && isSameSecret(welcome.proof, proofOf('listener', fields, self.secret));
     },
   };
 }
 
-export type Judgement = { kind: 'proven'; welcome: string } | { kind: 'refused'; refusal: Refusal };
+export type HandshakeResult = { kind: 'proven'; welcome: string } | { kind: 'refused'; refusal: HandshakeRefusal };
 
 /** Checks the dialer's answer to the challenge with `nonce`, for the listener. */
-export function judge(answer: string, self: Credentials, nonce: string): Judgement {
-  const read = parsed(answer);
+export function verifyResponse(response: string, self: PairCredentials, nonce: string): HandshakeResult {
+  const read = parsed(response);
   if (isOtherVersion(read)) return { kind: 'refused', refusal: 'version' };
-  if (!isAnswer(read)) return { kind: 'refused', refusal: 'nonsense' };
+  if (!isDialerProof(read)) return { kind: 'refused', refusal: 'nonsense' };
   if (read.pair !== self.pairName) return { kind: 'refused', refusal: 'pairName' };
   if (read.incarnation === self.incarnation) return { kind: 'refused', refusal: 'self' };
   if (read.server === self.server) return { kind: 'refused', refusal: 'sameServer' };
-  const matter = { ...read, listenerNonce: nonce, dialerNonce: read.nonce };
-  if (!isSameText(read.proof, proofOf('dialer', matter, self.secret)))
+  const fields = { ...read, listenerNonce: nonce, dialerNonce: read.nonce };
+  if (!isSameSecret(read.proof, proofOf('dialer', fields, self.secret)))
     return { kind: 'refused', refusal: 'secret' };
-  const welcome: Welcome = { proof: proofOf('listener', matter, self.secret) };
+  const welcome: Welcome = { proof: proofOf('listener', fields, self.secret) };
   return { kind: 'proven', welcome: JSON.stringify(welcome) };
 }
 
 /** The values that both proofs cover. `server` and `incarnation` are the dialer's; the listener is the other server. */
-type Matter = Readonly<{
+type SignedFields = Readonly<{
   server: ServerName;
   incarnation: string;
   pair: string;
@@ -130,10 +130,10 @@ type Matter = Readonly<{
   dialerNonce: string;
 }>;
 
-function proofOf(role: 'dialer' | 'listener', matter: Matter, secret: string): string {
-  const { server, incarnation, pair, listenerNonce, dialerNonce } = matter;
+function proofOf(role: 'dialer' | 'listener', fields: SignedFields, secret: string): string {
+  const { server, incarnation, pair, listenerNonce, dialerNonce } = fields;
   // JSON, so that no two lists of values give the same text.
-  const said = JSON.stringify([
+  const signed = JSON.stringify([
     `lockstep backchannel ${VERSION}`,
     role,
     pair,
@@ -143,7 +143,7 @@ function proofOf(role: 'dialer' | 'listener', matter: Matter, secret: string): s
     listenerNonce,
     dialerNonce,
   ]);
-  return createHmac('sha256', secret).update(said).digest('hex');
+  return createHmac('sha256', secret).update(signed).digest('hex');
 }
 
 /** Null if the text is not JSON. */
@@ -157,4 +157,4 @@ function parsed(text: string): unknown {
 
 /** Every later release states its version too, whatever else its messages contain. */
 const isOtherVersion = (value: unknown): boolean =>
-  isObject(value) && isWhole(value['lockstep']) && value['lockstep'] !== VERSION;
+  isObject(value) && isUnsignedInteger(value['lockstep']) && value['lockstep'] !== VERSION;

@@ -20,85 +20,85 @@ import { connect as connectTls } from 'node:tls';
 import { pipeline, Readable } from 'node:stream';
 import { errorText } from '../../base/index.ts';
 import type { Incarnation } from '../../core/pair/index.ts';
-import type { Answer, Answerer, Bytes, PeerQuestions } from '../../ports/index.ts';
-import { isSameText, keyedClient } from '../tls-port/index.ts';
-import type { Way } from './way.ts';
-import type { Address } from './web-socket.ts';
+import type { RpcResult, RpcHandler, Bytes, PeerRpc } from '../../ports/index.ts';
+import { isSameSecret, keyedClient } from '../tls-port/index.ts';
+import type { Encryption } from './way.ts';
+import type { BackchannelAddress } from './web-socket.ts';
 
 const PATH = '/questions/';
-const QUESTION_BYTES_MAX = 16 * 1024 * 1024;
-const ANSWER_MS_MAX = 10_000;
+const REQUEST_BYTES_MAX = 16 * 1024 * 1024;
+const RESPONSE_TIMEOUT_MS = 10_000;
 /**
  * Requests that are sent at the same time may arrive out of order. This limits how far behind the highest
  * number one may be.
  */
-const DISORDER_MAX = 1_000;
+const REPLAY_WINDOW = 1_000;
 
 /** What the connected peer reported in its hello. */
-export type PeerKnown = Readonly<{ incarnation: Incarnation; answers: readonly string[] }>;
+export type PeerInfo = Readonly<{ incarnation: Incarnation; answers: readonly string[] }>;
 
-export type QuestionsParts = Readonly<{
+export type HttpPeerRpcDeps = Readonly<{
   incarnation: Incarnation;
   pairName: string;
   secret: string;
-  peer: Address;
+  peer: BackchannelAddress;
   /** Null while the peer is not connected. */
-  known: () => PeerKnown | null;
+  peerInfo: () => PeerInfo | null;
 }>;
 
-export class HttpQuestions implements PeerQuestions {
-  readonly #parts: QuestionsParts;
-  readonly #answerers = new Map<string, Answerer>();
-  #asked = 0;
+export class HttpPeerRpc implements PeerRpc {
+  readonly #deps: HttpPeerRpcDeps;
+  readonly #handlers = new Map<string, RpcHandler>();
+  #lastNumber = 0;
   /** The request numbers received so far from the peer's current process. */
-  #heard: Readonly<{ of: Incarnation; numbers: Set<number> }> | null = null;
+  #received: Readonly<{ of: Incarnation; numbers: Set<number> }> | null = null;
   #highest = 0;
-  #way: Way = 'plain';
+  #encryption: Encryption = 'plain';
 
-  constructor(parts: QuestionsParts) {
-    this.#parts = parts;
+  constructor(deps: HttpPeerRpcDeps) {
+    this.#deps = deps;
   }
 
   /** The subjects that this server lists in its hello. */
   get subjects(): readonly string[] {
-    return [...this.#answerers.keys()];
+    return [...this.#handlers.keys()];
   }
 
-  answer(subject: string, answerer: Answerer): void {
-    this.#answerers.set(subject, answerer);
+  handle(subject: string, handler: RpcHandler): void {
+    this.#handlers.set(subject, handler);
   }
 
   /** Called when the two servers have connected. Requests then use TLS if that connection does. */
-  met(way: Way): void {
-    this.#way = way;
+  setEncryption(encryption: Encryption): void {
+    this.#encryption = encryption;
   }
 
-  async ask(subject: string, question: unknown, msMax = ANSWER_MS_MAX): Promise<Answer<unknown>> {
-    const answer = await this.fetch(subject, question, msMax);
-    if (answer.kind !== 'answered') return answer;
+  async request(subject: string, payload: unknown, timeoutMs = RESPONSE_TIMEOUT_MS): Promise<RpcResult<unknown>> {
+    const result = await this.fetch(subject, payload, timeoutMs);
+    if (result.kind !== 'answered') return result;
     try {
-      return { kind: 'answered', value: JSON.parse(await textOf(answer.value)) };
+      return { kind: 'answered', value: JSON.parse(await textOf(result.value)) };
     } catch (failure) {
       return { kind: 'silent', why: `the other server's response was interrupted: ${errorText(failure)}` };
     }
   }
 
-  fetch(subject: string, question: unknown, msMax = ANSWER_MS_MAX): Promise<Answer<Bytes>> {
-    const { incarnation, peer, known } = this.#parts;
-    const there = known();
-    if (there === null) return Promise.resolve({ kind: 'silent', why: 'the other server is not connected' });
-    if (!there.answers.includes(subject))
+  fetch(subject: string, payload: unknown, timeoutMs = RESPONSE_TIMEOUT_MS): Promise<RpcResult<Bytes>> {
+    const { incarnation, peer, peerInfo } = this.#deps;
+    const info = peerInfo();
+    if (info === null) return Promise.resolve({ kind: 'silent', why: 'the other server is not connected' });
+    if (!info.answers.includes(subject))
       return Promise.resolve({
         kind: 'unknown',
         why: `the other server's release does not support requests about ${subject}. Upgrade it`,
       });
-    const body = Buffer.from(JSON.stringify(question ?? null));
-    const number = ++this.#asked;
+    const body = Buffer.from(JSON.stringify(payload ?? null));
+    const number = ++this.#lastNumber;
     const digest = digestOf(body);
-    const proof = this.#proof({ from: incarnation, to: there.incarnation, number, subject, digest });
+    const proof = this.#proof({ from: incarnation, to: info.incarnation, number, subject, digest });
     return new Promise((settle) => {
       const silent = (failure: Error): void => settle({ kind: 'silent', why: failure.message });
-      const asking = httpRequest(
+      const outgoing = httpRequest(
         {
           ...peer,
           method: 'POST',
@@ -111,18 +111,18 @@ export class HttpQuestions implements PeerQuestions {
           void textOf(response).then((why) => settle({ kind: 'refused', why }), silent);
         },
       );
-      asking.setTimeout(msMax, () =>
-        asking.destroy(new Error(`the other server has not responded for ${msMax} ms`)),
+      outgoing.setTimeout(timeoutMs, () =>
+        outgoing.destroy(new Error(`the other server has not responded for ${timeoutMs} ms`)),
       );
-      asking.once('error', silent);
-      asking.end(body);
+      outgoing.once('error', silent);
+      outgoing.end(body);
     });
   }
 
   /** Opens a new connection for each request. A reused one could lead to a process that has ended. */
   #connection(): RequestOptions {
-    const { peer, pairName: name, secret } = this.#parts;
-    if (this.#way === 'plain') return { agent: false };
+    const { peer, pairName: name, secret } = this.#deps;
+    if (this.#encryption === 'plain') return { agent: false };
     const key = keyedClient({ use: 'backchannel', name, secret });
     return { createConnection: () => connectTls({ ...peer, ...key }) };
   }
@@ -131,57 +131,57 @@ export class HttpQuestions implements PeerQuestions {
    * Returns false if the request is not an RPC. Calls `authenticated` once the peer has proven itself; from then
    * on, its deadline no longer applies.
    */
-  take(request: IncomingMessage, response: ServerResponse, proven: () => void): boolean {
+  accept(request: IncomingMessage, response: ServerResponse, authenticated: () => void): boolean {
     const { url = '', method, headers } = request;
     if (method !== 'POST' || !url.startsWith(PATH) || headers.authorization === undefined) return false;
-    this.#answer(request, response, proven).catch((failure: unknown) =>
+    this.#handle(request, response, authenticated).catch((failure: unknown) =>
       refuse(response, 500, errorText(failure)),
     );
     return true;
   }
 
-  async #answer(request: IncomingMessage, response: ServerResponse, proven: () => void): Promise<void> {
+  async #handle(request: IncomingMessage, response: ServerResponse, authenticated: () => void): Promise<void> {
     const subject = (request.url ?? '').slice(PATH.length);
     const [, number = '', digest = '', proof = ''] = (request.headers.authorization ?? '').split(' ');
-    const from = this.#parts.known()?.incarnation ?? null;
+    const from = this.#deps.peerInfo()?.incarnation ?? null;
     if (from === null)
       return refuse(response, 403, 'this server is not connected to the one that sent the request');
-    const matter = { from, to: this.#parts.incarnation, number: Number(number), subject, digest };
-    if (!isSameText(proof, this.#proof(matter)) || !this.#isNew(from, matter.number))
+    const fields = { from, to: this.#deps.incarnation, number: Number(number), subject, digest };
+    if (!isSameSecret(proof, this.#proof(fields)) || !this.#isNew(from, fields.number))
       return refuse(response, 403, 'the request does not prove that it comes from the other server');
-    proven();
-    const body = await bytesOf(request, QUESTION_BYTES_MAX);
+    authenticated();
+    const body = await bytesOf(request, REQUEST_BYTES_MAX);
     if (digestOf(body) !== digest) return refuse(response, 400, 'the request was modified in transit');
-    const answerer = this.#answerers.get(subject);
-    if (answerer === undefined)
+    const handler = this.#handlers.get(subject);
+    if (handler === undefined)
       return refuse(response, 404, `this server has no information about ${subject}`);
-    const answer = await answerer(JSON.parse(body.toString('utf8')));
+    const result = await handler(JSON.parse(body.toString('utf8')));
     response.writeHead(200, { connection: 'close' });
-    if (!isBytes(answer)) response.end(JSON.stringify(answer ?? null));
+    if (!isBytes(result)) response.end(JSON.stringify(result ?? null));
     // An error ends the connection, which shows the other server that the answer is incomplete.
-    else pipeline(Readable.from(answer), response, () => undefined);
+    else pipeline(Readable.from(result), response, () => undefined);
   }
 
   #isNew(of: Incarnation, number: number): boolean {
-    if (this.#heard?.of !== of) {
-      this.#heard = { of, numbers: new Set() };
+    if (this.#received?.of !== of) {
+      this.#received = { of, numbers: new Set() };
       this.#highest = 0;
     }
-    const { numbers } = this.#heard;
-    if (number <= this.#highest - DISORDER_MAX || numbers.has(number)) return false;
+    const { numbers } = this.#received;
+    if (number <= this.#highest - REPLAY_WINDOW || numbers.has(number)) return false;
     numbers.add(number);
     this.#highest = Math.max(this.#highest, number);
-    numbers.delete(this.#highest - DISORDER_MAX);
+    numbers.delete(this.#highest - REPLAY_WINDOW);
     return true;
   }
 
-  #proof({ from, to, number, subject, digest }: Matter): string {
-    const said = JSON.stringify(['lockstep question 1', from, to, number, subject, digest]);
-    return createHmac('sha256', this.#parts.secret).update(said).digest('hex');
+  #proof({ from, to, number, subject, digest }: SignedFields): string {
+    const signed = JSON.stringify(['lockstep question 1', from, to, number, subject, digest]);
+    return createHmac('sha256', this.#deps.secret).update(signed).digest('hex');
   }
 }
 
-type Matter = Readonly<{
+type SignedFields = Readonly<{
   from: Incarnation;
   to: Incarnation;
   number: number;

@@ -7,31 +7,31 @@ import type { Duplex } from 'node:stream';
 import type { Cancel, Clock } from '../../base/index.ts';
 
 /** An HTTP upgrade and two proofs take less than 2 KiB. The rest allows for long names. */
-export const UNPROVEN_BYTES_MAX = 8 * 1024;
+export const UNAUTHENTICATED_BYTES_MAX = 8 * 1024;
 /** Measured from the start of the connection to the proof. Two servers on a slow line need a tenth of it. */
-export const PROOF_TIMEOUT_MS = 3_000;
+export const HANDSHAKE_TIMEOUT_MS = 3_000;
 /**
  * Maximum number of unauthenticated sockets. Above it, the oldest is closed. The peer authenticates within
  * milliseconds, so a flood of idle connections can't keep it out.
  */
-const UNPROVEN_MAX = 64;
+const UNAUTHENTICATED_MAX = 64;
 
-export class Unproven {
+export class UnauthenticatedSockets {
   readonly #clock: Clock;
-  readonly #strange: (socket: Socket, did: string) => void;
+  readonly #onStranger: (socket: Socket, did: string) => void;
   readonly #waiting = new Map<Duplex, Readonly<{ socket: Socket; cancelDeadline: Cancel }>>();
 
   /** `onStranger` is called for each socket that is cut off because of what it did. */
-  constructor(clock: Clock, strange: (socket: Socket, did: string) => void) {
+  constructor(clock: Clock, onStranger: (socket: Socket, did: string) => void) {
     this.#clock = clock;
-    this.#strange = strange;
+    this.#onStranger = onStranger;
   }
 
   /** Adds a new socket and starts its deadline. */
-  enter(socket: Socket): void {
-    if (this.#waiting.size >= UNPROVEN_MAX) this.#waiting.keys().next().value?.destroy();
-    const cancelDeadline = this.#clock.after(PROOF_TIMEOUT_MS, () =>
-      this.cutOff(socket, `did not authenticate within ${PROOF_TIMEOUT_MS} ms`),
+  add(socket: Socket): void {
+    if (this.#waiting.size >= UNAUTHENTICATED_MAX) this.#waiting.keys().next().value?.destroy();
+    const cancelDeadline = this.#clock.after(HANDSHAKE_TIMEOUT_MS, () =>
+      this.reject(socket, `did not authenticate within ${HANDSHAKE_TIMEOUT_MS} ms`),
     );
     this.#waiting.set(socket, { socket, cancelDeadline });
     socket.on('close', () => this.#forget(socket));
@@ -47,16 +47,16 @@ export class Unproven {
   }
 
   /** Removes a socket that has authenticated as the peer. */
-  proven(stream: Duplex): void {
+  authenticated(stream: Duplex): void {
     this.#forget(stream);
     stream.off('data', this.#counted);
   }
 
   /** Closes the socket and reports why. Does nothing if it has authenticated or is already closed. */
-  cutOff(stream: Duplex, did: string): void {
+  reject(stream: Duplex, did: string): void {
     const socket = this.#forget(stream);
     if (socket === null) return;
-    this.#strange(socket, did);
+    this.#onStranger(socket, did);
     socket.destroy();
   }
 
@@ -75,10 +75,10 @@ export class Unproven {
 
   // A listener gets its socket as `this`, so one function serves all sockets and can be removed again.
   readonly #counted = (() => {
-    const cutOff = (socket: Socket) =>
-      this.cutOff(socket, `sent more than ${UNPROVEN_BYTES_MAX} bytes without authenticating`);
+    const reject = (socket: Socket) =>
+      this.reject(socket, `sent more than ${UNAUTHENTICATED_BYTES_MAX} bytes without authenticating`);
     return function (this: Socket) {
-      if (this.bytesRead > UNPROVEN_BYTES_MAX) cutOff(this);
+      if (this.bytesRead > UNAUTHENTICATED_BYTES_MAX) reject(this);
     };
   })();
 }

@@ -9,21 +9,21 @@ import type { BackchannelOptions } from './options.ts';
 export type TlsMode = BackchannelOptions['tls'];
 
 /** Whether a connection is encrypted. */
-export type Way = 'tls' | 'plain';
+export type Encryption = 'tls' | 'plain';
 
 export const nonceWith = (id: string, tls: TlsMode): string => `${id} tls:${tls}`;
 
 export function tlsIn(nonce: string): TlsMode {
-  const [, said] = nonce.split(' tls:');
-  return said === 'offered' || said === 'required' ? said : 'off';
+  const [, mode] = nonce.split(' tls:');
+  return mode === 'offered' || mode === 'required' ? mode : 'off';
 }
 
 /**
  * `isLocal`: both servers are on one machine, where nobody else can listen. They then encrypt only if one of
  * them has `required`.
  */
-export function wayBetween(own: TlsMode, peers: TlsMode, isNear: boolean): Way | 'none' {
+export function negotiateEncryption(own: TlsMode, peers: TlsMode, isLocal: boolean): Encryption | 'none' {
   const modes = [own, peers];
   if (modes.includes('required')) return modes.includes('off') ? 'none' : 'tls';
-  return modes.includes('off') || isNear ? 'plain' : 'tls';
+  return modes.includes('off') || isLocal ? 'plain' : 'tls';
 }

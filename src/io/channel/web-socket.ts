@@ -11,15 +11,15 @@ export const FRAME_BYTES_MAX = 64 * 1024 * 1024;
  */
 export const webSocketOptions = { perMessageDeflate: false, maxPayload: FRAME_BYTES_MAX } as const;
 
-export type Address = Readonly<{ host: string; port: number }>;
+export type BackchannelAddress = Readonly<{ host: string; port: number }>;
 
 /** Formats an address as in a URL. */
-export const addressText = ({ host, port }: Address): string =>
+export const backchannelAddressText = ({ host, port }: BackchannelAddress): string =>
   isIPv6(host) ? `[${host}]:${port}` : `${host}:${port}`;
 
 /** Accepts an address as the system writes it, which may be IPv4 in the form of IPv6. */
-export const isLoopback = (address: string | undefined): boolean =>
+export const isLoopbackIp = (address: string | undefined): boolean =>
   address !== undefined && /^(::ffff:)?127\.|^::1$/.test(address);
 
 /** The content of a text message; empty if it is not text. `ws` passes one Buffer by default. */
-export const textOf = (data: RawData): string => (Buffer.isBuffer(data) ? data.toString('utf8') : '');
+export const webSocketText = (data: RawData): string => (Buffer.isBuffer(data) ? data.toString('utf8') : '');

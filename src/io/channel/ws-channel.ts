@@ -15,18 +15,18 @@
  * ended is over).
  */
 import type { RawData, WebSocket } from 'ws';
-import { assert, RareWarnings, type Cancel, type Clock, type Log, type Random } from '../../base/index.ts';
+import { assert, ThrottledWarnings, type Cancel, type Clock, type Log, type Random } from '../../base/index.ts';
 import type { Frame } from '../../core/pair/index.ts';
 import type { Channel, ChannelEvents } from '../../ports/index.ts';
-import { Dial, type DialEnding } from './dialer.ts';
-import { channelFaults, type ChannelFaultCode } from './faults.ts';
+import { Dial, type DialResult } from './dialer.ts';
+import { channelErrors, type ChannelErrorCode } from './faults.ts';
 import { frameBytes, frameFrom } from './frame-codec.ts';
-import { PairListener } from './listener.ts';
+import { BackchannelListener } from './listener.ts';
 import type { BackchannelOptions } from './options.ts';
-import type { HttpQuestions } from './questions.ts';
-import type { Credentials, Refusal } from './proof.ts';
-import type { Way } from './way.ts';
-import { FRAME_BYTES_MAX, addressText, type Address } from './web-socket.ts';
+import type { HttpPeerRpc } from './questions.ts';
+import type { PairCredentials, HandshakeRefusal } from './proof.ts';
+import type { Encryption } from './way.ts';
+import { FRAME_BYTES_MAX, backchannelAddressText, type BackchannelAddress } from './web-socket.ts';
 
 /**
  * The secondary lets the primary dial first. If both start together or lose each other, their attempts then
@@ -34,7 +34,7 @@ import { FRAME_BYTES_MAX, addressText, type Address } from './web-socket.ts';
  */
 const SECONDARY_PAUSE_MS = 150;
 
-const FAULT_OF = {
+const ERROR_CODE_OF = {
   nonsense: 'LS_CHANNEL_NOT_LOCKSTEP',
   version: 'LS_CHANNEL_VERSION',
   pairName: 'LS_CHANNEL_PAIR_NAME',
@@ -42,49 +42,49 @@ const FAULT_OF = {
   sameServer: 'LS_CHANNEL_SAME_SERVER',
   secret: 'LS_CHANNEL_SECRET',
   tls: 'LS_CHANNEL_TLS',
-} as const satisfies Record<Exclude<Refusal, 'crossed'>, ChannelFaultCode>;
+} as const satisfies Record<Exclude<HandshakeRefusal, 'crossed'>, ChannelErrorCode>;
 
-export type WsChannelParts = Credentials &
+export type WsChannelDeps = PairCredentials &
   Readonly<{
-    listen: Address;
-    peer: Address;
+    listen: BackchannelAddress;
+    peer: BackchannelAddress;
     options: Pick<BackchannelOptions, 'dialInterval' | 'tls'>;
     /** Takes the peer's requests that do not come as frames. */
-    questions?: Pick<HttpQuestions, 'take' | 'met'>;
+    rpc?: Pick<HttpPeerRpc, 'accept' | 'setEncryption'>;
     clock: Clock;
     random: Random;
     log: Log;
   }>;
 
 export class WsChannel implements Channel {
-  readonly #parts: WsChannelParts;
-  readonly #warnings: RareWarnings;
-  readonly #listener: PairListener;
+  readonly #deps: WsChannelDeps;
+  readonly #warnings: ThrottledWarnings;
+  readonly #listener: BackchannelListener;
   /** Null before `open` and from `close` on. */
   #events: ChannelEvents | null = null;
   /** The current connection. */
-  #present: WebSocket | null = null;
+  #current: WebSocket | null = null;
   #dial: Dial | null = null;
   #dialledAt = -Infinity;
   #cancelDialling: Cancel = () => undefined;
 
-  constructor(parts: WsChannelParts) {
-    this.#parts = parts;
-    this.#warnings = new RareWarnings(parts.clock, parts.log);
-    this.#listener = new PairListener(parts, parts.options.tls, {
-      isWelcome: () =>
-        this.#events !== null && !(parts.server === 'primary' && this.#dial?.isProving === true),
-      entered: (socket, way) => this.#enter(socket, way),
+  constructor(deps: WsChannelDeps) {
+    this.#deps = deps;
+    this.#warnings = new ThrottledWarnings(deps.clock, deps.log);
+    this.#listener = new BackchannelListener(deps, deps.options.tls, {
+      shouldAccept: () =>
+        this.#events !== null && !(deps.server === 'primary' && this.#dial?.isProving === true),
+      accepted: (socket, encryption) => this.#adopt(socket, encryption),
       refused: (refusal, remote) => this.#warnOf(refusal, remote),
-      strange: (remote, did) =>
-        this.#warnings.warn('LS_CHANNEL_STRANGER', channelFaults.LS_CHANNEL_STRANGER(remote, did)),
-      asked: (request, response, proven) => parts.questions?.take(request, response, proven) ?? false,
+      onStranger: (remote, did) =>
+        this.#warnings.warn('LS_CHANNEL_STRANGER', channelErrors.LS_CHANNEL_STRANGER(remote, did)),
+      onRequest: (request, response, proven) => deps.rpc?.accept(request, response, proven) ?? false,
       failed: (why) =>
-        this.#warnings.warn('LS_CHANNEL_PORT', channelFaults.LS_CHANNEL_PORT(addressText(parts.listen), why)),
+        this.#warnings.warn('LS_CHANNEL_PORT', channelErrors.LS_CHANNEL_PORT(backchannelAddressText(deps.listen), why)),
     });
   }
 
-  /** Rejects with `ChannelFault` LS_CHANNEL_PORT, and then nothing is running. May be called only once. */
+  /** Rejects with `ChannelError` LS_CHANNEL_PORT, and then nothing is running. May be called only once. */
   async open(events: ChannelEvents): Promise<void> {
     assert(this.#events === null, 'the channel is open');
     await this.#listener.open();
@@ -93,52 +93,52 @@ export class WsChannel implements Channel {
   }
 
   send(frame: Frame): void {
-    const socket = this.#present;
+    const socket = this.#current;
     if (socket === null) return;
     const bytes = frameBytes(frame);
     if (bytes.length <= FRAME_BYTES_MAX) socket.send(bytes);
     else {
       this.#warnings.warn(
         'LS_CHANNEL_FRAME_SIZE',
-        channelFaults.LS_CHANNEL_FRAME_SIZE(bytes.length, FRAME_BYTES_MAX),
+        channelErrors.LS_CHANNEL_FRAME_SIZE(bytes.length, FRAME_BYTES_MAX),
       );
       this.drop('a frame was too long');
     }
   }
 
   backlog(): number {
-    return this.#present?.bufferedAmount ?? 0;
+    return this.#current?.bufferedAmount ?? 0;
   }
 
   /** Ends the connection immediately. `lost` is called before anything else happens, but not within this call. */
   drop(why: string): void {
-    if (this.#leave() === null) return;
+    if (this.#disconnect() === null) return;
     queueMicrotask(() => this.#events?.lost(why));
   }
 
   /** Closes the channel, which reports nothing from now on. Fulfils when the port is free. */
   async close(): Promise<void> {
     this.#events = null;
-    this.#leave();
+    this.#disconnect();
     this.#stopDialling();
     await this.#listener.close();
   }
 
-  #enter(socket: WebSocket, way: Way): void {
-    if (this.#present !== null) this.#lose(this.#present, 'the other server connected again');
+  #adopt(socket: WebSocket, encryption: Encryption): void {
+    if (this.#current !== null) this.#lose(this.#current, 'the other server connected again');
     // The listener that was told of the loss may have closed the channel.
     if (this.#events === null) {
       socket.terminate();
       return;
     }
     this.#stopDialling();
-    this.#present = socket;
-    this.#parts.questions?.met(way);
-    this.#listener.dropUnproven();
+    this.#current = socket;
+    this.#deps.rpc?.setEncryption(encryption);
+    this.#listener.dropUnauthenticated();
     socket.on('message', (data, isBinary) => this.#receive(socket, data, isBinary));
     socket.on('error', (error: NodeJS.ErrnoException) => {
       const code = error.code ?? error.message;
-      if (code.startsWith('WS_ERR_') && this.#present === socket) this.#warnOfFrame(error.message);
+      if (code.startsWith('WS_ERR_') && this.#current === socket) this.#warnOfFrame(error.message);
       this.#lose(socket, `the connection failed (${code})`);
     });
     socket.on('close', () => this.#lose(socket, 'the other server closed the connection'));
@@ -146,7 +146,7 @@ export class WsChannel implements Channel {
   }
 
   #receive(socket: WebSocket, data: RawData, isBinary: boolean): void {
-    if (this.#present !== socket) return;
+    if (this.#current !== socket) return;
     const frame = isBinary && Buffer.isBuffer(data) ? frameFrom(data) : null;
     if (frame !== null) this.#events?.frame(frame);
     else {
@@ -156,15 +156,15 @@ export class WsChannel implements Channel {
   }
 
   #lose(socket: WebSocket, why: string): void {
-    if (this.#present !== socket) return;
-    this.#leave();
+    if (this.#current !== socket) return;
+    this.#disconnect();
     this.#events?.lost(why);
   }
 
   /** Ends the current connection and starts to dial. Null if there was none. */
-  #leave(): WebSocket | null {
-    const socket = this.#present;
-    this.#present = null;
+  #disconnect(): WebSocket | null {
+    const socket = this.#current;
+    this.#current = null;
     socket?.terminate();
     if (socket !== null) this.#dialSoon();
     return socket;
@@ -173,46 +173,46 @@ export class WsChannel implements Channel {
   /** Dials after a pause, even if connections are established and lost again immediately. */
   #dialSoon(): void {
     if (this.#events === null) return;
-    const { server, options, clock } = this.#parts;
+    const { server, options, clock } = this.#deps;
     const pause = server === 'primary' ? 0 : SECONDARY_PAUSE_MS;
     const next = this.#dialledAt + options.dialInterval - clock.now();
     this.#cancelDialling();
     this.#cancelDialling = clock.after(Math.max(pause, next), () => {
       this.#dialledAt = clock.now();
-      this.#dial = new Dial(this.#parts, options.tls, (ending) => this.#dialled(ending));
+      this.#dial = new Dial(this.#deps, options.tls, (result) => this.#dialled(result));
     });
   }
 
   #stopDialling(): void {
     this.#cancelDialling();
-    this.#dial?.giveUp();
+    this.#dial?.abort();
     this.#dial = null;
   }
 
-  #dialled(ending: DialEnding): void {
+  #dialled(result: DialResult): void {
     this.#dial = null;
-    if (ending.kind === 'proven') {
-      this.#enter(ending.socket, ending.way);
+    if (result.kind === 'proven') {
+      this.#adopt(result.socket, result.encryption);
       return;
     }
-    const { host, port } = this.#parts.peer;
-    const peer = addressText({ host, port });
-    if (ending.kind === 'refused') this.#warnOf(ending.refusal, peer);
-    if (ending.kind === 'notLockstep')
-      this.#warnings.warn('LS_CHANNEL_NOT_LOCKSTEP', channelFaults.LS_CHANNEL_NOT_LOCKSTEP(peer));
-    if (ending.kind === 'unknownHost')
-      this.#warnings.warn('LS_CHANNEL_PEER_ADDRESS', channelFaults.LS_CHANNEL_PEER_ADDRESS(host));
+    const { host, port } = this.#deps.peer;
+    const peer = backchannelAddressText({ host, port });
+    if (result.kind === 'refused') this.#warnOf(result.refusal, peer);
+    if (result.kind === 'notLockstep')
+      this.#warnings.warn('LS_CHANNEL_NOT_LOCKSTEP', channelErrors.LS_CHANNEL_NOT_LOCKSTEP(peer));
+    if (result.kind === 'unknownHost')
+      this.#warnings.warn('LS_CHANNEL_PEER_ADDRESS', channelErrors.LS_CHANNEL_PEER_ADDRESS(host));
     this.#dialSoon();
-    if (ending.kind === 'nobody') this.#events?.refused();
+    if (result.kind === 'nobody') this.#events?.refused();
   }
 
-  #warnOf(refusal: Refusal, peer: string): void {
+  #warnOf(refusal: HandshakeRefusal, peer: string): void {
     if (refusal === 'crossed') return;
-    const code = FAULT_OF[refusal];
-    this.#warnings.warn(code, channelFaults[code](peer, this.#parts.server));
+    const code = ERROR_CODE_OF[refusal];
+    this.#warnings.warn(code, channelErrors[code](peer, this.#deps.server));
   }
 
   #warnOfFrame(why: string): void {
-    this.#warnings.warn('LS_CHANNEL_FRAME', channelFaults.LS_CHANNEL_FRAME(why));
+    this.#warnings.warn('LS_CHANNEL_FRAME', channelErrors.LS_CHANNEL_FRAME(why));
   }
 }

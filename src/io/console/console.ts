@@ -7,17 +7,17 @@ import { once } from 'node:events';
 import { Writable } from 'node:stream';
 import winston from 'winston';
 import { errorText, type Log, type LogLevel, type LogLine } from '../../base/index.ts';
-import { forOwnPair } from '../system/index.ts';
-import { consoleFaults } from './faults.ts';
+import { withOwnInstanceHints } from '../system/index.ts';
+import { logErrors } from './faults.ts';
 import { jsonLine, textLine, type LineStyle } from './line.ts';
-import { patientOutput } from './patient-output.ts';
+import { nonBlockingOutput } from './patient-output.ts';
 import { rotatingFile } from './rotating-file.ts';
 
 /** Maximum size of the lines that wait in memory while the disk hangs. */
 const WAITING_BYTES_MAX = 16 * 1024 * 1024;
-const PATIENCE_MS = 2_000;
+const DRAIN_TIMEOUT_MS = 2_000;
 
-export type ConsoleOptions = Readonly<{
+export type ServerLogOptions = Readonly<{
   /**
    * Written to every JSON line. Text lines get no name here; a program that shows two servers in one terminal
    * adds a prefix.
@@ -36,7 +36,7 @@ export type ConsoleOptions = Readonly<{
   output: Writable;
 }>;
 
-export interface Console extends Log {
+export interface ServerLog extends Log {
   /** Opens the log file again if it was moved or removed. The next line does so too. */
   reopenFile(): void;
   /**
@@ -47,7 +47,7 @@ export interface Console extends Log {
 }
 
 /** Opens the log, with its file if the profile has one. Never throws because of the file. */
-export function openConsole(options: ConsoleOptions): Console {
+export function openServerLog(options: ServerLogOptions): ServerLog {
   const style: LineStyle = {
     server: options.server,
     secrets: options.secrets.filter((secret) => secret !== ''),
@@ -58,8 +58,8 @@ export function openConsole(options: ConsoleOptions): Console {
     return form(line as LogLine, new Date(), style); // Only the method below creates these.
   });
   const file = options.file === '' ? null : openFile(options);
-  const output = patientOutput(options.output, (count) => {
-    const text = consoleFaults.LS_CONSOLE_HELD(count);
+  const output = nonBlockingOutput(options.output, (count) => {
+    const text = logErrors.LS_CONSOLE_HELD(count);
     return `${form({ level: 'warn', code: 'LS_CONSOLE_HELD', text }, new Date(), style)}\n`;
   });
   const streams = file === null ? [output] : [output, bounded(file.stream, options)];
@@ -73,17 +73,17 @@ export function openConsole(options: ConsoleOptions): Console {
     transports,
   });
   return {
-    say: (line) => {
-      logger.log({ level: line.level, message: line.text, line: { ...line, text: forOwnPair(line.text) } });
+    write: (line) => {
+      logger.log({ level: line.level, message: line.text, line: { ...line, text: withOwnInstanceHints(line.text) } });
     },
     reopenFile: () => void file?.stream.write(''),
     close: async () => {
-      const passedOn = Promise.all(transports.map((transport) => once(transport, 'finish')));
+      const flushed = Promise.all(transports.map((transport) => once(transport, 'finish')));
       logger.end();
-      await passedOn;
+      await flushed;
       await Promise.all([
         new Promise<void>((settle) => output.end(() => settle())),
-        file === null ? null : ended(file),
+        file === null ? null : closeFile(file),
       ]);
     },
   };
@@ -92,20 +92,20 @@ export function openConsole(options: ConsoleOptions): Console {
 /** `refused`: number of lines that the disk has refused. */
 type LogFile = Readonly<{ stream: Writable; refused: () => number }>;
 
-function openFile(options: ConsoleOptions): LogFile {
+function openFile(options: ServerLogOptions): LogFile {
   let refused = 0;
-  const tell = onlyOnce((error: unknown) => tellOfFile(options, error));
+  const report = onlyOnce((error: unknown) => reportFileError(options, error));
   const failed = (error: unknown): void => {
     refused += 1;
-    tell(error);
+    report(error);
   };
   const { file: path, fileSizeMax: sizeMax, filesMax } = options;
   return { stream: rotatingFile({ path, sizeMax, filesMax, failed }), refused: () => refused };
 }
 
 /** Drops lines while too many are waiting for the disk. */
-function bounded(file: Writable, options: ConsoleOptions): Writable {
-  const lost = onlyOnce(() => tellOfFile(options, new Error('the disk is not responding')));
+function bounded(file: Writable, options: ServerLogOptions): Writable {
+  const lost = onlyOnce(() => reportFileError(options, new Error('the disk is not responding')));
   return new Writable({
     write: (line: Buffer, _encoding, next) => {
       if (file.writableLength < WAITING_BYTES_MAX) file.write(line);
@@ -116,14 +116,14 @@ function bounded(file: Writable, options: ConsoleOptions): Writable {
 }
 
 /** Fulfils when everything is written, or when the disk has taken nothing for a while. */
-function ended({ stream, refused }: LogFile): Promise<void> {
+function closeFile({ stream, refused }: LogFile): Promise<void> {
   return new Promise((settle) => {
-    let [left, former] = [stream.writableLength, refused()];
+    let [left, previous] = [stream.writableLength, refused()];
     const timer = setInterval(() => {
       // A disk that hangs refuses the waiting lines one by one, each after a second.
-      if (stream.writableLength >= left || refused() > former) done();
-      [left, former] = [stream.writableLength, refused()];
-    }, PATIENCE_MS);
+      if (stream.writableLength >= left || refused() > previous) done();
+      [left, previous] = [stream.writableLength, refused()];
+    }, DRAIN_TIMEOUT_MS);
     const done = (): void => {
       clearInterval(timer);
       settle();
@@ -132,8 +132,8 @@ function ended({ stream, refused }: LogFile): Promise<void> {
   });
 }
 
-function tellOfFile({ server, file }: ConsoleOptions, error: unknown): void {
-  process.stderr.write(`${server}: ${consoleFaults.LS_LOG_FILE(file, errorText(error))} [LS_LOG_FILE]\n`);
+function reportFileError({ server, file }: ServerLogOptions, error: unknown): void {
+  process.stderr.write(`${server}: ${logErrors.LS_LOG_FILE(file, errorText(error))} [LS_LOG_FILE]\n`);
 }
 
 function onlyOnce<A extends unknown[]>(act: (...args: A) => void): (...args: A) => void {

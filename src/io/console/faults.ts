@@ -3,7 +3,7 @@
  * has failed.
  */
 
-export const consoleFaults = {
+export const logErrors = {
   LS_LOG_FILE: (file: string, why: string) =>
     `console lines can't be written to ${file} (${why}). The console continues without the file. Check log.file, its permissions and the free disk space`,
   LS_CONSOLE_HELD: (count: number) =>

@@ -8,42 +8,42 @@ import { Writable } from 'node:stream';
 /** Maximum size of the lines that wait for the reader. */
 const WAITING_BYTES_MAX = 1024 * 1024;
 /** When the stream ends, the remaining lines are dropped once the reader has taken nothing for this long. */
-const PATIENCE_MS = 3_000;
+const DRAIN_TIMEOUT_MS = 3_000;
 
 /**
  * `missing` makes the line that shows how many were dropped. Ending the stream waits for the reader; `output`
  * stays open.
  */
-export function patientOutput(output: Writable, missing: (count: number) => string): Writable {
+export function nonBlockingOutput(output: Writable, missing: (count: number) => string): Writable {
   let dropped = 0;
-  const tellDropped = (): void => {
+  const reportDropped = (): void => {
     if (dropped === 0) return;
     const count = dropped;
     dropped = 0;
     output.write(missing(count));
   };
-  output.on('drain', tellDropped);
+  output.on('drain', reportDropped);
   return new Writable({
     write: (line: Buffer, _encoding, next) => {
       if (output.writableLength >= WAITING_BYTES_MAX) dropped += 1;
       else {
-        tellDropped();
+        reportDropped();
         output.write(line);
       }
       next();
     },
     final: (next) => {
-      void allTaken(output).then(() => {
-        tellDropped();
-        output.off('drain', tellDropped);
+      void drained(output).then(() => {
+        reportDropped();
+        output.off('drain', reportDropped);
         next();
       });
     },
   });
 }
 
-/** Fulfils when the reader has taken everything, or nothing for `PATIENCE_MS`. */
-function allTaken(output: Writable): Promise<void> {
+/** Fulfils when the reader has taken everything, or nothing for `DRAIN_TIMEOUT_MS`. */
+function drained(output: Writable): Promise<void> {
   if (output.writableLength === 0) return Promise.resolve();
   return new Promise((resolve) => {
     let left = output.writableLength;
@@ -51,7 +51,7 @@ function allTaken(output: Writable): Promise<void> {
       const now = output.writableLength;
       if (now >= left) done();
       left = now;
-    }, PATIENCE_MS);
+    }, DRAIN_TIMEOUT_MS);
     const done = (): void => {
       clearInterval(timer);
       resolve();
@@ -67,7 +67,7 @@ type Blocking = Readonly<{ _handle?: Readonly<{ setBlocking?: (isBlocking: boole
  * Stops Node from waiting until a terminal has taken each line, because a paused terminal would then stop the
  * whole process. Returns a function that restores the waiting.
  */
-export function neverWaitFor(streams: readonly Writable[]): () => void {
+export function setNonBlocking(streams: readonly Writable[]): () => void {
   const set = (isBlocking: boolean): void => {
     // Pipes and files have no such switch, or don't need it.
     for (const stream of streams) (stream as Blocking)._handle?.setBlocking?.(isBlocking);

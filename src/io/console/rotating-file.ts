@@ -10,7 +10,7 @@ import { dirname } from 'node:path';
 import { Writable } from 'node:stream';
 import { nullIfMissing } from '../../base/index.ts';
 import { mkdir, open, rename, rm, stat, type SideFile } from '../side/index.ts';
-import { madePrivateDirectory, PRIVATE_FILE } from '../system/index.ts';
+import { makePrivateDirectory, PRIVATE_FILE } from '../system/index.ts';
 
 export type RotatingFileOptions = Readonly<{
   path: string;
@@ -38,31 +38,31 @@ type OpenFile = {
  * directory is created.
  */
 export function rotatingFile(options: RotatingFileOptions): Writable {
-  let present: OpenFile | null = null;
+  let current: OpenFile | null = null;
   const append = async (line: Buffer): Promise<void> => {
-    present = present === null ? await openFile(options.path) : await stillThere(present, options);
-    if (present.isFile && present.size > 0 && present.size + line.length > options.sizeMax) {
-      const { handle } = present;
-      const former = await handle.stat();
-      present = null;
+    current = current === null ? await openFile(options.path) : await reopenIfMoved(current, options);
+    if (current.isFile && current.size > 0 && current.size + line.length > options.sizeMax) {
+      const { handle } = current;
+      const previous = await handle.stat();
+      current = null;
       await handle.close();
-      await shift(options);
-      present = await nextFile(options.path, former);
+      await rotate(options);
+      current = await nextFile(options.path, previous);
       const head = Buffer.from(options.head?.() ?? '');
-      if (head.length > 0) await present.handle.appendFile(head);
-      present.size += head.length;
+      if (head.length > 0) await current.handle.appendFile(head);
+      current.size += head.length;
     }
-    const { handle } = present;
+    const { handle } = current;
     await handle.appendFile(line).catch((error: unknown) => {
       // The next line opens the file again, because the process that had it open may have ended.
-      present = null;
+      current = null;
       handle.close().catch(() => undefined);
       throw error;
     });
-    present.size += line.length;
+    current.size += line.length;
   };
   const close = async (): Promise<void> => {
-    await present?.handle.close();
+    await current?.handle.close();
   };
   /** Reports an error, which never ends the stream. */
   const then = (act: Promise<void>, next: () => void): void => {
@@ -75,7 +75,7 @@ export function rotatingFile(options: RotatingFileOptions): Writable {
 }
 
 async function openFile(path: string): Promise<OpenFile> {
-  await madePrivateDirectory(dirname(path), mkdir);
+  await makePrivateDirectory(dirname(path), mkdir);
   const { O_WRONLY, O_APPEND, O_CREAT, O_NONBLOCK } = constants;
   // Without O_NONBLOCK, a pipe that has no reader would block. With it, the pipe refuses immediately.
   const handle = await open(path, O_WRONLY | O_APPEND | O_CREAT | O_NONBLOCK, PRIVATE_FILE);
@@ -109,26 +109,26 @@ async function nextFile(
  * Returns the open file, or a new one if it was moved or removed. If no new one can be opened, the old file
  * is still used.
  */
-async function stillThere(present: OpenFile, { path, failed }: RotatingFileOptions): Promise<OpenFile> {
-  if (!present.isFile) return present;
+async function reopenIfMoved(current: OpenFile, { path, failed }: RotatingFileOptions): Promise<OpenFile> {
+  if (!current.isFile) return current;
   const found = await stat(path).catch(() => null);
-  if (found !== null && found.dev === present.dev && found.ino === present.ino) {
+  if (found !== null && found.dev === current.dev && found.ino === current.ino) {
     // The file may have been emptied.
-    present.size = found.size;
-    return present;
+    current.size = found.size;
+    return current;
   }
   try {
-    const next = await nextFile(path, await present.handle.stat());
-    await present.handle.close();
+    const next = await nextFile(path, await current.handle.stat());
+    await current.handle.close();
     return next;
   } catch (error) {
     failed(error);
-    return present;
+    return current;
   }
 }
 
 /** Renames every file to the next number, from the oldest, which is overwritten, to the current one. */
-async function shift({ path, filesMax }: RotatingFileOptions): Promise<void> {
+async function rotate({ path, filesMax }: RotatingFileOptions): Promise<void> {
   const name = (number: number): string => (number === 0 ? path : `${path}.${number}`);
   if (filesMax === 1) await rm(path);
   for (let number = filesMax - 1; number > 0; number -= 1) {

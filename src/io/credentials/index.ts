@@ -3,4 +3,4 @@
  * it accepts.
  */
 export { authoritiesIn, trustedAuthorities } from './authorities.ts';
-export { passwordFile, tokenFile } from './password-file.ts';
+export { readPasswordFile, readTokenFile } from './password-file.ts';

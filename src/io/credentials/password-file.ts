@@ -1,23 +1,23 @@
 /** Reads a password or token from the first line of a file, whatever program saved it. */
-import { oddCharacter, savedText, whyNotRead } from '../../base/index.ts';
+import { findSuspiciousCharacter, decodeText, whyUnreadable } from '../../base/index.ts';
 import { readFile, stat } from '../side/index.ts';
 
 /**
  * Removes trailing white space, because it is invisible in an editor. Rejects with a sentence that names the file,
  * and never the password.
  */
-export async function passwordFile(file: string): Promise<string> {
-  const why = whyNotRead(await stat(file));
+export async function readPasswordFile(file: string): Promise<string> {
+  const why = whyUnreadable(await stat(file));
   if (why !== null) throw new Error(`${file} can't be read: ${why}`);
-  const text = savedText(await readFile(file)).trimEnd();
+  const text = decodeText(await readFile(file)).trimEnd();
   if (text === '') throw new Error(`${file} is empty. It must contain the password`);
   if (/[\r\n]/.test(text)) throw new Error(`${file} has several lines. It must contain only the password`);
-  const odd = oddCharacter(text);
+  const odd = findSuspiciousCharacter(text);
   // Odd characters that can be typed may belong to the password. Bytes that are not UTF-8 can't be sent.
   if (odd !== null && odd.escape === null) throw new Error(`${file} has ${odd.name}: ${odd.remedy}`);
   return text;
 }
 
 /** Reads a token in the same way. No token contains quotes, but people write them around it. */
-export const tokenFile = async (file: string): Promise<string> =>
-  (await passwordFile(file)).trim().replace(/^(["'])(.*)\1$/, '$2');
+export const readTokenFile = async (file: string): Promise<string> =>
+  (await readPasswordFile(file)).trim().replace(/^(["'])(.*)\1$/, '$2');

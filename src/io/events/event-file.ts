@@ -6,10 +6,10 @@
  */
 import { join } from 'node:path';
 import { errorText, nullIfMissing, type Log } from '../../base/index.ts';
-import { eventLine, eventTable, isEnd, subjectOf, type PairEvent } from '../../core/events/index.ts';
+import { eventLine, eventTypes, endsCondition, subjectOf, type PairEvent } from '../../core/events/index.ts';
 import { rotatingFile } from '../console/index.ts';
 import { open, stat, utimes } from '../side/index.ts';
-import { eventFaults } from './faults.ts';
+import { eventFileErrors } from './faults.ts';
 
 const NAME = 'events.log';
 /** Two files, with about 200 bytes a line. */
@@ -29,25 +29,25 @@ export type EventFile = Readonly<{
 export function openEventFile(directory: string, log: Log): EventFile {
   const path = join(directory, NAME);
   let isCutShort = false;
-  let isTold = false;
+  let isReported = false;
   const failed = (error: unknown): void => {
     isCutShort = true;
-    if (isTold) return;
-    isTold = true;
-    const text = eventFaults.LS_EVENTS_FILE(path, errorText(error));
-    log.say({ level: 'warn', code: 'LS_EVENTS_FILE', text });
+    if (isReported) return;
+    isReported = true;
+    const text = eventFileErrors.LS_EVENTS_FILE(path, errorText(error));
+    log.write({ level: 'warn', code: 'LS_EVENTS_FILE', text });
   };
   /** The last line about each lasting condition that still applies, and about the server itself. */
-  const present = new Map<string, string>();
-  const head = (): string => [...present.values()].join('');
+  const current = new Map<string, string>();
+  const head = (): string => [...current.values()].join('');
   const file = rotatingFile({ path, sizeMax: SIZE_MAX, filesMax: FILES, failed, head });
   return {
     add: (event) => {
       const line = eventLine(event);
       // Deleting the entry first moves it to the end, so that the lines stay in the order of their events.
-      present.delete(subjectOf(event));
-      if ((eventTable[event.type].isLasting && !isEnd(event)) || event.type === 'server')
-        present.set(subjectOf(event), line);
+      current.delete(subjectOf(event));
+      if ((eventTypes[event.type].isLasting && !endsCondition(event)) || event.type === 'server')
+        current.set(subjectOf(event), line);
       if (file.writableLength > WAITING_BYTES_MAX) return failed(new Error('the disk is not responding'));
       file.write(isCutShort ? `\n${line}` : line);
       isCutShort = false;
@@ -67,30 +67,30 @@ export function openEventFile(directory: string, log: Log): EventFile {
  * Returns the last `bytesMax` bytes of the events kept in `directory`, oldest first. Rejects if they can't be
  * read; a missing file counts as empty.
  */
-export async function keptEvents(directory: string, bytesMax = Infinity): Promise<Buffer> {
+export async function readEventFile(directory: string, bytesMax = Infinity): Promise<Buffer> {
   const path = join(directory, NAME);
-  const present = await endOf(path, bytesMax);
-  const left = bytesMax - present.length;
-  return left <= 0 ? present : Buffer.concat([await endOf(`${path}.1`, left), present]);
+  const current = await readTail(path, bytesMax);
+  const left = bytesMax - current.length;
+  return left <= 0 ? current : Buffer.concat([await readTail(`${path}.1`, left), current]);
 }
 
 /**
  * Updates the file's modification time, which shows that the server is alive. Nothing waits for it, and other
  * alerts report a disk that refuses.
  */
-export function signOfLife(directory: string): void {
+export function touchEventFile(directory: string): void {
   const now = new Date();
   utimes(join(directory, NAME), now, now).catch(() => undefined);
 }
 
 /** Time of the last sign of life or event, in ms since 1970. Null if there is no file. */
-export async function lastSign(directory: string): Promise<number | null> {
+export async function lastAliveAt(directory: string): Promise<number | null> {
   const found = await stat(join(directory, NAME)).catch(() => null);
   return found === null ? null : Math.floor(found.mtimeMs);
 }
 
 /** Returns only whole lines. */
-async function endOf(path: string, bytesMax: number): Promise<Buffer> {
+async function readTail(path: string, bytesMax: number): Promise<Buffer> {
   const handle = await open(path, 'r').catch(nullIfMissing);
   if (handle === null) return Buffer.alloc(0);
   try {

@@ -5,11 +5,11 @@
  */
 import { dirname, join } from 'node:path';
 import { nullIfMissing, type Clock } from '../../base/index.ts';
-import type { Aside, Content, SetAside } from '../../ports/index.ts';
+import type { AsideTarget, FileContent, SetAsideFile } from '../../ports/index.ts';
 import { chmod, lstat, mkdir, readdir, rm } from '../side/index.ts';
-import { contentOf, seenOf } from './contents.ts';
+import { readContent, fileStatOf } from './contents.ts';
 
-export type AsideFilesParts = Readonly<{
+export type AsideFilesDeps = Readonly<{
   directory: string;
   asideTimeMs: number;
   asideSizeMax: number;
@@ -17,23 +17,23 @@ export type AsideFilesParts = Readonly<{
 }>;
 
 export class AsideFiles {
-  readonly #parts: AsideFilesParts;
+  readonly #deps: AsideFilesDeps;
 
-  constructor(parts: AsideFilesParts) {
-    this.#parts = parts;
+  constructor(deps: AsideFilesDeps) {
+    this.#deps = deps;
   }
 
   /** Returns a new path for a file to set aside. */
-  async placeFor(path: string, { batch, former }: Aside): Promise<string> {
-    const place = join(this.#parts.directory, `${batch}-${former ?? 'foreign'}`, path);
-    await privateFolder(this.#parts.directory);
-    await mkdir(dirname(place), { recursive: true });
-    await rm(place, { recursive: true, force: true });
-    return place;
+  async pathFor(path: string, { batch, former }: AsideTarget): Promise<string> {
+    const target = join(this.#deps.directory, `${batch}-${former ?? 'foreign'}`, path);
+    await ensurePrivateDirectory(this.#deps.directory);
+    await mkdir(dirname(target), { recursive: true });
+    await rm(target, { recursive: true, force: true });
+    return target;
   }
 
-  async all(): Promise<SetAside[]> {
-    const found: SetAside[] = [];
+  async all(): Promise<SetAsideFile[]> {
+    const found: SetAsideFile[] = [];
     for (const batch of (await this.#batches()).reverse()) {
       const [, former] = /-(known|foreign)$/.exec(batch) ?? [];
       for await (const { path, size, rights } of this.#below(batch))
@@ -49,12 +49,12 @@ export class AsideFiles {
     return found;
   }
 
-  read(batch: string, path: string): Promise<Content> {
-    return contentOf(join(this.#parts.directory, batch, path));
+  read(batch: string, path: string): Promise<FileContent> {
+    return readContent(join(this.#deps.directory, batch, path));
   }
 
-  async tidy(): Promise<void> {
-    const { directory, asideTimeMs, asideSizeMax, clock } = this.#parts;
+  async cleanUp(): Promise<void> {
+    const { directory, asideTimeMs, asideSizeMax, clock } = this.#deps;
     let bytes = 0;
     for (const batch of (await this.#batches()).reverse()) {
       const isOld = clock.wall() - timeOf(batch) > asideTimeMs;
@@ -66,18 +66,18 @@ export class AsideFiles {
 
   /** Oldest first. */
   async #batches(): Promise<string[]> {
-    return ((await readdir(this.#parts.directory).catch(nullIfMissing)) ?? []).sort();
+    return ((await readdir(this.#deps.directory).catch(nullIfMissing)) ?? []).sort();
   }
 
-  async *#below(batch: string): AsyncGenerator<Pick<SetAside, 'path' | 'size' | 'rights'>> {
-    const top = join(this.#parts.directory, batch);
-    const folders = [''];
-    for (let folder = folders.pop(); folder !== undefined; folder = folders.pop())
-      for (const name of await readdir(join(top, folder))) {
-        const path = join(folder, name);
+  async *#below(batch: string): AsyncGenerator<Pick<SetAsideFile, 'path' | 'size' | 'rights'>> {
+    const top = join(this.#deps.directory, batch);
+    const directories = [''];
+    for (let directory = directories.pop(); directory !== undefined; directory = directories.pop())
+      for (const name of await readdir(join(top, directory))) {
+        const path = join(directory, name);
         const found = await lstat(join(top, path), { bigint: true });
-        if (found.isDirectory()) folders.push(path);
-        else yield { path, ...seenOf(found) };
+        if (found.isDirectory()) directories.push(path);
+        else yield { path, ...fileStatOf(found) };
       }
   }
 }
@@ -86,7 +86,7 @@ export class AsideFiles {
  * Creates a directory that only this server's user can read. New files and those set aside lie outside the
  * directory whose permissions protect them.
  */
-export async function privateFolder(path: string): Promise<void> {
+export async function ensurePrivateDirectory(path: string): Promise<void> {
   await mkdir(path, { recursive: true, mode: 0o700 });
   await chmod(path, 0o700);
 }

@@ -10,9 +10,9 @@ import { isBeingWritten, lstat, mkdir, readdir, rename, rm } from '../side/index
 /** How long files are watched, and how many of the latest ones. */
 const WATCHED_MS = 600_000;
 const WATCHED = 100;
-const LOOK_MS = 2_000;
+const POLL_MS = 2_000;
 /** A program that constantly writes to its own files must not receive them again indefinitely. */
-const TIMES_MAX = 3;
+const REDELIVERIES_MAX = 3;
 
 type Watched = Readonly<{
   name: string;
@@ -23,14 +23,14 @@ type Watched = Readonly<{
   until: number;
 }>;
 
-export class Growth {
+export class FileGrowthWatcher {
   readonly #settleMs: number;
   /** Originals of files that were copied to another disk. Each is removed when it is no longer watched. */
   readonly #originals: string;
   readonly #watched = new Map<string, Watched>();
   /** How often each file was returned again, by inode. */
-  readonly #times = new Map<number, number>();
-  #lookAt = 0;
+  readonly #redeliveries = new Map<number, number>();
+  #nextPollAt = 0;
 
   constructor(directory: string, settleMs: number) {
     this.#settleMs = settleMs;
@@ -40,7 +40,7 @@ export class Growth {
   /** `sizeBytes`: the size of the file when it was processed. */
   async watch(path: string, name: string, sizeBytes: number): Promise<void> {
     const found = await lstat(path).catch(() => null);
-    if (found === null || (this.#times.get(found.ino) ?? 0) >= TIMES_MAX) return;
+    if (found === null || (this.#redeliveries.get(found.ino) ?? 0) >= REDELIVERIES_MAX) return;
     const until = performance.now() + WATCHED_MS;
     this.#watched.set(path, { name, inode: found.ino, sizeBytes, grown: null, until });
     const [oldest] = this.#watched.keys();
@@ -62,8 +62,8 @@ export class Growth {
   /** Returns a file that has grown and stopped changing, unless its name is taken, and stops watching it. */
   async next(taken: ReadonlySet<string>): Promise<Readonly<{ path: string; name: string }> | null> {
     const now = performance.now();
-    if (now < this.#lookAt) return null;
-    this.#lookAt = now + Math.min(LOOK_MS, this.#settleMs);
+    if (now < this.#nextPollAt) return null;
+    this.#nextPollAt = now + Math.min(POLL_MS, this.#settleMs);
     for (const [path, file] of this.#watched) {
       const found = await lstat(path).catch(() => null);
       if (found?.ino !== file.inode || (file.grown === null && now > file.until)) {
@@ -77,8 +77,8 @@ export class Growth {
       }
       if (now - file.grown.since < this.#settleMs || (await isBeingWritten(path))) continue;
       this.#watched.delete(path);
-      if (this.#times.size > WATCHED) this.#times.clear();
-      this.#times.set(file.inode, (this.#times.get(file.inode) ?? 0) + 1);
+      if (this.#redeliveries.size > WATCHED) this.#redeliveries.clear();
+      this.#redeliveries.set(file.inode, (this.#redeliveries.get(file.inode) ?? 0) + 1);
       return { path, name: file.name };
     }
     await this.#removeOriginals();

@@ -12,9 +12,9 @@ import { join } from 'node:path';
 import { nullIfMissing } from '../../base/index.ts';
 import type { Inbox, TakenFile } from '../../ports/index.ts';
 import { isBeingWritten, lstat, mkdir, readdir, readFile, rename } from '../side/index.ts';
-import { codeOf } from './contents.ts';
-import { Growth } from './growth.ts';
-import { fitting, movedInto, PutAway, type Where } from './put-away.ts';
+import { errorCodeText } from './contents.ts';
+import { FileGrowthWatcher } from './growth.ts';
+import { truncateFileName, moveInto, ProcessedFileMover, type ProcessedDirectory } from './put-away.ts';
 
 /** Names that editors, browsers and copying programs give to unfinished files. */
 const UNFINISHED = /^\.|^~\$|~$|^#.*#$|\.(tmp|part|partial|crdownload|filepart)$/i;
@@ -22,19 +22,19 @@ const TAKEN = /^(\d+)(?:-(.+))?$/s;
 /** How long a file that could not be taken is skipped. */
 const REFUSED_MS = 60_000;
 
-type Look = Readonly<{ print: string; changedAt: number; since: number }>;
-type Left = Readonly<{ token: number; name: string; path: string }>;
+type FileState = Readonly<{ print: string; changedAt: number; since: number }>;
+type UnsettledFile = Readonly<{ token: number; name: string; path: string }>;
 
 export class DirectoryInbox implements Inbox {
   readonly #directory: string;
   readonly #settleMs: number;
-  readonly #putAway: PutAway;
-  readonly #growth: Growth;
+  readonly #mover: ProcessedFileMover;
+  readonly #growthWatcher: FileGrowthWatcher;
   /**
    * How each file looked when it was last checked, and since when. Names are bytes here, one a character,
    * because disks also allow names that are not UTF-8.
    */
-  #looks: ReadonlyMap<string, Look> = new Map();
+  #fileStates: ReadonlyMap<string, FileState> = new Map();
   /**
    * Finished files found by the last scan, oldest first. Thousands may be waiting, and this avoids checking
    * all of them again for each.
@@ -48,26 +48,26 @@ export class DirectoryInbox implements Inbox {
   constructor(directory: string, settleMs: number) {
     this.#directory = directory;
     this.#settleMs = settleMs;
-    this.#growth = new Growth(directory, settleMs);
-    this.#putAway = new PutAway(directory, this.#growth);
+    this.#growthWatcher = new FileGrowthWatcher(directory, settleMs);
+    this.#mover = new ProcessedFileMover(directory, this.#growthWatcher);
   }
 
-  async take(token: number, isResting: (name: string) => boolean = () => false): Promise<TakenFile | null> {
-    const left = await this.#left();
+  async take(token: number, isBackingOff: (name: string) => boolean = () => false): Promise<TakenFile | null> {
+    const unsettled = await this.#unsettled();
     // The newest first: an older file must not replace one of the same name that this server has taken.
-    const [first] = left
-      .filter((one) => one.token <= token && !isResting(one.name))
+    const [first] = unsettled
+      .filter((one) => one.token <= token && !isBackingOff(one.name))
       .sort((a, b) => b.token - a.token);
-    if (first !== undefined) return this.#moved(first.path, first.name, token);
-    const taken = new Set(left.map(({ name }) => name));
+    if (first !== undefined) return this.#moveToTaken(first.path, first.name, token);
+    const taken = new Set(unsettled.map(({ name }) => name));
     const next = await this.#next(token, taken);
     if (next !== null) return next;
-    await this.#look();
+    await this.#scan();
     const found = await this.#next(token, taken);
     if (found !== null) return found;
-    const grown = await this.#growth.next(taken);
-    if (grown !== null) return this.#moved(grown.path, grown.name, token);
-    await this.#putAway.again();
+    const grown = await this.#growthWatcher.next(taken);
+    if (grown !== null) return this.#moveToTaken(grown.path, grown.name, token);
+    await this.#mover.retry();
     const refusal = this.#refusal;
     this.#refusal = null;
     if (refusal === null) return null;
@@ -78,35 +78,35 @@ export class DirectoryInbox implements Inbox {
     const bytes = await readFile(file.path).catch(nullIfMissing);
     if (bytes === null || bytes.length === file.sizeBytes) return bytes;
     // The file is still changing, so its waiting time starts again.
-    await movedInto(this.#directory, file.path, file.name);
+    await moveInto(this.#directory, file.path, file.name);
     return null;
   }
 
-  settle({ name, path }: TakenFile, where: Where): Promise<string | null> {
-    return this.#putAway.put(path, name, where);
+  settle({ name, path }: TakenFile, where: ProcessedDirectory): Promise<string | null> {
+    return this.#mover.put(path, name, where);
   }
 
   /** Files that this server or another one has taken and not settled. */
-  async #left(): Promise<Left[]> {
+  async #unsettled(): Promise<UnsettledFile[]> {
     const taken = join(this.#directory, '.lockstep', 'taken');
     await mkdir(taken, { recursive: true });
-    const left: Left[] = [];
+    const unsettled: UnsettledFile[] = [];
     for (const entry of await readdir(taken)) {
       const [, token, name] = TAKEN.exec(entry) ?? [];
       const path = join(taken, entry);
-      if (name !== undefined) left.push({ token: Number(token), name, path });
+      if (name !== undefined) unsettled.push({ token: Number(token), name, path });
       else if (token !== undefined)
         for (const long of await readdir(path))
-          left.push({ token: Number(token), name: long, path: join(path, long) });
+          unsettled.push({ token: Number(token), name: long, path: join(path, long) });
     }
-    return left;
+    return unsettled;
   }
 
   /** Null if another server was faster. */
-  async #moved(from: string | Buffer, name: string, token: number): Promise<TakenFile | null> {
+  async #moveToTaken(from: string | Buffer, name: string, token: number): Promise<TakenFile | null> {
     const taken = join(this.#directory, '.lockstep', 'taken');
     const short = `${token}-${name}`;
-    const isLong = fitting(short) !== short;
+    const isLong = truncateFileName(short) !== short;
     if (isLong) await mkdir(join(taken, String(token)), { recursive: true });
     const path = isLong ? join(taken, String(token), name) : join(taken, short);
     if (from !== path && (await rename(from, path).then(() => true, nullIfMissing)) === null) return null;
@@ -124,13 +124,13 @@ export class DirectoryInbox implements Inbox {
       const [path, name] = [this.#pathOf(bytes), nameOf(bytes)];
       if (taken.has(name)) continue;
       const found = await lstat(path).catch(nullIfMissing);
-      if (found === null || printOf(found) !== this.#looks.get(bytes)?.print) continue;
+      if (found === null || fingerprintOf(found) !== this.#fileStates.get(bytes)?.print) continue;
       if (await isBeingWritten(path)) continue;
       try {
-        const file = await this.#moved(path, name, token);
+        const file = await this.#moveToTaken(path, name, token);
         if (file !== null) return file;
       } catch (failure) {
-        this.#refuse(bytes, `${name} can't be processed (${codeOf(failure)})`);
+        this.#refuse(bytes, `${name} can't be processed (${errorCodeText(failure)})`);
       }
     }
     return null;
@@ -144,20 +144,20 @@ export class DirectoryInbox implements Inbox {
   }
 
   /** Finds the files that have not changed for long enough. */
-  async #look(): Promise<void> {
+  async #scan(): Promise<void> {
     const now = performance.now();
     const names = (await readdir(this.#directory, 'latin1')).filter((name) => !UNFINISHED.test(name));
-    const looks = new Map<string, Look>();
+    const fileStates = new Map<string, FileState>();
     for (const name of names) {
       const found = await lstat(this.#pathOf(name)).catch(nullIfMissing);
       if (found?.isFile() !== true) continue;
-      const former = this.#looks.get(name);
-      const look = { print: printOf(found), changedAt: found.mtimeMs, since: now };
-      looks.set(name, former?.print === look.print ? former : look);
+      const previous = this.#fileStates.get(name);
+      const state = { print: fingerprintOf(found), changedAt: found.mtimeMs, since: now };
+      fileStates.set(name, previous?.print === state.print ? previous : state);
     }
-    this.#looks = looks;
-    for (const name of this.#refused.keys()) if (!looks.has(name)) this.#refused.delete(name);
-    this.#finished = [...looks]
+    this.#fileStates = fileStates;
+    for (const name of this.#refused.keys()) if (!fileStates.has(name)) this.#refused.delete(name);
+    this.#finished = [...fileStates]
       .filter(([name, { since }]) => now - since >= this.#settleMs && (this.#refused.get(name) ?? 0) <= now)
       .sort(([, a], [, b]) => a.changedAt - b.changedAt)
       .map(([name]) => name);
@@ -169,10 +169,10 @@ export class DirectoryInbox implements Inbox {
 }
 
 /** Changes with every change of the file, even if size and mtime stay the same. */
-const printOf = ({ size, mtimeMs, ctimeMs, ino }: Stats): string => `${size}:${mtimeMs}:${ctimeMs}:${ino}`;
+const fingerprintOf = ({ size, mtimeMs, ctimeMs, ino }: Stats): string => `${size}:${mtimeMs}:${ctimeMs}:${ino}`;
 
 /** The name as text that can be used as a file name again. Old programs write Latin-1. */
 function nameOf(bytes: string): string {
   const name = Buffer.from(bytes, 'latin1');
-  return isUtf8(name) ? name.toString() : fitting(bytes);
+  return isUtf8(name) ? name.toString() : truncateFileName(bytes);
 }

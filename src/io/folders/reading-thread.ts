@@ -3,10 +3,10 @@
  * holds up no other.
  */
 import { fileURLToPath } from 'node:url';
-import { fileThread, heedAnswer, ThreadCalls } from '../side/index.ts';
-import type { Reader } from './reads.ts';
+import { fileThread, watchCall, ThreadCalls } from '../side/index.ts';
+import type { DirectoryReader } from './reads.ts';
 
-export class ReadingThread implements Reader {
+export class ReadingThread implements DirectoryReader {
   readonly #calls: ThreadCalls;
 
   constructor(script = fileURLToPath(new URL('./reading-main.js', import.meta.url))) {
@@ -16,27 +16,27 @@ export class ReadingThread implements Reader {
     );
   }
 
-  prints(...words: Parameters<Reader['prints']>): ReturnType<Reader['prints']> {
-    return this.#ask('prints', words);
+  prints(...args: Parameters<DirectoryReader['prints']>): ReturnType<DirectoryReader['prints']> {
+    return this.#request('prints', args);
   }
 
-  entries(...words: Parameters<Reader['entries']>): ReturnType<Reader['entries']> {
-    return this.#ask('entries', words);
+  entries(...args: Parameters<DirectoryReader['entries']>): ReturnType<DirectoryReader['entries']> {
+    return this.#request('entries', args);
   }
 
-  digest(...words: Parameters<Reader['digest']>): ReturnType<Reader['digest']> {
-    return this.#ask('digest', words);
+  digest(...args: Parameters<DirectoryReader['digest']>): ReturnType<DirectoryReader['digest']> {
+    return this.#request('digest', args);
   }
 
-  sync(...words: Parameters<Reader['sync']>): ReturnType<Reader['sync']> {
-    return this.#ask('sync', words);
+  sync(...args: Parameters<DirectoryReader['sync']>): ReturnType<DirectoryReader['sync']> {
+    return this.#request('sync', args);
   }
 
-  #ask<T>(call: keyof Reader, words: readonly [string | readonly string[], ...unknown[]]): Promise<T> {
+  #request<T>(call: keyof DirectoryReader, args: readonly [string | readonly string[], ...unknown[]]): Promise<T> {
     // The cast is safe, because the thread has the same functions with the same types.
-    const answer = this.#calls.ask(call, words) as Promise<T>;
-    const [path] = [words[0]].flat();
-    if (path !== undefined) heedAnswer(path, answer);
-    return answer;
+    const response = this.#calls.request(call, args) as Promise<T>;
+    const [path] = [args[0]].flat();
+    if (path !== undefined) watchCall(path, response);
+    return response;
   }
 }

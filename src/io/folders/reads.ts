@@ -16,21 +16,21 @@ import {
   type Dirent,
 } from 'node:fs';
 import { join } from 'node:path';
-import { LINK, type Seen } from '../../core/repositories/index.ts';
-import { codeOf, isMissing, seenOf } from './contents.ts';
+import { LINK, type FileStat } from '../../core/repositories/index.ts';
+import { errorCodeText, isNotFound, fileStatOf } from './contents.ts';
 
 /** An entry of a directory. */
-export type Entry = Readonly<{
+export type DirectoryEntry = Readonly<{
   name: string;
   kind: 'file' | 'folder' | 'link' | 'other';
   /** Set for files and links; null if the entry has just been removed. */
-  seen: Seen | null;
+  seen: FileStat | null;
   /** The target of a link. */
   target: string;
 }>;
 
-export type Entries = Readonly<{
-  some: readonly Entry[];
+export type DirectoryEntries = Readonly<{
+  some: readonly DirectoryEntry[];
   /** True if no more entries follow. */
   isAll: boolean;
 }>;
@@ -39,21 +39,21 @@ export type Entries = Readonly<{
  * `rights`: who may use the directory, apart from the server's user. That user always has access, and can differ
  * between the servers.
  */
-export type FolderPrint = Readonly<{ print: string; rights: string; code: string }>;
+export type DirectoryFingerprint = Readonly<{ print: string; rights: string; code: string }>;
 
-export interface Reader {
+export interface DirectoryReader {
   /**
    * For each directory, returns a fingerprint that changes when its names change, or when another directory
    * takes its place. If the disk refuses, returns the error code instead.
    */
-  prints(paths: readonly string[]): Promise<readonly FolderPrint[]>;
+  prints(paths: readonly string[]): Promise<readonly DirectoryFingerprint[]>;
   /** Returns some entries of a directory, starting at `from`; 0 reads the directory again. */
-  entries(path: string, from: number): Promise<Entries>;
+  entries(path: string, from: number): Promise<DirectoryEntries>;
   /**
    * Returns the hash of a file's content. Null if the file is not the one in `seen`, has changed meanwhile or
    * was removed.
    */
-  digest(path: string, seen: Seen): Promise<string | null>;
+  digest(path: string, stat: FileStat): Promise<string | null>;
   /**
    * Makes the content of these files durable. Links become durable with their names, and removed files need
    * nothing.
@@ -66,11 +66,11 @@ const ENTRIES = 200;
 const PIECE_BYTES = 1024 * 1024;
 const READ = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK;
 
-export class Reads implements Reader {
+export class BlockingReader implements DirectoryReader {
   readonly #listings = new Map<string, readonly Dirent[]>();
   #piece: Buffer | null = null;
 
-  async prints(paths: readonly string[]): ReturnType<Reader['prints']> {
+  async prints(paths: readonly string[]): ReturnType<DirectoryReader['prints']> {
     return paths.map((path) => {
       try {
         const { mtimeNs, birthtimeNs, ino, mode } = lstatSync(path, { bigint: true });
@@ -78,12 +78,12 @@ export class Reads implements Reader {
         // A disk may reuse the inode number of a removed directory, so the time of creation is part of the fingerprint.
         return { print: `${mtimeNs}:${birthtimeNs}-${ino}`, rights, code: '' };
       } catch (error) {
-        return { print: '', rights: '', code: codeOf(error) };
+        return { print: '', rights: '', code: errorCodeText(error) };
       }
     });
   }
 
-  async entries(path: string, from: number): Promise<Entries> {
+  async entries(path: string, from: number): Promise<DirectoryEntries> {
     const names =
       (from === 0 ? null : this.#listings.get(path)) ?? readdirSync(path, { withFileTypes: true });
     const isAll = from + ENTRIES >= names.length;
@@ -92,17 +92,17 @@ export class Reads implements Reader {
     return { some: names.slice(from, from + ENTRIES).map((entry) => entryOf(path, entry)), isAll };
   }
 
-  async digest(path: string, seen: Seen): Promise<string | null> {
+  async digest(path: string, stat: FileStat): Promise<string | null> {
     try {
-      if (seen.rights === LINK) return createHash('sha256').update(readlinkSync(path)).digest('hex');
+      if (stat.rights === LINK) return createHash('sha256').update(readlinkSync(path)).digest('hex');
       const file = openSync(path, READ);
       try {
-        return this.#digestOf(file, seen);
+        return this.#digestOf(file, stat);
       } finally {
         closeSync(file);
       }
     } catch (error) {
-      if (isMissing(error)) return null;
+      if (isNotFound(error)) return null;
       throw error;
     }
   }
@@ -123,9 +123,9 @@ export class Reads implements Reader {
     }
   }
 
-  #digestOf(file: number, { print }: Seen): string | null {
+  #digestOf(file: number, { print: fingerprint }: FileStat): string | null {
     // Text after a space in a fingerprint describes how the file is read.
-    const isSame = (): boolean => seenOf(fstatSync(file, { bigint: true })).print === print.split(' ', 1)[0];
+    const isSame = (): boolean => fileStatOf(fstatSync(file, { bigint: true })).print === fingerprint.split(' ', 1)[0];
     if (!isSame()) return null;
     const digest = createHash('sha256');
     const piece = (this.#piece ??= Buffer.alloc(PIECE_BYTES));
@@ -135,15 +135,15 @@ export class Reads implements Reader {
   }
 }
 
-function entryOf(folder: string, entry: Dirent): Entry {
+function entryOf(directory: string, entry: Dirent): DirectoryEntry {
   const { name } = entry;
   if (entry.isDirectory()) return { name, kind: 'folder', seen: null, target: '' };
   if (!entry.isFile() && !entry.isSymbolicLink()) return { name, kind: 'other', seen: null, target: '' };
   const kind = entry.isFile() ? 'file' : 'link';
   try {
-    const path = join(folder, name);
-    const seen = seenOf(lstatSync(path, { bigint: true }));
-    return { name, kind, seen, target: seen.rights === LINK ? readlinkSync(path) : '' };
+    const path = join(directory, name);
+    const stat = fileStatOf(lstatSync(path, { bigint: true }));
+    return { name, kind, seen: stat, target: stat.rights === LINK ? readlinkSync(path) : '' };
   } catch {
     return { name, kind, seen: null, target: '' };
   }

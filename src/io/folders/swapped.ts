@@ -1,6 +1,6 @@
 /** Swaps addresses in text files, between the form on this disk and the form that both servers know. */
 import { createHash } from 'node:crypto';
-import type { Content } from '../../ports/index.ts';
+import type { FileContent } from '../../ports/index.ts';
 import { open, readFile } from '../side/index.ts';
 
 export type TextSwap = Readonly<{ isIn: (path: string) => boolean; swap: (text: string) => string }>;
@@ -13,7 +13,7 @@ const BYTES_MAX = 1024 * 1024;
  * has only one form. Addresses have the same bytes in UTF-8, Latin-1 and similar encodings, so all of these
  * are read with one byte a character. Only UTF-16 uses two, and marks that in its first bytes.
  */
-export async function otherForm(file: string, size: number, { swap }: TextSwap): Promise<Buffer | null> {
+export async function swappedForm(file: string, size: number, { swap }: TextSwap): Promise<Buffer | null> {
   if (size > BYTES_MAX) return null;
   const bytes = await readFile(file);
   const encoding = bytes[0] === 0xff && bytes[1] === 0xfe && bytes.length % 2 === 0 ? 'utf16le' : 'latin1';
@@ -24,7 +24,7 @@ export async function otherForm(file: string, size: number, { swap }: TextSwap):
 
 export const digestOfBytes = (bytes: Uint8Array): string => createHash('sha256').update(bytes).digest('hex');
 
-export const contentOfBytes = (bytes: Uint8Array): Content => ({
+export const contentOfBytes = (bytes: Uint8Array): FileContent => ({
   size: bytes.length,
   bytes: (async function* () {
     yield bytes;
@@ -32,7 +32,7 @@ export const contentOfBytes = (bytes: Uint8Array): Content => ({
 });
 
 /** Durable when it fulfils. */
-export async function written(file: string, bytes: Uint8Array): Promise<void> {
+export async function writeAndSync(file: string, bytes: Uint8Array): Promise<void> {
   const handle = await open(file, 'w', 0o600);
   try {
     await handle.appendFile(bytes);

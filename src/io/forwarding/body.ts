@@ -1,15 +1,15 @@
 /**
  * The body of a request, as bytes. Large payloads are not copied, because all forwards may send them at the same time.
  */
-import { SLICE, turnFor } from './turns.ts';
+import { SLICE_BYTES, awaitCpuBudget } from './turns.ts';
 
-export type Pieces = readonly Uint8Array[];
+export type ByteChunks = readonly Uint8Array[];
 
 type Sink = Readonly<{ write: (bytes: Uint8Array, written: (error?: Error | null) => void) => unknown }>;
 
-export class Body {
+export class ForwardRequestBody {
   /** Each list stays as it was given. `Payloads` shares it for as long as a body refers to it. */
-  readonly #parts: Pieces[] = [];
+  readonly #parts: ByteChunks[] = [];
   #text = '';
   #length = 0;
 
@@ -18,16 +18,16 @@ export class Body {
     return this.#length;
   }
 
-  add(...parts: readonly (string | Pieces | Body)[]): this {
+  add(...parts: readonly (string | ByteChunks | ForwardRequestBody)[]): this {
     for (const part of parts) {
       if (typeof part === 'string') {
         this.#text += part;
-        if (this.#text.length >= SLICE) this.#endText();
+        if (this.#text.length >= SLICE_BYTES) this.#endText();
         continue;
       }
       this.#endText();
-      if (part instanceof Body) part.#endText();
-      for (const pieces of part instanceof Body ? part.#parts : [part]) this.#push(pieces);
+      if (part instanceof ForwardRequestBody) part.#endText();
+      for (const pieces of part instanceof ForwardRequestBody ? part.#parts : [part]) this.#push(pieces);
     }
     return this;
   }
@@ -35,7 +35,7 @@ export class Body {
   /** Writes one slice at a time. Returns false if the sink has failed. */
   async writeTo(sink: Sink): Promise<boolean> {
     for (const slice of this.#slices()) {
-      await turnFor(slice.length);
+      await awaitCpuBudget(slice.length);
       if ((await new Promise((settle) => sink.write(slice, settle))) instanceof Error) return false;
     }
     return true;
@@ -47,11 +47,11 @@ export class Body {
     let size = 0;
     for (const pieces of this.#parts)
       for (const piece of pieces)
-        for (let at = 0; at < piece.length; at += SLICE) {
-          const slice = piece.length <= SLICE ? piece : piece.subarray(at, at + SLICE);
+        for (let at = 0; at < piece.length; at += SLICE_BYTES) {
+          const slice = piece.length <= SLICE_BYTES ? piece : piece.subarray(at, at + SLICE_BYTES);
           small.push(slice);
           size += slice.length;
-          if (size < SLICE) continue;
+          if (size < SLICE_BYTES) continue;
           const all = small.splice(0);
           size = 0;
           yield all.length === 1 ? slice : Buffer.concat(all);
@@ -65,7 +65,7 @@ export class Body {
     this.#text = '';
   }
 
-  #push(pieces: Pieces): void {
+  #push(pieces: ByteChunks): void {
     this.#parts.push(pieces);
     for (const piece of pieces) this.#length += piece.length;
   }

@@ -7,8 +7,8 @@ import type { Forward } from '../../core/forwards/options.ts';
 import { authoritiesIn } from '../credentials/index.ts';
 import { pemFile } from '../net/index.ts';
 import type { TlsFiles } from '../registry/index.ts';
-import { inTime } from './in-time.ts';
-import { tcpTo } from './tcp.ts';
+import { withRequestTimeout } from './in-time.ts';
+import { connectTcpTo } from './tcp.ts';
 
 const PORTS: Readonly<Record<string, number>> = {
   'mqtt:': 1883,
@@ -19,7 +19,7 @@ const PORTS: Readonly<Record<string, number>> = {
   'https:': 443,
 };
 
-export type Place = Readonly<{
+export type HostPort = Readonly<{
   host: string;
   port: number;
   /** For display, without user and password. */
@@ -28,7 +28,7 @@ export type Place = Readonly<{
 }>;
 
 /** Throws if the address is not a URL. */
-export function placeOf(address: string): Place {
+export function hostPortOf(address: string): HostPort {
   const { protocol, hostname, port: given } = new URL(address);
   const port = given === '' ? (PORTS[protocol] ?? 0) : Number(given);
   return {
@@ -40,7 +40,7 @@ export function placeOf(address: string): Place {
 }
 
 /** Reads the certificates of a forward. Rejects with an error that names the file. */
-export async function tlsFiles({
+export async function readForwardTlsFiles({
   caFile,
   certificateFile,
   keyFile,
@@ -64,7 +64,7 @@ const pemIn = (file: string): Promise<Buffer> =>
     throw new Error(`${file} can't be read: ${errorText(error)}`, { cause: error });
   });
 
-export type ConnectSettings = Readonly<{
+export type DestinationConnectSettings = Readonly<{
   /** Null: without TLS. */
   tls: TlsFiles | null;
   /** The name of a protocol (ALPN); empty: none. */
@@ -76,17 +76,17 @@ export type ConnectSettings = Readonly<{
   timeoutMs: number;
 }>;
 
-/** Rejects with an error for `connectionTrouble`. */
-export async function connected(
-  { host, port }: Pick<Place, 'host' | 'port'>,
-  settings: ConnectSettings,
+/** Rejects with an error for `connectionFailure`. */
+export async function connectToDestination(
+  { host, port }: Pick<HostPort, 'host' | 'port'>,
+  settings: DestinationConnectSettings,
 ): Promise<Socket> {
   // An IP address must not be sent as the name. Source: RFC 6066 §3.
   const { tls, alpn = '', serverName = isIP(host) === 0 ? host : '', awaitsTicket = true } = settings;
-  const failure = new AbortController();
+  const abort = new AbortController();
   const open = async (): Promise<Socket> => {
-    const plain = await tcpTo(host, port, failure.signal);
-    failure.signal.addEventListener('abort', () => plain.destroy());
+    const plain = await connectTcpTo(host, port, abort.signal);
+    abort.signal.addEventListener('abort', () => plain.destroy());
     if (tls === null) return plain;
     const socket = connectTls({
       socket: plain,
@@ -97,13 +97,13 @@ export async function connected(
     });
     // This listener stays, because a destroyed socket can still emit errors.
     socket.on('error', () => undefined);
-    await (awaitsTicket ? accepted(socket) : happened(socket, 'secureConnect'));
+    await (awaitsTicket ? awaitCertificateAccepted(socket) : awaitEvent(socket, 'secureConnect'));
     return socket;
   };
   try {
-    return await inTime(settings.timeoutMs, open());
+    return await withRequestTimeout(settings.timeoutMs, open());
   } catch (error) {
-    failure.abort();
+    abort.abort();
     throw error;
   }
 }
@@ -115,10 +115,10 @@ const TICKET_MS = 500;
  * With TLS 1.3, the other system checks this server's certificate only after the handshake. Its first session ticket
  * shows that it accepts it. Some systems send none.
  */
-async function accepted(socket: TLSSocket): Promise<void> {
-  const ticket = happened(socket, 'session');
+async function awaitCertificateAccepted(socket: TLSSocket): Promise<void> {
+  const ticket = awaitEvent(socket, 'session');
   ticket.catch(() => undefined);
-  await happened(socket, 'secureConnect');
+  await awaitEvent(socket, 'secureConnect');
   if (socket.getProtocol() !== 'TLSv1.3') return;
   await Promise.race([ticket, new Promise((settle) => setTimeout(settle, TICKET_MS))]);
   // Node does not send what is written while it reports the ticket.
@@ -126,7 +126,7 @@ async function accepted(socket: TLSSocket): Promise<void> {
 }
 
 /** Rejects if the socket fails or closes first. */
-const happened = (socket: Socket, event: string): Promise<void> =>
+const awaitEvent = (socket: Socket, event: string): Promise<void> =>
   new Promise((settle, reject) => {
     socket.once(event, () => settle());
     socket.once('error', reject);

@@ -1,56 +1,56 @@
 /** The credentials that a forward sends to an MQTT broker: a password from a file, or a token made from a key in it. */
 import { errorText } from '../../base/index.ts';
-import type { Trouble } from '../../core/forwards/index.ts';
-import type { Credentials, Target } from '../../ports/index.ts';
-import { passwordFile as passwordIn } from '../credentials/index.ts';
+import type { ForwardFailure } from '../../core/forwards/index.ts';
+import type { ForwardCredentials, ForwardTarget } from '../../ports/index.ts';
+import { readPasswordFile as passwordIn } from '../credentials/index.ts';
 import { pemFile } from '../net/index.ts';
-import { placeOf } from './connecting.ts';
+import { hostPortOf } from './connecting.ts';
 import { jwt, sasToken } from './tokens.ts';
-import { fileTrouble, setUp } from './trouble.ts';
+import { fileFailure, setupFailure } from './trouble.ts';
 
 /** The clouds accept tokens for up to 24 hours. */
 const TOKEN_SECONDS = 3600;
 
 /** `now`: ms since 1970. */
-export async function credentialsFor(target: Target, now: number): Promise<Credentials | Trouble> {
+export async function credentialsFor(target: ForwardTarget, now: number): Promise<ForwardCredentials | ForwardFailure> {
   const { user, passwordFile: file, mqtt } = target.forward;
   if (mqtt.login === 'password') {
     try {
       const password = file === '' ? null : Buffer.from(await passwordIn(file));
       const usual = mqtt.dialect === 'azure-iot-hub' ? hubUser(target) : null;
-      return { user: user === '' ? usual : user, password, endsAt: null };
+      return { user: user === '' ? usual : user, password, expiresAt: null };
     } catch (error) {
-      return fileTrouble(error);
+      return fileFailure(error);
     }
   }
-  if (file === '') return setUp('there is no key for signing a token', 'Set `passwordFile`');
+  if (file === '') return setupFailure('there is no key for signing a token', 'Set `passwordFile`');
   if (mqtt.clientId === '')
-    return setUp('a token needs the name of a device', 'Set `mqtt.clientId` to the name of the device there');
+    return setupFailure('a token needs the name of a device', 'Set `mqtt.clientId` to the name of the device there');
   try {
     const seconds = Math.floor(now / 1000);
-    const made = await (mqtt.login === 'sas' ? withSas : withJwt)(target, seconds);
+    const login = await (mqtt.login === 'sas' ? withSas : withJwt)(target, seconds);
     return {
-      user: made.user,
-      password: Buffer.from(made.token),
-      endsAt: (seconds + TOKEN_SECONDS) * 1000,
+      user: login.user,
+      password: Buffer.from(login.token),
+      expiresAt: (seconds + TOKEN_SECONDS) * 1000,
     };
   } catch (error) {
-    return fileTrouble(error);
+    return fileFailure(error);
   }
 }
 
-type Made = Readonly<{ user: string; token: string }>;
+type TokenLogin = Readonly<{ user: string; token: string }>;
 
 /** Azure IoT Hub needs this user name with a token and with a certificate. */
-const hubUser = ({ forward, address }: Target): string =>
-  `${placeOf(address).host}/${forward.mqtt.clientId}/?api-version=2021-04-12`;
+const hubUser = ({ forward, address }: ForwardTarget): string =>
+  `${hostPortOf(address).host}/${forward.mqtt.clientId}/?api-version=2021-04-12`;
 
-async function withSas(target: Target, now: number): Promise<Made> {
+async function withSas(target: ForwardTarget, now: number): Promise<TokenLogin> {
   const { forward, address } = target;
   const { user, passwordFile: file, mqtt } = forward;
   const key = await passwordIn(file);
   // The user name starts with the name of the hub, which may differ from the address.
-  const hub = user === '' ? placeOf(address).host : (user.split('/')[0] ?? '');
+  const hub = user === '' ? hostPortOf(address).host : (user.split('/')[0] ?? '');
   // The client ID of a module is `device/module`.
   const resource = `${hub}/devices/${mqtt.clientId.replace('/', '/modules/')}`;
   return {
@@ -59,7 +59,7 @@ async function withSas(target: Target, now: number): Promise<Made> {
   };
 }
 
-async function withJwt({ forward }: Target, now: number): Promise<Made> {
+async function withJwt({ forward }: ForwardTarget, now: number): Promise<TokenLogin> {
   const { passwordFile: file, mqtt } = forward;
   const pem = await pemFile(file, '').then(String, (error: unknown) => {
     throw new Error(`${file} can't be read: ${errorText(error)}`, { cause: error });

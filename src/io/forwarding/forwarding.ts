@@ -3,20 +3,20 @@
  * ports/forwarding.ts.
  */
 import { errorCode } from '../../base/index.ts';
-import { kindOf, type Trouble } from '../../core/forwards/index.ts';
-import type { ByteStream, FarSide, Forwarding, StreamEvents, Target } from '../../ports/index.ts';
+import { destinationKindOf, type ForwardFailure } from '../../core/forwards/index.ts';
+import type { ByteStream, BatchDestination, Forwarding, StreamEvents, ForwardTarget } from '../../ports/index.ts';
 import { SocketStream } from '../net/index.ts';
-import { connected, placeOf, tlsFiles } from './connecting.ts';
+import { connectToDestination, hostPortOf, readForwardTlsFiles } from './connecting.ts';
 import { credentialsFor } from './credentials.ts';
-import { HttpSide } from './http-side.ts';
-import { Payloads } from './payload.ts';
-import { SqlSide } from './sql-side.ts';
-import { connectionTrouble, fileTrouble, setUp } from './trouble.ts';
+import { HttpDestination } from './http-side.ts';
+import { PayloadEncoder } from './payload.ts';
+import { PostgresDestination } from './sql-side.ts';
+import { connectionFailure, fileFailure, setupFailure } from './trouble.ts';
 
 /** A reachable machine responds much faster. */
 const CONNECT_MS = 10_000;
 
-export type ForwardingParts = Readonly<{
+export type ForwardingDeps = Readonly<{
   /**
    * Returns the identifier of the pair, as in its record. A pair that is created again must not continue from the
    * previous pair's position.
@@ -24,16 +24,16 @@ export type ForwardingParts = Readonly<{
   pairId: () => string;
 }>;
 
-export function openForwarding({ pairId }: ForwardingParts): Forwarding {
+export function openForwarding({ pairId }: ForwardingDeps): Forwarding {
   /** When a service that has asked for a pause may be called again, by address (ms since 1970). */
-  const pauses = new Map<string, number>();
-  const payloads = new Payloads();
-  const createDestination = (target: Target): HttpSide | SqlSide => {
-    switch (kindOf(target.address)) {
+  const pausedUntil = new Map<string, number>();
+  const payloads = new PayloadEncoder();
+  const createDestination = (target: ForwardTarget): HttpDestination | PostgresDestination => {
+    switch (destinationKindOf(target.address)) {
       case 'http':
-        return new HttpSide(target, payloads, pauses);
+        return new HttpDestination(target, payloads, pausedUntil);
       case 'sql':
-        return new SqlSide(target, payloads, pairId);
+        return new PostgresDestination(target, payloads, pairId);
       case 'mqtt':
       case null:
         throw new TypeError('this kind of destination takes no batches');
@@ -42,65 +42,65 @@ export function openForwarding({ pairId }: ForwardingParts): Forwarding {
   return {
     dial: (target, events) => guarded(target, () => dial(target, events)),
     credentials: (target) => guarded(target, () => credentialsFor(target, Date.now())),
-    farSide: (target) => guardedSide(target, () => createDestination(target)),
-    reach: async (target) => (await guarded(target, () => reach(target)))?.why ?? null,
+    batchDestination: (target) => guardedDestination(target, () => createDestination(target)),
+    checkReachable: async (target) => (await guarded(target, () => reach(target)))?.why ?? null,
   };
 }
 
-async function dial({ forward, address }: Target, events: StreamEvents): Promise<ByteStream | Trouble> {
-  const place = placeOf(address);
-  const tls = place.isSecured ? await tlsFiles(forward).catch(fileTrouble) : null;
+async function dial({ forward, address }: ForwardTarget, events: StreamEvents): Promise<ByteStream | ForwardFailure> {
+  const hostPort = hostPortOf(address);
+  const tls = hostPort.isSecured ? await readForwardTlsFiles(forward).catch(fileFailure) : null;
   if (tls !== null && 'kind' in tls) return tls;
   try {
     const timeoutMs = Math.min(CONNECT_MS, forward.ackTimeout);
-    const socket = await connected(place, { tls, alpn: forward.mqtt.alpn, timeoutMs });
+    const socket = await connectToDestination(hostPort, { tls, alpn: forward.mqtt.alpn, timeoutMs });
     const transport = tls === null ? 'tcp' : 'tls';
-    const stream = new SocketStream(socket, { transport, remote: place.name, certificateName: null });
-    stream.tell(events);
+    const stream = new SocketStream(socket, { transport, remote: hostPort.name, certificateName: null });
+    stream.setHandlers(events);
     return stream;
   } catch (error) {
-    return connectionTrouble(place.name, error);
+    return connectionFailure(hostPort.name, error);
   }
 }
 
-async function reach({ address }: Target): Promise<Trouble | null> {
-  const place = placeOf(address);
+async function reach({ address }: ForwardTarget): Promise<ForwardFailure | null> {
+  const hostPort = hostPortOf(address);
   try {
-    (await connected(place, { tls: null, timeoutMs: CONNECT_MS })).destroy();
+    (await connectToDestination(hostPort, { tls: null, timeoutMs: CONNECT_MS })).destroy();
     return null;
   } catch (error) {
-    return connectionTrouble(place.name, error);
+    return connectionFailure(hostPort.name, error);
   }
 }
 
 /** Turns any error into a failure. The error's text is left out, because it may quote the address or a file. */
-async function guarded<T>({ address }: Target, call: () => Promise<T>): Promise<T | Trouble> {
-  if (!URL.canParse(address)) return setUp('the address is not a valid URL', 'Correct the address in `to`');
+async function guarded<T>({ address }: ForwardTarget, call: () => Promise<T>): Promise<T | ForwardFailure> {
+  if (!URL.canParse(address)) return setupFailure('the address is not a valid URL', 'Correct the address in `to`');
   try {
     return await call();
   } catch (error) {
     const name = errorCode(error) ?? (error instanceof Error ? error.name : 'unknown');
-    return setUp(
+    return setupFailure(
       `an unexpected error has occurred (${name})`,
       'Check the settings of this forward. If they are right, report this as a bug',
     );
   }
 }
 
-function guardedSide(target: Target, make: () => HttpSide | SqlSide): FarSide {
-  let made: HttpSide | SqlSide | undefined;
-  const side = (): HttpSide | SqlSide => (made ??= make());
-  const dryRun: FarSide['dryRun'] = (message) =>
+function guardedDestination(target: ForwardTarget, make: () => HttpDestination | PostgresDestination): BatchDestination {
+  let made: HttpDestination | PostgresDestination | undefined;
+  const destination = (): HttpDestination | PostgresDestination => (made ??= make());
+  const dryRun: BatchDestination['dryRun'] = (message) =>
     guarded(target, async () => {
-      const far = side();
-      return far instanceof SqlSide ? far.dryRun(message) : { kind: 'moved' };
+      const current = destination();
+      return current instanceof PostgresDestination ? current.dryRun(message) : { kind: 'moved' };
     });
-  const keepsPosition = kindOf(target.address) === 'sql' && target.forward.sql.marks;
+  const keepsPosition = destinationKindOf(target.address) === 'sql' && target.forward.sql.marks;
   return {
-    open: () => guarded(target, () => side().open()),
-    put: (batch, after, refused) => guarded(target, () => side().put(batch, after, refused)),
+    open: () => guarded(target, () => destination().open()),
+    put: (batch, after, refused) => guarded(target, () => destination().put(batch, after, refused)),
     ...(keepsPosition ? { dryRun } : {}),
-    test: () => guarded(target, () => side().test()),
+    test: () => guarded(target, () => destination().test()),
     close: async () => made?.close().catch(() => undefined),
   };
 }

@@ -1,31 +1,31 @@
 /** The body of a request to an HTTP service. Each message has an ID by which the service can recognise a duplicate. */
 import type { OutgoingHttpHeaders } from 'node:http';
 import type { Forward } from '../../core/forwards/options.ts';
-import type { Outbound } from '../../ports/index.ts';
-import { Body } from './body.ts';
-import type { Content } from './http-client.ts';
+import type { OutboundMessage } from '../../ports/index.ts';
+import { ForwardRequestBody } from './body.ts';
+import type { HttpContent } from './http-client.ts';
 import { KAFKA_HEADERS } from './kafka.ts';
-import type { Format, Payloads } from './payload.ts';
+import type { PayloadFormat, PayloadEncoder } from './payload.ts';
 
-const TYPES: Readonly<Record<Format, string>> = {
+const TYPES: Readonly<Record<PayloadFormat, string>> = {
   json: 'application/json',
   text: 'text/plain; charset=utf-8',
   base64: 'application/octet-stream',
 };
 
-export async function contentOf(
-  batch: readonly Outbound[],
+export async function httpContentOf(
+  batch: readonly OutboundMessage[],
   form: Forward['http']['body'],
-  payloads: Payloads,
-): Promise<Content> {
+  payloads: PayloadEncoder,
+): Promise<HttpContent> {
   const [first] = batch;
   if (form === 'single' && first !== undefined)
     return {
-      body: new Body().add([first.payload]),
+      body: new ForwardRequestBody().add([first.payload]),
       headers: headersOf(first, await payloads.formatOf(first)),
     };
   const isKafka = form === 'kafka';
-  const body = new Body().add(isKafka ? '{"records":[' : '[');
+  const body = new ForwardRequestBody().add(isKafka ? '{"records":[' : '[');
   for (const [n, message] of batch.entries()) {
     const { id, at, mapped, payload } = message;
     const format = await payloads.formatOf(message);
@@ -44,7 +44,7 @@ export async function contentOf(
 }
 
 /** For a request with the payload alone. Topics are encoded as in a URL, because headers have ASCII only. */
-const headersOf = ({ id, at, mapped }: Outbound, format: Format): OutgoingHttpHeaders => ({
+const headersOf = ({ id, at, mapped }: OutboundMessage, format: PayloadFormat): OutgoingHttpHeaders => ({
   'content-type': TYPES[format],
   'idempotency-key': id,
   'lockstep-time': new Date(at).toISOString(),

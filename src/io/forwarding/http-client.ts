@@ -12,41 +12,41 @@ import {
 import { Agent as SecureAgent, request as requestHttps, type RequestOptions } from 'node:https';
 import type { Duplex } from 'node:stream';
 import { errorCode } from '../../base/index.ts';
-import type { Trouble } from '../../core/forwards/index.ts';
+import type { ForwardFailure } from '../../core/forwards/index.ts';
 import type { TlsFiles } from '../registry/index.ts';
-import type { Body } from './body.ts';
-import { connected, placeOf, type Place } from './connecting.ts';
-import { TimedOut } from './in-time.ts';
-import { connectionTrouble, troubleOf } from './trouble.ts';
+import type { ForwardRequestBody } from './body.ts';
+import { connectToDestination, hostPortOf, type HostPort } from './connecting.ts';
+import { DestinationTimeoutError } from './in-time.ts';
+import { connectionFailure, forwardFailure } from './trouble.ts';
 
-export type Content = Readonly<{ body: Body; headers: OutgoingHttpHeaders }>;
+export type HttpContent = Readonly<{ body: ForwardRequestBody; headers: OutgoingHttpHeaders }>;
 
 /** `body`: its start, if it is longer than the limit. */
-export type Answer = Readonly<{ kind: 'answer'; status: number; headers: IncomingHttpHeaders; body: Buffer }>;
+export type HttpResponse = Readonly<{ kind: 'answer'; status: number; headers: IncomingHttpHeaders; body: Buffer }>;
 
-export type Limits = Readonly<{ timeoutMs: number; bytesMax: number }>;
+export type HttpLimits = Readonly<{ timeoutMs: number; bytesMax: number }>;
 
-export const isSuccess = (status: number): boolean => status >= 200 && status < 300;
+export const isHttpSuccess = (status: number): boolean => status >= 200 && status < 300;
 
 /** `isStale`: the connection was kept from an earlier request and turned out to be closed. */
-type Outcome = Answer | Readonly<{ kind: 'failed'; trouble: Trouble; isStale: boolean }>;
+type Outcome = HttpResponse | Readonly<{ kind: 'failed'; failure: ForwardFailure; isStale: boolean }>;
 
 export class HttpClient {
   readonly #address: string;
-  readonly #place: Place;
+  readonly #hostPort: HostPort;
   readonly #agent: Agent;
   #request: ClientRequest | null = null;
   #isClosed = false;
 
   constructor(address: string, tls: TlsFiles | null, connectMs: number) {
     this.#address = address;
-    this.#place = placeOf(address);
+    this.#hostPort = hostPortOf(address);
     this.#agent = new (tls === null ? Agent : SecureAgent)({ keepAlive: true, maxSockets: 1 });
     const createConnection = (
       { servername: serverName }: RequestOptions,
       done: (error: unknown, socket?: Duplex) => void,
     ): void =>
-      void connected(this.#place, { tls, serverName, awaitsTicket: false, timeoutMs: connectMs })
+      void connectToDestination(this.#hostPort, { tls, serverName, awaitsTicket: false, timeoutMs: connectMs })
         .then((socket) => {
           if (!this.#isClosed) return socket;
           socket.destroy();
@@ -56,13 +56,13 @@ export class HttpClient {
     Object.assign(this.#agent, { createConnection });
   }
 
-  async post(content: Content, limits: Limits): Promise<Answer | Trouble> {
+  async post(content: HttpContent, limits: HttpLimits): Promise<HttpResponse | ForwardFailure> {
     const until = performance.now() + limits.timeoutMs;
     let outcome = await this.#post(content, limits, until);
     // The service may have closed the kept connection at the same moment.
     if (outcome.kind === 'failed' && outcome.isStale && !this.#isClosed)
       outcome = await this.#post(content, limits, until);
-    return outcome.kind === 'failed' ? outcome.trouble : outcome;
+    return outcome.kind === 'failed' ? outcome.failure : outcome;
   }
 
   close(): void {
@@ -71,38 +71,38 @@ export class HttpClient {
     this.#agent.destroy();
   }
 
-  #post({ body, headers }: Content, { timeoutMs, bytesMax }: Limits, until: number): Promise<Outcome> {
+  #post({ body, headers }: HttpContent, { timeoutMs, bytesMax }: HttpLimits, until: number): Promise<Outcome> {
     return new Promise((settle) => {
-      const request = (this.#place.isSecured ? requestHttps : requestHttp)(this.#address, {
+      const request = (this.#hostPort.isSecured ? requestHttps : requestHttp)(this.#address, {
         method: 'POST',
         agent: this.#agent,
         headers: { 'user-agent': 'lockstep', ...headers, 'content-length': body.length },
       });
       this.#request = request;
       const pieces: Buffer[] = [];
-      let head: Pick<Answer, 'status' | 'headers'> | null = null;
-      let [isConnected, isSent, isRead, isOver] = [false, false, false, false];
+      let head: Pick<HttpResponse, 'status' | 'headers'> | null = null;
+      let [isConnected, isSent, isRead, isDone] = [false, false, false, false];
       let size = 0;
       const end = (error: unknown = null): void => {
-        if (isOver) return;
-        isOver = true;
+        if (isDone) return;
+        isDone = true;
         clearTimeout(timer);
         if (!isSent || !isRead || size > bytesMax) request.destroy();
         // The status of a failure counts even if the rest is missing.
-        if (head !== null && (error === null || !isSuccess(head.status)))
+        if (head !== null && (error === null || !isHttpSuccess(head.status)))
           return settle({ kind: 'answer', ...head, body: Buffer.concat(pieces) });
         const isClosed = ['ECONNRESET', 'EPIPE'].includes(errorCode(error) ?? '');
         settle({
           kind: 'failed',
-          trouble: isConnected ? this.#troubleOf(error) : connectionTrouble(this.#place.name, error),
+          failure: isConnected ? this.#failureFor(error) : connectionFailure(this.#hostPort.name, error),
           isStale: request.reusedSocket && head === null && isClosed,
         });
       };
       // A service may confirm before it has read the whole request.
       const proceed = (): void => {
-        if (isRead && (isSent || !isSuccess(head?.status ?? 0))) end();
+        if (isRead && (isSent || !isHttpSuccess(head?.status ?? 0))) end();
       };
-      const timer = setTimeout(() => end(new TimedOut(timeoutMs)), Math.max(0, until - performance.now()));
+      const timer = setTimeout(() => end(new DestinationTimeoutError(timeoutMs)), Math.max(0, until - performance.now()));
       request.on('error', end);
       request.on('upgrade', (response, socket) => {
         socket.destroy();
@@ -131,7 +131,7 @@ export class HttpClient {
         body
           .writeTo(request)
           .then((isWritten) => {
-            if (!isWritten || isOver) return;
+            if (!isWritten || isDone) return;
             request.end();
             isSent = true;
             proceed();
@@ -144,19 +144,19 @@ export class HttpClient {
   }
 
   /** For an error after the connection was opened. */
-  #troubleOf(error: unknown): Trouble {
-    const { name } = this.#place;
-    if (error instanceof TimedOut) return troubleOf('timeout', `${name} ${error.message}`);
+  #failureFor(error: unknown): ForwardFailure {
+    const { name } = this.#hostPort;
+    if (error instanceof DestinationTimeoutError) return forwardFailure('timeout', `${name} ${error.message}`);
     const code = errorCode(error) ?? '';
     if (code.startsWith('HPE_'))
-      return troubleOf(
+      return forwardFailure(
         'unclear',
         `${name} did not respond with valid HTTP (${code})`,
         'Check protocol and port in `to`',
       );
     // Refused certificates and broken routes are not caused by a message.
     if (/^(ERR_SSL_.*ALERT|ETIMEDOUT|E(HOST|NET)(UNREACH|DOWN))/.test(code))
-      return connectionTrouble(name, error);
-    return troubleOf('unclear', `${name} closed the connection before its response was complete`);
+      return connectionFailure(name, error);
+    return forwardFailure('unclear', `${name} closed the connection before its response was complete`);
   }
 }

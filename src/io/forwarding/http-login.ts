@@ -2,16 +2,16 @@
  * The login of an HTTP forward: the headers that it takes from its files, and the secrets in them and in its address.
  */
 import { unescape } from 'node:querystring';
-import { errorText, savedText, whyNotRead } from '../../base/index.ts';
-import { hiding } from '../../core/forwards/index.ts';
-import type { Target } from '../../ports/index.ts';
-import { passwordFile as passwordIn } from '../credentials/index.ts';
+import { errorText, decodeText, whyUnreadable } from '../../base/index.ts';
+import { secretRedactor } from '../../core/forwards/index.ts';
+import type { ForwardTarget } from '../../ports/index.ts';
+import { readPasswordFile as passwordIn } from '../credentials/index.ts';
 import { readFile, stat } from '../side/index.ts';
 
-export type Login = Readonly<{
+export type HttpLogin = Readonly<{
   headers: Readonly<Record<string, string>>;
   /** Returns the start of a text from the service, without the secrets. */
-  shown: (text: string) => string;
+  redact: (text: string) => string;
   warnings: readonly string[];
 }>;
 
@@ -19,7 +19,7 @@ export type Login = Readonly<{
 const HEADERS_MAX = 64 * 1024;
 
 /** Rejects with an error that names the file, but not its content. */
-export async function loginFor({ forward, address }: Target): Promise<Login> {
+export async function httpLoginFor({ forward, address }: ForwardTarget): Promise<HttpLogin> {
   const { user, passwordFile: file, http } = forward;
   const password = file === '' ? '' : await passwordIn(file);
   // A password without a user is a token.
@@ -48,16 +48,16 @@ export async function loginFor({ forward, address }: Target): Promise<Login> {
     ...Object.values(headers).flatMap((value) => [value, ...value.split(/[\s;,=]+/).slice(1)]),
     password,
   ];
-  return { headers, shown: hiding([...new Set(secrets)]), warnings };
+  return { headers, redact: secretRedactor([...new Set(secrets)]), warnings };
 }
 
 async function headersIn(file: string): Promise<Record<string, string>> {
   if (file === '') return {};
   let text: string;
   try {
-    const why = whyNotRead(await stat(file), HEADERS_MAX);
+    const why = whyUnreadable(await stat(file), HEADERS_MAX);
     if (why !== null) throw new Error(why);
-    text = savedText(await readFile(file));
+    text = decodeText(await readFile(file));
   } catch (error) {
     throw new Error(`${file} can't be read: ${errorText(error)}`, { cause: error });
   }

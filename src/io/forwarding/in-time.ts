@@ -1,13 +1,13 @@
 /** Timeouts for calls to other systems. */
 
 /** The slowest line on which a large message still arrives (bytes per ms). */
-const SLOWEST = 10;
+const BYTES_PER_MS_MIN = 10;
 
 /** Returns the timeout for a request. A request with one message can't be split, so it gets more time. */
-export const requestMs = (ackTimeout: number, messages: number, bytes: number): number =>
-  ackTimeout + (messages === 1 ? Math.floor(bytes / SLOWEST) : 0);
+export const requestTimeoutMs = (ackTimeout: number, messages: number, bytes: number): number =>
+  ackTimeout + (messages === 1 ? Math.floor(bytes / BYTES_PER_MS_MIN) : 0);
 
-export class TimedOut extends Error {
+export class DestinationTimeoutError extends Error {
   override name = 'TimedOut';
   readonly code = 'ETIMEDOUT';
 
@@ -16,14 +16,14 @@ export class TimedOut extends Error {
   }
 }
 
-/** Rejects with `TimedOut` if `work` takes longer. */
-export async function inTime<T>(ms: number, answer: Promise<T>): Promise<T> {
+/** Rejects with `DestinationTimeoutError` if `work` takes longer. */
+export async function withRequestTimeout<T>(ms: number, work: Promise<T>): Promise<T> {
   let timer: NodeJS.Timeout | undefined;
   const end = new Promise<never>((_, reject) => {
-    timer = setTimeout(() => reject(new TimedOut(ms)), ms);
+    timer = setTimeout(() => reject(new DestinationTimeoutError(ms)), ms);
   });
   try {
-    return await Promise.race([answer, end]);
+    return await Promise.race([work, end]);
   } finally {
     clearTimeout(timer);
   }

@@ -1,15 +1,15 @@
 /** Finds the values at the JSON paths that columns take, as spans of the payload. So numbers stay exact. */
 import { isUtf8 } from 'node:buffer';
-import { scanJson, type Oddity, type Scan, type Span } from './json-scan.ts';
+import { scanJson, type StringDefect, type JsonScan, type JsonSpan } from './json-scan.ts';
 
-export type Part = Span & Readonly<{ oddity: Oddity | 'encoding' | null }>;
+export type JsonPart = JsonSpan & Readonly<{ defect: StringDefect | 'encoding' | null }>;
 
 /** `parts`: one for each path; null if the payload has no such part. `root`: the whole value. */
-export type Found =
-  Readonly<{ kind: 'json'; root: Span; parts: readonly (Part | null)[] }> | Exclude<Scan, { kind: 'json' }>;
+export type JsonPathsResult =
+  Readonly<{ kind: 'json'; root: JsonSpan; parts: readonly (JsonPart | null)[] }> | Exclude<JsonScan, { kind: 'json' }>;
 
 /** The members that the paths name, by key or index. */
-type Members = Map<string | number, Span>;
+type Members = Map<string | number, JsonSpan>;
 
 /** `name`: a key or an index. `otherwise`: the names in `values[0][1]`, for payloads that have no such key. */
 type Step = Readonly<{ name: string; otherwise: readonly string[] }>;
@@ -44,12 +44,12 @@ export class JsonPaths {
     this.#keyMax = 6 * Math.max(0, ...names.map(({ length }) => length)) + 2;
   }
 
-  async findIn(bytes: Buffer): Promise<Found> {
+  async findIn(bytes: Buffer): Promise<JsonPathsResult> {
     const { scan, members } = await this.#read(bytes, 0);
     if (scan.kind !== 'json') return scan;
     const root = { start: scan.start, end: scan.end };
     const known = new Map([[root.start, members]]);
-    const memberOf = async (value: Span | null, name: string): Promise<Span | null> => {
+    const memberOf = async (value: JsonSpan | null, name: string): Promise<JsonSpan | null> => {
       if (value === null) return null;
       const first = bytes[value.start];
       // The parts of an explicit null are null too.
@@ -60,19 +60,19 @@ export class JsonPaths {
       known.set(value.start, its);
       return its.get(first === LIST ? indexIn(name) : name) ?? null;
     };
-    const isClean = scan.oddity === null && isUtf8(bytes);
-    const parts: (Part | null)[] = [];
+    const isClean = scan.defect === null && isUtf8(bytes);
+    const parts: (JsonPart | null)[] = [];
     for (const path of this.#paths) {
-      let value: Span | null = root;
+      let value: JsonSpan | null = root;
       for (const { name, otherwise } of path) {
-        const member: Span | null = await memberOf(value, name);
+        const member: JsonSpan | null = await memberOf(value, name);
         if (member !== null || otherwise.length === 0) value = member;
         else for (const one of otherwise) value = await memberOf(value, one);
       }
       if (value === null) parts.push(null);
       else {
         const { start, end } = value;
-        parts.push({ start, end, oddity: isClean ? null : await oddityIn(bytes.subarray(start, end)) });
+        parts.push({ start, end, defect: isClean ? null : await defectIn(bytes.subarray(start, end)) });
       }
     }
     return { kind: 'json', root, parts };
@@ -83,7 +83,7 @@ export class JsonPaths {
     bytes: Buffer,
     offset: number,
     length = 0,
-  ): Promise<Readonly<{ scan: Scan; members: Members }>> {
+  ): Promise<Readonly<{ scan: JsonScan; members: Members }>> {
     const members: Members = new Map();
     let count = 0;
     const scan = await scanJson(bytes, (key, { start, end }) => {
@@ -104,16 +104,16 @@ export class JsonPaths {
 }
 
 /** Returns the text of a string that the scan has accepted. */
-function stringIn(bytes: Buffer, { start, end }: Span): string {
+function stringIn(bytes: Buffer, { start, end }: JsonSpan): string {
   const text = bytes.toString('utf8', start + 1, end - 1);
   if (!text.includes('\\')) return text;
   return JSON.parse(`"${text.replaceAll(/[\u0000-\u001f]/g, '\ufffd')}"`) as string;
 }
 
-async function oddityIn(value: Buffer): Promise<Part['oddity']> {
+async function defectIn(value: Buffer): Promise<JsonPart['defect']> {
   if (!isUtf8(value)) return 'encoding';
   const scan = await scanJson(value);
-  return scan.kind === 'json' ? scan.oddity : null;
+  return scan.kind === 'json' ? scan.defect : null;
 }
 
 /** For display: what kind of value starts with this byte. */

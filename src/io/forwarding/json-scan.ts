@@ -2,33 +2,33 @@
  * Scans JSON in one pass over its bytes, without building the value. It also reads what devices send in place of JSON,
  * and reports the difference. Source: RFC 8259.
  */
-import { SLICE, turnFor } from './turns.ts';
+import { SLICE_BYTES, awaitCpuBudget } from './turns.ts';
 
 /** Maximum depth of lists and objects. */
 export const NESTING_MAX = 512;
 
-export type Span = Readonly<{ start: number; end: number }>;
+export type JsonSpan = Readonly<{ start: number; end: number }>;
 
 /** Something in a string that a database can't store as text. `control`: a control character without an escape. */
-export type Oddity = 'nul' | 'surrogate' | 'control';
+export type StringDefect = 'nul' | 'surrogate' | 'control';
 
 /**
  * `isStrict`: there is no byte order mark, final NUL or control character in a string. Whether the bytes in strings
  * are UTF-8 is not checked. `at`: the offset at which the scan has ended.
  */
-export type Scan = Readonly<
-  | ({ kind: 'json'; isStrict: boolean; oddity: Oddity | null } & Span)
+export type JsonScan = Readonly<
+  | ({ kind: 'json'; isStrict: boolean; defect: StringDefect | null } & JsonSpan)
   | { kind: 'invalid' | 'deep'; at: number }
 >;
 
 /** Called for each member of the outermost value. `key` includes its quotes, and is null in a list. */
-export type OnMember = (key: Span | null, value: Span) => void;
+export type OnMember = (key: JsonSpan | null, value: JsonSpan) => void;
 
-export async function scanJson(bytes: Uint8Array, onMember?: OnMember): Promise<Scan> {
+export async function scanJson(bytes: Uint8Array, onMember?: OnMember): Promise<JsonScan> {
   const scanner = new Scanner(bytes, onMember);
-  for (let from = 0; ; from += SLICE) {
-    await turnFor(Math.min(SLICE, bytes.length - from));
-    const scan = scanner.run(from + SLICE);
+  for (let from = 0; ; from += SLICE_BYTES) {
+    await awaitCpuBudget(Math.min(SLICE_BYTES, bytes.length - from));
+    const scan = scanner.run(from + SLICE_BYTES);
     if (scan !== null) return scan;
   }
 }
@@ -46,7 +46,7 @@ const [QUOTE, BACKSLASH, COMMA, MINUS, PLUS] = [code('"'), code('\\'), code(',')
 const [LIST, LIST_END, OBJECT, OBJECT_END] = [code('['), code(']'), code('{'), code('}')];
 /** Follows the last byte. */
 const END = -1;
-const WORDS = ['true', 'false', 'null'].map((word) => Buffer.from(word));
+const LITERALS = ['true', 'false', 'null'].map((literal) => Buffer.from(literal));
 const ESCAPES = new Set(Buffer.from('"\\/bfnrt'));
 
 const isDigit = (byte: number): boolean => byte >= 0x30 && byte <= 0x39;
@@ -77,10 +77,10 @@ class Scanner {
   #state = VALUE;
   #at: number;
   #isStrict: boolean;
-  #oddity: Oddity | null = null;
+  #defect: StringDefect | null = null;
   #start = 0;
   #end = 0;
-  #key: Span | null = null;
+  #key: JsonSpan | null = null;
   /** Where the present key or member of the outermost value starts. */
   #memberStart = 0;
 
@@ -92,7 +92,7 @@ class Scanner {
   }
 
   /** Returns null if it has reached `until` without a result. */
-  run(until: number): Scan | null {
+  run(until: number): JsonScan | null {
     let state = this.#state;
     while (state < INVALID && this.#at < until) {
       const byte = this.#byte(0);
@@ -106,7 +106,7 @@ class Scanner {
     return {
       kind: 'json',
       isStrict: this.#isStrict,
-      oddity: this.#oddity,
+      defect: this.#defect,
       start: this.#start,
       end: this.#end,
     };
@@ -152,8 +152,8 @@ class Scanner {
     const sign = byte === MINUS ? 1 : 0;
     const first = this.#byte(sign);
     if (isDigit(first)) return this.#skip(sign + 1, first === code('0') ? AFTER_ZERO : IN_INTEGER);
-    const word = WORDS.find((one) => one[0] === byte);
-    return word?.every((letter, n) => letter === this.#byte(n)) === true ? this.#ended(word.length) : INVALID;
+    const literal = LITERALS.find((one) => one[0] === byte);
+    return literal?.every((letter, n) => letter === this.#byte(n)) === true ? this.#ended(literal.length) : INVALID;
   }
 
   /** A value ends after `count` more bytes. */
@@ -186,7 +186,7 @@ class Scanner {
     if (byte === END) return INVALID;
     if (byte !== QUOTE) {
       this.#isStrict = false;
-      this.#oddity ??= byte === 0 ? 'nul' : 'control';
+      this.#defect ??= byte === 0 ? 'nul' : 'control';
       return this.#skip(1, state);
     }
     if (state === IN_STRING) return this.#ended(1);
@@ -200,8 +200,8 @@ class Scanner {
     if (unit < 0) return INVALID;
     if (isHighSurrogate(unit) && isLowSurrogate(unitAt(this.#bytes, this.#at + 6)))
       return this.#skip(12, state);
-    if (unit === 0) this.#oddity ??= 'nul';
-    if (isHighSurrogate(unit) || isLowSurrogate(unit)) this.#oddity ??= 'surrogate';
+    if (unit === 0) this.#defect ??= 'nul';
+    if (isHighSurrogate(unit) || isLowSurrogate(unit)) this.#defect ??= 'surrogate';
     return this.#skip(6, state);
   }
 }

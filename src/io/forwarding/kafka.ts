@@ -3,11 +3,11 @@
  * request. Redpanda lists each partition, with Kafka's own error code and the offset -1 if it has failed. Source: API
  * v2 of Confluent REST Proxy, "POST /topics/(topic_name)"; Kafka's protocol guide, "Error Codes".
  */
-import type { Trouble } from '../../core/forwards/index.ts';
+import type { ForwardFailure } from '../../core/forwards/index.ts';
 import type { PutResult } from '../../ports/index.ts';
-import type { Service } from './http-status.ts';
+import type { HttpService } from './http-status.ts';
 import { scanJson } from './json-scan.ts';
-import { setUp, troubleOf } from './trouble.ts';
+import { setupFailure, forwardFailure } from './trouble.ts';
 
 export const KAFKA_HEADERS = {
   'content-type': 'application/vnd.kafka.json.v2+json',
@@ -43,13 +43,13 @@ const RETRIABLE = /expiring \d+ record|timed out|not present in metadata|not the
 const TOO_LARGE = /larger than|too ?large/i;
 
 /** A request can succeed although records were not stored. `count`: the number of records in it. */
-export async function kafkaResult(body: Buffer, count: number, service: Service): Promise<PutResult> {
+export async function kafkaResult(body: Buffer, count: number, service: HttpService): Promise<PutResult> {
   const { offsets } = await objectIn(body);
   const entries: readonly Entry[] | null = Array.isArray(offsets) ? offsets.map(asObject) : null;
   // An empty request only tests the address.
   if (entries !== null && count === 0) return { kind: 'taken' };
   if (entries === null || (entries.length !== count && !(entries.length < count && isByPartition(entries))))
-    return setUp(
+    return setupFailure(
       `${service.name} does not respond like a REST bridge of Kafka`,
       'Correct the address in `to`',
     );
@@ -57,11 +57,11 @@ export async function kafkaResult(body: Buffer, count: number, service: Service)
   const kinds = failed.map(kindOf);
   const worst = KINDS.map((kind) => failed[kinds.indexOf(kind)]).find((entry) => entry !== undefined);
   if (worst === undefined) return { kind: 'taken' };
-  const trouble = troubleFor(worst, service);
+  const failure = failureFor(worst, service);
   // Redpanda does not say which records belong to a partition, even if each has its own.
-  if (entries.length !== count || failed.some(hasKafkaCode)) return trouble;
+  if (entries.length !== count || failed.some(hasKafkaCode)) return failure;
   const stored = entries.flatMap((entry, n) => (isStored(entry) ? [n] : []));
-  return stored.length === 0 ? trouble : { ...trouble, stored };
+  return stored.length === 0 ? failure : { ...failure, stored };
 }
 
 /** For a request that has failed as a whole with 500. */
@@ -85,7 +85,7 @@ function textOf({ error, message }: Entry): string {
   return typeof text === 'string' ? text : '';
 }
 
-function kindOf(entry: Entry): Trouble['kind'] {
+function kindOf(entry: Entry): ForwardFailure['kind'] {
   const { error_code: code } = entry;
   const lists = hasKafkaCode(entry) ? [KAFKA_CODES, BRIDGE_CODES] : [BRIDGE_CODES, KAFKA_CODES];
   // Kafka's own 1 says nothing about a record.
@@ -96,16 +96,16 @@ function kindOf(entry: Entry): Trouble['kind'] {
   return known ?? (RETRIABLE.test(text) ? 'unavailable' : TOO_LARGE.test(text) ? 'message' : 'unclear');
 }
 
-function troubleFor(entry: Entry, { name, shown }: Service): Trouble {
+function failureFor(entry: Entry, { name, redact }: HttpService): ForwardFailure {
   const { error_code: code } = entry;
-  const [kind, text] = [kindOf(entry), shown(textOf(entry))];
+  const [kind, text] = [kindOf(entry), redact(textOf(entry))];
   if (text === '' && (typeof code !== 'number' || code === 0))
-    return troubleOf(
+    return forwardFailure(
       kind,
       `${name}: Kafka has not confirmed a record`,
       'Check that the producer of the bridge waits for Kafka (acks=all)',
     );
-  return troubleOf(
+  return forwardFailure(
     kind,
     `${name}: Kafka has not stored a record: ${text === '' ? `error code ${Number(code)}` : text}`,
     kind === 'setUp' ? 'Check the topic in `to`, and the permissions for it' : '',

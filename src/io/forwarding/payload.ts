@@ -1,48 +1,48 @@
 /** Encodes payloads, and detects their format, for systems that do not take bytes. All forwards share the results. */
 import { isUtf8 } from 'node:buffer';
-import type { Outbound } from '../../ports/index.ts';
-import type { Pieces } from './body.ts';
-import type { Found, JsonPaths } from './json-paths.ts';
-import { isHighSurrogate, scanJson, unitAt, type Span } from './json-scan.ts';
-import { SLICE, turnFor } from './turns.ts';
+import type { OutboundMessage } from '../../ports/index.ts';
+import type { ByteChunks } from './body.ts';
+import type { JsonPathsResult, JsonPaths } from './json-paths.ts';
+import { isHighSurrogate, scanJson, unitAt, type JsonSpan } from './json-scan.ts';
+import { SLICE_BYTES, awaitCpuBudget } from './turns.ts';
 
 /** `json`: exactly as the standard defines it, within the limit for nesting. `text`: other UTF-8. */
-export type Format = 'json' | 'text' | 'base64';
+export type PayloadFormat = 'json' | 'text' | 'base64';
 
 /**
  * `text`, `base64`, `hex`: the content of a JSON string. `unescaped`: the same JSON, with characters beyond ASCII in
  * place of their escapes.
  */
-export type Encoding = 'text' | 'base64' | 'hex' | 'unescaped';
+export type PayloadEncoding = 'text' | 'base64' | 'hex' | 'unescaped';
 
 /** Smaller payloads are checked faster than their result is kept and found. */
 const SHARED_FROM = 512;
 const RESULTS_MAX = 8_192;
 
-export const bytesOf = ({ payload }: Outbound): Buffer =>
+export const payloadBuffer = ({ payload }: OutboundMessage): Buffer =>
   Buffer.isBuffer(payload) ? payload : Buffer.from(payload.buffer, payload.byteOffset, payload.length);
 
-export class Payloads {
+export class PayloadEncoder {
   /** By message and operation, the oldest first. */
-  readonly #results = new Map<string, Promise<unknown> | WeakRef<Pieces>>();
+  readonly #results = new Map<string, Promise<unknown> | WeakRef<ByteChunks>>();
 
-  formatOf(message: Outbound): Promise<Format> {
-    return this.#once(message, 'format', async (bytes) => {
-      await turnFor(bytes.length);
+  formatOf(message: OutboundMessage): Promise<PayloadFormat> {
+    return this.#memoised(message, 'format', async (bytes) => {
+      await awaitCpuBudget(bytes.length);
       if (!isUtf8(bytes)) return 'base64';
       const scan = await scanJson(bytes);
       return scan.kind === 'json' && scan.isStrict ? 'json' : 'text';
     });
   }
 
-  partsOf(message: Outbound, paths: JsonPaths): Promise<Found> {
-    return this.#once(message, paths.id, (bytes) => paths.findIn(bytes));
+  partsOf(message: OutboundMessage, paths: JsonPaths): Promise<JsonPathsResult> {
+    return this.#memoised(message, paths.id, (bytes) => paths.findIn(bytes));
   }
 
   /** The result is kept only for as long as a caller refers to it, because it can be large. */
-  encoded(message: Outbound, encoding: Encoding, span?: Span): Promise<Pieces> {
+  encoded(message: OutboundMessage, encoding: PayloadEncoding, span?: JsonSpan): Promise<ByteChunks> {
     const { start, end } = span ?? { start: 0, end: message.payload.length };
-    return this.#once(message, `${encoding} ${start} ${end}`, async (bytes, key) => {
+    return this.#memoised(message, `${encoding} ${start} ${end}`, async (bytes, key) => {
       const part = bytes.subarray(start, end);
       const pieces = await (encoding === 'unescaped' ? unescaped(part) : encoded(part, encoding));
       if (key !== null && this.#results.has(key)) this.#results.set(key, new WeakRef(pieces));
@@ -50,32 +50,32 @@ export class Payloads {
     });
   }
 
-  #once<T>(
-    message: Outbound,
-    question: string,
-    answer: (bytes: Buffer, key: string | null) => Promise<T>,
+  #memoised<T>(
+    message: OutboundMessage,
+    operation: string,
+    compute: (bytes: Buffer, key: string | null) => Promise<T>,
   ): Promise<T> {
-    const bytes = bytesOf(message);
-    if (bytes.length < SHARED_FROM) return answer(bytes, null);
-    const key = `${message.id} ${bytes.length} ${question}`;
+    const bytes = payloadBuffer(message);
+    if (bytes.length < SHARED_FROM) return compute(bytes, null);
+    const key = `${message.id} ${bytes.length} ${operation}`;
     const kept = this.#results.get(key);
     const known = kept instanceof WeakRef ? kept.deref() : kept;
     // The cast is safe, because the operation determines the type.
     if (known !== undefined) return Promise.resolve(known as T);
     if (this.#results.size >= RESULTS_MAX)
       for (const old of [...this.#results.keys()].slice(0, RESULTS_MAX / 2)) this.#results.delete(old);
-    const result = answer(bytes, key);
+    const result = compute(bytes, key);
     this.#results.set(key, result);
     result.catch(() => this.#results.delete(key));
     return result;
   }
 }
 
-async function encoded(bytes: Buffer, encoding: 'text' | 'base64' | 'hex'): Promise<Pieces> {
+async function encoded(bytes: Buffer, encoding: 'text' | 'base64' | 'hex'): Promise<ByteChunks> {
   const pieces: Uint8Array[] = [];
-  for (let at = 0; at < bytes.length; at += SLICE) {
-    const slice = bytes.subarray(at, at + SLICE);
-    await turnFor(slice.length);
+  for (let at = 0; at < bytes.length; at += SLICE_BYTES) {
+    const slice = bytes.subarray(at, at + SLICE_BYTES);
+    await awaitCpuBudget(slice.length);
     // Only ASCII is escaped. As Latin-1, all other bytes pass unchanged, even if the slice ends inside a character.
     const text =
       encoding === 'text' ? JSON.stringify(slice.toString('latin1')).slice(1, -1) : slice.toString(encoding);
@@ -87,13 +87,13 @@ async function encoded(bytes: Buffer, encoding: 'text' | 'base64' | 'hex'): Prom
 const BACKSLASH = 0x5c;
 
 /** `json` must not contain half a surrogate pair. */
-async function unescaped(json: Buffer): Promise<Pieces> {
+async function unescaped(json: Buffer): Promise<ByteChunks> {
   // No character is longer than its escape.
   const result = Buffer.allocUnsafe(json.length);
   let [at, length] = [0, 0];
   while (at < json.length) {
-    const until = Math.min(at + SLICE, json.length);
-    await turnFor(until - at);
+    const until = Math.min(at + SLICE_BYTES, json.length);
+    await awaitCpuBudget(until - at);
     while (at < until) {
       const unit = unitAt(json, at);
       if (unit < 0x80) {

@@ -2,10 +2,10 @@
  * Checks for columns that would make the database refuse every message, for `lockstep forward try`. It inserts no row.
  */
 import { errorCode } from '../../base/index.ts';
-import { rowsIn, type Ask, type Table } from './sql-table.ts';
+import { rowsIn, type SqlQuery, type SqlTable } from './sql-table.ts';
 
 /** `isCertain`: false if a trigger or a rule may correct the row. */
-export type Misfit = Readonly<{ why: string; todo: string; isCertain: boolean }>;
+export type ColumnIssue = Readonly<{ why: string; todo: string; isCertain: boolean }>;
 
 /** The columns of `$1` that need a value and are not in `$2`. A partition can have triggers of its own. */
 const UNFILLED = `select a.attname as name, c.relkind <> 'r' or c.relhasrules or exists (
@@ -30,9 +30,9 @@ const DATA_EXCEPTION = '22';
 const CONSTRAINT = '23';
 
 /** Rejects if the database fails for another reason. */
-export async function misfitsOf(table: Table, ask: Ask): Promise<Misfit[]> {
-  const unfilled = await ask(UNFILLED, [table.name, table.columns.map(({ name }) => name)]);
-  const misfits = unfilled.map(({ name, mayBeFilled }): Misfit => ({
+export async function columnIssuesOf(table: SqlTable, query: SqlQuery): Promise<ColumnIssue[]> {
+  const unfilled = await query(UNFILLED, [table.name, table.columns.map(({ name }) => name)]);
+  const issues = unfilled.map(({ name, mayBeFilled }): ColumnIssue => ({
     why: `the column ${String(name)} is NOT NULL and gets no value, so every message is refused${mayBeFilled === true ? ' unless a trigger fills it' : ''}`,
     todo: 'Add it to `sql.columns`, or give it a default',
     isCertain: mayBeFilled !== true,
@@ -41,17 +41,17 @@ export async function misfitsOf(table: Table, ask: Ask): Promise<Misfit[]> {
     const [sample, type] = SAMPLES[source.kind] ?? [];
     if (type === undefined) continue;
     try {
-      await ask(`select count(*) from ${rowsIn(table)}`, [JSON.stringify([{ [name]: sample }])]);
+      await query(`select count(*) from ${rowsIn(table)}`, [JSON.stringify([{ [name]: sample }])]);
     } catch (error) {
       const code = errorCode(error) ?? '';
       if (code.startsWith(CONSTRAINT)) continue;
       if (!code.startsWith(DATA_EXCEPTION)) throw error;
-      misfits.push({
+      issues.push({
         why: `the column ${name} can't take \`${value}\`, so every message is refused`,
         todo: `Change its type to ${type}, or correct \`sql.columns\``,
         isCertain: true,
       });
     }
   }
-  return misfits;
+  return issues;
 }

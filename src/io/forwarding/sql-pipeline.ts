@@ -4,15 +4,15 @@
  * Formats".
  */
 import type { Client, Connection } from 'pg';
-import { Body } from './body.ts';
+import { ForwardRequestBody } from './body.ts';
 
-export type Statement = Readonly<{ text: string; values?: readonly (string | Body)[] }>;
+export type SqlStatement = Readonly<{ text: string; values?: readonly (string | ForwardRequestBody)[] }>;
 
 /** `counts`: the number of rows of each statement that has succeeded. `error`: null if the transaction has too. */
-export type Outcome = Readonly<{ counts: readonly number[]; error: Error | null }>;
+export type PipelineResult = Readonly<{ counts: readonly number[]; error: Error | null }>;
 
 /** Never rejects. */
-export function runPipeline(client: Client, statements: readonly Statement[]): Promise<Outcome> {
+export function runPipeline(client: Client, statements: readonly SqlStatement[]): Promise<PipelineResult> {
   return new Promise((settle) => {
     const counts: number[] = [];
     const ignore = (): void => undefined;
@@ -39,20 +39,20 @@ function integer(bytes: 2 | 4, value: number): [Buffer] {
   return [buffer];
 }
 
-function messagesFor(statements: readonly Statement[]): Body {
-  const all = new Body();
-  const add = (type: string, content: Body): unknown =>
+function messagesFor(statements: readonly SqlStatement[]): ForwardRequestBody {
+  const all = new ForwardRequestBody();
+  const add = (type: string, content: ForwardRequestBody): unknown =>
     all.add(type, integer(4, content.length + 4), content);
   for (const { text, values = [] } of statements) {
     // Statements and portals have no names, and values are text.
-    add('P', new Body().add(`\0${text}\0`, integer(2, 0)));
-    const bind = new Body().add('\0\0', integer(2, 0), integer(2, values.length));
+    add('P', new ForwardRequestBody().add(`\0${text}\0`, integer(2, 0)));
+    const bind = new ForwardRequestBody().add('\0\0', integer(2, 0), integer(2, values.length));
     for (const value of values)
       bind.add(integer(4, typeof value === 'string' ? Buffer.byteLength(value) : value.length), value);
     add('B', bind.add(integer(2, 0)));
-    add('E', new Body().add('\0', integer(4, 0)));
+    add('E', new ForwardRequestBody().add('\0', integer(4, 0)));
   }
   // Commits, unless a statement has failed.
-  add('S', new Body());
+  add('S', new ForwardRequestBody());
   return all;
 }

@@ -1,20 +1,20 @@
 /** Makes rows of messages, as JSON that contains only the values that the columns take. */
-import type { Outbound } from '../../ports/index.ts';
-import { Body, type Pieces } from './body.ts';
-import { JsonPaths, kindOfValue, type Found, type Part } from './json-paths.ts';
+import type { OutboundMessage } from '../../ports/index.ts';
+import { ForwardRequestBody, type ByteChunks } from './body.ts';
+import { JsonPaths, kindOfValue, type JsonPathsResult, type JsonPart } from './json-paths.ts';
 import { bomLength, NESTING_MAX } from './json-scan.ts';
-import { bytesOf, type Payloads } from './payload.ts';
-import type { Column, Table } from './sql-table.ts';
-import { timeIn } from './sql-time.ts';
+import { payloadBuffer, type PayloadEncoder } from './payload.ts';
+import type { SqlColumn, SqlTable } from './sql-table.ts';
+import { unixTimeIn } from './sql-time.ts';
 import { zonedTimeIn, type TimeType } from './sql-zone.ts';
-import { SLICE, turnFor } from './turns.ts';
+import { SLICE_BYTES, awaitCpuBudget } from './turns.ts';
 
 /** A message that can't become a row. */
-export class BadMessage extends Error {
+export class BadMessageError extends Error {
   override name = 'BadMessage';
 }
 
-const ODDITIES: Readonly<Record<NonNullable<Part['oddity']>, string>> = {
+const DEFECTS: Readonly<Record<NonNullable<JsonPart['defect']>, string>> = {
   nul: "a NUL character (\\u0000), which PostgreSQL can't store in text",
   surrogate: 'half a surrogate pair (\\ud800 to \\udfff), which is no character',
   control: 'a control character that is not escaped, for example a line end',
@@ -25,21 +25,21 @@ const ODDITIES: Readonly<Record<NonNullable<Part['oddity']>, string>> = {
 const SCALARS = /"(?:[^"\\]|\\.)*"|-?\d[\d.e+-]*/gi;
 /** Shorter values are copied into the row. */
 const SHORT = 1024;
-const ZEROS = Buffer.alloc(SLICE);
+const ZEROS = Buffer.alloc(SLICE_BYTES);
 
 /** JSON, as text or in parts. */
-type Value = string | readonly (string | Pieces)[];
+type Value = string | readonly (string | ByteChunks)[];
 
-export class Rows {
-  readonly #table: Table;
-  readonly #payloads: Payloads;
+export class RowEncoder {
+  readonly #table: SqlTable;
+  readonly #payloads: PayloadEncoder;
   /** The columns that take JSON, in the order of `#paths`. */
-  readonly #jsonColumns: readonly Column[];
+  readonly #jsonColumns: readonly SqlColumn[];
   readonly #paths: JsonPaths;
   /** A row with the whole payload has lost nothing, even if it has no JSON value. */
   readonly #keepsPayload: boolean;
 
-  constructor(table: Table, payloads: Payloads) {
+  constructor(table: SqlTable, payloads: PayloadEncoder) {
     const { columns } = table;
     this.#table = table;
     this.#payloads = payloads;
@@ -50,13 +50,13 @@ export class Rows {
     this.#keepsPayload = columns.some(({ source }) => source.kind === 'text' || source.kind === 'payload');
   }
 
-  /** Returns a JSON list of objects. Rejects with `BadMessage`. */
-  async of(batch: readonly Outbound[]): Promise<Body> {
+  /** Returns a JSON list of objects. Rejects with `BadMessageError`. */
+  async of(batch: readonly OutboundMessage[]): Promise<ForwardRequestBody> {
     const { columns } = this.#table;
     const keys = columns.map(({ name }, n) => `${n === 0 ? '{' : ','}${JSON.stringify(name)}:`);
-    const body = new Body().add('[');
+    const body = new ForwardRequestBody().add('[');
     for (const [row, message] of batch.entries()) {
-      await turnFor(64 * columns.length + message.topic.length);
+      await awaitCpuBudget(64 * columns.length + message.topic.length);
       const parts = this.#jsonColumns.length === 0 ? [] : await this.#partsOf(message);
       if (row > 0) body.add(',');
       let next = 0;
@@ -71,16 +71,16 @@ export class Rows {
     return body.add(']');
   }
 
-  async #partsOf(message: Outbound): Promise<readonly (Part | null)[]> {
+  async #partsOf(message: OutboundMessage): Promise<readonly (JsonPart | null)[]> {
     const found = await this.#payloads.partsOf(message, this.#paths);
-    if (found.kind !== 'json') throw new BadMessage(whyNotJson(found, bytesOf(message)));
+    if (found.kind !== 'json') throw new BadMessageError(whyNotJson(found, payloadBuffer(message)));
     if (this.#keepsPayload || found.parts.some((part) => part !== null)) return found.parts;
     const kind = kindOfValue(message.payload[found.root.start]);
     const names = this.#jsonColumns.map(({ value }) => value).join(', ');
-    throw new BadMessage(`the payload is ${kind} that has none of the values in sql.columns: ${names}`);
+    throw new BadMessageError(`the payload is ${kind} that has none of the values in sql.columns: ${names}`);
   }
 
-  #valueOf(column: Column, message: Outbound, part: Part | null = null): string | Promise<Value> {
+  #valueOf(column: SqlColumn, message: OutboundMessage, part: JsonPart | null = null): string | Promise<Value> {
     const { source } = column;
     switch (source.kind) {
       case 'time':
@@ -102,51 +102,51 @@ export class Rows {
     }
   }
 
-  #jsonOf(column: Column, message: Outbound, part: Part): string | Promise<Value> {
-    if (part.oddity !== null) throw new BadMessage(`${column.value} has ${ODDITIES[part.oddity]}`);
-    const bytes = bytesOf(message).subarray(part.start, part.end);
+  #jsonOf(column: SqlColumn, message: OutboundMessage, part: JsonPart): string | Promise<Value> {
+    if (part.defect !== null) throw new BadMessageError(`${column.value} has ${DEFECTS[part.defect]}`);
+    const bytes = payloadBuffer(message).subarray(part.start, part.end);
     // A database with the encoding SQL_ASCII stores any character, but can't convert its escape.
     if (!this.#table.isUtf8 && bytes.includes('\\u'))
       return this.#payloads.encoded(message, 'unescaped', part).then((pieces) => [pieces]);
-    return bytes.length <= (isTime(column.type) ? SLICE : SHORT)
+    return bytes.length <= (isTime(column.type) ? SLICE_BYTES : SHORT)
       ? bytes.toString()
       : Promise.resolve([[bytes]]);
   }
 
-  async #textOf(column: Column, message: Outbound): Promise<Value> {
-    const bytes = bytesOf(message);
+  async #textOf(column: SqlColumn, message: OutboundMessage): Promise<Value> {
+    const bytes = payloadBuffer(message);
     if ((await this.#payloads.formatOf(message)) === 'base64')
-      throw new BadMessage('the payload is not text (UTF-8)');
+      throw new BadMessageError('the payload is not text (UTF-8)');
     // Text keeps a byte order mark. It is no part of a number or a time.
     const start = column.type === 'text' ? 0 : bomLength(bytes);
     const nul = bytes.indexOf(0);
     const end = nul < 0 ? bytes.length : nul;
-    for (let at = end; at < bytes.length; at += SLICE) {
-      const rest = bytes.subarray(at, at + SLICE);
+    for (let at = end; at < bytes.length; at += SLICE_BYTES) {
+      const rest = bytes.subarray(at, at + SLICE_BYTES);
       if (!rest.equals(ZEROS.subarray(0, rest.length)))
-        throw new BadMessage(`the payload has ${ODDITIES.nul}`);
+        throw new BadMessageError(`the payload has ${DEFECTS.nul}`);
     }
     if (end - start <= SHORT) return JSON.stringify(bytes.toString('utf8', start, end));
     return ['"', await this.#payloads.encoded(message, 'text', { start, end }), '"'];
   }
 }
 
-const isTime = (type: Column['type']): type is TimeType => type !== 'text' && type !== 'other';
+const isTime = (type: SqlColumn['type']): type is TimeType => type !== 'text' && type !== 'other';
 
 /** Replaces Unix times and times with an offset in the value for a column of times. */
-function withTimes(json: string, column: Column, { at }: Outbound): string {
+function withTimes(json: string, column: SqlColumn, { at }: OutboundMessage): string {
   const { type, source } = column;
   if (!isTime(type) || source.kind === 'time') return json;
   return json.replaceAll(SCALARS, (scalar) => {
     const text = scalar.startsWith('"') ? (JSON.parse(scalar) as string) : scalar;
-    const reading = timeIn(text, at) ?? zonedTimeIn(text, type);
+    const reading = unixTimeIn(text, at) ?? zonedTimeIn(text, type);
     if (reading === null) return scalar;
     if ('time' in reading) return JSON.stringify(reading.time);
-    throw new BadMessage(`${scalar.slice(0, 40)} in ${column.value} ${reading.why}`);
+    throw new BadMessageError(`${scalar.slice(0, 40)} in ${column.value} ${reading.why}`);
   });
 }
 
-function whyNotJson({ kind, at }: Exclude<Found, { kind: 'json' }>, bytes: Buffer): string {
+function whyNotJson({ kind, at }: Exclude<JsonPathsResult, { kind: 'json' }>, bytes: Buffer): string {
   if (kind === 'deep') return `the JSON of the payload is nested more than ${NESTING_MAX} levels deep`;
   if (bytes.length === 0) return 'the payload is not JSON: it is empty';
   if (['fffe', 'feff'].includes(bytes.toString('hex', 0, 2)))

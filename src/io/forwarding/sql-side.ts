@@ -7,31 +7,31 @@
 import { errorCode } from '../../base/index.ts';
 import {
   comparePositions,
-  hiding,
-  positionIn,
+  secretRedactor,
+  parsePosition,
   positionText,
-  type Position,
-  type Trouble,
+  type ForwardPosition,
+  type ForwardFailure,
 } from '../../core/forwards/index.ts';
-import type { FarPosition, FarSide, Outbound, PutResult, Target, TestResult } from '../../ports/index.ts';
+import type { DestinationPosition, BatchDestination, OutboundMessage, PutResult, ForwardTarget, ConnectionTestResult } from '../../ports/index.ts';
 import { postgresClient, type PostgresClient } from '../registry/index.ts';
-import type { Body } from './body.ts';
-import { connected, placeOf, tlsFiles } from './connecting.ts';
-import { inTime, requestMs } from './in-time.ts';
-import type { Payloads } from './payload.ts';
-import { misfitsOf } from './sql-misfits.ts';
-import { runPipeline, type Outcome, type Statement } from './sql-pipeline.ts';
-import { BadMessage, Rows } from './sql-rows.ts';
+import type { ForwardRequestBody } from './body.ts';
+import { connectToDestination, hostPortOf, readForwardTlsFiles } from './connecting.ts';
+import { withRequestTimeout, requestTimeoutMs } from './in-time.ts';
+import type { PayloadEncoder } from './payload.ts';
+import { columnIssuesOf } from './sql-misfits.ts';
+import { runPipeline, type PipelineResult, type SqlStatement } from './sql-pipeline.ts';
+import { BadMessageError, RowEncoder } from './sql-rows.ts';
 import {
   columnWarnings,
-  describe,
+  describeTable,
   insertStatement,
   sameTypesStatement,
-  type Ask,
-  type Table,
+  type SqlQuery,
+  type SqlTable,
 } from './sql-table.ts';
-import { insertTrouble, isFromDatabase, openingTrouble, type Database } from './sql-trouble.ts';
-import { fileTrouble, later, refusal, setUp } from './trouble.ts';
+import { sqlInsertFailure, isFromDatabase, sqlOpenFailure, type DatabaseLabel } from './sql-trouble.ts';
+import { fileFailure, temporaryFailure, messageFailure, setupFailure } from './trouble.ts';
 
 /** `refused`: positions of earlier messages that were refused and may still be in the pair's queue. */
 export const MARKS_TABLE = `create table if not exists lockstep_marks (
@@ -43,9 +43,9 @@ export const MARKS_TABLE = `create table if not exists lockstep_marks (
 )`;
 
 /** Before any message. */
-const START: Position = { epoch: 0, seq: 0, index: 0 };
+const START: ForwardPosition = { epoch: 0, seq: 0, index: 0 };
 
-const NO_POSITION: FarPosition = { kind: 'open', through: null, refused: [] };
+const NO_POSITION: DestinationPosition = { kind: 'open', through: null, refused: [] };
 
 const READ = 'select position, refused from lockstep_marks where pair = $1 and forward = $2';
 const BEGIN =
@@ -65,7 +65,7 @@ const END_LOST = `select pg_terminate_backend(pid) from pg_stat_activity
 where application_name = $1 and usename = current_user and pid <> pg_backend_pid()
   and xact_start < clock_timestamp() - $2 * interval '1 millisecond'`;
 
-const GOODBYE_MS = 1_000;
+const CLOSE_TIMEOUT_MS = 1_000;
 
 /** PostgreSQL cuts longer names. */
 const NAME_MAX = 63;
@@ -73,33 +73,33 @@ const NAME_MAX = 63;
 const [NO_TABLE, NO_PERMISSION, DIVISION_BY_ZERO] = ['42P01', '42501', '22012'];
 
 /** A connection whose table has been checked. */
-type Ready = Readonly<{ opened: PostgresClient; table: Table; rows: Rows }>;
+type Ready = Readonly<{ opened: PostgresClient; table: SqlTable; rows: RowEncoder }>;
 
-export class SqlSide implements FarSide {
-  readonly #target: Target;
-  readonly #payloads: Payloads;
+export class PostgresDestination implements BatchDestination {
+  readonly #target: ForwardTarget;
+  readonly #payloads: PayloadEncoder;
   readonly #pairId: () => string;
-  #database: Database;
+  #database: DatabaseLabel;
   #opened: PostgresClient | null = null;
   #ready: Ready | null = null;
   /** Changes when the connection is dropped, even while it is being opened. */
   #connection = 0;
 
-  constructor(target: Target, payloads: Payloads, pairId: () => string) {
+  constructor(target: ForwardTarget, payloads: PayloadEncoder, pairId: () => string) {
     this.#target = target;
     this.#payloads = payloads;
     this.#pairId = pairId;
-    this.#database = { name: placeOf(target.address).name, shown: hiding([]) };
+    this.#database = { name: hostPortOf(target.address).name, redact: secretRedactor([]) };
   }
 
-  open(): Promise<FarPosition | Trouble> {
+  open(): Promise<DestinationPosition | ForwardFailure> {
     return this.#open({ endsLost: true });
   }
 
   async put(
-    batch: readonly Outbound[],
-    after: Position | null,
-    refused: readonly Position[],
+    batch: readonly OutboundMessage[],
+    after: ForwardPosition | null,
+    refused: readonly ForwardPosition[],
   ): Promise<PutResult> {
     const last = batch.at(-1)?.position;
     if (last === undefined) return { kind: this.#ready === null ? 'moved' : 'taken' };
@@ -121,7 +121,7 @@ export class SqlSide implements FarSide {
     });
   }
 
-  dryRun(message: Outbound): Promise<PutResult> {
+  dryRun(message: OutboundMessage): Promise<PutResult> {
     return this.#insert([message], async ({ opened, table }, rows) => {
       const outcome = await runPipeline(opened.client, [
         { text: 'begin' },
@@ -136,22 +136,22 @@ export class SqlSide implements FarSide {
     });
   }
 
-  async test(): Promise<TestResult> {
+  async test(): Promise<ConnectionTestResult> {
     // The forward itself may be in the middle of a large message.
     const result = await this.#open({ endsLost: false });
     if (result.kind !== 'open') return result;
-    if (this.#ready === null) return later(`${this.#database.name} closed the connection`);
+    if (this.#ready === null) return temporaryFailure(`${this.#database.name} closed the connection`);
     const { opened, table } = this.#ready;
     const { address, forward } = this.#target;
     try {
-      const misfits = await inTime(forward.ackTimeout, misfitsOf(table, askingOf(opened)));
-      const certain = misfits.find(({ isCertain }) => isCertain);
-      if (certain !== undefined) return setUp(`${this.#database.name}: ${certain.why}`, certain.todo);
-      const doubts = misfits.map(({ why, todo }) => `${why}. ${todo}`);
+      const issues = await withRequestTimeout(forward.ackTimeout, columnIssuesOf(table, queryOf(opened)));
+      const certain = issues.find(({ isCertain }) => isCertain);
+      if (certain !== undefined) return setupFailure(`${this.#database.name}: ${certain.why}`, certain.todo);
+      const doubts = issues.map(({ why, todo }) => `${why}. ${todo}`);
       return { kind: 'works', warnings: [...sslWarnings(address), ...columnWarnings(table), ...doubts] };
     } catch (error) {
       this.#drop(opened);
-      return openingTrouble(this.#database, error);
+      return sqlOpenFailure(this.#database, error);
     }
   }
 
@@ -160,7 +160,7 @@ export class SqlSide implements FarSide {
     this.#forget();
     if (opened === null) return;
     // Closes the connection cleanly, because the database logs connections that end abruptly.
-    await inTime(GOODBYE_MS, opened.client.end()).catch(() => undefined);
+    await withRequestTimeout(CLOSE_TIMEOUT_MS, opened.client.end()).catch(() => undefined);
     opened.drop();
   }
 
@@ -168,36 +168,36 @@ export class SqlSide implements FarSide {
     return this.#target.forward.sql.marks;
   }
 
-  async #open({ endsLost }: Readonly<{ endsLost: boolean }>): Promise<FarPosition | Trouble> {
+  async #open({ endsLost }: Readonly<{ endsLost: boolean }>): Promise<DestinationPosition | ForwardFailure> {
     const { name, forward } = this.#target;
-    const open = async (): Promise<FarPosition | Trouble> => {
+    const open = async (): Promise<DestinationPosition | ForwardFailure> => {
       const opened = this.#opened ?? (await this.#connect());
       if ('kind' in opened) return opened;
-      const ask = askingOf(opened);
+      const query = queryOf(opened);
       if (this.#hasMarks && endsLost)
-        await ask(END_LOST, [`lockstep ${name}`.slice(0, NAME_MAX), forward.ackTimeout]);
-      const position = this.#hasMarks ? await this.#readMark(ask) : NO_POSITION;
+        await query(END_LOST, [`lockstep ${name}`.slice(0, NAME_MAX), forward.ackTimeout]);
+      const position = this.#hasMarks ? await this.#readMark(query) : NO_POSITION;
       if (position.kind !== 'open') return position;
-      const table = await describe(forward.sql, ask);
+      const table = await describeTable(forward.sql, query);
       // Checks columns and permissions without a row.
       throwIfFailed(
         await runPipeline(opened.client, [...this.#move('none', '', ''), this.#insertion(table, '[]')]),
       );
-      if (this.#opened === opened) this.#ready = { opened, table, rows: new Rows(table, this.#payloads) };
+      if (this.#opened === opened) this.#ready = { opened, table, rows: new RowEncoder(table, this.#payloads) };
       return position;
     };
     this.#ready = null;
     try {
-      return await inTime(forward.ackTimeout, open());
+      return await withRequestTimeout(forward.ackTimeout, open());
     } catch (error) {
       // Closes it cleanly if the database has answered.
       if (isFromDatabase(error)) void this.close();
       else this.#drop(this.#opened);
-      return openingTrouble(this.#database, error);
+      return sqlOpenFailure(this.#database, error);
     }
   }
 
-  async #connect(): Promise<PostgresClient | Trouble> {
+  async #connect(): Promise<PostgresClient | ForwardFailure> {
     const { name, forward, address } = this.#target;
     const connection = this.#connection;
     const url = new URL(address);
@@ -208,64 +208,64 @@ export class SqlSide implements FarSide {
       opened = await postgresClient({
         url: url.href,
         passwordFile: forward.passwordFile,
-        tls: () => tlsFiles(forward),
+        tls: () => readForwardTlsFiles(forward),
         isSecured: forward.caFile !== '' || forward.certificateFile !== '',
         // The callers enforce the overall timeout.
         timeoutMs: 0,
         name,
       });
     } catch (error) {
-      return fileTrouble(error);
+      return fileFailure(error);
     }
     const { client } = opened;
     // The library reads a password from ~/.pgpass only when the database asks for it.
-    this.#database = { ...this.#database, shown: (text) => hiding([client.password ?? ''])(text) };
+    this.#database = { ...this.#database, redact: (text) => secretRedactor([client.password ?? ''])(text) };
     client.on('error', () => this.#drop(opened));
     // A host that starts with a slash is the directory of a socket.
     if (!client.host.startsWith('/'))
-      opened.use(await connected(client, { tls: null, timeoutMs: forward.ackTimeout }));
+      opened.use(await connectToDestination(client, { tls: null, timeoutMs: forward.ackTimeout }));
     if (connection !== this.#connection) {
       opened.drop();
-      return later('the connection was closed');
+      return temporaryFailure('the connection was closed');
     }
     this.#opened = opened;
     await client.connect();
     return opened;
   }
 
-  async #readMark(ask: Ask): Promise<FarPosition | Trouble> {
+  async #readMark(query: SqlQuery): Promise<DestinationPosition | ForwardFailure> {
     const { name } = this.#target;
     const own = [this.#pairId(), name];
     let mark;
     try {
-      [mark] = await ask(READ, own);
+      [mark] = await query(READ, own);
     } catch (error) {
       if (errorCode(error) !== NO_TABLE) throw error;
-      const trouble = await this.#createTable(ask);
-      if (trouble !== null) return trouble;
+      const failure = await this.#createTable(query);
+      if (failure !== null) return failure;
     }
     if (mark === undefined) {
-      await ask(BEGIN, [...own, positionText(START)]);
+      await query(BEGIN, [...own, positionText(START)]);
       return { kind: 'open', through: START, refused: [] };
     }
-    const through = positionIn(String(mark['position']));
+    const through = parsePosition(String(mark['position']));
     const refused = String(mark['refused'])
       .split(' ')
-      .flatMap((text) => positionIn(text) ?? []);
+      .flatMap((text) => parsePosition(text) ?? []);
     if (through !== null) return { kind: 'open', through, refused };
-    return setUp(
+    return setupFailure(
       `${this.#database.name}: the position in lockstep_marks is damaged`,
       `Correct it, or delete the row of ${name}. Then all queued messages are stored`,
     );
   }
 
-  async #createTable(ask: Ask): Promise<Trouble | null> {
+  async #createTable(query: SqlQuery): Promise<ForwardFailure | null> {
     try {
-      await ask(MARKS_TABLE, []);
+      await query(MARKS_TABLE, []);
       return null;
     } catch (error) {
       if (errorCode(error) !== NO_PERMISSION) throw error;
-      return setUp(
+      return setupFailure(
         `${this.#database.name}: the table lockstep_marks is missing, and this user may not create it`,
         `Run this there, and grant the user select, insert and update: ${MARKS_TABLE.replaceAll(/\s+/g, ' ')}`,
       );
@@ -273,38 +273,38 @@ export class SqlSide implements FarSide {
   }
 
   /** Returns no statement for a forward without marks. */
-  #move(from: string, to: string, refused: string): Statement[] {
+  #move(from: string, to: string, refused: string): SqlStatement[] {
     return this.#hasMarks
       ? [{ text: MOVE, values: [to, refused, this.#pairId(), this.#target.name, from] }]
       : [];
   }
 
-  #insertion(table: Table, rows: Body | string): Statement {
+  #insertion(table: SqlTable, rows: ForwardRequestBody | string): SqlStatement {
     return { text: insertStatement(table, this.#hasMarks ? HAS_MOVED : 'true'), values: [rows] };
   }
 
   /** Makes the rows and calls `send`. Drops the connection after any error that may have ended it. */
   async #insert(
-    batch: readonly Outbound[],
-    send: (ready: Ready, rows: Body) => Promise<'taken' | 'moved'>,
+    batch: readonly OutboundMessage[],
+    send: (ready: Ready, rows: ForwardRequestBody) => Promise<'taken' | 'moved'>,
   ): Promise<PutResult> {
     const ready = this.#ready;
     if (ready === null) return { kind: 'moved' };
-    let rows: Body;
+    let rows: ForwardRequestBody;
     try {
       rows = await ready.rows.of(batch);
     } catch (error) {
-      if (error instanceof BadMessage) return refusal(error.message);
+      if (error instanceof BadMessageError) return messageFailure(error.message);
       throw error;
     }
     if (this.#ready !== ready) return { kind: 'moved' };
     try {
-      const ms = requestMs(this.#target.forward.ackTimeout, batch.length, rows.length);
-      return { kind: await inTime(ms, send(ready, rows)) };
+      const ms = requestTimeoutMs(this.#target.forward.ackTimeout, batch.length, rows.length);
+      return { kind: await withRequestTimeout(ms, send(ready, rows)) };
     } catch (error) {
-      const trouble = insertTrouble(this.#database, error);
-      if (!isFromDatabase(error) || trouble.kind === 'unclear') this.#drop(ready.opened);
-      return trouble;
+      const failure = sqlInsertFailure(this.#database, error);
+      if (!isFromDatabase(error) || failure.kind === 'unclear') this.#drop(ready.opened);
+      return failure;
     }
   }
 
@@ -320,12 +320,12 @@ export class SqlSide implements FarSide {
   }
 }
 
-const askingOf =
-  ({ client }: PostgresClient): Ask =>
+const queryOf =
+  ({ client }: PostgresClient): SqlQuery =>
   async (text, values) =>
     (await client.query<Record<string, unknown>>(text, [...values])).rows;
 
-function throwIfFailed({ error }: Outcome): void {
+function throwIfFailed({ error }: PipelineResult): void {
   if (error !== null) throw error;
 }
 

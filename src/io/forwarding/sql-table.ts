@@ -2,7 +2,7 @@
 import { columnSource, type ColumnSource } from '../../core/forwards/index.ts';
 import type { Forward } from '../../core/forwards/options.ts';
 
-export type Column = Readonly<{
+export type SqlColumn = Readonly<{
   /** The name in the profile, and in the database, which cuts long names. */
   written: string;
   name: string;
@@ -15,18 +15,18 @@ export type Column = Readonly<{
   type: 'date' | 'timestamp' | 'timestamptz' | 'text' | 'other';
 }>;
 
-export type Table = Readonly<{
+export type SqlTable = Readonly<{
   /** Quoted, with the schema. Without it, `line` and `point` would mean built-in types. */
   name: string;
-  columns: readonly Column[];
+  columns: readonly SqlColumn[];
   isUtf8: boolean;
 }>;
 
 type Rows = readonly Readonly<Record<string, unknown>>[];
-export type Ask = (text: string, values: readonly unknown[]) => Promise<Rows>;
+export type SqlQuery = (text: string, values: readonly unknown[]) => Promise<Rows>;
 
-export const quoted = (name: string): string => `"${name.replaceAll('"', '""')}"`;
-export const quotedTable = (table: string): string => table.split('.').map(quoted).join('.');
+export const quoteIdentifier = (name: string): string => `"${name.replaceAll('"', '""')}"`;
+export const quoteTableName = (table: string): string => table.split('.').map(quoteIdentifier).join('.');
 
 /** Returns a row for each name in `$2`, in that order. Every user may read these catalogues. */
 const DESCRIBE = `select s.nspname as schema, c.relname as relation, w.name::name as name, a.atttypid as id,
@@ -46,11 +46,11 @@ where c.oid = $1::text::regclass
 order by w.n`;
 
 /** Rejects with the database's error if there is no such table. */
-export async function describe({ table, columns }: Forward['sql'], ask: Ask): Promise<Table> {
-  const rows = await ask(DESCRIBE, [quotedTable(table), Object.keys(columns)]);
+export async function describeTable({ table, columns }: Forward['sql'], query: SqlQuery): Promise<SqlTable> {
+  const rows = await query(DESCRIBE, [quoteTableName(table), Object.keys(columns)]);
   const [first = {}] = rows;
   return {
-    name: [first['schema'], first['relation']].map((name) => quoted(String(name))).join('.'),
+    name: [first['schema'], first['relation']].map((name) => quoteIdentifier(String(name))).join('.'),
     isUtf8: first['encoding'] === 'UTF8',
     columns: Object.entries(columns).map(([written, value], n) => {
       const source = columnSource(value);
@@ -67,12 +67,12 @@ export async function describe({ table, columns }: Forward['sql'], ask: Ask): Pr
  * `$1` is a JSON list of rows, and the database converts each value to the type of its column. It starts each row from
  * one of NULLs. With NULL in place of that row, it would check the domains of unused columns.
  */
-export const rowsIn = ({ name }: Table): string =>
+export const rowsIn = ({ name }: SqlTable): string =>
   `json_populate_recordset(row((null::${name}).*)::${name}, $1::json)`;
 
 /** `$1`: as in `rowsIn`. */
-export function insertStatement(table: Table, condition: string): string {
-  const names = table.columns.map((column) => quoted(column.name));
+export function insertStatement(table: SqlTable, condition: string): string {
+  const names = table.columns.map((column) => quoteIdentifier(column.name));
   return `insert into ${table.name} (${names.join(', ')})
 select ${names.map((one) => `r.${one}`).join(', ')}
 from ${rowsIn(table)} as r
@@ -80,15 +80,15 @@ where ${condition}`;
 }
 
 /** Divides by zero if a column has another type by now, so that values for the old type are not stored. */
-export function sameTypesStatement({ name, columns }: Table): string {
+export function sameTypesStatement({ name, columns }: SqlTable): string {
   const same = columns.map(
-    (one) => `pg_typeof((null::${name}).${quoted(one.name)})::oid = ${one.typeId ?? 0}`,
+    (one) => `pg_typeof((null::${name}).${quoteIdentifier(one.name)})::oid = ${one.typeId ?? 0}`,
   );
   return `select 1 / (${same.join(' and ')})::int`;
 }
 
 /** Returns sentences about columns that may not get what the operator expects. */
-export const columnWarnings = ({ columns }: Table): string[] =>
+export const columnWarnings = ({ columns }: SqlTable): string[] =>
   columns.flatMap(({ written, name, type }) => [
     ...(written === name ? [] : [`PostgreSQL cuts the column name ${written} to ${name}. Use that name`]),
     ...(type === 'timestamp'

@@ -14,13 +14,13 @@ const DATE = /^((1[5-9]|2\d)\d{6}|\d{6}|(19|20)\d\d\.\d{3}|00010101|99991231)$/;
 export type TimeReading = Readonly<{ time: string } | { why: string }>;
 
 /** Returns null for a text that PostgreSQL reads correctly, or refuses. `arrivedAt`: ms since 1970. */
-export function timeIn(written: string, arrivedAt: number): TimeReading | null {
+export function unixTimeIn(written: string, arrivedAt: number): TimeReading | null {
   const text = written.trim();
   if (DATE.test(text)) return null;
-  const [, whole, fraction = '', exponent = '0'] = NUMBER.exec(text) ?? [];
-  if (whole === undefined)
+  const [, integer, fraction = '', exponent = '0'] = NUMBER.exec(text) ?? [];
+  if (integer === undefined)
     return /^(-\d+(\.\d*)?$|\d{9})/.test(text) ? { why: 'is neither a date nor a Unix time' } : null;
-  const digits = (whole + fraction).replace(/^0+/, '');
+  const digits = (integer + fraction).replace(/^0+/, '');
   const magnitude = digits.length - fraction.length + Number(exponent);
   // Seconds, milliseconds, microseconds and nanoseconds.
   for (const point of [magnitude, magnitude - 3, magnitude - 6, magnitude - 9]) {

@@ -1,14 +1,14 @@
 /** Turns the errors of PostgreSQL into failures of a forward. Source: PostgreSQL's manual, appendix A (error codes). */
 import { errorCode, errorText } from '../../base/index.ts';
-import type { Trouble } from '../../core/forwards/index.ts';
-import { TimedOut } from './in-time.ts';
-import { connectionTrouble, later, pause, refusal, setUp, troubleOf } from './trouble.ts';
+import type { ForwardFailure } from '../../core/forwards/index.ts';
+import { DestinationTimeoutError } from './in-time.ts';
+import { connectionFailure, temporaryFailure, throttledFailure, messageFailure, setupFailure, forwardFailure } from './trouble.ts';
 
 /** The database, for display. `redact`: returns the start of a text without the password. */
-export type Database = Readonly<{ name: string; shown: (text: string) => string }>;
+export type DatabaseLabel = Readonly<{ name: string; redact: (text: string) => string }>;
 
 /** The first pattern that matches the code of an error counts. Its first two characters are a class. */
-const KINDS: readonly (readonly [RegExp, Trouble['kind']])[] = [
+const KINDS: readonly (readonly [RegExp, ForwardFailure['kind']])[] = [
   // Data, constraints, limits, errors that the site's own triggers raise, check options of views.
   [/^(22|23|44|54|P0)/, 'message'],
   // statement_timeout, lock_timeout, transaction_timeout.
@@ -38,47 +38,47 @@ export const isFromDatabase = (error: unknown): error is DatabaseError =>
   error instanceof Error && 'severity' in error;
 
 /** For an error while no rows were on their way. */
-export function openingTrouble(database: Database, error: unknown): Trouble {
+export function sqlOpenFailure(database: DatabaseLabel, error: unknown): ForwardFailure {
   if (!isFromDatabase(error)) return withoutCode(database, error);
   const code = errorCode(error) ?? '';
   if (code === READ_ONLY)
-    return later(`${database.name} is read-only`, 'Check which server of the database is the primary');
-  const why = `${database.name}: ${database.shown(error.message)}`;
-  if (KINDS.some(([codes]) => codes.test(code))) return later(why);
-  return setUp(why, REMEDIES[code] ?? REMEDIES[code.slice(0, 2)] ?? 'Check the settings of the database');
+    return temporaryFailure(`${database.name} is read-only`, 'Check which server of the database is the primary');
+  const why = `${database.name}: ${database.redact(error.message)}`;
+  if (KINDS.some(([codes]) => codes.test(code))) return temporaryFailure(why);
+  return setupFailure(why, REMEDIES[code] ?? REMEDIES[code.slice(0, 2)] ?? 'Check the settings of the database');
 }
 
 /** For an error of a statement with rows. The same statement has worked without rows. */
-export function insertTrouble(database: Database, error: unknown): Trouble {
-  const { name, shown } = database;
-  if (error instanceof TimedOut) return troubleOf('timeout', `${name} ${error.message}`);
+export function sqlInsertFailure(database: DatabaseLabel, error: unknown): ForwardFailure {
+  const { name, redact } = database;
+  if (error instanceof DestinationTimeoutError) return forwardFailure('timeout', `${name} ${error.message}`);
   const code = errorCode(error) ?? '';
   if (!isFromDatabase(error))
     return /^(ETIMEDOUT|E(HOST|NET)(UNREACH|DOWN))$/.test(code)
-      ? connectionTrouble(name, error)
-      : troubleOf('unclear', `the connection to ${name} ended during an insert: ${shown(errorText(error))}`);
+      ? connectionFailure(name, error)
+      : forwardFailure('unclear', `the connection to ${name} ended during an insert: ${redact(errorText(error))}`);
   const kind = KINDS.find(([codes]) => codes.test(code))?.[1];
   // A policy for rows refuses with the code of a missing permission.
-  if (kind === 'message' || error.routine === 'ExecWithCheckOptions') return refusal(shown(error.message));
-  const trouble = openingTrouble(database, error);
+  if (kind === 'message' || error.routine === 'ExecWithCheckOptions') return messageFailure(redact(error.message));
+  const failure = sqlOpenFailure(database, error);
   // A trigger can fail with any code, and perhaps only for some rows.
   const isOfTable = code === READ_ONLY || (/^(42|3F)/.test(code) && error.where === undefined);
-  if (isOfTable) return trouble;
-  return kind === 'later' ? pause(trouble.why) : { ...trouble, kind: kind ?? 'unclear' };
+  if (isOfTable) return failure;
+  return kind === 'later' ? throttledFailure(failure.why) : { ...failure, kind: kind ?? 'unclear' };
 }
 
 /** Errors of the library that persist until an operator fixes the cause. */
-const FOR_GOOD = /SASL|password|authentication/i;
+const PERMANENT = /SASL|password|authentication/i;
 
-function withoutCode({ name, shown }: Database, error: unknown): Trouble {
-  if (errorCode(error) !== null) return connectionTrouble(name, error);
+function withoutCode({ name, redact }: DatabaseLabel, error: unknown): ForwardFailure {
+  if (errorCode(error) !== null) return connectionFailure(name, error);
   const text = errorText(error);
   if (text.includes('does not support SSL'))
-    return setUp(
+    return setupFailure(
       `${name} does not support SSL, and this forward never falls back to plain text, even with sslmode=prefer or allow`,
       'Turn on `ssl` in postgresql.conf. To connect without encryption, write `sslmode=disable` in `to`',
     );
-  return FOR_GOOD.test(text)
-    ? setUp(`${name}: ${shown(text)}`, 'Check `to`, `user` and `passwordFile`')
-    : later(`the connection to ${name} failed: ${shown(text)}`);
+  return PERMANENT.test(text)
+    ? setupFailure(`${name}: ${redact(text)}`, 'Check `to`, `user` and `passwordFile`')
+    : temporaryFailure(`the connection to ${name} failed: ${redact(text)}`);
 }

@@ -13,7 +13,7 @@ const ATTEMPT_DELAY_MS = 250;
 const HINTS = process.platform === 'linux' ? 0x20 : 0;
 
 /** The signal ends the attempts. It has no effect on the socket that was returned. */
-export async function tcpTo(host: string, port: number, signal: AbortSignal): Promise<Socket> {
+export async function connectTcpTo(host: string, port: number, signal: AbortSignal): Promise<Socket> {
   const addresses = isIP(host) === 0 ? alternating(await lookup(host, { hints: HINTS })) : [host];
   signal.throwIfAborted();
   return firstConnected(

@@ -5,12 +5,12 @@
 import { createHmac, createPrivateKey, sign, type KeyObject } from 'node:crypto';
 
 /** `expiresAt` (s since 1970). */
-export function sasToken(resource: string, key: string, endsAt: number): string {
+export function sasToken(resource: string, key: string, expiresAt: number): string {
   const encoded = encodeURIComponent(resource);
   const signature = createHmac('sha256', Buffer.from(key, 'base64'))
-    .update(`${encoded}\n${endsAt}`)
+    .update(`${encoded}\n${expiresAt}`)
     .digest('base64');
-  return `SharedAccessSignature sr=${encoded}&sig=${encodeURIComponent(signature)}&se=${endsAt}`;
+  return `SharedAccessSignature sr=${encoded}&sig=${encodeURIComponent(signature)}&se=${expiresAt}`;
 }
 
 /** `key`: a private key (PEM) for RS256 or ES256, or any other text for HS256. */

@@ -5,21 +5,21 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 
 /** Largest piece of work, in bytes. A multiple of 3, so that pieces of base64 can be joined. */
-export const SLICE = 96 * 1024;
+export const SLICE_BYTES = 96 * 1024;
 
 /** For all forwards together, because they share the event loop. It takes a few milliseconds. */
-const BYTES_PER_TURN = 2 * SLICE;
+const BYTES_PER_TURN = 2 * SLICE_BYTES;
 /** The cost of a piece of work apart from its bytes. */
 const OVERHEAD = 512;
 
-const present: { spent: number; next: Promise<void> | null } = { spent: 0, next: null };
+const budget: { spent: number; next: Promise<void> | null } = { spent: 0, next: null };
 
 /** Resolves when the caller may work on this many bytes. Callers take turns. */
-export async function turnFor(bytes: number): Promise<void> {
-  while (present.spent >= BYTES_PER_TURN)
-    await (present.next ??= nextTurn().then(() => {
-      present.spent = 0;
-      present.next = null;
+export async function awaitCpuBudget(bytes: number): Promise<void> {
+  while (budget.spent >= BYTES_PER_TURN)
+    await (budget.next ??= nextTurn().then(() => {
+      budget.spent = 0;
+      budget.next = null;
     }));
-  present.spent += bytes + OVERHEAD;
+  budget.spent += bytes + OVERHEAD;
 }

@@ -5,23 +5,23 @@
  */
 import { access, link, open, readdir, rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { madePrivateDirectory } from '../system/index.ts';
+import { makePrivateDirectory } from '../system/index.ts';
 import type { Seq } from '../../core/pair/index.ts';
-import type { Position } from '../../core/replication/index.ts';
-import { syncDirectory, writeAll } from './durable.ts';
+import type { JournalPosition } from '../../core/replication/index.ts';
+import { fsyncDirectory, writeAll } from './durable.ts';
 import { encodeSegmentHeader, newTerminator } from './segment-header.ts';
 
 /**
  * Writes the entries that follow `start` to `<directory>/<epoch>-<firstSeq>-<lastSeq>.seg`, and returns the
  * path. Durable when it fulfils. `epoch` is that of the first entry.
  */
-export async function keepTail(
+export async function saveCutTail(
   directory: string,
-  start: Position,
+  start: JournalPosition,
   tail: Readonly<{ epoch: number; lastSeq: Seq; parts: AsyncIterable<Buffer> }>,
 ): Promise<string> {
-  await madePrivateDirectory(directory);
-  await syncDirectory(dirname(directory));
+  await makePrivateDirectory(directory);
+  await fsyncDirectory(dirname(directory));
   const path = await freeName(directory, `${tail.epoch}-${start.last.seq + 1}-${tail.lastSeq}`);
   const handle = await open(`${path}.new`, 'w', 0o600);
   try {
@@ -38,7 +38,7 @@ export async function keepTail(
     await handle.close();
   }
   await rename(`${path}.new`, path);
-  await syncDirectory(directory);
+  await fsyncDirectory(directory);
   return path;
 }
 
@@ -46,16 +46,16 @@ export async function keepTail(
  * Passes the cut tails on when another store replaces this one. Both stores have the files when it fulfils,
  * so that a crash at any moment loses none.
  */
-export async function passTailsOn(from: string, to: string): Promise<void> {
+export async function linkCutTails(from: string, to: string): Promise<void> {
   const names = await readdir(from).catch(() => []);
   if (names.length === 0) return;
-  await madePrivateDirectory(to);
+  await makePrivateDirectory(to);
   for (const name of names) await link(join(from, name), join(to, name));
-  await syncDirectory(to);
-  await syncDirectory(dirname(to));
+  await fsyncDirectory(to);
+  await fsyncDirectory(dirname(to));
 }
 
-async function* withHeader(start: Position, parts: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+async function* withHeader(start: JournalPosition, parts: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
   yield encodeSegmentHeader({ start, terminator: newTerminator() });
   yield* parts;
 }

@@ -10,7 +10,7 @@ import { dirname } from 'node:path';
 const { O_RDWR, O_CREAT, O_TRUNC, O_DSYNC } = constants;
 
 /** Makes the names that were created, changed or removed in the directory durable. */
-export async function syncDirectory(directory: string): Promise<void> {
+export async function fsyncDirectory(directory: string): Promise<void> {
   const handle = await open(directory, 'r');
   try {
     await handle.sync();
@@ -25,7 +25,7 @@ function closeSoon(handle: FileHandle): void {
 }
 
 /** Replaces the file in one step: readers see either the old text or the new one, complete. Durable when it fulfils. */
-export async function writeDurably(path: string, text: string): Promise<void> {
+export async function writeFileDurably(path: string, text: string): Promise<void> {
   const fresh = `${path}.new`;
   // Opened without O_TRUNC, to keep the space that was reserved for it.
   const handle = await open(fresh, O_RDWR | O_CREAT | O_DSYNC, 0o600);
@@ -40,10 +40,10 @@ export async function writeDurably(path: string, text: string): Promise<void> {
     closeSoon(handle);
   }
   await rename(fresh, path);
-  await syncDirectory(dirname(path));
+  await fsyncDirectory(dirname(path));
 }
 
-/** Reserves the disk space that the next `writeDurably` of this file needs, for up to `size` bytes. */
+/** Reserves the disk space that the next `writeFileDurably` of this file needs, for up to `size` bytes. */
 export async function reserveDurably(path: string, size: number): Promise<void> {
   const handle = await open(`${path}.new`, O_RDWR | O_CREAT | O_DSYNC, 0o600);
   try {
@@ -67,7 +67,7 @@ export const createDurable = (path: string): Promise<FileHandle> =>
 export async function writeAll(handle: FileHandle, parts: readonly Uint8Array[], at: number): Promise<void> {
   for (let left = parts, to = at; left.length > 0;) {
     const { bytesWritten } = await handle.writev(left, to);
-    left = behind(left, bytesWritten);
+    left = skipBytes(left, bytesWritten);
     to += bytesWritten;
   }
 }
@@ -76,21 +76,21 @@ export async function writeAll(handle: FileHandle, parts: readonly Uint8Array[],
 export function writeAllBlocking({ fd }: FileHandle, parts: readonly Uint8Array[], at: number): void {
   for (let left = parts, to = at; left.length > 0;) {
     const bytesWritten = writevSync(fd, left, to);
-    left = behind(left, bytesWritten);
+    left = skipBytes(left, bytesWritten);
     to += bytesWritten;
   }
 }
 
 /** Returns `parts` without their first `size` bytes. */
-function behind(parts: readonly Uint8Array[], size: number): readonly Uint8Array[] {
+function skipBytes(parts: readonly Uint8Array[], size: number): readonly Uint8Array[] {
   let rest = size;
-  let whole = 0;
+  let complete = 0;
   for (const { length } of parts) {
     if (length > rest) break;
     rest -= length;
-    whole += 1;
+    complete += 1;
   }
-  const [first, ...others] = parts.slice(whole);
+  const [first, ...others] = parts.slice(complete);
   return first === undefined ? [] : [first.subarray(rest), ...others];
 }
 

@@ -3,9 +3,9 @@
  * Ack, Tail.
  */
 import { errorCode, errorText } from '../../base/index.ts';
-import { JournalFailure } from '../../ports/index.ts';
+import { JournalError } from '../../ports/index.ts';
 
-export const journalFaults = {
+export const journalErrors = {
   LS_JOURNAL_DAMAGED: (file: string, offset: number, why: string) =>
     `the journal is corrupt in ${file} at byte ${offset}: ${why}. Check the disk`,
   LS_JOURNAL_FAILED: (what: string, file: string, why: string) =>
@@ -14,7 +14,7 @@ export const journalFaults = {
 } as const;
 
 /** An append, sync or cut failed, or came after one that had. Source: PROTOCOL.md §2 Ack. */
-export class JournalStopped extends JournalFailure {
+export class JournalStoppedError extends JournalError {
   readonly code: 'LS_JOURNAL_FAILED' | 'LS_JOURNAL_CLOSED';
 
   constructor(code: 'LS_JOURNAL_FAILED' | 'LS_JOURNAL_CLOSED', text: string) {
@@ -24,7 +24,7 @@ export class JournalStopped extends JournalFailure {
 }
 
 /** Stored bytes have changed on the disk. The error names the file and the byte. */
-export class JournalDamage extends Error {
+export class JournalCorruptError extends Error {
   override name = 'JournalDamage';
   readonly code = 'LS_JOURNAL_DAMAGED';
   readonly file: string;
@@ -32,7 +32,7 @@ export class JournalDamage extends Error {
   readonly why: string;
 
   constructor(file: string, offset: number, why: string) {
-    super(journalFaults.LS_JOURNAL_DAMAGED(file, offset, why));
+    super(journalErrors.LS_JOURNAL_DAMAGED(file, offset, why));
     this.file = file;
     this.offset = offset;
     this.why = why;
@@ -40,15 +40,15 @@ export class JournalDamage extends Error {
 }
 
 /** How systems report a full disk. */
-const LACKS_OF_ROOM = ['ENOSPC', 'EDQUOT', 'No space left on device', 'Disk quota exceeded', 'MDB_MAP_FULL'];
+const DISK_FULL_TEXTS = ['ENOSPC', 'EDQUOT', 'No space left on device', 'Disk quota exceeded', 'MDB_MAP_FULL'];
 
 /** `why`: the result of `storageErrorReason`. */
-export const isLackOfRoom = (why: string): boolean => LACKS_OF_ROOM.some((words) => why.includes(words));
+export const isDiskFullError = (why: string): boolean => DISK_FULL_TEXTS.some((text) => why.includes(text));
 
-const reasonOf = (why: string): string => (isLackOfRoom(why) ? `the disk is full: ${why}` : why);
+const reasonOf = (why: string): string => (isDiskFullError(why) ? `the disk is full: ${why}` : why);
 
 /** A server keeps this much free for itself. If the disk is still full, other programs have used up that space too. */
 export const remedyFor = (why: string): string =>
-  isLackOfRoom(why) ? 'Free at least 256 MB there' : 'Check the disk';
+  isDiskFullError(why) ? 'Free at least 256 MB there' : 'Check the disk';
 
-export const whyOf = (error: unknown): string => errorCode(error) ?? errorText(error);
+export const storageErrorReason = (error: unknown): string => errorCode(error) ?? errorText(error);

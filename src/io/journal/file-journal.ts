@@ -4,24 +4,24 @@
  * beside them.
  * Source: PROTOCOL.md §1 (journal), §2 Ack, Claim, Tail, §5.
  */
-import { assert, AssertionFault, present } from '../../base/index.ts';
+import { assert, InternalError, required } from '../../base/index.ts';
 import { seq, type EpochStart, type Seq, type Stamp } from '../../core/pair/index.ts';
 import {
   epochAt,
   epochsThrough,
-  follow,
+  positionAfter,
   readEntry,
   viewEntries,
   type Entry,
-  type Position,
+  type JournalPosition,
 } from '../../core/replication/index.ts';
 import type { CutTail, Journal } from '../../ports/index.ts';
-import { keepTail } from './cut-file.ts';
-import { journalFaults, JournalStopped, whyOf } from './faults.ts';
+import { saveCutTail } from './cut-file.ts';
+import { journalErrors, JournalStoppedError, storageErrorReason } from './faults.ts';
 import type { JournalOptions } from './options.ts';
-import { BLOCK_BYTES, TERMINATOR_BYTES } from './segment-header.ts';
+import { DISK_BLOCK_BYTES, TERMINATOR_BYTES } from './segment-header.ts';
 import { Segment } from './segment.ts';
-import type { Spare } from './spare.ts';
+import type { SegmentPool } from './spare.ts';
 
 const COPY_BYTES = 1024 * 1024;
 /**
@@ -41,35 +41,35 @@ const ENDED_BYTES_MIN = 1024 * 1024;
  */
 const FULL_PART_MIN = 0.75;
 
-export type JournalParts = Readonly<{
+export type FileJournalDeps = Readonly<{
   directory: string;
   /** Where cut tails are kept. */
   cutDirectory: string;
   options: JournalOptions;
-  spare: Spare;
+  pool: SegmentPool;
 }>;
 
 export class FileJournal implements Journal {
-  readonly #parts: JournalParts;
+  readonly #deps: FileJournalDeps;
   /** Oldest first, and never empty. Entries are appended to the last one. */
   #segments: Segment[];
-  #position: Position;
-  #stopped: JournalStopped | null = null;
+  #position: JournalPosition;
+  #stopped: JournalStoppedError | null = null;
   /** Settles when the last operation that changes files has finished. */
-  #turn: Promise<unknown> = Promise.resolve();
+  #lastOperation: Promise<unknown> = Promise.resolve();
   /** The removal of trimmed files. It runs beside the other operations, so that appends don't wait for it. */
   #dropping: Promise<void> = Promise.resolve();
 
   /** `segments` must end at `position` and be durable. */
-  constructor(parts: JournalParts, segments: readonly Segment[], position: Position) {
-    this.#parts = parts;
+  constructor(deps: FileJournalDeps, segments: readonly Segment[], position: JournalPosition) {
+    this.#deps = deps;
     this.#segments = [...segments];
     this.#position = position;
     this.#prepareSpare();
   }
 
   get firstSeq(): Seq {
-    return present(this.#segments[0], 'the first segment').firstSeq;
+    return required(this.#segments[0], 'the first segment').firstSeq;
   }
 
   get last(): Stamp {
@@ -85,13 +85,13 @@ export class FileJournal implements Journal {
   }
 
   append(bytes: Uint8Array, mayBlock = false): Promise<void> {
-    return this.#inTurn('writing to', async () => {
+    return this.#serialised('writing to', async () => {
       const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
       const entries = viewEntries(buffer);
       assert(entries !== null, 'bytes that are not complete entries');
       checkOrder(this.#position, entries);
       for (let done = 0; done < entries.length;) {
-        const segment = await this.#segmentFor(present(entries[done], 'the next entry').bytes.length);
+        const segment = await this.#segmentFor(required(entries[done], 'the next entry').bytes.length);
         done += await this.#appendTo(segment, entries.slice(done), mayBlock);
       }
       this.#prepareSpare();
@@ -100,7 +100,7 @@ export class FileJournal implements Journal {
 
   async read(from: Seq, bytesMax: number): Promise<Buffer | null> {
     if (this.#stopped !== null) throw this.#stopped;
-    const segment = this.#holder(from);
+    const segment = this.#segmentWith(from);
     const found = segment === null ? null : await segment.read(from, bytesMax);
     return found === null ? null : found.bytes;
   }
@@ -121,25 +121,25 @@ export class FileJournal implements Journal {
    * Waits for the operation in progress. Everything else is durable already: each operation syncs its own
    * writes, and opening the journal synced what it found.
    */
-  rest(): Promise<void> {
-    return this.#inTurn('syncing', () => Promise.resolve());
+  quiesce(): Promise<void> {
+    return this.#serialised('syncing', () => Promise.resolve());
   }
 
   reserve(): Promise<void> {
-    return this.#inTurn('writing to', async () => {
+    return this.#serialised('writing to', async () => {
       const segment = await this.#segmentFor(RESERVED_BYTES);
       await segment.reserve(RESERVED_BYTES);
     });
   }
 
   cut(after: Seq): Promise<CutTail | null> {
-    return this.#inTurn('cutting', async () => {
+    return this.#serialised('cutting', async () => {
       const { last } = this.#position;
       if (after >= last.seq) return null;
       assert(after + 1 >= this.firstSeq, `a cut after ${after} below the journal's start ${this.firstSeq}`);
       const start = await this.#positionAt(after);
       const firstSeq = seq(after + 1);
-      const file = await keepTail(this.#parts.cutDirectory, start, {
+      const file = await saveCutTail(this.#deps.cutDirectory, start, {
         epoch: epochAt(this.#position.epochs, firstSeq),
         lastSeq: last.seq,
         parts: this.#bytesFrom(firstSeq),
@@ -153,7 +153,7 @@ export class FileJournal implements Journal {
   async trim(through: Seq, how?: 'everything'): Promise<void> {
     if (this.#stopped !== null) throw this.#stopped;
     if (how === 'everything') await this.#endSegment(through);
-    const retain = how === 'everything' ? 0 : this.#parts.options.retain;
+    const retain = how === 'everything' ? 0 : this.#deps.options.retain;
     let kept = this.#segments.reduce((sum, segment) => sum + segment.end, 0);
     const dropped: Segment[] = [];
     for (const segment of this.#segments.slice(0, -1)) {
@@ -165,12 +165,12 @@ export class FileJournal implements Journal {
     const before = this.#dropping;
     const drop = async (): Promise<void> => {
       try {
-        if (how === 'everything') await this.#parts.spare.giveBack();
+        if (how === 'everything') await this.#deps.pool.clear();
         // The oldest segment goes first, and each removal is durable before the next, so that a crash in
         // between leaves no gap. After an error, no further segment is removed.
         await before;
         for (let segment = dropped[0]; segment !== undefined; segment = dropped[0]) {
-          await this.#letGo(segment, how === 'everything');
+          await this.#recycleOrRemove(segment, how === 'everything');
           dropped.shift();
         }
       } finally {
@@ -183,10 +183,10 @@ export class FileJournal implements Journal {
 
   /** Ends the current segment early if it holds only trimmed entries, because only whole segments are removed. */
   #endSegment(through: Seq): Promise<void> {
-    return this.#inTurn('writing to', async () => {
+    return this.#serialised('writing to', async () => {
       const current = this.#current();
       if (current.isEmpty || current.lastSeq > through || (await current.size()) < ENDED_BYTES_MIN) return;
-      this.#segments = [...this.#segments, await Segment.create(this.#parts.directory, this.#position, null)];
+      this.#segments = [...this.#segments, await Segment.create(this.#deps.directory, this.#position, null)];
     });
   }
 
@@ -194,21 +194,21 @@ export class FileJournal implements Journal {
    * Removes a segment or reuses its file. A nearly full file is as good as one filled with zeros, because its
    * blocks are already written.
    */
-  async #letGo(segment: Segment, isSparing: boolean): Promise<void> {
-    const { options, spare } = this.#parts;
+  async #recycleOrRemove(segment: Segment, mustFreeSpace: boolean): Promise<void> {
+    const { options, pool } = this.#deps;
     const part = (await segment.size()) / options.segmentSize;
-    if (!isSparing && spare.hasRoom && part > FULL_PART_MIN && part <= 1) spare.add(await segment.giveUp());
+    if (!mustFreeSpace && pool.hasCapacity && part > FULL_PART_MIN && part <= 1) pool.add(await segment.release());
     else await segment.drop();
   }
 
   async close(): Promise<void> {
     if (this.#stopped?.code === 'LS_JOURNAL_CLOSED') return;
-    const before = this.#turn;
-    const { directory, spare } = this.#parts;
-    this.#stopped = new JournalStopped('LS_JOURNAL_CLOSED', journalFaults.LS_JOURNAL_CLOSED(directory));
+    const before = this.#lastOperation;
+    const { directory, pool } = this.#deps;
+    this.#stopped = new JournalStoppedError('LS_JOURNAL_CLOSED', journalErrors.LS_JOURNAL_CLOSED(directory));
     await before;
     await this.#dropping.catch(() => undefined);
-    await spare.close();
+    await pool.close();
     for (const segment of this.#segments) await segment.close();
   }
 
@@ -220,9 +220,9 @@ export class FileJournal implements Journal {
    */
   async #segmentFor(size: number): Promise<Segment> {
     const current = this.#current();
-    const { directory, spare } = this.#parts;
+    const { directory, pool } = this.#deps;
     if (current.isEmpty || current.end + size <= this.#entriesEnd) return current;
-    const next = await Segment.create(directory, this.#position, spare.take());
+    const next = await Segment.create(directory, this.#position, pool.take());
     this.#segments = [...this.#segments, next];
     return next;
   }
@@ -233,7 +233,7 @@ export class FileJournal implements Journal {
    */
   async #appendTo(segment: Segment, entries: readonly Entry[], mayBlock: boolean): Promise<number> {
     const [first, ...rest] = entries;
-    let size = present(first, 'an entry').bytes.length;
+    let size = required(first, 'an entry').bytes.length;
     let count = 1;
     for (const { bytes } of rest) {
       if (segment.end + size + bytes.length > this.#entriesEnd) break;
@@ -243,7 +243,7 @@ export class FileJournal implements Journal {
     const taken = entries.slice(0, count);
     await segment.write(runOf(taken, size), mayBlock && size <= BLOCKING_BYTES_MAX);
     for (const entry of taken) {
-      segment.note(entry);
+      segment.recordEntry(entry);
       this.#position = followed(this.#position, entry);
     }
     return count;
@@ -254,27 +254,27 @@ export class FileJournal implements Journal {
    * journal, and an idle one keeps only one file.
    */
   #prepareSpare(): void {
-    const { options, spare } = this.#parts;
+    const { options, pool } = this.#deps;
     const need = (): number => (2 * this.#current().end) / options.segmentSize - 1;
-    if (need() >= 0) spare.prepare(need);
+    if (need() >= 0) pool.prepare(need);
   }
 
   // Cutting -----------------------------------------------------------------------------------------------------------
 
-  async #positionAt(at: Seq): Promise<Position> {
+  async #positionAt(at: Seq): Promise<JournalPosition> {
     const { epochs } = this.#position;
     return {
       last: { epoch: epochAt(epochs, at), seq: at },
-      chain: present(await this.chainAt(at), `the checksum after entry ${at}`),
+      chain: required(await this.chainAt(at), `the checksum after entry ${at}`),
       epochs: epochsThrough(epochs, at),
     };
   }
 
   async *#bytesFrom(from: Seq): AsyncGenerator<Buffer> {
     for (let next = from; next <= this.#position.last.seq;) {
-      const bytes = present(await this.read(next, COPY_BYTES), `entry ${next}`);
+      const bytes = required(await this.read(next, COPY_BYTES), `entry ${next}`);
       yield bytes;
-      next = seq(next + present(viewEntries(bytes), 'whole entries').length);
+      next = seq(next + required(viewEntries(bytes), 'whole entries').length);
     }
   }
 
@@ -297,50 +297,50 @@ export class FileJournal implements Journal {
 
   /** Where the entries of a segment must end, except for one that is too large for any segment. */
   get #entriesEnd(): number {
-    const { segmentSize } = this.#parts.options;
-    return segmentSize - (segmentSize % BLOCK_BYTES) - TERMINATOR_BYTES;
+    const { segmentSize } = this.#deps.options;
+    return segmentSize - (segmentSize % DISK_BLOCK_BYTES) - TERMINATOR_BYTES;
   }
 
   #current(): Segment {
-    return present(this.#segments.at(-1), 'the last segment');
+    return required(this.#segments.at(-1), 'the last segment');
   }
 
-  #holder(at: Seq): Segment | null {
+  #segmentWith(at: Seq): Segment | null {
     return this.#segments.find((segment) => segment.firstSeq <= at && at <= segment.lastSeq) ?? null;
   }
 
   /** Runs one operation after the other. After an error, the journal is stopped and no further one runs. */
-  #inTurn<T>(what: string, act: () => Promise<T>): Promise<T> {
-    const result = this.#turn.then(async () => {
+  #serialised<T>(what: string, operation: () => Promise<T>): Promise<T> {
+    const result = this.#lastOperation.then(async () => {
       if (this.#stopped !== null) throw this.#stopped;
       try {
-        return await act();
+        return await operation();
       } catch (error) {
-        if (error instanceof AssertionFault) throw error;
-        const text = journalFaults.LS_JOURNAL_FAILED(what, this.#parts.directory, whyOf(error));
-        this.#stopped ??= new JournalStopped('LS_JOURNAL_FAILED', text);
+        if (error instanceof InternalError) throw error;
+        const text = journalErrors.LS_JOURNAL_FAILED(what, this.#deps.directory, storageErrorReason(error));
+        this.#stopped ??= new JournalStoppedError('LS_JOURNAL_FAILED', text);
         throw this.#stopped;
       }
     });
-    this.#turn = result.catch(() => undefined);
+    this.#lastOperation = result.catch(() => undefined);
     return result;
   }
 }
 
 /** The bytes of all entries as one view. They are adjacent in the memory that was appended, so nothing is copied. */
 function runOf(entries: readonly Entry[], size: number): Uint8Array {
-  const first = present(entries[0], 'an entry').bytes;
+  const first = required(entries[0], 'an entry').bytes;
   return new Uint8Array(first.buffer, first.byteOffset, size);
 }
 
 /** Checks the order before anything is written: an entry that doesn't follow is a bug of ours. */
-function checkOrder(position: Position, entries: readonly Entry[]): void {
+function checkOrder(position: JournalPosition, entries: readonly Entry[]): void {
   let at = position;
   for (const entry of entries) at = followed(at, entry);
 }
 
-function followed(position: Position, entry: Entry): Position {
-  const next = follow(position, entry);
+function followed(position: JournalPosition, entry: Entry): JournalPosition {
+  const next = positionAfter(position, entry);
   assert(typeof next !== 'string', typeof next === 'string' ? next : '');
   return next;
 }

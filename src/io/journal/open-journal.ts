@@ -2,26 +2,26 @@
  * Creates and opens a journal's directory.
  * Source: PROTOCOL.md §1, §2 Tail, §5.
  */
-import { madePrivateDirectory } from '../system/index.ts';
+import { makePrivateDirectory } from '../system/index.ts';
 import { seq, type Seq } from '../../core/pair/index.ts';
-import type { Position } from '../../core/replication/index.ts';
+import type { JournalPosition } from '../../core/replication/index.ts';
 import type { Journal } from '../../ports/index.ts';
-import { syncDirectory } from './durable.ts';
-import { JournalDamage } from './faults.ts';
+import { fsyncDirectory } from './durable.ts';
+import { JournalCorruptError } from './faults.ts';
 import { FileJournal } from './file-journal.ts';
 import type { JournalOptions } from './options.ts';
-import { recover, type TornTail } from './recovery.ts';
+import { recoverJournal, type TornTail } from './recovery.ts';
 import { Segment } from './segment.ts';
-import { Spare } from './spare.ts';
+import { SegmentPool } from './spare.ts';
 
-export type JournalPlace = Readonly<{
+export type JournalPaths = Readonly<{
   directory: string;
   /** Where rule Tail keeps the entries that it cuts. Created when it is first needed. */
   cutDirectory: string;
   options: JournalOptions;
 }>;
 
-export type JournalOpening = Readonly<
+export type JournalOpenResult = Readonly<
   | { kind: 'opened'; journal: Journal; torn: TornTail | null }
   /** Nothing was changed. `offset`: where the damage starts in `file`, in bytes. */
   | { kind: 'damaged'; file: string; offset: number; why: string }
@@ -32,25 +32,25 @@ export type JournalOpening = Readonly<
  * it fulfils. `committed`: the last entry that the state shows to be committed (its `appliedSeq`). A journal
  * without this entry is damaged.
  */
-export async function openJournal(place: JournalPlace, committed: Seq = seq(0)): Promise<JournalOpening> {
+export async function openJournal(paths: JournalPaths, committed: Seq = seq(0)): Promise<JournalOpenResult> {
   try {
-    const { segments, position, torn } = await recover(place.directory, committed);
-    const spare = new Spare(place.directory, place.options.segmentSize);
-    return { kind: 'opened', journal: new FileJournal({ ...place, spare }, segments, position), torn };
+    const { segments, position, torn } = await recoverJournal(paths.directory, committed);
+    const pool = new SegmentPool(paths.directory, paths.options.segmentSize);
+    return { kind: 'opened', journal: new FileJournal({ ...paths, pool }, segments, position), torn };
   } catch (error) {
-    if (!(error instanceof JournalDamage)) throw error;
+    if (!(error instanceof JournalCorruptError)) throw error;
     const { file, offset, why } = error;
     return { kind: 'damaged', file, offset, why };
   }
 }
 
 /** Creates an empty journal that starts after `start`. Durable when it fulfils, except for the directory's own name. */
-export async function createJournal(place: JournalPlace, start: Position): Promise<Journal> {
-  await madePrivateDirectory(place.directory);
-  await syncDirectory(place.directory);
-  const spare = new Spare(place.directory, place.options.segmentSize);
-  spare.prepare(() => Infinity);
-  await spare.settled();
-  const segment = await Segment.create(place.directory, start, spare.take());
-  return new FileJournal({ ...place, spare }, [segment], start);
+export async function createJournal(paths: JournalPaths, start: JournalPosition): Promise<Journal> {
+  await makePrivateDirectory(paths.directory);
+  await fsyncDirectory(paths.directory);
+  const pool = new SegmentPool(paths.directory, paths.options.segmentSize);
+  pool.prepare(() => Infinity);
+  await pool.settled();
+  const segment = await Segment.create(paths.directory, start, pool.take());
+  return new FileJournal({ ...paths, pool }, [segment], start);
 }

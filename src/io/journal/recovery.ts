@@ -14,38 +14,38 @@ import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { nullIfMissing } from '../../base/index.ts';
 import { seq, type Seq } from '../../core/pair/index.ts';
-import type { Position } from '../../core/replication/index.ts';
-import { openDurable, syncDirectory, writeAll } from './durable.ts';
-import { JournalDamage } from './faults.ts';
+import type { JournalPosition } from '../../core/replication/index.ts';
+import { openDurable, fsyncDirectory, writeAll } from './durable.ts';
+import { JournalCorruptError } from './faults.ts';
 import { isZero, proofOfCommit } from './scan.ts';
-import { SegmentWalk } from './segment-walk.ts';
+import { SegmentReader } from './segment-walk.ts';
 import { Segment, segmentName } from './segment.ts';
 
 /** A tail that was cut because it was never completely written. */
 export type TornTail = Readonly<{ file: string; offset: number; why: string }>;
 
-export type Recovered = Readonly<{ segments: Segment[]; position: Position; torn: TornTail | null }>;
+export type RecoveredJournal = Readonly<{ segments: Segment[]; position: JournalPosition; torn: TornTail | null }>;
 
 /**
- * Recovers the journal; everything found is durable when it fulfils. Rejects with `JournalDamage`, and then
+ * Recovers the journal; everything found is durable when it fulfils. Rejects with `JournalCorruptError`, and then
  * no byte was changed. `committed`: the last entry that is known from elsewhere to be committed.
  */
-export async function recover(directory: string, committed: Seq): Promise<Recovered> {
+export async function recoverJournal(directory: string, committed: Seq): Promise<RecoveredJournal> {
   const names = (await namesIn(directory)).sort();
   const segments: Segment[] = [];
   try {
     let torn: TornTail | null = null;
-    let position: Position | null = null;
+    let position: JournalPosition | null = null;
     const files = names.filter((name) => /^\d{20}\.seg$/.test(name));
     for (const name of files) {
-      const follower = files[files.indexOf(name) + 1] ?? null;
-      const found = await recoverSegment(join(directory, name), position, follower);
+      const nextSegment = files[files.indexOf(name) + 1] ?? null;
+      const found = await recoverSegment(join(directory, name), position, nextSegment);
       segments.push(found.segment);
       ({ position, torn } = found);
     }
-    if (position === null) throw new JournalDamage(directory, 0, 'there is no segment');
+    if (position === null) throw new JournalCorruptError(directory, 0, 'there is no segment');
     if (position.last.seq < committed)
-      throw new JournalDamage(
+      throw new JournalCorruptError(
         segments.at(-1)?.path ?? directory,
         segments.at(-1)?.end ?? 0,
         `it ends with entry ${position.last.seq}, but entry ${committed} has already been applied`,
@@ -55,7 +55,7 @@ export async function recover(directory: string, committed: Seq): Promise<Recove
     if (torn !== null) await segments.at(-1)?.truncate(position.last.seq, torn.offset);
     else await segments.at(-1)?.terminate();
     for (const segment of segments) await segment.sync();
-    await syncDirectory(directory);
+    await fsyncDirectory(directory);
     return { segments, position, torn };
   } catch (error) {
     for (const segment of segments) await segment.close();
@@ -69,20 +69,20 @@ export async function recover(directory: string, committed: Seq): Promise<Recove
  */
 async function recoverSegment(
   path: string,
-  before: Position | null,
-  follower: string | null,
-): Promise<{ segment: Segment; position: Position; torn: TornTail | null }> {
+  before: JournalPosition | null,
+  nextSegment: string | null,
+): Promise<{ segment: Segment; position: JournalPosition; torn: TornTail | null }> {
   const handle = await openDurable(path);
   try {
-    const walk = await SegmentWalk.of(path, handle);
-    const reading = await walk.header();
-    if (reading.kind !== 'header') throw new JournalDamage(path, 0, reading.why);
+    const reader = await SegmentReader.of(path, handle);
+    const reading = await reader.header();
+    if (reading.kind !== 'header') throw new JournalCorruptError(path, 0, reading.why);
     const { header, size } = reading;
     const { start, terminator } = header;
     if (!path.endsWith(segmentName(start.last.seq + 1)))
-      throw new JournalDamage(path, 0, `its header belongs to ${segmentName(start.last.seq + 1)}`);
+      throw new JournalCorruptError(path, 0, `its header belongs to ${segmentName(start.last.seq + 1)}`);
     if (before !== null && (before.last.seq !== start.last.seq || before.chain !== start.chain))
-      throw new JournalDamage(
+      throw new JournalCorruptError(
         path,
         0,
         `it follows entry ${start.last.seq}, but the previous segment ends with entry ${before.last.seq}`,
@@ -91,27 +91,27 @@ async function recoverSegment(
     // After a failed sync, the system treats pages as clean that are on no disk, and a later sync reports
     // nothing. The bytes that were read are therefore written again. This is only needed in the last segment,
     // because the earlier ones were durable before the next one was started.
-    const { position, end, why } = await walk.entries(
+    const { position, end, why } = await reader.entries(
       size,
       start,
-      (entry) => segment.note(entry),
+      (entry) => segment.recordEntry(entry),
       async (bytes, at) => {
-        if (follower === null) await writeAll(handle, [bytes], at);
+        if (nextSegment === null) await writeAll(handle, [bytes], at);
       },
     );
-    const { bytes: written, isEnded } = await walk.written(end, terminator);
+    const { bytes: written, isEnded } = await reader.written(end, terminator);
     if (written.length === 0 || (!isEnded && isZero(written))) return { segment, position, torn: null };
     const bad = seq(position.last.seq + 1);
-    if (follower !== null) throw new JournalDamage(path, end, `${why}, but ${follower} follows`);
+    if (nextSegment !== null) throw new JournalCorruptError(path, end, `${why}, but ${nextSegment} follows`);
     const proof = proofOfCommit(written, bad);
     if (proof === 'unclear')
-      throw new JournalDamage(
+      throw new JournalCorruptError(
         path,
         end,
         `${why}, and the rest of the file does not show whether entry ${bad} was committed`,
       );
     if (proof !== null)
-      throw new JournalDamage(
+      throw new JournalCorruptError(
         path,
         end,
         `${why}, but entry ${proof.seq} shows that entry ${bad} was committed`,

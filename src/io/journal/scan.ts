@@ -6,16 +6,16 @@
 import type { Seq } from '../../core/pair/index.ts';
 import {
   ENTRY_HEAD_BYTES,
-  follow,
+  positionAfter,
   readEntry,
   sizeOfEntry,
   type Entry,
-  type Position,
+  type JournalPosition,
 } from '../../core/replication/index.ts';
 
-export type Scan = Readonly<{
+export type SegmentScan = Readonly<{
   /** The position after the last good entry, and its offset in the bytes. */
-  position: Position;
+  position: JournalPosition;
   end: number;
   /** Why there is no entry at `end`. */
   why: string;
@@ -24,13 +24,13 @@ export type Scan = Readonly<{
 }>;
 
 /** Reads entries from byte `at` on, which must follow `start`, up to the first invalid one. Calls `found` for each. */
-export function scanEntries(bytes: Buffer, at: number, start: Position, found: (entry: Entry) => void): Scan {
+export function scanEntries(bytes: Buffer, at: number, start: JournalPosition, found: (entry: Entry) => void): SegmentScan {
   let position = start;
   for (let end = at; ;) {
     const reading = readEntry(bytes, end);
     if (reading.kind === 'short') return { position, end, why: 'the entry is incomplete', isShort: true };
     if (reading.kind === 'bad') return { position, end, why: reading.why, isShort: false };
-    const next = follow(position, reading.entry);
+    const next = positionAfter(position, reading.entry);
     if (typeof next === 'string') return { position, end, why: next, isShort: false };
     found(reading.entry);
     position = next;

@@ -17,25 +17,25 @@ import { crc32 } from 'node:zlib';
 import * as z from 'zod';
 import { ByteReader, ByteWriter } from '../../base/index.ts';
 import { claimId, epoch, seq } from '../../core/pair/index.ts';
-import type { Position } from '../../core/replication/index.ts';
+import type { JournalPosition } from '../../core/replication/index.ts';
 
 /** Size of a disk block, and of a memory page. */
-export const BLOCK_BYTES = 4096;
+export const DISK_BLOCK_BYTES = 4096;
 const FIXED_BYTES = 16;
 const MAGIC = Buffer.from('LSJSEG\x02\x00', 'latin1');
 
 export const TERMINATOR_BYTES = 16;
 export const newTerminator = (): Buffer => randomBytes(TERMINATOR_BYTES);
 
-const whole = z.int().nonnegative();
+const integer = z.int().nonnegative();
 const contentSchema = z.strictObject({
-  before: z.strictObject({ epoch: whole.transform(epoch), seq: whole.transform(seq) }),
-  chain: whole.max(0xffff_ffff),
+  before: z.strictObject({ epoch: integer.transform(epoch), seq: integer.transform(seq) }),
+  chain: integer.max(0xffff_ffff),
   epochs: z.array(
     z.strictObject({
-      epoch: whole.transform(epoch),
+      epoch: integer.transform(epoch),
       claimId: z.string().transform(claimId),
-      firstSeq: whole.transform(seq),
+      firstSeq: integer.transform(seq),
     }),
   ),
   terminator: z.hex().length(2 * TERMINATOR_BYTES),
@@ -43,7 +43,7 @@ const contentSchema = z.strictObject({
 
 export type SegmentHeader = Readonly<{
   /** The position before the first entry. */
-  start: Position;
+  start: JournalPosition;
   terminator: Buffer;
 }>;
 
@@ -58,8 +58,8 @@ export function encodeSegmentHeader({ start, terminator }: SegmentHeader): Buffe
   const { last: before, chain, epochs } = start;
   const content = new ByteWriter()
     .text(JSON.stringify({ before, chain, epochs, terminator: terminator.toString('hex') }))
-    .taken();
-  const size = Math.ceil((FIXED_BYTES + content.length) / BLOCK_BYTES) * BLOCK_BYTES;
+    .take();
+  const size = Math.ceil((FIXED_BYTES + content.length) / DISK_BLOCK_BYTES) * DISK_BLOCK_BYTES;
   const header = Buffer.alloc(size);
   header.set(MAGIC, 0);
   header.writeUInt32LE(size, 12);
@@ -74,10 +74,10 @@ export function encodeSegmentHeader({ start, terminator }: SegmentHeader): Buffe
  */
 export function readSegmentHeader(bytes: Buffer): HeaderReading {
   const why = 'it ends within its header';
-  if (bytes.length < BLOCK_BYTES) return { kind: 'short', size: BLOCK_BYTES, why };
+  if (bytes.length < DISK_BLOCK_BYTES) return { kind: 'short', size: DISK_BLOCK_BYTES, why };
   if (!bytes.subarray(0, MAGIC.length).equals(MAGIC)) return { kind: 'bad', why: 'no segment starts here' };
   const size = bytes.readUInt32LE(12);
-  if (size === 0 || size % BLOCK_BYTES !== 0) return { kind: 'bad', why: `a header of ${size} bytes` };
+  if (size === 0 || size % DISK_BLOCK_BYTES !== 0) return { kind: 'bad', why: `a header of ${size} bytes` };
   if (size > bytes.length) return { kind: 'short', size, why };
   if (crc32(bytes.subarray(12, size)) !== bytes.readUInt32LE(8))
     return { kind: 'bad', why: "the header's checksum is wrong" };

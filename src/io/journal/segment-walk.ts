@@ -5,18 +5,18 @@
  * Source: PROTOCOL.md §1 (journal), §2 Tail.
  */
 import type { FileHandle } from 'node:fs/promises';
-import type { Entry, Position } from '../../core/replication/index.ts';
+import type { Entry, JournalPosition } from '../../core/replication/index.ts';
 import { readAll, readInto } from './durable.ts';
-import { JournalDamage, whyOf } from './faults.ts';
+import { JournalCorruptError, storageErrorReason } from './faults.ts';
 import { scanEntries } from './scan.ts';
 import { readSegmentHeader, type HeaderReading } from './segment-header.ts';
 
 const PIECE_BYTES = 1024 * 1024;
 
 /** The position after the last good entry, its offset in the file, and why no entry follows there. */
-export type WalkEnd = Readonly<{ position: Position; end: number; why: string }>;
+export type SegmentEnd = Readonly<{ position: JournalPosition; end: number; why: string }>;
 
-export class SegmentWalk {
+export class SegmentReader {
   readonly #path: string;
   readonly #handle: FileHandle;
   readonly #size: number;
@@ -28,13 +28,13 @@ export class SegmentWalk {
     this.#size = size;
   }
 
-  static async of(path: string, handle: FileHandle): Promise<SegmentWalk> {
-    return new SegmentWalk(path, handle, (await handle.stat()).size);
+  static async of(path: string, handle: FileHandle): Promise<SegmentReader> {
+    return new SegmentReader(path, handle, (await handle.stat()).size);
   }
 
   async header(): Promise<HeaderReading> {
     const bytes = (size: number): Promise<Buffer> =>
-      this.#named(0, readAll(this.#handle, 0, Math.min(this.#size, size)));
+      this.#withCorruptionError(0, readAll(this.#handle, 0, Math.min(this.#size, size)));
     const reading = readSegmentHeader(await bytes(PIECE_BYTES));
     return reading.kind === 'short' ? readSegmentHeader(await bytes(reading.size)) : reading;
   }
@@ -46,13 +46,13 @@ export class SegmentWalk {
    */
   async entries(
     at: number,
-    start: Position,
+    start: JournalPosition,
     found: (entry: Entry) => void,
     checked: (bytes: Buffer, at: number) => Promise<void>,
-  ): Promise<WalkEnd> {
+  ): Promise<SegmentEnd> {
     let position = start;
     for (let end = at; ;) {
-      const bytes = await this.#named(end, readInto(this.#handle, end, this.#piece));
+      const bytes = await this.#withCorruptionError(end, readInto(this.#handle, end, this.#piece));
       const scan = scanEntries(bytes, 0, position, found);
       if (scan.end > 0) await checked(bytes.subarray(0, scan.end), end);
       position = scan.position;
@@ -70,7 +70,7 @@ export class SegmentWalk {
   async written(from: number, terminator: Buffer): Promise<Readonly<{ bytes: Buffer; isEnded: boolean }>> {
     const found = await this.#last(terminator, from);
     const to = found ?? this.#size;
-    const bytes = await this.#named(from, readAll(this.#handle, from, Math.max(0, to - from)));
+    const bytes = await this.#withCorruptionError(from, readAll(this.#handle, from, Math.max(0, to - from)));
     return { bytes, isEnded: found !== null };
   }
 
@@ -79,19 +79,19 @@ export class SegmentWalk {
       const begin = Math.max(from, to - PIECE_BYTES);
       // A terminator may start in this piece and end in the next one.
       const size = Math.min(this.#size, to + terminator.length - 1) - begin;
-      const found = (await this.#named(begin, readAll(this.#handle, begin, size))).lastIndexOf(terminator);
+      const found = (await this.#withCorruptionError(begin, readAll(this.#handle, begin, size))).lastIndexOf(terminator);
       if (found !== -1) return begin + found;
     }
     return null;
   }
 
   /** A sector that the disk can't read any more is damage, just like a flipped bit. */
-  async #named<T>(at: number, reading: Promise<T>): Promise<T> {
+  async #withCorruptionError<T>(at: number, reading: Promise<T>): Promise<T> {
     try {
       return await reading;
     } catch (error) {
-      if (whyOf(error) !== 'EIO') throw error;
-      throw new JournalDamage(this.#path, at, "the disk can't read its data (EIO)");
+      if (storageErrorReason(error) !== 'EIO') throw error;
+      throw new JournalCorruptError(this.#path, at, "the disk can't read its data (EIO)");
     }
   }
 }

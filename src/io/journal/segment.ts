@@ -7,10 +7,10 @@
 import { rename, unlink, type FileHandle } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { seq, type Seq } from '../../core/pair/index.ts';
-import { readEntry, type Position } from '../../core/replication/index.ts';
-import { createDurable, readAll, syncDirectory, writeAll, writeAllBlocking } from './durable.ts';
-import { JournalDamage } from './faults.ts';
-import { BLOCK_BYTES, encodeSegmentHeader, newTerminator, type SegmentHeader } from './segment-header.ts';
+import { readEntry, type JournalPosition } from '../../core/replication/index.ts';
+import { createDurable, readAll, fsyncDirectory, writeAll, writeAllBlocking } from './durable.ts';
+import { JournalCorruptError } from './faults.ts';
+import { DISK_BLOCK_BYTES, encodeSegmentHeader, newTerminator, type SegmentHeader } from './segment-header.ts';
 import type { PreparedFile } from './spare.ts';
 
 /**
@@ -26,7 +26,7 @@ export const segmentName = (firstSeq: number): string => `${firstSeq.toString().
 export class Segment {
   readonly path: string;
   /** The position before the first entry. */
-  readonly start: Position;
+  readonly start: JournalPosition;
   /** Offset of the first entry in the file. */
   readonly headerBytes: number;
   readonly #handle: FileHandle;
@@ -36,7 +36,7 @@ export class Segment {
   #lastSeq: Seq;
   /** The entry after the last one read, where a sequential reader continues. */
   #cursor: Mark | null = null;
-  #isOver = false;
+  #isReleased = false;
 
   /** `handle`: from `openDurable`. */
   constructor(path: string, handle: FileHandle, { start, terminator }: SegmentHeader, headerBytes: number) {
@@ -53,7 +53,7 @@ export class Segment {
    * Creates an empty segment; the file and its name are durable when it fulfils. `prepared`: the file to use;
    * null for a file that grows with its entries.
    */
-  static async create(directory: string, start: Position, prepared: PreparedFile | null): Promise<Segment> {
+  static async create(directory: string, start: JournalPosition, prepared: PreparedFile | null): Promise<Segment> {
     const path = join(directory, segmentName(start.last.seq + 1));
     const fresh = prepared?.path ?? `${path}.new`;
     const handle = prepared?.handle ?? (await createDurable(fresh));
@@ -61,9 +61,9 @@ export class Segment {
     const encoded = encodeSegmentHeader(header);
     try {
       // The header is written before the file gets its name, so that every segment found has a complete header.
-      await writeAll(handle, ended(encoded, header.terminator, 0), 0);
+      await writeAll(handle, withTerminator(encoded, header.terminator, 0), 0);
       await rename(fresh, path);
-      await syncDirectory(directory);
+      await fsyncDirectory(directory);
     } catch (error) {
       await handle.close();
       throw error;
@@ -89,7 +89,7 @@ export class Segment {
   }
 
   /** Records an entry that is at the end of the file, or will be written there. */
-  note(entry: Readonly<{ seq: Seq; bytes: Uint8Array }>): void {
+  recordEntry(entry: Readonly<{ seq: Seq; bytes: Uint8Array }>): void {
     const mark = this.#marks.at(-1);
     if (mark === undefined || this.#end - mark.at >= MARK_BYTES)
       this.#marks.push({ seq: entry.seq, at: this.#end });
@@ -102,7 +102,7 @@ export class Segment {
    * for the entries afterwards.
    */
   async write(bytes: Uint8Array, isBlocking: boolean): Promise<void> {
-    const parts = ended(bytes, this.#terminator, this.#end);
+    const parts = withTerminator(bytes, this.#terminator, this.#end);
     if (isBlocking) writeAllBlocking(this.#handle, parts, this.#end);
     else await writeAll(this.#handle, parts, this.#end);
   }
@@ -115,7 +115,7 @@ export class Segment {
 
   /** Writes the terminator after the last entry. Durable when it fulfils. */
   terminate(): Promise<void> {
-    return writeAll(this.#handle, ended(NOTHING, this.#terminator, this.#end), this.#end);
+    return writeAll(this.#handle, withTerminator(NOTHING, this.#terminator, this.#end), this.#end);
   }
 
   /** Makes everything in the file durable, whichever process wrote it. */
@@ -126,7 +126,7 @@ export class Segment {
   /**
    * Reads complete entries, starting with `from`, which must be in this segment: at least one, and no more
    * once `bytesMax` is reached. `at` is their offset in the file. Null if the segment was released meanwhile.
-   * Rejects with `JournalDamage`.
+   * Rejects with `JournalCorruptError`.
    */
   async read(from: Seq, bytesMax: number): Promise<{ bytes: Buffer; at: number } | null> {
     const end = this.#end;
@@ -141,7 +141,7 @@ export class Segment {
         return { bytes: bytes.subarray(span.begin, span.end), at: near.at + span.begin };
       }
       if (size === end - near.at || bytes.length < size)
-        throw new JournalDamage(this.path, near.at + bytes.length, `the file ends before entry ${from} does`);
+        throw new JournalCorruptError(this.path, near.at + bytes.length, `the file ends before entry ${from} does`);
     }
   }
 
@@ -149,9 +149,9 @@ export class Segment {
   async #bytes(at: number, size: number): Promise<Buffer | null> {
     try {
       const bytes = await readAll(this.#handle, at, size);
-      return this.#isOver ? null : bytes;
+      return this.#isReleased ? null : bytes;
     } catch (error) {
-      if (this.#isOver) return null;
+      if (this.#isReleased) return null;
       throw error;
     }
   }
@@ -173,11 +173,11 @@ export class Segment {
    * Releases the file for another segment. When it fulfils, this segment is durably gone. Reads in progress
    * return null.
    */
-  async giveUp(): Promise<PreparedFile> {
-    this.#isOver = true;
+  async release(): Promise<PreparedFile> {
+    this.#isReleased = true;
     const path = `${this.path}.new`;
     await rename(this.path, path);
-    await syncDirectory(dirname(path));
+    await fsyncDirectory(dirname(path));
     return { path, handle: this.#handle };
   }
 
@@ -188,10 +188,10 @@ export class Segment {
 
   /** Removes the file; durable when it fulfils. Reads in progress return null. */
   async drop(): Promise<void> {
-    this.#isOver = true;
+    this.#isReleased = true;
     await this.close();
     await unlink(this.path);
-    await syncDirectory(dirname(this.path));
+    await fsyncDirectory(dirname(this.path));
   }
 
   async close(): Promise<void> {
@@ -219,9 +219,9 @@ export class Segment {
     while (begin === null || at - begin < bytesMax) {
       const reading = readEntry(bytes, at);
       if (reading.kind === 'short') break;
-      if (reading.kind === 'bad') throw new JournalDamage(this.path, near.at + at, reading.why);
+      if (reading.kind === 'bad') throw new JournalCorruptError(this.path, near.at + at, reading.why);
       if (reading.entry.seq !== next)
-        throw new JournalDamage(
+        throw new JournalCorruptError(
           this.path,
           near.at + at,
           `entry ${reading.entry.seq} where ${next} was expected`,
@@ -234,17 +234,17 @@ export class Segment {
   }
 }
 
-const blocksFor = (bytes: number): number => Math.ceil(bytes / BLOCK_BYTES) * BLOCK_BYTES;
+const blocksFor = (bytes: number): number => Math.ceil(bytes / DISK_BLOCK_BYTES) * DISK_BLOCK_BYTES;
 
 const NOTHING = new Uint8Array();
-const ZEROS = new Uint8Array(BLOCK_BYTES);
+const ZEROS = new Uint8Array(DISK_BLOCK_BYTES);
 
 /**
  * Returns `bytes`, which are written at `at`, with everything to write after them, up to the end of the
  * block. If only part of a block is written, the system must first read it from the disk unless it is still
  * in memory.
  */
-function ended(bytes: Uint8Array, terminator: Uint8Array, at: number): Uint8Array[] {
+function withTerminator(bytes: Uint8Array, terminator: Uint8Array, at: number): Uint8Array[] {
   const end = at + bytes.length + terminator.length;
   const rest = blocksFor(end) - end;
   return [bytes, terminator, ZEROS.subarray(0, rest)].filter(({ length }) => length > 0);

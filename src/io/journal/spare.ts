@@ -33,14 +33,14 @@ const READY_MAX = 2;
  */
 export type PreparedFile = Readonly<{ path: string; handle: FileHandle }>;
 
-export class Spare {
+export class SegmentPool {
   readonly #path: string;
   readonly #size: number;
   #ready: PreparedFile[] = [];
   #preparing: Promise<void> | null = null;
   #isClosed = false;
   /** True to stop the preparation in progress immediately. */
-  #isUnwanted = false;
+  #isCancelled = false;
 
   constructor(directory: string, size: number) {
     this.#path = join(directory, SPARE_NAME);
@@ -59,7 +59,7 @@ export class Spare {
     });
   }
 
-  get hasRoom(): boolean {
+  get hasCapacity(): boolean {
     return this.#ready.length < READY_MAX && !this.#isClosed;
   }
 
@@ -80,14 +80,14 @@ export class Spare {
 
   async close(): Promise<void> {
     this.#isClosed = true;
-    await this.giveBack();
+    await this.clear();
   }
 
   /** Removes the spare files, including one in progress, so that the disk gets their space back. */
-  async giveBack(): Promise<void> {
-    this.#isUnwanted = true;
+  async clear(): Promise<void> {
+    this.#isCancelled = true;
     await this.#preparing;
-    this.#isUnwanted = false;
+    this.#isCancelled = false;
     for (const { path, handle } of this.#ready.splice(0)) {
       await handle.close();
       await rm(path, { force: true });
@@ -102,7 +102,7 @@ export class Spare {
       handle = await createDurable(this.#path);
       let at = 0;
       // Stops if another file was added in the meantime.
-      for (; at < this.#size && !this.#isUnwanted && this.#ready.length === 0; at += SLICE_BYTES) {
+      for (; at < this.#size && !this.#isCancelled && this.#ready.length === 0; at += SLICE_BYTES) {
         const began = performance.now();
         await writeAll(handle, [SLICE.subarray(0, Math.min(SLICE_BYTES, this.#size - at))], at);
         if ((at + SLICE_BYTES) / this.#size < need()) continue;

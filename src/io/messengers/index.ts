@@ -1,2 +1,2 @@
 /** Sends alerts to operators: by e-mail, through a program of their own, or over HTTP. */
-export { RealMessenger } from './messenger.ts';
+export { SystemNotifier } from './messenger.ts';

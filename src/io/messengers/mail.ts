@@ -4,22 +4,22 @@
  */
 import { errorText } from '../../base/index.ts';
 import type { MailOptions } from '../../core/triggers/options.ts';
-import type { Delivery, Outgoing } from '../../ports/index.ts';
+import type { SendResult, AlertMessage } from '../../ports/index.ts';
 import { hostname } from 'node:os';
-import { passwordFile as passwordIn, trustedAuthorities } from '../credentials/index.ts';
+import { readPasswordFile as passwordIn, trustedAuthorities } from '../credentials/index.ts';
 
 /** On this port, TLS starts before anything else is sent. Source: RFC 8314 §3.3. */
 const TLS_PORT = 465;
 const MINUTE_MS = 60_000;
 /** Shorter timeouts can cause several copies of one e-mail. Source: RFC 5321 §4.5.3.2. */
 const GREETING_MS = 5 * MINUTE_MS;
-const ANSWER_MS = 10 * MINUTE_MS;
+const RESPONSE_MS = 10 * MINUTE_MS;
 const CONNECT_MS = MINUTE_MS;
 
-export async function sendMail(
+export async function sendMailAlert(
   { host, port, tls, user, passwordFile, from, caFile }: MailOptions,
-  { id, to, subject, text }: Extract<Outgoing, { way: 'email' }>,
-): Promise<Delivery> {
+  { id, to, subject, text }: Extract<AlertMessage, { way: 'email' }>,
+): Promise<SendResult> {
   const password = passwordFile === '' ? '' : (await passwordIn(passwordFile)).trim();
   const domain = from.slice(from.indexOf('@') + 1);
   const machine = hostname();
@@ -36,7 +36,7 @@ export async function sendMail(
     ...(user === '' ? {} : { auth: { user, pass: password } }),
     connectionTimeout: CONNECT_MS,
     greetingTimeout: GREETING_MS,
-    socketTimeout: ANSWER_MS,
+    socketTimeout: RESPONSE_MS,
     disableFileAccess: true,
     disableUrlAccess: true,
   });
@@ -54,11 +54,11 @@ export async function sendMail(
     if (rejected.length === 0) return { kind: 'sent' };
     const why = `the mail server accepted it for everyone except ${rejected.join(', ')}`;
     const left = rejectedErrors
-      .filter((error) => !isForGood(error))
+      .filter((error) => !isPermanent(error))
       .flatMap(({ recipient }) => recipient ?? []);
     return left.length === 0 ? { kind: 'refused', why } : { kind: 'failed', why, left };
   } catch (error) {
-    return { kind: isForGood(error) ? 'refused' : 'failed', why: whyOf(error) };
+    return { kind: isPermanent(error) ? 'refused' : 'failed', why: whyOf(error) };
   } finally {
     transport.close();
   }
@@ -73,11 +73,11 @@ const OF_THE_MESSAGE: readonly unknown[] = ['EENVELOPE', 'EMESSAGE'];
 /** The server requires a login, or a better one, whatever the message contains. Source: RFC 4954 §6. */
 const OF_THE_LOGIN: readonly number[] = [530, 534, 535, 538];
 
-function isForGood(error: unknown): boolean {
+function isPermanent(error: unknown): boolean {
   if (typeof error !== 'object' || error === null) return false;
   const status: unknown = Reflect.get(error, 'responseCode');
-  const isForGoodHere = typeof status === 'number' && status >= 500 && !OF_THE_LOGIN.includes(status);
-  return isForGoodHere && OF_THE_MESSAGE.includes(Reflect.get(error, 'code'));
+  const isPermanentStatus = typeof status === 'number' && status >= 500 && !OF_THE_LOGIN.includes(status);
+  return isPermanentStatus && OF_THE_MESSAGE.includes(Reflect.get(error, 'code'));
 }
 
 const whyOf = (error: unknown): string => errorText(error).replaceAll(/\s+/g, ' ').slice(0, 300);

@@ -1,16 +1,16 @@
 /** The notifier of a real system. It sends each alert by the method that the alert specifies. */
 import { errorText, unreachable } from '../../base/index.ts';
 import type { MailOptions } from '../../core/triggers/options.ts';
-import type { Delivery, Messenger, Outgoing } from '../../ports/index.ts';
-import { sendMail } from './mail.ts';
-import { runScript } from './script.ts';
+import type { SendResult, Notifier, AlertMessage } from '../../ports/index.ts';
+import { sendMailAlert } from './mail.ts';
+import { runAlertScript } from './script.ts';
 import { callWebhook } from './webhook.ts';
 
 /** Node's advice for a certificate that it does not trust. Operators can't follow it. */
 const NODES_ADVICE = /; if the root CA is installed locally, .*$/;
 const OWN_ADVICE = '; if your own authority signed it, set caFile';
 
-export class RealMessenger implements Messenger {
+export class SystemNotifier implements Notifier {
   readonly #mail: MailOptions;
 
   constructor(mail: MailOptions) {
@@ -19,24 +19,24 @@ export class RealMessenger implements Messenger {
     if (mail.host !== '') import('nodemailer').catch(() => undefined);
   }
 
-  async send(outgoing: Outgoing): Promise<Delivery> {
-    const delivery = await this.#sent(outgoing);
-    return 'why' in delivery
-      ? { ...delivery, why: delivery.why.replace(NODES_ADVICE, OWN_ADVICE) }
-      : delivery;
+  async send(message: AlertMessage): Promise<SendResult> {
+    const result = await this.#dispatch(message);
+    return 'why' in result
+      ? { ...result, why: result.why.replace(NODES_ADVICE, OWN_ADVICE) }
+      : result;
   }
 
-  async #sent(outgoing: Outgoing): Promise<Delivery> {
+  async #dispatch(message: AlertMessage): Promise<SendResult> {
     try {
-      switch (outgoing.way) {
+      switch (message.way) {
         case 'email':
-          return await sendMail(this.#mail, outgoing);
+          return await sendMailAlert(this.#mail, message);
         case 'script':
-          return await runScript(outgoing);
+          return await runAlertScript(message);
         case 'webhook':
-          return await callWebhook(outgoing);
+          return await callWebhook(message);
         default:
-          return unreachable(outgoing);
+          return unreachable(message);
       }
     } catch (error) {
       return { kind: 'failed', why: errorText(error) };

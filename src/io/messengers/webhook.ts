@@ -1,19 +1,19 @@
 /** Sends an alert to a webhook, as an HTTP POST to the address in the profile. It does not follow redirects. */
 import { request as requestHttp } from 'node:http';
 import { request as requestHttps } from 'node:https';
-import type { Delivery, Outgoing } from '../../ports/index.ts';
+import type { SendResult, AlertMessage } from '../../ports/index.ts';
 import { trustedAuthorities } from '../credentials/index.ts';
 
-const TIME_MS = 10_000;
+const TIMEOUT_MS = 10_000;
 /** Status codes that are worth a retry: timeout and too many requests. */
-const LATER: readonly number[] = [408, 429];
+const RETRIABLE: readonly number[] = [408, 429];
 
 export async function callWebhook({
   url,
   caFile,
   body,
   id,
-}: Extract<Outgoing, { way: 'webhook' }>): Promise<Delivery> {
+}: Extract<AlertMessage, { way: 'webhook' }>): Promise<SendResult> {
   const ca = url.startsWith('https:') ? await trustedAuthorities(caFile) : [];
   return new Promise((settle, reject) => {
     const request = url.startsWith('https:') ? requestHttps : requestHttp;
@@ -23,21 +23,21 @@ export async function callWebhook({
       'idempotency-key': id,
       'user-agent': 'lockstep',
     };
-    const asked = request(url, { method: 'POST', headers, ca, agent: false }, (response) => {
+    const outgoing = request(url, { method: 'POST', headers, ca, agent: false }, (response) => {
       const { statusCode: status = 0 } = response;
       response.resume();
       const isDone = status >= 200 && status < 300;
-      const isForGood = status >= 300 && status < 500 && !LATER.includes(status);
+      const isPermanent = status >= 300 && status < 500 && !RETRIABLE.includes(status);
       settle(
         isDone
           ? { kind: 'sent' }
-          : { kind: isForGood ? 'refused' : 'failed', why: `it responded with ${status}` },
+          : { kind: isPermanent ? 'refused' : 'failed', why: `it responded with ${status}` },
       );
-      asked.destroy();
+      outgoing.destroy();
     });
-    const timer = setTimeout(() => asked.destroy(new Error(`no response for ${TIME_MS / 1000} s`)), TIME_MS);
-    asked.on('close', () => clearTimeout(timer));
-    asked.on('error', reject);
-    asked.end(body);
+    const timer = setTimeout(() => outgoing.destroy(new Error(`no response for ${TIMEOUT_MS / 1000} s`)), TIMEOUT_MS);
+    outgoing.on('close', () => clearTimeout(timer));
+    outgoing.on('error', reject);
+    outgoing.end(body);
   });
 }

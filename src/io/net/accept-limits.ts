@@ -6,9 +6,9 @@
  */
 import type { Clock } from '../../base/index.ts';
 import type { OpenFiles } from '../../ports/index.ts';
-import type { AcceptFaultCode } from './faults.ts';
+import type { AcceptErrorCode } from './faults.ts';
 
-export type AcceptLimitsParts = Readonly<{
+export type AcceptLimitsDeps = Readonly<{
   connectionsMax: number;
   /** Connections from one address within a second; 0 for any number. */
   ratePerAddressMax: number;
@@ -24,7 +24,7 @@ const SECOND_MS = 1_000;
  * a second store while the other server is copied, the connection to that server, and operators. If it could
  * not open one of these, it would have to stop.
  */
-export const FILES_KEPT = 64;
+export const FILES_RESERVED = 64;
 
 export class AcceptLimits {
   readonly connectionsMax: number;
@@ -38,7 +38,7 @@ export class AcceptLimits {
   #byAddress = new Map<string, number>();
   #since: number;
 
-  constructor({ connectionsMax, ratePerAddressMax, rushMs, clock }: AcceptLimitsParts) {
+  constructor({ connectionsMax, ratePerAddressMax, rushMs, clock }: AcceptLimitsDeps) {
     this.connectionsMax = connectionsMax;
     this.ratePerAddressMax = ratePerAddressMax;
     this.#rushMs = rushMs;
@@ -52,8 +52,8 @@ export class AcceptLimits {
   }
 
   /** Takes the number of files that this process has open, including clients' connections, and the system's limit. */
-  sees({ open, max }: OpenFiles): void {
-    this.#files = { max, forClients: Math.max(0, max - (open - this.#connections) - FILES_KEPT) };
+  updateOpenFiles({ open, max }: OpenFiles): void {
+    this.#files = { max, forClients: Math.max(0, max - (open - this.#connections) - FILES_RESERVED) };
   }
 
   /** How many connections the system's limit allows, including existing ones. */
@@ -61,8 +61,8 @@ export class AcceptLimits {
     return this.#files.forClients;
   }
 
-  /** Counts one more connection until `leave`. If there can't be one, returns the reason and the limit. */
-  enter(): Readonly<{ code: AcceptFaultCode; max: number }> | null {
+  /** Counts one more connection until `release`. If there can't be one, returns the reason and the limit. */
+  acquire(): Readonly<{ code: AcceptErrorCode; max: number }> | null {
     if (this.#connections >= this.connectionsMax)
       return { code: 'LS_CONNECTIONS_MAX', max: this.connectionsMax };
     if (this.#connections >= this.#files.forClients) return { code: 'LS_OPEN_FILES', max: this.#files.max };
@@ -70,7 +70,7 @@ export class AcceptLimits {
     return null;
   }
 
-  leave(): void {
+  release(): void {
     this.#connections -= 1;
   }
 

@@ -4,12 +4,12 @@
  */
 import { isIPv6, type Socket } from 'node:net';
 import type { StreamRoute } from '../../ports/index.ts';
-import type { ArrivalFaultCode } from './faults.ts';
-import { shortAddress, type Endpoint } from './proxy/proxy-header.ts';
+import type { HandshakeErrorCode } from './faults.ts';
+import { shortAddress, type IpEndpoint } from './proxy/proxy-header.ts';
 
-export type ArrivalFault = Readonly<{ code: ArrivalFaultCode; text: string }>;
+export type HandshakeError = Readonly<{ code: HandshakeErrorCode; text: string }>;
 
-export class Arrival implements StreamRoute {
+export class PendingConnection implements StreamRoute {
   /** The connection at the port itself. Closing it closes every layer above. */
   readonly socket: Socket;
   /** The client as far as it is known: the other end, or the client that the load balancer names. */
@@ -17,17 +17,17 @@ export class Arrival implements StreamRoute {
   certificateName: string | null = null;
   isProxied = false;
   #localAddress: string | undefined;
-  readonly #blamed: (fault: ArrivalFault) => void;
-  #isUnderWay = true;
-  #isBlamed = false;
-  #limit: NodeJS.Timeout | undefined;
+  readonly #onError: (error: HandshakeError) => void;
+  #isPending = true;
+  #isReported = false;
+  #timer: NodeJS.Timeout | undefined;
 
   /** `onError` is called at most once, with the client's mistake. It is not called if the client just disconnects. */
-  constructor(socket: Socket, blamed: (fault: ArrivalFault) => void) {
+  constructor(socket: Socket, onError: (error: HandshakeError) => void) {
     this.socket = socket;
     const { remoteAddress = 'an unknown address', remotePort = 0 } = socket;
     this.remote = endpointText({ address: remoteAddress, port: remotePort });
-    this.#blamed = blamed;
+    this.#onError = onError;
   }
 
   /** Read only when it is needed, because that takes a system call. */
@@ -40,21 +40,21 @@ export class Arrival implements StreamRoute {
   }
 
   /** Starts the timeout. A plain TCP connection needs none, because it becomes a stream at once. */
-  limitTo(ms: number, fault: () => ArrivalFault): void {
-    if (!this.#isUnderWay) return;
-    this.#limit = setTimeout(() => this.fail(fault()), ms);
-    this.socket.once('close', () => this.arrived());
+  startTimeout(ms: number, error: () => HandshakeError): void {
+    if (!this.#isPending) return;
+    this.#timer = setTimeout(() => this.fail(error()), ms);
+    this.socket.once('close', () => this.complete());
   }
 
   /** Call when the connection has become a stream or is over. It cancels the timeout. */
-  arrived(): void {
-    this.#isUnderWay = false;
-    clearTimeout(this.#limit);
+  complete(): void {
+    this.#isPending = false;
+    clearTimeout(this.#timer);
   }
 
   /** Reports the error and cuts the connection off. */
-  fail(fault: ArrivalFault): void {
-    this.blame(fault);
+  fail(error: HandshakeError): void {
+    this.report(error);
     this.socket.destroy();
   }
 
@@ -62,15 +62,15 @@ export class Arrival implements StreamRoute {
    * Reports the error without closing the connection, because another layer sends a last message first. If
    * the connection is still open at the timeout, it is cut off.
    */
-  blame(fault: ArrivalFault): void {
-    if (!this.#isUnderWay || this.#isBlamed) return;
-    this.#isBlamed = true;
-    this.#blamed(fault);
+  report(error: HandshakeError): void {
+    if (!this.#isPending || this.#isReported) return;
+    this.#isReported = true;
+    this.#onError(error);
   }
 }
 
 /** Formats the address as in a URL. */
-export const endpointText = ({ address, port }: Endpoint): string => {
+export const endpointText = ({ address, port }: IpEndpoint): string => {
   const short = shortAddress(address);
   return `${isIPv6(short) ? `[${short}]` : short}:${port}`;
 };

@@ -4,28 +4,28 @@
  * Source: ports/listener.ts; PROTOCOL.md §3 (serves).
  */
 import { createServer, isIPv6, type AddressInfo, type Server, type Socket } from 'node:net';
-import { RareWarnings, type Cancel, type Clock, type Log } from '../../base/index.ts';
-import { met, type Sight } from '../../core/pair/index.ts';
+import { ThrottledWarnings, type Cancel, type Clock, type Log } from '../../base/index.ts';
+import { checkPassed, type CheckResult } from '../../core/pair/index.ts';
 import type { ByteStream, Listener, ListenerEvents, StreamEvents, Transport } from '../../ports/index.ts';
 import type { AcceptLimits } from './accept-limits.ts';
-import { Arrival, endpointText, type ArrivalFault } from './arrival.ts';
+import { PendingConnection, endpointText, type HandshakeError } from './arrival.ts';
 import {
-  acceptFaults,
-  arrivalFaults,
-  listenFault,
-  portTaken,
-  type AcceptFaultCode,
-  type ArrivalFaultCode,
+  acceptErrors,
+  handshakeErrors,
+  listenError,
+  portInUseText,
+  type AcceptErrorCode,
+  type HandshakeErrorCode,
 } from './faults.ts';
 import type { OpenConnections } from './open-connections.ts';
-import { clash, listeningPorts } from './port-table.ts';
-import { tryPort } from './port-trial.ts';
-import { readThroughProxy } from './proxy/proxy-gate.ts';
+import { portsConflict, listeningPorts } from './port-table.ts';
+import { probePort } from './port-trial.ts';
+import { acceptProxyHeader } from './proxy/proxy-gate.ts';
 import { beginsWithProxyHeader, shortAddress } from './proxy/proxy-header.ts';
 import { SocketStream } from './socket-stream.ts';
 import type { Certificates } from './tls/certificates.ts';
-import { TlsGate } from './tls/tls-gate.ts';
-import { WebSocketGate, type WebSocketGateOptions } from './web-socket/web-socket-gate.ts';
+import { TlsAcceptor } from './tls/tls-gate.ts';
+import { WebSocketAcceptor, type WebSocketAcceptorOptions } from './web-socket/web-socket-gate.ts';
 import { WebSocketStream } from './web-socket/web-socket-stream.ts';
 
 /**
@@ -36,7 +36,7 @@ const BACKLOG = 4096;
 /** Much longer than a claim takes, and shorter than clients' timeouts. After that they should try the other server. */
 const WAIT_MS_MAX = 1_000;
 
-export type ClientListenerParts = Readonly<{
+export type ClientListenerDeps = Readonly<{
   /** The listener's keys in the profile are below `listeners.` and this name. */
   name: string;
   /** The protocol that clients use here, as in `Listener`. */
@@ -44,13 +44,13 @@ export type ClientListenerParts = Readonly<{
   /** As in `Listener`. */
   topicPrefix: string;
   /** Port 0 takes any free port. */
-  place: Readonly<{ host: string; port: number; proxyProtocol: 'off' | 'required' }>;
+  config: Readonly<{ host: string; port: number; proxyProtocol: 'off' | 'required' }>;
   /** Null: without TLS. */
   certificates: Certificates | null;
   /** Null: without WebSocket. */
-  webSocket: WebSocketGateOptions | null;
+  webSocket: WebSocketAcceptorOptions | null;
   /** How long a client may take until its connection is a stream. */
-  arrivalMs: number;
+  handshakeTimeoutMs: number;
   /** Shared by all ports. */
   limits: AcceptLimits;
   connections?: Pick<OpenConnections, 'opened' | 'closed'>;
@@ -58,14 +58,14 @@ export type ClientListenerParts = Readonly<{
   log: Log;
 }>;
 
-type Stream = ByteStream & Readonly<{ tell: (events: StreamEvents) => void }>;
+type Stream = ByteStream & Readonly<{ setHandlers: (events: StreamEvents) => void }>;
 
 export class ClientListener implements Listener {
-  readonly #parts: ClientListenerParts;
+  readonly #deps: ClientListenerDeps;
   readonly #transport: Transport;
-  readonly #tls: TlsGate | null;
-  readonly #webSockets: WebSocketGate | null;
-  readonly #warnings: RareWarnings;
+  readonly #tls: TlsAcceptor | null;
+  readonly #webSockets: WebSocketAcceptor | null;
+  readonly #warnings: ThrottledWarnings;
   #server: Server | null = null;
   /** Settles when `#server` is bound or refused. */
   #opening: Promise<void> = Promise.resolve();
@@ -81,29 +81,29 @@ export class ClientListener implements Listener {
    * long, and new ones are then refused.
    */
   #waiting: Set<Socket> | null = null;
-  #patience: Cancel = () => undefined;
+  #cancelWait: Cancel = () => undefined;
   readonly #sockets = new Set<Socket>();
   readonly #streams = new Set<ByteStream>();
 
-  constructor(parts: ClientListenerParts) {
-    const { certificates, webSocket, arrivalMs, clock, log } = parts;
-    this.#parts = parts;
-    this.#transport = transportOf(parts);
-    this.#tls = certificates === null ? null : new TlsGate(certificates, arrivalMs);
-    this.#webSockets = webSocket === null ? null : new WebSocketGate(webSocket);
-    this.#warnings = new RareWarnings(clock, log);
+  constructor(deps: ClientListenerDeps) {
+    const { certificates, webSocket, handshakeTimeoutMs, clock, log } = deps;
+    this.#deps = deps;
+    this.#transport = transportOf(deps);
+    this.#tls = certificates === null ? null : new TlsAcceptor(certificates, handshakeTimeoutMs);
+    this.#webSockets = webSocket === null ? null : new WebSocketAcceptor(webSocket);
+    this.#warnings = new ThrottledWarnings(clock, log);
   }
 
   get name(): string {
-    return this.#parts.name;
+    return this.#deps.name;
   }
 
   get protocol(): string {
-    return this.#parts.protocol;
+    return this.#deps.protocol;
   }
 
   get topicPrefix(): string {
-    return this.#parts.topicPrefix;
+    return this.#deps.topicPrefix;
   }
 
   /** The bound port; null if there is none. */
@@ -116,25 +116,25 @@ export class ClientListener implements Listener {
     return typeof address === 'string' ? null : address;
   }
 
-  async look(): Promise<Sight> {
-    const { port } = this.#parts.place;
-    if (this.#server !== null) return met('open');
+  async checkPort(): Promise<CheckResult> {
+    const { port } = this.#deps.config;
+    if (this.#server !== null) return checkPassed('open');
     // The port was never bound, so the address of the name is unknown; or any port will do.
-    if (this.#address === null || port === 0) return met('free');
+    if (this.#address === null || port === 0) return checkPassed('free');
     const own = { address: this.#address, port };
     const others = await listeningPorts();
-    if (others === null) return { ...met('not known'), isMet: null };
-    if (!others.some((other) => clash(own, other))) return met('free');
-    return { isMet: false, value: 'taken', ...portTaken(this.#place, this.#key) };
+    if (others === null) return { ...checkPassed('not known'), isMet: null };
+    if (!others.some((other) => portsConflict(own, other))) return checkPassed('free');
+    return { isMet: false, value: 'taken', ...portInUseText(this.#hostPort, this.#key) };
   }
 
-  /** Checks whether the port could be opened, without opening it. Rejects with `NetFault`. */
-  async tryOut(): Promise<void> {
-    const { host, port } = this.#parts.place;
+  /** Checks whether the port could be opened, without opening it. Rejects with `NetError`. */
+  async probe(): Promise<void> {
+    const { host, port } = this.#deps.config;
     try {
-      this.#address = await tryPort(host, port);
+      this.#address = await probePort(host, port);
     } catch (failure) {
-      throw listenFault(this.#place, this.#key, failure as NodeJS.ErrnoException); // Thrown by the name service or by `bind`.
+      throw listenError(this.#hostPort, this.#key, failure as NodeJS.ErrnoException); // Thrown by the name service or by `bind`.
     }
   }
 
@@ -150,7 +150,7 @@ export class ClientListener implements Listener {
     const waiting = this.#waiting ?? [];
     this.#endWait();
     this.#events = events;
-    this.#parts.limits.opened();
+    this.#deps.limits.opened();
     for (const socket of waiting) this.#accept(socket, events);
   }
 
@@ -194,7 +194,7 @@ export class ClientListener implements Listener {
     });
     this.#server = server;
     this.#waiting = new Set();
-    this.#patience = this.#parts.clock.after(WAIT_MS_MAX, () => {
+    this.#cancelWait = this.#deps.clock.after(WAIT_MS_MAX, () => {
       for (const socket of this.#waiting ?? []) socket.resetAndDestroy();
       this.#waiting = null;
     });
@@ -205,7 +205,7 @@ export class ClientListener implements Listener {
   #keepWaiting(socket: Socket): void {
     socket.on('error', () => undefined);
     const waiting = this.#waiting;
-    const { connectionsMax, filesForClients } = this.#parts.limits;
+    const { connectionsMax, filesForClients } = this.#deps.limits;
     if (waiting === null || waiting.size >= Math.min(connectionsMax, filesForClients))
       return void socket.resetAndDestroy();
     waiting.add(socket);
@@ -213,26 +213,26 @@ export class ClientListener implements Listener {
   }
 
   #endWait(): void {
-    this.#patience();
+    this.#cancelWait();
     this.#waiting = null;
   }
 
   get #key(): string {
-    return `listeners.${this.#parts.name}`;
+    return `listeners.${this.#deps.name}`;
   }
 
-  get #place(): string {
-    const { host, port } = this.#parts.place;
+  get #hostPort(): string {
+    const { host, port } = this.#deps.config;
     return `${isIPv6(host) ? `[${host}]` : host}:${port}`;
   }
 
   #listen(server: Server): Promise<void> {
-    const { host, port } = this.#parts.place;
+    const { host, port } = this.#deps.config;
     return new Promise((resolve, reject) => {
       const refused = (error: NodeJS.ErrnoException): void => {
         // The name may have another address by now.
         if (error.code === 'EADDRNOTAVAIL') this.#address = null;
-        reject(listenFault(this.#place, this.#key, error));
+        reject(listenError(this.#hostPort, this.#key, error));
       };
       server.once('error', refused);
       server.listen({ host: this.#address ?? host, port, backlog: BACKLOG, exclusive: true }, () => {
@@ -246,93 +246,93 @@ export class ClientListener implements Listener {
   }
 
   #accept(socket: Socket, events: ListenerEvents): void {
-    const { limits, place, connections } = this.#parts;
+    const { limits, config, connections } = this.#deps;
     // `close` follows and contains everything that matters.
     socket.on('error', () => undefined);
-    const refusal = limits.enter();
-    if (refusal !== null) return this.#turnAway(socket, refusal.code, refusal.max);
+    const refusal = limits.acquire();
+    if (refusal !== null) return this.#reject(socket, refusal.code, refusal.max);
     this.#sockets.add(socket);
     connections?.opened(socket);
     socket.on('close', () => {
       this.#sockets.delete(socket);
       connections?.closed(socket);
-      limits.leave();
+      limits.release();
     });
     // Behind a load balancer, the address in its header counts instead.
-    if (place.proxyProtocol === 'off' && !this.#admits(socket, socket.remoteAddress ?? '')) return;
+    if (config.proxyProtocol === 'off' && !this.#admits(socket, socket.remoteAddress ?? '')) return;
     socket.setNoDelay(true);
-    const arrival: Arrival = new Arrival(socket, (fault) => this.#warn(arrival.remote, fault));
-    this.#passProxy(arrival, () =>
-      this.#passTls(arrival, (carrier) => this.#passWebSocket(arrival, carrier, events)),
+    const pending: PendingConnection = new PendingConnection(socket, (error) => this.#warn(pending.remote, error));
+    this.#acceptProxy(pending, () =>
+      this.#acceptTls(pending, (carrier) => this.#acceptWebSocket(pending, carrier, events)),
     );
-    const ms = this.#parts.arrivalMs;
-    arrival.limitTo(ms, () => ({
+    const ms = this.#deps.handshakeTimeoutMs;
+    pending.startTimeout(ms, () => ({
       code: 'LS_ARRIVAL_TIMEOUT',
-      text: arrivalFaults.LS_ARRIVAL_TIMEOUT(this.#key, ms),
+      text: handshakeErrors.LS_ARRIVAL_TIMEOUT(this.#key, ms),
     }));
   }
 
-  #passProxy(arrival: Arrival, passed: () => void): void {
-    if (this.#parts.place.proxyProtocol === 'off') return passed();
-    arrival.isProxied = true;
-    readThroughProxy(arrival.socket, {
-      passed: (source) => {
+  #acceptProxy(pending: PendingConnection, accepted: () => void): void {
+    if (this.#deps.config.proxyProtocol === 'off') return accepted();
+    pending.isProxied = true;
+    acceptProxyHeader(pending.socket, {
+      accepted: (source) => {
         if (source !== null) {
-          arrival.remote = endpointText(source);
+          pending.remote = endpointText(source);
           // Only a client's address is limited. The balancer's own health checks have none.
-          if (!this.#admits(arrival.socket, source.address)) return;
+          if (!this.#admits(pending.socket, source.address)) return;
         }
-        passed();
+        accepted();
       },
-      refused: (why) => arrival.fail(this.#fault('LS_PROXY_HEADER', why)),
+      refused: (why) => pending.fail(this.#error('LS_PROXY_HEADER', why)),
     });
   }
 
-  /** Calls `passed` with the socket that carries the bytes from here on. */
-  #passTls(arrival: Arrival, passed: (carrier: Socket) => void): void {
-    if (this.#tls === null) return passed(arrival.socket);
-    this.#tls.enter(arrival.socket, {
-      passed: (secured, certificateName) => {
-        arrival.certificateName = certificateName;
-        passed(secured);
+  /** Calls `accepted` with the socket that carries the bytes from here on. */
+  #acceptTls(pending: PendingConnection, accepted: (carrier: Socket) => void): void {
+    if (this.#tls === null) return accepted(pending.socket);
+    this.#tls.accept(pending.socket, {
+      accepted: (secured, certificateName) => {
+        pending.certificateName = certificateName;
+        accepted(secured);
       },
-      proxied: () => arrival.fail(this.#unexpectedProxy),
+      proxied: () => pending.fail(this.#unexpectedProxy),
       // TLS sends its alert and closes the connection.
-      failed: (why) => arrival.blame(this.#fault('LS_TLS_HANDSHAKE', why)),
-      distrusted: (why) => arrival.fail(this.#fault('LS_TLS_CLIENT_CERTIFICATE', why)),
+      failed: (why) => pending.report(this.#error('LS_TLS_HANDSHAKE', why)),
+      untrusted: (why) => pending.fail(this.#error('LS_TLS_CLIENT_CERTIFICATE', why)),
     });
   }
 
-  #passWebSocket(arrival: Arrival, carrier: Socket, events: ListenerEvents): void {
-    const { remote, certificateName } = arrival;
-    const client = { transport: this.#transport, remote, certificateName, route: arrival };
+  #acceptWebSocket(pending: PendingConnection, carrier: Socket, events: ListenerEvents): void {
+    const { remote, certificateName } = pending;
+    const client = { transport: this.#transport, remote, certificateName, route: pending };
     if (this.#webSockets === null) {
       // A socket that was paused before may hold the first bytes. They arrive after this turn.
       carrier.resume();
-      return this.#arrive(arrival, new SocketStream(carrier, client), events);
+      return this.#startStream(pending, new SocketStream(carrier, client), events);
     }
-    this.#webSockets.enter(carrier, {
-      passed: (webSocket) => {
-        const violated = (why: string): void => this.#warn(remote, this.#fault('LS_WEBSOCKET', why));
-        this.#arrive(arrival, new WebSocketStream(webSocket, carrier, client, violated), events);
+    this.#webSockets.accept(carrier, {
+      accepted: (webSocket) => {
+        const violated = (why: string): void => this.#warn(remote, this.#error('LS_WEBSOCKET', why));
+        this.#startStream(pending, new WebSocketStream(webSocket, carrier, client, violated), events);
       },
-      proxied: () => arrival.fail(this.#unexpectedProxy),
-      refused: (why) => arrival.blame(this.#fault('LS_WEBSOCKET', why)),
+      proxied: () => pending.fail(this.#unexpectedProxy),
+      refused: (why) => pending.report(this.#error('LS_WEBSOCKET', why)),
     });
   }
 
-  #arrive(arrival: Arrival, stream: Stream, events: ListenerEvents): void {
-    arrival.arrived();
+  #startStream(pending: PendingConnection, stream: Stream, events: ListenerEvents): void {
+    pending.complete();
     this.#streams.add(stream);
     const { data, drained, ended, closed } = events.connected(stream);
     // With TLS, WebSocket or a balancer, an earlier layer has already checked for a header.
-    let isFirst = this.#transport === 'tcp' && this.#parts.place.proxyProtocol === 'off';
-    stream.tell({
+    let isFirst = this.#transport === 'tcp' && this.#deps.config.proxyProtocol === 'off';
+    stream.setHandlers({
       data: (bytes) => {
         const isProxied = isFirst && beginsWithProxyHeader(bytes);
         isFirst = false;
         if (!isProxied) return data(bytes);
-        this.#warn(arrival.remote, this.#unexpectedProxy);
+        this.#warn(pending.remote, this.#unexpectedProxy);
         stream.destroy();
       },
       drained,
@@ -345,10 +345,10 @@ export class ClientListener implements Listener {
   }
 
   #admits(socket: Socket, address: string): boolean {
-    const { limits } = this.#parts;
+    const { limits } = this.#deps;
     const short = shortAddress(address);
     if (limits.admits(short)) return true;
-    this.#turnAway(socket, 'LS_CONNECTION_RATE', limits.ratePerAddressMax, short);
+    this.#reject(socket, 'LS_CONNECTION_RATE', limits.ratePerAddressMax, short);
     return false;
   }
 
@@ -356,20 +356,20 @@ export class ClientListener implements Listener {
    * Resets the connection, which is the cheapest way: no port stays in TIME_WAIT, and no client mistakes it
    * for a clean end.
    */
-  #turnAway(socket: Socket, code: AcceptFaultCode, max: number, remote = socket.remoteAddress ?? ''): void {
+  #reject(socket: Socket, code: AcceptErrorCode, max: number, remote = socket.remoteAddress ?? ''): void {
     socket.resetAndDestroy();
-    this.#warn(shortAddress(remote), { code, text: acceptFaults[code](max) });
+    this.#warn(shortAddress(remote), { code, text: acceptErrors[code](max) });
   }
 
-  get #unexpectedProxy(): ArrivalFault {
-    return { code: 'LS_PROXY_UNEXPECTED', text: arrivalFaults.LS_PROXY_UNEXPECTED(this.#key) };
+  get #unexpectedProxy(): HandshakeError {
+    return { code: 'LS_PROXY_UNEXPECTED', text: handshakeErrors.LS_PROXY_UNEXPECTED(this.#key) };
   }
 
-  #fault(
-    code: Exclude<ArrivalFaultCode, 'LS_ARRIVAL_TIMEOUT' | 'LS_PROXY_UNEXPECTED'>,
+  #error(
+    code: Exclude<HandshakeErrorCode, 'LS_ARRIVAL_TIMEOUT' | 'LS_PROXY_UNEXPECTED'>,
     why: string,
-  ): ArrivalFault {
-    return { code, text: arrivalFaults[code](this.#key, why) };
+  ): HandshakeError {
+    return { code, text: handshakeErrors[code](this.#key, why) };
   }
 
   #warn(remote: string, { code, text }: Readonly<{ code: string; text: string }>): void {
@@ -380,7 +380,7 @@ export class ClientListener implements Listener {
 function transportOf({
   certificates,
   webSocket,
-}: Pick<ClientListenerParts, 'certificates' | 'webSocket'>): Transport {
+}: Pick<ClientListenerDeps, 'certificates' | 'webSocket'>): Transport {
   if (webSocket === null) return certificates === null ? 'tcp' : 'tls';
   return certificates === null ? 'ws' : 'wss';
 }

@@ -4,18 +4,18 @@
  */
 import type { Duplex } from 'node:stream';
 
-const PATIENCE_MS = 2_000;
+const LINGER_MS = 2_000;
 
 /**
  * Destroys the socket once it has taken nothing of `backlog` for a while. Data from the client does not
  * prolong that.
  */
-export function awaitEnd(socket: Duplex, backlog: () => number): void {
+export function closeWhenFlushed(socket: Duplex, backlog: () => number): void {
   let left = backlog();
   const timer = setInterval(() => {
     const now = backlog();
     if (now === 0 || now >= left) socket.destroy();
     left = now;
-  }, PATIENCE_MS);
+  }, LINGER_MS);
   socket.once('close', () => clearInterval(timer));
 }

@@ -1,23 +1,23 @@
 /** Defines the errors of client ports, new connections and certificates. */
-import { CodedFault } from '../../base/index.ts';
+import { CodedError } from '../../base/index.ts';
 
 /** Reason and remedy are separate, because `status` shows them separately. */
-export const portTaken = (place: string, key: string) => ({
-  why: `the client port ${place} is already in use by another program or another server on this machine`,
+export const portInUseText = (hostPort: string, key: string) => ({
+  why: `the client port ${hostPort} is already in use by another program or another server on this machine`,
   remedy: `stop that program, or change ${key}.port`,
 });
 
-export const netFaults = {
-  LS_PORT_BUSY: (place: string, key: string) => {
-    const { why, remedy } = portTaken(place, key);
+export const netErrors = {
+  LS_PORT_BUSY: (hostPort: string, key: string) => {
+    const { why, remedy } = portInUseText(hostPort, key);
     return `${why}; ${remedy}`;
   },
-  LS_PORT_DENIED: (place: string, key: string) =>
-    `this user has no permission to open the client port ${place}. Set ${key}.port above 1023, or give the user this permission`,
-  LS_PORT_ADDRESS: (place: string, key: string) =>
-    `the client port ${place} can't be opened, because this machine does not have that address. Correct ${key}.host`,
-  LS_PORT_FAILED: (place: string, key: string, why: string) =>
-    `the client port ${place} (${key}) can't be opened: ${why}`,
+  LS_PORT_DENIED: (hostPort: string, key: string) =>
+    `this user has no permission to open the client port ${hostPort}. Set ${key}.port above 1023, or give the user this permission`,
+  LS_PORT_ADDRESS: (hostPort: string, key: string) =>
+    `the client port ${hostPort} can't be opened, because this machine does not have that address. Correct ${key}.host`,
+  LS_PORT_FAILED: (hostPort: string, key: string, why: string) =>
+    `the client port ${hostPort} (${key}) can't be opened: ${why}`,
   LS_TLS_FILE: (key: string, file: string, why: string) =>
     `${key}: ${file} can't be used: ${why}. Correct the file or the profile`,
   LS_TLS_TIME: (key: string, file: string, why: string) =>
@@ -27,7 +27,7 @@ export const netFaults = {
 } as const;
 
 /** What a client or its load balancer did wrong before MQTT began. Each error closes that connection only. */
-export const arrivalFaults = {
+export const handshakeErrors = {
   LS_PROXY_HEADER: (key: string, why: string) =>
     `was disconnected, because it sent no valid PROXY header (${why}) and ${key}.proxyProtocol is required. Enable PROXY protocol in the load balancer, and make sure that only the load balancer can reach this port`,
   LS_PROXY_UNEXPECTED: (key: string) =>
@@ -41,7 +41,7 @@ export const arrivalFaults = {
 } as const;
 
 /** Why a connection was reset as soon as it was accepted. */
-export const acceptFaults = {
+export const acceptErrors = {
   LS_CONNECTIONS_MAX: (max: number) =>
     `was refused, because ${max} connections are open (mqtt.connectionsMax). Look for clients that open more than they need, or raise the limit`,
   LS_OPEN_FILES: (max: number) =>
@@ -50,29 +50,29 @@ export const acceptFaults = {
     `was refused, because its address opened more than ${max} connections within a second (mqtt.connectionRateMax). Look for a client that connects repeatedly, or raise the limit`,
 } as const;
 
-export type NetFaultCode = keyof typeof netFaults;
-export type ArrivalFaultCode = keyof typeof arrivalFaults;
-export type AcceptFaultCode = keyof typeof acceptFaults;
+export type NetErrorCode = keyof typeof netErrors;
+export type HandshakeErrorCode = keyof typeof handshakeErrors;
+export type AcceptErrorCode = keyof typeof acceptErrors;
 
 /** A listener could not be opened, or a certificate could not be used. */
-export class NetFault extends CodedFault<NetFaultCode> {
+export class NetError extends CodedError<NetErrorCode> {
   override name = 'NetFault';
 }
 
-/** Converts a system error from opening a port to a `NetFault`. `key`: the listener's key in the profile. */
-export function listenFault(place: string, key: string, error: NodeJS.ErrnoException): NetFault {
+/** Converts a system error from opening a port to a `NetError`. `key`: the listener's key in the profile. */
+export function listenError(hostPort: string, key: string, error: NodeJS.ErrnoException): NetError {
   switch (error.code) {
     case 'EADDRINUSE':
-      return new NetFault('LS_PORT_BUSY', netFaults.LS_PORT_BUSY(place, key));
+      return new NetError('LS_PORT_BUSY', netErrors.LS_PORT_BUSY(hostPort, key));
     case 'EACCES':
     case 'EPERM':
-      return new NetFault('LS_PORT_DENIED', netFaults.LS_PORT_DENIED(place, key));
+      return new NetError('LS_PORT_DENIED', netErrors.LS_PORT_DENIED(hostPort, key));
     case 'EADDRNOTAVAIL':
     case 'EAFNOSUPPORT':
     case 'ENOTFOUND':
     case 'EAI_AGAIN':
-      return new NetFault('LS_PORT_ADDRESS', netFaults.LS_PORT_ADDRESS(place, key));
+      return new NetError('LS_PORT_ADDRESS', netErrors.LS_PORT_ADDRESS(hostPort, key));
     default:
-      return new NetFault('LS_PORT_FAILED', netFaults.LS_PORT_FAILED(place, key, error.message));
+      return new NetError('LS_PORT_FAILED', netErrors.LS_PORT_FAILED(hostPort, key, error.message));
   }
 }

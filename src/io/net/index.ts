@@ -3,36 +3,36 @@
  * profile says so.
  */
 export { Interfaces } from './interfaces.ts';
-export { tryPort } from './port-trial.ts';
-export { AcceptLimits, type AcceptLimitsParts } from './accept-limits.ts';
-export { Certificates, type CertificatesParts } from './tls/certificates.ts';
+export { probePort } from './port-trial.ts';
+export { AcceptLimits, type AcceptLimitsDeps } from './accept-limits.ts';
+export { Certificates, type CertificatesDeps } from './tls/certificates.ts';
 export { pemFile } from './tls/pem-file.ts';
 export { SocketStream } from './socket-stream.ts';
-export { ClientListener, type ClientListenerParts } from './client-listener.ts';
+export { ClientListener, type ClientListenerDeps } from './client-listener.ts';
 export {
-  acceptFaults,
-  arrivalFaults,
-  NetFault,
-  netFaults,
-  type AcceptFaultCode,
-  type ArrivalFaultCode,
-  type NetFaultCode,
+  acceptErrors,
+  handshakeErrors,
+  NetError,
+  netErrors,
+  type AcceptErrorCode,
+  type HandshakeErrorCode,
+  type NetErrorCode,
 } from './faults.ts';
 export {
   isSecured,
   isWebSocket,
   listenerOptions,
-  openListeners,
+  enabledListeners,
   ownTls,
   tlsOptions,
   type ListenerKind,
-  type ListenerPlace,
+  type ListenerConfig,
   type TlsOptions,
 } from './options.ts';
 export {
   PROXY_HEADER_BYTES_MAX,
   readProxyHeader,
-  type Endpoint,
+  type IpEndpoint,
   type ProxyHeader,
 } from './proxy/proxy-header.ts';
 export { CONNECTIONS_MAX, OpenConnections, plainAddress } from './open-connections.ts';

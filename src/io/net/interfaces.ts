@@ -7,7 +7,7 @@
 import { BlockList, isIP } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { errorCode } from '../../base/index.ts';
-import type { Link } from '../../ports/index.ts';
+import type { LinkStatus } from '../../ports/index.ts';
 import { lookup, readdir, readFile } from '../side/index.ts';
 
 /** Where the kernel reports on interfaces. Tests use another directory. */
@@ -39,7 +39,7 @@ export class Interfaces {
    * nothing is known about them. `isMoving`: the address of `host` may move to the other server, so it is no
    * problem if it is missing.
    */
-  async link(host: string, further: readonly string[] = [], isMoving = false): Promise<Link | null> {
+  async link(host: string, further: readonly string[] = [], isMoving = false): Promise<LinkStatus | null> {
     const own = await this.#carrying(host);
     const names = [...new Set([...(own === null ? [] : [own]), ...further])];
     const links = await Promise.all(names.map((name) => this.#hasLink(name)));
@@ -50,22 +50,22 @@ export class Interfaces {
       this.#carried.has(host) &&
       !this.#listed().some(({ address }) => isSame(this.#addressOf(host), address));
     const all = names.join(' and ');
-    const sight =
+    const description =
       lost.length > 0
         ? `${lost.join(' and ')} ${lost.length > 1 ? 'have' : 'has'} no link`
         : isMissed
           ? `${own ?? all} no longer has the address ${host}`
           : `${all} ${names.length > 1 ? 'have' : 'has'} a link`;
-    const isWell = lost.length === 0 && !isMissed;
+    const isHealthy = lost.length === 0 && !isMissed;
     return names.length === 1
-      ? { isUp: isWell, sight, each: null }
-      : { isUp: lost.length < names.length, sight, each: { isUp: isWell, sight } };
+      ? { isUp: isHealthy, description, each: null }
+      : { isUp: lost.length < names.length, description, each: { isUp: isHealthy, description } };
   }
 
   async #carrying(host: string): Promise<string | null> {
     const [plain = '', zone] = this.#addressOf(host).split('%');
     if (zone !== undefined) return zone;
-    if (isIP(plain) === 0 || isNowhere(plain)) return null;
+    if (isIP(plain) === 0 || isLoopbackOrWildcard(plain)) return null;
     const found = this.#listed().find(({ address }) => isSame(plain, address));
     if (found !== undefined) this.#carried.add(host);
     const name = found?.name ?? this.#known.get(host) ?? (await this.#routed(plain));
@@ -110,13 +110,13 @@ export class Interfaces {
 
   /** Null if the system does not report it. */
   async #hasLink(name: string): Promise<boolean | null> {
-    const carrier = (await this.#tellsOf(name)) ? await this.#carrier(name) : null;
+    const carrier = (await this.#sysDescribes(name)) ? await this.#carrier(name) : null;
     if (carrier === null) {
       if (this.#listed().some((one) => one.name === name)) return true;
       return [...this.#known.values()].includes(name) ? false : null;
     }
-    const lines = carrier ? await this.#lines(name) : [];
-    return carrier && (lines.length === 0 || lines.includes(true));
+    const cardLinks = carrier ? await this.#cardLinks(name) : [];
+    return carrier && (cardLinks.length === 0 || cardLinks.includes(true));
   }
 
   /** Null if the system does not report it. */
@@ -132,12 +132,12 @@ export class Interfaces {
    * For a bridge, a bond or a VLAN, returns whether each network card below it has a link. A bridge to
    * virtual machines has a link of its own, even without any card.
    */
-  async #lines(name: string): Promise<boolean[]> {
+  async #cardLinks(name: string): Promise<boolean[]> {
     const entries = await namesIn(`${this.#system.sys}/${name}`);
     const below = entries.flatMap((entry) =>
       entry.startsWith('lower_') ? [entry.slice('lower_'.length)] : [],
     );
-    if (below.length > 0) return (await Promise.all(below.map((one) => this.#lines(one)))).flat();
+    if (below.length > 0) return (await Promise.all(below.map((one) => this.#cardLinks(one)))).flat();
     if (!entries.includes('device')) return [];
     return [(await this.#carrier(name)) !== false];
   }
@@ -147,7 +147,7 @@ export class Interfaces {
    * a network namespace may see that of another one, with interfaces of the same names. So the number of
    * bytes sent must be the same in /sys and /proc.
    */
-  async #tellsOf(name: string): Promise<boolean> {
+  async #sysDescribes(name: string): Promise<boolean> {
     const sent = async (): Promise<number> =>
       Number((await textOf(`${this.#system.sys}/${name}/statistics/tx_bytes`)) ?? NaN);
     const before = await sent();
@@ -177,7 +177,7 @@ LOOPBACK.addAddress('::', 'ipv6');
 const familyOf = (address: string): 'ipv4' | 'ipv6' => (isIP(address) === 4 ? 'ipv4' : 'ipv6');
 
 /** True for addresses that belong to no interface with a cable. */
-const isNowhere = (address: string): boolean => LOOPBACK.check(address, familyOf(address));
+const isLoopbackOrWildcard = (address: string): boolean => LOOPBACK.check(address, familyOf(address));
 
 function isWithin(address: string, network: string, prefix: number): boolean {
   const [family, other] = [familyOf(address), familyOf(network)];

@@ -48,16 +48,16 @@ export class OpenConnections {
 
   /**
    * Yields lines: `+` and a connection for each that opens, `-` for each that closes, and `=` once all that were open
-   * at the start are listed. Ends when it is called again, or when `goesOn` returns false.
+   * at the start are listed. Ends when it is called again, or when `shouldContinue` returns false.
    */
-  async *changes(goesOn: () => boolean): AsyncGenerator<Uint8Array> {
+  async *changes(shouldContinue: () => boolean): AsyncGenerator<Uint8Array> {
     const closed: string[] = (this.#closed = []);
     const linesOf = (sign: string, texts: readonly string[]): string =>
       texts.map((text) => `${sign}${text}\n`).join('');
     const known = [...this.#known.values()];
     try {
       while (known.length > 0) yield Buffer.from(linesOf('+', await nextTurn(known.splice(-TURN_MAX))));
-      for (let [idle, isListed] = [0, false]; this.#closed === closed && goesOn(); idle += 1) {
+      for (let [idle, isListed] = [0, false]; this.#closed === closed && shouldContinue(); idle += 1) {
         // A new connection can have the addresses of one that has just closed.
         let lines = linesOf('-', closed.splice(0, TURN_MAX));
         if (closed.length === 0) lines += linesOf('+', this.#describeFresh());
@@ -76,9 +76,9 @@ export class OpenConnections {
 
   #describeFresh(): string[] {
     const texts: string[] = [];
-    let seen = 0;
+    let count = 0;
     for (const socket of this.#fresh) {
-      if ((seen += 1) > TURN_MAX) break;
+      if ((count += 1) > TURN_MAX) break;
       this.#fresh.delete(socket);
       const { localAddress = '', localPort, remoteAddress = '', remotePort } = socket;
       const local = shortAddress(localAddress);

@@ -97,7 +97,7 @@ const ownFile = (meaning: string): ReturnType<typeof text> =>
 
 const KINDS = ['mqtt', 'mqtts', 'ws', 'wss'] as const;
 
-export const furtherListenerOptions = {
+export const additionalListenerOptions = {
   enabled: flag(true, 'Listener on or off.', { relation: 'same' }),
   kind: choice('mqtt', KINDS, 'Protocol, as for the listener of the same name.', {
     relation: 'same',
@@ -139,31 +139,31 @@ export const listenerOptions = {
   ws: wsListenerOptions,
   wss: wssListenerOptions,
   more: named(
-    furtherListenerOptions,
+    additionalListenerOptions,
     'Additional listeners, for example one for the plant and one for the office. Give each a name, with its settings below it.',
     { countMax: 16, relation: 'names' },
   ),
 } as const;
 
 export type ListenerKind = (typeof KINDS)[number];
-type Further = Options<typeof furtherListenerOptions>;
+type AdditionalListener = Options<typeof additionalListenerOptions>;
 
 export type ListenerSettings = Readonly<
-  { [N in ListenerKind]: Options<(typeof listenerOptions)[N]> } & { more: Readonly<Record<string, Further>> }
+  { [N in ListenerKind]: Options<(typeof listenerOptions)[N]> } & { more: Readonly<Record<string, AdditionalListener>> }
 >;
 
 /** A listener from the profile, either a standard or an additional one. */
-export type ListenerPlace = Pick<Further, 'host' | 'port' | 'path' | 'proxyProtocol' | 'topicPrefix'> &
+export type ListenerConfig = Pick<AdditionalListener, 'host' | 'port' | 'path' | 'proxyProtocol' | 'topicPrefix'> &
   Readonly<{
     /** The listener's keys in the profile are below `listeners.` and this name. */
     name: string;
     kind: ListenerKind;
     /** Null for the four standard listeners, which are named after their kind. */
-    further: Further | null;
+    further: AdditionalListener | null;
   }>;
 
 /** Returns the enabled listeners. */
-export function openListeners(listeners: ListenerSettings): readonly ListenerPlace[] {
+export function enabledListeners(listeners: ListenerSettings): readonly ListenerConfig[] {
   const usual = KINDS.filter((kind) => listeners[kind].enabled).map((kind) => ({
     path: '',
     ...listeners[kind],
@@ -178,29 +178,29 @@ export function openListeners(listeners: ListenerSettings): readonly ListenerPla
   return [...usual, ...more];
 }
 
-export const isSecured = ({ kind }: Pick<ListenerPlace, 'kind'>): boolean =>
+export const isSecured = ({ kind }: Pick<ListenerConfig, 'kind'>): boolean =>
   kind === 'mqtts' || kind === 'wss';
-export const isWebSocket = ({ kind }: Pick<ListenerPlace, 'kind'>): boolean =>
+export const isWebSocket = ({ kind }: Pick<ListenerConfig, 'kind'>): boolean =>
   kind === 'ws' || kind === 'wss';
 
 /** Returns a listener's own TLS settings and their section in the profile; null if it uses those in section tls. */
-export function ownTls({ name, further }: ListenerPlace, tls: TlsOptions): OwnTls | null {
+export function ownTls({ name, further }: ListenerConfig, tls: TlsOptions): OwnTls | null {
   if (further === null) return null;
   const { certificateFile, keyFile, keyPassphrase, clientCertificates, clientCaFile } = further;
   if (certificateFile === '' && clientCertificates === 'shared' && clientCaFile === '') return null;
   const shown = certificateFile === '' ? {} : { certificateFile, keyFile, keyPassphrase, sniDirectory: '' };
-  const asked = clientCertificates === 'shared' ? {} : { clientCertificates };
+  const clientAuth = clientCertificates === 'shared' ? {} : { clientCertificates };
   const trusted = clientCaFile === '' ? {} : { clientCaFile };
-  return { section: `listeners.${name}`, options: { ...tls, ...shown, ...asked, ...trusted } };
+  return { section: `listeners.${name}`, options: { ...tls, ...shown, ...clientAuth, ...trusted } };
 }
 
 export type OwnTls = Readonly<{ section: string; options: TlsOptions }>;
 
-type Wrong = Readonly<{ key: string; found: string | boolean; wanted: string }>;
+type ListenerIssue = Readonly<{ key: string; found: string | boolean; wanted: string }>;
 
 /** Checks the keys of both sections against each other. Returns what is wrong, by key. */
-export function checkListeners(listeners: ListenerSettings, tls: TlsOptions): readonly Wrong[] {
-  const open = openListeners(listeners);
+export function checkListeners(listeners: ListenerSettings, tls: TlsOptions): readonly ListenerIssue[] {
+  const open = enabledListeners(listeners);
   const none = { key: 'listeners.mqtt.enabled', found: false, wanted: 'true, or another listener enabled' };
   const paths = [
     ...(['ws', 'wss'] as const).map((name) => ({ name, path: listeners[name].path })),
@@ -215,33 +215,33 @@ export function checkListeners(listeners: ListenerSettings, tls: TlsOptions): re
         found: path,
         wanted: 'a path that starts with /',
       })),
-    ...open.flatMap(furtherFaults),
-    ...tlsFaults(open.filter(isSecured), tls),
+    ...open.flatMap(additionalListenerIssues),
+    ...tlsIssues(open.filter(isSecured), tls),
   ];
 }
 
-function furtherFaults({ name, further }: ListenerPlace): Wrong[] {
+function additionalListenerIssues({ name, further }: ListenerConfig): ListenerIssue[] {
   if (further === null) return [];
   const { topicPrefix, failover } = further;
-  const wrong: Wrong[] = [];
+  const issues: ListenerIssue[] = [];
   if (topicPrefix !== '' && !/^[^$+#\0][^+#\0]*\/$/.test(topicPrefix))
-    wrong.push({
+    issues.push({
       key: `listeners.${name}.topicPrefix`,
       found: topicPrefix,
       wanted: 'a topic that ends with /, for example office/, does not start with $ and has no + or #',
     });
   if (failover !== '' && !/^(\[[\da-f:.]+\]|[^\s:/]+):[1-9]\d{0,4}$/i.test(failover))
-    wrong.push({
+    issues.push({
       key: `listeners.${name}.failover`,
       found: failover,
       wanted: 'host:port, for example office.example.org:1883, with IPv6 addresses in brackets',
     });
-  return wrong;
+  return issues;
 }
 
 /** Reports each missing file once, with the first listener that needs it. */
-function tlsFaults(secured: readonly ListenerPlace[], tls: TlsOptions): Wrong[] {
-  const wrong = new Map<string, Wrong>();
+function tlsIssues(secured: readonly ListenerConfig[], tls: TlsOptions): ListenerIssue[] {
+  const issues = new Map<string, ListenerIssue>();
   for (const listener of secured) {
     const own = ownTls(listener, tls);
     const options = own?.options ?? tls;
@@ -250,13 +250,13 @@ function tlsFaults(secured: readonly ListenerPlace[], tls: TlsOptions): Wrong[] 
       // A file that the listener does not set itself is required in the shared section `tls`.
       const isOwn = own !== null && name === 'keyFile' && listener.further?.certificateFile !== '';
       const key = `${isOwn ? own.section : 'tls'}.${name}`;
-      if (options[name] === '' && !wrong.has(key))
-        wrong.set(key, { key, found: '', wanted: `a file, because ${because}` });
+      if (options[name] === '' && !issues.has(key))
+        issues.set(key, { key, found: '', wanted: `a file, because ${because}` });
     };
     need('certificateFile', why);
     need('keyFile', why);
     if (options.clientCertificates !== 'none')
       need('clientCaFile', `${own?.section ?? 'tls'}.clientCertificates is ${options.clientCertificates}`);
   }
-  return [...wrong.values()];
+  return [...issues.values()];
 }

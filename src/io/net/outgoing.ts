@@ -7,13 +7,13 @@
 const COPY_BYTES_MAX = 16 * 1024;
 
 /** The outputs that have bytes to send in this turn. One callback flushes them all. */
-const due: Outgoing[] = [];
+const due: WriteCoalescer[] = [];
 
 function flushDue(): void {
-  for (const outgoing of due.splice(0)) outgoing.flush();
+  for (const coalescer of due.splice(0)) coalescer.flush();
 }
 
-export class Outgoing {
+export class WriteCoalescer {
   readonly #send: (pieces: readonly Uint8Array[]) => void;
   #queued: Uint8Array[] | null = null;
   #bytes = 0;
@@ -28,7 +28,7 @@ export class Outgoing {
     return this.#bytes;
   }
 
-  put(bytes: Uint8Array): void {
+  write(bytes: Uint8Array): void {
     this.#bytes += bytes.length;
     if (this.#queued !== null) return void this.#queued.push(bytes);
     this.#queued = [bytes];

@@ -20,7 +20,7 @@ export async function listeningPorts(
   const [first, ...others] = await Promise.all(tables.map((path) => portsIn(path).catch(() => null)));
   return first === undefined || first === null
     ? null
-    : [...first, ...others.flatMap((places) => places ?? [])];
+    : [...first, ...others.flatMap((ports) => ports ?? [])];
 }
 
 async function portsIn(path: string): Promise<readonly ListeningPort[]> {
@@ -62,7 +62,7 @@ const plain = (address: string): string => address.replace(/^::ffff:(?=\d+\.)/, 
  * Whether a second program is refused if both listen on these addresses. A program that listens on every IPv6
  * address usually has the IPv4 ones too; the table does not show whether it has.
  */
-export function clash(a: ListeningPort, b: ListeningPort): boolean {
+export function portsConflict(a: ListeningPort, b: ListeningPort): boolean {
   if (a.port !== b.port) return false;
   if (a.address === '::' || b.address === '::') return true;
   if (isIPv6(a.address) !== isIPv6(b.address)) return false;

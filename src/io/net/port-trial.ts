@@ -12,7 +12,7 @@ const HERE: Readonly<Record<string, string>> = { '0.0.0.0': '127.0.0.1', '::': '
  * Fulfils with the address of `host`. Rejects with the system's error if the port can't be opened. `port` 0
  * means any port.
  */
-export async function tryPort(host: string, port: number): Promise<string> {
+export async function probePort(host: string, port: number): Promise<string> {
   const address = isIP(host) === 0 ? ((await lookup(host))[0]?.address ?? host) : host;
   await new Promise<void>((resolve, reject) => {
     const own = { localAddress: address, localPort: port };

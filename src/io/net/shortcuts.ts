@@ -45,7 +45,7 @@ export function readDirectly(socket: Socket, take: (bytes: Buffer) => void): voi
 }
 
 /** Pauses a socket, but lets its buffer fill as it does without `onread`. So the end of a connection is noticed. */
-export function pause(socket: Socket): void {
+export function pauseSocket(socket: Socket): void {
   Duplex.prototype.pause.call(socket);
 }
 

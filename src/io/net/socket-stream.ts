@@ -4,12 +4,12 @@
  */
 import type { Socket } from 'node:net';
 import type { ByteStream, StreamEvents, Transport } from '../../ports/index.ts';
-import { awaitEnd } from './farewell.ts';
-import { Outgoing } from './outgoing.ts';
-import { pause, readDirectly, writeDirectly } from './shortcuts.ts';
+import { closeWhenFlushed } from './farewell.ts';
+import { WriteCoalescer } from './outgoing.ts';
+import { pauseSocket, readDirectly, writeDirectly } from './shortcuts.ts';
 
 /** Everything known about the client when its stream starts. */
-export type Client = Pick<ByteStream, 'transport' | 'remote' | 'certificateName' | 'route'>;
+export type StreamClient = Pick<ByteStream, 'transport' | 'remote' | 'certificateName' | 'route'>;
 
 export class SocketStream implements ByteStream {
   readonly transport: Transport;
@@ -17,15 +17,15 @@ export class SocketStream implements ByteStream {
   readonly certificateName: string | null;
   readonly route: ByteStream['route'];
   readonly #socket: Socket;
-  readonly #outgoing: Outgoing;
+  readonly #coalescer: WriteCoalescer;
 
-  constructor(socket: Socket, { transport, remote, certificateName, route }: Client) {
+  constructor(socket: Socket, { transport, remote, certificateName, route }: StreamClient) {
     this.transport = transport;
     this.remote = remote;
     this.certificateName = certificateName;
     this.route = route;
     this.#socket = socket;
-    this.#outgoing = new Outgoing((pieces) => {
+    this.#coalescer = new WriteCoalescer((pieces) => {
       const [first] = pieces;
       if (socket.destroyed || first === undefined) return;
       const written = pieces.length === 1 ? writeDirectly(socket, first) : 0;
@@ -37,7 +37,7 @@ export class SocketStream implements ByteStream {
   }
 
   /** `closed` is called once, after all other events. */
-  tell(events: StreamEvents): void {
+  setHandlers(events: StreamEvents): void {
     const socket = this.#socket;
     const take = (bytes: Buffer): void => events.data(bytes);
     socket.on('data', take);
@@ -58,15 +58,15 @@ export class SocketStream implements ByteStream {
   }
 
   write(bytes: Uint8Array): void {
-    this.#outgoing.put(bytes);
+    this.#coalescer.write(bytes);
   }
 
   backlog(): number {
-    return this.#outgoing.bytes + this.#socket.writableLength;
+    return this.#coalescer.bytes + this.#socket.writableLength;
   }
 
   pause(): void {
-    pause(this.#socket);
+    pauseSocket(this.#socket);
   }
 
   resume(): void {
@@ -74,16 +74,16 @@ export class SocketStream implements ByteStream {
   }
 
   end(): void {
-    this.#outgoing.flush();
+    this.#coalescer.flush();
     // Reads until the client closes. If the socket were closed with unread bytes, the kernel would reset the
     // connection, and the client would lose the last message.
     this.#socket.resume();
     this.#socket.end();
-    awaitEnd(this.#socket, () => this.#socket.writableLength);
+    closeWhenFlushed(this.#socket, () => this.#socket.writableLength);
   }
 
   destroy(): void {
-    this.#outgoing.clear();
+    this.#coalescer.clear();
     this.#socket.destroy();
   }
 }

@@ -46,14 +46,14 @@ export function sendTickleAcks(
   signal?: AbortSignal,
 ): Promise<string | null> {
   return new Promise<string | null>((settle) => {
-    const child = execFile('perl', [IMPORTS, '-e', SCRIPT, address], { signal }, (error, _, said) => {
+    const child = execFile('perl', [IMPORTS, '-e', SCRIPT, address], { signal }, (error, _, stderr) => {
       if (error === null || signal?.aborted === true) return settle(null);
       if (errorCode(error) === 'ENOENT')
         return settle('Perl is missing. Install it: apt-get install -y perl-base');
       settle(
-        /not permitted/i.test(said)
+        /not permitted/i.test(stderr)
           ? 'this server lacks the capability CAP_NET_RAW. Add it with systemctl edit lockstep, as described in docs/SERVICES.md, and restart the server'
-          : said.trim() || 'Perl has failed',
+          : stderr.trim() || 'Perl has failed',
       );
     });
     child.stdin?.on('error', () => undefined).end(connections.join('\n'));

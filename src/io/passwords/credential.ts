@@ -5,14 +5,14 @@
  */
 import { randomBytes } from 'node:crypto';
 import saslprep from '@mongodb-js/saslprep';
-import { typedFault } from '../../base/index.ts';
+import { typedTextIssue } from '../../base/index.ts';
 import {
-  GENERATED_COST,
+  GENERATED_SCRYPT_COST,
   HASH_BYTES,
   ITERATIONS_MIN,
   scramRecord,
-  USUAL_COST,
-  USUAL_ITERATIONS,
+  DEFAULT_SCRYPT_COST,
+  DEFAULT_SCRAM_ITERATIONS,
   type Credential,
   type ScryptCost,
 } from '../../core/access/index.ts';
@@ -37,13 +37,13 @@ export type CredentialRequest = Readonly<{
 }>;
 
 /** Returns why this password is not allowed; null if it is. */
-export function faultInPassword(password: string): string | null {
+export function passwordIssue(password: string): string | null {
   if (password === '') return 'the password is empty';
   if (/[\r\n\0]/.test(password)) return 'a password must be a single line';
   if (Buffer.byteLength(password) > PASSWORD_BYTES_MAX)
     return `a password can have at most ${PASSWORD_BYTES_MAX} bytes`;
   // The user's client would send another one that looks the same.
-  return typedFault(password);
+  return typedTextIssue(password);
 }
 
 /** The record without SCRAM, for clients that send the password itself. */
@@ -51,7 +51,7 @@ export async function passwordRecord(
   password: string,
   isGenerated: boolean,
 ): Promise<Readonly<{ cost: ScryptCost; salt: Buffer; hash: Buffer }>> {
-  const cost = isGenerated ? GENERATED_COST : USUAL_COST;
+  const cost = isGenerated ? GENERATED_SCRYPT_COST : DEFAULT_SCRYPT_COST;
   const salt = randomBytes(SALT_BYTES);
   return { cost, salt, hash: Buffer.from(await new NodeScrypt().scrypt(Buffer.from(password), salt, cost)) };
 }
@@ -59,7 +59,7 @@ export async function passwordRecord(
 /** Each call uses new salts, so the same password gives a different credential each time. */
 export async function credentialFrom(request: CredentialRequest): Promise<Credential> {
   const { password, isGenerated, scramIterations } = request;
-  const iterations = scramIterations ?? (isGenerated ? ITERATIONS_MIN : USUAL_ITERATIONS);
+  const iterations = scramIterations ?? (isGenerated ? ITERATIONS_MIN : DEFAULT_SCRAM_ITERATIONS);
   const scramSalt = randomBytes(SALT_BYTES);
   const salted = await pbkdf2(prepared(password), scramSalt, iterations, HASH_BYTES, 'sha256');
   return {

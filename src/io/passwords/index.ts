@@ -1,7 +1,7 @@
 /** Password hashing on a real machine: the credentials that are stored, and the slow hash that checks them. */
 export {
   credentialFrom,
-  faultInPassword,
+  passwordIssue,
   generatedPassword,
   passwordRecord,
   type CredentialRequest,

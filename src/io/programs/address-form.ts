@@ -5,43 +5,43 @@
  * makes the machine's own connections, for example to the share, keep using its own address, which stays.
  */
 import { isIPv6 } from 'node:net';
-import type { HeldAddress } from '../../ports/index.ts';
+import type { InterfaceAddress } from '../../ports/index.ts';
 
 /** Less preferred than every route that the system has on its own. */
 const LAST_METRIC = '4096';
 
-export type AddressForm = Readonly<{
+export type IpArguments = Readonly<{
   plain: string;
   isIPv6: boolean;
   /** The address and interface for `ip addr`. */
-  place: readonly string[];
-  life: readonly string[];
+  target: readonly string[];
+  lifetime: readonly string[];
   /**
    * Adds a route to the address's network, for an interface without another address in it. The route is
    * removed with the address. Null if the network consists of the address alone.
    */
-  way: readonly string[] | null;
+  route: readonly string[] | null;
   /** Whether another address belongs to the same network. */
-  isNear: (other: string) => boolean;
+  isInSubnet: (other: string) => boolean;
 }>;
 
-export function formOf({ address, interface: device }: HeldAddress, lifeS: number): AddressForm {
+export function ipArgumentsOf({ address, interface: device }: InterfaceAddress, lifetimeS: number): IpArguments {
   const [plain = '', length = ''] = address.split('/');
   const six = isIPv6(plain);
-  const [size, life] = [six ? 128 : 32, String(lifeS)];
+  const [size, lifetime] = [six ? 128 : 32, String(lifetimeS)];
   const rest = BigInt(size - Number(length));
   const network = (one: string): bigint => numberOf(one) >> rest;
   const first = textOf(network(plain) << rest, six);
-  const route = ['ip', 'route', 'replace', `${first}/${length}`, 'dev', device, 'src', plain];
+  const routeCommand = ['ip', 'route', 'replace', `${first}/${length}`, 'dev', device, 'src', plain];
   return {
     plain,
     isIPv6: six,
-    place: [`${plain}/${size}`, 'dev', device],
+    target: [`${plain}/${size}`, 'dev', device],
     // `nodad` skips the check whether another machine has the address, which takes a second. Because the
     // address is not preferred, this machine starts no connections from it.
-    life: ['valid_lft', life, 'preferred_lft', six ? '0' : life, ...(six ? ['nodad'] : [])],
-    way: rest === 0n ? null : [...route, 'metric', LAST_METRIC, ...(six ? ['expires', life] : [])],
-    isNear: (other) => other !== plain && isIPv6(other) === six && network(other) === network(plain),
+    lifetime: ['valid_lft', lifetime, 'preferred_lft', six ? '0' : lifetime, ...(six ? ['nodad'] : [])],
+    route: rest === 0n ? null : [...routeCommand, 'metric', LAST_METRIC, ...(six ? ['expires', lifetime] : [])],
+    isInSubnet: (other) => other !== plain && isIPv6(other) === six && network(other) === network(plain),
   };
 }
 
@@ -61,7 +61,7 @@ function textOf(address: bigint, six: boolean): string {
   const [count, bits] = six ? [8, 16n] : [4, 8n];
   return Array.from(
     { length: count },
-    (_, place) => (address >> (bits * BigInt(count - 1 - place))) & ((1n << bits) - 1n),
+    (_, index) => (address >> (bits * BigInt(count - 1 - index))) & ((1n << bits) - 1n),
   )
     .map((part) => part.toString(six ? 16 : 10))
     .join(six ? ':' : '.');

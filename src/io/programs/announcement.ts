@@ -2,7 +2,7 @@
  * Commands that send gratuitous ARP, or an unsolicited neighbour advertisement for IPv6, to announce where a
  * floating address is now. Without them, neighbours would keep sending to the previous machine for minutes.
  */
-import type { AddressForm } from './address-form.ts';
+import type { IpArguments } from './address-form.ts';
 
 /**
  * The usual systems have no program for IPv6, but every Debian and Ubuntu has Perl. The script sends an
@@ -19,20 +19,20 @@ const ADVERTISEMENT = `
   my $message = pack("CCnN", 136, 0, 0, 0x20000000) . $own . pack("CCH12", 2, 1, $mac =~ s/://gr);
   send($out, $message, 0, pack_sockaddr_in6(0, inet_pton(AF_INET6, "ff02::1"))) or die "send: $!\\n";
 `;
-const WORDS = ['-MSocket=:DEFAULT,inet_pton,pack_sockaddr_in6,AF_INET6', '-e', ADVERTISEMENT];
+const PERL_ARGUMENTS = ['-MSocket=:DEFAULT,inet_pton,pack_sockaddr_in6,AF_INET6', '-e', ADVERTISEMENT];
 
 /** `mac`: the interface's own. */
-export function announcements(
+export function gratuitousArpCommands(
   device: string,
-  { plain, isIPv6 }: Pick<AddressForm, 'plain' | 'isIPv6'>,
+  { plain, isIPv6 }: Pick<IpArguments, 'plain' | 'isIPv6'>,
   mac: string,
 ): readonly (readonly string[])[] {
-  if (isIPv6) return [['perl', ...WORDS, device, plain, mac]];
+  if (isIPv6) return [['perl', ...PERL_ARGUMENTS, device, plain, mac]];
   // Sent as a reply and as a request, because some switches accept only one of them.
-  return ['-A', '-U'].map((kind) => ['arping', kind, ...arpingAt(device, plain)]);
+  return ['-A', '-U'].map((kind) => ['arping', kind, ...arpingArguments(device, plain)]);
 }
 
-export const arpingAt = (device: string, address: string): readonly string[] => [
+export const arpingArguments = (device: string, address: string): readonly string[] => [
   ...['-c', '1', '-w', '1'],
   ...['-I', device, address],
 ];

@@ -7,19 +7,19 @@
 import { execFile } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 
-export type Enclosure = Readonly<
-  | { kind: 'namespace'; words: readonly string[] }
+export type ProcessIsolation = Readonly<
+  | { kind: 'namespace'; args: readonly string[] }
   /** `why`: the reason why there is no namespace. */
   | { kind: 'group'; why: string }
   /** For programs whose effects the whole system must see, and which must last. */
   | { kind: 'none' }
 >;
 
-const TRIAL_MS_MAX = 5_000;
+const PROBE_MS_MAX = 5_000;
 const NAMESPACE = ['--pid', '--fork', '--kill-child', '--mount-proc', '--propagation', 'slave'];
-const DIES_WITH_US = ['setpriv', '--pdeathsig', 'KILL'];
+const KILL_WITH_PARENT = ['setpriv', '--pdeathsig', 'KILL'];
 /** The first process of a namespace receives no SIGTERM unless it handles it. So the program is its child. */
-const FIRST = ['sh', '-c', '"$@" & wait "$!"', 'sh'];
+const INIT_PROCESS = ['sh', '-c', '"$@" & wait "$!"', 'sh'];
 
 /**
  * Lets the program receive every signal. Some releases of `unshare` ignore SIGTERM and SIGINT, and a shell
@@ -27,31 +27,31 @@ const FIRST = ['sh', '-c', '"$@" & wait "$!"', 'sh'];
  * script can't even `trap` them. The second shell starts the program, because `env` would take a path with
  * `=` for a variable.
  */
-const HEARS_SIGNALS = ['env', '--default-signal', 'sh', '-c', 'exec "$@"', 'sh'];
+const RESET_SIGNALS = ['env', '--default-signal', 'sh', '-c', 'exec "$@"', 'sh'];
 
 /**
  * Detects the available isolation by running a program that does nothing: first as root, then as a user who
  * creates a user namespace first.
  */
-export async function foundEnclosure(): Promise<Enclosure> {
+export async function detectIsolation(): Promise<ProcessIsolation> {
   let why = '';
   for (const user of [[], ['--user', '--map-current-user']]) {
-    const words = [...DIES_WITH_US, 'unshare', ...user, ...NAMESPACE];
-    const fault = await trial([...words, 'true']);
-    if (fault === null) {
+    const args = [...KILL_WITH_PARENT, 'unshare', ...user, ...NAMESPACE];
+    const failure = await probe([...args, 'true']);
+    if (failure === null) {
       // An older or smaller `env` does not have this option.
-      const hears = (await trial([...HEARS_SIGNALS, 'true'])) === null ? HEARS_SIGNALS : [];
-      return { kind: 'namespace', words: [...words, ...FIRST, ...hears] };
+      const resetSignals = (await probe([...RESET_SIGNALS, 'true'])) === null ? RESET_SIGNALS : [];
+      return { kind: 'namespace', args: [...args, ...INIT_PROCESS, ...resetSignals] };
     }
-    why = fault;
+    why = failure;
   }
   return { kind: 'group', why: `this system provides no PID namespace (${why})` };
 }
 
-function trial([program = '', ...words]: readonly string[]): Promise<string | null> {
+function probe([program = '', ...args]: readonly string[]): Promise<string | null> {
   return new Promise((settle) => {
-    execFile(program, words, { timeout: TRIAL_MS_MAX }, (error, _, said) =>
-      settle(error === null ? null : (said.trim().split('\n').at(-1) ?? '') || error.message),
+    execFile(program, args, { timeout: PROBE_MS_MAX }, (error, _, stderr) =>
+      settle(error === null ? null : (stderr.trim().split('\n').at(-1) ?? '') || error.message),
     );
   });
 }
@@ -60,7 +60,7 @@ function trial([program = '', ...words]: readonly string[]): Promise<string | nu
  * The first process in the namespace of `unshare`; null if there is none. When it ends, everything in the
  * namespace has ended.
  */
-export function firstInside(unshare: number): number | null {
+export function namespaceInitPid(unshare: number): number | null {
   try {
     const [child] = readFileSync(`/proc/${unshare}/task/${unshare}/children`, 'utf8').split(' ');
     return child === undefined || child === '' ? null : Number(child);

@@ -4,10 +4,10 @@
  */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import type { Program, ProgramEvents, Programs } from '../../ports/index.ts';
-import { MARK, sleepingClock, type FromWarden, type ToWarden } from './messages.ts';
+import type { ProgramSpec, ProgramEvents, Programs } from '../../ports/index.ts';
+import { WARDEN_VARIABLE, uptimeMs, type FromWarden, type ToWarden } from './messages.ts';
 
-const START_AGAIN_MS = 1_000;
+const RESTART_DELAY_MS = 1_000;
 /** Time for the start of the Node process and the first checks, on a busy machine. */
 const START_MS_MAX = 30_000;
 /** How long it may take to undo everything when the server stops. */
@@ -23,7 +23,7 @@ export type WardenSettings = Readonly<{
   /** A directory for this server alone, which records what was done and not yet undone. */
   directory: string;
   /** The warden is killed after this time without a message. It must be shorter than a lease. */
-  silenceMsMax: number;
+  heartbeatTimeoutMs: number;
   program: readonly string[];
 }>;
 
@@ -32,12 +32,12 @@ export class WardenPrograms implements Programs {
   #given: Parameters<Programs['open']>[0] = { undoable: [], addresses: [] };
   #events: ProgramEvents | null = null;
   #warden: ChildProcess | null = null;
-  #heardAt = 0;
+  #lastMessageAt = 0;
   #isReady = false;
   #isClosed = false;
-  #watch: NodeJS.Timeout | null = null;
+  #heartbeatTimer: NodeJS.Timeout | null = null;
   readonly #checks = new Map<number, (why: string | null) => void>();
-  #checked = 0;
+  #lastCheckId = 0;
 
   constructor(settings: WardenSettings) {
     this.#settings = settings;
@@ -46,34 +46,34 @@ export class WardenPrograms implements Programs {
   open(given: Parameters<Programs['open']>[0], events: ProgramEvents): void {
     this.#given = given;
     this.#events = events;
-    this.#start();
-    this.#watch = setInterval(() => this.#look(), this.#settings.silenceMsMax / 4);
+    this.#spawnWarden();
+    this.#heartbeatTimer = setInterval(() => this.#checkHeartbeat(), this.#settings.heartbeatTimeoutMs / 4);
   }
 
   now(): number {
-    return sleepingClock();
+    return uptimeMs();
   }
 
-  allow(until: Readonly<Record<string, number>>): void {
+  setLeases(until: Readonly<Record<string, number>>): void {
     // JSON has no infinity.
     const times = Object.entries(until).map(([name, time]) => [name, Math.max(time, 0)]);
     this.#send({ type: 'allow', until: Object.fromEntries(times) as typeof until });
   }
 
-  hold(until: number): void {
+  holdAddresses(until: number): void {
     this.#send({ type: 'hold', until: Math.max(until, 0) });
   }
 
-  begin(program: Program): void {
+  start(program: ProgramSpec): void {
     this.#send({ type: 'begin', program });
   }
 
-  end(name: string, patienceMs: number): void {
-    this.#send({ type: 'end', name, patienceMs });
+  stop(name: string, timeoutMs: number): void {
+    this.#send({ type: 'end', name, patienceMs: timeoutMs });
   }
 
-  check(program: Program, msMax: number): Promise<string | null> {
-    const id = ++this.#checked;
+  healthCheck(program: ProgramSpec, msMax: number): Promise<string | null> {
+    const id = ++this.#lastCheckId;
     return new Promise((settle) => {
       this.#checks.set(id, settle);
       this.#send({ type: 'check', id, program, msMax });
@@ -82,7 +82,7 @@ export class WardenPrograms implements Programs {
 
   async close(): Promise<void> {
     this.#isClosed = true;
-    if (this.#watch !== null) clearInterval(this.#watch);
+    if (this.#heartbeatTimer !== null) clearInterval(this.#heartbeatTimer);
     const warden = this.#warden;
     if (warden === null || warden.exitCode !== null || warden.signalCode !== null) return;
     const gone = new Promise<void>((settle) => warden.once('exit', () => settle()));
@@ -95,15 +95,15 @@ export class WardenPrograms implements Programs {
     warden.unref();
   }
 
-  #start(): void {
-    const [command = '', ...words] = this.#settings.program;
-    const warden = spawn(command, words, {
+  #spawnWarden(): void {
+    const [command = '', ...args] = this.#settings.program;
+    const warden = spawn(command, args, {
       stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
-      env: { ...process.env, [MARK]: this.#settings.directory },
+      env: { ...process.env, [WARDEN_VARIABLE]: this.#settings.directory },
     });
     this.#warden = warden;
     this.#isReady = false;
-    this.#heardAt = performance.now();
+    this.#lastMessageAt = performance.now();
     let isGone = false;
     const gone = (why: string): void => {
       if (isGone) return;
@@ -114,7 +114,7 @@ export class WardenPrograms implements Programs {
       gone(`the process that runs them exited with ${code ?? signal ?? '?'}`),
     );
     warden.once('error', (error) => gone(`the process that runs them can't be started: ${error.message}`));
-    warden.on('message', (message) => this.#heard(message as FromWarden)); // Sent by the process that was started here.
+    warden.on('message', (message) => this.#onMessage(message as FromWarden)); // Sent by the process that was started here.
     this.#send({ type: 'open', directory: this.#settings.directory, ...this.#given });
   }
 
@@ -124,25 +124,25 @@ export class WardenPrograms implements Programs {
     this.#checks.clear();
     this.#events?.lost(why);
     setTimeout(() => {
-      if (!this.#isClosed) this.#start();
-    }, START_AGAIN_MS);
+      if (!this.#isClosed) this.#spawnWarden();
+    }, RESTART_DELAY_MS);
   }
 
   /**
    * Kills a silent warden. If this server itself was frozen, the warden's messages may still be unread, so
    * one more turn of the event loop reads them first.
    */
-  #look(): void {
-    const msMax = this.#isReady ? this.#settings.silenceMsMax : START_MS_MAX;
-    if (performance.now() - this.#heardAt <= msMax) return;
-    const since = this.#heardAt;
+  #checkHeartbeat(): void {
+    const msMax = this.#isReady ? this.#settings.heartbeatTimeoutMs : START_MS_MAX;
+    if (performance.now() - this.#lastMessageAt <= msMax) return;
+    const since = this.#lastMessageAt;
     setImmediate(() => {
-      if (this.#heardAt === since) this.#warden?.kill('SIGKILL');
+      if (this.#lastMessageAt === since) this.#warden?.kill('SIGKILL');
     });
   }
 
-  #heard(message: FromWarden): void {
-    this.#heardAt = performance.now();
+  #onMessage(message: FromWarden): void {
+    this.#lastMessageAt = performance.now();
     const events = this.#events;
     if (events === null || this.#isClosed) return;
     switch (message.type) {
@@ -152,15 +152,15 @@ export class WardenPrograms implements Programs {
       case 'beat':
         return;
       case 'begun':
-        return events.begun(message.name);
+        return events.started(message.name);
       case 'ended':
-        return events.ended(message.name, message.ending);
+        return events.exited(message.name, message.ending);
       case 'hangs':
-        return events.hangs(message.name, message.why);
+        return events.stuck(message.name, message.why);
       case 'address':
         return events.address(message.name, message.is, message.why);
       case 'said':
-        return events.said(message.name, message.line);
+        return events.output(message.name, message.line);
       case 'checked':
         this.#checks.get(message.id)?.(message.why);
         this.#checks.delete(message.id);

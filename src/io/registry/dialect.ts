@@ -4,25 +4,25 @@
  */
 
 /** One connection. After a failed statement it is dropped, and the next one opens another. */
-export type Connection = Readonly<{
+export type DatabaseConnection = Readonly<{
   /** True if the connection has ended between two statements. */
   isLost: () => boolean;
   /** `text` has a `?` for each value. Rejects if there is no answer within a heartbeat interval. */
-  ask: (text: string, values: readonly Value[]) => Promise<Answer>;
+  query: (text: string, values: readonly SqlValue[]) => Promise<QueryResult>;
   /** Drops the connection with its socket, because a half-open one would never end on its own. */
   drop: () => void;
   end: () => Promise<void>;
 }>;
 
-export type Value = string | number;
+export type SqlValue = string | number;
 
-export type Answer = Readonly<{
+export type QueryResult = Readonly<{
   rows: readonly Readonly<Record<string, unknown>>[];
   /** Number of rows that the statement has changed. */
   changed: number;
 }>;
 
-export type ConnectionSettings = Readonly<{
+export type DatabaseConnectionSettings = Readonly<{
   url: string;
   /** Empty if the URL contains the password, or if none is needed. */
   passwordFile: string;
@@ -32,14 +32,14 @@ export type ConnectionSettings = Readonly<{
   heartbeatMs: number;
 }>;
 
-export type Dialect = Readonly<{
+export type SqlDialect = Readonly<{
   /**
    * The statements that create the two tables, one each. They are run by this server, or printed for sites
    * where it may not create tables.
    */
   tables: readonly string[];
   /** Returns a row if both tables exist. */
-  areThere: string;
+  tablesExist: string;
   /**
    * The time when the expression is evaluated, not when the transaction or statement started, because the
    * statement may have waited for a lock since.
@@ -50,7 +50,7 @@ export type Dialect = Readonly<{
   /** The value as milliseconds, to be added to a time. */
   milliseconds: string;
   /** Registers this server under its name. Values: name, run, host, port, pair. */
-  enter: string;
+  register: string;
   /**
    * Creates the row of a service if it is missing. Its beats start with the time, so that it differs from a
    * row that was lost.
@@ -63,5 +63,5 @@ export type Dialect = Readonly<{
   collisions: readonly string[];
   /** The error code for a missing column. */
   noColumn: string;
-  connect: (settings: ConnectionSettings) => Promise<Connection>;
+  connect: (settings: DatabaseConnectionSettings) => Promise<DatabaseConnection>;
 }>;

@@ -2,7 +2,7 @@
 export {
   DATABASE_KINDS,
   DatabaseRegistry,
-  tablesOf,
+  registrySchemaSql,
   type DatabaseKind,
   type DatabaseSettings,
 } from './database-registry.ts';

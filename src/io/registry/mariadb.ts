@@ -1,15 +1,15 @@
 /** The dialect of MariaDB and MySQL. */
 import type { SslOptions } from 'mysql2';
 import { errorCode } from '../../base/index.ts';
-import { authoritiesIn, passwordFile as passwordIn } from '../credentials/index.ts';
-import type { Connection, ConnectionSettings, Dialect } from './dialect.ts';
+import { authoritiesIn, readPasswordFile as passwordIn } from '../credentials/index.ts';
+import type { DatabaseConnection, DatabaseConnectionSettings, SqlDialect } from './dialect.ts';
 
 /** Names that differ only in case or in an accent are different names. */
 const FORM = 'engine = InnoDB character set utf8mb4 collate utf8mb4_bin';
 
 const NOW_MS = 'floor(unix_timestamp(sysdate(6)) * 1000)';
 
-export const mariadb: Dialect = {
+export const mariadb: SqlDialect = {
   // There is no foreign key, because it would add an index, and locks between the entries of an index would
   // make members block each other.
   tables: [
@@ -35,13 +35,13 @@ export const mariadb: Dialect = {
 ) ${FORM};
 `,
   ],
-  areThere: `select 1 from information_schema.tables
+  tablesExist: `select 1 from information_schema.tables
     where table_schema = database() and table_name in ('server_registry', 'service_status')
     having count(*) = 2`,
   now: 'sysdate(6)',
   milliseconds: 'interval ? * 1000 microsecond',
   nowMs: NOW_MS,
-  enter: `insert into server_registry (name, run, ip_address, port_number, app_context, is_active, beat_at)
+  register: `insert into server_registry (name, run, ip_address, port_number, app_context, is_active, beat_at)
     values (?, ?, ?, ?, ?, 1, sysdate(6))
     on duplicate key update run = values(run), ip_address = values(ip_address),
       port_number = values(port_number), app_context = values(app_context),
@@ -66,7 +66,7 @@ async function connect({
   caFile,
   heartbeatMs,
   name,
-}: ConnectionSettings): Promise<Connection> {
+}: DatabaseConnectionSettings): Promise<DatabaseConnection> {
   // Loaded here, because a server without a registry in MariaDB does not need the library.
   const { default: library } = await import('mysql2');
   const { hostname, port, username, password, pathname, searchParams } = new URL(url);
@@ -89,7 +89,7 @@ async function connect({
     client.destroy();
     (client as unknown as { stream: { destroy: () => void } }).stream.destroy();
   };
-  const ask: Connection['ask'] = (text, values) =>
+  const query: DatabaseConnection['query'] = (text, values) =>
     new Promise((settle, reject) => {
       // The library's own limit does not start before the database has read the statement.
       const limit = setTimeout(() => reject(new Error(`no response for ${heartbeatMs} ms`)), heartbeatMs);
@@ -104,7 +104,7 @@ async function connect({
     await new Promise<void>((settle, reject) =>
       client.connect((failure) => (failure === null ? settle() : reject(failure))),
     );
-    await ask(SESSION, []);
+    await query(SESSION, []);
   } catch (failure) {
     drop();
     const code = errorCode(failure) ?? '';
@@ -112,7 +112,7 @@ async function connect({
   }
   return {
     isLost: () => isLost,
-    ask,
+    query,
     drop,
     end: () => new Promise((settle) => client.end(() => settle())),
   };
@@ -132,9 +132,9 @@ const LOGINS: Readonly<Record<string, string>> = {
 type Rows = readonly Readonly<Record<string, unknown>>[];
 
 /** Reads these parameters as MySQL's own programs do: without any of them, nothing is encrypted. */
-async function tlsOf(words: URLSearchParams, caFile: string): Promise<SslOptions | null> {
-  const file = words.get('ssl-ca');
-  const mode = words.get('ssl-mode')?.toUpperCase() ?? (file === null ? 'DISABLED' : 'VERIFY_CA');
+async function tlsOf(parameters: URLSearchParams, caFile: string): Promise<SslOptions | null> {
+  const file = parameters.get('ssl-ca');
+  const mode = parameters.get('ssl-mode')?.toUpperCase() ?? (file === null ? 'DISABLED' : 'VERIFY_CA');
   if (mode === 'DISABLED') return null;
   return {
     rejectUnauthorized: mode !== 'REQUIRED',

@@ -2,7 +2,7 @@
 import type { Socket } from 'node:net';
 import type { Client } from 'pg';
 import { errorText } from '../../base/index.ts';
-import { passwordFile as passwordIn } from '../credentials/index.ts';
+import { readPasswordFile as passwordIn } from '../credentials/index.ts';
 
 /** PEM. */
 export type TlsFiles = Readonly<{ ca: string[]; cert?: Buffer; key?: Buffer }>;
@@ -39,7 +39,7 @@ type Inner = {
 };
 
 /** How much longer than its question an answer may be. An error can quote a value several times. */
-const [ANSWER_EXTRA, ANSWER_FACTOR] = [8 * 1024 * 1024, 4];
+const [RESPONSE_EXTRA, RESPONSE_FACTOR] = [8 * 1024 * 1024, 4];
 
 /** Rejects if a file can't be read. The caller connects. */
 export async function postgresClient(settings: PostgresSettings): Promise<PostgresClient> {
@@ -59,7 +59,7 @@ export async function postgresClient(settings: PostgresSettings): Promise<Postgr
   // On its own, the library does not use the authorities that this system trusts.
   if (connection.ssl !== false)
     connection.ssl = { ...(await tls()), ...(connection.ssl === true ? {} : connection.ssl) };
-  guardAnswers(connection);
+  guardResponses(connection);
   return {
     client,
     use: (socket) => {
@@ -84,7 +84,7 @@ const withPlainSslMode = (url: string): string =>
  * Ends the connection if an answer is endless or can't be read. The library would keep all of it in memory, or throw in
  * the socket's listener, which ends the process.
  */
-function guardAnswers(connection: Inner): void {
+function guardResponses(connection: Inner): void {
   const attach = connection.attachListeners.bind(connection);
   connection.attachListeners = () => {
     const { stream } = connection;
@@ -94,7 +94,7 @@ function guardAnswers(connection: Inner): void {
     const guarded = (listener: (bytes: Buffer) => void, bytes: Buffer): void => {
       try {
         received += bytes.length;
-        if (received > ANSWER_EXTRA + ANSWER_FACTOR * (stream.bytesWritten - sentBefore))
+        if (received > RESPONSE_EXTRA + RESPONSE_FACTOR * (stream.bytesWritten - sentBefore))
           throw new Error('it is too long');
         checkErrors(bytes);
         listener(bytes);

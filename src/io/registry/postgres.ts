@@ -1,12 +1,12 @@
 /** The dialect of PostgreSQL. */
 import type pg from 'pg';
 import { authoritiesIn } from '../credentials/index.ts';
-import type { Connection, ConnectionSettings, Dialect } from './dialect.ts';
+import type { DatabaseConnection, DatabaseConnectionSettings, SqlDialect } from './dialect.ts';
 import { postgresClient } from './postgres-client.ts';
 
 const NOW_MS = '(extract(epoch from clock_timestamp()) * 1000)::bigint';
 
-export const postgres: Dialect = {
+export const postgres: SqlDialect = {
   tables: [
     `create table if not exists server_registry (
   id          bigint generated always as identity primary key,
@@ -30,11 +30,11 @@ export const postgres: Dialect = {
 );
 `,
   ],
-  areThere: `select 1 where to_regclass('server_registry') is not null and to_regclass('service_status') is not null`,
+  tablesExist: `select 1 where to_regclass('server_registry') is not null and to_regclass('service_status') is not null`,
   now: 'clock_timestamp()',
   milliseconds: `? * interval '1 millisecond'`,
   nowMs: NOW_MS,
-  enter: `insert into server_registry (name, run, ip_address, port_number, app_context, is_active)
+  register: `insert into server_registry (name, run, ip_address, port_number, app_context, is_active)
     values (?, ?, ?, ?, ?, 1)
     on conflict (name) do update set run = excluded.run, ip_address = excluded.ip_address,
       port_number = excluded.port_number, app_context = excluded.app_context,
@@ -53,7 +53,7 @@ async function connect({
   caFile,
   heartbeatMs,
   name,
-}: ConnectionSettings): Promise<Connection> {
+}: DatabaseConnectionSettings): Promise<DatabaseConnection> {
   const { client, drop } = await postgresClient({
     url,
     passwordFile,
@@ -66,7 +66,7 @@ async function connect({
   await client.connect();
   return {
     isLost: () => isLost,
-    ask: async (text, values) => {
+    query: async (text, values) => {
       const { rows, rowCount } = await client.query<pg.QueryResultRow>(numbered(text), [...values]);
       return { rows, changed: rowCount ?? 0 };
     },

@@ -27,7 +27,7 @@ import {
   type FileHandle,
 } from 'node:fs/promises';
 import { promisify } from 'node:util';
-import { syncDirectory, writeDurably } from '../journal/index.ts';
+import { fsyncDirectory, writeFileDurably } from '../journal/index.ts';
 import { isBeingWritten } from './being-written.ts';
 
 /** Open files, by number. */
@@ -77,9 +77,9 @@ export const CALLS = {
   stat,
   statfs: (path: string) => statfs(path),
   symlink,
-  syncDirectory,
+  syncDirectory: fsyncDirectory,
   utimes,
-  writeDurably,
+  writeDurably: writeFileDurably,
   writeFile,
   openFile: async (path: string, flags: string | number, mode?: number): Promise<number> => {
     const file = await open(path, flags, mode);

@@ -6,72 +6,72 @@ import dns, { type LookupAddress, type LookupOptions } from 'node:dns';
 import { isIP } from 'node:net';
 import { CALLS, type Calls } from './calls.ts';
 import { SideProcess } from './side-process.ts';
-import type { Silence } from './silences.ts';
+import type { UnresponsivePath } from './silences.ts';
 import { newThread, type Thread, type ThreadEvents } from './thread.ts';
 
-const present: { side: SideProcess | null } = { side: null };
+const current: { side: SideProcess | null } = { side: null };
 
 /** Makes `side` run this process's calls from now on. */
 export function useSideProcess(side = new SideProcess()): SideProcess {
-  present.side = side;
+  current.side = side;
   // Sockets use this function to look up names, and so do libraries that open sockets.
-  dns.lookup = lookupBeside as typeof dns.lookup;
+  dns.lookup = lookupOffloaded as typeof dns.lookup;
   return side;
 }
 
 /** Called when the server stops. Each call then waits for its answer a second at most. */
-export const stopWaiting = (): void => present.side?.leave();
+export const stopWaiting = (): void => current.side?.stopWaiting();
 
 /** Paths and names that are not responding now, the oldest first. */
-export const silentPlaces = (): readonly Silence[] => present.side?.silences.all() ?? [];
+export const unresponsivePaths = (): readonly UnresponsivePath[] => current.side?.unresponsivePaths.all() ?? [];
 
 /** A thread that reads files with blocking calls. */
 export const fileThread = (script: string, events: ThreadEvents): Thread =>
-  present.side?.thread(script, events) ?? newThread(script, events);
+  current.side?.thread(script, events) ?? newThread(script, events);
 
 /** Watches a call to such a thread about `path`, to notice if that path is not responding. */
-export const heedAnswer = (path: string, answer: Promise<unknown>): void =>
-  present.side?.silences.watch(path, answer, () => statfs(path));
+export const watchCall = (path: string, response: Promise<unknown>): void =>
+  current.side?.unresponsivePaths.watch(path, response, () => statfs(path));
 
-const passedOn = <N extends keyof Calls>(name: N): Calls[N] => {
-  const here = CALLS[name] as (...words: readonly unknown[]) => Promise<unknown>;
+const offloaded = <N extends keyof Calls>(name: N): Calls[N] => {
+  const here = CALLS[name] as (...args: readonly unknown[]) => Promise<unknown>;
   // The cast is safe, because the side process has the same functions with the same types.
-  return ((...words: readonly unknown[]) =>
-    present.side === null ? here(...words) : present.side.call(name, words)) as unknown as Calls[N];
+  return ((...args: readonly unknown[]) =>
+    current.side === null ? here(...args) : current.side.call(name, args)) as unknown as Calls[N];
 };
 
-export const access = passedOn('access');
-export const chmod = passedOn('chmod');
-export const copyFile = passedOn('copyFile');
-export const isBeingWritten = passedOn('isBeingWritten');
-export const link = passedOn('link');
-export const lstat = passedOn('lstat');
-export const mkdir = passedOn('mkdir');
-export const pbkdf2 = passedOn('pbkdf2');
-export const readdir = passedOn('readdir');
-export const readFile = passedOn('readFile');
-export const readlink = passedOn('readlink');
-export const rename = passedOn('rename');
-export const rm = passedOn('rm');
-export const rmdir = passedOn('rmdir');
-export const scrypt = passedOn('scrypt');
-export const stat = passedOn('stat');
-export const statfs = passedOn('statfs');
-export const symlink = passedOn('symlink');
-export const syncDirectory = passedOn('syncDirectory');
-export const utimes = passedOn('utimes');
-export const writeDurably = passedOn('writeDurably');
-export const writeFile = passedOn('writeFile');
+export const access = offloaded('access');
+export const chmod = offloaded('chmod');
+export const copyFile = offloaded('copyFile');
+export const isBeingWritten = offloaded('isBeingWritten');
+export const link = offloaded('link');
+export const lstat = offloaded('lstat');
+export const mkdir = offloaded('mkdir');
+export const pbkdf2 = offloaded('pbkdf2');
+export const readdir = offloaded('readdir');
+export const readFile = offloaded('readFile');
+export const readlink = offloaded('readlink');
+export const rename = offloaded('rename');
+export const rm = offloaded('rm');
+export const rmdir = offloaded('rmdir');
+export const scrypt = offloaded('scrypt');
+export const stat = offloaded('stat');
+export const statfs = offloaded('statfs');
+export const symlink = offloaded('symlink');
+export const syncDirectory = offloaded('syncDirectory');
+export const utimes = offloaded('utimes');
+export const writeDurably = offloaded('writeDurably');
+export const writeFile = offloaded('writeFile');
 
-const openFile = passedOn('openFile');
-const readSome = passedOn('readSome');
-const append = passedOn('append');
-const stats = passedOn('stats');
-const chmodFile = passedOn('chmodFile');
-const chownFile = passedOn('chownFile');
-const sync = passedOn('sync');
-const close = passedOn('close');
-const addressesOf = passedOn('addressesOf');
+const openFile = offloaded('openFile');
+const readSome = offloaded('readSome');
+const append = offloaded('append');
+const stats = offloaded('stats');
+const chmodFile = offloaded('chmodFile');
+const chownFile = offloaded('chownFile');
+const sync = offloaded('sync');
+const close = offloaded('close');
+const addressesOf = offloaded('addressesOf');
 
 /** An open file. */
 export type SideFile = Readonly<{
@@ -110,7 +110,7 @@ const lookupHere = dns.lookup;
 type Found = (error: Error | null, found: string | LookupAddress[], family?: number) => void;
 
 /** Replaces `dns.lookup`. An IP address is answered directly, without a thread. */
-function lookupBeside(name: string, second: LookupOptions | number | Found, third?: Found): void {
+function lookupOffloaded(name: string, second: LookupOptions | number | Found, third?: Found): void {
   const found = typeof second === 'function' ? second : third;
   const options = typeof second === 'number' ? { family: second } : typeof second === 'object' ? second : {};
   if (found === undefined || isIP(name) !== 0 || name === '')

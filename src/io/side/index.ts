@@ -7,7 +7,7 @@ export {
   chmod,
   copyFile,
   fileThread,
-  heedAnswer,
+  watchCall,
   isBeingWritten,
   link,
   lookup,
@@ -22,7 +22,7 @@ export {
   rm,
   rmdir,
   scrypt,
-  silentPlaces,
+  unresponsivePaths,
   stat,
   statfs,
   stopWaiting,
@@ -34,8 +34,8 @@ export {
   writeFile,
   type SideFile,
 } from './door.ts';
-export { sideFaults } from './faults.ts';
+export { sideProcessErrors } from './faults.ts';
 export { SideProcess } from './side-process.ts';
-export { Silences, type Silence } from './silences.ts';
+export { UnresponsivePaths, type UnresponsivePath } from './silences.ts';
 export type { Thread } from './thread.ts';
-export { answerCalls, ThreadCalls } from './thread-calls.ts';
+export { handleCalls, ThreadCalls } from './thread-calls.ts';

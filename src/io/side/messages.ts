@@ -25,20 +25,20 @@ const METHODS = {
 } as const;
 type Kind = keyof typeof METHODS | 'plain';
 
-export function kindOf(value: unknown): Kind {
+export function valueKindOf(value: unknown): Kind {
   if (typeof value !== 'object' || value === null) return 'plain';
   const methods: unknown = Object.getPrototypeOf(value);
   return methods === METHODS.stats ? 'stats' : methods === METHODS.largeStats ? 'largeStats' : 'plain';
 }
 
 /** Restores a value to what it was before it was sent. */
-export const revived = (value: unknown, kind: Kind): unknown =>
+export const revive = (value: unknown, kind: Kind): unknown =>
   kind === 'plain' ? value : Object.setPrototypeOf(value, METHODS[kind]);
 
-export function refusalOf(error: unknown): Readonly<{ message: string; code: string }> {
+export function serialiseError(error: unknown): Readonly<{ message: string; code: string }> {
   if (!(error instanceof Error)) return { message: String(error), code: '' };
   return { message: error.message, code: 'code' in error ? String(error.code) : '' };
 }
 
-export const errorOf = ({ message, code }: ReturnType<typeof refusalOf>): Error =>
+export const deserialiseError = ({ message, code }: ReturnType<typeof serialiseError>): Error =>
   code === '' ? new Error(message) : Object.assign(new Error(message), { code });

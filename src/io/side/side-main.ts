@@ -4,24 +4,24 @@
  */
 import { getPriority, setPriority } from 'node:os';
 import { CALLS } from './calls.ts';
-import { kindOf, refusalOf, type FromSide, type ToSide } from './messages.ts';
+import { valueKindOf, serialiseError, type FromSide, type ToSide } from './messages.ts';
 import { newThread, type Thread } from './thread.ts';
 
 /** At this priority, the process gets a quarter of a CPU that the server needs too, and all of an idle one. */
 const NICENESS = 5;
 /** Time for the server's last calls, such as a line for its log, to finish. */
-const LAST_MS = 1_000;
+const SHUTDOWN_TIMEOUT_MS = 1_000;
 
 process.title = 'lockstep-side';
 // Only root may raise its priority, so a server that was started with `nice` keeps its own.
 setPriority(Math.max(NICENESS, getPriority()));
 
 const endNow = (): void => void process.kill(process.pid, 'SIGKILL');
-let underWay = 0;
-let isLast = false;
+let inFlight = 0;
+let isDisconnected = false;
 const threads = new Map<number, Thread>();
 
-const say = (message: FromSide): void => {
+const send = (message: FromSide): void => {
   if (process.connected) process.send?.(message, undefined, undefined, () => undefined);
 };
 
@@ -30,37 +30,37 @@ const say = (message: FromSide): void => {
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => undefined);
 // The pipe closes when the server ends, however it ends.
 process.on('disconnect', () => {
-  isLast = true;
-  if (underWay === 0) endNow();
-  setTimeout(endNow, LAST_MS);
+  isDisconnected = true;
+  if (inFlight === 0) endNow();
+  setTimeout(endNow, SHUTDOWN_TIMEOUT_MS);
 });
 if (!process.connected) endNow();
 
 process.on('message', (value) => {
   const message = value as ToSide; // Sent by side-process.ts of the same installation.
   const { id } = message;
-  if (message.type === 'call') void answer(message);
-  else if (message.type === 'tell') threads.get(id)?.tell(message.message);
+  if (message.type === 'call') void handleCall(message);
+  else if (message.type === 'tell') threads.get(id)?.post(message.message);
   else {
-    const heard = (heard: unknown): void => say({ type: 'heard', id, message: heard });
+    const onMessage = (payload: unknown): void => send({ type: 'heard', id, message: payload });
     const ended = (why: string): void => {
       threads.delete(id);
-      say({ type: 'ended', id, why });
+      send({ type: 'ended', id, why });
     };
-    threads.set(id, newThread(message.script, { heard, ended }));
+    threads.set(id, newThread(message.script, { onMessage, ended }));
   }
 });
 
-async function answer({ id, name, words }: Extract<ToSide, { type: 'call' }>): Promise<void> {
-  underWay += 1;
+async function handleCall({ id, name, words: args }: Extract<ToSide, { type: 'call' }>): Promise<void> {
+  inFlight += 1;
   try {
     // The cast is safe, because the server has checked the arguments against the types of these functions.
-    const value = await (CALLS[name] as (...words: readonly unknown[]) => Promise<unknown>)(...words);
-    say({ type: 'answer', id, value, kind: kindOf(value) });
+    const value = await (CALLS[name] as (...args: readonly unknown[]) => Promise<unknown>)(...args);
+    send({ type: 'answer', id, value, kind: valueKindOf(value) });
   } catch (error) {
-    say({ type: 'refusal', id, ...refusalOf(error) });
+    send({ type: 'refusal', id, ...serialiseError(error) });
   } finally {
-    underWay -= 1;
-    if (isLast && underWay === 0) endNow();
+    inFlight -= 1;
+    if (isDisconnected && inFlight === 0) endNow();
   }
 }

@@ -4,91 +4,91 @@
  */
 
 /** `what`: a path, or a name to look up. `since`: milliseconds since 1970. */
-export type Silence = Readonly<{ what: string; since: number }>;
+export type UnresponsivePath = Readonly<{ what: string; since: number }>;
 
 /** Time until the small request is sent, and the timeout for its answer. */
-const PATIENCE_MS = 3_000;
-const ANSWER_MS = 2_000;
+const PROBE_AFTER_MS = 3_000;
+const PROBE_TIMEOUT_MS = 2_000;
 
-type Present = Silence & Readonly<{ over: Promise<void>; end: () => void }>;
+type Outage = UnresponsivePath & Readonly<{ recovered: Promise<void>; end: () => void }>;
 
 /** Shows the directory that people know, without Lockstep's own subdirectory. */
 const shown = (what: string): string => what.replace(/\/\.lockstep(\/.*)?$/, '');
 
-export class Silences {
-  readonly #present = new Map<string, Present>();
-  readonly #patienceMs: number;
-  readonly #answerMs: number;
+export class UnresponsivePaths {
+  readonly #outages = new Map<string, Outage>();
+  readonly #probeAfterMs: number;
+  readonly #probeTimeoutMs: number;
   /** Called when a path stops responding, and when it responds again. */
-  #told: (silence: Silence, isOver: boolean) => void = () => undefined;
+  #listener: (unresponsive: UnresponsivePath, hasRecovered: boolean) => void = () => undefined;
 
-  constructor(patienceMs = PATIENCE_MS, answerMs = ANSWER_MS) {
-    this.#patienceMs = patienceMs;
-    this.#answerMs = answerMs;
+  constructor(probeAfterMs = PROBE_AFTER_MS, probeTimeoutMs = PROBE_TIMEOUT_MS) {
+    this.#probeAfterMs = probeAfterMs;
+    this.#probeTimeoutMs = probeTimeoutMs;
   }
 
-  heed(told: (silence: Silence, isOver: boolean) => void): void {
-    this.#told = told;
+  setListener(listener: (unresponsive: UnresponsivePath, hasRecovered: boolean) => void): void {
+    this.#listener = listener;
   }
 
   /** Oldest first. */
-  all(): readonly Silence[] {
+  all(): readonly UnresponsivePath[] {
     const all = new Map<string, number>();
-    for (const { what, since } of this.#present.values())
+    for (const { what, since } of this.#outages.values())
       all.set(what, Math.min(since, all.get(what) ?? Infinity));
     return [...all].map(([what, since]) => ({ what, since })).sort((a, b) => a.since - b.since);
   }
 
   /** Fulfils when the path responds. */
-  async over(what: string): Promise<void> {
-    for (let one = this.#present.get(what); one !== undefined; one = this.#present.get(what)) await one.over;
+  async recovered(what: string): Promise<void> {
+    for (let one = this.#outages.get(what); one !== undefined; one = this.#outages.get(what)) await one.recovered;
   }
 
   /**
-   * Watches a call until `answer` settles. `ask` sends the small request to the same path. Any answer will
+   * Watches a call until `response` settles. `probe` sends the small request to the same path. Any answer will
    * do, even a refusal.
    */
-  watch(what: string, answer: Promise<unknown>, ask: () => Promise<unknown>): void {
+  watch(what: string, response: Promise<unknown>, probe: () => Promise<unknown>): void {
     const since = Date.now();
     let timer: NodeJS.Timeout;
-    let isAnswered = false;
-    const look = (): void => {
-      const late = setTimeout(() => this.#begin(what, since), this.#answerMs).unref();
-      const heard = (): void => {
+    let isSettled = false;
+    const check = (): void => {
+      const late = setTimeout(() => this.#begin(what, since), this.#probeTimeoutMs).unref();
+      const onResponse = (): void => {
         clearTimeout(late);
         this.#end(what);
-        if (!isAnswered) timer = setTimeout(look, this.#patienceMs).unref();
+        if (!isSettled) timer = setTimeout(check, this.#probeAfterMs).unref();
       };
       // The call itself may be answered first.
-      Promise.race([ask(), answer]).then(heard, heard);
+      Promise.race([probe(), response]).then(onResponse, onResponse);
     };
-    timer = setTimeout(look, this.#patienceMs).unref();
+    timer = setTimeout(check, this.#probeAfterMs).unref();
     const end = (): void => {
-      isAnswered = true;
+      isSettled = true;
       clearTimeout(timer);
     };
-    answer.then(end, end);
+    response.then(end, end);
   }
 
   #begin(what: string, since: number): void {
-    if (this.#present.has(what)) return;
+    if (this.#outages.has(what)) return;
     let end = (): void => undefined;
-    const over = new Promise<void>((settle) => (end = settle));
-    const silence = { what: shown(what), since };
-    const isNew = !this.#has(silence.what);
-    this.#present.set(what, { ...silence, over, end });
-    if (isNew) this.#told(silence, false);
+    const recovered = new Promise<void>((settle) => (end = settle));
+    const unresponsive = { what: shown(what), since };
+    const isNew = !this.#has(unresponsive.what);
+    this.#outages.set(what, { ...unresponsive, recovered, end });
+    if (isNew) this.#listener(unresponsive, false);
   }
 
   #end(what: string): void {
-    const present = this.#present.get(what);
-    if (present === undefined) return;
-    this.#present.delete(what);
-    present.end();
-    if (!this.#has(present.what)) this.#told(present, true);
+    const outage = this.#outages.get(what);
+    if (outage === undefined) return;
+    this.#outages.delete(what);
+    outage.end();
+    if (!this.#has(outage.what)) this.#listener(outage, true);
   }
 
   #has(what: string): boolean {
-    return [...this.#present.values()].some((one) => one.what === what);
+    return [...this.#outages.values()].some((one) => one.what === what);
   }
 }

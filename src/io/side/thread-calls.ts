@@ -5,60 +5,60 @@
 import { parentPort } from 'node:worker_threads';
 import type { Thread, ThreadEvents } from './thread.ts';
 
-type Question = Readonly<{ id: number; call: string; words: readonly unknown[] }>;
+type CallRequest = Readonly<{ id: number; call: string; words: readonly unknown[] }>;
 type Reply = Readonly<{
   id: number;
   value: unknown;
   /** Null if the call succeeded. */
   error: Readonly<{ message: string; code: string }> | null;
 }>;
-type Asked = Readonly<{ settle: (value: unknown) => void; reject: (error: Error) => void }>;
+type PendingCall = Readonly<{ settle: (value: unknown) => void; reject: (error: Error) => void }>;
 
 export class ThreadCalls {
-  readonly #begin: (events: ThreadEvents) => Thread;
+  readonly #createThread: (events: ThreadEvents) => Thread;
   readonly #what: string;
-  readonly #asked = new Map<number, Asked>();
+  readonly #pending = new Map<number, PendingCall>();
   #thread: Thread | null = null;
   #count = 0;
 
   /** `what`: the thread's name in errors. */
-  constructor(begin: (events: ThreadEvents) => Thread, what: string) {
-    this.#begin = begin;
+  constructor(createThread: (events: ThreadEvents) => Thread, what: string) {
+    this.#createThread = createThread;
     this.#what = what;
   }
 
-  ask(call: string, words: readonly unknown[]): Promise<unknown> {
-    const thread = (this.#thread ??= this.#begun());
+  request(call: string, args: readonly unknown[]): Promise<unknown> {
+    const thread = (this.#thread ??= this.#startThread());
     const id = ++this.#count;
     return new Promise((settle, reject) => {
-      this.#asked.set(id, { settle, reject });
-      thread.tell({ id, call, words } satisfies Question);
+      this.#pending.set(id, { settle, reject });
+      thread.post({ id, call, words: args } satisfies CallRequest);
     });
   }
 
-  #begun(): Thread {
-    return this.#begin({
-      heard: (message) => {
+  #startThread(): Thread {
+    return this.#createThread({
+      onMessage: (message) => {
         const { id, value, error } = message as Reply; // Sent by `answerCalls` of the same installation.
-        const asked = this.#asked.get(id);
-        this.#asked.delete(id);
-        if (error === null) asked?.settle(value);
-        else asked?.reject(Object.assign(new Error(error.message), { code: error.code }));
+        const pending = this.#pending.get(id);
+        this.#pending.delete(id);
+        if (error === null) pending?.settle(value);
+        else pending?.reject(Object.assign(new Error(error.message), { code: error.code }));
       },
       ended: (why) => {
         this.#thread = null;
-        for (const { reject } of this.#asked.values()) reject(new Error(`${this.#what} failed: ${why}`));
-        this.#asked.clear();
+        for (const { reject } of this.#pending.values()) reject(new Error(`${this.#what} failed: ${why}`));
+        this.#pending.clear();
       },
     });
   }
 }
 
 /** The thread's end: answers each call. */
-export function answerCalls(act: (call: string, words: readonly unknown[]) => Promise<unknown>): void {
-  parentPort?.on('message', ({ id, call, words }: Question) => {
+export function handleCalls(act: (call: string, args: readonly unknown[]) => Promise<unknown>): void {
+  parentPort?.on('message', ({ id, call, words: args }: CallRequest) => {
     const reply = (reply: Reply): void => parentPort?.postMessage(reply);
-    act(call, words).then(
+    act(call, args).then(
       (value) => reply({ id, value, error: null }),
       (error: unknown) => {
         const message = error instanceof Error ? error.message : '';

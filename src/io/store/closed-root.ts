@@ -2,8 +2,8 @@
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Log } from '../../base/index.ts';
-import { closeToOthers } from '../system/index.ts';
-import { storeFaults } from './faults.ts';
+import { restrictToOwner } from '../system/index.ts';
+import { storeErrors } from './faults.ts';
 
 /**
  * Everything that servers and members keep in the directory. Other files belong to other users, who may
@@ -13,11 +13,11 @@ const OWN =
   /^([0-9a-f]{32}(\.aside-\d+)?|current|events\.log(\.\d+)?|(server|keeper)\.lock|member\.key|operators\.json|services|configuration|repositories|(keeper\.)?rehearsal)(\.new)?$/;
 
 /** Never rejects: a store that others can read causes a warning, and still works. */
-export async function closeRoot(root: string, log: Log): Promise<void> {
+export async function restrictStorePermissions(root: string, log: Log): Promise<void> {
   const names = await readdir(root).catch(() => []);
   const own = names.filter((name) => OWN.test(name));
   const paths = own.length === names.length ? [root] : own.map((name) => join(root, name));
-  const [open] = (await Promise.all(paths.map(closeToOthers))).flat();
+  const [open] = (await Promise.all(paths.map(restrictToOwner))).flat();
   if (open !== undefined)
-    log.say({ level: 'warn', code: 'LS_STORE_READABLE', text: storeFaults.LS_STORE_READABLE(open) });
+    log.write({ level: 'warn', code: 'LS_STORE_READABLE', text: storeErrors.LS_STORE_READABLE(open) });
 }

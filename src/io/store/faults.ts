@@ -2,8 +2,8 @@
  * The errors of a store directory, in sentences for operators. The manual explains each code. Source: PROTOCOL.md §1,
  * §6.
  */
-import { CodedFault } from '../../base/index.ts';
-import { isLackOfRoom, remedyFor } from '../journal/index.ts';
+import { CodedError } from '../../base/index.ts';
+import { isDiskFullError, remedyFor } from '../journal/index.ts';
 
 /**
  * A store may hold messages that the other server is missing, and nothing in the store shows this. By rule Claim,
@@ -13,7 +13,7 @@ import { isLackOfRoom, remedyFor } from '../journal/index.ts';
 const ONLY_THEN =
   'Start with an empty store.path only while the other server is active, because that server then has every message';
 
-export const storeFaults = {
+export const storeErrors = {
   LS_STORE_READABLE: (path: string) =>
     `Other users of this machine can read ${path}, which contains messages and password records, and Lockstep can't change its permissions. Make the server's user the owner, on a disk that supports permissions`,
   LS_STORE_BUSY: (root: string, pid: string) =>
@@ -27,7 +27,7 @@ export const storeFaults = {
   LS_STORE_NEWER: (path: string, program: string) =>
     `this release can't read the store ${path}, which was written by release ${program}. Nothing was changed. Start release ${program} or a later one`,
   LS_STORE_STATE: (path: string, why: string) =>
-    isLackOfRoom(why)
+    isDiskFullError(why)
       ? `the state in ${path} can't be written, because the disk is full (${why}). ${remedyFor(why)}, then start the server again`
       : `the state in ${path} can't be used (${why}). ${remedyFor(why)}, then start the server again. ${ONLY_THEN}`,
   LS_STORE_ROOM: (path: string, why: string) =>
@@ -36,6 +36,6 @@ export const storeFaults = {
 } as const;
 
 /** The store can't be opened, or can't be used as it is. `message` is a sentence for operators. */
-export class StoreFault extends CodedFault<keyof typeof storeFaults> {
+export class StoreError extends CodedError<keyof typeof storeErrors> {
   override name = 'StoreFault';
 }

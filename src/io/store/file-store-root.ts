@@ -13,41 +13,41 @@ import { join } from 'node:path';
 import { assert, type Log, type Random } from '../../base/index.ts';
 import { storeId, type PairId } from '../../core/pair/index.ts';
 import { journalStart } from '../../core/replication/index.ts';
-import type { Identity, JournalOrigin, Store, StoreRoot } from '../../ports/index.ts';
-import { passTailsOn, syncDirectory, whyOf, writeDurably, type JournalOptions } from '../journal/index.ts';
-import { madePrivateDirectory } from '../system/index.ts';
-import { closeRoot } from './closed-root.ts';
-import { StoreFault, storeFaults } from './faults.ts';
+import type { StoreIdentity, JournalOrigin, Store, StoreRoot } from '../../ports/index.ts';
+import { linkCutTails, fsyncDirectory, storageErrorReason, writeFileDurably, type JournalOptions } from '../journal/index.ts';
+import { makePrivateDirectory } from '../system/index.ts';
+import { restrictStorePermissions } from './closed-root.ts';
+import { StoreError, storeErrors } from './faults.ts';
 import { cutDirectoryOf, damagedJournalsIn, FileStore } from './file-store.ts';
 import { tryIdentity } from './identity-file.ts';
 import { ServerLock } from './server-lock.ts';
-import { readVersion, type Program } from './version-file.ts';
+import { readVersion, type StoreProgram } from './version-file.ts';
 
 const ASIDE_MAX = 3;
 const STORE = /^[0-9a-f]{32}$/;
 const ASIDE = /^[0-9a-f]{32}\.aside-(\d+)$/;
 const REASON = 'reason.txt';
 
-export type StoreRootParts = Readonly<{
+export type StoreRootDeps = Readonly<{
   random: Random;
   log: Log;
   journal: JournalOptions;
-  program: Program;
+  program: StoreProgram;
 }>;
 
 /** The stores below `path`, a directory on a local disk. Nothing is touched before `open`. */
-export const openStoreRoot = (path: string, parts: StoreRootParts): StoreRoot =>
-  new FileStoreRoot(path, parts);
+export const openStoreRoot = (path: string, deps: StoreRootDeps): StoreRoot =>
+  new FileStoreRoot(path, deps);
 
 class FileStoreRoot implements StoreRoot {
   readonly #path: string;
-  readonly #parts: StoreRootParts;
+  readonly #deps: StoreRootDeps;
   readonly #open = new Set<string>();
   #lock: ServerLock | null = null;
 
-  constructor(path: string, parts: StoreRootParts) {
+  constructor(path: string, deps: StoreRootDeps) {
     this.#path = path;
-    this.#parts = parts;
+    this.#deps = deps;
   }
 
   async open(): Promise<Store> {
@@ -55,9 +55,9 @@ class FileStoreRoot implements StoreRoot {
     try {
       const current = await this.#current();
       // This comes before any cleanup, so that a store that is too new for this program stays as it is.
-      if (current !== null) await readVersion(this.#directory(current), this.#parts.program.knows);
-      await this.#tidyUp(current);
-      return current === null ? await this.#found() : await this.#opened(current);
+      if (current !== null) await readVersion(this.#directory(current), this.#deps.program.knows);
+      await this.#cleanUp(current);
+      return current === null ? await this.#createFirst() : await this.#openStore(current);
     } catch (error) {
       await this.#unlockWhenIdle();
       throw error;
@@ -65,20 +65,20 @@ class FileStoreRoot implements StoreRoot {
   }
 
   begin(origin: JournalOrigin, pairId: PairId): Promise<Store> {
-    const id = storeId(this.#parts.random.id());
-    return this.#made({ storeId: id, pairId, isComplete: false, recordSeen: null }, origin);
+    const id = storeId(this.#deps.random.id());
+    return this.#createStore({ storeId: id, pairId, isComplete: false, recordSeen: null }, origin);
   }
 
-  async swap(former: Store, next: Store, keep: string | null): Promise<void> {
+  async swap(previous: Store, next: Store, keep: string | null): Promise<void> {
     assert(next.identity.isComplete, 'an incomplete store never becomes the present one');
-    const [old, fresh] = [former.identity.storeId, next.identity.storeId];
-    await next.journal.rest();
-    await former.close();
+    const [old, fresh] = [previous.identity.storeId, next.identity.storeId];
+    await next.journal.quiesce();
+    await previous.close();
     const isDamaged = (await damagedJournalsIn(this.#directory(old))).length > 0;
-    const why = keep ?? (isDamaged ? 'its journal was corrupt' : await this.#passTailsOn(old, fresh));
+    const why = keep ?? (isDamaged ? 'its journal was corrupt' : await this.#saveCutTails(old, fresh));
     // The reason is written first. If the server stops right after the swap, the next start finds it and
     // keeps the store.
-    if (why !== null) await writeDurably(join(this.#directory(old), REASON), `${why}\n`);
+    if (why !== null) await writeFileDurably(join(this.#directory(old), REASON), `${why}\n`);
     await this.#name(fresh);
     await (why === null ? this.#remove(old) : this.#setAside(old));
   }
@@ -87,11 +87,11 @@ class FileStoreRoot implements StoreRoot {
    * Passes the cut tails on to the new store. Null, or the reason why the old store must stay, for example a
    * disk without hard links, where both stores can't have the files.
    */
-  async #passTailsOn(old: string, fresh: string): Promise<string | null> {
+  async #saveCutTails(old: string, fresh: string): Promise<string | null> {
     const [from, to] = [this.#directory(old), this.#directory(fresh)];
-    return passTailsOn(cutDirectoryOf(from), cutDirectoryOf(to)).then(
+    return linkCutTails(cutDirectoryOf(from), cutDirectoryOf(to)).then(
       () => null,
-      (error: unknown) => `the end that was cut off its journal can't be saved elsewhere: ${whyOf(error)}`,
+      (error: unknown) => `the end that was cut off its journal can't be saved elsewhere: ${storageErrorReason(error)}`,
     );
   }
 
@@ -103,21 +103,21 @@ class FileStoreRoot implements StoreRoot {
   // Stores ------------------------------------------------------------------------------------------------------------
 
   /** Creates the first store of this root. It is virgin, and complete, because nothing is missing in it. */
-  async #found(): Promise<Store> {
-    const id = storeId(this.#parts.random.id());
-    const identity: Identity = { storeId: id, pairId: null, isComplete: true, recordSeen: null };
-    const store = await this.#made(identity, journalStart);
+  async #createFirst(): Promise<Store> {
+    const id = storeId(this.#deps.random.id());
+    const identity: StoreIdentity = { storeId: id, pairId: null, isComplete: true, recordSeen: null };
+    const store = await this.#createStore(identity, journalStart);
     await this.#name(id);
     return store;
   }
 
-  async #made(identity: Identity, origin: JournalOrigin): Promise<Store> {
+  async #createStore(identity: StoreIdentity, origin: JournalOrigin): Promise<Store> {
     const id = identity.storeId;
     assert(STORE.test(id), `an invalid storeId: ${id}`);
     this.#open.add(id);
     try {
-      const store = await FileStore.create(this.#storeParts(id), identity, origin);
-      await syncDirectory(this.#path);
+      const store = await FileStore.create(this.#storeDeps(id), identity, origin);
+      await fsyncDirectory(this.#path);
       return store;
     } catch (error) {
       this.#open.delete(id);
@@ -125,22 +125,22 @@ class FileStoreRoot implements StoreRoot {
     }
   }
 
-  async #opened(id: string): Promise<Store> {
+  async #openStore(id: string): Promise<Store> {
     this.#open.add(id);
     try {
-      return await FileStore.open(this.#storeParts(id));
+      return await FileStore.open(this.#storeDeps(id));
     } catch (error) {
       this.#open.delete(id);
       throw error;
     }
   }
 
-  #storeParts(id: string) {
+  #storeDeps(id: string) {
     const closed = async (): Promise<void> => {
       this.#open.delete(id);
       await this.#unlockWhenIdle();
     };
-    const { journal: options, program, log } = this.#parts;
+    const { journal: options, program, log } = this.#deps;
     return { directory: this.#directory(id), options, program, log, closed };
   }
 
@@ -154,25 +154,25 @@ class FileStoreRoot implements StoreRoot {
   async #current(): Promise<string | null> {
     const file = join(this.#path, 'current');
     const text = await readFile(file, 'utf8').catch((error: unknown) => {
-      if (whyOf(error) === 'ENOENT') return null;
+      if (storageErrorReason(error) === 'ENOENT') return null;
       throw this.#unusable(file, error);
     });
     if (text === null) return null;
     const id = text.trim();
     if (STORE.test(id)) return id;
-    throw new StoreFault(
+    throw new StoreError(
       'LS_STORE_IDENTITY',
-      storeFaults.LS_STORE_IDENTITY(file, 'it does not name a store'),
+      storeErrors.LS_STORE_IDENTITY(file, 'it does not name a store'),
     );
   }
 
   /** Makes this store the current one. Durable when it fulfils. */
   async #name(id: string): Promise<void> {
-    await writeDurably(join(this.#path, 'current'), `${id}\n`);
+    await writeFileDurably(join(this.#path, 'current'), `${id}\n`);
   }
 
   /** Removes everything that an earlier run left half done. */
-  async #tidyUp(current: string | null): Promise<void> {
+  async #cleanUp(current: string | null): Promise<void> {
     const others = (await readdir(this.#path)).filter((name) => STORE.test(name) && name !== current);
     if (current === null) await this.#refuseOrphans(others);
     else await rm(join(this.#directory(current), REASON), { force: true });
@@ -195,7 +195,7 @@ class FileStoreRoot implements StoreRoot {
       if (!isHalfBuilt) ofPair.push(id);
     }
     if (ofPair.length > 0)
-      throw new StoreFault('LS_STORE_NO_CURRENT', storeFaults.LS_STORE_NO_CURRENT(this.#path, ofPair));
+      throw new StoreError('LS_STORE_NO_CURRENT', storeErrors.LS_STORE_NO_CURRENT(this.#path, ofPair));
   }
 
   async #setAside(id: string): Promise<void> {
@@ -205,24 +205,24 @@ class FileStoreRoot implements StoreRoot {
       .sort((a, b) => b.number - a.number);
     const aside = `${id}.aside-${(kept[0]?.number ?? 0) + 1}`;
     await rename(this.#directory(id), this.#directory(aside));
-    await syncDirectory(this.#path);
+    await fsyncDirectory(this.#path);
     for (const { name } of kept.slice(ASIDE_MAX - 1)) await this.#remove(name);
   }
 
   async #remove(name: string): Promise<void> {
     await rm(this.#directory(name), { recursive: true, force: true });
-    await syncDirectory(this.#path);
+    await fsyncDirectory(this.#path);
   }
 
   // The lock ----------------------------------------------------------------------------------------------------------
 
   async #takeLock(): Promise<void> {
     try {
-      await madePrivateDirectory(this.#path);
+      await makePrivateDirectory(this.#path);
       this.#lock ??= await ServerLock.take(this.#path);
-      await closeRoot(this.#path, this.#parts.log);
+      await restrictStorePermissions(this.#path, this.#deps.log);
     } catch (error) {
-      throw error instanceof StoreFault ? error : this.#unusable(this.#path, error);
+      throw error instanceof StoreError ? error : this.#unusable(this.#path, error);
     }
   }
 
@@ -234,7 +234,7 @@ class FileStoreRoot implements StoreRoot {
     await lock?.release();
   }
 
-  #unusable(path: string, error: unknown): StoreFault {
-    return new StoreFault('LS_STORE_UNUSABLE', storeFaults.LS_STORE_UNUSABLE(path, whyOf(error)));
+  #unusable(path: string, error: unknown): StoreError {
+    return new StoreError('LS_STORE_UNUSABLE', storeErrors.LS_STORE_UNUSABLE(path, storageErrorReason(error)));
   }
 }

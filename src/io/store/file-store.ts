@@ -7,32 +7,32 @@ import { mkdir, readdir, rename, statfs } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { assert, type Log } from '../../base/index.ts';
 import { COPY_BYTES, covers, FIRST_FORMATS, seq, type StoreFormats } from '../../core/pair/index.ts';
-import { journalStart, type Position } from '../../core/replication/index.ts';
-import type { Identity, Journal, Room, StateStore, Store } from '../../ports/index.ts';
+import { journalStart, type JournalPosition } from '../../core/replication/index.ts';
+import type { StoreIdentity, Journal, DiskSpace, StateStore, Store } from '../../ports/index.ts';
 import {
   createJournal,
-  journalFaults,
+  journalErrors,
   openJournal,
   reserveDurably,
-  syncDirectory,
-  whyOf,
-  writeDurably,
+  fsyncDirectory,
+  storageErrorReason,
+  writeFileDurably,
   type JournalOptions,
-  type JournalPlace,
+  type JournalPaths,
 } from '../journal/index.ts';
-import { madePrivateDirectory, PRIVATE_DIRECTORY } from '../system/index.ts';
-import { StoreFault, storeFaults } from './faults.ts';
+import { makePrivateDirectory, PRIVATE_DIRECTORY } from '../system/index.ts';
+import { StoreError, storeErrors } from './faults.ts';
 import { readIdentity, writeIdentity } from './identity-file.ts';
 import { openLmdbState } from './lmdb-state.ts';
-import { readVersion, writeVersion, type Program, type StoreVersion } from './version-file.ts';
+import { readVersion, writeVersion, type StoreProgram, type StoreVersion } from './version-file.ts';
 
 /** Enough for one record and some names. A record is no longer than its copy on the share. */
 const IDENTITY_BYTES_MAX = 2 * COPY_BYTES;
 
-export type StoreParts = Readonly<{
+export type FileStoreDeps = Readonly<{
   directory: string;
   options: JournalOptions;
-  program: Program;
+  program: StoreProgram;
   log: Log;
   closed: () => Promise<void>;
 }>;
@@ -42,18 +42,18 @@ export class FileStore implements Store {
   readonly journal: Journal;
   readonly state: StateStore;
   readonly #closed: () => Promise<void>;
-  #identity: Identity;
+  #identity: StoreIdentity;
   #version: StoreVersion;
   #isClosed = false;
 
   private constructor(
-    parts: StoreParts,
-    { identity, version }: Readonly<{ identity: Identity; version: StoreVersion }>,
+    deps: FileStoreDeps,
+    { identity, version }: Readonly<{ identity: StoreIdentity; version: StoreVersion }>,
     journal: Journal,
     state: StateStore,
   ) {
-    this.directory = parts.directory;
-    this.#closed = parts.closed;
+    this.directory = deps.directory;
+    this.#closed = deps.closed;
     this.#identity = identity;
     this.#version = version;
     this.journal = journal;
@@ -61,15 +61,15 @@ export class FileStore implements Store {
   }
 
   /** Creates a store whose journal starts at `start`. Durable when it fulfils, except for the directory's own name. */
-  static async create(parts: StoreParts, identity: Identity, start: Position): Promise<FileStore> {
-    await mkdir(parts.directory, { mode: PRIVATE_DIRECTORY });
-    const journal = await createJournal(journalPlace(parts), start);
-    const state = await openLmdbState(join(parts.directory, 'state'));
-    const { program } = parts.program;
+  static async create(deps: FileStoreDeps, identity: StoreIdentity, start: JournalPosition): Promise<FileStore> {
+    await mkdir(deps.directory, { mode: PRIVATE_DIRECTORY });
+    const journal = await createJournal(journalPaths(deps), start);
+    const state = await openLmdbState(join(deps.directory, 'state'));
+    const { program } = deps.program;
     const version = { program, uses: { journal: FIRST_FORMATS.journal, store: FIRST_FORMATS.store } };
-    await writeVersion(parts.directory, version);
-    await writeIdentity(parts.directory, identity, version.uses);
-    return new FileStore(parts, { identity, version }, journal, state);
+    await writeVersion(deps.directory, version);
+    await writeIdentity(deps.directory, identity, version.uses);
+    return new FileStore(deps, { identity, version }, journal, state);
   }
 
   /**
@@ -80,53 +80,53 @@ export class FileStore implements Store {
    * and asks for a full synchronisation. With a new storeId or a cut journal, it could pass for a virgin
    * store, or for one that is merely out of date.
    */
-  static async open(parts: StoreParts): Promise<FileStore> {
-    const { directory, log } = parts;
-    const { program, knows } = parts.program;
-    const { uses, program: former } = await readVersion(directory, knows);
+  static async open(deps: FileStoreDeps): Promise<FileStore> {
+    const { directory, log } = deps;
+    const { program, knows } = deps.program;
+    const { uses, program: previous } = await readVersion(directory, knows);
     const version = { program, uses };
     let identity = await readIdentity(directory, basename(directory));
-    if (former !== program) await writeVersion(directory, version);
+    if (previous !== program) await writeVersion(directory, version);
     const state = await openLmdbState(join(directory, 'state'));
     try {
-      const place = journalPlace(parts);
-      const isMade = identity.isComplete || (await hasSegments(place.directory));
-      const opening = isMade ? await openJournal(place, appliedOf(identity, state)) : null;
+      const paths = journalPaths(deps);
+      const isMade = identity.isComplete || (await hasSegments(paths.directory));
+      const opening = isMade ? await openJournal(paths, appliedOf(identity, state)) : null;
       if (opening?.kind === 'opened') {
         const { torn, journal } = opening;
         if (torn !== null)
-          log.say({
+          log.write({
             level: 'info',
             text: `The last write before this server stopped was incomplete and was removed (${torn.file}, byte ${torn.offset})`,
           });
-        return new FileStore(parts, { identity, version }, journal, state);
+        return new FileStore(deps, { identity, version }, journal, state);
       }
       if (opening !== null) {
         const { file, offset, why } = opening;
-        const text = journalFaults.LS_JOURNAL_DAMAGED(file, offset, why);
+        const text = journalErrors.LS_JOURNAL_DAMAGED(file, offset, why);
         identity = { ...identity, isComplete: false };
         // Written before the journal is changed, so that after a crash from here on, the store can't claim.
         await writeIdentity(directory, identity, uses);
         const aside = await setJournalAside(directory, text);
-        log.say({
+        log.write({
           level: 'error',
           code: 'LS_JOURNAL_DAMAGED',
           text: `${text}. The journal was set aside in ${aside}. This server can't become active until a full synchronisation is complete`,
           fields: { file, offset },
         });
       }
-      return new FileStore(parts, { identity, version }, await createJournal(place, journalStart), state);
+      return new FileStore(deps, { identity, version }, await createJournal(paths, journalStart), state);
     } catch (error) {
       await state.close();
       throw error;
     }
   }
 
-  get identity(): Identity {
+  get identity(): StoreIdentity {
     return this.#identity;
   }
 
-  async saveIdentity(identity: Identity): Promise<void> {
+  async saveIdentity(identity: StoreIdentity): Promise<void> {
     assert(identity.storeId === this.#identity.storeId, 'a storeId never changes');
     await writeIdentity(this.directory, identity, this.uses);
     this.#identity = identity;
@@ -140,12 +140,12 @@ export class FileStore implements Store {
       await this.#reserveIdentity();
       await this.journal.reserve();
     } catch (error) {
-      const why = error instanceof Error && 'code' in error ? whyOf(error) : String(error);
-      throw new StoreFault('LS_STORE_ROOM', storeFaults.LS_STORE_ROOM(this.directory, why));
+      const why = error instanceof Error && 'code' in error ? storageErrorReason(error) : String(error);
+      throw new StoreError('LS_STORE_ROOM', storeErrors.LS_STORE_ROOM(this.directory, why));
     }
   }
 
-  async room(): Promise<Room | null> {
+  async diskSpace(): Promise<DiskSpace | null> {
     try {
       const { bavail, blocks, bsize } = await statfs(this.directory);
       return {
@@ -188,13 +188,13 @@ export class FileStore implements Store {
  * The journal of an incomplete store may have been replaced by an empty one, which ends below the state's
  * `appliedSeq`.
  */
-const appliedOf = (identity: Identity, state: StateStore) =>
+const appliedOf = (identity: StoreIdentity, state: StateStore) =>
   identity.isComplete ? state.appliedSeq : seq(0);
 
 /** Where a store keeps the entries that rule Tail has cut off its journal. */
 export const cutDirectoryOf = (directory: string): string => join(directory, 'cut');
 
-const journalPlace = ({ directory, options }: StoreParts): JournalPlace => ({
+const journalPaths = ({ directory, options }: FileStoreDeps): JournalPaths => ({
   directory: join(directory, 'journal'),
   cutDirectory: cutDirectoryOf(directory),
   options,
@@ -213,9 +213,9 @@ async function setJournalAside(directory: string, why: string): Promise<string> 
   const numbers = (await damagedJournalsIn(directory)).map((name) => Number(DAMAGED.exec(name)?.[1]));
   const aside = join(directory, `journal.damaged-${Math.max(0, ...numbers) + 1}`);
   const journal = join(directory, 'journal');
-  await madePrivateDirectory(journal);
-  await writeDurably(join(journal, 'reason.txt'), `${why}\n`);
+  await makePrivateDirectory(journal);
+  await writeFileDurably(join(journal, 'reason.txt'), `${why}\n`);
   await rename(journal, aside);
-  await syncDirectory(directory);
+  await fsyncDirectory(directory);
   return aside;
 }

@@ -14,7 +14,7 @@ const CHANGE_BYTES = 16 * 1024 * 1024;
 const DISK_BYTES_MIN = 1024 * 1024 * 1024;
 
 /** In bytes: the pages in use, and all pages of the file. */
-export type Sizes = Readonly<{ used: number; file: number }>;
+export type LmdbSizes = Readonly<{ used: number; file: number }>;
 
 export class FreeList {
   #isShrinking = false;
@@ -29,12 +29,12 @@ export class FreeList {
     return this.#isShrinking && diskFreeBytes >= DISK_BYTES_MIN;
   }
 
-  /** Call this after each transaction. `isListToBlame`: if it has extended the file, a short list may be the cause. */
-  written({ used, file }: Sizes, isListToBlame: boolean): void {
+  /** Call this after each transaction. `isListSuspect`: if it has extended the file, a short list may be the cause. */
+  written({ used, file }: LmdbSizes, isListSuspect: boolean): void {
     const wasShrinking = this.#isShrinking;
     const isExtended = file > this.#file;
     this.#file = file;
-    if (isExtended && isListToBlame) this.#shrinkMin *= 2;
+    if (isExtended && isListSuspect) this.#shrinkMin *= 2;
     this.#isShrinking = wasShrinking
       ? !isExtended && used < this.#extreme + CHANGE_BYTES
       : used <= this.#extreme - this.#shrinkMin;

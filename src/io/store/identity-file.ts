@@ -19,19 +19,19 @@ import {
   version,
   type StoreFormats,
 } from '../../core/pair/index.ts';
-import type { Identity } from '../../ports/index.ts';
-import { whyOf, writeDurably } from '../journal/index.ts';
-import { StoreFault, storeFaults } from './faults.ts';
+import type { StoreIdentity } from '../../ports/index.ts';
+import { storageErrorReason, writeFileDurably } from '../journal/index.ts';
+import { StoreError, storeErrors } from './faults.ts';
 
-const whole = z.int().nonnegative();
+const integer = z.int().nonnegative();
 const name = z.string().min(1);
-const stampSchema = z.strictObject({ epoch: whole.transform(epoch), seq: whole.transform(seq) });
+const stampSchema = z.strictObject({ epoch: integer.transform(epoch), seq: integer.transform(seq) });
 const storeIdSchema = name.transform(storeId);
 const recordSchema = z.strictObject({
   pairId: name.transform(pairId),
   lockId: name.transform(lockId),
-  version: whole.transform(version),
-  epoch: whole.transform(epoch),
+  version: integer.transform(version),
+  epoch: integer.transform(epoch),
   claimId: name.transform(claimId),
   holder: z.enum(['primary', 'secondary']),
   inSync: z.strictObject({
@@ -40,7 +40,7 @@ const recordSchema = z.strictObject({
   }),
   floor: z.record(name, stampSchema),
   forced: z.array(
-    z.strictObject({ by: z.string(), why: z.string(), at: z.string(), epoch: whole.transform(epoch) }),
+    z.strictObject({ by: z.string(), why: z.string(), at: z.string(), epoch: integer.transform(epoch) }),
   ),
 });
 const identitySchema = z.strictObject({
@@ -65,34 +65,34 @@ const isFirst = (uses: StoreFormats): boolean => covers(FIRST_FORMATS, uses);
 /** Durable when it fulfils. */
 export async function writeIdentity(
   directory: string,
-  identity: Identity,
+  identity: StoreIdentity,
   uses: StoreFormats,
 ): Promise<void> {
   const checksum = `${isFirst(uses) ? '' : GUARD}${checksumOf(identity)}`;
   const text = JSON.stringify({ identity, checksum }, null, 2);
-  await writeDurably(pathIn(directory), `${text}\n`);
+  await writeFileDurably(pathIn(directory), `${text}\n`);
 }
 
 /**
  * Rejects with `LS_STORE_IDENTITY` if the file is missing, was changed, or belongs to a store other than `expected`.
  */
-export async function readIdentity(directory: string, expected: string): Promise<Identity> {
+export async function readIdentity(directory: string, expected: string): Promise<StoreIdentity> {
   const read = await tryIdentity(directory);
-  if (typeof read === 'string') throw fault(directory, read);
-  if (read.storeId !== expected) throw fault(directory, `it belongs to store ${read.storeId}`);
+  if (typeof read === 'string') throw identityError(directory, read);
+  if (read.storeId !== expected) throw identityError(directory, `it belongs to store ${read.storeId}`);
   return read;
 }
 
 /** Returns the identity, or the reason why there is none that can be trusted. */
-export async function tryIdentity(directory: string): Promise<Identity | string> {
+export async function tryIdentity(directory: string): Promise<StoreIdentity | string> {
   try {
     const { identity, checksum } = fileSchema.parse(JSON.parse(await readFile(pathIn(directory), 'utf8')));
     if (checksumOf(identity) !== checksum.replace(GUARD, '')) return 'its checksum is wrong';
     return identitySchema.parse(identity);
   } catch (error) {
-    return error instanceof z.ZodError ? 'it has another format' : whyOf(error);
+    return error instanceof z.ZodError ? 'it has another format' : storageErrorReason(error);
   }
 }
 
-const fault = (directory: string, why: string): StoreFault =>
-  new StoreFault('LS_STORE_IDENTITY', storeFaults.LS_STORE_IDENTITY(pathIn(directory), why));
+const identityError = (directory: string, why: string): StoreError =>
+  new StoreError('LS_STORE_IDENTITY', storeErrors.LS_STORE_IDENTITY(pathIn(directory), why));

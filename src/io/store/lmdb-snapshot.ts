@@ -6,11 +6,11 @@
 import type { RootDatabase } from 'lmdb';
 import { ByteWriter } from '../../base/index.ts';
 import type { Seq } from '../../core/pair/index.ts';
-import { putPair } from '../../core/replication/index.ts';
+import { putKeyValue } from '../../core/replication/index.ts';
 import type { Snapshot } from '../../ports/index.ts';
-import { StoreFault, storeFaults } from './faults.ts';
-import { bytesIn, freeBytesIn } from './lmdb-space.ts';
-import { appliedSeqIn, FIRST_KEY, META_KEY, pairOf, type Pair } from './stored-key.ts';
+import { StoreError, storeErrors } from './faults.ts';
+import { usedBytesIn, freeBytesIn } from './lmdb-space.ts';
+import { appliedSeqIn, FIRST_KEY, META_KEY, decodeStored, type KeyValue } from './stored-key.ts';
 
 type Database = RootDatabase<Buffer, Buffer>;
 type ReadTransaction = ReturnType<Database['useReadTransaction']>;
@@ -21,10 +21,10 @@ type ReadTransaction = ReturnType<Database['useReadTransaction']>;
  */
 const CHUNK_SPARE = 32 * 1024;
 
-type SnapshotSurroundings = Readonly<{
+type LmdbSnapshotContext = Readonly<{
   closed: (self: LmdbSnapshot) => void;
   /** Makes the error to throw if the snapshot can't be read. */
-  fault: (error: unknown) => StoreFault;
+  toError: (error: unknown) => StoreError;
 }>;
 
 export class LmdbSnapshot implements Snapshot {
@@ -34,50 +34,50 @@ export class LmdbSnapshot implements Snapshot {
   readonly #database: Database;
   readonly #transaction: ReadTransaction;
   readonly #chunkBytes: number;
-  readonly #around: SnapshotSurroundings;
+  readonly #context: LmdbSnapshotContext;
   #isClosed = false;
   /** The last stored key that was returned. */
   #after: Buffer | null = null;
 
-  constructor(database: Database, chunkBytes: number, around: SnapshotSurroundings) {
+  constructor(database: Database, chunkBytes: number, context: LmdbSnapshotContext) {
     this.#database = database;
     this.#chunkBytes = chunkBytes;
-    this.#around = around;
+    this.#context = context;
     this.#transaction = database.useReadTransaction();
     this.appliedSeq = appliedSeqIn(database.get(META_KEY, { transaction: this.#transaction }));
-    this.bytes = bytesIn(database);
+    this.bytes = usedBytesIn(database);
     this.freeBefore = freeBytesIn(database);
   }
 
   next(): Buffer | null {
     // Null would mean that the snapshot is complete.
-    if (this.#isClosed) throw new StoreFault('LS_STORE_CLOSED', storeFaults.LS_STORE_CLOSED('a snapshot'));
+    if (this.#isClosed) throw new StoreError('LS_STORE_CLOSED', storeErrors.LS_STORE_CLOSED('a snapshot'));
     try {
       return this.#chunk();
     } catch (error) {
-      throw this.#around.fault(error);
+      throw this.#context.toError(error);
     }
   }
 
   #chunk(): Buffer | null {
     const chunk = new ByteWriter(this.#chunkBytes + CHUNK_SPARE);
     for (const stored of this.#rest()) {
-      const { key, value } = pairOf(stored);
-      putPair(chunk, key, value);
+      const { key, value } = decodeStored(stored);
+      putKeyValue(chunk, key, value);
       this.#after = stored.key;
       if (chunk.length >= this.#chunkBytes) break;
     }
-    return chunk.length === 0 ? null : chunk.taken();
+    return chunk.length === 0 ? null : chunk.take();
   }
 
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
     this.#transaction.done();
-    this.#around.closed(this);
+    this.#context.closed(this);
   }
 
-  *#rest(): Generator<Pair> {
+  *#rest(): Generator<KeyValue> {
     const after = this.#after;
     for (const pair of this.#database.getRange({
       start: after ?? FIRST_KEY,

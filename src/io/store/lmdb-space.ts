@@ -10,7 +10,7 @@ export const pageBytesOf = (stats: Stats): number => Number(stats['pageSize']);
 export const fileBytes = (stats: Stats): number => pageBytesOf(stats) * (Number(stats['lastPageNumber']) + 1);
 
 /** Size of the pages in use. */
-export const bytesIn = (database: RootDatabase<Buffer, Buffer>): number =>
+export const usedBytesIn = (database: RootDatabase<Buffer, Buffer>): number =>
   treeBytes({ ...database.getStats() });
 
 /**

@@ -13,23 +13,23 @@ import { join } from 'node:path';
 import { open, type RootDatabase } from 'lmdb';
 import { assert } from '../../base/index.ts';
 import type { Seq } from '../../core/pair/index.ts';
-import { pairsIn } from '../../core/replication/index.ts';
-import type { Change, Snapshot, StateStore } from '../../ports/index.ts';
-import { whyOf } from '../journal/index.ts';
+import { keyValuesIn } from '../../core/replication/index.ts';
+import type { StateChange, Snapshot, StateStore } from '../../ports/index.ts';
+import { storageErrorReason } from '../journal/index.ts';
 import { PRIVATE_DIRECTORY, PRIVATE_FILE } from '../system/index.ts';
-import { StoreFault, storeFaults } from './faults.ts';
+import { StoreError, storeErrors } from './faults.ts';
 import { FreeList, SHORT_FREE_LIST } from './free-list.ts';
 import { LmdbSnapshot } from './lmdb-snapshot.ts';
-import { bytesIn, diskFreeAt, fileBytes, freeBytesIn, pageBytesOf, treeBytes } from './lmdb-space.ts';
+import { usedBytesIn, diskFreeAt, fileBytes, freeBytesIn, pageBytesOf, treeBytes } from './lmdb-space.ts';
 import {
   appliedSeqIn,
   encodedSeq,
   inKeyOrder,
   META_KEY,
-  pairOf,
+  decodeStored,
   storedKey,
   storedValue,
-  type Pair,
+  type KeyValue,
 } from './stored-key.ts';
 
 type Database = RootDatabase<Buffer, Buffer>;
@@ -72,9 +72,9 @@ const FROM_WHAT_WAS_SYNCED = { safeRestore: true };
 export function openLmdbState(path: string, mappedBytesMax = MAPPED_BYTES_MAX): Promise<StateStore> {
   return Promise.resolve().then(() => {
     try {
-      return new LmdbState(path, opened(path), mappedBytesMax);
+      return new LmdbState(path, openPrivateDatabase(path), mappedBytesMax);
     } catch (error) {
-      throw stateFault(path, error);
+      throw stateError(path, error);
     }
   });
 }
@@ -83,7 +83,7 @@ export function openLmdbState(path: string, mappedBytesMax = MAPPED_BYTES_MAX): 
  * Opens the database and closes its files to other users, because LMDB creates files that the user's group
  * may read.
  */
-function opened(path: string, hasShortList = false): Database {
+function openPrivateDatabase(path: string, hasShortList = false): Database {
   mkdirSync(path, { recursive: true, mode: PRIVATE_DIRECTORY });
   const database = openDatabase(path, hasShortList);
   for (const name of ['data.mdb', 'lock.mdb']) {
@@ -140,7 +140,7 @@ class LmdbState implements StateStore {
     this.#mappedBytesMax = mappedBytesMax;
     this.#pageBytes = pageBytesOf({ ...database.getStats() });
     this.#database = database;
-    this.#usedBytes = bytesIn(database);
+    this.#usedBytes = usedBytesIn(database);
     this.#appliedSeq = appliedSeqIn(database.get(META_KEY));
   }
 
@@ -162,28 +162,28 @@ class LmdbState implements StateStore {
     const stored = storedKey(key);
     return this.#read(() => {
       const value = this.#database.get(stored);
-      return value === undefined ? null : this.#seen(pairOf({ key: stored, value })).value;
+      return value === undefined ? null : this.#countRead(decodeStored({ key: stored, value })).value;
     });
   }
 
-  range(from: Uint8Array, to: Uint8Array | null): Iterable<Pair> {
+  range(from: Uint8Array, to: Uint8Array | null): Iterable<KeyValue> {
     this.#assertOpen();
     const end = to === null ? {} : { end: storedKey(to) };
     const range = this.#read(() => this.#database.getRange({ start: storedKey(from), ...end }));
-    return this.#named(inKeyOrder(range));
+    return this.#withStoreErrors(inKeyOrder(range));
   }
 
-  last(from: Uint8Array, through: Uint8Array): Pair | null {
+  last(from: Uint8Array, through: Uint8Array): KeyValue | null {
     this.#assertOpen();
     const [start, end] = [storedKey(through), storedKey(from)];
     return this.#read(() => {
       for (const pair of this.#database.getRange({ start, end, reverse: true, inclusiveEnd: true, limit: 1 }))
-        return this.#seen(pairOf(pair));
+        return this.#countRead(decodeStored(pair));
       return null;
     });
   }
 
-  async checkpoint(changes: Iterable<Change>, appliedSeq: Seq): Promise<void> {
+  async checkpoint(changes: Iterable<StateChange>, appliedSeq: Seq): Promise<void> {
     assert(appliedSeq >= this.#appliedSeq, `a checkpoint at ${appliedSeq} after one at ${this.#appliedSeq}`);
     this.#assertOpen();
     const before = this.#usedBytes;
@@ -199,14 +199,14 @@ class LmdbState implements StateStore {
   snapshot(chunkBytes: number): Snapshot {
     const snapshot = new LmdbSnapshot(this.#database, chunkBytes, {
       closed: (it) => this.#snapshots.delete(it),
-      fault: (error) => stateFault(this.#path, error),
+      toError: (error) => stateError(this.#path, error),
     });
     this.#snapshots.add(snapshot);
     return snapshot;
   }
 
   async install(chunk: Uint8Array): Promise<void> {
-    await this.#write(pairsIn(chunk), null);
+    await this.#write(keyValuesIn(chunk), null);
   }
 
   async finishInstall(appliedSeq: Seq): Promise<void> {
@@ -226,10 +226,10 @@ class LmdbState implements StateStore {
    * Writes everything in one transaction. Synced when it fulfils, because LMDB's promises wait for that. Returns
    * roughly the size of the pages that were written.
    */
-  #write(changes: Iterable<Change>, appliedSeq: Seq | null): Promise<number> {
-    if (this.#isClosed) return Promise.reject(this.#closedFault());
+  #write(changes: Iterable<StateChange>, appliedSeq: Seq | null): Promise<number> {
+    if (this.#isClosed) return Promise.reject(this.#closedError());
     const written = this.#batch(changes, appliedSeq).catch((error: unknown) => {
-      throw stateFault(this.#path, error);
+      throw stateError(this.#path, error);
     });
     this.#writing = written;
     return written;
@@ -239,53 +239,53 @@ class LmdbState implements StateStore {
     try {
       return read();
     } catch (error) {
-      throw stateFault(this.#path, error);
+      throw stateError(this.#path, error);
     }
   }
 
-  #seen(pair: Pair): Pair {
+  #countRead(pair: KeyValue): KeyValue {
     this.#readBytes += pair.value.length;
     return pair;
   }
 
-  *#named(pairs: Iterable<Pair>): Generator<Pair> {
+  *#withStoreErrors(pairs: Iterable<KeyValue>): Generator<KeyValue> {
     try {
-      for (const pair of pairs) yield this.#seen(pair);
+      for (const pair of pairs) yield this.#countRead(pair);
     } catch (error) {
-      throw stateFault(this.#path, error);
+      throw stateError(this.#path, error);
     }
   }
 
   #assertOpen(): void {
-    if (this.#isClosed) throw this.#closedFault();
+    if (this.#isClosed) throw this.#closedError();
   }
 
-  #closedFault(): StoreFault {
-    return new StoreFault('LS_STORE_CLOSED', storeFaults.LS_STORE_CLOSED(this.#path));
+  #closedError(): StoreError {
+    return new StoreError('LS_STORE_CLOSED', storeErrors.LS_STORE_CLOSED(this.#path));
   }
 
-  async #batch(changes: Iterable<Change>, appliedSeq: Seq | null): Promise<number> {
+  async #batch(changes: Iterable<StateChange>, appliedSeq: Seq | null): Promise<number> {
     const stored = await storedPairs(changes);
     const mayBeShort = this.#freeList.mayBeShort(diskFreeAt(this.#path));
-    if (mayBeShort !== this.#hasShortList) await this.#openAgain(mayBeShort);
+    if (mayBeShort !== this.#hasShortList) await this.#reopen(mayBeShort);
     const parts = new Set<PromiseLike<boolean>>();
     // `batch` and not `transaction`: everything that is put within one call becomes one transaction, without
     // a callback from LMDB's thread.
-    const whole = this.#database.batch(() => {
+    const transaction = this.#database.batch(() => {
       for (const { key, value } of stored)
         parts.add(value === null ? this.#database.remove(key) : this.#database.put(key, value));
       if (appliedSeq !== null) parts.add(this.#database.put(META_KEY, encodedSeq(appliedSeq)));
     });
     // Each part may have a promise of its own. All of them succeed or fail with the transaction, and every
     // rejection must be handled.
-    await Promise.all([whole, ...parts]).catch(causeOfFailure);
+    await Promise.all([transaction, ...parts]).catch(causeOfFailure);
     // Later reads must see what was just written.
     this.#database.resetReadTxn();
     const stats = { ...this.#database.getStats() };
     this.#usedBytes = treeBytes(stats);
-    const isListToBlame = this.#hasShortList && this.#snapshots.size === 0;
-    this.#freeList.written({ used: this.#usedBytes, file: fileBytes(stats) }, isListToBlame);
-    if (mappedBytes() > this.#mappedBytesMax) await this.#openAgain(this.#hasShortList);
+    const isListSuspect = this.#hasShortList && this.#snapshots.size === 0;
+    this.#freeList.written({ used: this.#usedBytes, file: fileBytes(stats) }, isListSuspect);
+    if (mappedBytes() > this.#mappedBytesMax) await this.#reopen(this.#hasShortList);
     return stored.reduce((sum, { value }) => sum + CHANGE_PAGES * this.#pageBytes + (value?.length ?? 0), 0);
   }
 
@@ -294,7 +294,7 @@ class LmdbState implements StateStore {
    * meanwhile. LMDB's `close` waits only for the promises of writes, which have all been fulfilled by then.
    * Does nothing while a snapshot is open.
    */
-  async #openAgain(hasShortList: boolean): Promise<void> {
+  async #reopen(hasShortList: boolean): Promise<void> {
     await this.#database.flushed;
     await new Promise<void>((resolve, reject) => {
       setImmediate(() => {
@@ -302,7 +302,7 @@ class LmdbState implements StateStore {
         this.#hasShortList = hasShortList;
         this.#database
           .close()
-          .then(() => (this.#database = opened(this.#path, hasShortList)))
+          .then(() => (this.#database = openPrivateDatabase(this.#path, hasShortList)))
           .then(() => resolve(), reject);
       });
     });
@@ -311,7 +311,7 @@ class LmdbState implements StateStore {
 
 /** Converts the changes for LMDB. This may take long, so other work gets its turns in between. */
 async function storedPairs(
-  changes: Iterable<Change>,
+  changes: Iterable<StateChange>,
 ): Promise<readonly Readonly<{ key: Buffer; value: Buffer | null }>[]> {
   const pairs: { key: Buffer; value: Buffer | null }[] = [];
   let cost = 0;
@@ -341,7 +341,7 @@ async function causeOfFailure(error: unknown): Promise<never> {
 }
 
 /** If the disk takes only part of a write, LMDB reports an input/output error. */
-function stateFault(path: string, error: unknown): StoreFault {
-  const why = diskFreeAt(path) < FULL_BYTES ? `ENOSPC, ${whyOf(error)}` : whyOf(error);
-  return new StoreFault('LS_STORE_STATE', storeFaults.LS_STORE_STATE(path, why));
+function stateError(path: string, error: unknown): StoreError {
+  const why = diskFreeAt(path) < FULL_BYTES ? `ENOSPC, ${storageErrorReason(error)}` : storageErrorReason(error);
+  return new StoreError('LS_STORE_STATE', storeErrors.LS_STORE_STATE(path, why));
 }

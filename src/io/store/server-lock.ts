@@ -6,9 +6,9 @@
 import { constants } from 'node:fs';
 import { open, stat, type FileHandle } from 'node:fs/promises';
 import { join } from 'node:path';
-import { whyOf } from '../journal/index.ts';
+import { storageErrorReason } from '../journal/index.ts';
 import { fileLocks } from '../system/index.ts';
-import { StoreFault, storeFaults } from './faults.ts';
+import { StoreError, storeErrors } from './faults.ts';
 
 const BUSY = ['EAGAIN', 'EWOULDBLOCK', 'EACCES'];
 
@@ -30,15 +30,15 @@ export class ServerLock {
       fileLocks().flockSync(handle.fd, 'exnb');
       const [held, named] = [await handle.stat(), await stat(path)];
       if (held.ino !== named.ino || held.dev !== named.dev)
-        throw new StoreFault('LS_STORE_UNUSABLE', storeFaults.LS_STORE_UNUSABLE(path, 'it was replaced'));
+        throw new StoreError('LS_STORE_UNUSABLE', storeErrors.LS_STORE_UNUSABLE(path, 'it was replaced'));
       await handle.truncate(0);
       await handle.write(`${process.pid.toString()}\n`, 0);
       return new ServerLock(handle);
     } catch (error) {
       const pid = (await handle.readFile('utf8')).trim();
       await handle.close();
-      if (!BUSY.includes(whyOf(error))) throw error;
-      throw new StoreFault('LS_STORE_BUSY', storeFaults.LS_STORE_BUSY(root, pid === '' ? 'unknown' : pid));
+      if (!BUSY.includes(storageErrorReason(error))) throw error;
+      throw new StoreError('LS_STORE_BUSY', storeErrors.LS_STORE_BUSY(root, pid === '' ? 'unknown' : pid));
     }
   }
 

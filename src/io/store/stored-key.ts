@@ -15,7 +15,7 @@ import { crc32 } from 'node:zlib';
 import { assert, ByteReader, ByteWriter } from '../../base/index.ts';
 import { seq, type Seq } from '../../core/pair/index.ts';
 
-export type Pair = Readonly<{ key: Buffer; value: Buffer }>;
+export type KeyValue = Readonly<{ key: Buffer; value: Buffer }>;
 
 export const META_KEY = Buffer.from([0]);
 /** Sorts before every stored key of the state. */
@@ -25,7 +25,7 @@ const CRC_BYTES = 4;
 const META_BYTES = 8;
 
 /** The value of the meta entry. */
-export const encodedSeq = (value: Seq): Buffer => new ByteWriter(META_BYTES).u64(value).taken();
+export const encodedSeq = (value: Seq): Buffer => new ByteWriter(META_BYTES).u64(value).take();
 
 export function appliedSeqIn(meta: Buffer | undefined): Seq {
   if (meta === undefined) return seq(0);
@@ -41,10 +41,10 @@ export function storedKey(key: Uint8Array): Buffer {
 
 /** The value as it is stored. `stored`: the key as it is stored. */
 export function storedValue(key: Uint8Array, value: Uint8Array, stored: Buffer): Buffer {
-  const isWhole = key.length <= HEAD_BYTES;
-  const writer = new ByteWriter(CRC_BYTES + (isWhole ? 0 : 4 + key.length) + value.length).u32(0);
-  if (!isWhole) writer.bytes(key);
-  const bytes = writer.raw(value).taken();
+  const isShort = key.length <= HEAD_BYTES;
+  const writer = new ByteWriter(CRC_BYTES + (isShort ? 0 : 4 + key.length) + value.length).u32(0);
+  if (!isShort) writer.bytes(key);
+  const bytes = writer.raw(value).take();
   bytes.writeUInt32LE(crc32(bytes.subarray(CRC_BYTES), crc32(stored)), 0);
   return bytes;
 }
@@ -52,7 +52,7 @@ export function storedValue(key: Uint8Array, value: Uint8Array, stored: Buffer):
 const isLong = (stored: Buffer): boolean => stored.length > FIRST_KEY.length + HEAD_BYTES;
 
 /** Returns the original key and value. Throws if the disk returned something else. */
-export function pairOf(stored: Pair): Pair {
+export function decodeStored(stored: KeyValue): KeyValue {
   const value = stored.value.subarray(CRC_BYTES);
   if (stored.value.length < CRC_BYTES || crc32(value, crc32(stored.key)) !== stored.value.readUInt32LE(0))
     throw new Error(`the entry ${stored.key.toString('hex', 0, 32)} is corrupt`);
@@ -63,20 +63,20 @@ export function pairOf(stored: Pair): Pair {
 }
 
 /** Returns the original pairs, in the order of their keys. */
-export function* inKeyOrder(stored: Iterable<Pair>): Generator<Pair> {
-  let alike: Pair[] = [];
+export function* inKeyOrder(stored: Iterable<KeyValue>): Generator<KeyValue> {
+  let samePrefix: KeyValue[] = [];
   let head: Buffer | null = null;
   for (const pair of stored) {
     const its = isLong(pair.key) ? pair.key.subarray(0, FIRST_KEY.length + HEAD_BYTES) : null;
     if (head === null || its === null || !its.equals(head)) {
-      yield* sorted(alike);
-      alike = [];
+      yield* sorted(samePrefix);
+      samePrefix = [];
       head = its;
     }
-    if (its === null) yield pairOf(pair);
-    else alike.push(pairOf(pair));
+    if (its === null) yield decodeStored(pair);
+    else samePrefix.push(decodeStored(pair));
   }
-  yield* sorted(alike);
+  yield* sorted(samePrefix);
 }
 
-const sorted = (pairs: Pair[]): Pair[] => pairs.sort((a, b) => a.key.compare(b.key));
+const sorted = (pairs: KeyValue[]): KeyValue[] => pairs.sort((a, b) => a.key.compare(b.key));

@@ -8,11 +8,11 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import * as z from 'zod';
 import { covers, FIRST_FORMATS, type StoreFormats } from '../../core/pair/index.ts';
-import { whyOf, writeDurably } from '../journal/index.ts';
-import { StoreFault, storeFaults } from './faults.ts';
+import { storageErrorReason, writeFileDurably } from '../journal/index.ts';
+import { StoreError, storeErrors } from './faults.ts';
 
 /** The program that opens a store: its version, and the formats that it knows. */
-export type Program = Readonly<{ program: string; knows: StoreFormats }>;
+export type StoreProgram = Readonly<{ program: string; knows: StoreFormats }>;
 export type StoreVersion = Readonly<{ program: string; uses: StoreFormats }>;
 
 const FIRST: StoreVersion = {
@@ -31,21 +31,21 @@ const pathIn = (directory: string): string => join(directory, 'version.json');
 
 /** Durable when it fulfils. */
 export const writeVersion = (directory: string, version: StoreVersion): Promise<void> =>
-  writeDurably(pathIn(directory), `${JSON.stringify(version, null, 2)}\n`);
+  writeFileDurably(pathIn(directory), `${JSON.stringify(version, null, 2)}\n`);
 
 /** Rejects with `LS_STORE_NEWER` if the store uses formats that `knows` does not include. Changes nothing. */
 export async function readVersion(directory: string, knows: StoreFormats): Promise<StoreVersion> {
   const version = await stored(directory);
   if (covers(knows, version.uses)) return version;
-  throw new StoreFault('LS_STORE_NEWER', storeFaults.LS_STORE_NEWER(directory, version.program));
+  throw new StoreError('LS_STORE_NEWER', storeErrors.LS_STORE_NEWER(directory, version.program));
 }
 
 async function stored(directory: string): Promise<StoreVersion> {
   try {
     return versionSchema.parse(JSON.parse(await readFile(pathIn(directory), 'utf8')));
   } catch (error) {
-    const why = error instanceof z.ZodError ? 'it has another format' : whyOf(error);
+    const why = error instanceof z.ZodError ? 'it has another format' : storageErrorReason(error);
     if (why === 'ENOENT') return FIRST;
-    throw new StoreFault('LS_STORE_IDENTITY', storeFaults.LS_STORE_IDENTITY(pathIn(directory), why));
+    throw new StoreError('LS_STORE_IDENTITY', storeErrors.LS_STORE_IDENTITY(pathIn(directory), why));
   }
 }

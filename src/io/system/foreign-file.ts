@@ -11,7 +11,7 @@ const START_BYTES = 4096;
  * True if there is a file whose start `isOurs` does not recognise. An empty file, a terminal or a pipe has
  * nothing to lose.
  */
-export async function isForeign(path: string, isOurs: (start: string) => boolean): Promise<boolean> {
+export async function isForeignFile(path: string, isOurs: (start: string) => boolean): Promise<boolean> {
   const found = await stat(path).catch(() => null);
   if (found === null || !found.isFile() || found.size === 0) return false;
   const file = await open(path, 'r').catch(() => null);

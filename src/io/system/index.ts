@@ -3,14 +3,14 @@
  * this process.
  */
 export { nameSourcesOfUncaughtErrors, sourceAt, stackOf, withSources } from './bundle.ts';
-export { isForeign } from './foreign-file.ts';
-export { madeDirectory } from './made-directory.ts';
-export { closeToOthers, madePrivateDirectory, PRIVATE_DIRECTORY, PRIVATE_FILE } from './private-files.ts';
+export { isForeignFile } from './foreign-file.ts';
+export { mkdirRecursive } from './made-directory.ts';
+export { restrictToOwner, makePrivateDirectory, PRIVATE_DIRECTORY, PRIVATE_FILE } from './private-files.ts';
 export { openFiles } from './open-files.ts';
-export { forOwnPair, INSTANCE, ownInstance, ownPairVariables } from './own-pair.ts';
-export { writeSteadily } from './steady-file.ts';
+export { withOwnInstanceHints, INSTANCE_VARIABLE, ownInstance, instanceVariables } from './own-pair.ts';
+export { writeWithIncrementalSync } from './steady-file.ts';
 export { SystemClock } from './system-clock.ts';
 export { SystemRandom } from './system-random.ts';
 export { fileLocks } from './file-locks.ts';
-export { askForStopTime } from './stop-time.ts';
-export { warmsUp } from './warm-up.ts';
+export { extendSystemdTimeout } from './stop-time.ts';
+export { isWarmUpEnabled } from './warm-up.ts';

@@ -8,17 +8,17 @@ import { errorCode } from '../../base/index.ts';
  * Returns the topmost directory that was created; null if all existed. `mkdir` creates one directory. Rejects
  * as it does.
  */
-export async function madeDirectory(
+export async function mkdirRecursive(
   directory: string,
   mkdir: (path: string) => Promise<unknown>,
 ): Promise<string | null> {
   try {
-    return (await isMade(directory, mkdir)) ? directory : null;
+    return (await createIfMissing(directory, mkdir)) ? directory : null;
   } catch (error) {
     const above = directory.replace(/\/*[^/]+\/*$/, '');
     if (errorCode(error) !== 'ENOENT' || above === '' || above === directory) throw error;
-    const first = await madeDirectory(above, mkdir);
-    const isOwn = await isMade(directory, mkdir);
+    const first = await mkdirRecursive(above, mkdir);
+    const isOwn = await createIfMissing(directory, mkdir);
     return first ?? (isOwn ? directory : null);
   }
 }
@@ -27,7 +27,7 @@ export async function madeDirectory(
  * False if the directory existed. Another process may create it at the same moment, because the servers of a
  * pair and their helpers start together.
  */
-async function isMade(directory: string, mkdir: (path: string) => Promise<unknown>): Promise<boolean> {
+async function createIfMissing(directory: string, mkdir: (path: string) => Promise<unknown>): Promise<boolean> {
   try {
     await mkdir(directory);
     return true;

@@ -3,18 +3,18 @@
  * mean the first pair, so everything that such a process starts or suggests must name its pair. Source:
  * docs/PAIRS.md.
  */
-import { hintsFor } from '../../base/index.ts';
+import { addInstanceToHints } from '../../base/index.ts';
 
 /** The variable with the name of a further pair. Trigger scripts already get `LOCKSTEP_PAIR`, for any pair. */
-export const INSTANCE = 'LOCKSTEP_INSTANCE';
+export const INSTANCE_VARIABLE = 'LOCKSTEP_INSTANCE';
 
 /** Returns the name of this process's pair; undefined for the first pair. */
-export const ownInstance = (): string | undefined => process.env[INSTANCE];
+export const ownInstance = (): string | undefined => process.env[INSTANCE_VARIABLE];
 
 /** Returns the variables with which a program's `lockstep` commands reach the pair of this process. */
-export function ownPairVariables(): Readonly<Record<string, string>> {
+export function instanceVariables(): Readonly<Record<string, string>> {
   const name = ownInstance();
-  return name === undefined ? {} : { [INSTANCE]: name };
+  return name === undefined ? {} : { [INSTANCE_VARIABLE]: name };
 }
 
-export const forOwnPair = (text: string): string => hintsFor(ownInstance(), text);
+export const withOwnInstanceHints = (text: string): string => addInstanceToHints(ownInstance(), text);

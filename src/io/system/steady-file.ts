@@ -17,7 +17,7 @@ type Opened = Readonly<{
  * Writes a private file, and replaces an existing one. Durable when it fulfils, except for its name. Servers
  * pass their own `opened`.
  */
-export async function writeSteadily(
+export async function writeWithIncrementalSync(
   file: string,
   pieces: AsyncIterable<Uint8Array>,
   opened: (path: string, flags: string, mode: number) => Promise<Opened> = open,

@@ -5,7 +5,7 @@
 import { execFile } from 'node:child_process';
 
 /** `ms` counts from now on. Does nothing if systemd has not started this process. */
-export function askForStopTime(ms: number): void {
+export function extendSystemdTimeout(ms: number): void {
   if (process.env['NOTIFY_SOCKET'] === undefined) return;
   // A system without this program has no systemd either.
   execFile('systemd-notify', [`EXTEND_TIMEOUT_USEC=${Math.ceil(ms) * 1_000}`], () => undefined);

@@ -5,6 +5,6 @@ import type { Socket } from 'node:net';
  * Identifies a connection by both of its ends. A TLS server does not report which socket it was given, but
  * the sockets below and above TLS have the same ends.
  */
-export function endsOf({ remoteAddress, remotePort, localAddress, localPort }: Socket): string {
+export function connectionKey({ remoteAddress, remotePort, localAddress, localPort }: Socket): string {
   return `${remoteAddress ?? ''} ${remotePort ?? ''} ${localAddress ?? ''} ${localPort ?? ''}`;
 }

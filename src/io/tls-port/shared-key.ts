@@ -13,21 +13,21 @@ export type SharedKey = Readonly<{ use: 'backchannel' | 'admin' | 'witness'; nam
 /** A shared key works only with SHA-256, and a server that also has a certificate would choose another hash. */
 export const KEYED_CIPHER = 'TLS_AES_128_GCM_SHA256';
 
-export const keyOf = ({ use, secret }: SharedKey): Buffer =>
+export const derivePsk = ({ use, secret }: SharedKey): Buffer =>
   createHmac('sha256', secret).update(`lockstep tls ${use} 1`).digest();
-export const identityOf = ({ use, name }: SharedKey): string =>
+export const pskIdentity = ({ use, name }: SharedKey): string =>
   createHash('sha256').update(`${use} ${name}`).digest('hex');
 
 /** Options for a TLS server. `onUnknownKey` is called if a client names another key. */
 export function keyedServer(
   shared: SharedKey | readonly SharedKey[],
-  strange: (socket: object) => void = () => undefined,
+  onUnknownKey: (socket: object) => void = () => undefined,
 ): TlsOptions {
-  const keys = new Map([shared].flat().map((one) => [identityOf(one), keyOf(one)]));
+  const keys = new Map([shared].flat().map((one) => [pskIdentity(one), derivePsk(one)]));
   return {
     pskCallback: (socket, named) => {
       const key = keys.get(named);
-      if (key === undefined) strange(socket);
+      if (key === undefined) onUnknownKey(socket);
       return key ?? null;
     },
   };
@@ -38,7 +38,7 @@ export function keyedServer(
  * certificate it has.
  */
 export function keyedClient(shared: SharedKey): ConnectionOptions {
-  const [psk, identity] = [keyOf(shared), identityOf(shared)];
+  const [psk, identity] = [derivePsk(shared), pskIdentity(shared)];
   return {
     pskCallback: () => ({ psk, identity }),
     minVersion: 'TLSv1.3',
@@ -54,7 +54,7 @@ export function keyedClient(shared: SharedKey): ConnectionOptions {
 }
 
 /** Compares secrets in constant time, so that the duration doesn't show how much of a guess was right. */
-export function isSameText(a: string, b: string): boolean {
+export function isSameSecret(a: string, b: string): boolean {
   const [left, right] = [Buffer.from(a), Buffer.from(b)];
   return left.length === right.length && timingSafeEqual(left, right);
 }

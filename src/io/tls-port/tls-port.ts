@@ -13,15 +13,15 @@ import {
   type Server as TlsServer,
   type TlsOptions,
 } from 'node:tls';
-import { endsOf } from './ends.ts';
+import { connectionKey } from './ends.ts';
 
 const HANDSHAKE = 22;
 /** Timeout for the first byte, and again for the handshake. */
-const SILENT_MS_MAX = 10_000;
+const HANDSHAKE_TIMEOUT_MS = 10_000;
 
 export const isSecure = (socket: Duplex): boolean => socket instanceof TLSSocket;
 
-export type TlsPortParts = Readonly<{
+export type TlsPortDeps = Readonly<{
   options: TlsOptions;
   /**
    * For clients that do not know the pair's secret. A new value applies to later connections. Null if there
@@ -42,16 +42,16 @@ export type TlsPortEvents = Readonly<{
 export class TlsPort {
   readonly #take: (socket: Socket) => void;
   readonly #secure: TlsServer;
-  readonly #certificate: TlsPortParts['certificate'];
+  readonly #certificate: TlsPortDeps['certificate'];
   #presented: SecureContextOptions | null;
   /** Connections with a handshake in progress, by their ends. */
-  readonly #greeting = new Map<string, Socket>();
+  readonly #handshaking = new Map<string, Socket>();
   /** Connections that the HTTP server has not received yet. */
   readonly #early = new Set<Socket>();
   readonly #carriers = new WeakMap<Duplex, Socket>();
 
   /** `server`: must be new and not listening yet. */
-  constructor(server: Server, { options, certificate, failed }: TlsPortParts) {
+  constructor(server: Server, { options, certificate, failed }: TlsPortDeps) {
     const [take] = server.listeners('connection');
     this.#take = (socket) => {
       this.#early.delete(socket);
@@ -60,9 +60,9 @@ export class TlsPort {
     this.#certificate = certificate;
     this.#presented = certificate();
     // Clients show no certificates here, so Node need not parse its list of authorities.
-    this.#secure = createServer({ handshakeTimeout: SILENT_MS_MAX, ca: [], ...this.#presented, ...options });
+    this.#secure = createServer({ handshakeTimeout: HANDSHAKE_TIMEOUT_MS, ca: [], ...this.#presented, ...options });
     this.#secure.on('secureConnection', (secured) => {
-      const carrier = this.#greeted(secured);
+      const carrier = this.#finishHandshake(secured);
       // Without addresses, the connection is already gone.
       if (carrier === null) return void secured.destroy();
       this.#early.delete(carrier);
@@ -70,14 +70,14 @@ export class TlsPort {
       this.#take(secured);
     });
     this.#secure.on('tlsClientError', (error: Error & { code?: string }, secured) => {
-      const carrier = this.#greeted(secured);
+      const carrier = this.#finishHandshake(secured);
       if (carrier === null) return;
       failed(carrier, error, secured);
       // After other errors, the connection ends on its own once the client has been told the reason.
       if (error.code === 'ERR_TLS_HANDSHAKE_TIMEOUT') carrier.destroy();
     });
     server.removeAllListeners('connection');
-    server.on('connection', (socket: Socket) => this.#sort(socket));
+    server.on('connection', (socket: Socket) => this.#detectTls(socket));
   }
 
   /** The connection at the port itself, which carries this one. Without TLS, both are the same. */
@@ -90,28 +90,28 @@ export class TlsPort {
     for (const socket of this.#early) socket.destroy();
   }
 
-  #sort(socket: Socket): void {
+  #detectTls(socket: Socket): void {
     const silent = (): void => void socket.destroy();
     this.#early.add(socket);
     socket.once('close', () => this.#early.delete(socket));
     socket.on('error', () => undefined);
-    socket.setTimeout(SILENT_MS_MAX, silent);
+    socket.setTimeout(HANDSHAKE_TIMEOUT_MS, silent);
     socket.once('readable', () => {
       socket.setTimeout(0);
       socket.off('timeout', silent);
       const first = socket.read(1) as Buffer | null; // no encoding is set
       if (first === null) return void socket.destroy();
       socket.unshift(first);
-      if (first[0] === HANDSHAKE) this.#greet(socket);
+      if (first[0] === HANDSHAKE) this.#startHandshake(socket);
       else this.#take(socket);
     });
   }
 
-  #greet(socket: Socket): void {
-    const ends = endsOf(socket);
-    this.#greeting.set(ends, socket);
+  #startHandshake(socket: Socket): void {
+    const key = connectionKey(socket);
+    this.#handshaking.set(key, socket);
     socket.once('close', () => {
-      if (this.#greeting.get(ends) === socket) this.#greeting.delete(ends);
+      if (this.#handshaking.get(key) === socket) this.#handshaking.delete(key);
     });
     const certificate = this.#certificate();
     if (certificate !== null && certificate !== this.#presented) this.#secure.setSecureContext(certificate);
@@ -120,10 +120,10 @@ export class TlsPort {
     this.#secure.emit('connection', socket);
   }
 
-  #greeted(secured: TLSSocket): Socket | null {
-    const ends = endsOf(secured);
-    const socket = this.#greeting.get(ends) ?? null;
-    this.#greeting.delete(ends);
+  #finishHandshake(secured: TLSSocket): Socket | null {
+    const key = connectionKey(secured);
+    const socket = this.#handshaking.get(key) ?? null;
+    this.#handshaking.delete(key);
     return socket;
   }
 }

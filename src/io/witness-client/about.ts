@@ -5,11 +5,11 @@
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { hostname } from 'node:os';
-import { isShape, isText, isWhole, type ServerName, type ShareReading } from '../../core/pair/index.ts';
-import { readAnswer } from '../../core/witness/index.ts';
+import { isJsonObject, isNonEmptyString, isNonNegativeInteger, type ServerName, type ShareReading } from '../../core/pair/index.ts';
+import { parseWitnessResponse } from '../../core/witness/index.ts';
 import type { WitnessAccess } from './access.ts';
 import { WitnessConnection } from './connection.ts';
-import { WitnessFault, type WitnessFaultCode } from './faults.ts';
+import { WitnessError, type WitnessErrorCode } from './faults.ts';
 
 export type PairSummary = Readonly<{
   name: string;
@@ -25,7 +25,7 @@ export type PairSummary = Readonly<{
   unwritable?: string;
 }>;
 
-export type WitnessAbout = Readonly<{
+export type WitnessInfo = Readonly<{
   /** Identifies the witness's directory. If two servers get different IDs, they are using different witnesses. */
   id: string;
   release: string;
@@ -38,31 +38,31 @@ export type WitnessAbout = Readonly<{
   pair: PairSummary;
 }>;
 
-export type WitnessAsked = Readonly<
-  | ({ kind: 'answered'; roundTripMs: number } & WitnessAbout)
+export type WitnessInfoResult = Readonly<
+  | ({ kind: 'answered'; roundTripMs: number } & WitnessInfo)
   /** `refused`: the witness does not know the pair, or has another key. */
-  | { kind: 'refused' | 'unreachable'; code: WitnessFaultCode; why: string }
+  | { kind: 'refused' | 'unreachable'; code: WitnessErrorCode; why: string }
 >;
 
 /** `measures`: the witness also writes to its disk, to measure it. */
-export async function askWitness(
+export async function requestWitnessInfo(
   access: WitnessAccess,
   { timeoutMs, measures }: Readonly<{ timeoutMs: number; measures: boolean }>,
-): Promise<WitnessAsked> {
+): Promise<WitnessInfoResult> {
   const connection = new WitnessConnection(access);
-  const bound = setTimeout(() => connection.close(), timeoutMs);
+  const timeout = setTimeout(() => connection.close(), timeoutMs);
   try {
-    const about = await connection.ask({ type: 'about', measures }, readAbout);
+    const about = await connection.request({ type: 'about', measures }, readInfo);
     // The first answer also waited for the handshake and the disk.
-    const asked = performance.now();
-    await connection.ask({ type: 'about', measures: false }, readAbout);
-    return { kind: 'answered', roundTripMs: performance.now() - asked, ...about };
+    const sentAt = performance.now();
+    await connection.request({ type: 'about', measures: false }, readInfo);
+    return { kind: 'answered', roundTripMs: performance.now() - sentAt, ...about };
   } catch (error) {
-    if (!(error instanceof WitnessFault)) throw error;
+    if (!(error instanceof WitnessError)) throw error;
     const { code, message: why } = error;
     return { kind: code === 'LS_WITNESS_REFUSED' ? 'refused' : 'unreachable', code, why };
   } finally {
-    clearTimeout(bound);
+    clearTimeout(timeout);
     connection.close();
   }
 }
@@ -81,19 +81,19 @@ export function machineId(): string {
 }
 
 export function readSummary(value: unknown): PairSummary | null {
-  if (!isShape(value)) return null;
+  if (!isJsonObject(value)) return null;
   const { name, askedAt } = value;
-  const read = readAnswer({ ...value, type: 'read' });
-  if (!isText(name) || read?.type !== 'read') return null;
+  const read = parseWitnessResponse({ ...value, type: 'read' });
+  if (!isNonEmptyString(name) || read?.type !== 'read') return null;
   const { type: _, ...found } = read;
-  return { name, ...found, askedAt: isWhole(askedAt) ? askedAt : null };
+  return { name, ...found, askedAt: isNonNegativeInteger(askedAt) ? askedAt : null };
 }
 
-function readAbout(value: unknown): WitnessAbout | null {
-  if (!isShape(value)) return null;
+function readInfo(value: unknown): WitnessInfo | null {
+  if (!isJsonObject(value)) return null;
   const { id, release, knows, machine, storeMs, freeBytes } = value;
   const pair = readSummary(value['pair']);
-  if (!isText(id) || !isText(release) || !isWhole(knows) || !isText(machine) || pair === null) return null;
+  if (!isNonEmptyString(id) || !isNonEmptyString(release) || !isNonNegativeInteger(knows) || !isNonEmptyString(machine) || pair === null) return null;
   const amount = (one: unknown): number | null => (typeof one === 'number' ? one : null);
   return { id, release, knows, machine, storeMs: amount(storeMs), freeBytes: amount(freeBytes), pair };
 }

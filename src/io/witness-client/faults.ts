@@ -1,7 +1,7 @@
 /** Defines the errors of a witness and of the connection to it. The manual explains each code. */
-import { CodedFault } from '../../base/index.ts';
+import { CodedError } from '../../base/index.ts';
 
-export const witnessFaults = {
+export const witnessErrors = {
   // On a server. These continue a sentence.
   LS_WITNESS_UNREACHABLE: (at: string, why: string) =>
     `the witness at ${at} can't be reached (${why}). Start lockstep-witness there, or fix the network to it`,
@@ -44,8 +44,8 @@ export const witnessFaults = {
     `Both copies of the record of ${pair} in ${directory} are damaged. Check the disk. Then remove the pair and add it again while both of its servers are running, or use force-active.`,
 } as const;
 
-export type WitnessFaultCode = keyof typeof witnessFaults;
+export type WitnessErrorCode = keyof typeof witnessErrors;
 
-export class WitnessFault extends CodedFault<WitnessFaultCode> {
+export class WitnessError extends CodedError<WitnessErrorCode> {
   override name = 'WitnessFault';
 }

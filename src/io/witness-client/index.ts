@@ -3,14 +3,14 @@
  * witness's status. The witness itself is in `io/witness`.
  */
 export {
-  askWitness,
+  requestWitnessInfo,
   machineId,
   readSummary,
   type PairSummary,
-  type WitnessAbout,
-  type WitnessAsked,
+  type WitnessInfo,
+  type WitnessInfoResult,
 } from './about.ts';
 export { sharedKeyOf, witnessKey, witnessText, type WitnessAccess } from './access.ts';
 export { WitnessConnection } from './connection.ts';
-export { WitnessFault, witnessFaults, type WitnessFaultCode } from './faults.ts';
+export { WitnessError, witnessErrors, type WitnessErrorCode } from './faults.ts';
 export { jsonIn, lineOf, LineReader, LINE_BYTES_MAX } from './lines.ts';

@@ -5,40 +5,40 @@
  */
 import type { TLSSocket } from 'node:tls';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import type { RareWarnings } from '../../base/index.ts';
-import { isShape } from '../../core/pair/index.ts';
-import { readQuestion } from '../../core/witness/index.ts';
-import { lineOf, LineReader, witnessFaults, type WitnessAbout } from '../witness-client/index.ts';
-import type { KeptPair } from './kept-pair.ts';
+import type { ThrottledWarnings } from '../../base/index.ts';
+import { isJsonObject } from '../../core/pair/index.ts';
+import { parseWitnessRequest } from '../../core/witness/index.ts';
+import { lineOf, LineReader, witnessErrors, type WitnessInfo } from '../witness-client/index.ts';
+import type { HostedPair } from './kept-pair.ts';
 
 /** Two keepers, their dead predecessors, and some commands. */
-export const CALLERS_MAX = 8;
+export const PAIR_CONNECTIONS_MAX = 8;
 
-export type CallerSurroundings = Readonly<{
+export type PairConnectionsContext = Readonly<{
   release: string;
-  about: (pair: KeptPair, measures: boolean) => Promise<WitnessAbout>;
-  warnings: RareWarnings;
+  about: (pair: HostedPair, measures: boolean) => Promise<WitnessInfo>;
+  warnings: ThrottledWarnings;
 }>;
 
-export class Callers {
-  readonly pair: KeptPair;
-  readonly #surroundings: CallerSurroundings;
+export class PairConnections {
+  readonly pair: HostedPair;
+  readonly #context: PairConnectionsContext;
   /** Connections by number. The one that has been idle longest comes first. */
   readonly #sockets = new Map<number, TLSSocket>();
   #connections = 0;
 
-  constructor(pair: KeptPair, surroundings: CallerSurroundings) {
+  constructor(pair: HostedPair, context: PairConnectionsContext) {
     this.pair = pair;
-    this.#surroundings = surroundings;
+    this.#context = context;
   }
 
   take(socket: TLSSocket): void {
     this.#connections += 1;
     const connection = this.#connections;
-    if (this.#sockets.size >= CALLERS_MAX) this.#makeWay();
+    if (this.#sockets.size >= PAIR_CONNECTIONS_MAX) this.#evict();
     this.#sockets.set(connection, socket);
     socket.once('close', () => this.#end(connection));
-    void this.#converse(connection, socket)
+    void this.#serve(connection, socket)
       .catch(() => undefined)
       .then(() => this.#end(connection));
   }
@@ -55,15 +55,15 @@ export class Callers {
     this.pair.closed(connection);
   }
 
-  #makeWay(): void {
+  #evict(): void {
     const [connection, socket] = [...this.#sockets].find(([one]) => !this.pair.isHolder(one)) ?? [];
     if (connection === undefined) return;
     const code = 'LS_WITNESS_CROWDED';
-    this.#surroundings.warnings.warn(code, witnessFaults[code](socket?.remoteAddress ?? ''));
+    this.#context.warnings.warn(code, witnessErrors[code](socket?.remoteAddress ?? ''));
     this.#end(connection);
   }
 
-  async #converse(connection: number, socket: TLSSocket): Promise<void> {
+  async #serve(connection: number, socket: TLSSocket): Promise<void> {
     const from = socket.remoteAddress ?? '';
     const lines = new LineReader();
     // The cast is safe, because no encoding is set.
@@ -71,33 +71,33 @@ export class Callers {
       for (const value of lines.values(chunk)) {
         if (!this.#sockets.delete(connection)) return;
         this.#sockets.set(connection, socket);
-        const answer = await this.#answer(connection, value);
+        const response = await this.#handle(connection, value);
         if (!this.#sockets.has(connection)) return;
-        if (answer === null) {
+        if (response === null) {
           const code = 'LS_WITNESS_BAD_LINE';
-          return this.#surroundings.warnings.warn(code, witnessFaults[code](from, this.pair.entry.name));
+          return this.#context.warnings.warn(code, witnessErrors[code](from, this.pair.entry.name));
         }
-        await new Promise((written) => socket.write(lineOf(answer), written));
+        await new Promise((written) => socket.write(lineOf(response), written));
         await nextTurn();
       }
   }
 
   /** Null if the connection must end. */
-  async #answer(connection: number, value: unknown): Promise<object | null> {
-    const { about, release } = this.#surroundings;
-    if (!isShape(value)) return null;
+  async #handle(connection: number, value: unknown): Promise<object | null> {
+    const { about, release } = this.#context;
+    if (!isJsonObject(value)) return null;
     if (value['type'] === 'about') return about(this.pair, value['measures'] === true);
-    const question = readQuestion(value);
-    if (question === 'unknown')
+    const request = parseWitnessRequest(value);
+    if (request === 'unknown')
       return {
         type: 'failed',
-        why: witnessFaults.LS_WITNESS_QUESTION(String(value['type']).slice(0, 64), release),
+        why: witnessErrors.LS_WITNESS_QUESTION(String(value['type']).slice(0, 64), release),
       };
     // The key decides which pair this is. A hello can't name another.
-    if (question === null || (question.type === 'hello' && question.pair !== this.pair.entry.name))
+    if (request === null || (request.type === 'hello' && request.pair !== this.pair.entry.name))
       return null;
-    const { answer, ends } = await this.pair.ask(connection, question);
-    for (const former of ends) this.#end(former);
-    return answer;
+    const { response, ends } = await this.pair.handle(connection, request);
+    for (const previous of ends) this.#end(previous);
+    return response;
   }
 }

@@ -3,12 +3,12 @@
  * share. `core/witness` makes its decisions. It needs no add-on. Servers reach it through `io/witness-client`.
  */
 export {
-  askWitness,
+  requestWitnessInfo,
   machineId,
-  WitnessFault,
+  WitnessError,
   witnessKey,
   type PairSummary,
 } from '../witness-client/index.ts';
 export { PAIRS_MAX } from './directory.ts';
-export { addPair, listPairs, removePair, type PairList } from './pairs.ts';
+export { addHostedPair, listHostedPairs, removeHostedPair, type PairList } from './pairs.ts';
 export { startWitness, type RunningWitness, type WitnessSettings } from './witness.ts';

@@ -7,29 +7,29 @@ import type { Log } from '../../base/index.ts';
 import {
   holderOf,
   readingOf,
-  startedWith,
+  initialWitnessState,
   stepWitness,
-  type Answer,
-  type Question,
-  type Stored,
+  type WitnessResponse,
+  type WitnessRequest,
+  type StoredPairState,
   type WitnessInput,
   type WitnessState,
   type WitnessStep,
 } from '../../core/witness/index.ts';
-import { witnessFaults, type PairSummary } from '../witness-client/index.ts';
-import { whyOf, type PairEntry } from './directory.ts';
+import { witnessErrors, type PairSummary } from '../witness-client/index.ts';
+import { describeFsError, type PairEntry } from './directory.ts';
 import { PairCopies, type Loaded } from './pair-copies.ts';
 
-export type PairSurroundings = Readonly<{
+export type HostedPairContext = Readonly<{
   /** Running time of the witness in milliseconds, excluding times when it was frozen. */
-  lived: () => number;
+  uptime: () => number;
   log: Log;
 }>;
 
-export class KeptPair {
+export class HostedPair {
   entry: PairEntry;
   readonly #copies: PairCopies;
-  readonly #lived: () => number;
+  readonly #uptime: () => number;
   readonly #log: Log;
   #state: WitnessState;
   #askedAt: number | null;
@@ -39,20 +39,20 @@ export class KeptPair {
   #failure: string | null = null;
   #work: Promise<unknown> = Promise.resolve();
   #waiting = 0;
-  #isOver = false;
+  #isStopped = false;
 
-  private constructor(entry: PairEntry, copies: PairCopies, loaded: Loaded, surroundings: PairSurroundings) {
+  private constructor(entry: PairEntry, copies: PairCopies, loaded: Loaded, context: HostedPairContext) {
     this.entry = entry;
     this.#copies = copies;
-    this.#lived = surroundings.lived;
-    this.#log = surroundings.log;
-    this.#state = startedWith(loaded.copy.stored, loaded.isSettled);
+    this.#uptime = context.uptime;
+    this.#log = context.log;
+    this.#state = initialWitnessState(loaded.copy.stored, loaded.isSettled);
     this.#askedAt = loaded.copy.askedAt;
-    this.#counted = this.#lived();
+    this.#counted = this.#uptime();
   }
 
-  static async load(entry: PairEntry, home: string, surroundings: PairSurroundings): Promise<KeptPair> {
-    const { log } = surroundings;
+  static async load(entry: PairEntry, home: string, context: HostedPairContext): Promise<HostedPair> {
+    const { log } = context;
     const copies = new PairCopies(home);
     const loaded = await copies.load();
     // The next write replaces a damaged copy. An operator may still want to read it.
@@ -60,26 +60,26 @@ export class KeptPair {
     const [bad, ...more] = loaded.bad;
     if (loaded.copy.stored.record === 'damaged') {
       const code = 'LS_WITNESS_DAMAGED';
-      log.say({ level: 'error', code, text: witnessFaults[code](entry.name, home) });
+      log.write({ level: 'error', code, text: witnessErrors[code](entry.name, home) });
     } else if (bad !== undefined && more.length === 0)
-      log.say({ level: 'warn', code: 'LS_WITNESS_COPY', text: witnessFaults.LS_WITNESS_COPY(bad) });
-    return new KeptPair(entry, copies, loaded, surroundings);
+      log.write({ level: 'warn', code: 'LS_WITNESS_COPY', text: witnessErrors.LS_WITNESS_COPY(bad) });
+    return new HostedPair(entry, copies, loaded, context);
   }
 
-  async ask(connection: number, question: Question): Promise<Pick<WitnessStep, 'answer' | 'ends'>> {
+  async handle(connection: number, request: WitnessRequest): Promise<Pick<WitnessStep, 'response' | 'ends'>> {
     this.#askedAt = Date.now();
-    const { answer, ends } = await this.#inTurn({ type: 'asked', connection, question });
-    return { answer: answer?.type === 'read' ? { ...answer, ...(await this.#obstacle()) } : answer, ends };
+    const { response, ends } = await this.#serialised({ type: 'asked', connection, request });
+    return { response: response?.type === 'read' ? { ...response, ...(await this.#writeFailure()) } : response, ends };
   }
 
   closed(connection: number): void {
-    void this.#inTurn({ type: 'closed', connection });
+    void this.#serialised({ type: 'closed', connection });
   }
 
   /** Advances the time for a pair that sends no requests. */
   tick(): void {
     const isIdle = this.#state.kept.hold === null && this.#state.dueMs === null;
-    if (this.#waiting === 0 && !isIdle) void this.#inTurn({ type: 'passed', ms: 0 });
+    if (this.#waiting === 0 && !isIdle) void this.#serialised({ type: 'passed', ms: 0 });
   }
 
   /** True if the keeper on this connection has the lock. */
@@ -89,8 +89,8 @@ export class KeptPair {
   }
 
   async summary(): Promise<PairSummary> {
-    const obstacle = await this.#obstacle();
-    return { ...summaryOf(this.entry.name, this.#state, this.#askedAt), ...obstacle };
+    const writeFailure = await this.#writeFailure();
+    return { ...summaryOf(this.entry.name, this.#state, this.#askedAt), ...writeFailure };
   }
 
   /** Null if the test write fails. */
@@ -103,7 +103,7 @@ export class KeptPair {
    * keeper can resume it after a restart.
    */
   async close(stores: boolean): Promise<void> {
-    this.#isOver = true;
+    this.#isStopped = true;
     await this.#work;
     if (stores && this.#state.dueMs !== null) await this.#store(this.#state.kept);
   }
@@ -115,42 +115,42 @@ export class KeptPair {
     return result;
   }
 
-  #inTurn(input: WitnessInput): Promise<Pick<WitnessStep, 'answer' | 'ends'>> {
+  #serialised(input: WitnessInput): Promise<Pick<WitnessStep, 'response' | 'ends'>> {
     return this.#queued(async () => {
-      if (this.#isOver) return { answer: null, ends: [] };
+      if (this.#isStopped) return { response: null, ends: [] };
       const before = this.#counted;
-      this.#counted = this.#lived();
+      this.#counted = this.#uptime();
       await this.#step({ type: 'passed', ms: this.#counted - before });
       return this.#step(input);
     });
   }
 
-  async #step(input: WitnessInput): Promise<Pick<WitnessStep, 'answer' | 'ends'>> {
-    const { state, answer, store, ends } = stepWitness(this.#state, input);
+  async #step(input: WitnessInput): Promise<Pick<WitnessStep, 'response' | 'ends'>> {
+    const { state, response, store, ends } = stepWitness(this.#state, input);
     if (store !== null) {
       const why = await this.#store(store.stored);
       // Heartbeats were waiting for the disk, so this time does not count against the hold.
-      this.#counted = this.#lived();
+      this.#counted = this.#uptime();
       if (why !== null) {
         this.#state = store.otherwise;
-        return { answer: answer === null ? null : { type: 'failed', why }, ends };
+        return { response: response === null ? null : { type: 'failed', why }, ends };
       }
     }
-    this.#report(state, answer);
+    this.#report(state, response);
     this.#state = state;
-    return { answer, ends };
+    return { response, ends };
   }
 
   /** Returns why it failed; null if it succeeded. */
-  async #store(stored: Stored): Promise<string | null> {
+  async #store(stored: StoredPairState): Promise<string | null> {
     const before = this.#failure;
     this.#failure = await this.#copies.store(stored, this.#askedAt).then(
       () => null,
       (error: unknown) => this.#diskText(error),
     );
-    if (this.#failure === null && before !== null) this.#say('the witness can write again');
+    if (this.#failure === null && before !== null) this.#logInfo('the witness can write again');
     if (this.#failure !== null && this.#failure !== before)
-      this.#log.say({
+      this.#log.write({
         level: 'error',
         code: 'LS_WITNESS_DISK',
         text: `${this.entry.name}: ${this.#failure}`,
@@ -158,7 +158,7 @@ export class KeptPair {
     return this.#failure;
   }
 
-  async #obstacle(): Promise<Pick<PairSummary, 'unwritable'>> {
+  async #writeFailure(): Promise<Pick<PairSummary, 'unwritable'>> {
     if (this.#failure !== null) return { unwritable: this.#failure };
     return this.#copies.checkWritable().then(
       () => ({}),
@@ -167,22 +167,22 @@ export class KeptPair {
   }
 
   #diskText(error: unknown): string {
-    return witnessFaults.LS_WITNESS_DISK(this.#copies.home, whyOf(error));
+    return witnessErrors.LS_WITNESS_DISK(this.#copies.home, describeFsError(error));
   }
 
-  #report(next: WitnessState, answer: Answer | null): void {
+  #report(next: WitnessState, response: WitnessResponse | null): void {
     const [before, after] = [holderOf(this.#state), holderOf(next)];
     if (before !== after)
-      this.#say(after === null ? `the ${before ?? ''} no longer has the lock` : `the ${after} has the lock`);
-    if (answer?.type !== 'written') return;
-    const { holder, epoch, inSync } = answer.record;
-    this.#say(
+      this.#logInfo(after === null ? `the ${before ?? ''} no longer has the lock` : `the ${after} has the lock`);
+    if (response?.type !== 'written') return;
+    const { holder, epoch, inSync } = response.record;
+    this.#logInfo(
       `the ${holder} is active in epoch ${epoch}; in sync: ${Object.keys(inSync).sort().join(' and ')}`,
     );
   }
 
-  #say(text: string): void {
-    this.#log.say({ level: 'info', text: `${this.entry.name}: ${text}` });
+  #logInfo(text: string): void {
+    this.#log.write({ level: 'info', text: `${this.entry.name}: ${text}` });
   }
 }
 

@@ -10,8 +10,8 @@ import { connect, createServer, type Socket } from 'node:net';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { errorCode, nullIfMissing } from '../../base/index.ts';
-import { WitnessFault, witnessFaults } from '../witness-client/index.ts';
-import { giveToOwner } from './directory.ts';
+import { WitnessError, witnessErrors } from '../witness-client/index.ts';
+import { chownToOwner } from './directory.ts';
 
 const SOCKET = /^running-[0-9a-f]+\.sock$/;
 
@@ -21,14 +21,14 @@ function socketPath(directory: string, opened: FileHandle, name: string): string
   return join(existsSync(short) ? short : directory, name);
 }
 
-/** Returns the function that releases the directory. `called` gets each connection to the socket. */
-export async function takeDirectory(
+/** Returns the function that releases the directory. `onConnection` gets each connection to the socket. */
+export async function lockWitnessDirectory(
   directory: string,
-  called: (socket: Socket) => void,
+  onConnection: (socket: Socket) => void,
 ): Promise<() => Promise<void>> {
   const own = `running-${randomBytes(6).toString('hex')}.sock`;
   const opened = await open(directory, 'r');
-  const server = createServer((socket) => called(socket.on('error', () => undefined)));
+  const server = createServer((socket) => onConnection(socket.on('error', () => undefined)));
   const release = async (): Promise<void> => {
     // This removes the socket file, by a path that needs the open directory.
     server.close();
@@ -36,13 +36,13 @@ export async function takeDirectory(
   };
   try {
     await once(server.listen(socketPath(directory, opened, own)), 'listening');
-    await giveToOwner(directory, [join(directory, own)]);
+    await chownToOwner(directory, [join(directory, own)]);
     const others = (await socketsIn(directory)).filter((name) => name !== own);
-    const running = await firstAnswering(directory, others);
+    const running = await firstListening(directory, others);
     running?.destroy();
     // A witness that started at the same moment may have taken this socket for a stale one.
     if (running !== null || !existsSync(join(directory, own)))
-      throw new WitnessFault('LS_WITNESS_RUNS', witnessFaults.LS_WITNESS_RUNS(directory));
+      throw new WitnessError('LS_WITNESS_RUNS', witnessErrors.LS_WITNESS_RUNS(directory));
     for (const name of others) await rm(join(directory, name), { force: true });
     return release;
   } catch (error) {
@@ -52,13 +52,13 @@ export async function takeDirectory(
 }
 
 /** Connects to the witness that uses this directory. Null if none is running. */
-export const callWitness = async (directory: string): Promise<Socket | null> =>
-  firstAnswering(directory, await socketsIn(directory));
+export const connectToLocalWitness = async (directory: string): Promise<Socket | null> =>
+  firstListening(directory, await socketsIn(directory));
 
 const socketsIn = async (directory: string): Promise<string[]> =>
   ((await readdir(directory).catch(nullIfMissing)) ?? []).filter((name) => SOCKET.test(name));
 
-async function firstAnswering(directory: string, names: readonly string[]): Promise<Socket | null> {
+async function firstListening(directory: string, names: readonly string[]): Promise<Socket | null> {
   if (names.length === 0) return null;
   const opened = await open(directory, 'r');
   try {

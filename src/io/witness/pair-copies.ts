@@ -9,10 +9,10 @@ import {
   newestCopy,
   WITNESS_COPY_BYTES,
   type FoundCopy,
-  type Stored,
+  type StoredPairState,
   type WitnessCopy,
 } from '../../core/witness/index.ts';
-import { writeDurably } from '../journal/index.ts';
+import { writeFileDurably } from '../journal/index.ts';
 import { PRIVATE_FILE } from '../system/index.ts';
 
 type CopyNumber = 1 | 2;
@@ -50,7 +50,7 @@ export class PairCopies {
   }
 
   /** Both copies are durable when this fulfils. */
-  async store(stored: Stored, askedAt: number | null): Promise<void> {
+  async store(stored: StoredPairState, askedAt: number | null): Promise<void> {
     this.#serial += 1;
     const bytes = encodeWitnessCopy({ serial: this.#serial, askedAt, stored });
     await this.#write(this.#doubtful, bytes);
@@ -102,7 +102,7 @@ export class PairCopies {
   async #write(number: CopyNumber, bytes: Buffer): Promise<void> {
     const file = await open(this.#file(number), 'r+').catch(nullIfMissing);
     // A new copy gets its name only when it is complete. Otherwise a power cut would leave damage behind.
-    if (file === null) return writeDurably(this.#file(number), bytes.toString());
+    if (file === null) return writeFileDurably(this.#file(number), bytes.toString());
     try {
       await file.writeFile(bytes);
       await file.datasync();

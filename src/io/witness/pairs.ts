@@ -1,46 +1,46 @@
 /**
  * Adds, removes and lists the pairs in the directory of a witness. These work whether or not the witness is
- * running. A running witness has applied a change by the time the call fulfils. They reject with a `WitnessFault`.
+ * running. A running witness has applied a change by the time the call fulfils. They reject with a `WitnessError`.
  */
 import { randomUUID } from 'node:crypto';
 import { mkdtemp, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { nullIfMissing } from '../../base/index.ts';
-import { nothingStored, startedWith } from '../../core/witness/index.ts';
-import { syncDirectory, writeDurably } from '../journal/index.ts';
+import { nothingStored, initialWitnessState } from '../../core/witness/index.ts';
+import { fsyncDirectory, writeFileDurably } from '../journal/index.ts';
 import {
   jsonIn,
   lineOf,
   readSummary,
-  WitnessFault,
-  witnessFaults,
+  WitnessError,
+  witnessErrors,
   type PairSummary,
 } from '../witness-client/index.ts';
 import {
   entryFile,
-  giveToOwner,
+  chownToOwner,
   inDirectory,
   pairDirectory,
-  pairHomes,
+  pairDirectories,
   PAIRS_MAX,
-  pairsIn,
+  pairsDirectory,
   prepareDirectory,
-  readEntry,
+  readPairEntry,
   type PairEntry,
 } from './directory.ts';
 import { summaryOf } from './kept-pair.ts';
-import { callWitness } from './only-witness.ts';
+import { connectToLocalWitness } from './only-witness.ts';
 import { PairCopies } from './pair-copies.ts';
 
 const NAME_BYTES_MAX = 256;
-const ANSWER_MS = 5_000;
+const RESPONSE_TIMEOUT_MS = 5_000;
 
 /**
  * `known`: the witness already has this pair with this key. `rekeyed`: the key is new, and the record stays.
  * Another key is refused without `replacesKey`, because it may belong to another pair of the same name.
  */
-export function addPair(
+export function addHostedPair(
   directory: string,
   { name, key }: Readonly<{ name: string; key: string }>,
   { replacesKey = false }: Readonly<{ replacesKey?: boolean }> = {},
@@ -49,27 +49,27 @@ export function addPair(
     checkForm(name, key);
     await prepareDirectory(directory);
     const home = pairDirectory(directory, name);
-    const [homes, before] = [await pairHomes(directory), await readEntry(home)];
+    const [homes, before] = [await pairDirectories(directory), await readPairEntry(home)];
     if (before !== null && before.key !== key && !replacesKey)
-      throw new WitnessFault(
+      throw new WitnessError(
         'LS_WITNESS_PAIR_TAKEN',
-        witnessFaults.LS_WITNESS_PAIR_TAKEN(name.replaceAll(/\p{C}/gu, ' ')),
+        witnessErrors.LS_WITNESS_PAIR_TAKEN(name.replaceAll(/\p{C}/gu, ' ')),
       );
     const entry = { name, key, added: before?.added ?? randomUUID() };
     if (homes.includes(home)) await writeEntry(directory, home, entry);
     else if (homes.length < PAIRS_MAX) await create(directory, entry);
-    else throw new WitnessFault('LS_WITNESS_PAIRS', witnessFaults.LS_WITNESS_PAIRS(PAIRS_MAX));
+    else throw new WitnessError('LS_WITNESS_PAIRS', witnessErrors.LS_WITNESS_PAIRS(PAIRS_MAX));
     await runningPairs(directory);
     return before === null ? 'added' : before.key === key ? 'known' : 'rekeyed';
   });
 }
 
 /** Removes the pair with its record. Returns false if the witness does not have it. */
-export function removePair(directory: string, name: string): Promise<boolean> {
+export function removeHostedPair(directory: string, name: string): Promise<boolean> {
   return inDirectory(directory, async () => {
-    const removed = join(pairsIn(directory), `.removed-${randomUUID()}`);
+    const removed = join(pairsDirectory(directory), `.removed-${randomUUID()}`);
     if ((await rename(pairDirectory(directory, name), removed).catch(nullIfMissing)) === null) return false;
-    await syncDirectory(pairsIn(directory));
+    await fsyncDirectory(pairsDirectory(directory));
     await runningPairs(directory);
     await rm(removed, { recursive: true, force: true });
     return true;
@@ -79,7 +79,7 @@ export function removePair(directory: string, name: string): Promise<boolean> {
 /** `isRunning`: false if no witness responds. The pairs are then as on disk, where no server has the lock. */
 export type PairList = Readonly<{ isRunning: boolean; pairs: readonly PairSummary[] }>;
 
-export function listPairs(directory: string): Promise<PairList> {
+export function listHostedPairs(directory: string): Promise<PairList> {
   return inDirectory(directory, async () => {
     const running = await runningPairs(directory);
     const pairs = running ?? (await storedPairs(directory));
@@ -89,7 +89,7 @@ export function listPairs(directory: string): Promise<PairList> {
 
 function checkForm(name: string, key: string): void {
   const refuse = (what: string): never => {
-    throw new WitnessFault('LS_WITNESS_PAIR_FORM', witnessFaults.LS_WITNESS_PAIR_FORM(what));
+    throw new WitnessError('LS_WITNESS_PAIR_FORM', witnessErrors.LS_WITNESS_PAIR_FORM(what));
   };
   if (name === '' || Buffer.byteLength(name) > NAME_BYTES_MAX)
     refuse(`its name must have 1 to ${NAME_BYTES_MAX} bytes`);
@@ -98,40 +98,40 @@ function checkForm(name: string, key: string): void {
 
 /** Adds the pair atomically. The disk space for its copies is allocated now. */
 async function create(directory: string, entry: PairEntry): Promise<void> {
-  const fresh = await mkdtemp(join(pairsIn(directory), '.added-'));
+  const fresh = await mkdtemp(join(pairsDirectory(directory), '.added-'));
   try {
     const copies = new PairCopies(fresh);
     await copies.store(nothingStored, null);
     await writeEntry(directory, fresh, entry);
-    await giveToOwner(directory, [...copies.files, fresh]);
+    await chownToOwner(directory, [...copies.files, fresh]);
     await rename(fresh, pairDirectory(directory, entry.name));
-    for (const above of [pairsIn(directory), directory]) await syncDirectory(above);
+    for (const above of [pairsDirectory(directory), directory]) await fsyncDirectory(above);
   } finally {
     await rm(fresh, { recursive: true, force: true });
   }
 }
 
 async function writeEntry(directory: string, home: string, entry: PairEntry): Promise<void> {
-  await writeDurably(entryFile(home), lineOf(entry));
-  await giveToOwner(directory, [entryFile(home)]);
+  await writeFileDurably(entryFile(home), lineOf(entry));
+  await chownToOwner(directory, [entryFile(home)]);
 }
 
 /** Makes a running witness read its directory again, and returns its pairs. Null if none responds. */
 async function runningPairs(directory: string): Promise<PairSummary[] | null> {
-  const socket = await callWitness(directory);
+  const socket = await connectToLocalWitness(directory);
   if (socket === null) return null;
-  socket.setTimeout(ANSWER_MS, () => socket.destroy());
+  socket.setTimeout(RESPONSE_TIMEOUT_MS, () => socket.destroy());
   const list = jsonIn(await text(socket).catch(() => ''));
   return Array.isArray(list) ? list.flatMap((one) => readSummary(one) ?? []) : null;
 }
 
 async function storedPairs(directory: string): Promise<PairSummary[]> {
   const pairs: PairSummary[] = [];
-  for (const home of await pairHomes(directory)) {
-    const entry = await readEntry(home).catch(() => null);
+  for (const home of await pairDirectories(directory)) {
+    const entry = await readPairEntry(home).catch(() => null);
     if (entry === null) continue;
     const { copy, isSettled } = await new PairCopies(home).load();
-    pairs.push(summaryOf(entry.name, startedWith(copy.stored, isSettled), copy.askedAt));
+    pairs.push(summaryOf(entry.name, initialWitnessState(copy.stored, isSettled), copy.askedAt));
   }
   return pairs;
 }

@@ -2,24 +2,24 @@
 import { statfs } from 'node:fs/promises';
 import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
-import { RareWarnings, type Log } from '../../base/index.ts';
+import { ThrottledWarnings, type Log } from '../../base/index.ts';
 import { WITNESS_KNOWS } from '../../core/witness/index.ts';
 import { SystemClock } from '../system/index.ts';
-import { lineOf, machineId, witnessFaults, type WitnessAbout } from '../witness-client/index.ts';
-import { Callers } from './callers.ts';
+import { lineOf, machineId, witnessErrors, type WitnessInfo } from '../witness-client/index.ts';
+import { PairConnections } from './callers.ts';
 import {
   inDirectory,
   pairDirectory,
-  pairHomes,
+  pairDirectories,
   prepareDirectory,
-  readEntry,
-  whyOf,
+  readPairEntry,
+  describeFsError,
   witnessId,
   type PairEntry,
 } from './directory.ts';
-import { Entrance } from './entrance.ts';
-import { KeptPair } from './kept-pair.ts';
-import { takeDirectory } from './only-witness.ts';
+import { WitnessListener } from './entrance.ts';
+import { HostedPair } from './kept-pair.ts';
+import { lockWitnessDirectory } from './only-witness.ts';
 
 /**
  * `directory` is created if it is missing. An empty `host` means all addresses.
@@ -42,9 +42,9 @@ export type RunningWitness = Readonly<{
 
 const TICK_MS = 100;
 /** If the clock advances by more than this between two ticks, the witness was frozen, and the excess is not counted. */
-const LIVED_MS_MAX = 2 * TICK_MS;
+const TICK_GAP_MS_MAX = 2 * TICK_MS;
 
-/** Fulfils when the witness listens. Rejects with a `WitnessFault`. */
+/** Fulfils when the witness listens. Rejects with a `WitnessError`. */
 export async function startWitness(settings: WitnessSettings): Promise<RunningWitness> {
   const witness = new Witness(settings);
   try {
@@ -57,10 +57,10 @@ export async function startWitness(settings: WitnessSettings): Promise<RunningWi
 
 class Witness {
   readonly #settings: WitnessSettings;
-  readonly #warnings: RareWarnings;
-  readonly #entrance: Entrance;
+  readonly #warnings: ThrottledWarnings;
+  readonly #listener: WitnessListener;
   /** By the pairs' directories. */
-  readonly #pairs = new Map<string, Callers>();
+  readonly #pairs = new Map<string, PairConnections>();
   /** The directories that were reported as unreadable. */
   readonly #ignored = new Set<string>();
   readonly #machine = machineId();
@@ -69,30 +69,30 @@ class Witness {
   #ticks: NodeJS.Timeout | undefined;
   #scanning: Promise<unknown> = Promise.resolve();
   #isClosed = false;
-  #livedMs = 0;
+  #uptimeMs = 0;
   /** Null until the witness listens, because no heartbeat can arrive before then. */
-  #lookedAt: number | null = null;
+  #lastTickAt: number | null = null;
 
   constructor(settings: WitnessSettings) {
     this.#settings = settings;
-    this.#warnings = new RareWarnings(new SystemClock(), settings.log);
-    this.#entrance = new Entrance(this.#warnings, (socket, entry) => this.#entered(socket, entry));
+    this.#warnings = new ThrottledWarnings(new SystemClock(), settings.log);
+    this.#listener = new WitnessListener(this.#warnings, (socket, entry) => this.#onAuthenticated(socket, entry));
   }
 
   async start(): Promise<Pick<RunningWitness, 'id' | 'port'>> {
     const { directory, host, port } = this.#settings;
     const opening = inDirectory(directory, async () => {
       await prepareDirectory(directory);
-      this.#release = await takeDirectory(directory, (socket) => void this.#called(socket));
+      this.#release = await lockWitnessDirectory(directory, (socket) => void this.#onLocalConnection(socket));
       this.#id = await witnessId(directory);
       await this.#scan();
     });
     this.#scanning = opening.catch(() => (this.#isClosed = true));
     await opening;
-    const listening = await this.#entrance.listen(host, port);
-    this.#lookedAt = performance.now();
+    const listening = await this.#listener.listen(host, port);
+    this.#lastTickAt = performance.now();
     this.#ticks = setInterval(() => {
-      this.#lived();
+      this.#uptime();
       for (const { pair } of this.#pairs.values()) pair.tick();
     }, TICK_MS);
     return { id: this.#id, port: listening };
@@ -101,7 +101,7 @@ class Witness {
   async close(): Promise<void> {
     this.#isClosed = true;
     clearInterval(this.#ticks);
-    this.#entrance.close();
+    this.#listener.close();
     await this.#scanning;
     await Promise.all([...this.#pairs.keys()].map((home) => this.#drop(home, true)));
     const release = this.#release;
@@ -109,23 +109,23 @@ class Witness {
     await release?.();
   }
 
-  #lived(): number {
-    if (this.#lookedAt === null) return 0;
+  #uptime(): number {
+    if (this.#lastTickAt === null) return 0;
     const now = performance.now();
-    this.#livedMs += Math.min(now - this.#lookedAt, LIVED_MS_MAX);
-    this.#lookedAt = now;
-    return this.#livedMs;
+    this.#uptimeMs += Math.min(now - this.#lastTickAt, TICK_GAP_MS_MAX);
+    this.#lastTickAt = now;
+    return this.#uptimeMs;
   }
 
-  #entered(socket: TLSSocket, { name, key }: PairEntry): void {
-    const callers = this.#pairs.get(pairDirectory(this.#settings.directory, name));
+  #onAuthenticated(socket: TLSSocket, { name, key }: PairEntry): void {
+    const connections = this.#pairs.get(pairDirectory(this.#settings.directory, name));
     // The pair may have been removed, or its key replaced, during the handshake.
-    if (callers?.pair.entry.key === key) callers.take(socket);
+    if (connections?.pair.entry.key === key) connections.take(socket);
     else socket.destroy();
   }
 
   /** A command on this machine has changed the directory, or lists the pairs. */
-  async #called(socket: Socket): Promise<void> {
+  async #onLocalConnection(socket: Socket): Promise<void> {
     this.#scanning = this.#scanning.then(() => this.#scan()).catch(() => undefined);
     await this.#scanning;
     if (this.#isClosed) return void socket.destroy();
@@ -136,16 +136,16 @@ class Witness {
   /** Updates the pairs in memory to match the directory. */
   async #scan(): Promise<void> {
     if (this.#isClosed) return;
-    const homes = new Set(await pairHomes(this.#settings.directory));
+    const homes = new Set(await pairDirectories(this.#settings.directory));
     for (const home of this.#pairs.keys()) if (!homes.has(home)) await this.#drop(home, false);
     for (const home of homes)
-      await this.#load(home).catch((error: unknown) => this.#ignore(home, whyOf(error)));
-    this.#entrance.admit([...this.#pairs.values()].map(({ pair }) => pair.entry));
+      await this.#load(home).catch((error: unknown) => this.#ignore(home, describeFsError(error)));
+    this.#listener.admit([...this.#pairs.values()].map(({ pair }) => pair.entry));
   }
 
   async #load(home: string): Promise<void> {
     const { directory, release, log } = this.#settings;
-    const entry = await readEntry(home);
+    const entry = await readPairEntry(home);
     if (entry === null) return this.#ignore(home, 'pair.json is missing or damaged');
     // A copy of a pair's directory beside it must not become a second record of that pair.
     if (home !== pairDirectory(directory, entry.name)) return this.#ignore(home, 'the directory was renamed');
@@ -157,27 +157,27 @@ class Witness {
       return;
     }
     await this.#drop(home, false);
-    const pair = await KeptPair.load(entry, home, { lived: () => this.#lived(), log });
-    const about = (of: KeptPair, measures: boolean): Promise<WitnessAbout> => this.#about(of, measures);
-    this.#pairs.set(home, new Callers(pair, { release, about, warnings: this.#warnings }));
+    const pair = await HostedPair.load(entry, home, { uptime: () => this.#uptime(), log });
+    const about = (of: HostedPair, measures: boolean): Promise<WitnessInfo> => this.#about(of, measures);
+    this.#pairs.set(home, new PairConnections(pair, { release, about, warnings: this.#warnings }));
   }
 
   #ignore(home: string, why: string): void {
     if (this.#ignored.has(home) || this.#pairs.has(home)) return;
     this.#ignored.add(home);
     const code = 'LS_WITNESS_PAIR_FILE';
-    this.#settings.log.say({ level: 'error', code, text: witnessFaults[code](home, why) });
+    this.#settings.log.write({ level: 'error', code, text: witnessErrors[code](home, why) });
   }
 
   async #drop(home: string, stores: boolean): Promise<void> {
-    const callers = this.#pairs.get(home);
+    const connections = this.#pairs.get(home);
     this.#pairs.delete(home);
-    const closing = callers?.pair.close(stores);
-    callers?.endAll();
+    const closing = connections?.pair.close(stores);
+    connections?.endAll();
     await closing;
   }
 
-  async #about(pair: KeptPair, measures: boolean): Promise<WitnessAbout> {
+  async #about(pair: HostedPair, measures: boolean): Promise<WitnessInfo> {
     const { directory, release } = this.#settings;
     const space = await statfs(directory).catch(() => null);
     return {

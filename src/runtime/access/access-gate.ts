@@ -3,47 +3,47 @@
  * (ACL). The rules are looked up for each request, so a committed change applies from the next request on.
  * Source: MQTT 3.1.1 §5.4.
  */
-import type { Rights } from '../../core/access/index.ts';
-import type { Access, Admission, Credentials, Identity, ScramConversation } from './access.ts';
-import { LoginMethods, type AccessParts } from './login-methods.ts';
+import type { AclChecker } from '../../core/access/index.ts';
+import type { Access, LoginResult, ClientCredentials, ClientIdentity, ScramLogin } from './access.ts';
+import { LoginMethods, type AccessDeps } from './login-methods.ts';
 
-export class AccessGate implements Access {
-  readonly #parts: AccessParts;
+export class AccessController implements Access {
+  readonly #deps: AccessDeps;
   readonly #logins: LoginMethods;
-  #rights = new WeakMap<Identity, Rights>();
+  #acls = new WeakMap<ClientIdentity, AclChecker>();
   /** The version of the rules that `#acls` were made from. */
-  #rightsEdition: object = {};
+  #aclsVersion: object = {};
 
-  constructor(parts: AccessParts) {
-    this.#parts = parts;
-    this.#logins = new LoginMethods(parts);
+  constructor(deps: AccessDeps) {
+    this.#deps = deps;
+    this.#logins = new LoginMethods(deps);
   }
 
-  get usersLost(): object {
-    return this.#parts.state().usersLost;
+  get userRevocation(): object {
+    return this.#deps.state().userRevocation;
   }
 
-  get rightsLost(): object {
-    return this.#parts.state().rightsLost;
+  get permissionRevocation(): object {
+    return this.#deps.state().permissionRevocation;
   }
 
-  get looked(): number {
-    return this.#parts.state().looked;
+  get rulesChecked(): number {
+    return this.#deps.state().rulesChecked;
   }
 
   get hasRules(): boolean {
-    return this.#parts.state().ruleCount > 0;
+    return this.#deps.state().ruleCount > 0;
   }
 
-  authenticate(credentials: Credentials, isWanted: () => boolean): Admission | Promise<Admission> {
+  authenticate(credentials: ClientCredentials, isWanted: () => boolean): LoginResult | Promise<LoginResult> {
     return this.#logins.authenticate(credentials, isWanted);
   }
 
-  beginScram(clientId: string): ScramConversation {
-    return this.#logins.beginScram(clientId);
+  beginScramLogin(clientId: string): ScramLogin {
+    return this.#logins.beginScramLogin(clientId);
   }
 
-  isCurrent(identity: Identity): boolean {
+  isCurrent(identity: ClientIdentity): boolean {
     return this.#logins.isCurrent(identity);
   }
 
@@ -51,24 +51,24 @@ export class AccessGate implements Access {
     return this.#logins.isKnown(user);
   }
 
-  mayPublish(identity: Identity, topic: string): boolean {
-    return this.#rightsOf(identity).mayPublish(topic);
+  mayPublish(identity: ClientIdentity, topic: string): boolean {
+    return this.#aclOf(identity).mayPublish(topic);
   }
 
-  maySubscribe(identity: Identity, filter: string): boolean {
-    return this.#rightsOf(identity).maySubscribe(filter);
+  maySubscribe(identity: ClientIdentity, filter: string): boolean {
+    return this.#aclOf(identity).maySubscribe(filter);
   }
 
-  #rightsOf(identity: Identity): Rights {
-    const state = this.#parts.state();
-    if (state.rulesEdition !== this.#rightsEdition) {
-      this.#rights = new WeakMap();
-      this.#rightsEdition = state.rulesEdition;
+  #aclOf(identity: ClientIdentity): AclChecker {
+    const state = this.#deps.state();
+    if (state.rulesVersion !== this.#aclsVersion) {
+      this.#acls = new WeakMap();
+      this.#aclsVersion = state.rulesVersion;
     }
-    const known = this.#rights.get(identity);
+    const known = this.#acls.get(identity);
     if (known !== undefined) return known;
-    const rights = state.rightsOf(identity, this.#parts.options.anonymousName || null);
-    this.#rights.set(identity, rights);
-    return rights;
+    const acl = state.aclOf(identity, this.#deps.options.anonymousName || null);
+    this.#acls.set(identity, acl);
+    return acl;
   }
 }

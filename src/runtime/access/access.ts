@@ -1,9 +1,9 @@
 /** The interface through which connections check who a client is and what it may do. */
 import type { User } from '../../core/access/index.ts';
-import type { AccessFaultCode } from './faults.ts';
+import type { AccessErrorCode } from './faults.ts';
 
 /** What a client states about itself, and what its certificate states. */
-export type Credentials = Readonly<{
+export type ClientCredentials = Readonly<{
   userName: string | null;
   password: Uint8Array | null;
   /** The name in a client certificate that the listener has verified; null if there is none. */
@@ -14,7 +14,7 @@ export type Credentials = Readonly<{
 }>;
 
 /** A client that was accepted. Pass this same object to check what it may do. */
-export type Identity = Readonly<{
+export type ClientIdentity = Readonly<{
   type: 'admitted';
   /** Null for an anonymous client. */
   user: string | null;
@@ -23,13 +23,13 @@ export type Identity = Readonly<{
    * What the login is based on: a user's record (with the password that was checked, or without one), a
    * certificate's name, or nothing.
    */
-  proof: Readonly<
+  loginMethod: Readonly<
     { kind: 'password'; user: User } | { kind: 'certificate'; mustBeKnown: boolean } | { kind: 'none' }
   >;
 }>;
 
 /** What an accepted client may do, checked for one topic at a time. */
-export interface Permissions {
+export interface ClientPermissions {
   /** The user who owns the client's session; null if there is none. */
   readonly user: string | null;
   /** True if the session belonged to a user who was removed since. The client must not get anything from it. */
@@ -38,38 +38,38 @@ export interface Permissions {
   maySubscribe(filter: string): boolean;
 }
 
-export type Refusal = Readonly<{
+export type LoginRefusal = Readonly<{
   type: 'refused';
   /**
    * `badCredentials`: MQTT 3.1.1 code 4, MQTT 5 0x86. `notAuthorized`: 5, 0x87. `busy`: 3, 0x89.
    * Source: MQTT 3.1.1 §3.2.2.3; MQTT 5.0 §3.2.2.2.
    */
   reason: 'badCredentials' | 'notAuthorized' | 'busy';
-  code: AccessFaultCode;
+  code: AccessErrorCode;
   /** The text for the log. */
   text: string;
 }>;
 
-export type Admission = Identity | Refusal;
+export type LoginResult = ClientIdentity | LoginRefusal;
 
-export type ScramAnswer = Readonly<
+export type ScramResponse = Readonly<
   | { type: 'challenge'; data: Buffer }
-  | { type: 'admitted'; identity: Identity; data: Buffer }
-  | { type: 'refused'; refusal: Refusal; data: Buffer }
+  | { type: 'admitted'; identity: ClientIdentity; data: Buffer }
+  | { type: 'refused'; refusal: LoginRefusal; data: Buffer }
 >;
 
 /** One client's login by SCRAM-SHA-256. Any answer other than a challenge ends it. */
-export interface ScramConversation {
-  step(data: Uint8Array): ScramAnswer;
+export interface ScramLogin {
+  step(data: Uint8Array): ScramResponse;
 }
 
 export interface Access {
   /** A new object whenever a user may have lost access. Connected clients are then checked again. */
-  readonly usersLost: object;
+  readonly userRevocation: object;
   /** A new object whenever a change of rules may have removed permissions. Subscriptions are then checked again. */
-  readonly rightsLost: object;
+  readonly permissionRevocation: object;
   /** The total cost of all topic checks so far, as the number of rules examined. */
-  readonly looked: number;
+  readonly rulesChecked: number;
   /** False if there are no rules. Every accepted client may then do everything except publish to $SYS. */
   readonly hasRules: boolean;
   /**
@@ -77,13 +77,13 @@ export interface Access {
    * `isWanted` is called when the check's turn has come, so that nothing is computed for a client that is
    * gone.
    */
-  authenticate(credentials: Credentials, isWanted: () => boolean): Admission | Promise<Admission>;
-  beginScram(clientId: string): ScramConversation;
+  authenticate(credentials: ClientCredentials, isWanted: () => boolean): LoginResult | Promise<LoginResult>;
+  beginScramLogin(clientId: string): ScramLogin;
   /** False if the user was removed or has a new password since. */
-  isCurrent(identity: Identity): boolean;
+  isCurrent(identity: ClientIdentity): boolean;
   /** False if this user was removed, so that nobody owns the user's sessions. */
   isKnown(user: string): boolean;
-  mayPublish(identity: Identity, topic: string): boolean;
+  mayPublish(identity: ClientIdentity, topic: string): boolean;
   /** `$share/<group>/<filter>` is checked as its filter. */
-  maySubscribe(identity: Identity, filter: string): boolean;
+  maySubscribe(identity: ClientIdentity, filter: string): boolean;
 }

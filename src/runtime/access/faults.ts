@@ -6,10 +6,10 @@
 /** A client's text, short and quoted. */
 const quoted = (text: string): string => JSON.stringify(text.length > 100 ? `${text.slice(0, 97)}...` : text);
 
-export const whoText = (user: string | null, clientId: string): string =>
+export const describeClient = (user: string | null, clientId: string): string =>
   `${user === null ? 'anonymous' : `user ${quoted(user)}`}, client ${quoted(clientId)}`;
 
-export const accessFaults = {
+export const accessErrors = {
   LS_ACCESS_PASSWORD: (user: string | null) =>
     user === null
       ? 'sent an unknown user name. `lockstep user list` shows all users'
@@ -37,4 +37,4 @@ export const accessFaults = {
     `(${who}) was refused, because its client ID belongs to another user's session. Give each client its own ID`,
 } as const;
 
-export type AccessFaultCode = keyof typeof accessFaults;
+export type AccessErrorCode = keyof typeof accessErrors;

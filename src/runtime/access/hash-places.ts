@@ -4,29 +4,29 @@
  */
 
 /** Each hash keeps a CPU busy for a tenth of a second. */
-const PLACES = 2;
+const SLOTS = 2;
 
-export class HashPlaces {
-  #free = PLACES;
+export class HashSemaphore {
+  #free = SLOTS;
   /** In the order in which they started to wait. */
   readonly #waiting = new Set<() => void>();
 
   /** Takes a slot. If none is free, returns false, and calls `onFree` once when one is. */
-  take(freed: () => void): boolean {
+  tryAcquire(onFree: () => void): boolean {
     if (this.#free === 0) {
-      this.#waiting.add(freed);
+      this.#waiting.add(onFree);
       return false;
     }
     this.#free -= 1;
     return true;
   }
 
-  give(): void {
+  release(): void {
     this.#free += 1;
-    for (const freed of this.#waiting) {
+    for (const onFree of this.#waiting) {
       if (this.#free === 0) return;
-      this.#waiting.delete(freed);
-      freed();
+      this.#waiting.delete(onFree);
+      onFree();
     }
   }
 }

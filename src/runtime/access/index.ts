@@ -4,15 +4,15 @@
  */
 export {
   type Access,
-  type Admission,
-  type Credentials,
-  type Identity,
-  type Permissions,
-  type Refusal,
-  type ScramConversation,
+  type LoginResult,
+  type ClientCredentials,
+  type ClientIdentity,
+  type ClientPermissions,
+  type LoginRefusal,
+  type ScramLogin,
 } from './access.ts';
-export { AccessGate } from './access-gate.ts';
-export { HashPlaces } from './hash-places.ts';
-export { PasswordChecks } from './password-checks.ts';
-export { accessFaults, whoText } from './faults.ts';
+export { AccessController } from './access-gate.ts';
+export { HashSemaphore } from './hash-places.ts';
+export { PasswordVerifier } from './password-checks.ts';
+export { accessErrors, describeClient } from './faults.ts';
 export { accessOptions, type AccessOptions } from './options.ts';

@@ -12,19 +12,19 @@ import {
   type User,
 } from '../../core/access/index.ts';
 import type { PasswordHashing } from '../../ports/index.ts';
-import type { Admission, Credentials, Identity, Refusal, ScramAnswer, ScramConversation } from './access.ts';
-import { accessFaults, type AccessFaultCode } from './faults.ts';
+import type { LoginResult, ClientCredentials, ClientIdentity, LoginRefusal, ScramResponse, ScramLogin } from './access.ts';
+import { accessErrors, type AccessErrorCode } from './faults.ts';
 import type { AccessOptions } from './options.ts';
-import type { HashPlaces } from './hash-places.ts';
-import { PasswordChecks, type CheckOutcome } from './password-checks.ts';
+import type { HashSemaphore } from './hash-places.ts';
+import { PasswordVerifier, type PasswordResult } from './password-checks.ts';
 
-export type AccessParts = Readonly<{
+export type AccessDeps = Readonly<{
   /** Returns the broker's current state, because loading replaces the object. */
   state: () => AccessState;
   options: AccessOptions;
   hashing: PasswordHashing;
   /** Slots for slow hashes, shared with other parts of the server. By default, it has its own. */
-  places?: HashPlaces;
+  semaphore?: HashSemaphore;
   /** A key for this process alone: 16 random bytes or more. */
   key: Uint8Array;
   /**
@@ -37,137 +37,137 @@ export type AccessParts = Readonly<{
 }>;
 
 export class LoginMethods {
-  readonly #parts: AccessParts;
-  readonly #checks: PasswordChecks;
+  readonly #deps: AccessDeps;
+  readonly #verifier: PasswordVerifier;
 
-  constructor(parts: AccessParts) {
-    assert(parts.key.length >= 16, 'a key that nobody guesses');
-    this.#parts = parts;
-    this.#checks = new PasswordChecks(parts.hashing, parts.key, parts.places);
+  constructor(deps: AccessDeps) {
+    assert(deps.key.length >= 16, 'a key that nobody guesses');
+    this.#deps = deps;
+    this.#verifier = new PasswordVerifier(deps.hashing, deps.key, deps.semaphore);
   }
 
-  authenticate(said: Credentials, isWanted: () => boolean): Admission | Promise<Admission> {
-    const { options } = this.#parts;
+  authenticate(sent: ClientCredentials, isWanted: () => boolean): LoginResult | Promise<LoginResult> {
+    const { options } = this.#deps;
     // An empty name counts as no name, because some clients always send one. Its password proves nothing either.
-    const credentials = said.userName === '' ? { ...said, userName: null, password: null } : said;
+    const credentials = sent.userName === '' ? { ...sent, userName: null, password: null } : sent;
     const { certificateName, userName, clientId } = credentials;
     if (certificateName !== null && options.certificateNames !== 'ignore')
-      return this.#byCertificate(certificateName, credentials);
-    if (userName !== null && this.#mustBeProved()) return this.#byPassword(userName, credentials, isWanted);
+      return this.#loginByCertificate(certificateName, credentials);
+    if (userName !== null && this.#isPasswordRequired()) return this.#loginByPassword(userName, credentials, isWanted);
     if (options.anonymous === 'deny')
-      return refused('notAuthorized', 'LS_ACCESS_ANONYMOUS', accessFaults.LS_ACCESS_ANONYMOUS());
-    return { type: 'admitted', user: null, clientId, proof: { kind: 'none' } };
+      return refused('notAuthorized', 'LS_ACCESS_ANONYMOUS', accessErrors.LS_ACCESS_ANONYMOUS());
+    return { type: 'admitted', user: null, clientId, loginMethod: { kind: 'none' } };
   }
 
-  beginScram(clientId: string): ScramConversation {
-    const { decoyKey, nonce } = this.#parts;
+  beginScramLogin(clientId: string): ScramLogin {
+    const { decoyKey, nonce } = this.#deps;
     const found: { user: User | null } = { user: null };
     const server = new ScramServer({
       nonce: nonce(),
       recordOf: (name) => {
-        found.user = this.#parts.state().user(name);
+        found.user = this.#deps.state().user(name);
         const record = found.user?.credential.scram ?? null;
         return record === null
           ? { record: decoyRecord(decoyKey, name), isDecoy: true }
           : { record, isDecoy: false };
       },
     });
-    return { step: (data) => scramAnswer(server.step(data), found.user, clientId) };
+    return { step: (data) => scramResponse(server.step(data), found.user, clientId) };
   }
 
-  isCurrent({ user, proof }: Identity): boolean {
-    const state = this.#parts.state();
-    switch (proof.kind) {
+  isCurrent({ user, loginMethod }: ClientIdentity): boolean {
+    const state = this.#deps.state();
+    switch (loginMethod.kind) {
       case 'password':
-        return state.user(proof.user.name) === proof.user;
+        return state.user(loginMethod.user.name) === loginMethod.user;
       case 'certificate':
-        return !proof.mustBeKnown || (user !== null && state.user(user) !== null);
+        return !loginMethod.mustBeKnown || (user !== null && state.user(user) !== null);
       case 'none':
         return true;
     }
   }
 
   isKnown(user: string): boolean {
-    return this.#parts.options.certificateNames === 'any' || this.#parts.state().user(user) !== null;
+    return this.#deps.options.certificateNames === 'any' || this.#deps.state().user(user) !== null;
   }
 
   /**
    * False while there is no user and anonymous clients are allowed. A name is then ignored, because no name could
    * be correct.
    */
-  #mustBeProved(): boolean {
-    return this.#parts.options.anonymous === 'deny' || this.#parts.state().userCount > 0;
+  #isPasswordRequired(): boolean {
+    return this.#deps.options.anonymous === 'deny' || this.#deps.state().userCount > 0;
   }
 
-  #byCertificate(name: string, { userName, clientId }: Credentials): Admission {
-    const mustBeKnown = this.#parts.options.certificateNames === 'known';
-    if (mustBeKnown && this.#parts.state().user(name) === null)
-      return refused('notAuthorized', 'LS_ACCESS_CERTIFICATE', accessFaults.LS_ACCESS_CERTIFICATE(name));
+  #loginByCertificate(name: string, { userName, clientId }: ClientCredentials): LoginResult {
+    const mustBeKnown = this.#deps.options.certificateNames === 'known';
+    if (mustBeKnown && this.#deps.state().user(name) === null)
+      return refused('notAuthorized', 'LS_ACCESS_CERTIFICATE', accessErrors.LS_ACCESS_CERTIFICATE(name));
     if (userName !== null && userName !== name) {
-      const text = accessFaults.LS_ACCESS_CERTIFICATE_NAME(name);
+      const text = accessErrors.LS_ACCESS_CERTIFICATE_NAME(name);
       return refused('badCredentials', 'LS_ACCESS_CERTIFICATE_NAME', text);
     }
-    return { type: 'admitted', user: name, clientId, proof: { kind: 'certificate', mustBeKnown } };
+    return { type: 'admitted', user: name, clientId, loginMethod: { kind: 'certificate', mustBeKnown } };
   }
 
-  #byPassword(
+  #loginByPassword(
     name: string,
-    { password, clientId, address }: Credentials,
+    { password, clientId, address }: ClientCredentials,
     isWanted: () => boolean,
-  ): Admission | Promise<Admission> {
-    const user = this.#parts.state().user(name);
-    const isNameEnough = this.#parts.options.passwordless === 'allow' && user !== null && !hasPassword(user);
-    if (isNameEnough) return { type: 'admitted', user: name, clientId, proof: { kind: 'password', user } };
-    const judged = (outcome: CheckOutcome): Admission => this.#judged(outcome, user, clientId);
+  ): LoginResult | Promise<LoginResult> {
+    const user = this.#deps.state().user(name);
+    const isNameEnough = this.#deps.options.passwordless === 'allow' && user !== null && !hasPassword(user);
+    if (isNameEnough) return { type: 'admitted', user: name, clientId, loginMethod: { kind: 'password', user } };
+    const toAdmission = (outcome: PasswordResult): LoginResult => this.#toAdmission(outcome, user, clientId);
     // A name without a password is checked with an empty one, so that it takes the same time.
-    const outcome = this.#checks.check({
+    const outcome = this.#verifier.check({
       name,
       password: password ?? new Uint8Array(0),
       user,
       address,
       isWanted,
     });
-    return typeof outcome === 'string' ? judged(outcome) : outcome.then(judged);
+    return typeof outcome === 'string' ? toAdmission(outcome) : outcome.then(toAdmission);
   }
 
-  #judged(outcome: CheckOutcome, user: User | null, clientId: string): Admission {
+  #toAdmission(outcome: PasswordResult, user: User | null, clientId: string): LoginResult {
     if (outcome === 'busy')
-      return refused('busy', 'LS_ACCESS_BUSY', accessFaults.LS_ACCESS_BUSY(this.#checks.waiting));
+      return refused('busy', 'LS_ACCESS_BUSY', accessErrors.LS_ACCESS_BUSY(this.#verifier.waiting));
     // The password may have been changed while the old one was being checked.
-    if (outcome === 'wrong' || user === null || this.#parts.state().user(user.name) !== user) {
-      const text = accessFaults.LS_ACCESS_PASSWORD(user?.name ?? null);
+    if (outcome === 'wrong' || user === null || this.#deps.state().user(user.name) !== user) {
+      const text = accessErrors.LS_ACCESS_PASSWORD(user?.name ?? null);
       return refused('badCredentials', 'LS_ACCESS_PASSWORD', text);
     }
-    return { type: 'admitted', user: user.name, clientId, proof: { kind: 'password', user } };
+    return { type: 'admitted', user: user.name, clientId, loginMethod: { kind: 'password', user } };
   }
 }
 
 const hasPassword = ({ credential }: User): boolean =>
   credential.password !== null || credential.scram !== null;
 
-const refused = (reason: Refusal['reason'], code: AccessFaultCode, text: string): Refusal => ({
+const refused = (reason: LoginRefusal['reason'], code: AccessErrorCode, text: string): LoginRefusal => ({
   type: 'refused',
   reason,
   code,
   text,
 });
 
-function scramAnswer(step: ScramStep, user: User | null, clientId: string): ScramAnswer {
+function scramResponse(step: ScramStep, user: User | null, clientId: string): ScramResponse {
   switch (step.type) {
     case 'challenge':
       return step;
     case 'accepted': {
       assert(user?.name === step.user, 'SCRAM accepts the user whose record it was given');
-      const identity: Identity = {
+      const identity: ClientIdentity = {
         type: 'admitted',
         user: step.user,
         clientId,
-        proof: { kind: 'password', user },
+        loginMethod: { kind: 'password', user },
       };
       return { type: 'admitted', identity, data: step.data };
     }
     case 'refused': {
-      const text = accessFaults.LS_ACCESS_SCRAM(step.why);
+      const text = accessErrors.LS_ACCESS_SCRAM(step.why);
       return {
         type: 'refused',
         refusal: refused('badCredentials', 'LS_ACCESS_SCRAM', text),

@@ -10,35 +10,35 @@
 import {
   hmacSha256,
   isMosquitto,
-  isSame,
+  isSameDigest,
   sha512,
-  USUAL_COST,
+  DEFAULT_SCRYPT_COST,
   type MosquittoRecord,
   type ScryptRecord,
   type User,
 } from '../../core/access/index.ts';
 import type { PasswordHashing } from '../../ports/index.ts';
-import { HashPlaces } from './hash-places.ts';
-import { Turns } from './turns.ts';
+import { HashSemaphore } from './hash-places.ts';
+import { FairLoginQueue } from './turns.ts';
 
 /** Maximum number of waiting checks. Later clients are told to come back. */
 const WAITING_MAX = 20_000;
 /** Maximum number of cached passwords, and of trusted addresses. */
-const REMEMBERED_MAX = 100_000;
+const CACHED_MAX = 100_000;
 
 /** The record for unknown names. Checking it takes as long as checking a wrong password. */
-const NOBODY: ScryptRecord = { cost: USUAL_COST, salt: new Uint8Array(16), hash: new Uint8Array(32) };
+const DECOY_RECORD: ScryptRecord = { cost: DEFAULT_SCRYPT_COST, salt: new Uint8Array(16), hash: new Uint8Array(32) };
 
 type PasswordRecord = ScryptRecord | MosquittoRecord;
 
 /** Mosquitto's usual 101 iterations take a fifth of a millisecond. */
 const QUICK_ITERATIONS_MAX = 1_000;
 const isQuick = (record: PasswordRecord): boolean =>
-  isMosquitto(record) ? record.iterations <= QUICK_ITERATIONS_MAX : record.cost.logN < USUAL_COST.logN;
+  isMosquitto(record) ? record.iterations <= QUICK_ITERATIONS_MAX : record.cost.logN < DEFAULT_SCRYPT_COST.logN;
 
-export type CheckOutcome = 'right' | 'wrong' | 'busy';
+export type PasswordResult = 'right' | 'wrong' | 'busy';
 
-export type Login = Readonly<{
+export type PasswordLogin = Readonly<{
   name: string;
   password: Uint8Array;
   /** The record of the user with that name; null if there is none. */
@@ -53,7 +53,7 @@ type Check = {
   readonly password: Uint8Array;
   readonly user: User | null;
   readonly address: string;
-  isBegun: boolean;
+  isStarted: boolean;
   /** True once all earlier checks have had their turns. */
   isDue: boolean;
   /**
@@ -61,131 +61,131 @@ type Check = {
    * names exist.
    */
   isWrong: boolean;
-  readonly askers: { isWanted: () => boolean; done: (outcome: CheckOutcome) => void }[];
+  readonly waiters: { isWanted: () => boolean; done: (outcome: PasswordResult) => void }[];
 };
 
-export class PasswordChecks {
+export class PasswordVerifier {
   readonly #hashing: PasswordHashing;
   readonly #key: Uint8Array;
   /** Correct passwords by tag, with the user's record at that time; oldest first. */
-  readonly #remembered = new Map<string, User>();
+  readonly #cache = new Map<string, User>();
   /** Checks that are running or waiting, by tag. */
   readonly #checks = new Map<string, Check>();
-  readonly #turns = new Turns<Check>();
+  readonly #queue = new FairLoginQueue<Check>();
   /** Addresses that have sent a correct password; oldest first. */
-  readonly #addresses = new Set<string>();
-  readonly #places: HashPlaces;
-  readonly #freed = (): void => this.#next();
+  readonly #trustedAddresses = new Set<string>();
+  readonly #semaphore: HashSemaphore;
+  readonly #onSlotFree = (): void => this.#next();
 
   /**
    * `key`: random, and for this process alone. `semaphore`: shared by everything that computes hashes on this machine.
    */
-  constructor(hashing: PasswordHashing, key: Uint8Array, places = new HashPlaces()) {
+  constructor(hashing: PasswordHashing, key: Uint8Array, semaphore = new HashSemaphore()) {
     this.#hashing = hashing;
     this.#key = key;
-    this.#places = places;
+    this.#semaphore = semaphore;
   }
 
   get waiting(): number {
-    return this.#turns.length;
+    return this.#queue.length;
   }
 
   /** Returns `'right'` only for a user with a password. */
-  check(login: Login): CheckOutcome | Promise<CheckOutcome> {
+  check(login: PasswordLogin): PasswordResult | Promise<PasswordResult> {
     const { name, password, user } = login;
     const tag = this.#tagOf(name, password);
-    const known = this.#remembered.get(tag);
+    const known = this.#cache.get(tag);
     if (known !== undefined) {
       if (known === user) return 'right';
-      this.#remembered.delete(tag);
+      this.#cache.delete(tag);
     }
     const record = user?.credential.password ?? null;
-    if (user !== null && record !== null && isQuick(record)) return this.#quickly(tag, login, user, record);
-    return this.#slowly(tag, login);
+    if (user !== null && record !== null && isQuick(record)) return this.#verifyNow(tag, login, user, record);
+    return this.#verifyQueued(tag, login);
   }
 
   /**
    * Checks a generated password without waiting, because that costs next to nothing. A wrong one waits like
    * any other.
    */
-  async #quickly(tag: string, login: Login, user: User, record: PasswordRecord): Promise<CheckOutcome> {
-    const isRight = await this.#isRight(login.password, record).catch(() => false);
-    if (!isRight) return this.#slowly(tag, login);
-    this.#remember(tag, user, login.address);
+  async #verifyNow(tag: string, login: PasswordLogin, user: User, record: PasswordRecord): Promise<PasswordResult> {
+    const isValid = await this.#matchesRecord(login.password, record).catch(() => false);
+    if (!isValid) return this.#verifyQueued(tag, login);
+    this.#addToCache(tag, user, login.address);
     return 'right';
   }
 
-  #slowly(tag: string, { password, user, address, isWanted }: Login): Promise<CheckOutcome> {
+  #verifyQueued(tag: string, { password, user, address, isWanted }: PasswordLogin): Promise<PasswordResult> {
     // A copy, because the received buffer may be much longer, and would stay in memory as long as this part of it.
     const kept = Uint8Array.from(password);
-    const fresh = { isBegun: false, isDue: false, isWrong: false };
+    const fresh = { isStarted: false, isDue: false, isWrong: false };
     return new Promise((done) =>
-      this.#ask({ tag, password: kept, user, address, ...fresh, askers: [{ isWanted, done }] }),
+      this.#enqueue({ tag, password: kept, user, address, ...fresh, waiters: [{ isWanted, done }] }),
     );
   }
 
-  #ask(asked: Check): void {
-    const same = this.#checks.get(asked.tag);
-    if (same !== undefined && same.user === asked.user) {
-      same.askers.push(...asked.askers);
+  #enqueue(check: Check): void {
+    const same = this.#checks.get(check.tag);
+    if (same !== undefined && same.user === check.user) {
+      same.waiters.push(...check.waiters);
       return;
     }
-    if (this.#turns.length >= WAITING_MAX) {
-      for (const { done } of asked.askers) done('busy');
+    if (this.#queue.length >= WAITING_MAX) {
+      for (const { done } of check.waiters) done('busy');
       return;
     }
-    this.#checks.set(asked.tag, asked);
-    this.#turns.add(asked, {
-      user: asked.user?.name ?? null,
-      isTrusted: this.#addresses.has(asked.address),
+    this.#checks.set(check.tag, check);
+    this.#queue.add(check, {
+      user: check.user?.name ?? null,
+      isTrusted: this.#trustedAddresses.has(check.address),
     });
     this.#next();
   }
 
   #next(): void {
-    while (this.#turns.length > 0 && this.#places.take(this.#freed)) {
-      const check = this.#due();
-      if (check === null) return this.#places.give();
-      check.isBegun = true;
+    while (this.#queue.length > 0 && this.#semaphore.tryAcquire(this.#onSlotFree)) {
+      const check = this.#nextCheck();
+      if (check === null) return this.#semaphore.release();
+      check.isStarted = true;
       void this.#run(check).then(() => {
-        this.#places.give();
+        this.#semaphore.release();
         this.#next();
       });
     }
   }
 
   /** The next check that has not started; null if there is none. */
-  #due(): Check | null {
-    for (let next = this.#turns.next(); next !== null; next = this.#turns.next()) {
-      const { what: check, isDue } = next;
+  #nextCheck(): Check | null {
+    for (let next = this.#queue.next(); next !== null; next = this.#queue.next()) {
+      const { item: check, isDue } = next;
       check.isDue ||= isDue;
-      if (check.isWrong) this.#tell(check, 'wrong');
-      if (!check.isBegun) return check;
+      if (check.isWrong) this.#complete(check, 'wrong');
+      if (!check.isStarted) return check;
     }
     return null;
   }
 
   async #run(check: Check): Promise<void> {
-    const isWanted = check.askers.some((asker) => asker.isWanted());
+    const isWanted = check.waiters.some((waiter) => waiter.isWanted());
     const outcome = isWanted ? await this.#outcome(check) : 'busy';
     if (outcome === 'wrong' && !check.isDue) check.isWrong = true;
-    else this.#tell(check, outcome);
+    else this.#complete(check, outcome);
   }
 
-  #tell(check: Check, outcome: CheckOutcome): void {
-    const { tag, user, address, askers } = check;
+  #complete(check: Check, outcome: PasswordResult): void {
+    const { tag, user, address, waiters } = check;
     if (this.#checks.get(tag) === check) this.#checks.delete(tag);
-    if (outcome === 'right' && user !== null) this.#remember(tag, user, address);
-    for (const { done } of askers) done(outcome);
+    if (outcome === 'right' && user !== null) this.#addToCache(tag, user, address);
+    for (const { done } of waiters) done(outcome);
   }
 
-  async #outcome({ password, user }: Check): Promise<CheckOutcome> {
+  async #outcome({ password, user }: Check): Promise<PasswordResult> {
     try {
       const record = user?.credential.password ?? null;
-      if (record !== null && (await this.#isRight(password, record))) return 'right';
+      if (record !== null && (await this.#matchesRecord(password, record))) return 'right';
       // A refused client always waits for one hash of the usual cost, whether the user exists or not, and
       // however fast the user's own hash is.
-      if (record === null || isMosquitto(record) || isQuick(record)) await this.#isRight(password, NOBODY);
+      if (record === null || isMosquitto(record) || isQuick(record)) await this.#matchesRecord(password, DECOY_RECORD);
       return 'wrong';
     } catch {
       // There is not enough memory for the hash at the moment.
@@ -193,23 +193,23 @@ export class PasswordChecks {
     }
   }
 
-  async #isRight(password: Uint8Array, record: PasswordRecord): Promise<boolean> {
+  async #matchesRecord(password: Uint8Array, record: PasswordRecord): Promise<boolean> {
     const { salt, hash } = record;
-    if (!isMosquitto(record)) return isSame(await this.#hashing.scrypt(password, salt, record.cost), hash);
-    if (record.iterations === 0) return isSame(sha512(password, salt), hash);
-    return isSame(await this.#hashing.pbkdf2(password, salt, record.iterations), hash);
+    if (!isMosquitto(record)) return isSameDigest(await this.#hashing.scrypt(password, salt, record.cost), hash);
+    if (record.iterations === 0) return isSameDigest(sha512(password, salt), hash);
+    return isSameDigest(await this.#hashing.pbkdf2(password, salt, record.iterations), hash);
   }
 
-  #remember(tag: string, user: User, address: string): void {
-    const forgetOldest = (kept: Map<string, User> | Set<string>): void => {
+  #addToCache(tag: string, user: User, address: string): void {
+    const evictOldest = (kept: Map<string, User> | Set<string>): void => {
       const [oldest] = kept.keys();
-      if (kept.size >= REMEMBERED_MAX && oldest !== undefined) kept.delete(oldest);
+      if (kept.size >= CACHED_MAX && oldest !== undefined) kept.delete(oldest);
     };
-    forgetOldest(this.#remembered);
-    this.#remembered.set(tag, user);
-    this.#addresses.delete(address);
-    forgetOldest(this.#addresses);
-    this.#addresses.add(address);
+    evictOldest(this.#cache);
+    this.#cache.set(tag, user);
+    this.#trustedAddresses.delete(address);
+    evictOldest(this.#trustedAddresses);
+    this.#trustedAddresses.add(address);
   }
 
   /** Name and password can't be confused, because a name never contains byte 0 (MQTT-1.5.3-2). */

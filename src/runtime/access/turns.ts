@@ -7,25 +7,25 @@
 
 const OLDEST_EVERY = 4;
 
-export type Waiting = Readonly<{
+export type QueuedLogin = Readonly<{
   /** The user's name; null if no user has the given name. */
   user: string | null;
   /** True if this address has sent a correct password before. */
   isTrusted: boolean;
 }>;
 
-type Place<T> = { readonly number: number; readonly what: T; isTaken: boolean };
+type Entry<T> = { readonly number: number; readonly item: T; isTaken: boolean };
 
 type Lane<T> = {
   readonly isTrusted: boolean;
-  readonly queue: Place<T>[];
+  readonly queue: Entry<T>[];
   /** Number of checks taken since the lane was last empty. */
   taken: number;
 };
 
-export class Turns<T> {
+export class FairLoginQueue<T> {
   /** Everything in order of arrival, including entries that were already taken early. */
-  readonly #all: Place<T>[] = [];
+  readonly #all: Entry<T>[] = [];
   /** Known users only. */
   readonly #lanes = new Map<string, Lane<T>>();
   #arrivals = 0;
@@ -35,47 +35,47 @@ export class Turns<T> {
     return this.#all.length;
   }
 
-  add(what: T, { user, isTrusted }: Waiting): void {
-    const place = { number: (this.#arrivals += 1), what, isTaken: false };
-    this.#all.push(place);
+  add(item: T, { user, isTrusted }: QueuedLogin): void {
+    const queued = { number: (this.#arrivals += 1), item, isTaken: false };
+    this.#all.push(queued);
     if (user === null) return;
     const key = JSON.stringify([user, isTrusted]);
     const lane = this.#lanes.get(key) ?? { isTrusted, queue: [], taken: 0 };
     this.#lanes.set(key, lane);
-    lane.queue.push(place);
+    lane.queue.push(queued);
   }
 
   /**
    * Returns the next entry; null if nothing is waiting. `isDue` is true if all earlier entries have had their
    * turns. An entry that was taken early is returned again when it is due.
    */
-  next(): Readonly<{ what: T; isDue: boolean }> | null {
+  next(): Readonly<{ item: T; isDue: boolean }> | null {
     this.#picks += 1;
-    const place = this.#picks % OLDEST_EVERY === 0 ? null : this.#early();
-    if (place !== null) return { what: place.what, isDue: false };
+    const queued = this.#picks % OLDEST_EVERY === 0 ? null : this.#takeEarly();
+    if (queued !== null) return { item: queued.item, isDue: false };
     const first = this.#all.shift();
     if (first === undefined) return null;
     first.isTaken = true;
-    return { what: first.what, isDue: true };
+    return { item: first.item, isDue: true };
   }
 
-  #early(): Place<T> | null {
+  #takeEarly(): Entry<T> | null {
     for (;;) {
       let best: [string, Lane<T>] | null = null;
-      for (const entry of this.#lanes) if (best === null || isNearer(entry[1], best[1])) best = entry;
+      for (const entry of this.#lanes) if (best === null || hasPriority(entry[1], best[1])) best = entry;
       if (best === null) return null;
       const [key, lane] = best;
-      const place = lane.queue.shift();
+      const queued = lane.queue.shift();
       if (lane.queue.length === 0) this.#lanes.delete(key);
-      if (place === undefined || place.isTaken) continue;
+      if (queued === undefined || queued.isTaken) continue;
       lane.taken += 1;
-      place.isTaken = true;
-      return place;
+      queued.isTaken = true;
+      return queued;
     }
   }
 }
 
-function isNearer(one: Lane<unknown>, other: Lane<unknown>): boolean {
+function hasPriority(one: Lane<unknown>, other: Lane<unknown>): boolean {
   if (one.taken !== other.taken) return one.taken < other.taken;
   if (one.isTrusted !== other.isTrusted) return one.isTrusted;
   return (one.queue[0]?.number ?? 0) < (other.queue[0]?.number ?? 0);

@@ -6,7 +6,7 @@
  */
 import type { Cancel, Clock } from '../../base/index.ts';
 import type { Broker, Op, Session, Subscription } from '../../core/broker/index.ts';
-import { accessFaults, whoText, type Access, type Identity } from '../access/index.ts';
+import { accessErrors, describeClient, type Access, type ClientIdentity } from '../access/index.ts';
 import type { Connection } from './connection.ts';
 
 /**
@@ -17,9 +17,9 @@ const WORK_MAX = 1_000;
 /** Closing a connection takes this much longer than checking one. */
 const CLOSE_WORK = 50;
 /** Maximum number of subscriptions that one operation removes. */
-const LOST_MAX = 500;
+const UNSUBSCRIBE_MAX = 500;
 
-export type AccessReviewParts = Readonly<{
+export type AccessReviewDeps = Readonly<{
   access: Access;
   broker: Broker;
   clock: Clock;
@@ -38,126 +38,126 @@ export type AccessReviewParts = Readonly<{
 type Steps = Iterator<number, unknown>;
 
 export class AccessReview {
-  readonly #parts: AccessReviewParts;
-  #seenUsers: object | null = null;
-  #seenRights: object | null = null;
+  readonly #deps: AccessReviewDeps;
+  #lastUsersLost: object | null = null;
+  #lastPermissionsLost: object | null = null;
   /** The work in progress, in order. */
   #work: Steps[] = [];
   #cancel: Cancel | null = null;
   /** Changes when all work is abandoned. */
-  #round = 0;
+  #generation = 0;
 
-  constructor(parts: AccessReviewParts) {
-    this.#parts = parts;
+  constructor(deps: AccessReviewDeps) {
+    this.#deps = deps;
   }
 
   /**
    * Called after every entry. Starts a review only if a client may have lost a permission since the last call.
    */
-  look(): void {
-    const { access, propose, isDraining } = this.#parts;
+  check(): void {
+    const { access, propose, isDraining } = this.#deps;
     if (isDraining()) return;
-    if (access.usersLost !== this.#seenUsers) {
-      this.#seenUsers = access.usersLost;
-      this.#begin(this.#lookAtClients());
+    if (access.userRevocation !== this.#lastUsersLost) {
+      this.#lastUsersLost = access.userRevocation;
+      this.#begin(this.#reviewClients());
     }
-    if (access.rightsLost === this.#seenRights) return;
-    this.#seenRights = access.rightsLost;
+    if (access.permissionRevocation === this.#lastPermissionsLost) return;
+    this.#lastPermissionsLost = access.permissionRevocation;
     if (!access.hasRules) return;
-    const round = this.#round;
+    const generation = this.#generation;
     // A subscription that was granted before the change may not be committed yet. When this barrier is
     // committed, everything proposed earlier is too.
     propose({ type: 'barrier' }, () => {
-      if (round === this.#round) this.#begin(this.#lookAtSessions());
+      if (generation === this.#generation) this.#begin(this.#reviewSessions());
     });
   }
 
   /** Checks the session of a client that has just connected, because it may have belonged to another user. */
-  lookAt(session: Session): void {
-    if (this.#parts.access.hasRules && session.subscriptions.size > 0)
-      this.#begin(this.#lookAtSession(session));
+  checkSession(session: Session): void {
+    if (this.#deps.access.hasRules && session.subscriptions.size > 0)
+      this.#begin(this.#reviewSession(session));
   }
 
-  /** Abandons all work. The next `look` starts again. */
+  /** Abandons all work. The next `check` starts again. */
   clear(): void {
     this.#cancel?.();
     this.#cancel = null;
     this.#work = [];
-    this.#round += 1;
-    this.#seenUsers = null;
-    this.#seenRights = null;
+    this.#generation += 1;
+    this.#lastUsersLost = null;
+    this.#lastPermissionsLost = null;
   }
 
   #begin(steps: Steps): void {
     this.#work.push(steps);
-    if (this.#cancel === null) this.#goOn();
+    if (this.#cancel === null) this.#proceed();
   }
 
   /**
    * Stops during a drain, when nothing may be proposed. The review is repeated after an `undrain`, or by the
    * next active server.
    */
-  #goOn(): void {
-    const { access, clock, isDraining } = this.#parts;
+  #proceed(): void {
+    const { access, clock, isDraining } = this.#deps;
     this.#cancel = null;
-    const before = access.looked;
+    const before = access.rulesChecked;
     let done = 0;
-    while (done + access.looked - before < WORK_MAX) {
+    while (done + access.rulesChecked - before < WORK_MAX) {
       const [first] = this.#work;
       if (first === undefined || isDraining()) return;
       const step = first.next();
       if (step.done === true) this.#work.shift();
       else done += step.value;
     }
-    this.#cancel = clock.after(1, () => this.#goOn());
+    this.#cancel = clock.after(1, () => this.#proceed());
   }
 
-  *#lookAtClients(): Generator<number> {
-    const { access, connections } = this.#parts;
+  *#reviewClients(): Generator<number> {
+    const { access, connections } = this.#deps;
     for (const connection of connections()) {
       const { identity } = connection;
       const isRevoked = identity !== null && !access.isCurrent(identity);
       if (isRevoked) {
-        const text = accessFaults.LS_ACCESS_REVOKED(whoText(identity.user, identity.clientId));
-        connection.close({ type: 'accessRevoked', fault: { code: 'LS_ACCESS_REVOKED', text } });
+        const text = accessErrors.LS_ACCESS_REVOKED(describeClient(identity.user, identity.clientId));
+        connection.close({ type: 'accessRevoked', error: { code: 'LS_ACCESS_REVOKED', text } });
       }
       yield isRevoked ? CLOSE_WORK : 1;
     }
   }
 
-  *#lookAtSessions(): Generator<number> {
-    const { broker, bySession } = this.#parts;
-    for (const session of broker.sessions()) yield* this.#lookAtSession(session);
-    for (const session of bySession.keys()) if (!session.isDurable) yield* this.#lookAtSession(session);
+  *#reviewSessions(): Generator<number> {
+    const { broker, bySession } = this.#deps;
+    for (const session of broker.sessions()) yield* this.#reviewSession(session);
+    for (const session of bySession.keys()) if (!session.isDurable) yield* this.#reviewSession(session);
   }
 
-  *#lookAtSession(session: Session): Generator<number> {
-    const { access, bySession } = this.#parts;
+  *#reviewSession(session: Session): Generator<number> {
+    const { access, bySession } = this.#deps;
     const { user, clientId } = session;
-    const owner = { type: 'admitted', user, clientId, proof: { kind: 'none' } } as const;
+    const owner = { type: 'admitted', user, clientId, loginMethod: { kind: 'none' } } as const;
     const identity = bySession.get(session)?.identity ?? owner;
-    let lost: Subscription[] = [];
+    let denied: Subscription[] = [];
     yield 1;
     for (const subscription of session.subscriptions.values()) {
-      if (!access.maySubscribe(identity, subscription.filter)) lost.push(subscription);
-      if (lost.length === LOST_MAX) {
-        this.#take(session, identity, lost);
-        lost = [];
+      if (!access.maySubscribe(identity, subscription.filter)) denied.push(subscription);
+      if (denied.length === UNSUBSCRIBE_MAX) {
+        this.#unsubscribe(session, identity, denied);
+        denied = [];
       }
       yield 1;
     }
-    this.#take(session, identity, lost);
+    this.#unsubscribe(session, identity, denied);
   }
 
   /** The session may have ended since the first check. */
-  #take(session: Session, identity: Identity, filters: readonly Subscription[]): void {
-    const { broker, bySession, propose, warn } = this.#parts;
+  #unsubscribe(session: Session, identity: ClientIdentity, filters: readonly Subscription[]): void {
+    const { broker, bySession, propose, warn } = this.#deps;
     const { clientId, isDurable } = session;
     const [first] = filters;
-    const isThere = isDurable ? broker.sessionOf(clientId) === session : bySession.has(session);
-    if (first === undefined || !isThere) return;
-    const who = whoText(identity.user, clientId);
-    warn('LS_ACCESS_UNSUBSCRIBED', accessFaults.LS_ACCESS_UNSUBSCRIBED(who, first.filter));
+    const exists = isDurable ? broker.sessionOf(clientId) === session : bySession.has(session);
+    if (first === undefined || !exists) return;
+    const who = describeClient(identity.user, clientId);
+    warn('LS_ACCESS_UNSUBSCRIBED', accessErrors.LS_ACCESS_UNSUBSCRIBED(who, first.filter));
     if (isDurable) propose({ type: 'unsubscribe', clientId, filters }, null);
     else broker.unsubscribeLocal(session, filters);
   }

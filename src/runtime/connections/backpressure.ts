@@ -45,7 +45,7 @@ export class Backpressure {
 
   /** Returns true while messages that must be stored can't be accepted. */
   isDiskFull(): boolean {
-    const isFull = this.#deps.proposals.lacksRoom();
+    const isFull = this.#deps.proposals.isDiskFull();
     if (isFull) this.#wasDiskFull = true;
     return isFull;
   }

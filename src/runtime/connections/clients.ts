@@ -1,18 +1,18 @@
 /** The registry of one protocol's connected clients, by client ID. Other protocols have their own IDs. */
 import type { Clock } from '../../base/index.ts';
 import type { Connection } from './connection.ts';
-import { Rivals } from './rivals.ts';
+import { ClientIdConflicts } from './rivals.ts';
 
-export class Clients {
+export class ClientRegistry {
   readonly #connections = new Map<string, Connection>();
-  readonly #rivals: Rivals;
-  readonly #disputed: (clientId: string, former: Connection, next: Connection) => void;
+  readonly #conflicts: ClientIdConflicts;
+  readonly #onConflict: (clientId: string, previous: Connection, next: Connection) => void;
   #maximum = 0;
 
-  /** `disputed`: called if clients disconnect each other repeatedly because they use the same name. */
-  constructor(clock: Clock, disputed: (clientId: string, former: Connection, next: Connection) => void) {
-    this.#rivals = new Rivals(clock);
-    this.#disputed = disputed;
+  /** `onConflict`: called if clients disconnect each other repeatedly because they use the same name. */
+  constructor(clock: Clock, onConflict: (clientId: string, previous: Connection, next: Connection) => void) {
+    this.#conflicts = new ClientIdConflicts(clock);
+    this.#onConflict = onConflict;
   }
 
   get size(): number {
@@ -30,10 +30,10 @@ export class Clients {
 
   /** Gives the name to this connection, and closes a previous one with the same name. */
   claim(clientId: string, connection: Connection): void {
-    const former = this.get(clientId);
-    if (former !== null) {
-      if (this.#rivals.met(clientId)) this.#disputed(clientId, former, connection);
-      former.close({ type: 'takenOver' });
+    const previous = this.get(clientId);
+    if (previous !== null) {
+      if (this.#conflicts.record(clientId)) this.#onConflict(clientId, previous, connection);
+      previous.close({ type: 'takenOver' });
     }
     this.#connections.set(clientId, connection);
     this.#maximum = Math.max(this.#maximum, this.size);
@@ -46,6 +46,6 @@ export class Clients {
 
   clear(): void {
     this.#connections.clear();
-    this.#rivals.clear();
+    this.#conflicts.clear();
   }
 }

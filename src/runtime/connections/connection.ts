@@ -1,16 +1,16 @@
 /** A client's connection, as seen by its protocol and the server. */
 import type { Session } from '../../core/broker/index.ts';
 import type { ByteStream, Listener, Transport } from '../../ports/index.ts';
-import type { Identity } from '../access/index.ts';
-import type { Ending, Parting } from './ending.ts';
-import type { Login } from './login.ts';
+import type { ClientIdentity } from '../access/index.ts';
+import type { DisconnectReason, CloseAction } from './ending.ts';
+import type { ClientLogin } from './login.ts';
 
 /** What a client and its protocol have agreed on. `keepAliveSeconds`: 0 for none. */
-export type Manner = Readonly<{ protocol: string; keepAliveSeconds: number }>;
+export type ConnectionInfo = Readonly<{ protocol: string; keepAliveSeconds: number }>;
 
 export interface Connection {
   /** The identity of the client. */
-  readonly login: Login;
+  readonly login: ClientLogin;
   readonly isOpen: boolean;
   readonly transport: Transport;
   /** The listener that accepted the connection. */
@@ -19,10 +19,10 @@ export interface Connection {
   readonly route: ByteStream['route'];
   /** Null if the client has no name yet. */
   readonly clientId: string | null;
-  readonly identity: Identity | null;
+  readonly identity: ClientIdentity | null;
   readonly session: Session | null;
   /** `since`: pair time (ms) at which the session was attached. Null before. */
-  readonly manner: (Manner & Readonly<{ since: number }>) | null;
+  readonly info: (ConnectionInfo & Readonly<{ since: number }>) | null;
   /** The client's backlog is full, or the client has left. It then only gets answers. */
   readonly isBacklogged: boolean;
   /** The client has left, but the server is still processing what it sent. */
@@ -38,17 +38,17 @@ export interface Connection {
   /** Gives the name to this client. When this returns, a previous connection with the same name is closed. */
   claim(clientId: string): void;
   /** From now on, the connection delivers from this session. */
-  attach(session: Session, manner: Manner): void;
+  attach(session: Session, info: ConnectionInfo): void;
   /** Sets the maximum time without data from the client; 0 for no limit. */
-  allowSilence(ms: number): void;
+  setKeepAliveTimeout(ms: number): void;
   /** Runs `callback` when the connection has ended. */
-  afterwards(act: () => void): void;
+  afterClose(callback: () => void): void;
   /** Closes the stream after the last answer was written: see `CloseAction`. */
-  hangUp(): void;
+  endStream(): void;
   /** Writes one packet or a part of it. `Traffic` counts packets where they are created. */
   write(bytes: Uint8Array): void;
   /** Ends the connection for a reason that did not come from the client. */
-  close(ending: Ending): void;
+  close(reason: DisconnectReason): void;
   /** Ends the connection. */
-  end(parting: Parting): void;
+  end(action: CloseAction): void;
 }

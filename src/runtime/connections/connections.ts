@@ -3,34 +3,34 @@
  * belongs to which client. It is only open while this server is active. After that, it sends nothing more, and
  * discards the answers that were waiting for a commit. Source: PROTOCOL.md §2 Ack, §3.
  */
-import { present, RareWarnings, type Clock, type Log, type Random } from '../../base/index.ts';
-import type { Broker, BrokerStats, Session, Taker } from '../../core/broker/index.ts';
-import type { Sight, TimeTold } from '../../core/pair/index.ts';
+import { required, ThrottledWarnings, type Clock, type Log, type Random } from '../../base/index.ts';
+import type { Broker, BrokerStats, Session, GroupMember } from '../../core/broker/index.ts';
+import type { CheckResult, ClockReport } from '../../core/pair/index.ts';
 import type { ByteStream, Listener, StreamEvents } from '../../ports/index.ts';
-import { whoText, type Access } from '../access/index.ts';
+import { describeClient, type Access } from '../access/index.ts';
 import type { Successor } from '../pair/index.ts';
 import type { Proposals } from '../proposals.ts';
-import { Traffic } from '../sys/index.ts';
+import { TrafficCounters } from '../sys/index.ts';
 import { AccessReview } from './access-review.ts';
 import { Backpressure } from './backpressure.ts';
-import { Clients } from './clients.ts';
+import { ClientRegistry } from './clients.ts';
 import type { Connection } from './connection.ts';
-import type { Companion, Protocol } from './conversation.ts';
-import { whyLeft, type Ending, type Fault } from './ending.ts';
+import type { BrokerPlugin, Protocol } from './conversation.ts';
+import { describeDisconnect, type DisconnectReason, type ConnectionError } from './ending.ts';
 import { Drain } from './drain.ts';
-import { Entrance } from './entrance.ts';
-import { connectionFaults } from './faults.ts';
-import { LastEndings, type LastEnding } from './last-endings.ts';
-import { Line } from './line.ts';
+import { ClientAdmission } from './entrance.ts';
+import { connectionErrors } from './faults.ts';
+import { DisconnectHistory, type LastDisconnect } from './last-endings.ts';
+import { WorkQueue } from './line.ts';
 import type { ConnectionOptions } from './options.ts';
 import { PairClock } from './pair-clock.ts';
 import { PendingProposals } from './pending-proposals.ts';
-import { Ports } from './ports.ts';
+import { ClientListeners } from './ports.ts';
 import { RetainedSweep } from './retained-sweep.ts';
 import { StreamConnection } from './stream-connection.ts';
-import type { Surroundings } from './surroundings.ts';
+import type { ConnectionContext } from './surroundings.ts';
 
-export type ConnectionsParts = Readonly<{
+export type ConnectionsDeps = Readonly<{
   broker: Broker;
   proposals: Proposals;
   access: Access;
@@ -40,12 +40,12 @@ export type ConnectionsParts = Readonly<{
   log: Log;
   options: ConnectionOptions;
   /** The protocols, by the names that listeners use. */
-  protocols: Readonly<Record<string, (around: Surroundings) => Protocol>>;
+  protocols: Readonly<Record<string, (context: ConnectionContext) => Protocol>>;
   /** Other components that run while this server is active. */
-  companions?: readonly ((around: Surroundings) => Companion)[];
+  plugins?: readonly ((context: ConnectionContext) => BrokerPlugin)[];
 }>;
 
-type Spoken = Readonly<{ protocol: Protocol; around: Surroundings }>;
+type ProtocolEntry = Readonly<{ protocol: Protocol; context: ConnectionContext }>;
 
 export type ConnectionsStats = BrokerStats &
   Readonly<{
@@ -66,7 +66,7 @@ export type ConnectionsStats = BrokerStats &
   }>;
 
 /** Maximum number of sessions that an operator ends at the same time. The others follow. */
-const ENDED_TOGETHER = 200;
+const END_BATCH_MAX = 200;
 
 const NO_EVENTS: StreamEvents = {
   data: () => undefined,
@@ -76,45 +76,45 @@ const NO_EVENTS: StreamEvents = {
 };
 
 export class Connections {
-  readonly #parts: ConnectionsParts;
-  readonly #ports: Ports;
-  readonly #warnings: RareWarnings;
+  readonly #deps: ConnectionsDeps;
+  readonly #listeners: ClientListeners;
+  readonly #warnings: ThrottledWarnings;
   readonly #pairClock: PairClock;
   readonly #review: AccessReview;
   readonly #sweep: RetainedSweep;
   readonly #drain: Drain;
   readonly #pending: PendingProposals;
   readonly #backpressure: Backpressure;
-  readonly #traffic = new Traffic();
-  readonly #left = { bytes: 0 };
-  readonly #reading: Line<() => void>;
-  readonly #delivering: Line<Taker>;
-  readonly #spoken: ReadonlyMap<string, Spoken>;
-  readonly #companions: readonly Companion[];
+  readonly #traffic = new TrafficCounters();
+  readonly #unprocessed = { bytes: 0 };
+  readonly #readQueue: WorkQueue<() => void>;
+  readonly #deliveryQueue: WorkQueue<GroupMember>;
+  readonly #protocols: ReadonlyMap<string, ProtocolEntry>;
+  readonly #plugins: readonly BrokerPlugin[];
   /** The plugins that can throttle clients. */
-  readonly #holders: readonly Companion[];
+  readonly #throttlingPlugins: readonly BrokerPlugin[];
   /** The declared queues that this server reads. */
   readonly #readers = new Map<Session, () => void>();
   readonly #connections = new Set<Connection>();
   readonly #bySession = new Map<Session, Connection>();
-  readonly #lastEndings = new LastEndings();
+  readonly #disconnectHistory = new DisconnectHistory();
   #isServing = false;
   /** Changes when the server starts or stops accepting clients. */
   #term = 0;
   #droppedWarned = 0;
 
-  constructor(parts: ConnectionsParts) {
-    const { access, broker, clock, log, options, proposals, protocols } = parts;
-    this.#parts = parts;
-    this.#ports = new Ports(parts.listeners);
-    this.#warnings = new RareWarnings(clock, log);
+  constructor(deps: ConnectionsDeps) {
+    const { access, broker, clock, log, options, proposals, protocols } = deps;
+    this.#deps = deps;
+    this.#listeners = new ClientListeners(deps.listeners);
+    this.#warnings = new ThrottledWarnings(clock, log);
     this.#pairClock = new PairClock(clock);
     this.#drain = new Drain({
       clock,
-      drainCompanions: () => this.#companions.flatMap((companion) => companion.drain?.() ?? []),
+      drainPlugins: () => this.#plugins.flatMap((plugin) => plugin.drain?.() ?? []),
       stopAccepting: () => {
         for (const connection of [...this.#connections]) connection.read();
-        proposals.hurry();
+        proposals.flushPending();
       },
       isSettled: () => this.#isSettled(),
     });
@@ -124,22 +124,22 @@ export class Connections {
       proposals,
       options,
       isDraining: () => this.#drain.isDraining,
-      isDelivered: () => this.#delivering.isEmpty,
-      isPluginThrottling: () => this.#holders.some((companion) => companion.isHoldingBack?.()),
+      isDelivered: () => this.#deliveryQueue.isEmpty,
+      isPluginThrottling: () => this.#throttlingPlugins.some((plugin) => plugin.isThrottling?.()),
     });
-    this.#reading = new Line({ clock, act: (read) => read(), emptied: () => this.#drain.check() });
-    const byTaker: ReadonlyMap<Taker, Connection> = this.#bySession;
-    const readers: ReadonlyMap<Taker, () => void> = this.#readers;
-    this.#delivering = new Line({
+    this.#readQueue = new WorkQueue({ clock, handle: (read) => read(), onEmpty: () => this.#drain.check() });
+    const byMember: ReadonlyMap<GroupMember, Connection> = this.#bySession;
+    const readers: ReadonlyMap<GroupMember, () => void> = this.#readers;
+    this.#deliveryQueue = new WorkQueue({
       clock,
-      act: (taker) => {
-        const connection = byTaker.get(taker);
+      handle: (member) => {
+        const connection = byMember.get(member);
         if (connection !== undefined) connection.deliver();
-        else readers.get(taker)?.();
+        else readers.get(member)?.();
       },
-      emptied: () => {
+      onEmpty: () => {
         this.#deliverReady();
-        this.released();
+        this.checkBackpressure();
         this.#drain.check();
       },
     });
@@ -158,25 +158,25 @@ export class Connections {
       now: () => this.#pairClock.now(),
       isNeeded: () => broker.hasExpiringRetained,
       expired: (now, count) => broker.expiredRetained(now, count),
-      isHoldingBack: () => this.#backpressure.isThrottling(),
+      isThrottling: () => this.#backpressure.isThrottling(),
       propose: this.#pending.propose,
     });
-    this.#spoken = new Map(
-      Object.entries(protocols).map(([name, speak]) => {
-        const around = this.#surroundings();
-        return [name, { around, protocol: speak(around) }];
+    this.#protocols = new Map(
+      Object.entries(protocols).map(([name, createProtocol]) => {
+        const context = this.#createContext();
+        return [name, { context, protocol: createProtocol(context) }];
       }),
     );
-    this.#companions = [
-      ...Array.from(this.#spoken.values(), ({ protocol }) => protocol),
-      ...(parts.companions ?? []).map((accompany) => accompany(this.#surroundings())),
+    this.#plugins = [
+      ...Array.from(this.#protocols.values(), ({ protocol }) => protocol),
+      ...(deps.plugins ?? []).map((createPlugin) => createPlugin(this.#createContext())),
     ];
-    this.#holders = this.#companions.filter((companion) => companion.isHoldingBack !== undefined);
+    this.#throttlingPlugins = this.#plugins.filter((plugin) => plugin.isThrottling !== undefined);
   }
 
   /** Checks whether every port is open or could be opened. */
-  look(): Promise<Sight> {
-    return this.#ports.look();
+  checkPorts(): Promise<CheckResult> {
+    return this.#listeners.check();
   }
 
   /**
@@ -184,7 +184,7 @@ export class Connections {
    * Otherwise returns the reason, and no port is bound.
    */
   async bind(): Promise<string | null> {
-    return this.#isServing ? null : this.#ports.bind();
+    return this.#isServing ? null : this.#listeners.bind();
   }
 
   /**
@@ -197,17 +197,17 @@ export class Connections {
     this.#pending.open();
     // The broker may have been loaded again, which resets its counter. The messages that this server dropped
     // as the standby were already reported.
-    this.#droppedWarned = this.#parts.broker.droppedMessages;
+    this.#droppedWarned = this.#deps.broker.droppedMessages;
     this.#term += 1;
     const term = this.#term;
-    this.#pairClock.begin(this.#parts.broker.latestTime);
+    this.#pairClock.begin(this.#deps.broker.latestTime);
     this.#pending.propose({ type: 'claimed', at: this.#pairClock.now() }, () => {
-      this.#tellCompanions((companion) => companion.claimed?.());
-      this.#review.look();
+      this.#forEachPlugin((plugin) => plugin.claimed?.());
+      this.#review.check();
     });
-    this.#tellCompanions((companion) => companion.begin?.());
+    this.#forEachPlugin((plugin) => plugin.begin?.());
     try {
-      await this.#ports.open((stream, listener) => this.#connected(stream, listener, term));
+      await this.#listeners.open((stream, listener) => this.#connected(stream, listener, term));
     } catch (failure) {
       if (term === this.#term) await this.close('a port could not be opened');
       throw failure;
@@ -219,29 +219,29 @@ export class Connections {
    * told where to go, which needs no state. Resolves when the ports are released.
    */
   close(why: string, successor: Successor = 'nobody'): Promise<void> {
-    if (!this.#isServing) return this.#ports.isBound ? this.#ports.close() : this.#ports.closing;
+    if (!this.#isServing) return this.#listeners.isBound ? this.#listeners.close() : this.#listeners.closing;
     this.#term += 1;
     this.#isServing = false;
     this.#pending.close();
     this.#pairClock.end();
     const clients = [...this.#connections].filter(({ isLeaving }) => !isLeaving).length;
-    const ending = { type: successor === 'peer' ? 'movedToPeer' : 'serverStops' } as const;
-    for (const connection of [...this.#connections]) connection.close(ending);
-    this.#parts.broker.lending.cease();
-    for (const { around } of this.#spoken.values()) around.clients.clear();
+    const reason = { type: successor === 'peer' ? 'movedToPeer' : 'serverStops' } as const;
+    for (const connection of [...this.#connections]) connection.close(reason);
+    this.#deps.broker.groupDispatch.reset();
+    for (const { context } of this.#protocols.values()) context.clients.clear();
     this.#bySession.clear();
-    this.#lastEndings.clear();
-    this.#tellCompanions((companion) => companion.end?.());
+    this.#disconnectHistory.clear();
+    this.#forEachPlugin((plugin) => plugin.end?.());
     for (const reader of this.#readers.keys()) reader.isAttached = false;
     this.#readers.clear();
-    this.#reading.clear();
-    this.#delivering.clear();
+    this.#readQueue.clear();
+    this.#deliveryQueue.clear();
     this.#sweep.clear();
     this.#review.clear();
     this.#drain.end();
     if (clients > 0)
-      this.#parts.log.say({ level: 'info', text: `${clients} clients were disconnected: ${why}` });
-    return this.#ports.close();
+      this.#deps.log.write({ level: 'info', text: `${clients} clients were disconnected: ${why}` });
+    return this.#listeners.close();
   }
 
   /** Returns the pair time (ms since 1970). */
@@ -250,22 +250,22 @@ export class Connections {
   }
 
   /** Returns the pair time; null if this server has never been active or connected to an active one. */
-  counted(): number | null {
-    return this.#pairClock.counted();
+  knownPairTime(): number | null {
+    return this.#pairClock.known();
   }
 
   /** Returns the client's connection; null if it is not connected here. */
   connectionOf(clientId: string): Connection | null {
-    for (const { around } of this.#spoken.values()) {
-      const connection = around.clients.get(clientId);
+    for (const { context } of this.#protocols.values()) {
+      const connection = context.clients.get(clientId);
       if (connection !== null) return connection;
     }
     return null;
   }
 
   /** Returns when and why the client last disconnected; null if it is not known. */
-  lastEndingOf(clientId: string): LastEnding | null {
-    return this.#lastEndings.of(clientId);
+  lastDisconnectOf(clientId: string): LastDisconnect | null {
+    return this.#disconnectHistory.of(clientId);
   }
 
   /**
@@ -276,13 +276,13 @@ export class Connections {
   endSessions(clientIds: readonly string[], done: () => void): void {
     const at = this.#pairClock.now();
     const term = this.#term;
-    for (const clientId of clientIds.slice(0, ENDED_TOGETHER)) {
-      for (const { around } of this.#spoken.values())
-        around.clients.get(clientId)?.close({ type: 'sessionEnded' });
+    for (const clientId of clientIds.slice(0, END_BATCH_MAX)) {
+      for (const { context } of this.#protocols.values())
+        context.clients.get(clientId)?.close({ type: 'sessionEnded' });
       this.#pending.propose({ type: 'fireWill', clientId, at }, null);
       this.#pending.propose({ type: 'closeSession', clientId, at, expirySeconds: 0 }, null);
     }
-    const others = clientIds.slice(ENDED_TOGETHER);
+    const others = clientIds.slice(END_BATCH_MAX);
     this.#pending.propose({ type: 'barrier' }, () => {
       if (others.length === 0) done();
       else if (term === this.#term) this.endSessions(others, done);
@@ -290,12 +290,12 @@ export class Connections {
   }
 
   /** Returns the clocks for the peer: see `pair-clock.ts`. */
-  time(): TimeTold {
-    return this.#pairClock.told();
+  time(): ClockReport {
+    return this.#pairClock.report();
   }
 
-  timeHeard(told: TimeTold): void {
-    this.#pairClock.heard(told);
+  onPeerTime(report: ClockReport): void {
+    this.#pairClock.onPeerTime(report);
   }
 
   /**
@@ -310,11 +310,11 @@ export class Connections {
   undrain(): void {
     if (!this.#drain.hasBegun) return;
     this.#drain.end();
-    // Handle the clients that left during the drain first, because `#release` may read their new CONNECT.
-    this.#tellCompanions((companion) => companion.undrained?.());
-    this.#release();
+    // Handle the clients that left during the drain first, because `#resumeReading` may read their new CONNECT.
+    this.#forEachPlugin((plugin) => plugin.undrained?.());
+    this.#resumeReading();
     this.#review.clear();
-    this.#review.look();
+    this.#review.check();
   }
 
   /**
@@ -324,21 +324,21 @@ export class Connections {
   applied(): void {
     if (!this.#isServing) return;
     this.#deliverReady();
-    this.released();
-    if (this.#backpressure.hasDiskRecovered()) this.#release();
-    this.#review.look();
-    this.#sweep.look();
+    this.checkBackpressure();
+    if (this.#backpressure.hasDiskRecovered()) this.#resumeReading();
+    this.#review.check();
+    this.#sweep.check();
     this.#warnOfDropped();
   }
 
   /** Resumes reading if the backpressure has ended. */
-  released(): void {
-    if (this.#backpressure.hasThrottlingEnded()) this.#release();
+  checkBackpressure(): void {
+    if (this.#backpressure.hasThrottlingEnded()) this.#resumeReading();
   }
 
   /** Returns all sessions that can have queued messages. Sessions can start and end during the iteration. */
   *sessions(): Iterable<Session> {
-    yield* this.#parts.broker.sessions();
+    yield* this.#deps.broker.sessions();
     for (const session of this.#bySession.keys()) if (!session.isDurable) yield session;
   }
 
@@ -353,12 +353,12 @@ export class Connections {
   }
 
   stats(): ConnectionsStats {
-    const { broker } = this.#parts;
+    const { broker } = this.#deps;
     const { messagesIn, messagesOut, bytesIn, bytesOut, connects } = this.#traffic;
     return {
       ...broker.stats(),
       droppedMessages: broker.droppedMessages,
-      clients: [...this.#spoken.values()].reduce((sum, { around }) => sum + around.clients.size, 0),
+      clients: [...this.#protocols.values()].reduce((sum, { context }) => sum + context.clients.size, 0),
       connections: this.#connections.size,
       messagesIn,
       messagesOut,
@@ -369,16 +369,16 @@ export class Connections {
   }
 
   /** Creates the context of one protocol, which has its own client names. */
-  #surroundings(): Surroundings {
-    const { access, broker, clock, random, log, options } = this.#parts;
-    const clients = new Clients(clock, (clientId, former, next) => {
-      const who = whoText(next.identity?.user ?? null, clientId);
-      const text = connectionFaults.LS_CLIENT_ID_SHARED(who, former.remote, next.remote);
+  #createContext(): ConnectionContext {
+    const { access, broker, clock, random, log, options } = this.#deps;
+    const clients = new ClientRegistry(clock, (clientId, previous, next) => {
+      const who = describeClient(next.identity?.user ?? null, clientId);
+      const text = connectionErrors.LS_CLIENT_ID_SHARED(who, previous.remote, next.remote);
       this.#warnings.warn('LS_CLIENT_ID_SHARED', text);
     });
     return {
       broker,
-      entrance: new Entrance({
+      clientAdmission: new ClientAdmission({
         access,
         broker,
         connected: (clientId) => clients.get(clientId)?.identity ?? null,
@@ -391,28 +391,28 @@ export class Connections {
       log,
       options,
       traffic: this.#traffic,
-      left: this.#left,
-      reading: this.#reading,
+      unprocessed: this.#unprocessed,
+      readQueue: this.#readQueue,
       propose: this.#pending.propose,
-      proposeWithOthers: this.#pending.proposeBatched,
-      proposeInCrowd: this.#pending.proposeConnect,
+      proposeBatched: this.#pending.proposeBatched,
+      proposeConnect: this.#pending.proposeConnect,
       proposeLater: this.#pending.proposeLater,
-      isHoldingBack: () => this.#backpressure.isThrottling(),
+      isThrottling: () => this.#backpressure.isThrottling(),
       isDraining: () => this.#drain.isDraining,
-      lacksRoom: () => this.#backpressure.isDiskFull(),
+      isDiskFull: () => this.#backpressure.isDiskFull(),
       attached: (session, connection) => {
         this.#bySession.set(session, connection);
-        this.#review.lookAt(session);
+        this.#review.checkSession(session);
       },
-      reads: (reader, deliver) => void this.#readers.set(reader, deliver),
+      addReader: (reader, deliver) => void this.#readers.set(reader, deliver),
       deliverReady: () => this.#deliverReady(),
-      warn: (connection, fault) => this.#warn(connection, fault),
-      closed: (connection, ending, fault) => this.#closed(connection, ending, fault),
+      warn: (connection, error) => this.#warn(connection, error),
+      closed: (connection, reason, error) => this.#closed(connection, reason, error),
     };
   }
 
-  #tellCompanions(tell: (companion: Companion) => void): void {
-    for (const companion of this.#companions) tell(companion);
+  #forEachPlugin(call: (plugin: BrokerPlugin) => void): void {
+    for (const plugin of this.#plugins) call(plugin);
   }
 
   #connected(stream: ByteStream, listener: Listener, term: number): StreamEvents {
@@ -422,67 +422,67 @@ export class Connections {
     }
     this.#traffic.sockets += 1;
     const { protocol } = listener;
-    const spoken = present(this.#spoken.get(protocol), `the protocol ${protocol} of a listener`);
-    const connection = new StreamConnection(stream, listener, spoken);
+    const entry = required(this.#protocols.get(protocol), `the protocol ${protocol} of a listener`);
+    const connection = new StreamConnection(stream, listener, entry);
     this.#connections.add(connection);
     return connection.events();
   }
 
-  #release(): void {
+  #resumeReading(): void {
     this.#backpressure.resumed();
     for (const connection of [...this.#connections]) connection.read();
     for (const deliver of [...this.#readers.values()]) deliver();
   }
 
-  #closed(connection: Connection, ending: Ending['type'] | null, fault: Fault | null): void {
+  #closed(connection: Connection, reason: DisconnectReason['type'] | null, error: ConnectionError | null): void {
     const { clientId, session } = connection;
     this.#connections.delete(connection);
     if (clientId !== null && this.#isServing)
-      this.#lastEndings.add(clientId, { at: this.#pairClock.now(), why: whyLeft(ending, fault) });
+      this.#disconnectHistory.add(clientId, { at: this.#pairClock.now(), why: describeDisconnect(reason, error) });
     if (session !== null) {
       this.#bySession.delete(session);
-      this.#parts.broker.detach(session, ending === 'lost');
+      this.#deps.broker.detach(session, reason === 'lost');
       // Messages that a group had given to this client can now go to others.
       if (this.#isServing) this.#deliverReady();
     }
-    if (fault !== null) this.#warn(connection, fault);
+    if (error !== null) this.#warn(connection, error);
   }
 
-  #warn({ remote }: Connection, { code, text }: Fault): void {
+  #warn({ remote }: Connection, { code, text }: ConnectionError): void {
     this.#warnings.warn(code, `A client at ${remote} ${text}`);
   }
 
   #deliverReady(): void {
-    const { broker } = this.#parts;
+    const { broker } = this.#deps;
     for (;;) {
       // Propose nothing new during a drain.
       if (!this.#drain.isDraining) {
-        broker.lending.deal(this.#pairClock.now());
-        this.#proposeTaken();
+        broker.groupDispatch.dispatch(this.#pairClock.now());
+        this.#proposeDispatchOps();
       }
       const ready = broker.takeReady();
       if (ready.length === 0) break;
-      this.#delivering.takeAll(ready);
+      this.#deliveryQueue.submitAll(ready);
     }
-    this.#tellCompanions((companion) => companion.delivered?.());
+    this.#forEachPlugin((plugin) => plugin.delivered?.());
   }
 
-  #proposeTaken(): void {
-    for (const op of this.#parts.broker.lending.takeOps()) this.#pending.propose(op, null);
+  #proposeDispatchOps(): void {
+    for (const op of this.#deps.broker.groupDispatch.takeOps()) this.#pending.propose(op, null);
   }
 
   #isSettled(): boolean {
-    if (!this.#pending.isEmpty || !this.#reading.isEmpty || !this.#delivering.isEmpty) return false;
+    if (!this.#pending.isEmpty || !this.#readQueue.isEmpty || !this.#deliveryQueue.isEmpty) return false;
     // Messages that a group gave to a client that has left are in no replicated queue until they are
     // returned.
-    this.#proposeTaken();
+    this.#proposeDispatchOps();
     return this.#pending.isEmpty;
   }
 
   #warnOfDropped(): void {
-    const dropped = this.#parts.broker.droppedMessages - this.#droppedWarned;
+    const dropped = this.#deps.broker.droppedMessages - this.#droppedWarned;
     if (dropped <= 0 || !this.#warnings.isDue('LS_QUEUE_FULL')) return;
     this.#droppedWarned += dropped;
-    this.#warnings.warn('LS_QUEUE_FULL', connectionFaults.LS_QUEUE_FULL(dropped));
+    this.#warnings.warn('LS_QUEUE_FULL', connectionErrors.LS_QUEUE_FULL(dropped));
   }
 }

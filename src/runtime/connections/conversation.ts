@@ -6,22 +6,22 @@
  * `ConnectionsDeps.protocols` under the name that its listeners have in `Listener.protocol`.
  */
 import type { Connection } from './connection.ts';
-import type { Ending, Parting } from './ending.ts';
+import type { DisconnectReason, CloseAction } from './ending.ts';
 
 /** Handles one connection in its protocol. */
-export interface Conversation {
+export interface ProtocolHandler {
   /** Nothing more of the client may be read until it has an answer or something is free again. */
   readonly mustWait: boolean;
   /** Number of bytes that were received but not processed yet. */
-  readonly held: number;
+  readonly bufferedBytes: number;
   /** Receives bytes from the client, and keeps them until `read`. */
-  take(bytes: Buffer): void;
+  receive(bytes: Buffer): void;
   /** Processes the received bytes, as far as `Connection.mustWait` allows. */
   read(): void;
   /** Sends what is ready, as far as the client reads and acknowledges. */
   deliver(): void;
   /** Returns how to close a connection that is about to end for this reason. */
-  partingAt(ending: Ending): Parting;
+  closeActionFor(reason: DisconnectReason): CloseAction;
   /**
    * Called when the connection has ended, for any reason. Proposals are discarded if this server is no longer
    * active.
@@ -33,14 +33,14 @@ export interface Conversation {
  * A component that runs alongside the clients while this server is active. It implements only the hooks that it
  * needs.
  */
-export interface Companion {
+export interface BrokerPlugin {
   /** The server is becoming active and will open its ports. */
   begin?(): void;
   /**
    * Returns true while nothing may be accepted from clients. Call `Connections.checkBackpressure` if that ends
    * without a commit.
    */
-  isHoldingBack?(): boolean;
+  isThrottling?(): boolean;
   /** Everything that previous active servers committed is applied. */
   claimed?(): void;
   /**
@@ -56,7 +56,7 @@ export interface Companion {
 }
 
 /** A protocol as used by one server. */
-export interface Protocol extends Companion {
+export interface Protocol extends BrokerPlugin {
   /** Called for a new connection, before the client has sent anything. */
-  converse(connection: Connection): Conversation;
+  createHandler(connection: Connection): ProtocolHandler;
 }

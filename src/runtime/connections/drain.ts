@@ -8,9 +8,9 @@ import type { Clock } from '../../base/index.ts';
 /** Maximum time for plugins to finish. */
 const FINISH_MS_MAX = 1_000;
 
-export type DrainParts = Readonly<{
+export type DrainDeps = Readonly<{
   clock: Clock;
-  drainCompanions(): readonly Promise<void>[];
+  drainPlugins(): readonly Promise<void>[];
   /** Called when the second phase begins. */
   stopAccepting(): void;
   /** Returns true if everything that was accepted is committed and answered. */
@@ -18,14 +18,14 @@ export type DrainParts = Readonly<{
 }>;
 
 export class Drain {
-  readonly #parts: DrainParts;
+  readonly #deps: DrainDeps;
   #phase: 'none' | 'plugins' | 'clients' = 'none';
   /** Counts the drains that have ended, so that one that was ended never begins its second phase. */
   #ended = 0;
   #waiting: (() => void)[] = [];
 
-  constructor(parts: DrainParts) {
-    this.#parts = parts;
+  constructor(deps: DrainDeps) {
+    this.#deps = deps;
   }
 
   /** True in both phases, and until `end`. */
@@ -48,7 +48,7 @@ export class Drain {
 
   /** Call this whenever `isSettled` may have become true. */
   check(): void {
-    if (this.isDraining && this.#parts.isSettled()) this.#resolve();
+    if (this.isDraining && this.#deps.isSettled()) this.#resolve();
   }
 
   end(): void {
@@ -60,14 +60,14 @@ export class Drain {
   async #run(): Promise<void> {
     const ended = this.#ended;
     this.#phase = 'plugins';
-    const finishing = this.#parts.drainCompanions();
+    const finishing = this.#deps.drainPlugins();
     if (finishing.length > 0) {
-      const late = new Promise<void>((resolve) => this.#parts.clock.after(FINISH_MS_MAX, resolve));
+      const late = new Promise<void>((resolve) => this.#deps.clock.after(FINISH_MS_MAX, resolve));
       await Promise.race([Promise.allSettled(finishing), late]);
       if (ended !== this.#ended) return;
     }
     this.#phase = 'clients';
-    this.#parts.stopAccepting();
+    this.#deps.stopAccepting();
     this.check();
   }
 

@@ -1,13 +1,13 @@
 /** The reasons for a disconnect, and what the client is told. */
 
 /** `text`: for the log, where it follows the client's address. */
-export type Fault = Readonly<{ code: string; text: string }>;
+export type ConnectionError = Readonly<{ code: string; text: string }>;
 
 /**
  * Why a connection ends, unless the client ended it itself. Each protocol has its own words for these
  * reasons.
  */
-export type Ending = Readonly<
+export type DisconnectReason = Readonly<
   /**
    * The network failed, or the client closed the connection without a DISCONNECT. Everything that it had
    * sent was processed.
@@ -23,20 +23,20 @@ export type Ending = Readonly<
   | { type: 'sessionEnded' }
   /** An operator has disconnected the client. Its session stays. */
   | { type: 'disconnected' }
-  | { type: 'accessRevoked'; fault: Fault }
+  | { type: 'accessRevoked'; error: ConnectionError }
   /** The client has sent nothing for this long. */
   | { type: 'silent'; ms: number }
   /** The client has read nothing for too long. */
-  | { type: 'stalled'; fault: Fault }
+  | { type: 'stalled'; error: ConnectionError }
 >;
 
 /**
  * Returns why a client has left, for operators. `reason`: null if the client ended the connection itself, with a
  * DISCONNECT or through an error.
  */
-export function whyLeft(ending: Ending['type'] | null, fault: Fault | null): string {
-  if (fault !== null) return `the client ${fault.text}`;
-  switch (ending) {
+export function describeDisconnect(reason: DisconnectReason['type'] | null, error: ConnectionError | null): string {
+  if (error !== null) return `the client ${error.text}`;
+  switch (reason) {
     case 'lost':
       return 'the network failed, or the client closed its connection without a DISCONNECT';
     case 'takenOver':
@@ -55,4 +55,4 @@ export function whyLeft(ending: Ending['type'] | null, fault: Fault | null): str
  * answers that the client still waits for; after them, the protocol calls `Connection.endStream`. `error`: what
  * the log shows; null for nothing.
  */
-export type Parting = Readonly<{ lastWord: Uint8Array | 'answers' | null; fault: Fault | null }>;
+export type CloseAction = Readonly<{ finalBytes: Uint8Array | 'answers' | null; error: ConnectionError | null }>;

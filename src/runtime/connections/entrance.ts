@@ -6,80 +6,80 @@
  */
 import type { Broker } from '../../core/broker/index.ts';
 import {
-  accessFaults,
-  whoText,
+  accessErrors,
+  describeClient,
   type Access,
-  type Identity,
-  type Permissions,
-  type Refusal,
+  type ClientIdentity,
+  type ClientPermissions,
+  type LoginRefusal,
 } from '../access/index.ts';
 
-export type EntranceParts = Readonly<{
+export type ClientAdmissionDeps = Readonly<{
   access: Access;
   broker: Broker;
   /** Returns the client that is connected with this client ID; null if there is none. */
-  connected: (clientId: string) => Identity | null;
+  connected: (clientId: string) => ClientIdentity | null;
   /** `text` continues the sentence "A client …". */
   warn: (code: string, text: string) => void;
 }>;
 
-export type Entered = Readonly<{ type: 'entered'; identity: Identity; permissions: Permissions }>;
+export type Admitted = Readonly<{ type: 'entered'; identity: ClientIdentity; permissions: ClientPermissions }>;
 
-export class Entrance {
-  readonly #parts: EntranceParts;
+export class ClientAdmission {
+  readonly #deps: ClientAdmissionDeps;
 
-  constructor(parts: EntranceParts) {
-    this.#parts = parts;
+  constructor(deps: ClientAdmissionDeps) {
+    this.#deps = deps;
   }
 
   get access(): Access {
-    return this.#parts.access;
+    return this.#deps.access;
   }
 
   /**
    * Called just before the session is opened, because the state of the client ID can change at any time.
    * `willTopic`: null without a will.
    */
-  enter(identity: Identity, willTopic: string | null): Entered | Refusal {
-    const { access } = this.#parts;
+  admit(identity: ClientIdentity, willTopic: string | null): Admitted | LoginRefusal {
+    const { access } = this.#deps;
     const owner = this.#ownerOf(identity.clientId);
     // The client may have waited since its password was checked.
     if (!access.isCurrent(identity))
-      return notAuthorized('LS_ACCESS_REVOKED', accessFaults.LS_ACCESS_REVOKED(whoIs(identity)));
+      return notAuthorized('LS_ACCESS_REVOKED', accessErrors.LS_ACCESS_REVOKED(clientText(identity)));
     const isForeign = owner !== null && owner !== identity.user;
     if (isForeign && access.isKnown(owner))
-      return notAuthorized('LS_ACCESS_SESSION', accessFaults.LS_ACCESS_SESSION(whoIs(identity)));
+      return notAuthorized('LS_ACCESS_SESSION', accessErrors.LS_ACCESS_SESSION(clientText(identity)));
     if (willTopic !== null && !access.mayPublish(identity, willTopic))
-      return notAuthorized('LS_ACCESS_WILL', accessFaults.LS_ACCESS_WILL(whoIs(identity), willTopic));
+      return notAuthorized('LS_ACCESS_WILL', accessErrors.LS_ACCESS_WILL(clientText(identity), willTopic));
     return { type: 'entered', identity, permissions: this.#permissionsOf(identity, isForeign) };
   }
 
   /** Authenticates a connected client again. Its identity must stay the same. Source: MQTT 5.0 §4.12.1. */
-  enterAgain(identity: Identity, former: Identity | null): Entered | Refusal {
-    if (former === null || identity.user !== former.user)
-      return notAuthorized('LS_ACCESS_SESSION', accessFaults.LS_ACCESS_SESSION(whoIs(identity)));
+  reauthenticate(identity: ClientIdentity, previous: ClientIdentity | null): Admitted | LoginRefusal {
+    if (previous === null || identity.user !== previous.user)
+      return notAuthorized('LS_ACCESS_SESSION', accessErrors.LS_ACCESS_SESSION(clientText(identity)));
     return { type: 'entered', identity, permissions: this.#permissionsOf(identity, false) };
   }
 
   /** Check the user of a connected client first. Its session may not be durable, or may not exist yet. */
   #ownerOf(clientId: string): string | null {
-    const { broker, connected } = this.#parts;
+    const { broker, connected } = this.#deps;
     return connected(clientId)?.user ?? broker.sessionOf(clientId)?.user ?? null;
   }
 
-  #permissionsOf(identity: Identity, mustBeClean: boolean): Permissions {
-    const { access, warn } = this.#parts;
+  #permissionsOf(identity: ClientIdentity, mustBeClean: boolean): ClientPermissions {
+    const { access, warn } = this.#deps;
     return {
       user: identity.user,
       mustBeClean,
       mayPublish: (topic) => {
         const may = access.mayPublish(identity, topic);
-        if (!may) warn('LS_ACCESS_PUBLISH', accessFaults.LS_ACCESS_PUBLISH(whoIs(identity), topic));
+        if (!may) warn('LS_ACCESS_PUBLISH', accessErrors.LS_ACCESS_PUBLISH(clientText(identity), topic));
         return may;
       },
       maySubscribe: (filter) => {
         const may = access.maySubscribe(identity, filter);
-        if (!may) warn('LS_ACCESS_SUBSCRIBE', accessFaults.LS_ACCESS_SUBSCRIBE(whoIs(identity), filter));
+        if (!may) warn('LS_ACCESS_SUBSCRIBE', accessErrors.LS_ACCESS_SUBSCRIBE(clientText(identity), filter));
         return may;
       },
     };
@@ -87,9 +87,9 @@ export class Entrance {
 }
 
 /** Quote names only for warnings, because this takes longer than the rest of the check. */
-const whoIs = ({ user, clientId }: Identity): string => whoText(user, clientId);
+const clientText = ({ user, clientId }: ClientIdentity): string => describeClient(user, clientId);
 
-const notAuthorized = (code: Refusal['code'], text: string): Refusal => ({
+const notAuthorized = (code: LoginRefusal['code'], text: string): LoginRefusal => ({
   type: 'refused',
   reason: 'notAuthorized',
   code,

@@ -1,8 +1,8 @@
 /** Log texts for errors of clients of any protocol. */
 
-export const connectionFaults = {
-  LS_CLIENT_ID_SHARED: (who: string, former: string, next: string) =>
-    `Two clients use the same client ID and repeatedly disconnect each other: ${who}, at ${former} and at ${next}. Give each client its own ID`,
+export const connectionErrors = {
+  LS_CLIENT_ID_SHARED: (who: string, previous: string, next: string) =>
+    `Two clients use the same client ID and repeatedly disconnect each other: ${who}, at ${previous} and at ${next}. Give each client its own ID`,
   LS_STALLED: (ms: number) =>
     `was disconnected, because it read nothing for ${ms} ms (mqtt.stallTimeout) while its backlog was full (mqtt.backlogSizeMax). Check the client and its network, or subscribe to fewer topics`,
   LS_QUEUE_FULL: (dropped: number) =>

@@ -8,21 +8,21 @@ const CLIENTS_MAX = 10_000;
 const ID_LENGTH_MAX = 1_000;
 
 /** `at`: pair time (ms). */
-export type LastEnding = Readonly<{ at: number; why: string }>;
+export type LastDisconnect = Readonly<{ at: number; why: string }>;
 
-export class LastEndings {
+export class DisconnectHistory {
   /** The client that left first comes first. */
-  readonly #byClient = new Map<string, LastEnding>();
+  readonly #byClient = new Map<string, LastDisconnect>();
 
   /** Null if it is not known. */
-  of(clientId: string): LastEnding | null {
+  of(clientId: string): LastDisconnect | null {
     return this.#byClient.get(clientId) ?? null;
   }
 
-  add(clientId: string, ending: LastEnding): void {
+  add(clientId: string, disconnect: LastDisconnect): void {
     if (clientId.length > ID_LENGTH_MAX) return;
     this.#byClient.delete(clientId);
-    this.#byClient.set(clientId, ending);
+    this.#byClient.set(clientId, disconnect);
     if (this.#byClient.size <= CLIENTS_MAX) return;
     const [first = ''] = this.#byClient.keys();
     this.#byClient.delete(first);

@@ -14,32 +14,32 @@ const TURN_MS_MAX = 5;
  * Reading the clock can take as long as a short packet. So only every fourth piece of work is timed, and
  * counts for four. Within a piece, only every sixteenth call of `shouldYield` reads the clock.
  */
-const [TIMED_EACH, LOOK_EACH] = [4, 16] as const;
+const [TIMED_EACH, CLOCK_READ_EACH] = [4, 16] as const;
 
-export type LineParts<T> = Readonly<{
+export type WorkQueueDeps<T> = Readonly<{
   clock: Clock;
-  act: (item: T) => void;
+  handle: (item: T) => void;
   /** Called when the queue is empty. */
-  emptied?: () => void;
+  onEmpty?: () => void;
 }>;
 
 export type Lane = 'usual' | 'express';
 
-export class Line<T> {
-  readonly #parts: LineParts<T>;
+export class WorkQueue<T> {
+  readonly #deps: WorkQueueDeps<T>;
   readonly #lanes = { usual: new Set<T>(), express: new Set<T>() };
   /** Time spent since the last turn for the queue. Short work needs no turn of its own. */
   #spentMs = 0;
-  #isUnderWay = false;
+  #isRunning = false;
   /** Start time of the work in progress; null if it is not timed. */
   #since: number | null = null;
-  #isDue = false;
+  #isScheduled = false;
   #isExpressFirst = false;
   #pieces = 0;
-  #asked = 0;
+  #yieldChecks = 0;
 
-  constructor(parts: LineParts<T>) {
-    this.#parts = parts;
+  constructor(deps: WorkQueueDeps<T>) {
+    this.#deps = deps;
   }
 
   get isEmpty(): boolean {
@@ -47,12 +47,12 @@ export class Line<T> {
   }
 
   /** True if the time for this turn is used up. The work in progress should then stop and be deferred. */
-  get isOver(): boolean {
+  get shouldYield(): boolean {
     if (this.#spentMs >= TURN_MS_MAX) return true;
-    this.#asked += 1;
-    if (!this.#isUnderWay || this.#asked % LOOK_EACH !== 0) return false;
+    this.#yieldChecks += 1;
+    if (!this.#isRunning || this.#yieldChecks % CLOCK_READ_EACH !== 0) return false;
     this.#count(1);
-    this.#since = this.#parts.clock.now();
+    this.#since = this.#deps.clock.now();
     return this.#spentMs >= TURN_MS_MAX;
   }
 
@@ -63,25 +63,25 @@ export class Line<T> {
   /**
    * Processes the item immediately if there is time and the queue is empty. Otherwise adds it to the queue.
    */
-  take(item: T, lane?: Lane): void {
-    this.takeAll([item], lane);
+  submit(item: T, lane?: Lane): void {
+    this.submitAll([item], lane);
   }
 
-  takeAll(items: readonly T[], lane?: Lane): void {
+  submitAll(items: readonly T[], lane?: Lane): void {
     this.#measured(() => {
       for (const item of items)
-        if (this.isEmpty && !this.isOver) this.#parts.act(item);
-        else this.putOff(item, lane);
+        if (this.isEmpty && !this.shouldYield) this.#deps.handle(item);
+        else this.defer(item, lane);
     });
   }
 
   /** Adds the item at the end of its lane. It keeps its place if it is already in the queue. */
-  putOff(item: T, lane: Lane = 'usual'): void {
+  defer(item: T, lane: Lane = 'usual'): void {
     if (!this.has(item)) this.#lanes[lane].add(item);
-    this.#goOnSoon();
+    this.#schedule();
   }
 
-  drop(item: T): void {
+  remove(item: T): void {
     this.#lanes.usual.delete(item);
     this.#lanes.express.delete(item);
   }
@@ -91,14 +91,14 @@ export class Line<T> {
     this.#lanes.express.clear();
   }
 
-  #goOnSoon(): void {
-    if (this.#isDue) return;
-    this.#isDue = true;
-    this.#parts.clock.soon(() => this.#goOn());
+  #schedule(): void {
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    this.#deps.clock.soon(() => this.#runTurn());
   }
 
   /** Takes items from both lanes in turn, until they are empty. */
-  *#inTurn(): Generator<T> {
+  *#roundRobin(): Generator<T> {
     const lanes = [this.#lanes.usual.values(), this.#lanes.express.values()];
     // The lanes also take turns in being first, because one item can use up a turn.
     if ((this.#isExpressFirst = !this.#isExpressFirst)) lanes.reverse();
@@ -106,42 +106,42 @@ export class Line<T> {
       const next = lane.next();
       if (next.done === true) continue;
       lanes.push(lane);
-      this.drop(next.value);
+      this.remove(next.value);
       yield next.value;
     }
   }
 
-  #goOn(): void {
-    this.#isDue = false;
+  #runTurn(): void {
+    this.#isScheduled = false;
     this.#spentMs = 0;
     this.#measured(() => {
-      for (const item of this.#inTurn()) {
-        this.#parts.act(item);
-        if (this.isOver) break;
+      for (const item of this.#roundRobin()) {
+        this.#deps.handle(item);
+        if (this.shouldYield) break;
       }
     });
-    if (this.isEmpty) this.#parts.emptied?.();
-    else this.#goOnSoon();
+    if (this.isEmpty) this.#deps.onEmpty?.();
+    else this.#schedule();
   }
 
   #measured(work: () => void): void {
     // Nested work is part of the outer piece.
-    if (this.#isUnderWay) return work();
-    this.#isUnderWay = true;
+    if (this.#isRunning) return work();
+    this.#isRunning = true;
     this.#pieces += 1;
-    const began = this.#pieces % TIMED_EACH === 0 ? this.#parts.clock.now() : null;
+    const began = this.#pieces % TIMED_EACH === 0 ? this.#deps.clock.now() : null;
     this.#since = began;
     try {
       work();
     } finally {
       this.#count(this.#since === began ? TIMED_EACH : 1);
       this.#since = null;
-      this.#isUnderWay = false;
+      this.#isRunning = false;
     }
   }
 
   /** Adds the time since the work in progress started. */
   #count(times: number): void {
-    if (this.#since !== null) this.#spentMs += times * (this.#parts.clock.now() - this.#since);
+    if (this.#since !== null) this.#spentMs += times * (this.#deps.clock.now() - this.#since);
   }
 }

@@ -5,35 +5,35 @@
  * A login method that needs only what the client sends first belongs in `Access.authenticate`. One with a
  * challenge also needs a mechanism in its protocol, as in `mqtt/scram-mechanism.ts`.
  */
-import type { Admission, Credentials, Identity, Refusal } from '../access/index.ts';
-import type { Entered, Entrance } from './entrance.ts';
+import type { LoginResult, ClientCredentials, ClientIdentity, LoginRefusal } from '../access/index.ts';
+import type { Admitted, ClientAdmission } from './entrance.ts';
 
-export type LoginParts = Readonly<{
-  entrance: Entrance;
+export type ClientLoginDeps = Readonly<{
+  clientAdmission: ClientAdmission;
   /** The name in the client's certificate; null if there is none. */
   certificateName: string | null;
   /** The client's address, without a port. */
   address: string;
   /** Returns true while the connection is open. */
-  isWanted: () => boolean;
+  isOpen: () => boolean;
   /** Called when a delayed check is complete. */
-  judged: () => void;
+  onResult: () => void;
 }>;
 
-export class Login {
-  readonly #parts: LoginParts;
-  #identity: Identity | null = null;
+export class ClientLogin {
+  readonly #deps: ClientLoginDeps;
+  #identity: ClientIdentity | null = null;
   /** The result of the check, until it is used. */
-  #admission: Admission | null = null;
+  #admission: LoginResult | null = null;
   #willTopic: string | null = null;
   #isWaiting = false;
 
-  constructor(parts: LoginParts) {
-    this.#parts = parts;
+  constructor(deps: ClientLoginDeps) {
+    this.#deps = deps;
   }
 
   /** The identity of the client; null if it was not accepted yet. */
-  get identity(): Identity | null {
+  get identity(): ClientIdentity | null {
     return this.#identity;
   }
 
@@ -43,35 +43,35 @@ export class Login {
   }
 
   /** Starts the check. Calls `onResult` if it takes a while. `willTopic`: null without a will. */
-  ask(said: Omit<Credentials, 'certificateName' | 'address'>, willTopic: string | null): void {
-    const { entrance, certificateName, address, isWanted, judged } = this.#parts;
+  authenticate(credentials: Omit<ClientCredentials, 'certificateName' | 'address'>, willTopic: string | null): void {
+    const { clientAdmission, certificateName, address, isOpen, onResult } = this.#deps;
     this.#willTopic = willTopic;
-    const admission = entrance.access.authenticate({ certificateName, address, ...said }, isWanted);
+    const admission = clientAdmission.access.authenticate({ certificateName, address, ...credentials }, isOpen);
     if (!(admission instanceof Promise)) {
       this.#admission = admission;
       return;
     }
     this.#isWaiting = true;
-    void admission.then((found) => {
+    void admission.then((result) => {
       this.#isWaiting = false;
-      if (!isWanted()) return;
-      this.#admission = found;
-      judged();
+      if (!isOpen()) return;
+      this.#admission = result;
+      onResult();
     });
   }
 
   /** Returns the result of the check once; null if there is none or it was already used. */
-  take(): Entered | Refusal | null {
+  takeResult(): Admitted | LoginRefusal | null {
     const admission = this.#admission;
     if (admission === null) return null;
     this.#admission = null;
     if (admission.type === 'refused') return admission;
-    return this.entered(this.#parts.entrance.enter(admission, this.#willTopic));
+    return this.setIdentity(this.#deps.clientAdmission.admit(admission, this.#willTopic));
   }
 
   /** Sets the identity of an accepted client. A protocol with its own authentication also calls this. */
-  entered<T extends Entered | Refusal>(found: T): T {
-    if (found.type === 'entered') this.#identity = found.identity;
-    return found;
+  setIdentity<T extends Admitted | LoginRefusal>(result: T): T {
+    if (result.type === 'entered') this.#identity = result.identity;
+    return result;
   }
 }

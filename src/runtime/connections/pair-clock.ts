@@ -7,14 +7,14 @@
  * H1.
  */
 import type { Clock } from '../../base/index.ts';
-import type { TimeTold } from '../../core/pair/index.ts';
+import type { ClockReport } from '../../core/pair/index.ts';
 
 export class PairClock {
   readonly #clock: Clock;
   /** Pair time minus this process's clock; null if no server has counted since the process started. */
   #pair: number | null = null;
   /** The same for the peer's wall clock. */
-  #theirWall: number | null = null;
+  #peerWall: number | null = null;
   #isServing = false;
 
   constructor(clock: Clock) {
@@ -25,7 +25,7 @@ export class PairClock {
   begin(latest: number): void {
     const now = this.#clock.now();
     const wall = this.#clock.wall();
-    const earlier = this.#theirWall === null ? wall : Math.min(wall, now + this.#theirWall);
+    const earlier = this.#peerWall === null ? wall : Math.min(wall, now + this.#peerWall);
     const from = this.#pair === null ? earlier : now + this.#pair;
     this.#pair = Math.max(from, latest) - now;
     this.#isServing = true;
@@ -42,19 +42,19 @@ export class PairClock {
   }
 
   /** Returns the pair time; null if no server has counted since this process started. */
-  counted(): number | null {
+  known(): number | null {
     return this.#pair === null ? null : this.now();
   }
 
   /** Returns the clocks for the peer. */
-  told(): TimeTold {
+  report(): ClockReport {
     return { wall: Math.floor(this.#clock.wall()), pair: this.#isServing ? this.now() : null };
   }
 
   /** Takes the clocks that the peer has just sent. */
-  heard({ wall, pair }: TimeTold): void {
+  onPeerTime({ wall, pair }: ClockReport): void {
     const now = this.#clock.now();
-    this.#theirWall = wall - now;
+    this.#peerWall = wall - now;
     if (pair !== null && !this.#isServing) this.#pair = pair - now;
   }
 }

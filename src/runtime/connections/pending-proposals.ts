@@ -2,11 +2,11 @@
  * Tracks the pending proposals of the connections and plugins: those that are not committed yet. A drain waits for
  * them. Their outcomes are discarded if this server stops being active first. Source: PROTOCOL.md §2 Ack.
  */
-import type { Broker, Op, Outcome } from '../../core/broker/index.ts';
+import type { Broker, Op, OpOutcome } from '../../core/broker/index.ts';
 import type { Proposals } from '../proposals.ts';
-import { proposeInPieces } from './pieces.ts';
+import { proposeSplit } from './pieces.ts';
 
-type Done = (outcome: Outcome) => void;
+type Done = (outcome: OpOutcome) => void;
 type Propose = (op: Op, done: Done | null) => void;
 
 export type PendingProposalsDeps = Readonly<{
@@ -32,8 +32,8 @@ export class PendingProposals {
     const { proposals } = deps;
     this.#deps = deps;
     this.propose = this.#wrap((op, done) => proposals.propose(op, done));
-    this.proposeBatched = this.#wrap((op, done) => proposals.proposeWithOthers(op, done));
-    this.proposeConnect = this.#wrap((op, done) => proposals.proposeInCrowd(op, done));
+    this.proposeBatched = this.#wrap((op, done) => proposals.proposeBatched(op, done));
+    this.proposeConnect = this.#wrap((op, done) => proposals.proposeConnect(op, done));
     this.proposeLater = this.#wrap((op, done) => proposals.proposeLater(op, done));
   }
 
@@ -57,7 +57,7 @@ export class PendingProposals {
     const propose: Propose = (piece, done) => submit(piece, this.#track(done));
     const target = { broker: this.#deps.broker, propose };
     return (op, done) => {
-      if (this.#isOpen) proposeInPieces(op, done, target);
+      if (this.#isOpen) proposeSplit(op, done, target);
     };
   }
 

@@ -2,53 +2,53 @@
  * Splits an operation that changes very many subscriptions or queued messages into several. Both servers apply each
  * operation whole, in one turn, and serve other clients in between. Source: PROTOCOL.md §1 (state).
  */
-import type { Broker, Op, Outcome } from '../../core/broker/index.ts';
+import type { Broker, Op, OpOutcome } from '../../core/broker/index.ts';
 
 /** Maximum number of subscriptions in one operation. */
-const PIECE = 250;
+const SUBSCRIPTIONS_MAX = 250;
 /** Maximum number of message numbers in one operation. */
-const NUMBERS = 1_000;
+const NUMBERS_MAX = 1_000;
 
-type Done = ((outcome: Outcome) => void) | null;
+type Done = ((outcome: OpOutcome) => void) | null;
 
 /** Calls `done` when everything is committed. */
-export function proposeInPieces(
+export function proposeSplit(
   op: Op,
   done: Done,
   { broker, propose }: Readonly<{ broker: Broker; propose: (op: Op, done: Done) => void }>,
 ): void {
   if (op.type === 'subscribe')
-    return inTurn(piecesOf(op.subscriptions), (subscriptions, isLast) =>
+    return forEachPiece(piecesOf(op.subscriptions), (subscriptions, isLast) =>
       propose({ ...op, subscriptions }, isLast ? done : null),
     );
   if (op.type === 'unsubscribe') {
     const existed: boolean[] = [];
-    return inTurn(piecesOf(op.filters), (filters, isLast) =>
+    return forEachPiece(piecesOf(op.filters), (filters, isLast) =>
       propose({ ...op, filters }, (outcome) => {
         if (outcome.type === 'unsubscribed') existed.push(...outcome.existed);
         if (isLast) done?.(outcome.type === 'unsubscribed' ? { ...outcome, existed } : outcome);
       }),
     );
   }
-  if ((op.type === 'settle' || op.type === 'complete' || op.type === 'drop') && op.numbers.length > NUMBERS)
-    return inTurn(piecesOf(op.numbers, NUMBERS), (numbers, isLast) =>
+  if ((op.type === 'settle' || op.type === 'complete' || op.type === 'drop') && op.numbers.length > NUMBERS_MAX)
+    return forEachPiece(piecesOf(op.numbers, NUMBERS_MAX), (numbers, isLast) =>
       propose({ ...op, numbers }, isLast ? done : null),
     );
   // A clean start first removes the old subscriptions piece by piece. This is safe even if it is interrupted,
   // because the client has given up that session.
   const ends = op.type === 'openSession' && op.isClean ? broker.sessionOf(op.clientId) : null;
-  if (ends !== null && ends.subscriptions.size > PIECE)
+  if (ends !== null && ends.subscriptions.size > SUBSCRIPTIONS_MAX)
     for (const filters of piecesOf([...ends.subscriptions.values()]))
       propose({ type: 'unsubscribe', clientId: ends.clientId, filters }, null);
   propose(op, done);
 }
 
-function inTurn<T>(pieces: readonly T[], act: (piece: T, isLast: boolean) => void): void {
-  pieces.forEach((piece, n) => act(piece, n === pieces.length - 1));
+function forEachPiece<T>(pieces: readonly T[], callback: (piece: T, isLast: boolean) => void): void {
+  pieces.forEach((piece, n) => callback(piece, n === pieces.length - 1));
 }
 
 /** Returns at least one piece. */
-function piecesOf<T>(all: readonly T[], size = PIECE): readonly (readonly T[])[] {
+function piecesOf<T>(all: readonly T[], size = SUBSCRIPTIONS_MAX): readonly (readonly T[])[] {
   if (all.length <= size) return [all];
   return Array.from({ length: Math.ceil(all.length / size) }, (_, n) => all.slice(n * size, (n + 1) * size));
 }

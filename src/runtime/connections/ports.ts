@@ -3,15 +3,15 @@
  * process can take them, and opened when this server is active. Source: PROTOCOL.md §2 Claim.
  */
 import { errorText } from '../../base/index.ts';
-import { met, type Sight } from '../../core/pair/index.ts';
+import { checkPassed, type CheckResult } from '../../core/pair/index.ts';
 import type { ByteStream, Listener, StreamEvents } from '../../ports/index.ts';
 
-export class Ports {
+export class ClientListeners {
   readonly #listeners: readonly Listener[];
   /** The ports are bound, or being bound, but not open yet. */
   #isBound = false;
   /** Changes with every opening and closing, so that earlier calls give up. */
-  #turn = 0;
+  #generation = 0;
   #closing: Promise<void> = Promise.resolve();
 
   constructor(listeners: readonly Listener[]) {
@@ -28,29 +28,29 @@ export class Ports {
   }
 
   /** Checks whether every port is open or could be opened. */
-  async look(): Promise<Sight> {
-    const sights = await Promise.all(this.#listeners.map((listener) => listener.look()));
-    const missing = sights.filter(({ isMet }) => isMet === false);
-    const said = (key: 'why' | 'remedy'): string => missing.map((sight) => sight[key]).join(', and ');
-    if (missing.length > 0) return { isMet: false, value: 'taken', why: said('why'), remedy: said('remedy') };
-    return sights.find(({ isMet }) => isMet === null) ?? sights[0] ?? met('none');
+  async check(): Promise<CheckResult> {
+    const results = await Promise.all(this.#listeners.map((listener) => listener.checkPort()));
+    const missing = results.filter(({ isMet }) => isMet === false);
+    const joined = (key: 'why' | 'remedy'): string => missing.map((result) => result[key]).join(', and ');
+    if (missing.length > 0) return { isMet: false, value: 'taken', why: joined('why'), remedy: joined('remedy') };
+    return results.find(({ isMet }) => isMet === null) ?? results[0] ?? checkPassed('none');
   }
 
   /** Returns null if all ports are bound. Otherwise returns the reason, and none is bound. */
   async bind(): Promise<string | null> {
     this.#isBound = true;
-    const turn = this.#turn;
+    const generation = this.#generation;
     await this.#closing;
     for (const listener of this.#listeners) {
-      if (turn !== this.#turn) return 'the attempt to become active was abandoned';
+      if (generation !== this.#generation) return 'the attempt to become active was abandoned';
       try {
         await listener.bind();
       } catch (failure) {
-        if (turn === this.#turn) await this.close();
+        if (generation === this.#generation) await this.close();
         return errorText(failure);
       }
       // As in `open`.
-      if (turn !== this.#turn) await listener.close();
+      if (generation !== this.#generation) await listener.close();
     }
     return null;
   }
@@ -61,20 +61,20 @@ export class Ports {
    */
   async open(connected: (stream: ByteStream, listener: Listener) => StreamEvents): Promise<void> {
     this.#isBound = false;
-    this.#turn += 1;
-    const turn = this.#turn;
+    this.#generation += 1;
+    const generation = this.#generation;
     await this.#closing;
     for (const listener of this.#listeners) {
-      if (turn !== this.#turn) return;
+      if (generation !== this.#generation) return;
       await listener.open({ connected: (stream) => connected(stream, listener) });
       // If `close` was called meanwhile, it did not know about this port.
-      if (turn !== this.#turn) await listener.close();
+      if (generation !== this.#generation) await listener.close();
     }
   }
 
   close(): Promise<void> {
     this.#isBound = false;
-    this.#turn += 1;
+    this.#generation += 1;
     this.#closing = Promise.all(this.#listeners.map((listener) => listener.close())).then(() => undefined);
     return this.#closing;
   }

@@ -6,9 +6,9 @@ import type { Cancel, Clock } from '../../base/index.ts';
 import type { Op } from '../../core/broker/index.ts';
 
 /** Checks a million messages that can expire within two minutes. */
-const [COUNT, STRIDE_MS] = [10_000, 1_000] as const;
+const [COUNT, INTERVAL_MS] = [10_000, 1_000] as const;
 
-export type RetainedSweepParts = Readonly<{
+export type RetainedSweepDeps = Readonly<{
   clock: Clock;
   /** Returns the pair time (ms). */
   now: () => number;
@@ -17,24 +17,24 @@ export type RetainedSweepParts = Readonly<{
   /** `Broker.expiredRetained`. */
   expired: (now: number, count: number) => readonly string[];
   /** Returns true while nothing may be proposed. */
-  isHoldingBack: () => boolean;
+  isThrottling: () => boolean;
   /** Calls `done` when it is committed. */
   propose: (op: Op, done: () => void) => void;
 }>;
 
 export class RetainedSweep {
-  readonly #parts: RetainedSweepParts;
+  readonly #deps: RetainedSweepDeps;
   #cancel: Cancel | null = null;
-  #isUnderWay = false;
+  #isRunning = false;
 
-  constructor(parts: RetainedSweepParts) {
-    this.#parts = parts;
+  constructor(deps: RetainedSweepDeps) {
+    this.#deps = deps;
   }
 
   /** Called after every entry. Starts a check if there is something to do and none is in progress. */
-  look(): void {
-    if (this.#isUnderWay || !this.#parts.isNeeded()) return;
-    this.#isUnderWay = true;
+  check(): void {
+    if (this.#isRunning || !this.#deps.isNeeded()) return;
+    this.#isRunning = true;
     this.#wait();
   }
 
@@ -42,19 +42,19 @@ export class RetainedSweep {
   clear(): void {
     this.#cancel?.();
     this.#cancel = null;
-    this.#isUnderWay = false;
+    this.#isRunning = false;
   }
 
   #wait(): void {
-    this.#cancel = this.#parts.clock.after(STRIDE_MS, () => this.#lookOn());
+    this.#cancel = this.#deps.clock.after(INTERVAL_MS, () => this.#sweep());
   }
 
   /** Continue only after the commit. Otherwise the same messages would be found again. */
-  #lookOn(): void {
-    const { now, isNeeded, expired, isHoldingBack, propose } = this.#parts;
+  #sweep(): void {
+    const { now, isNeeded, expired, isThrottling, propose } = this.#deps;
     if (!isNeeded()) return this.clear();
     const at = now();
-    const addresses = isHoldingBack() ? [] : expired(at, COUNT);
+    const addresses = isThrottling() ? [] : expired(at, COUNT);
     if (addresses.length === 0) this.#wait();
     else propose({ type: 'dropRetained', addresses, at }, () => this.#wait());
   }

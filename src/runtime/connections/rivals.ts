@@ -13,9 +13,9 @@ const [TIMES, WITHIN_MS] = [3, 60_000] as const;
  */
 const NAMES_MAX = 1_000;
 
-export class Rivals {
+export class ClientIdConflicts {
   readonly #clock: Clock;
-  readonly #seen = new Map<string, { times: number; since: number }>();
+  readonly #takeovers = new Map<string, { times: number; since: number }>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -24,19 +24,19 @@ export class Rivals {
   /**
    * Called when a client uses a name that is already connected. Returns true if this has happened too often.
    */
-  met(clientId: string): boolean {
+  record(clientId: string): boolean {
     const now = this.#clock.now();
-    const seen = this.#seen.get(clientId);
-    if (seen !== undefined && now - seen.since < WITHIN_MS) {
-      seen.times += 1;
-      return seen.times >= TIMES;
+    const takeovers = this.#takeovers.get(clientId);
+    if (takeovers !== undefined && now - takeovers.since < WITHIN_MS) {
+      takeovers.times += 1;
+      return takeovers.times >= TIMES;
     }
-    if (this.#seen.size >= NAMES_MAX) this.#seen.clear();
-    this.#seen.set(clientId, { times: 1, since: now });
+    if (this.#takeovers.size >= NAMES_MAX) this.#takeovers.clear();
+    this.#takeovers.set(clientId, { times: 1, since: now });
     return false;
   }
 
   clear(): void {
-    this.#seen.clear();
+    this.#takeovers.clear();
   }
 }

@@ -4,35 +4,35 @@
  */
 import type { Cancel, Clock } from '../../base/index.ts';
 
-export type SilenceParts = Readonly<{
+export type KeepAliveTimerDeps = Readonly<{
   clock: Clock;
   /** Returns true while the server does not read from the client. That time does not count. */
-  isExcused: () => boolean;
+  isSuspended: () => boolean;
   /** Called if the client was silent for this long. */
-  tooLong: (ms: number) => void;
+  onTimeout: (ms: number) => void;
 }>;
 
-export class Silence {
-  readonly #parts: SilenceParts;
-  #lastHeard: number;
+export class KeepAliveTimer {
+  readonly #deps: KeepAliveTimerDeps;
+  #lastActivity: number;
   /** 0 for no limit. */
   #ms = 0;
   #timer: Cancel | null = null;
 
-  constructor(parts: SilenceParts) {
-    this.#parts = parts;
-    this.#lastHeard = parts.clock.now();
+  constructor(deps: KeepAliveTimerDeps) {
+    this.#deps = deps;
+    this.#lastActivity = deps.clock.now();
   }
 
   /** Sets the timeout, starting now; 0 for no limit. */
-  allow(ms: number): void {
+  start(ms: number): void {
     this.#ms = ms;
-    this.heard();
+    this.refresh();
     this.#watch();
   }
 
-  heard(): void {
-    this.#lastHeard = this.#parts.clock.now();
+  refresh(): void {
+    this.#lastActivity = this.#deps.clock.now();
   }
 
   stop(): void {
@@ -43,10 +43,10 @@ export class Silence {
   #watch(): void {
     this.stop();
     if (this.#ms === 0) return;
-    const { clock, isExcused, tooLong } = this.#parts;
-    if (isExcused()) this.heard();
-    const left = this.#lastHeard + this.#ms - clock.now();
+    const { clock, isSuspended, onTimeout } = this.#deps;
+    if (isSuspended()) this.refresh();
+    const left = this.#lastActivity + this.#ms - clock.now();
     if (left > 0) this.#timer = clock.after(Math.ceil(left), () => this.#watch());
-    else tooLong(this.#ms);
+    else onTimeout(this.#ms);
   }
 }

@@ -4,25 +4,25 @@
  */
 import type { Cancel, Clock } from '../../base/index.ts';
 
-export type StallParts = Readonly<{
+export type SlowConsumerDetectorDeps = Readonly<{
   clock: Clock;
   /** Maximum time in which none of the backlog is sent. */
   ms: number;
   /** Returns the size of the client's backlog in bytes. */
   backlog: () => number;
-  stalled: (ms: number) => void;
+  onStall: (ms: number) => void;
 }>;
 
-export class Stall {
-  readonly #parts: StallParts;
+export class SlowConsumerDetector {
+  readonly #deps: SlowConsumerDetectorDeps;
   #timer: Cancel | null = null;
 
-  constructor(parts: StallParts) {
-    this.#parts = parts;
+  constructor(deps: SlowConsumerDetectorDeps) {
+    this.#deps = deps;
   }
 
   /** Called with whether the client's backlog is full. */
-  see(isBacklogged: boolean): void {
+  update(isBacklogged: boolean): void {
     if (!isBacklogged) this.stop();
     else if (this.#timer === null) this.#watch();
   }
@@ -33,12 +33,12 @@ export class Stall {
   }
 
   #watch(): void {
-    const { clock, ms, backlog, stalled } = this.#parts;
+    const { clock, ms, backlog, onStall } = this.#deps;
     const before = backlog();
     this.#timer = clock.after(ms, () => {
       this.#timer = null;
       if (backlog() < before) this.#watch();
-      else stalled(ms);
+      else onStall(ms);
     });
   }
 }

@@ -6,36 +6,36 @@
  */
 import type { Session } from '../../core/broker/index.ts';
 import type { ByteStream, StreamEvents, Transport } from '../../ports/index.ts';
-import type { Identity } from '../access/index.ts';
-import type { Connection, Manner } from './connection.ts';
-import type { Conversation, Protocol } from './conversation.ts';
-import type { Ending, Parting } from './ending.ts';
-import { connectionFaults } from './faults.ts';
+import type { ClientIdentity } from '../access/index.ts';
+import type { Connection, ConnectionInfo } from './connection.ts';
+import type { ProtocolHandler, Protocol } from './conversation.ts';
+import type { DisconnectReason, CloseAction } from './ending.ts';
+import { connectionErrors } from './faults.ts';
 import type { Lane } from './line.ts';
-import { Login } from './login.ts';
-import { Silence } from './silence.ts';
-import { Stall } from './stall.ts';
-import type { Surroundings } from './surroundings.ts';
+import { ClientLogin } from './login.ts';
+import { KeepAliveTimer } from './silence.ts';
+import { SlowConsumerDetector } from './stall.ts';
+import type { ConnectionContext } from './surroundings.ts';
 
 /**
  * Number of bytes to read ahead while the client has to wait. This way, the end of the connection is noticed,
  * and a reset loses nothing.
  */
-const AHEAD_BYTES = 16 * 1024;
+const READ_AHEAD_BYTES = 16 * 1024;
 /**
  * Maximum size for all clients that have left, including the overhead of a connection. Above it, clients are
  * forgotten when they leave.
  */
-const [LEFT_BYTES_MAX, CONNECTION_BYTES] = [64 * 1024 * 1024, 4 * 1024] as const;
+const [UNPROCESSED_BYTES_MAX, CONNECTION_BYTES] = [64 * 1024 * 1024, 4 * 1024] as const;
 
 export class StreamConnection implements Connection {
-  readonly login: Login;
+  readonly login: ClientLogin;
   readonly listener: Connection['listener'];
   readonly #stream: ByteStream;
-  readonly #around: Surroundings;
-  readonly #conversation: Conversation;
-  readonly #silence: Silence;
-  readonly #stall: Stall;
+  readonly #context: ConnectionContext;
+  readonly #handler: ProtocolHandler;
+  readonly #keepAlive: KeepAliveTimer;
+  readonly #slowConsumer: SlowConsumerDetector;
   #isOpen = true;
   #isPaused = false;
   /** The client has closed its side of the connection. */
@@ -43,48 +43,48 @@ export class StreamConnection implements Connection {
   /** Nothing can be written any more. */
   #isClosed = false;
   /** The part of `ConnectionContext.unprocessed` that belongs to this connection. */
-  #leftBytes = 0;
-  #afterwards: (() => void)[] = [];
+  #unprocessedBytes = 0;
+  #afterClose: (() => void)[] = [];
   /** The item for the queue of connections to be read. */
   readonly #readNow = (): void => this.#read();
   #clientId: string | null = null;
   #session: Session | null = null;
-  #manner: Connection['manner'] = null;
+  #info: Connection['info'] = null;
   /** Null unless the server ends the connection. */
-  #ending: Ending['type'] | null = null;
+  #disconnectReason: DisconnectReason['type'] | null = null;
 
   constructor(
     stream: ByteStream,
     listener: Connection['listener'],
-    { around, protocol }: Readonly<{ around: Surroundings; protocol: Protocol }>,
+    { context, protocol }: Readonly<{ context: ConnectionContext; protocol: Protocol }>,
   ) {
-    const { options, clock, entrance } = around;
+    const { options, clock, clientAdmission } = context;
     this.#stream = stream;
     this.listener = listener;
-    this.#around = around;
-    this.login = new Login({
-      entrance,
+    this.#context = context;
+    this.login = new ClientLogin({
+      clientAdmission,
       certificateName: stream.certificateName,
       address: stream.remote.replace(/:\d+$/, ''),
-      isWanted: () => this.#isOpen,
-      judged: () => this.read(),
+      isOpen: () => this.#isOpen,
+      onResult: () => this.read(),
     });
-    this.#silence = new Silence({
+    this.#keepAlive = new KeepAliveTimer({
       clock,
-      isExcused: () => this.#isUnheard(),
-      tooLong: (ms) => this.close({ type: 'silent', ms }),
+      isSuspended: () => this.#isReadSuspended(),
+      onTimeout: (ms) => this.close({ type: 'silent', ms }),
     });
-    this.#stall = new Stall({
+    this.#slowConsumer = new SlowConsumerDetector({
       clock,
       ms: options.stallTimeout,
       backlog: () => stream.backlog(),
-      stalled: (ms) => {
-        const text = connectionFaults.LS_STALLED(ms);
-        this.close({ type: 'stalled', fault: { code: 'LS_STALLED', text } });
+      onStall: (ms) => {
+        const text = connectionErrors.LS_STALLED(ms);
+        this.close({ type: 'stalled', error: { code: 'LS_STALLED', text } });
       },
     });
-    this.#conversation = protocol.converse(this);
-    this.#silence.allow(options.connectTimeout);
+    this.#handler = protocol.createHandler(this);
+    this.#keepAlive.start(options.connectTimeout);
   }
 
   get isOpen(): boolean {
@@ -107,7 +107,7 @@ export class StreamConnection implements Connection {
     return this.#clientId;
   }
 
-  get identity(): Identity | null {
+  get identity(): ClientIdentity | null {
     return this.login.identity;
   }
 
@@ -115,8 +115,8 @@ export class StreamConnection implements Connection {
     return this.#session;
   }
 
-  get manner(): Connection['manner'] {
-    return this.#manner;
+  get info(): Connection['info'] {
+    return this.#info;
   }
 
   get isBacklogged(): boolean {
@@ -128,8 +128,8 @@ export class StreamConnection implements Connection {
   }
 
   get mustWait(): boolean {
-    const around = this.#around;
-    return this.#conversation.mustWait || around.isHoldingBack() || this.#isFull || around.reading.isOver;
+    const context = this.#context;
+    return this.#handler.mustWait || context.isThrottling() || this.#isFull || context.readQueue.shouldYield;
   }
 
   /** A subscriber gets more messages only when its acknowledgements are read, so they must not wait behind a crowd. */
@@ -138,7 +138,7 @@ export class StreamConnection implements Connection {
   }
 
   get #isFull(): boolean {
-    return !this.#isClosed && this.#stream.backlog() >= this.#around.options.backlogSizeMax;
+    return !this.#isClosed && this.#stream.backlog() >= this.#context.options.backlogSizeMax;
   }
 
   /** Returns the handlers for the stream. */
@@ -146,153 +146,153 @@ export class StreamConnection implements Connection {
     return {
       data: (bytes) => {
         if (!this.#isOpen) return;
-        this.#around.traffic.bytesIn += bytes.length;
+        this.#context.traffic.bytesIn += bytes.length;
         // A client without a name does not reset the timer. Otherwise a trickle of bytes could keep the
         // connection open endlessly.
-        if (this.#clientId !== null) this.#silence.heard();
-        this.#conversation.take(bytes);
+        if (this.#clientId !== null) this.#keepAlive.refresh();
+        this.#handler.receive(bytes);
         this.read();
       },
       drained: () => {
         // The client reads again, so its keep-alive starts now.
-        if (this.#isPaused) this.#silence.heard();
+        if (this.#isPaused) this.#keepAlive.refresh();
         this.deliver();
         this.read();
       },
-      ended: () => this.#leave(),
+      ended: () => this.#onClientEnd(),
       closed: () => {
         this.#isClosed = true;
-        this.#leave();
-        this.#keep();
+        this.#onClientEnd();
+        this.#chargeMemory();
       },
     };
   }
 
   read(): void {
-    const { reading } = this.#around;
-    reading.take(this.#readNow, this.#lane);
-    if (reading.has(this.#readNow)) this.#pauseOrResume();
+    const { readQueue } = this.#context;
+    readQueue.submit(this.#readNow, this.#lane);
+    if (readQueue.has(this.#readNow)) this.#pauseOrResume();
   }
 
   readFirst(): void {
-    const { reading } = this.#around;
-    if (!reading.has(this.#readNow)) return;
-    reading.drop(this.#readNow);
+    const { readQueue } = this.#context;
+    if (!readQueue.has(this.#readNow)) return;
+    readQueue.remove(this.#readNow);
     this.#read();
   }
 
   #read(): void {
-    this.#conversation.read();
+    this.#handler.read();
     // Most devices only publish.
     if (this.#session?.isReceiver !== false) this.deliver();
-    this.#around.deliverReady();
+    this.#context.deliverReady();
     if (!this.#isOpen) return;
     if (this.#hasLeft && this.#isDone) return this.close({ type: 'lost' });
-    if (this.#around.reading.isOver) this.#around.reading.putOff(this.#readNow, this.#lane);
+    if (this.#context.readQueue.shouldYield) this.#context.readQueue.defer(this.#readNow, this.#lane);
     this.#pauseOrResume();
   }
 
   deliver(): void {
     if (!this.#isOpen) return;
-    this.#conversation.deliver();
-    this.#stall.see(this.#isFull);
+    this.#handler.deliver();
+    this.#slowConsumer.update(this.#isFull);
   }
 
   claim(clientId: string): void {
     this.#clientId = clientId;
-    this.#around.clients.claim(clientId, this);
+    this.#context.clients.claim(clientId, this);
   }
 
-  attach(session: Session, manner: Manner): void {
+  attach(session: Session, info: ConnectionInfo): void {
     this.#session = session;
-    this.#manner = { since: this.#around.pairClock.now(), ...manner };
-    this.#around.attached(session, this);
+    this.#info = { since: this.#context.pairClock.now(), ...info };
+    this.#context.attached(session, this);
   }
 
-  allowSilence(ms: number): void {
-    if (!this.#hasLeft) this.#silence.allow(ms);
+  setKeepAliveTimeout(ms: number): void {
+    if (!this.#hasLeft) this.#keepAlive.start(ms);
   }
 
-  afterwards(act: () => void): void {
-    this.#afterwards.push(act);
+  afterClose(callback: () => void): void {
+    this.#afterClose.push(callback);
   }
 
-  hangUp(): void {
+  endStream(): void {
     if (!this.#isClosed) this.#stream.end();
   }
 
   write(bytes: Uint8Array): void {
     if (this.#isClosed) return;
-    this.#around.traffic.bytesOut += bytes.length;
+    this.#context.traffic.bytesOut += bytes.length;
     this.#stream.write(bytes);
   }
 
-  close(ending: Ending): void {
+  close(reason: DisconnectReason): void {
     if (!this.#isOpen) return;
-    this.#ending = ending.type;
-    this.end(this.#conversation.partingAt(ending));
+    this.#disconnectReason = reason.type;
+    this.end(this.#handler.closeActionFor(reason));
   }
 
-  end({ lastWord, fault }: Parting): void {
+  end({ finalBytes, error }: CloseAction): void {
     this.#isOpen = false;
-    this.#silence.stop();
-    this.#stall.stop();
-    this.#around.left.bytes -= this.#leftBytes;
-    if (lastWord === null && !this.#isClosed) this.#stream.destroy();
-    else if (lastWord !== null && lastWord !== 'answers') {
-      if (lastWord.length > 0) this.#sayLast(lastWord);
-      this.hangUp();
+    this.#keepAlive.stop();
+    this.#slowConsumer.stop();
+    this.#context.unprocessed.bytes -= this.#unprocessedBytes;
+    if (finalBytes === null && !this.#isClosed) this.#stream.destroy();
+    else if (finalBytes !== null && finalBytes !== 'answers') {
+      if (finalBytes.length > 0) this.#writeFinal(finalBytes);
+      this.endStream();
     }
-    if (this.#clientId !== null) this.#around.clients.release(this.#clientId, this);
-    this.#around.closed(this, this.#ending, fault);
-    this.#conversation.ended();
-    for (const act of this.#afterwards.splice(0)) act();
+    if (this.#clientId !== null) this.#context.clients.release(this.#clientId, this);
+    this.#context.closed(this, this.#disconnectReason, error);
+    this.#handler.ended();
+    for (const callback of this.#afterClose.splice(0)) callback();
   }
 
   /** The client has left. Processes what it has sent, and does not wait for more. */
-  #leave(): void {
+  #onClientEnd(): void {
     if (!this.#isOpen) return;
     this.#hasLeft = true;
-    this.#silence.stop();
+    this.#keepAlive.stop();
     // Nothing is read during a drain, which waits for messages that a group gave to this client.
-    if (this.#around.isDraining()) this.#read();
+    if (this.#context.isDraining()) this.#read();
     else this.read();
   }
 
   /** True if everything that the client sent was processed, or never will be. */
   get #isDone(): boolean {
-    const { held, mustWait } = this.#conversation;
+    const { bufferedBytes, mustWait } = this.#handler;
     // While a password waits to be checked, a client that has gone looks the same as one that is merely
     // silent.
-    const isStranger = this.identity === null && (this.#isClosed || this.login.isWaiting);
-    if (this.#around.isDraining() || (isStranger && held === 0)) return true;
-    return !mustWait && (held === 0 || !this.mustWait);
+    const isUnauthenticated = this.identity === null && (this.#isClosed || this.login.isWaiting);
+    if (this.#context.isDraining() || (isUnauthenticated && bufferedBytes === 0)) return true;
+    return !mustWait && (bufferedBytes === 0 || !this.mustWait);
   }
 
   /** Limits the memory for clients that have left, because the system no longer counts their connections. */
-  #keep(): void {
+  #chargeMemory(): void {
     if (!this.#isOpen) return;
-    this.#stall.stop();
-    const { left } = this.#around;
-    this.#leftBytes = this.#conversation.held + CONNECTION_BYTES;
-    left.bytes += this.#leftBytes;
-    if (left.bytes > LEFT_BYTES_MAX) this.close({ type: 'lost' });
+    this.#slowConsumer.stop();
+    const { unprocessed } = this.#context;
+    this.#unprocessedBytes = this.#handler.bufferedBytes + CONNECTION_BYTES;
+    unprocessed.bytes += this.#unprocessedBytes;
+    if (unprocessed.bytes > UNPROCESSED_BYTES_MAX) this.close({ type: 'lost' });
   }
 
-  #sayLast(lastWord: Uint8Array): void {
-    this.#around.traffic.packetsOut += 1;
-    this.write(lastWord);
+  #writeFinal(finalBytes: Uint8Array): void {
+    this.#context.traffic.packetsOut += 1;
+    this.write(finalBytes);
   }
 
   #pauseOrResume(): void {
     if (!this.#isOpen || this.#isClosed) return;
-    this.#stall.see(this.#isFull);
-    const isAhead = this.#conversation.held >= AHEAD_BYTES;
+    this.#slowConsumer.update(this.#isFull);
+    const isAhead = this.#handler.bufferedBytes >= READ_AHEAD_BYTES;
     // Each of these reasons ends with a call of `read`, which resumes the stream.
     const mustPause =
-      this.#around.isHoldingBack() ||
+      this.#context.isThrottling() ||
       this.#isFull ||
-      (isAhead && (this.#conversation.mustWait || this.#around.reading.has(this.#readNow)));
+      (isAhead && (this.#handler.mustWait || this.#context.readQueue.has(this.#readNow)));
     if (mustPause === this.#isPaused) return;
     this.#isPaused = mustPause;
     if (mustPause) this.#stream.pause();
@@ -303,7 +303,7 @@ export class StreamConnection implements Connection {
    * Returns true if the server itself is not reading, because of backpressure or a full backlog. This time
    * does not count towards the keep-alive.
    */
-  #isUnheard(): boolean {
-    return this.#clientId === null ? this.#conversation.mustWait : this.mustWait;
+  #isReadSuspended(): boolean {
+    return this.#clientId === null ? this.#handler.mustWait : this.mustWait;
   }
 }

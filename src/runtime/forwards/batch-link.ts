@@ -3,180 +3,180 @@
  * when the last one is answered, so there is no delay at rest, and batches are large under load. One is in progress at
  * a time.
  */
-import { userProperty, type Queued } from '../../core/broker/index.ts';
+import { userProperty, type QueuedMessage } from '../../core/broker/index.ts';
 import {
   columnSource,
   comparePositions,
   mappedTopic,
-  positionIn,
+  parsePosition,
   positionText,
-  type Position,
-  type Trouble,
+  type ForwardPosition,
+  type ForwardFailure,
 } from '../../core/forwards/index.ts';
 import type { Forward } from '../../core/forwards/options.ts';
-import type { FarSide, Forwarding, Outbound, PutResult } from '../../ports/index.ts';
-import type { SharedNotes } from '../notes/index.ts';
+import type { BatchDestination, Forwarding, OutboundMessage, PutResult } from '../../ports/index.ts';
+import type { ReplicatedMetadata } from '../notes/index.ts';
 import { BatchSize } from './batch-size.ts';
-import { CatchUp } from './catch-up.ts';
-import type { Link, LinkParts, OpenLink } from './link.ts';
-import { confirmedNote } from './memory.ts';
-import { Rate } from './rate.ts';
+import { BacklogThrottle } from './catch-up.ts';
+import type { ForwardLink, ForwardLinkDeps, LinkOpener } from './link.ts';
+import { confirmedPositionKey } from './memory.ts';
+import { RateLimiter } from './rate.ts';
 
-export type BatchParts = Readonly<{
+export type BatchLinkDeps = Readonly<{
   forward: Forward;
-  forwarding: Pick<Forwarding, 'farSide'>;
+  forwarding: Pick<Forwarding, 'batchDestination'>;
   /** Returns the identifier of the pair, as in its record. */
   pairId: () => string;
-  notes: Pick<SharedNotes, 'read' | 'write'>;
+  metadata: Pick<ReplicatedMetadata, 'read' | 'write'>;
 }>;
 
 /** Returns the opener for the links of one forward. */
-export function batchLinks(batchParts: BatchParts): OpenLink {
-  const { http, inFlightMax, isInFlightMaxSet } = batchParts.forward;
+export function batchLinkOpener(batchDeps: BatchLinkDeps): LinkOpener {
+  const { http, inFlightMax, isInFlightMaxSet } = batchDeps.forward;
   const size = new BatchSize(
     http.body === 'single' ? 1 : isInFlightMaxSet === true ? inFlightMax : MESSAGES_MAX,
   );
-  return (parts) => new BatchLink(parts, batchParts, size);
+  return (deps) => new BatchLink(deps, batchDeps, size);
 }
 
 const MESSAGES_MAX = 1_000;
 const BYTES_MAX = 1024 * 1024;
 /** Number of messages to examine in one turn of the event loop. */
-const SEEN_MAX = 10_000;
+const SCANNED_MAX = 10_000;
 /** How often the other server learns how far the other system has confirmed. */
-const NOTE_MS = 60_000;
+const SAVE_POSITION_MS = 60_000;
 const HELD_BACK_MS = 1_000;
 
-class BatchLink implements Link {
-  readonly #parts: LinkParts;
-  readonly #batchParts: BatchParts;
-  readonly #far: FarSide;
-  readonly #rate: Rate;
-  readonly #catchUp: CatchUp;
+class BatchLink implements ForwardLink {
+  readonly #deps: ForwardLinkDeps;
+  readonly #batchDeps: BatchLinkDeps;
+  readonly #destination: BatchDestination;
+  readonly #rateLimiter: RateLimiter;
+  readonly #throttle: BacklogThrottle;
   readonly #size: BatchSize;
   /** The user properties that become columns. */
   readonly #propertyNames: readonly string[];
   /** The last position that the other system has; null if it does not know. */
-  #at: Position | null = null;
+  #at: ForwardPosition | null = null;
   /** Earlier positions that it has refused, according to the server that was active before. */
   #refusedBefore: ReadonlySet<string> = new Set();
   /** Dead letters that may still be in the queue. The other system must not count them as stored. */
-  #refused: Readonly<{ number: number; position: Position }>[] = [];
+  #refused: Readonly<{ number: number; position: ForwardPosition }>[] = [];
   /** The number in the queue from which the next batch is taken. */
   #next = 0;
   /** To be proposed. */
   #settled: number[] = [];
   #expired: number[] = [];
-  #notedAt = -Infinity;
+  #positionSavedAt = -Infinity;
   #isOpen = false;
   #isRunning = false;
   #isDraining = false;
-  #isOver = false;
+  #isStopped = false;
   #wake: () => void = () => undefined;
   /** True while a new message would end the pause. */
   #isIdle = false;
-  #rested: (() => void)[] = [];
+  #drainWaiters: (() => void)[] = [];
 
-  constructor(parts: LinkParts, batchParts: BatchParts, size: BatchSize) {
-    const { target } = parts;
-    this.#parts = parts;
-    this.#batchParts = batchParts;
+  constructor(deps: ForwardLinkDeps, batchDeps: BatchLinkDeps, size: BatchSize) {
+    const { target } = deps;
+    this.#deps = deps;
+    this.#batchDeps = batchDeps;
     this.#size = size;
     this.#propertyNames = Object.values(target.forward.sql.columns)
       .map(columnSource)
       .flatMap((source) => (source?.kind === 'property' ? source.name : []));
-    this.#far = batchParts.forwarding.farSide(target);
-    this.#rate = new Rate(target.forward.rateMax);
-    this.#catchUp = new CatchUp(parts);
+    this.#destination = batchDeps.forwarding.batchDestination(target);
+    this.#rateLimiter = new RateLimiter(target.forward.rateMax);
+    this.#throttle = new BacklogThrottle(deps);
     this.deliver();
   }
 
   deliver(): void {
     if (this.#isIdle) this.#wake();
-    this.#run().catch(this.#parts.failed);
+    this.#run().catch(this.#deps.onError);
   }
 
   drain(): Promise<void> {
     this.#isDraining = true;
     this.#wake();
-    return this.#isRunning ? new Promise((settle) => this.#rested.push(settle)) : Promise.resolve();
+    return this.#isRunning ? new Promise((settle) => this.#drainWaiters.push(settle)) : Promise.resolve();
   }
 
   close(): void {
     this.#propose();
-    this.#isOver = true;
+    this.#isStopped = true;
     this.#wake();
-    this.#far.close().catch(() => undefined);
+    this.#destination.close().catch(() => undefined);
   }
 
-  get #mayGoOn(): boolean {
-    return !this.#isOver && !this.#isDraining;
+  get #shouldContinue(): boolean {
+    return !this.#isStopped && !this.#isDraining;
   }
 
   async #run(): Promise<void> {
-    if (this.#isRunning || this.#isOver) return;
+    if (this.#isRunning || this.#isStopped) return;
     this.#isRunning = true;
     try {
-      while (this.#mayGoOn && (await this.#step()));
+      while (this.#shouldContinue && (await this.#step()));
       this.#propose();
     } finally {
       this.#isRunning = false;
-      for (const settle of this.#rested.splice(0)) settle();
+      for (const settle of this.#drainWaiters.splice(0)) settle();
     }
     // A message may have arrived while the last step was ending.
-    if (this.#mayGoOn && this.#parts.reader.queue.from(this.#next) !== null) this.deliver();
+    if (this.#shouldContinue && this.#deps.reader.queue.from(this.#next) !== null) this.deliver();
   }
 
   /** Returns false if there is nothing more to do. */
   async #step(): Promise<boolean> {
-    const { clock, reader, retries } = this.#parts;
+    const { clock, reader, retries } = this.#deps;
     this.#propose();
     if (!this.#isOpen) return this.#open();
     const plan = retries.plan(this.#next);
-    if (plan.type === 'stop') return this.#end(plan.trouble);
-    if (plan.type === 'wait') return this.#pause(plan.ms, true);
+    if (plan.type === 'stop') return this.#end(plan.failure);
+    if (plan.type === 'wait') return this.#wait(plan.ms, true);
     if (plan.from < this.#next) await this.#commit();
     this.#next = plan.from;
-    const room = Math.min(this.#rate.room(clock.now()), plan.isAlone ? 1 : this.#size.value);
-    if (room <= 0) return this.#pause(this.#rate.waitMs(clock.now()));
+    const capacity = Math.min(this.#rateLimiter.allowance(clock.now()), plan.isAlone ? 1 : this.#size.value);
+    if (capacity <= 0) return this.#wait(this.#rateLimiter.waitMs(clock.now()));
     const { length, next } = reader.queue;
     // A forward that is throttled sends few large batches, not many small ones.
-    const waitMs = this.#catchUp.waitMs(Math.min(room, length, next - this.#next));
-    if (waitMs > 0) await this.#pause(waitMs);
-    if (!this.#mayGoOn) return false;
-    const batch = this.#take(Math.min(room, this.#catchUp.room()));
-    this.#catchUp.sent(batch.length);
+    const waitMs = this.#throttle.waitMs(Math.min(capacity, length, next - this.#next));
+    if (waitMs > 0) await this.#wait(waitMs);
+    if (!this.#shouldContinue) return false;
+    const batch = this.#nextBatch(Math.min(capacity, this.#throttle.allowance()));
+    this.#throttle.recordSent(batch.length);
     if (batch.length > 0) return this.#send(batch);
     return (
       ((this.#next !== plan.from && retries.isActive) || reader.queue.from(this.#next) !== null) &&
-      this.#pause(0)
+      this.#wait(0)
     );
   }
 
   async #open(): Promise<boolean> {
-    const answer = await this.#far.open();
-    if (this.#isOver) return false;
-    if (answer.kind !== 'open') return this.#end(answer);
-    const { through, refused } = answer;
-    this.#compare(through);
+    const result = await this.#destination.open();
+    if (this.#isStopped) return false;
+    if (result.kind !== 'open') return this.#end(result);
+    const { through, refused } = result;
+    this.#warnOfLostMessages(through);
     this.#at = through;
     this.#refusedBefore = new Set(refused.map(positionText));
     this.#isOpen = true;
-    this.#parts.connected(false);
+    this.#deps.onConnected(false);
     return true;
   }
 
   /** Returns the next messages to send, and settles those that the other system has. */
-  #take(messagesMax: number): Queued[] {
-    const { reader, target, retries, now, positionOf } = this.#parts;
-    const batch: Queued[] = [];
+  #nextBatch(messagesMax: number): QueuedMessage[] {
+    const { reader, target, retries, now, positionOf } = this.#deps;
+    const batch: QueuedMessage[] = [];
     let bytes = 0;
-    let seen = 0;
+    let scanned = 0;
     for (const queued of reader.queue.since(this.#next)) {
       const { number, message } = queued;
       bytes += message.bytes + message.address.length;
-      if (seen === SEEN_MAX || batch.length >= messagesMax || (seen > 0 && bytes > BYTES_MAX)) break;
-      seen += 1;
+      if (scanned === SCANNED_MAX || batch.length >= messagesMax || (scanned > 0 && bytes > BYTES_MAX)) break;
+      scanned += 1;
       const position = positionOf(message);
       const isPassed = this.#at !== null && comparePositions(position, this.#at) <= 0;
       const isExpired = target.forward.expired === 'drop' && message.hasExpired(now());
@@ -192,15 +192,15 @@ class BatchLink implements Link {
     return batch;
   }
 
-  #outbound({ message }: Queued): Outbound {
-    const position = this.#parts.positionOf(message);
+  #outbound({ message }: QueuedMessage): OutboundMessage {
+    const position = this.#deps.positionOf(message);
     const { address: topic, payload, properties, arrivedAt } = message;
     return {
       position,
-      id: `${this.#batchParts.pairId()}/${positionText(position)}`,
-      at: arrivedAt ?? this.#parts.now(),
+      id: `${this.#batchDeps.pairId()}/${positionText(position)}`,
+      at: arrivedAt ?? this.#deps.now(),
       topic,
-      mapped: mappedTopic(this.#parts.target.forward.topic, topic),
+      mapped: mappedTopic(this.#deps.target.forward.topic, topic),
       payload,
       properties: this.#propertyNames.flatMap((name) => {
         const value = userProperty(properties, name);
@@ -210,98 +210,98 @@ class BatchLink implements Link {
   }
 
   /** Returns false if the link has ended. */
-  async #send(batch: readonly Queued[]): Promise<boolean> {
-    const { clock, reader, target, retries, positionOf } = this.#parts;
+  async #send(batch: readonly QueuedMessage[]): Promise<boolean> {
+    const { clock, reader, target, retries, positionOf } = this.#deps;
     const [first, last] = [batch[0], batch.at(-1)];
     if (first === undefined || last === undefined) return true;
     const sentAt = clock.now();
-    this.#rate.sent(sentAt, batch.length);
+    this.#rateLimiter.sent(sentAt, batch.length);
     this.#refused = this.#refused.filter(({ number }) => reader.queue.get(number) !== null);
-    const dryRun = retries.hasSkipped ? this.#far.dryRun?.(this.#outbound(first)) : undefined;
-    const answer: PutResult = await (dryRun ??
-      this.#far.put(
+    const dryRun = retries.hasSkipped ? this.#destination.dryRun?.(this.#outbound(first)) : undefined;
+    const result: PutResult = await (dryRun ??
+      this.#destination.put(
         batch.map((queued) => this.#outbound(queued)),
         this.#at,
         this.#refused.map(({ position }) => position),
       ));
-    if (this.#isOver) return false;
-    if ('why' in answer) return this.#failed(batch, answer);
-    if (answer.kind === 'moved') {
+    if (this.#isStopped) return false;
+    if ('why' in result) return this.#failed(batch, result);
+    if (result.kind === 'moved') {
       this.#isOpen = false;
       this.#next = first.number;
-    } else if (dryRun !== undefined) retries.accepted(first.number);
+    } else if (dryRun !== undefined) retries.onAccepted(first.number);
     else {
-      this.#taken(batch);
-      this.#size.taken(last.number, clock.now() - sentAt > target.forward.ackTimeout / 2);
+      this.#onConfirmed(batch);
+      this.#size.onConfirmed(last.number, clock.now() - sentAt > target.forward.ackTimeout / 2);
       if (this.#at !== null) this.#at = positionOf(last.message);
-      this.#note();
+      this.#savePosition();
     }
     return true;
   }
 
-  #taken(messages: readonly Queued[]): void {
-    const { retries, took } = this.#parts;
+  #onConfirmed(messages: readonly QueuedMessage[]): void {
+    const { retries, onConfirmed } = this.#deps;
     const last = messages.at(-1);
     if (last === undefined) return;
     for (const { number } of messages) this.#settled.push(number);
-    took(messages.length);
-    retries.accepted(last.number);
+    onConfirmed(messages.length);
+    retries.onAccepted(last.number);
   }
 
   /** Returns false if the link has ended. */
   async #failed(
-    batch: readonly Queued[],
-    { stored = [], ...trouble }: Extract<PutResult, Trouble>,
+    batch: readonly QueuedMessage[],
+    { stored = [], ...failure }: Extract<PutResult, ForwardFailure>,
   ): Promise<boolean> {
-    const { clock, retries } = this.#parts;
+    const { clock, retries } = this.#deps;
     const indexes = new Set(stored);
     const failed = batch.filter((_, n) => !indexes.has(n));
-    this.#taken(batch.filter((_, n) => indexes.has(n)));
+    this.#onConfirmed(batch.filter((_, n) => indexes.has(n)));
     const [first, last] = [failed[0], failed.at(-1)];
     if (first === undefined || last === undefined) return true;
-    this.#size.failed(failed.length, last.number, trouble.kind);
+    this.#size.onFailed(failed.length, last.number, failure.kind);
     if (batch.length > 1) {
-      const mayBeMessage = trouble.kind === 'message' || trouble.kind === 'unclear';
-      if (!mayBeMessage && !(trouble.kind === 'unavailable' && retries.isPassingTopics))
-        return this.#end(trouble);
-      if (indexes.size > 0 && trouble.kind === 'unclear')
+      const mayBeMessage = failure.kind === 'message' || failure.kind === 'unclear';
+      if (!mayBeMessage && !(failure.kind === 'unavailable' && retries.isPassingTopics))
+        return this.#end(failure);
+      if (indexes.size > 0 && failure.kind === 'unclear')
         for (const { number } of failed) retries.failedAmongOthers(number);
       if (indexes.size > 0) await this.#commit();
       this.#next = first.number;
-    } else if (retries.failed(first, trouble)) this.#setAside(first, trouble.why);
+    } else if (retries.onFailed(first, failure)) this.#setAside(first, failure.why);
     // A message can fail without a request, and clients must be served in between.
     await new Promise<void>((resolve) => clock.soon(resolve));
     return true;
   }
 
-  #setAside({ number, message }: Queued, why: string): void {
-    const { positionOf, refused } = this.#parts;
+  #setAside({ number, message }: QueuedMessage, why: string): void {
+    const { positionOf, onRefused } = this.#deps;
     this.#refused.push({ number, position: positionOf(message) });
-    refused([number], why);
+    onRefused([number], why);
   }
 
   #propose(): void {
-    const { reader, proposeLater, expired, isHoldingBack } = this.#parts;
-    if (this.#isOver || isHoldingBack()) return;
+    const { reader, proposeLater, onExpired, isHoldingBack } = this.#deps;
+    if (this.#isStopped || isHoldingBack()) return;
     const { clientId } = reader;
     if (this.#settled.length > 0)
       proposeLater({ type: 'settle', clientId, numbers: this.#settled.splice(0) }, null);
-    if (this.#expired.length > 0) expired(this.#expired.splice(0));
+    if (this.#expired.length > 0) onExpired(this.#expired.splice(0));
   }
 
   /** Fulfils when the messages that need not be sent again have left the queue. */
   async #commit(): Promise<void> {
-    while (this.#mayGoOn && this.#parts.isHoldingBack()) await this.#pause(HELD_BACK_MS, true);
-    if (!this.#mayGoOn) return;
+    while (this.#shouldContinue && this.#deps.isHoldingBack()) await this.#wait(HELD_BACK_MS, true);
+    if (!this.#shouldContinue) return;
     this.#propose();
-    await new Promise((resolve) => this.#parts.propose({ type: 'barrier' }, resolve));
+    await new Promise((resolve) => this.#deps.propose({ type: 'barrier' }, resolve));
   }
 
   /** Always returns true. `isIdle`: a new message ends the pause. */
-  async #pause(ms: number, isIdle = false): Promise<boolean> {
+  async #wait(ms: number, isIdle = false): Promise<boolean> {
     this.#isIdle = isIdle;
     await new Promise<void>((settle) => {
-      const cancel = this.#parts.clock.after(ms, settle);
+      const cancel = this.#deps.clock.after(ms, settle);
       this.#wake = () => {
         cancel();
         settle();
@@ -312,38 +312,38 @@ class BatchLink implements Link {
   }
 
   /** Always returns false. */
-  #end(trouble: Trouble): boolean {
-    this.#note(true);
+  #end(failure: ForwardFailure): boolean {
+    this.#savePosition(true);
     this.close();
-    this.#parts.over(trouble);
+    this.#deps.onClosed(failure);
     return false;
   }
 
   // How far the other system has confirmed ----------------------------------------------------------------------------
 
-  get #noteName(): string {
-    return confirmedNote(this.#parts.target.name);
+  get #positionKey(): string {
+    return confirmedPositionKey(this.#deps.target.name);
   }
 
-  #note(isNow = false): void {
-    const { clock, now, isHoldingBack } = this.#parts;
-    if (this.#at === null || isHoldingBack() || (!isNow && clock.now() < this.#notedAt + NOTE_MS)) return;
-    this.#notedAt = clock.now();
-    this.#batchParts.notes.write(this.#noteName, `${positionText(this.#at)} ${now()}`, null, () => undefined);
+  #savePosition(isNow = false): void {
+    const { clock, now, isHoldingBack } = this.#deps;
+    if (this.#at === null || isHoldingBack() || (!isNow && clock.now() < this.#positionSavedAt + SAVE_POSITION_MS)) return;
+    this.#positionSavedAt = clock.now();
+    this.#batchDeps.metadata.write(this.#positionKey, `${positionText(this.#at)} ${now()}`, null, () => undefined);
   }
 
   /** Warns if the other system has lost messages that it had confirmed. They are not in the queue any more. */
-  #compare(through: Position | null): void {
-    const { target } = this.#parts;
-    const [noted = '', time = ''] = (this.#batchParts.notes.read(this.#noteName) ?? '').split(' ');
-    const known = [this.#at, positionIn(noted)].flatMap((one) => one ?? []).sort(comparePositions);
+  #warnOfLostMessages(through: ForwardPosition | null): void {
+    const { target } = this.#deps;
+    const [saved = '', time = ''] = (this.#batchDeps.metadata.read(this.#positionKey) ?? '').split(' ');
+    const known = [this.#at, parsePosition(saved)].flatMap((one) => one ?? []).sort(comparePositions);
     const confirmed = known.at(-1);
     if (through === null || confirmed === undefined || comparePositions(through, confirmed) >= 0) return;
     const until = time === '' ? '' : ` until ${new Date(Number(time)).toISOString()}`;
-    this.#parts.lost(
+    this.#deps.onMessagesLost(
       `${new URL(target.address).host} no longer has all messages that it confirmed${until}. It was probably restored from a backup or replaced. Find out which messages are missing there; new ones are sent`,
     );
     this.#at = through;
-    this.#note(true);
+    this.#savePosition(true);
   }
 }

@@ -1,8 +1,8 @@
 /** How many messages a batch may have. The size shrinks after a failure, and doubles again when batches succeed. */
-import type { Trouble } from '../../core/forwards/index.ts';
+import type { ForwardFailure } from '../../core/forwards/index.ts';
 
 /** A timeout takes long, so the size then shrinks faster. A batch with a bad message is halved to find it. */
-const DIVISORS: Readonly<Record<Trouble['kind'], number>> = {
+const DIVISORS: Readonly<Record<ForwardFailure['kind'], number>> = {
   timeout: 8,
   unavailable: 8,
   unclear: 2,
@@ -30,13 +30,13 @@ export class BatchSize {
   }
 
   /** `last`: the number of the batch's last message. `isSlow`: twice the time would be a timeout. */
-  taken(last: number, isSlow: boolean): void {
+  onConfirmed(last: number, isSlow: boolean): void {
     this.#slowBatches = isSlow ? (this.#slowBatches + 1) % SLOW_BATCHES : 0;
     if (last >= this.#failedThrough && this.#slowBatches === 0)
       this.#size = Math.min(2 * this.#size, this.#max);
   }
 
-  failed(length: number, last: number, kind: Trouble['kind']): void {
+  onFailed(length: number, last: number, kind: ForwardFailure['kind']): void {
     if (DIVISORS[kind] === 1) return;
     this.#size = Math.ceil(length / DIVISORS[kind]);
     this.#failedThrough = last;

@@ -1,5 +1,5 @@
 /** The status of a forward, and the results of commands for it. */
-import type { Disk } from './disk-share.ts';
+import type { DiskUsage } from './disk-share.ts';
 
 /**
  * `runs`: messages are leaving, or none are queued. `waits`: see `why`; it retries. `stopped`: the same, and an
@@ -8,7 +8,7 @@ import type { Disk } from './disk-share.ts';
  */
 export type ForwardState = 'runs' | 'waits' | 'stopped' | 'paused' | 'leftOver' | 'stands by';
 
-export type ForwardSight = Readonly<{
+export type ForwardStatus = Readonly<{
   name: string;
   state: ForwardState;
   /** Pair time (ms) since which the state has lasted. */
@@ -44,10 +44,10 @@ export type ForwardSight = Readonly<{
 }>;
 
 /** What the active server must know about the standby. `unreachable`: the reasons, by the name of the forward. */
-export type StandbyReport = Readonly<{ disk: Disk | null; unreachable: Readonly<Record<string, string>> }>;
+export type StandbyForwardsReport = Readonly<{ disk: DiskUsage | null; unreachable: Readonly<Record<string, string>> }>;
 
 /** Null: done. Otherwise the reason why it was refused. */
-export type Word = string | null;
+export type RefusalReason = string | null;
 
 /** How many messages were moved. `isFull`: the others stay where they are, because there is no space for them. */
-export type Moved = Readonly<{ messages: number; isFull: boolean }>;
+export type MoveResult = Readonly<{ messages: number; isFull: boolean }>;

@@ -4,49 +4,49 @@
  * as many as necessary.
  */
 import type { Cancel, Clock } from '../../base/index.ts';
-import { deadLettersOf, type QueueSight } from '../../core/broker/index.ts';
-import type { Room } from '../../ports/index.ts';
-import { dropOldest, type DropParts } from './drop.ts';
-import { queueOf } from './flow.ts';
+import { deadLetterQueueOf, type DeclaredQueueView } from '../../core/broker/index.ts';
+import type { DiskSpace } from '../../ports/index.ts';
+import { dropOldestMessages, type DropMessagesDeps } from './drop.ts';
+import { forwardQueueName } from './flow.ts';
 
 /** Forwards leave this part of a disk to everything else. */
 const DISK_PART = 1 / 4;
 /** They may always use this part, or a disk that is full of other things would stop them. */
 const OWN_PART = 1 / 100;
 /** If publishers have to wait anyway, at least this part counts as missing. */
-const LACKING_PART = 1 / 16;
+const SHORTFALL_PART = 1 / 16;
 /** A new message is in the journal and in the state. */
 const TIMES_WRITTEN = 2;
-const LOOK_MS = 1_000;
+const CHECK_MS = 1_000;
 /** The space of a dropped message is free again after this many checks, which is two checkpoints. */
-const LOOKS_KEPT = 12;
+const CHECKS_KEPT = 12;
 
-export type Disk = Pick<Room, 'free' | 'reusable' | 'total'>;
+export type DiskUsage = Pick<DiskSpace, 'free' | 'reusable' | 'total'>;
 
-export type DiskShareParts = DropParts &
+export type DiskQuotaDeps = DropMessagesDeps &
   Readonly<{
     clock: Clock;
     /** The disks of both servers, as far as they are known. */
-    disks: () => readonly Disk[];
+    disks: () => readonly DiskUsage[];
     /** True while publishers wait for space on a disk. */
-    lacksRoom: () => boolean;
+    isDiskFull: () => boolean;
   }>;
 
-export class DiskShare {
-  readonly #parts: DiskShareParts;
+export class DiskQuota {
+  readonly #deps: DiskQuotaDeps;
   /** Also those of forwards that are in no profile any more. */
-  #queues: readonly QueueSight[] = [];
+  #queues: readonly DeclaredQueueView[] = [];
   /** The size of their queues at the last checks. */
   #sizes: readonly number[] = [];
   #bytesMax = Infinity;
   #isDropping = false;
   #timer: Cancel = () => undefined;
 
-  constructor(parts: DiskShareParts) {
-    this.#parts = parts;
+  constructor(deps: DiskQuotaDeps) {
+    this.#deps = deps;
   }
 
-  end(): void {
+  stop(): void {
     this.#timer();
     this.#queues = [];
     this.#sizes = [];
@@ -59,8 +59,8 @@ export class DiskShare {
     const excess = this.#bytes - this.#bytesMax;
     if (excess <= 0 || this.#isDropping) return;
     const longest = this.#queues.reduce((a, b) => (b.queue.bytes > a.queue.bytes ? b : a));
-    this.#isDropping = dropOldest(
-      this.#parts,
+    this.#isDropping = dropOldestMessages(
+      this.#deps,
       { name: longest.name, reason: 'disk' },
       (_, before) => before < excess,
       () => {
@@ -71,12 +71,12 @@ export class DiskShare {
   }
 
   /** By how many bytes a queue of this size can grow, if all queues continue to grow in proportion. */
-  roomFor(queueBytes: number): number {
+  spaceFor(queueBytes: number): number {
     const bytes = this.#bytes;
-    const room = Math.min(
-      ...this.#parts.disks().map((disk) => Math.max(this.#spareOn(disk), disk.total * OWN_PART - bytes)),
+    const space = Math.min(
+      ...this.#deps.disks().map((disk) => Math.max(this.#spareOn(disk), disk.total * OWN_PART - bytes)),
     );
-    return queueBytes > 0 && queueBytes < bytes ? (room * queueBytes) / bytes : room;
+    return queueBytes > 0 && queueBytes < bytes ? (space * queueBytes) / bytes : space;
   }
 
   get #bytes(): number {
@@ -84,20 +84,20 @@ export class DiskShare {
   }
 
   /** Below 0 if the disk is too full. */
-  #spareOn({ free, reusable, total }: Disk): number {
+  #spareOn({ free, reusable, total }: DiskUsage): number {
     const spare = free + reusable - total * DISK_PART;
-    return this.#parts.lacksRoom() ? Math.min(spare, -total * LACKING_PART) : spare;
+    return this.#deps.isDiskFull() ? Math.min(spare, -total * SHORTFALL_PART) : spare;
   }
 
   /** Call this when this server becomes active, and when queues are declared. It repeats until `stop`. */
-  look(): void {
+  check(): void {
     this.#timer();
-    const { broker, clock, disks } = this.#parts;
+    const { broker, clock, disks } = this.#deps;
     this.#queues = broker.queues
       .all()
-      .filter(({ name, terms }) => terms.readers === 'server' || name.startsWith(deadLettersOf(queueOf(''))));
+      .filter(({ name, settings }) => settings.readers === 'server' || name.startsWith(deadLetterQueueOf(forwardQueueName(''))));
     if (this.#queues.length === 0) return;
-    this.#sizes = [this.#bytes, ...this.#sizes].slice(0, LOOKS_KEPT);
+    this.#sizes = [this.#bytes, ...this.#sizes].slice(0, CHECKS_KEPT);
     // A disk still counts messages that were dropped a moment ago. They must not be paid for twice.
     const stored = Math.max(...this.#sizes);
     const limits = disks().map((disk) => {
@@ -106,6 +106,6 @@ export class DiskShare {
     });
     this.#bytesMax = Math.min(...limits);
     this.trim();
-    this.#timer = clock.after(LOOK_MS, () => this.look());
+    this.#timer = clock.after(CHECK_MS, () => this.check());
   }
 }

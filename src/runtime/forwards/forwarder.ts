@@ -4,100 +4,100 @@
  */
 import { errorText, type Cancel, type Clock, type Log, type Random } from '../../base/index.ts';
 import type { Message, Session } from '../../core/broker/index.ts';
-import { DIALECTS, kindOfForward, unexpectedError, type Trouble } from '../../core/forwards/index.ts';
+import { CLOUD_LIMITS, kindOfForward, unexpectedFailure, type ForwardFailure } from '../../core/forwards/index.ts';
 import type { SweptQueue } from '../queues/index.ts';
-import { drop, dropOldest, type DropParts } from './drop.ts';
-import { queueOf } from './flow.ts';
-import { guarded } from './guarded.ts';
-import type { Link, LinkParts, OpenLink } from './link.ts';
-import type { ForwardMemory } from './memory.ts';
-import { Retries } from './retries.ts';
+import { dropMessages, dropOldestMessages, type DropMessagesDeps } from './drop.ts';
+import { forwardQueueName } from './flow.ts';
+import { guardCallback } from './guarded.ts';
+import type { ForwardLink, ForwardLinkDeps, LinkOpener } from './link.ts';
+import type { ForwardMetadata } from './memory.ts';
+import { MessageRetryPolicy } from './retries.ts';
 import { retryBackoffMs } from './retry-backoff.ts';
-import { Standing } from './standing.ts';
+import { ForwardHealth } from './standing.ts';
 
 /** A connection works if it has lasted this long. A system that refuses every message is noticed sooner. */
-const LASTING_MS = 15_000;
-const LOOK_MS = 10_000;
+const STABLE_MS = 15_000;
+const CHECK_MS = 10_000;
 
-export type ForwarderParts = Readonly<{
+export type ForwarderDeps = Readonly<{
   /** Opens a link to each address of the forward. */
-  openLink: OpenLink;
+  openLink: LinkOpener;
   addresses: readonly string[];
-  target: Omit<LinkParts['target'], 'address'>;
-  broker: DropParts['broker'];
-  memory: ForwardMemory;
+  target: Omit<ForwardLinkDeps['target'], 'address'>;
+  broker: DropMessagesDeps['broker'];
+  metadata: ForwardMetadata;
   log: Log;
   clock: Clock;
   random: Random;
   /** The epoch of this server's claim, and the last one in which an operator forced the pair. */
-  epochs: () => Readonly<{ present: number; forced: number }>;
+  epochs: () => Readonly<{ current: number; forced: number }>;
 }> &
-  Pick<LinkParts, 'pair' | 'now' | 'published' | 'positionOf' | 'propose' | 'proposeLater' | 'isHoldingBack'>;
+  Pick<ForwardLinkDeps, 'pair' | 'now' | 'published' | 'positionOf' | 'propose' | 'proposeLater' | 'isHoldingBack'>;
 
 export class Forwarder {
-  readonly #parts: ForwarderParts;
+  readonly #deps: ForwarderDeps;
   readonly reader: Session;
-  readonly standing: Standing;
-  readonly #retries: Retries;
-  #link: Link | null = null;
+  readonly health: ForwardHealth;
+  readonly #retries: MessageRetryPolicy;
+  #link: ForwardLink | null = null;
   /** Handles an unexpected error of that link. */
-  #failed: (error: unknown) => void = () => undefined;
+  #onError: (error: unknown) => void = () => undefined;
   /** From then on, errors of that link are ignored. */
-  #disown: () => void = () => undefined;
+  #ignoreLinkErrors: () => void = () => undefined;
   #address = 0;
   /** Failures since messages were last taken, or since a connection has lasted. */
   #failures = 0;
   /** Until the next attempt, or until the connection has lasted. */
   #timer: Cancel = () => undefined;
-  #look: Cancel;
+  #cancelAgeCheck: Cancel;
   /** The other system allows no connection before this time. */
   #notBefore = 0;
-  #isOver = false;
+  #isStopped = false;
   #isDraining = false;
   /** Fulfils when both servers know of the last connection. */
-  #isNoted: Promise<void> = Promise.resolve();
+  #epochSaved: Promise<void> = Promise.resolve();
   /** False if this server has just made the other system forget its session. */
   #hasSession = true;
   /** Messages taken since this server became active. */
   sent = 0;
 
-  constructor(parts: ForwarderParts, reader: Session) {
-    const { target, log, now, clock } = parts;
-    this.#parts = parts;
+  constructor(deps: ForwarderDeps, reader: Session) {
+    const { target, log, now, clock } = deps;
+    this.#deps = deps;
     this.reader = reader;
     const { name, forward } = target;
     const { queue } = reader;
-    this.standing = new Standing({ name, queue, log, now });
+    this.health = new ForwardHealth({ name, queue, log, now });
     // A database has one position for all messages, and packet identifiers with QoS 2 must not be used twice.
     const mayOvertake = kindOfForward(forward) !== 'sql' && forward.mqtt.qos === '1';
-    this.#retries = new Retries({ name, queue, mayOvertake, now: () => clock.now() });
-    this.#look = clock.after(LOOK_MS, () => this.#dropOld());
-    this.go();
+    this.#retries = new MessageRetryPolicy({ name, queue, mayOvertake, now: () => clock.now() });
+    this.#cancelAgeCheck = clock.after(CHECK_MS, () => this.#dropOld());
+    this.resume();
   }
 
   /** The address in use, or the next one to try. */
   get address(): string {
-    const { addresses } = this.#parts;
+    const { addresses } = this.#deps;
     return addresses[this.#address % addresses.length] ?? '';
   }
 
   /** Why it does not run; null if it does, or if it is connecting for the first time. */
-  get trouble(): Trouble | null {
-    const { runs, trouble, isConnected } = this.standing;
-    if (runs || trouble !== null || !isConnected) return trouble;
-    const why = this.#retries.failure?.why ?? 'the other system has not confirmed the oldest message yet';
+  get failure(): ForwardFailure | null {
+    const { isRunning, failure, isConnected } = this.health;
+    if (isRunning || failure !== null || !isConnected) return failure;
+    const why = this.#retries.lastFailure?.why ?? 'the other system has not confirmed the oldest message yet';
     return { kind: 'later', why, todo: '' };
   }
 
   /** Its queue, if expired messages must leave it although no link sends; otherwise null. */
-  get swept(): SweptQueue | null {
-    const { forward } = this.#parts.target;
+  get sweptQueue(): SweptQueue | null {
+    const { forward } = this.#deps.target;
     const { expired } = forward;
     const isDropping = expired === 'drop' || (expired === 'auto' && kindOfForward(forward) === 'mqtt');
-    if (!isDropping || this.standing.runs) return null;
-    const { queue, handshakes, unsentFrom } = this.reader;
+    if (!isDropping || this.health.isRunning) return null;
+    const { queue, qos2, unsentFrom } = this.reader;
     // A message with QoS 2 that the other broker may have is still delivered. Source: MQTT5-4.3.3-7.
-    const from = Math.min(unsentFrom, handshakes.assignedThrough);
+    const from = Math.min(unsentFrom, qos2.assignedThrough);
     return { queue, expire: (numbers) => this.#expire(numbers.filter((number) => number >= from)) };
   }
 
@@ -105,44 +105,44 @@ export class Forwarder {
     try {
       this.#link?.deliver();
     } catch (error) {
-      this.#failed(error);
+      this.#onError(error);
     }
   }
 
   /** Finishes what was sent, and sends nothing more until `undrain`. */
   async drain(): Promise<void> {
     this.#isDraining = true;
-    await this.#link?.drain().catch(this.#failed);
+    await this.#link?.drain().catch(this.#onError);
   }
 
   undrain(): void {
     this.pause();
     this.#isDraining = false;
-    this.go();
+    this.resume();
   }
 
   /** Starts, unless an operator has paused the forward. */
-  go(): void {
-    const isPaused = this.#parts.memory.content.pause !== null;
-    if (this.#isOver || this.#isDraining || this.#link !== null || isPaused) return;
+  resume(): void {
+    const isPaused = this.#deps.metadata.content.pause !== null;
+    if (this.#isStopped || this.#isDraining || this.#link !== null || isPaused) return;
     this.#timer();
-    const { clock } = this.#parts;
+    const { clock } = this.#deps;
     if (clock.now() >= this.#notBefore) this.#openIfActive();
-    else this.#timer = clock.after(this.#notBefore - clock.now(), () => this.go());
+    else this.#timer = clock.after(this.#notBefore - clock.now(), () => this.resume());
   }
 
   /** Ends the connection until `resume`. */
   pause(): void {
     // A CONNECT may be on its way.
-    if (this.#link !== null) this.#noteConnection();
+    if (this.#link !== null) this.#delayNextConnect();
     this.#closeLink();
     this.#retries.endRound();
-    this.standing.ended(null, false);
+    this.health.onClosed(null, false);
   }
 
-  end(): void {
-    this.#isOver = true;
-    this.#look();
+  stop(): void {
+    this.#isStopped = true;
+    this.#cancelAgeCheck();
     this.pause();
   }
 
@@ -153,29 +153,29 @@ export class Forwarder {
   #openIfActive(): void {
     let isWanted = true;
     this.#timer = () => (isWanted = false);
-    this.#parts.propose({ type: 'barrier' }, () => {
+    this.#deps.propose({ type: 'barrier' }, () => {
       if (isWanted) this.#open();
     });
   }
 
   #open(): void {
     let isCurrent = true;
-    const failed = (error: unknown): void => {
+    const onError = (error: unknown): void => {
       if (isCurrent) this.#stopAfter(error);
     };
-    this.#failed = failed;
-    this.#disown = () => (isCurrent = false);
-    guarded(() => (this.#link = this.#parts.openLink(this.#linkParts(failed))), failed)();
+    this.#onError = onError;
+    this.#ignoreLinkErrors = () => (isCurrent = false);
+    guardCallback(() => (this.#link = this.#deps.openLink(this.#linkDeps(onError))), onError)();
   }
 
-  #linkParts(failed: LinkParts['failed']): LinkParts {
-    const { target, memory, epochs, clock, random } = this.#parts;
-    const { pair, now, published, positionOf, propose, proposeLater, isHoldingBack } = this.#parts;
-    const { present, forced } = epochs();
-    const { epoch } = memory.content;
+  #linkDeps(onError: ForwardLinkDeps['onError']): ForwardLinkDeps {
+    const { target, metadata, epochs, clock, random } = this.#deps;
+    const { pair, now, published, positionOf, propose, proposeLater, isHoldingBack } = this.#deps;
+    const { current, forced } = epochs();
+    const { epoch } = metadata.content;
     const startsClean = epoch === 0 || epoch < forced;
     return {
-      ...{ pair, now, published, positionOf, isHoldingBack, random, memory, startsClean, failed },
+      ...{ pair, now, published, positionOf, isHoldingBack, random, metadata, startsClean, onError },
       target: { ...target, address: this.address },
       reader: this.reader,
       retries: this.#retries,
@@ -183,118 +183,118 @@ export class Forwarder {
         now: () => clock.now(),
         wall: () => clock.wall(),
         // A tiny delay can round to no time at all, and the link would then set it again without end.
-        after: (ms, act) => clock.after(Math.ceil(ms), guarded(act, failed)),
-        soon: (act) => clock.soon(guarded(act, failed)),
+        after: (ms, act) => clock.after(Math.ceil(ms), guardCallback(act, onError)),
+        soon: (act) => clock.soon(guardCallback(act, onError)),
       },
-      propose: (op, done) => propose(op, done && guarded(done, failed)),
-      proposeLater: (op, done) => proposeLater(op, done && guarded(done, failed)),
-      connected: (hasLostSession) => {
-        this.standing.connected();
-        this.#noteConnection();
-        this.#awaitLasting();
-        if (epoch !== present) this.#isNoted = memory.change({ epoch: present });
+      propose: (op, done) => propose(op, done && guardCallback(done, onError)),
+      proposeLater: (op, done) => proposeLater(op, done && guardCallback(done, onError)),
+      onConnected: (hasLostSession) => {
+        this.health.onConnected();
+        this.#delayNextConnect();
+        this.#awaitStable();
+        if (epoch !== current) this.#epochSaved = metadata.update({ epoch: current });
         if (hasLostSession && this.#hasSession) this.#warnOfLostSession();
         this.#hasSession = !startsClean;
       },
-      subscribed: (refusal) => this.standing.subscribed(refusal),
-      lost: (what) => this.standing.misses('LS_FORWARD_LOST', what),
-      took: (count) => {
+      onSubscribed: (refusal) => this.health.onSubscribed(refusal),
+      onMessagesLost: (what) => this.health.reportLoss('LS_FORWARD_LOST', what),
+      onConfirmed: (count) => {
         this.sent += count;
         this.#failures = 0;
-        this.standing.progress(true);
+        this.health.onProgress(true);
       },
-      refused: (numbers, why) => {
-        const name = queueOf(target.name);
+      onRefused: (numbers, why) => {
+        const name = forwardQueueName(target.name);
         propose({ type: 'fail', name, numbers, why, isFinal: true, at: now() }, null);
-        this.standing.progress(false);
+        this.health.onProgress(false);
       },
-      expired: (numbers) => this.#expire(numbers),
-      over: (trouble) => {
+      onExpired: (numbers) => this.#expire(numbers),
+      onClosed: (failure) => {
         this.#forgetLink();
-        if (trouble === null) void this.#isNoted.then(() => this.go());
-        else this.#backOff(trouble);
+        if (failure === null) void this.#epochSaved.then(() => this.resume());
+        else this.#backOff(failure);
       },
     };
   }
 
-  #awaitLasting(): void {
+  #awaitStable(): void {
     this.#timer();
-    this.#timer = this.#parts.clock.after(LASTING_MS, () => {
-      this.standing.lasts();
-      if (this.standing.runs) this.#failures = 0;
-      this.#awaitLasting();
+    this.#timer = this.#deps.clock.after(STABLE_MS, () => {
+      this.health.onStable();
+      if (this.health.isRunning) this.#failures = 0;
+      this.#awaitStable();
     });
   }
 
   #stopAfter(error: unknown): void {
-    const { target, log } = this.#parts;
-    const trouble = unexpectedError(error);
-    if (this.standing.trouble?.why !== trouble.why) {
+    const { target, log } = this.#deps;
+    const failure = unexpectedFailure(error);
+    if (this.health.failure?.why !== failure.why) {
       const frames =
         (error instanceof Error ? (error.stack ?? '') : '')
           .split(errorText(error))
           .at(-1)
           ?.match(/^ +at .*/gm) ?? [];
-      const text = [`Forward ${target.name} has stopped: ${trouble.why}`, ...frames].join('\n');
-      log.say({ level: 'error', code: 'LS_FORWARD_ERROR', text });
+      const text = [`Forward ${target.name} has stopped: ${failure.why}`, ...frames].join('\n');
+      log.write({ level: 'error', code: 'LS_FORWARD_ERROR', text });
     }
     this.#closeLink();
-    this.#backOff(trouble);
+    this.#backOff(failure);
   }
 
-  #backOff(trouble: Trouble): void {
+  #backOff(failure: ForwardFailure): void {
     this.#retries.endRound();
-    const rounds = this.#again();
-    this.standing.ended(trouble, trouble.kind === 'setUp' || rounds > 1);
+    const rounds = this.#scheduleRetry();
+    this.health.onClosed(failure, failure.kind === 'setUp' || rounds > 1);
   }
 
   #expire(numbers: readonly number[]): void {
-    const { name } = this.#parts.target;
-    if (numbers.length > 0) drop(this.#parts, { name: queueOf(name), reason: 'expired' }, numbers, null);
+    const { name } = this.#deps.target;
+    if (numbers.length > 0) dropMessages(this.#deps, { name: forwardQueueName(name), reason: 'expired' }, numbers, null);
   }
 
   #closeLink(): void {
     const link = this.#link;
     this.#forgetLink();
-    guarded(() => link?.close(), this.#failed)();
+    guardCallback(() => link?.close(), this.#onError)();
   }
 
-  #noteConnection(): void {
-    const { clock, target } = this.#parts;
-    this.#notBefore = clock.now() + DIALECTS[target.forward.mqtt.dialect].connectPauseMs;
+  #delayNextConnect(): void {
+    const { clock, target } = this.#deps;
+    this.#notBefore = clock.now() + CLOUD_LIMITS[target.forward.mqtt.dialect].connectPauseMs;
   }
 
   #forgetLink(): void {
     this.#timer();
-    this.#disown();
+    this.#ignoreLinkErrors();
     this.#link = null;
   }
 
   /** Tries the next address after the backoff. Returns how many times all addresses have failed. */
-  #again(): number {
-    const { addresses, clock, random } = this.#parts;
+  #scheduleRetry(): number {
+    const { addresses, clock, random } = this.#deps;
     this.#failures += 1;
     this.#address = (this.#address + 1) % addresses.length;
     const { isSearching } = this.#retries;
     const ms = retryBackoffMs({ failures: this.#failures, addresses: addresses.length, isSearching }, random);
-    this.#timer = clock.after(ms, () => this.go());
+    this.#timer = clock.after(ms, () => this.resume());
     return Math.floor(this.#failures / addresses.length);
   }
 
   #warnOfLostSession(): void {
-    const { from } = this.#parts.target.forward.back;
+    const { from } = this.#deps.target.forward.back;
     if (from.length > 0)
-      this.standing.misses(
+      this.health.reportLoss(
         'LS_FORWARD_SESSION',
         `${this.address} has kept no messages for this pair while it was not connected. Messages to ${from.join(', ')} may be missing`,
       );
   }
 
   #dropOld(): void {
-    const { clock, target, now } = this.#parts;
+    const { clock, target, now } = this.#deps;
     const { ageMax } = target.forward.limits;
     const isOld = ({ arrivedAt = Infinity }: Message): boolean => ageMax > 0 && arrivedAt + ageMax <= now();
-    if (!dropOldest(this.#parts, { name: queueOf(target.name), reason: 'age' }, isOld, () => this.#dropOld()))
-      this.#look = clock.after(LOOK_MS, () => this.#dropOld());
+    if (!dropOldestMessages(this.#deps, { name: forwardQueueName(target.name), reason: 'age' }, isOld, () => this.#dropOld()))
+      this.#cancelAgeCheck = clock.after(CHECK_MS, () => this.#dropOld());
   }
 }

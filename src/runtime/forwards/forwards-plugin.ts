@@ -1,52 +1,52 @@
 /** Plugs the forwards into a server: its queues, its journal and its connections. */
-import { present } from '../../base/index.ts';
+import { required } from '../../base/index.ts';
 import type { DeclaredQueue } from '../../core/broker/index.ts';
 import type { Forwards as ForwardOptions } from '../../core/forwards/options.ts';
 import { seq } from '../../core/pair/index.ts';
 import { epochAt } from '../../core/replication/index.ts';
 import type { Forwarding } from '../../ports/index.ts';
-import type { Surroundings } from '../connections/index.ts';
+import type { ConnectionContext } from '../connections/index.ts';
 import type { PluginHost, ServerPlugin } from '../server/index.ts';
-import { ForwardDesk } from './forward-desk.ts';
-import { Forwards, queuesOf } from './forwards.ts';
+import { ForwardAdmin } from './forward-desk.ts';
+import { ForwardManager, forwardQueues } from './forwards.ts';
 
 export class ForwardsPlugin implements ServerPlugin {
   readonly queues: readonly DeclaredQueue[];
   readonly #options: ForwardOptions;
   readonly #forwarding: Forwarding;
-  #admin: ForwardDesk | null = null;
+  #admin: ForwardAdmin | null = null;
 
   constructor(options: ForwardOptions, forwarding: Forwarding) {
-    this.queues = queuesOf(options);
+    this.queues = forwardQueues(options);
     this.#options = options;
     this.#forwarding = forwarding;
   }
 
   /** What operators see and do. Exists once the server is open. */
-  get admin(): ForwardDesk {
-    return present(this.#admin, 'the forwards of an open server');
+  get admin(): ForwardAdmin {
+    return required(this.#admin, 'the forwards of an open server');
   }
 
-  attach(around: Surroundings, host: PluginHost): Forwards {
-    const { broker, replication, notes, log } = host;
+  attach(context: ConnectionContext, host: PluginHost): ForwardManager {
+    const { broker, replication, metadata, log } = host;
     const epochOf = (at: number): number => epochAt(replication.replica.store.journal.epochs, seq(at));
-    const forwards = new Forwards(
+    const forwards = new ForwardManager(
       {
-        ...{ broker, notes, log },
+        ...{ broker, metadata, log },
         forwards: this.#options,
         forwarding: this.#forwarding,
         pair: host.pairLabel,
         pairId: () => replication.replica.store.identity.pairId ?? '',
-        positionOf: ({ place: { seq, index } }) => ({ epoch: epochOf(seq), seq, index }),
+        positionOf: ({ opId: { seq, index } }) => ({ epoch: epochOf(seq), seq, index }),
         epochs: () => {
           const { journal, identity } = replication.replica.store;
-          return { present: journal.last.epoch, forced: identity.recordSeen?.forced.at(-1)?.epoch ?? 0 };
+          return { current: journal.last.epoch, forced: identity.recordSeen?.forced.at(-1)?.epoch ?? 0 };
         },
         disk: () => replication.disk,
       },
-      around,
+      context,
     );
-    this.#admin = new ForwardDesk(forwards, host.drops, () => host.declarations.whyNot);
+    this.#admin = new ForwardAdmin(forwards, host.drops, () => host.declarations.whyNot);
     return forwards;
   }
 }

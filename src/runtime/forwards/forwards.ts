@@ -1,139 +1,139 @@
 /** Manages all forwards of a server. The active server forwards; the standby checks now and then whether it could. */
 import type { Log } from '../../base/index.ts';
 import {
-  DEAD_LETTER_TERMS,
-  deadLettersOf,
+  DEAD_LETTER_SETTINGS,
+  deadLetterQueueOf,
   type Broker,
   type DeclaredQueue,
   type Message,
 } from '../../core/broker/index.ts';
-import { kindOfForward, type Position } from '../../core/forwards/index.ts';
+import { kindOfForward, type ForwardPosition } from '../../core/forwards/index.ts';
 import type { Forward, Forwards as ForwardOptions } from '../../core/forwards/options.ts';
-import type { Forwarding, Room, Target } from '../../ports/index.ts';
-import type { Companion, Surroundings } from '../connections/index.ts';
-import type { SharedNotes } from '../notes/index.ts';
-import { ExpirySweep } from '../queues/index.ts';
-import { batchLinks } from './batch-link.ts';
-import type { StandbyReport } from './desk.ts';
-import { DiskShare } from './disk-share.ts';
-import { Flow, queueOf } from './flow.ts';
+import type { Forwarding, DiskSpace, ForwardTarget } from '../../ports/index.ts';
+import type { BrokerPlugin, ConnectionContext } from '../connections/index.ts';
+import type { ReplicatedMetadata } from '../notes/index.ts';
+import { MessageExpirySweep } from '../queues/index.ts';
+import { batchLinkOpener } from './batch-link.ts';
+import type { StandbyForwardsReport } from './desk.ts';
+import { DiskQuota } from './disk-share.ts';
+import { FlowMeter, forwardQueueName } from './flow.ts';
 import { Forwarder } from './forwarder.ts';
-import type { OpenLink } from './link.ts';
-import { ForwardMemory } from './memory.ts';
-import { mqttLinks } from './mqtt/mqtt-link.ts';
-import { Reach } from './reach.ts';
+import type { LinkOpener } from './link.ts';
+import { ForwardMetadata } from './memory.ts';
+import { mqttLinkOpener } from './mqtt/mqtt-link.ts';
+import { ReachabilityCheck } from './reach.ts';
 
 /** The limits of a declared queue without limits. */
 const ANY = 0xffff_ffff;
 /** Retained messages to propose at a time. */
-const FILLED_TOGETHER = 1_000;
+const RETAINED_BATCH = 1_000;
 
 /**
  * Returns the queues that the forwards of a profile need. Each has a second one for its dead letters, which can hold
  * all messages of the first.
  */
-export const queuesOf = (forwards: ForwardOptions): DeclaredQueue[] =>
+export const forwardQueues = (forwards: ForwardOptions): DeclaredQueue[] =>
   Object.entries(forwards).flatMap(([name, forward]) => {
     const { messagesMax, sizeMax, full } = forward.limits;
     const bounds = { messages: messagesMax === 0 ? ANY : messagesMax, bytes: sizeMax, whenFull: full };
     const qos = kindOfForward(forward) === 'mqtt' && forward.mqtt.qos === '2' ? 2 : 1;
-    const least = DEAD_LETTER_TERMS.bounds;
-    const letters = {
+    const least = DEAD_LETTER_SETTINGS.bounds;
+    const deadLetters = {
       ...least,
       messages: Math.max(least.messages, bounds.messages),
       bytes: Math.max(least.bytes, bounds.bytes),
     };
     return [
       {
-        name: queueOf(name),
-        terms: { readers: 'server', filters: forward.from, qos, bounds, failuresMax: 0 },
+        name: forwardQueueName(name),
+        settings: { readers: 'server', filters: forward.from, qos, bounds, failuresMax: 0 },
       },
-      { name: deadLettersOf(queueOf(name)), terms: { ...DEAD_LETTER_TERMS, bounds: letters } },
+      { name: deadLetterQueueOf(forwardQueueName(name)), settings: { ...DEAD_LETTER_SETTINGS, bounds: deadLetters } },
     ];
   });
 
-export type ForwardsParts = Readonly<{
+export type ForwardManagerDeps = Readonly<{
   forwards: ForwardOptions;
   /** Returns the label of the pair (see `pairLabel`), and its identifier in the record. */
   pair: () => string;
   pairId: () => string;
   forwarding: Forwarding;
   broker: Broker;
-  notes: SharedNotes;
+  metadata: ReplicatedMetadata;
   log: Log;
-  positionOf: (message: Message) => Position;
-  epochs: () => Readonly<{ present: number; forced: number }>;
-  disk: () => Room | null;
+  positionOf: (message: Message) => ForwardPosition;
+  epochs: () => Readonly<{ current: number; forced: number }>;
+  disk: () => DiskSpace | null;
 }>;
 
-export class Forwards implements Companion {
-  readonly parts: ForwardsParts;
-  readonly around: Surroundings;
+export class ForwardManager implements BrokerPlugin {
+  readonly deps: ForwardManagerDeps;
+  readonly context: ConnectionContext;
   /** The forwards that this server runs, by name. */
   readonly running = new Map<string, Forwarder>();
-  readonly reach: Reach;
-  readonly flow: Flow;
-  readonly #share: DiskShare;
-  readonly #sweep: ExpirySweep;
+  readonly reachability: ReachabilityCheck;
+  readonly flow: FlowMeter;
+  readonly #quota: DiskQuota;
+  readonly #sweep: MessageExpirySweep;
   /** Null if there is no standby, or if it has not reported yet. */
-  standby: StandbyReport | null = null;
-  readonly #memories = new Map<string, ForwardMemory>();
+  standby: StandbyForwardsReport | null = null;
+  readonly #metadataByName = new Map<string, ForwardMetadata>();
   /** True while this server is active. */
   isServing = false;
   /** Pair time at which that last changed. */
   since: number;
 
-  constructor(parts: ForwardsParts, around: Surroundings) {
-    this.parts = parts;
-    this.around = around;
-    this.since = around.clock.wall();
-    const { forwards, forwarding, broker, disk } = parts;
-    const { clock } = around;
+  constructor(deps: ForwardManagerDeps, context: ConnectionContext) {
+    this.deps = deps;
+    this.context = context;
+    this.since = context.clock.wall();
+    const { forwards, forwarding, broker, disk } = deps;
+    const { clock } = context;
     const targets = Object.entries(forwards).flatMap(([name, forward]) =>
-      forward.to.map((address): Target => ({ name, forward, address })),
+      forward.to.map((address): ForwardTarget => ({ name, forward, address })),
     );
-    this.reach = new Reach({ targets, forwarding, clock });
-    this.reach.begin();
-    this.#share = new DiskShare({
+    this.reachability = new ReachabilityCheck({ targets, forwarding, clock });
+    this.reachability.start();
+    this.#quota = new DiskQuota({
       ...{ broker, clock },
       disks: () => [disk(), this.standby?.disk].flatMap((one) => one ?? []),
-      lacksRoom: () => around.lacksRoom(),
-      propose: (op, done) => around.propose(op, done),
+      isDiskFull: () => context.isDiskFull(),
+      propose: (op, done) => context.propose(op, done),
     });
-    this.#sweep = new ExpirySweep(around, () =>
-      [...this.running.values()].flatMap(({ swept }) => swept ?? []),
+    this.#sweep = new MessageExpirySweep(context, () =>
+      [...this.running.values()].flatMap(({ sweptQueue }) => sweptQueue ?? []),
     );
-    this.flow = new Flow({
+    this.flow = new FlowMeter({
       ...{ broker, clock },
-      roomFor: (queueBytes) => this.#share.roomFor(queueBytes),
+      spaceFor: (queueBytes) => this.#quota.spaceFor(queueBytes),
       sent: () => Object.keys(forwards).map((name) => [name, this.running.get(name)?.sent ?? 0] as const),
     });
   }
 
   begin(): void {
     this.isServing = true;
-    this.since = this.around.pairClock.now();
-    this.reach.end();
-    this.flow.begin();
-    if (Object.keys(this.parts.forwards).length > 0) this.#sweep.begin();
-    this.#share.look();
+    this.since = this.context.pairClock.now();
+    this.reachability.stop();
+    this.flow.start();
+    if (Object.keys(this.deps.forwards).length > 0) this.#sweep.begin();
+    this.#quota.check();
   }
 
   /** Starts the forwards. Called when their queues are declared. */
   declared(): void {
-    const { forwards, broker } = this.parts;
+    const { forwards, broker } = this.deps;
     for (const [name, forward] of Object.entries(forwards)) {
-      const reader = this.isServing && !this.running.has(name) ? broker.attachReader(queueOf(name)) : null;
+      const reader = this.isServing && !this.running.has(name) ? broker.attachReader(forwardQueueName(name)) : null;
       if (reader === null) continue;
-      const forwarder = new Forwarder(this.#partsOf(name, forward), reader);
+      const forwarder = new Forwarder(this.#forwarderDeps(name, forward), reader);
       this.running.set(name, forwarder);
-      this.around.reads(reader, () => {
-        this.#share.trim();
+      this.context.addReader(reader, () => {
+        this.#quota.trim();
         forwarder.deliver();
       });
-      if (forward.retained === 'all') void this.#fill(name, forward);
+      if (forward.retained === 'all') void this.#sendRetained(name, forward);
     }
-    if (this.isServing) this.#share.look();
+    if (this.isServing) this.#quota.check();
   }
 
   async drain(): Promise<void> {
@@ -146,71 +146,71 @@ export class Forwards implements Companion {
 
   end(): void {
     this.isServing = false;
-    this.since = this.around.pairClock.now();
-    this.flow.end();
+    this.since = this.context.pairClock.now();
+    this.flow.stop();
     this.#sweep.end();
-    this.#share.end();
+    this.#quota.stop();
     this.standby = null;
-    for (const forwarder of this.running.values()) forwarder.end();
+    for (const forwarder of this.running.values()) forwarder.stop();
     this.running.clear();
-    this.#memories.clear();
-    this.reach.begin();
+    this.#metadataByName.clear();
+    this.reachability.start();
   }
 
-  memoryOf(name: string): ForwardMemory {
-    const memory = this.#memories.get(name) ?? new ForwardMemory(this.parts.notes, name);
-    if (this.isServing) this.#memories.set(name, memory);
-    return memory;
+  metadataOf(name: string): ForwardMetadata {
+    const metadata = this.#metadataByName.get(name) ?? new ForwardMetadata(this.deps.metadata, name);
+    if (this.isServing) this.#metadataByName.set(name, metadata);
+    return metadata;
   }
 
-  #partsOf(name: string, forward: Forward): ConstructorParameters<typeof Forwarder>[0] {
-    const { pair, broker, log, positionOf, epochs } = this.parts;
-    const { around } = this;
-    const { clock, random } = around;
+  #forwarderDeps(name: string, forward: Forward): ConstructorParameters<typeof Forwarder>[0] {
+    const { pair, broker, log, positionOf, epochs } = this.deps;
+    const { context } = this;
+    const { clock, random } = context;
     return {
       ...{ broker, log, positionOf, epochs, clock, random },
-      propose: (op, done) => around.propose(op, done),
-      proposeLater: (op, done) => around.proposeLater(op, done),
-      isHoldingBack: () => around.isHoldingBack(),
-      published: () => around.traffic.messagesIn,
+      propose: (op, done) => context.propose(op, done),
+      proposeLater: (op, done) => context.proposeLater(op, done),
+      isHoldingBack: () => context.isThrottling(),
+      published: () => context.traffic.messagesIn,
       pair: pair(),
       openLink: this.#linkOpener(forward),
       target: { name, forward },
       addresses: forward.to,
-      memory: this.memoryOf(name),
-      now: () => around.pairClock.now(),
+      metadata: this.metadataOf(name),
+      now: () => context.pairClock.now(),
     };
   }
 
-  #linkOpener(forward: Forward): OpenLink {
-    const { pairId, forwarding, notes } = this.parts;
+  #linkOpener(forward: Forward): LinkOpener {
+    const { pairId, forwarding, metadata } = this.deps;
     switch (kindOfForward(forward)) {
       case 'mqtt':
-        return mqttLinks({ forwarding, forward, lacksRoom: () => this.around.lacksRoom() });
+        return mqttLinkOpener({ forwarding, forward, isDiskFull: () => this.context.isDiskFull() });
       // The port reports an unknown kind as a failure of this forward.
       case null:
       case 'sql':
       case 'http':
-        return batchLinks({ forward, forwarding, pairId, notes });
+        return batchLinkOpener({ forward, forwarding, pairId, metadata });
     }
   }
 
   /** Forwards the retained messages that were there before the forward. A crash repeats some of them. */
-  async #fill(name: string, { from }: Forward): Promise<void> {
-    const { broker } = this.parts;
-    const memory = this.memoryOf(name);
-    if (memory.content.isFilled) return;
-    const addresses = [...new Set(from.flatMap((filter) => broker.retainedBelow(filter, Infinity)))];
+  async #sendRetained(name: string, { from }: Forward): Promise<void> {
+    const { broker } = this.deps;
+    const metadata = this.metadataOf(name);
+    if (metadata.content.isFilled) return;
+    const addresses = [...new Set(from.flatMap((filter) => broker.retainedMatching(filter, Infinity)))];
     while (addresses.length > 0) {
-      for (const address of addresses.splice(0, FILLED_TOGETHER)) {
+      for (const address of addresses.splice(0, RETAINED_BATCH)) {
         const content = broker.retainedAt(address)?.content;
         if (content !== undefined)
-          this.around.propose({ type: 'send', name: queueOf(name), ...content }, ({ type }) => {
-            if (type === 'refused') broker.drops.count(queueOf(name), 'full', 1);
+          this.context.propose({ type: 'send', name: forwardQueueName(name), ...content }, ({ type }) => {
+            if (type === 'refused') broker.drops.count(forwardQueueName(name), 'full', 1);
           });
       }
-      await new Promise<void>((resolve) => this.around.propose({ type: 'barrier' }, () => resolve()));
+      await new Promise<void>((resolve) => this.context.propose({ type: 'barrier' }, () => resolve()));
     }
-    await memory.change({ isFilled: true });
+    await metadata.update({ isFilled: true });
   }
 }

@@ -1,10 +1,10 @@
 /** Guards a callback: the result passes an error of `callback` to `onError` instead of throwing it. */
-export const guarded =
-  <Given extends readonly unknown[]>(act: (...given: Given) => void, failed: (error: unknown) => void) =>
-  (...given: Given): void => {
+export const guardCallback =
+  <Args extends readonly unknown[]>(callback: (...args: Args) => void, onError: (error: unknown) => void) =>
+  (...args: Args): void => {
     try {
-      act(...given);
+      callback(...args);
     } catch (error) {
-      failed(error);
+      onError(error);
     }
   };

@@ -1,6 +1,6 @@
 /** Forwards: this server sends messages to other systems, and publishes what they send back. */
-export { type ForwardSight, type ForwardState, type Moved, type StandbyReport, type Word } from './desk.ts';
-export { ForwardDesk } from './forward-desk.ts';
-export { queueOf } from './flow.ts';
+export { type ForwardStatus, type ForwardState, type MoveResult, type StandbyForwardsReport, type RefusalReason } from './desk.ts';
+export { ForwardAdmin } from './forward-desk.ts';
+export { forwardQueueName } from './flow.ts';
 export { ForwardsPlugin } from './forwards-plugin.ts';
-export { Forwards, queuesOf } from './forwards.ts';
+export { ForwardManager, forwardQueues } from './forwards.ts';

@@ -2,13 +2,13 @@
  * The link of one forward to its destination. It sends queued messages, and settles those that the other system has.
  */
 import type { Clock, Random } from '../../base/index.ts';
-import type { Message, Op, Outcome, Session } from '../../core/broker/index.ts';
-import type { Position, Trouble } from '../../core/forwards/index.ts';
-import type { Target } from '../../ports/index.ts';
-import type { ForwardMemory } from './memory.ts';
-import type { Retries } from './retries.ts';
+import type { Message, Op, OpOutcome, Session } from '../../core/broker/index.ts';
+import type { ForwardPosition, ForwardFailure } from '../../core/forwards/index.ts';
+import type { ForwardTarget } from '../../ports/index.ts';
+import type { ForwardMetadata } from './memory.ts';
+import type { MessageRetryPolicy } from './retries.ts';
 
-export interface Link {
+export interface ForwardLink {
   /** Messages may be waiting. Called after each commit that brought some. */
   deliver(): void;
   /** Sends nothing more. Fulfils when everything that was sent is answered, or the connection has ended. */
@@ -18,14 +18,14 @@ export interface Link {
 }
 
 /** What a link needs from the server. Nothing happens any more when the server stops being active. */
-export type LinkParts = Readonly<{
-  target: Target;
+export type ForwardLinkDeps = Readonly<{
+  target: ForwardTarget;
   /** The label of the pair: see `pairLabel`. */
   pair: string;
   /** Reads the forward's queue. Its `clientId` is the one for the operations `settle`, `assign` and so on. */
   reader: Session;
-  retries: Retries;
-  memory: Pick<ForwardMemory, 'content' | 'change'>;
+  retries: MessageRetryPolicy;
+  metadata: Pick<ForwardMetadata, 'content' | 'update'>;
   /** An error in a callback of the clock or of a proposal goes to `onError`. */
   clock: Clock;
   random: Random;
@@ -33,8 +33,8 @@ export type LinkParts = Readonly<{
   now: () => number;
   /** Returns the number of messages that clients have published to this server. */
   published: () => number;
-  positionOf: (message: Message) => Position;
-  propose: (op: Op, done: ((outcome: Outcome) => void) | null) => void;
+  positionOf: (message: Message) => ForwardPosition;
+  propose: (op: Op, done: ((outcome: OpOutcome) => void) | null) => void;
   /** For operations that no client waits for, such as `settle`. */
   proposeLater: (op: Op, done: (() => void) | null) => void;
   /** True while nothing may be proposed. `deliver` is called when this changes. */
@@ -45,21 +45,21 @@ export type LinkParts = Readonly<{
    */
   startsClean: boolean;
   /** The connection works. `hasLostSession`: the other system has no session with this pair any more. */
-  connected: (hasLostSession: boolean) => void;
+  onConnected: (hasLostSession: boolean) => void;
   /** The other broker has answered all filters of `back.from`. `refusal`: null if it has granted them. */
-  subscribed: (refusal: Trouble | null) => void;
+  onSubscribed: (refusal: ForwardFailure | null) => void;
   /** The other system no longer has messages that it has confirmed. */
-  lost: (what: string) => void;
+  onMessagesLost: (what: string) => void;
   /** The other system has taken this many messages. */
-  took: (count: number) => void;
+  onConfirmed: (count: number) => void;
   /** The other system refuses these messages permanently, so they are set aside. `numbers`: in the queue. */
-  refused: (numbers: readonly number[], why: string) => void;
+  onRefused: (numbers: readonly number[], why: string) => void;
   /** These messages have expired, so they are dropped. */
-  expired: (numbers: readonly number[]) => void;
+  onExpired: (numbers: readonly number[]) => void;
   /** An unexpected error has occurred. The link is closed, and the forward stops. */
-  failed: (error: unknown) => void;
+  onError: (error: unknown) => void;
   /** The link has ended without a call to end it. Called once, and last. Null: it only has to connect again. */
-  over: (trouble: Trouble | null) => void;
+  onClosed: (failure: ForwardFailure | null) => void;
 }>;
 
-export type OpenLink = (parts: LinkParts) => Link;
+export type LinkOpener = (deps: ForwardLinkDeps) => ForwardLink;

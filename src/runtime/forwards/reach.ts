@@ -3,21 +3,21 @@
  * otherwise noticed at the next takeover.
  */
 import type { Cancel, Clock } from '../../base/index.ts';
-import { unexpectedError } from '../../core/forwards/index.ts';
-import type { Forwarding, Target } from '../../ports/index.ts';
+import { unexpectedFailure } from '../../core/forwards/index.ts';
+import type { Forwarding, ForwardTarget } from '../../ports/index.ts';
 
 /** The second interval applies after a failure, so that a fix is noticed soon. */
-const [LOOK_MS, AGAIN_MS] = [300_000, 30_000] as const;
+const [CHECK_MS, RETRY_MS] = [300_000, 30_000] as const;
 
-export type ReachParts = Readonly<{ targets: readonly Target[]; forwarding: Forwarding; clock: Clock }>;
+export type ReachabilityCheckDeps = Readonly<{ targets: readonly ForwardTarget[]; forwarding: Forwarding; clock: Clock }>;
 
-export class Reach {
-  readonly #parts: ReachParts;
+export class ReachabilityCheck {
+  readonly #deps: ReachabilityCheckDeps;
   readonly #whyNot = new Map<string, string>();
   #timer: Cancel | null = null;
 
-  constructor(parts: ReachParts) {
-    this.#parts = parts;
+  constructor(deps: ReachabilityCheckDeps) {
+    this.#deps = deps;
   }
 
   /** By forward, why none of its addresses can be reached. */
@@ -25,31 +25,31 @@ export class Reach {
     return this.#whyNot;
   }
 
-  begin(): void {
-    if (this.#timer !== null || this.#parts.targets.length === 0) return;
+  start(): void {
+    if (this.#timer !== null || this.#deps.targets.length === 0) return;
     this.#timer = () => undefined;
-    void this.#look();
+    void this.#checkAll();
   }
 
-  end(): void {
+  stop(): void {
     this.#timer?.();
     this.#timer = null;
     this.#whyNot.clear();
   }
 
-  async #reach(target: Target): Promise<string | null> {
+  async #checkTarget(target: ForwardTarget): Promise<string | null> {
     try {
-      return await this.#parts.forwarding.reach(target);
+      return await this.#deps.forwarding.checkReachable(target);
     } catch (error) {
-      return unexpectedError(error).why;
+      return unexpectedFailure(error).why;
     }
   }
 
-  async #look(): Promise<void> {
-    const { targets, clock } = this.#parts;
+  async #checkAll(): Promise<void> {
+    const { targets, clock } = this.#deps;
     const mine = this.#timer;
     const found = await Promise.all(
-      targets.map(async (target) => ({ name: target.name, whyNot: await this.#reach(target) })),
+      targets.map(async (target) => ({ name: target.name, whyNot: await this.#checkTarget(target) })),
     );
     if (this.#timer !== mine) return;
     for (const name of new Set(targets.map((target) => target.name))) {
@@ -58,6 +58,6 @@ export class Reach {
       if (reasons.length < its.length) this.#whyNot.delete(name);
       else this.#whyNot.set(name, reasons.join(', and '));
     }
-    this.#timer = clock.after(this.#whyNot.size > 0 ? AGAIN_MS : LOOK_MS, () => void this.#look());
+    this.#timer = clock.after(this.#whyNot.size > 0 ? RETRY_MS : CHECK_MS, () => void this.#checkAll());
   }
 }

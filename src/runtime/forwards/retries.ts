@@ -11,8 +11,8 @@
  *
  * A timeout or `unavailable` never makes a dead letter. If it repeats, messages of other topics may pass.
  */
-import type { MessageQueue, Queued } from '../../core/broker/index.ts';
-import type { Trouble } from '../../core/forwards/index.ts';
+import type { MessageQueue, QueuedMessage } from '../../core/broker/index.ts';
+import type { ForwardFailure } from '../../core/forwards/index.ts';
 
 /** Failures in a row that end a round. If it continues an earlier one, it depends on what a failure costs. */
 const FAILURES_MAX = { start: 128, message: 1_024, unclear: 32 } as const;
@@ -37,10 +37,10 @@ const DELAY_MS = 30_000;
 const MORE_TOPICS_MAX = { timeout: 2, unavailable: 256 } as const;
 
 /** `from`: the number in the queue at which to continue. `isAlone`: send one message, and wait for its answer. */
-export type Plan = Readonly<
+export type RetryPlan = Readonly<
   | { type: 'send'; from: number; isAlone: boolean }
   | { type: 'wait'; ms: number }
-  | { type: 'stop'; trouble: Trouble }
+  | { type: 'stop'; failure: ForwardFailure }
 >;
 
 /** `acceptance`: the last one after which all attempts have failed. `proofs`: how many of those there were. */
@@ -62,18 +62,18 @@ class Round {
   retryAt: number | null = null;
   retryEndsAt = Infinity;
   /** Since the last acceptance: the first failure, the last one, how many messages have failed, and how often. */
-  failures: { since: number; last: Trouble; messages: number; count: number } | null = null;
+  failures: { since: number; last: ForwardFailure; messages: number; count: number } | null = null;
   /** Attempts with the first of them. */
   attempts = 0;
   /** Null unless all messages were tried. */
   idleUntil: number | null = null;
   readonly delayedTopics = new Set<string>();
   /** `until`: null if nothing has passed them. */
-  delay: { trouble: Trouble; until: number | null } | null = null;
-  stop: Trouble | null = null;
+  delay: { failure: ForwardFailure; until: number | null } | null = null;
+  stop: ForwardFailure | null = null;
 }
 
-export type RetriesParts = Readonly<{
+export type MessageRetryPolicyDeps = Readonly<{
   /** The name of the forward. */
   name: string;
   queue: Pick<MessageQueue, 'from' | 'get'>;
@@ -82,8 +82,8 @@ export type RetriesParts = Readonly<{
   mayOvertake: boolean;
 }>;
 
-export class Retries {
-  readonly #parts: RetriesParts;
+export class MessageRetryPolicy {
+  readonly #deps: MessageRetryPolicyDeps;
   #round = new Round();
   /** By number in the queue. */
   readonly #suspects = new Map<number, Suspect>();
@@ -96,8 +96,8 @@ export class Retries {
   #stalls = { number: -1, count: 0, hasSearched: false };
   #deadLetterAt = -Infinity;
 
-  constructor(parts: RetriesParts) {
-    this.#parts = parts;
+  constructor(deps: MessageRetryPolicyDeps) {
+    this.#deps = deps;
   }
 
   /** False if messages are simply sent in order, so that `plan` is not needed. */
@@ -117,7 +117,7 @@ export class Retries {
   }
 
   /** The last failure; null if a message was accepted since. */
-  get failure(): Trouble | null {
+  get lastFailure(): ForwardFailure | null {
     return this.#round.failures?.last ?? null;
   }
 
@@ -127,12 +127,12 @@ export class Retries {
   }
 
   /** Why the forward must back off; null if it continues. */
-  get stop(): Trouble | null {
+  get stop(): ForwardFailure | null {
     return this.#round.stop;
   }
 
   /** True if the message must wait, because an older one of its topic does. */
-  isDelayed({ message }: Queued): boolean {
+  isDelayed({ message }: QueuedMessage): boolean {
     const { delayedTopics } = this.#round;
     return delayedTopics.size > 0 && delayedTopics.has(message.address);
   }
@@ -141,33 +141,33 @@ export class Retries {
   endRound(): void {
     this.#round = new Round();
     for (const number of this.#suspects.keys())
-      if (this.#parts.queue.get(number) === null) this.#suspects.delete(number);
+      if (this.#deps.queue.get(number) === null) this.#suspects.delete(number);
   }
 
   /**
    * Call this when nothing is in flight. `cursor`: the number after the last message that was sent. If the plan goes
    * back, messages that were accepted or set aside must leave the queue first.
    */
-  plan(cursor: number): Plan {
+  plan(cursor: number): RetryPlan {
     const round = this.#round;
-    const now = this.#parts.now();
-    if (round.stop !== null) return { type: 'stop', trouble: round.stop };
+    const now = this.#deps.now();
+    if (round.stop !== null) return { type: 'stop', failure: round.stop };
     if (now < round.notBefore) return { type: 'wait', ms: round.notBefore - now };
     let from = this.#turnFrom(round.next ?? cursor, now);
-    const isAtEnd = this.#parts.queue.from(from) === null;
+    const isAtEnd = this.#deps.queue.from(from) === null;
     round.next = from;
     if (round.hasSkipped && round.failures !== null && (isAtEnd || round.idleUntil !== null)) {
       const waitedMs = now - round.failures.since;
       round.idleUntil ??= now + Math.max(RETRY_MS, Math.min(waitedMs, ROUND_MS - waitedMs));
       if (isAtEnd && now < round.idleUntil) return { type: 'wait', ms: round.idleUntil - now };
-      if (isAtEnd && waitedMs >= ROUND_MS && this.#parts.queue.from(0) !== null)
-        return { type: 'stop', trouble: this.#giveUp(round.failures, 0) };
+      if (isAtEnd && waitedMs >= ROUND_MS && this.#deps.queue.from(0) !== null)
+        return { type: 'stop', failure: this.#giveUp(round.failures, 0) };
       // The destination may have recovered, and then the oldest message must be the first to arrive.
       this.#searchFrom = from;
       from = this.#rewind();
     } else if (isAtEnd && round.delay !== null) {
-      const { until, trouble } = round.delay;
-      return until !== null && now < until ? { type: 'wait', ms: until - now } : { type: 'stop', trouble };
+      const { until, failure } = round.delay;
+      return until !== null && now < until ? { type: 'wait', ms: until - now } : { type: 'stop', failure };
     }
     round.next = null;
     if (from > round.aloneThrough) round.aloneThrough = -1;
@@ -175,15 +175,15 @@ export class Retries {
   }
 
   /** The destination has accepted messages up to this one. */
-  accepted(number: number): void {
+  onAccepted(number: number): void {
     const round = this.#round;
     this.#acceptances += 1;
     round.acceptedThrough = number;
     if (round.hasSkipped) round.retryAt ??= 0;
-    if (round.delay !== null) round.delay.until ??= this.#parts.now() + DELAY_MS;
+    if (round.delay !== null) round.delay.until ??= this.#deps.now() + DELAY_MS;
     const suspect = this.#suspects.size === 0 ? undefined : this.#suspects.get(number);
     if (suspect !== undefined) {
-      this.#unreliableUntil = this.#parts.now() + UNRELIABLE_MS;
+      this.#unreliableUntil = this.#deps.now() + UNRELIABLE_MS;
       this.#suspects.delete(number);
     }
     round.isAlone = false;
@@ -206,26 +206,26 @@ export class Retries {
   }
 
   /** This message has failed on its own. Returns true if it is a dead letter now. */
-  failed(queued: Queued, trouble: Trouble): boolean {
+  onFailed(queued: QueuedMessage, failure: ForwardFailure): boolean {
     const round = this.#round;
     const { number } = queued;
-    const { kind } = trouble;
+    const { kind } = failure;
     // With several messages in flight, an earlier one may still be waiting for its next attempt.
     if (round.next !== null && round.next < number) round.hasSkipped = true;
     round.isAlone = true;
     round.next = number + 1;
-    if (kind === 'later' || kind === 'setUp') round.stop = trouble;
-    else if (kind === 'timeout' || kind === 'unavailable') this.#stalled(queued, trouble, kind);
+    if (kind === 'later' || kind === 'setUp') round.stop = failure;
+    else if (kind === 'timeout' || kind === 'unavailable') this.#stalled(queued, failure, kind);
     else if (number < round.acceptedThrough && this.#suspects.get(number)?.acceptance !== this.#acceptances)
-      return this.#failedAgain(number, trouble);
-    else this.#failedWithoutProof(number, trouble);
+      return this.#failedAgain(number, failure);
+    else this.#failedWithoutProof(number, failure);
     return false;
   }
 
   /** Returns where to continue. Skipped messages and newer ones take turns, so that neither wait for long. */
   #turnFrom(from: number, now: number): number {
     const round = this.#round;
-    const { queue, mayOvertake } = this.#parts;
+    const { queue, mayOvertake } = this.#deps;
     if (round.retryAt !== null && (now >= round.retryAt || queue.from(from) === null)) {
       round.retryAt = null;
       round.retryEndsAt = now + TURN_MS;
@@ -247,11 +247,11 @@ export class Retries {
   }
 
   /** A later message was accepted. Returns true if this one is a dead letter now. */
-  #failedAgain(number: number, trouble: Trouble): boolean {
-    if (trouble.kind === 'unclear') {
+  #failedAgain(number: number, failure: ForwardFailure): boolean {
+    if (failure.kind === 'unclear') {
       const suspect = this.#suspect(number);
       suspect.attempts += 1;
-      if (suspect.attempts < (this.#parts.now() < this.#unreliableUntil ? UNRELIABLE_ATTEMPTS : ATTEMPTS)) {
+      if (suspect.attempts < (this.#deps.now() < this.#unreliableUntil ? UNRELIABLE_ATTEMPTS : ATTEMPTS)) {
         this.#round.next = number;
         return false;
       }
@@ -259,19 +259,19 @@ export class Retries {
       suspect.acceptance = this.#acceptances;
       suspect.proofs += 1;
       if (suspect.proofs < ACCEPTANCES) {
-        this.#skip(trouble);
+        this.#skip(failure);
         return false;
       }
     }
     this.#suspects.delete(number);
-    this.#deadLetterAt = this.#parts.now();
+    this.#deadLetterAt = this.#deps.now();
     return true;
   }
 
-  #failedWithoutProof(number: number, trouble: Trouble): void {
+  #failedWithoutProof(number: number, failure: ForwardFailure): void {
     const round = this.#round;
-    const now = this.#parts.now();
-    const isUnclear = trouble.kind === 'unclear';
+    const now = this.#deps.now();
+    const isUnclear = failure.kind === 'unclear';
     round.attempts += 1;
     // Most unclear failures pass, and then the messages keep their order.
     if (isUnclear && this.#lastRound === null && !round.hasSkipped && round.attempts < ATTEMPTS) {
@@ -282,7 +282,7 @@ export class Retries {
     }
     // After an idle wait, the same messages fail again.
     const isNew = round.failures === null || number >= this.#searchFrom;
-    const failures = this.#skip(trouble, isNew);
+    const failures = this.#skip(failure, isNew);
     failures.count += 1;
     round.next = Math.max(number + 1, this.#searchFrom);
     const limit = this.#lastRound !== 'partial' ? 'start' : isUnclear ? 'unclear' : 'message';
@@ -295,16 +295,16 @@ export class Retries {
     return suspect;
   }
 
-  #skip(last: Trouble, isNew = true): NonNullable<Round['failures']> {
+  #skip(last: ForwardFailure, isNew = true): NonNullable<Round['failures']> {
     const round = this.#round;
     round.hasSkipped = true;
-    round.failures ??= { since: this.#parts.now(), last, messages: 0, count: 0 };
+    round.failures ??= { since: this.#deps.now(), last, messages: 0, count: 0 };
     round.failures.last = last;
     if (isNew) round.failures.messages += 1;
     return round.failures;
   }
 
-  #stalled({ number, message }: Queued, trouble: Trouble, kind: keyof typeof TOPICS_MAX): void {
+  #stalled({ number, message }: QueuedMessage, failure: ForwardFailure, kind: keyof typeof TOPICS_MAX): void {
     const round = this.#round;
     if (round.delay === null) {
       if (this.#stalls.number !== number) this.#stalls = { number, count: 0, hasSearched: false };
@@ -314,15 +314,15 @@ export class Retries {
     round.delayedTopics.add(message.address);
     const isHopeless = round.delay?.until === null && round.delayedTopics.size >= topicsMax;
     if (isHopeless) this.#stalls = { ...this.#stalls, count: 0, hasSearched: true };
-    if (this.#parts.mayOvertake && this.#stalls.count >= STALLS_MAX) round.delay ??= { trouble, until: null };
-    else round.stop = trouble;
+    if (this.#deps.mayOvertake && this.#stalls.count >= STALLS_MAX) round.delay ??= { failure, until: null };
+    else round.stop = failure;
   }
 
   /** Returns why the round ends. `searchFrom`: where the next one continues. */
-  #giveUp({ last, messages }: NonNullable<Round['failures']>, searchFrom: number): Trouble {
+  #giveUp({ last, messages }: NonNullable<Round['failures']>, searchFrom: number): ForwardFailure {
     this.#lastRound = searchFrom === 0 ? 'complete' : 'partial';
     this.#searchFrom = searchFrom;
-    const skip = `\`lockstep forward skip ${this.#parts.name} --count 1\` sets the oldest one aside`;
+    const skip = `\`lockstep forward skip ${this.#deps.name} --count 1\` sets the oldest one aside`;
     if (last.kind === 'unclear')
       return { ...last, todo: `Check the log of the other system. If only some messages fail, ${skip}` };
     const what = messages === 1 ? 'a message' : `${messages} messages in a row, the last one`;

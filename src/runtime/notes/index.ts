@@ -1,2 +1,2 @@
 /** Replicated metadata: short texts that both servers keep. */
-export { isSharedNote, SharedNotes } from './shared-notes.ts';
+export { isMetadataMessage, ReplicatedMetadata } from './shared-notes.ts';

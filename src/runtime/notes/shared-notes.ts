@@ -8,7 +8,7 @@ import type { Cancel, Clock } from '../../base/index.ts';
 import { NO_PROPERTIES, type Broker, type Op } from '../../core/broker/index.ts';
 import type { Proposals } from '../proposals.ts';
 
-export type SharedNotesParts = Readonly<{
+export type ReplicatedMetadataDeps = Readonly<{
   broker: Pick<Broker, 'retainedAt'>;
   proposals: Pick<Proposals, 'propose'>;
   clock: Clock;
@@ -17,20 +17,20 @@ export type SharedNotesParts = Readonly<{
 }>;
 
 /** How often watched notes are checked. Only the active server learns directly what was applied. */
-const LOOK_MS = 100;
+const POLL_MS = 100;
 
-export class SharedNotes {
-  readonly #parts: SharedNotesParts;
-  readonly #watched = new Map<string, { text: string | null; tell: (text: string | null) => void }>();
-  #looking: Cancel | null = null;
+export class ReplicatedMetadata {
+  readonly #deps: ReplicatedMetadataDeps;
+  readonly #watched = new Map<string, { text: string | null; listener: (text: string | null) => void }>();
+  #cancelPoll: Cancel | null = null;
 
-  constructor(parts: SharedNotesParts) {
-    this.#parts = parts;
+  constructor(deps: ReplicatedMetadataDeps) {
+    this.#deps = deps;
   }
 
   /** The note as this server has it; null if there is none. On a standby, it may be a moment old. */
   read(name: string): string | null {
-    const kept = this.#parts.broker.retainedAt(addressOf(name));
+    const kept = this.#deps.broker.retainedAt(addressOf(name));
     return kept === null ? null : Buffer.from(kept.payload).toString('utf8');
   }
 
@@ -40,7 +40,7 @@ export class SharedNotes {
    * `forMs`, or never if that is null.
    */
   write(name: string, text: string, forMs: number | null, done: () => void): void {
-    this.#parts.proposals.propose(this.operation(name, text, forMs), done);
+    this.#deps.proposals.propose(this.operation(name, text, forMs), done);
   }
 
   /** Returns the same as an operation, to be proposed together with others. */
@@ -52,32 +52,32 @@ export class SharedNotes {
       qos: 1,
       isRetained: true,
       properties: NO_PROPERTIES,
-      expiresAt: forMs === null ? null : this.#parts.now() + forMs,
+      expiresAt: forMs === null ? null : this.#deps.now() + forMs,
       from: null,
     };
   }
 
   /** Calls `listener` with the current text, and again after each change on either server. */
-  watch(name: string, tell: (text: string | null) => void): void {
+  watch(name: string, listener: (text: string | null) => void): void {
     const text = this.read(name);
-    this.#watched.set(name, { text, tell });
-    tell(text);
-    this.#looking ??= this.#parts.clock.after(LOOK_MS, () => this.#look());
+    this.#watched.set(name, { text, listener });
+    listener(text);
+    this.#cancelPoll ??= this.#deps.clock.after(POLL_MS, () => this.#poll());
   }
 
   close(): void {
-    this.#looking?.();
-    this.#looking = null;
+    this.#cancelPoll?.();
+    this.#cancelPoll = null;
     this.#watched.clear();
   }
 
-  #look(): void {
-    this.#looking = this.#parts.clock.after(LOOK_MS, () => this.#look());
+  #poll(): void {
+    this.#cancelPoll = this.#deps.clock.after(POLL_MS, () => this.#poll());
     for (const [name, watched] of this.#watched) {
       const text = this.read(name);
       if (text === watched.text) continue;
       watched.text = text;
-      watched.tell(text);
+      watched.listener(text);
     }
   }
 }
@@ -87,5 +87,5 @@ const PREFIX = '$\u0000lockstep/';
 const addressOf = (name: string): string => `${PREFIX}${name}`;
 
 /** True if a published message is a note and not a client's message. */
-export const isSharedNote = ({ address }: Readonly<{ address: string }>): boolean =>
+export const isMetadataMessage = ({ address }: Readonly<{ address: string }>): boolean =>
   address.startsWith(PREFIX);

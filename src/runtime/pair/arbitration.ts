@@ -4,42 +4,42 @@
  */
 import { unreachable, type Clock, type Log } from '../../base/index.ts';
 import {
-  lockWords,
-  met,
+  lockLabels,
+  checkPassed,
   reachesEnd,
   type ArbitrationRecord,
   type Epoch,
   type Hold,
   type JournalEnd,
-  type LockSite,
+  type LockLocation,
   type Mark,
   type PairFact,
-  type PairOrder,
+  type PairEffect,
   type ShareReading,
-  type ShareSight,
-  type Sight,
+  type ShareView,
+  type CheckResult,
 } from '../../core/pair/index.ts';
 import type { Arbiter, Gateway, LockOutcome, ReadOutcome } from '../../ports/index.ts';
 import type { Replica } from '../replication/index.ts';
-import type { Looks } from './looks.ts';
+import type { HealthResults } from './looks.ts';
 import { shareHealth, shareHealthAfterLock } from './share-health.ts';
 
-export type ArbitrationParts = Readonly<{
+export type ArbitrationDeps = Readonly<{
   arbiter: Arbiter;
-  site?: LockSite | undefined;
+  site?: LockLocation | undefined;
   gateway: Gateway;
-  replica: Pick<Replica, 'sawRecord' | 'view'>;
-  looks: Looks;
+  replica: Pick<Replica, 'saveRecordSeen' | 'view'>;
+  health: HealthResults;
   clock: Clock;
   log: Log;
   /**
    * Returns true if this server's journal now has the same end as the other server's, which left this on the
    * share (rule Stop).
    */
-  takeOver: (end: JournalEnd) => Promise<boolean>;
+  appendStopNoteEntries: (end: JournalEnd) => Promise<boolean>;
   /** The epoch whose relief file this server may need; undefined if there is none. */
   follows: () => Epoch | undefined;
-  tell: (fact: PairFact) => void;
+  emit: (fact: PairFact) => void;
 }>;
 
 /**
@@ -50,25 +50,25 @@ export type ArbitrationParts = Readonly<{
 const LOCK_SLICE_MS = 50;
 
 export class Arbitration {
-  readonly #parts: ArbitrationParts;
+  readonly #deps: ArbitrationDeps;
   /** The number of the last request of each kind. Answers to older requests are not reported. */
-  readonly #asked = { gateway: 0, share: 0, lock: 0, write: 0 };
+  readonly #requestIds = { gateway: 0, share: 0, lock: 0, write: 0 };
   #gateway: 'neverAsked' | 'answered' | 'silent' = 'neverAsked';
   #hasGatewayAnswered = false;
-  #share: ShareSight = { kind: 'unreachable' };
+  #share: ShareView = { kind: 'unreachable' };
   #mark: Mark | null = null;
   #isLetIn = false;
   #relief: Readonly<{ hold: Hold; file: string }> | null = null;
 
-  constructor(parts: ArbitrationParts) {
-    this.#parts = parts;
+  constructor(deps: ArbitrationDeps) {
+    this.#deps = deps;
   }
 
   get gatewayView(): Readonly<{ hasAnswered: boolean; last: 'neverAsked' | 'answered' | 'silent' }> {
     return { hasAnswered: this.#hasGatewayAnswered, last: this.#gateway };
   }
 
-  get shareView(): ShareSight {
+  get shareView(): ShareView {
     return this.#share;
   }
 
@@ -91,141 +91,141 @@ export class Arbitration {
     this.#relief = null;
   }
 
-  async askGateway(): Promise<void> {
-    const question = ++this.#asked.gateway;
-    const answers = await this.#parts.gateway.answers();
-    this.#noteGateway(answers);
-    if (question === this.#asked.gateway)
-      this.#parts.tell({ type: answers ? 'gatewayAnswered' : 'gatewaySilent' });
+  async probeGateway(): Promise<void> {
+    const requestId = ++this.#requestIds.gateway;
+    const responds = await this.#deps.gateway.isReachable();
+    this.#recordGatewayCheck(responds);
+    if (requestId === this.#requestIds.gateway)
+      this.#deps.emit({ type: responds ? 'gatewayAnswered' : 'gatewaySilent' });
   }
 
   /**
    * Checks the gateway without reporting a fact to the machine. Retries once, so that a single lost answer
    * does not count. Never rejects.
    */
-  async lookAtGateway(): Promise<void> {
-    const { gateway } = this.#parts;
-    this.#noteGateway((await gateway.answers()) || (await gateway.answers()));
+  async checkGatewayHealth(): Promise<void> {
+    const { gateway } = this.#deps;
+    this.#recordGatewayCheck((await gateway.isReachable()) || (await gateway.isReachable()));
   }
 
-  #noteGateway(answers: boolean): void {
-    this.#gateway = answers ? 'answered' : 'silent';
-    this.#hasGatewayAnswered ||= answers;
-    this.#note('gateway', answers ? met('answers') : SILENT_GATEWAY);
+  #recordGatewayCheck(responds: boolean): void {
+    this.#gateway = responds ? 'answered' : 'silent';
+    this.#hasGatewayAnswered ||= responds;
+    this.#recordCheck('gateway', responds ? checkPassed('answers') : SILENT_GATEWAY);
   }
 
-  #note(need: 'gateway' | 'share', sight: Sight): void {
-    const { looks } = this.#parts;
-    looks.note(need, sight);
+  #recordCheck(need: 'gateway' | 'share', result: CheckResult): void {
+    const { health } = this.#deps;
+    health.record(need, result);
   }
 
   /**
    * Checks the gateway when the server starts. If it is not responding although the share is, the profile is
    * probably wrong (§4.1; REASONS.md B10).
    */
-  async checkGateway(): Promise<void> {
-    const { gateway, log, site } = this.#parts;
-    const [answers, share] = await Promise.all([gateway.answers(), this.see()]);
-    this.#noteGateway(answers);
-    if (!answers && share.kind !== 'unreachable')
-      log.say({
+  async checkGatewayAtStart(): Promise<void> {
+    const { gateway, log, site } = this.#deps;
+    const [responds, share] = await Promise.all([gateway.isReachable(), this.refreshShareView()]);
+    this.#recordGatewayCheck(responds);
+    if (!responds && share.kind !== 'unreachable')
+      log.write({
         level: 'warn',
         code: 'LS_GATEWAY_SILENT',
-        text: `the ${lockWords(site).name} is responding, but the gateway is not. Without the gateway, this server would not take over when the peer is lost. Check gateway.host and gateway.port`,
+        text: `the ${lockLabels(site).name} is responding, but the gateway is not. Without the gateway, this server would not take over when the peer is lost. Check gateway.host and gateway.port`,
       });
   }
 
   /**
-   * Checks the health of the share, also without a fact and with one retry. Gives up if `goesOn` returns false,
+   * Checks the health of the share, also without a fact and with one retry. Gives up if `shouldContinue` returns false,
    * because the keeper then has something else to do. Rejects if the store fails.
    */
-  async lookAtShare(goesOn: () => boolean): Promise<void> {
-    const seen = this.#seen;
+  async checkShareHealth(shouldContinue: () => boolean): Promise<void> {
+    const recordSeen = this.#recordSeen;
     let outcome = await this.#read();
-    if (outcome.kind === 'unreachable' && goesOn()) outcome = await this.#read();
-    if (outcome.kind === 'read' || goesOn())
-      this.#note('share', shareHealth(outcome, seen, this.#parts.site));
+    if (outcome.kind === 'unreachable' && shouldContinue()) outcome = await this.#read();
+    if (outcome.kind === 'read' || shouldContinue())
+      this.#recordCheck('share', shareHealth(outcome, recordSeen, this.#deps.site));
   }
 
   /** Records that the share works, because the keeper writes to it continuously while it holds the lock. */
-  noteHeld(): void {
-    this.#note('share', met('the lock is held'));
+  recordLockHeld(): void {
+    this.#recordCheck('share', checkPassed('the lock is held'));
   }
 
-  get #seen(): ArbitrationRecord | null {
-    return this.#parts.replica.view().recordSeen;
+  get #recordSeen(): ArbitrationRecord | null {
+    return this.#deps.replica.view().recordSeen;
   }
 
   async readShare(): Promise<void> {
-    const question = ++this.#asked.share;
+    const requestId = ++this.#requestIds.share;
     const outcome = await this.#read();
-    this.#note('share', shareHealth(outcome, this.#seen, this.#parts.site));
-    if (question !== this.#asked.share) return;
+    this.#recordCheck('share', shareHealth(outcome, this.#recordSeen, this.#deps.site));
+    if (requestId !== this.#requestIds.share) return;
     if (outcome.kind === 'unreachable')
-      return this.#parts.tell({ type: 'shareUnreachable', why: outcome.why });
-    this.#parts.tell({ type: 'shareRead', reading: outcome.reading, store: this.#parts.replica.view() });
+      return this.#deps.emit({ type: 'shareUnreachable', why: outcome.why });
+    this.#deps.emit({ type: 'shareRead', reading: outcome.reading, store: this.#deps.replica.view() });
   }
 
   /**
    * Saves a settled record that is newer than any seen before anything else happens (§1 recordSeen;
    * REASONS.md A8, W4).
    */
-  async #noteReading(reading: ShareReading): Promise<void> {
-    this.#share = sightOf(reading);
+  async #recordReading(reading: ShareReading): Promise<void> {
+    this.#share = shareViewOf(reading);
     // If another server holds a lock that prevents reading, the earlier mark is the best that is known.
     this.#mark = reading.mark ?? this.#mark;
     const left = reading.kind === 'record' ? reading.left : undefined;
     this.#isLetIn =
       reading.kind === 'record' &&
       left !== undefined &&
-      reachesEnd(this.#parts.replica.view(), reading.record, left);
-    if (reading.kind === 'record' && reading.isSettled) await this.#parts.replica.sawRecord(reading.record);
+      reachesEnd(this.#deps.replica.view(), reading.record, left);
+    if (reading.kind === 'record' && reading.isSettled) await this.#deps.replica.saveRecordSeen(reading.record);
   }
 
   /** Reads the share again. Never rejects. */
-  async see(): Promise<ShareSight> {
+  async refreshShareView(): Promise<ShareView> {
     await this.#read();
     return this.#share;
   }
 
   async #read(): Promise<ReadOutcome> {
-    const outcome = await this.#parts.arbiter.read(this.#parts.follows());
-    if (outcome.kind === 'read') await this.#noteReading(outcome.reading);
+    const outcome = await this.#deps.arbiter.read(this.#deps.follows());
+    if (outcome.kind === 'read') await this.#recordReading(outcome.reading);
     else this.#share = { kind: 'unreachable' };
     return outcome;
   }
 
   /** `relief`: the last attempt may take the relief file of this epoch. */
-  async takeLock(patienceMs: number, relief?: Epoch): Promise<void> {
-    const question = ++this.#asked.lock;
-    const { arbiter, clock } = this.#parts;
+  async takeLock(waitMs: number, relief?: Epoch): Promise<void> {
+    const requestId = ++this.#requestIds.lock;
+    const { arbiter, clock } = this.#deps;
     // By the clock, because an attempt on a slow share takes longer than its slice.
-    const until = clock.now() + patienceMs;
+    const until = clock.now() + waitMs;
     let outcome: LockOutcome;
     let isLast: boolean;
     do {
       const leftMs = Math.max(0, until - clock.now());
       isLast = leftMs <= LOCK_SLICE_MS;
       outcome = await arbiter.lock(Math.min(leftMs, LOCK_SLICE_MS), isLast ? relief : undefined);
-    } while (outcome.kind === 'refused' && !isLast && question === this.#asked.lock);
+    } while (outcome.kind === 'refused' && !isLast && requestId === this.#requestIds.lock);
     if (outcome.kind === 'held') {
       if (outcome.reliefFile !== undefined) this.#relief = { hold: outcome.hold, file: outcome.reliefFile };
-      await this.#noteReading(outcome.reading);
+      await this.#recordReading(outcome.reading);
     }
-    this.#note('share', shareHealthAfterLock(outcome, this.#seen, this.#parts.site));
-    if (question !== this.#asked.lock) return;
+    this.#recordCheck('share', shareHealthAfterLock(outcome, this.#recordSeen, this.#deps.site));
+    if (requestId !== this.#requestIds.lock) return;
     switch (outcome.kind) {
       case 'held': {
         const { hold } = outcome;
         const reading = await this.#withJournal(outcome.reading);
-        if (question !== this.#asked.lock) return;
-        return this.#parts.tell({ type: 'lockTaken', hold, reading, store: this.#parts.replica.view() });
+        if (requestId !== this.#requestIds.lock) return;
+        return this.#deps.emit({ type: 'lockTaken', hold, reading, store: this.#deps.replica.view() });
       }
       case 'refused':
-        return this.#parts.tell({ type: 'lockRefused', holder: outcome.holder });
+        return this.#deps.emit({ type: 'lockRefused', holder: outcome.holder });
       case 'unreachable':
         this.#share = { kind: 'unreachable' };
-        return this.#parts.tell({ type: 'shareUnreachable', why: outcome.why });
+        return this.#deps.emit({ type: 'shareUnreachable', why: outcome.why });
       default:
         return unreachable(outcome);
     }
@@ -234,39 +234,39 @@ export class Arbitration {
   /** Appends the entries that the other server has left. The note counts only once this journal has them. */
   async #withJournal(reading: ShareReading): Promise<ShareReading> {
     if (reading.kind !== 'record' || reading.left === undefined) return reading;
-    if (await this.#parts.takeOver(reading.left)) return reading;
+    if (await this.#deps.appendStopNoteEntries(reading.left)) return reading;
     const { left: _, ...bare } = reading;
     return bare;
   }
 
-  async writeRecord(order: Extract<PairOrder, { type: 'writeRecord' }>): Promise<void> {
-    const { hold, replaces, draft, above, repairs } = order;
-    const question = ++this.#asked.write;
-    const outcome = await this.#parts.arbiter.write({ hold, replaces, draft, above, repairs });
-    if (question !== this.#asked.write) return;
+  async writeRecord(effect: Extract<PairEffect, { type: 'writeRecord' }>): Promise<void> {
+    const { hold, replaces, draft, above, repairs } = effect;
+    const requestId = ++this.#requestIds.write;
+    const outcome = await this.#deps.arbiter.write({ hold, replaces, draft, above, repairs });
+    if (requestId !== this.#requestIds.write) return;
     switch (outcome.kind) {
       case 'written':
-        this.#note('share', met('answers'));
-        this.#share = sightOf({ kind: 'record', record: outcome.record, isSettled: true, mark: null });
-        return this.#parts.tell({ type: 'recordWritten', record: outcome.record });
+        this.#recordCheck('share', checkPassed('answers'));
+        this.#share = shareViewOf({ kind: 'record', record: outcome.record, isSettled: true, mark: null });
+        return this.#deps.emit({ type: 'recordWritten', record: outcome.record });
       case 'movedOn':
-        return this.#parts.tell({ type: 'recordMovedOn', reading: outcome.reading });
+        return this.#deps.emit({ type: 'recordMovedOn', reading: outcome.reading });
       case 'unresolved':
-        return this.#parts.tell({ type: 'recordUnresolved', why: outcome.why });
+        return this.#deps.emit({ type: 'recordUnresolved', why: outcome.why });
       default:
         return unreachable(outcome);
     }
   }
 }
 
-const SILENT_GATEWAY: Sight = {
+const SILENT_GATEWAY: CheckResult = {
   isMet: false,
   value: 'silent',
   why: 'the gateway is not responding, so this server would assume that it is the one cut off',
   remedy: 'fix the network to gateway.host, or correct gateway.host and gateway.port',
 };
 
-const sightOf = (reading: ShareReading): ShareSight => {
+const shareViewOf = (reading: ShareReading): ShareView => {
   switch (reading.kind) {
     case 'record': {
       const { record, isSettled } = reading;

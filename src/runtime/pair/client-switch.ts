@@ -3,7 +3,7 @@
  * clients once the server is active, and disconnects them when that ends. Source: PROTOCOL.md §2 (Ack, Claim), §3.
  */
 import type { Clock } from '../../base/index.ts';
-import type { ClaimId, Epoch, PairFact, Sight, TimeTold } from '../../core/pair/index.ts';
+import type { ClaimId, Epoch, PairFact, CheckResult, ClockReport } from '../../core/pair/index.ts';
 import type { Replication } from '../replication/replication.ts';
 
 /** The next active server, as far as this one knows. Clients that ask are redirected there. */
@@ -12,7 +12,7 @@ export type Successor = 'peer' | 'nobody';
 /** The client side of the server, as the pair switches it on and off. */
 export interface ClientSide {
   /** Checks whether the ports for clients are open or could be opened. Opens none and never rejects. */
-  look(): Promise<Sight>;
+  checkPorts(): Promise<CheckResult>;
   /**
    * Binds the ports for clients. Connections wait until `open`. Returns null if all ports are bound;
    * otherwise the reason, and no port is bound. Can be repeated.
@@ -33,20 +33,20 @@ export interface ClientSide {
   undrain(): void;
   stats(): Readonly<{ clients: number }>;
   /** This server's clocks, to send to the peer, and the clocks that the peer has reported. */
-  time(): TimeTold;
-  timeHeard(told: TimeTold): void;
+  time(): ClockReport;
+  onPeerTime(report: ClockReport): void;
 }
 
 type Claim = Readonly<{ epoch: Epoch; claimId: ClaimId }>;
 
-export type ClientSwitchParts = Readonly<{
+export type ClientActivationDeps = Readonly<{
   clients: ClientSide;
   replication: Replication;
   clock: Clock;
   successor: () => Successor;
-  tell: (fact: PairFact) => void;
+  emit: (fact: PairFact) => void;
   /** Logs why this server is not active yet. */
-  waits: (why: string) => void;
+  logWaitReason: (why: string) => void;
   /** Runs work in the background. An unexpected failure ends the process. */
   run: (work: Promise<void>) => void;
   /** `takesClients` has changed. */
@@ -59,8 +59,8 @@ export type ClientSwitchParts = Readonly<{
  */
 const SILENT_PORT_MS_MAX = 1_000;
 
-export class ClientSwitch {
-  readonly #parts: ClientSwitchParts;
+export class ClientActivation {
+  readonly #deps: ClientActivationDeps;
   #takesClients = false;
   /** The ports are bound, or being bound, for a claim. */
   #hasBound = false;
@@ -68,11 +68,11 @@ export class ClientSwitch {
    * The number of the last request to bind. Results of older requests are not reported, because they would be
    * mistaken for the latest result.
    */
-  #asked = 0;
+  #lastRequestId = 0;
   #serving: Claim | null = null;
 
-  constructor(parts: ClientSwitchParts) {
-    this.#parts = parts;
+  constructor(deps: ClientActivationDeps) {
+    this.#deps = deps;
   }
 
   /** True if every port accepts clients. */
@@ -81,14 +81,14 @@ export class ClientSwitch {
   }
 
   async bindPorts(): Promise<void> {
-    const { clients, tell, waits } = this.#parts;
-    const question = ++this.#asked;
+    const { clients, emit, logWaitReason } = this.#deps;
+    const requestId = ++this.#lastRequestId;
     this.#hasBound = true;
     const why = await clients.bind();
-    if (question !== this.#asked) return;
-    if (why === null) return tell({ type: 'portsBound' });
-    waits(why);
-    tell({ type: 'portsRefused', why });
+    if (requestId !== this.#lastRequestId) return;
+    if (why === null) return emit({ type: 'portsBound' });
+    logWaitReason(why);
+    emit({ type: 'portsRefused', why });
   }
 
   /**
@@ -97,14 +97,14 @@ export class ClientSwitch {
    */
   freePorts(): void {
     if (!this.#hasBound) return;
-    const { clients, run, successor } = this.#parts;
+    const { clients, run, successor } = this.#deps;
     this.#hasBound = false;
-    this.#asked += 1;
+    this.#lastRequestId += 1;
     run(clients.close('the claim was not made', successor()));
   }
 
   serve(claim: Claim): void {
-    const { clients, replication, clock, run, successor } = this.#parts;
+    const { clients, replication, clock, run, successor } = this.#deps;
     this.#serving = claim;
     this.#hasBound = false;
     // To clients and load balancers, an open port that does not answer looks like that of an active server.
@@ -114,41 +114,41 @@ export class ClientSwitch {
     run(
       replication.allOpened().then(() => {
         cancel();
-        return this.#letClientsIn(claim);
+        return this.#acceptClients(claim);
       }),
     );
   }
 
   stopServing(why: string): void {
-    const { clients, replication, run, successor } = this.#parts;
+    const { clients, replication, run, successor } = this.#deps;
     // Close the pipeline first, so that no answer that was held back can be sent any more.
     replication.closeEpoch();
     if (this.#serving === null) return;
     this.#serving = null;
-    this.#takeClients(false);
+    this.#setTakesClients(false);
     run(clients.close(why, successor()));
   }
 
   /** Rejects only with unexpected errors. */
-  async #letClientsIn(claim: Claim): Promise<void> {
-    const { clients, clock, tell, waits, run } = this.#parts;
+  async #acceptClients(claim: Claim): Promise<void> {
+    const { clients, clock, emit, logWaitReason, run } = this.#deps;
     if (this.#serving !== claim) return;
     try {
       await clients.open();
-      if (this.#serving === claim) this.#takeClients(true);
+      if (this.#serving === claim) this.#setTakesClients(true);
     } catch (failure) {
       if (!(failure instanceof Error && 'code' in failure)) throw failure;
       if (this.#serving !== claim) return;
       // Another process has taken a port that was released while the peer caught up. If the peer is in sync
       // by now, it becomes active.
-      waits(failure.message);
-      tell({ type: 'switchoverAsked', why: failure.message });
-      clock.after(SILENT_PORT_MS_MAX, () => run(this.#letClientsIn(claim)));
+      logWaitReason(failure.message);
+      emit({ type: 'switchoverAsked', why: failure.message });
+      clock.after(SILENT_PORT_MS_MAX, () => run(this.#acceptClients(claim)));
     }
   }
 
-  #takeClients(takesClients: boolean): void {
+  #setTakesClients(takesClients: boolean): void {
     this.#takesClients = takesClients;
-    this.#parts.changed();
+    this.#deps.changed();
   }
 }

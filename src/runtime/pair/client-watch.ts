@@ -4,13 +4,13 @@
  * missing until it has been met steadily. Source: PROTOCOL.md §2 Yield; core/pair/needs.ts.
  */
 import type { Cancel, Clock } from '../../base/index.ts';
-import { met, type KnownAddress, type Need } from '../../core/pair/index.ts';
-import type { ClientNetwork, Link } from '../../ports/index.ts';
-import type { Looks } from './looks.ts';
+import { checkPassed, type KnownAddress, type Need } from '../../core/pair/index.ts';
+import type { ClientNetwork, LinkStatus } from '../../ports/index.ts';
+import type { HealthResults } from './looks.ts';
 
-export type ClientWatchParts = Readonly<{
+export type ClientNetworkMonitorDeps = Readonly<{
   clock: Clock;
-  looks: Looks;
+  health: HealthResults;
   network: ClientNetwork;
   /** The address under which clients know this server; null if it is not known. */
   address: () => KnownAddress | null;
@@ -23,35 +23,35 @@ const INTERVAL_MS = 1_000;
  * A need counts as missing after FAILURE_THRESHOLD failures in the last WINDOW_CHECKS checks, and as met again when
  * all of them have passed.
  */
-const LOOKS = 10;
-const LOST = 3;
+const WINDOW_CHECKS = 10;
+const FAILURE_THRESHOLD = 3;
 
-export class ClientWatch {
-  readonly #parts: ClientWatchParts;
+export class ClientNetworkMonitor {
+  readonly #deps: ClientNetworkMonitorDeps;
   readonly #failures = new Map<Need, readonly boolean[]>();
   #timer: Cancel = () => undefined;
-  #isOver = false;
+  #isStopped = false;
 
-  constructor(parts: ClientWatchParts) {
-    this.#parts = parts;
+  constructor(deps: ClientNetworkMonitorDeps) {
+    this.#deps = deps;
   }
 
   start(): void {
-    this.#parts.run(this.#look());
+    this.#deps.run(this.#check());
   }
 
   stop(): void {
-    this.#isOver = true;
+    this.#isStopped = true;
     this.#timer();
   }
 
-  async #look(): Promise<void> {
-    await Promise.all([this.#lookAtLink(), this.#lookAtAnswer()]);
-    if (!this.#isOver) this.#timer = this.#parts.clock.after(INTERVAL_MS, () => this.start());
+  async #check(): Promise<void> {
+    await Promise.all([this.#checkLink(), this.#checkReachability()]);
+    if (!this.#isStopped) this.#timer = this.#deps.clock.after(INTERVAL_MS, () => this.start());
   }
 
-  async #lookAtLink(): Promise<void> {
-    const { network, address, hasPeer } = this.#parts;
+  async #checkLink(): Promise<void> {
+    const { network, address, hasPeer } = this.#deps;
     const known = address();
     const link = await network.link(known?.host ?? '');
     // It is only an assumption that clients also use the address of the private network. Its link is also
@@ -62,51 +62,51 @@ export class ClientWatch {
       this.#forget('networks');
       return;
     }
-    const noteLink = (need: Need, { isUp, sight }: Pick<Link, 'isUp' | 'sight'>): void =>
-      this.#note(need, isUp, isAssumed ? LOOKS : LOST, {
-        value: sight,
-        why: sight,
+    const recordLink = (need: Need, { isUp, description }: Pick<LinkStatus, 'isUp' | 'description'>): void =>
+      this.#recordCheck(need, isUp, isAssumed ? WINDOW_CHECKS : FAILURE_THRESHOLD, {
+        value: description,
+        why: description,
         remedy: 'check its network to the clients: cable, switch and address',
       });
-    noteLink('cable', link);
-    if (link.isUp && link.each !== null) noteLink('networks', link.each);
+    recordLink('cable', link);
+    if (link.isUp && link.each !== null) recordLink('networks', link.each);
     else this.#forget('networks');
   }
 
-  async #lookAtAnswer(): Promise<void> {
-    const answer = await this.#parts.network.answer();
-    if (answer === null) return;
-    const { host, answers } = answer;
-    this.#note('clients', answers, LOST, {
-      value: `${host} ${answers ? 'answers' : 'does not answer'}`,
+  async #checkReachability(): Promise<void> {
+    const response = await this.#deps.network.probeHost();
+    if (response === null) return;
+    const { host, isReachable } = response;
+    this.#recordCheck('clients', isReachable, FAILURE_THRESHOLD, {
+      value: `${host} ${isReachable ? 'answers' : 'does not answer'}`,
       why: `${host} is not responding to this server, so clients may be unable to reach the server`,
       remedy: 'check the network to clientNetwork.host, or correct clientNetwork.host and clientNetwork.port',
     });
   }
 
-  #note(
+  #recordCheck(
     need: Need,
-    isWell: boolean,
-    lost: number,
-    words: Readonly<Record<'value' | 'why' | 'remedy', string>>,
+    hasPassed: boolean,
+    threshold: number,
+    texts: Readonly<Record<'value' | 'why' | 'remedy', string>>,
   ): void {
-    const { looks } = this.#parts;
-    const failures = [...(this.#failures.get(need) ?? []), !isWell].slice(-LOOKS);
+    const { health } = this.#deps;
+    const failures = [...(this.#failures.get(need) ?? []), !hasPassed].slice(-WINDOW_CHECKS);
     this.#failures.set(need, failures);
     const count = failures.filter(Boolean).length;
-    const former = looks.at(need);
-    const { value, remedy } = words;
-    if (count >= (former?.isMet === false ? 1 : lost)) {
+    const previous = health.at(need);
+    const { value, remedy } = texts;
+    if (count >= (previous?.isMet === false ? 1 : threshold)) {
       // The link is up at the moment, but the problem may return.
-      const why = isWell && former !== null ? former.why : words.why;
-      return looks.note(need, { isMet: false, value, why, remedy });
+      const why = hasPassed && previous !== null ? previous.why : texts.why;
+      return health.record(need, { isMet: false, value, why, remedy });
     }
-    looks.note(need, count === 0 ? met(value) : { ...met(value), isMet: null });
+    health.record(need, count === 0 ? checkPassed(value) : { ...checkPassed(value), isMet: null });
   }
 
   /** The state of the link can no longer be determined. */
   #forget(need: Need): void {
     this.#failures.delete(need);
-    this.#parts.looks.forget(need);
+    this.#deps.health.forget(need);
   }
 }

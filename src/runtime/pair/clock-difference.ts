@@ -11,11 +11,11 @@ const LIMIT_MS = 5_000;
  */
 const BEATS = 20;
 
-export class ClockDifference {
+export class ClockSkewMonitor {
   readonly #clock: Clock;
   readonly #log: Log;
-  #seen: number[] = [];
-  #isTold = false;
+  #samples: number[] = [];
+  #isReported = false;
 
   constructor(clock: Clock, log: Log) {
     this.#clock = clock;
@@ -23,20 +23,20 @@ export class ClockDifference {
   }
 
   /** `theirs`: the peer's wall clock a moment ago. */
-  heard(theirs: number): void {
+  onPeerTime(theirs: number): void {
     const ahead = this.#clock.wall() - theirs;
     if (Math.abs(ahead) < LIMIT_MS) {
-      this.#seen = [];
-      this.#isTold = false;
+      this.#samples = [];
+      this.#isReported = false;
       return;
     }
-    if (this.#isTold) return;
-    this.#seen.push(ahead);
-    if (this.#seen.length < BEATS) return;
-    this.#isTold = true;
-    const least = this.#seen.reduce((a, b) => (Math.abs(a) < Math.abs(b) ? a : b));
-    this.#seen = [];
-    this.#log.say({
+    if (this.#isReported) return;
+    this.#samples.push(ahead);
+    if (this.#samples.length < BEATS) return;
+    this.#isReported = true;
+    const least = this.#samples.reduce((a, b) => (Math.abs(a) < Math.abs(b) ? a : b));
+    this.#samples = [];
+    this.#log.write({
       level: 'warn',
       code: 'LS_PAIR_CLOCKS',
       text: `this server's clock is ${spanText(Math.abs(least))} ${least > 0 ? 'ahead of' : 'behind'} the other server's; synchronise both with a time server (chrony, ntpd). The expiry of sessions and messages is not affected`,

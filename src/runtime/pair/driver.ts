@@ -6,7 +6,7 @@ import { unreachable } from '../../base/index.ts';
 import {
   claimId,
   firstStep,
-  inOwnWords,
+  withLockLabels,
   lockId,
   pairId,
   serves,
@@ -17,83 +17,83 @@ import {
   type Frame,
   type JournalEnd,
   type PairFact,
-  type PairOrder,
+  type PairEffect,
   type StateName,
   type TimerFact,
 } from '../../core/pair/index.ts';
 import type { Successor } from './client-switch.ts';
 import { PairView } from './pair-view.ts';
 import { takeoverDryRun } from './takeover-dry-run.ts';
-import { wirePair, type DriverParts, type PairComponents } from './wiring.ts';
+import { wirePair, type DriverDeps, type PairComponents } from './wiring.ts';
 
 export class PairDriver extends PairView {
   protected readonly components: PairComponents;
-  readonly #parts: DriverParts;
+  readonly #deps: DriverDeps;
   readonly #facts: (PairFact | TimerFact)[] = [];
   #isStepping = false;
-  #isEnding = false;
+  #isStopping = false;
   /**
    * The number of the last effect of each kind. Results of older effects are not reported, because they would be
    * mistaken for the latest result.
    */
-  readonly #asked = { rest: 0, save: 0 };
+  readonly #requestIds = { rest: 0, save: 0 };
   /**
    * The next active server if this one stops. This is the peer, even if it is unreachable, unless an operator
    * stops a server that is alone.
    */
   #successor: Successor = 'peer';
 
-  constructor(parts: DriverParts) {
-    const { me, timing, mayFoundAlone, site, clock } = parts;
+  constructor(deps: DriverDeps) {
+    const { me, timing, mayFoundAlone, site, clock } = deps;
     super(firstStep({ me, timing, mayFoundAlone, mayRefill: site?.kind === 'witness' }).snapshot, clock);
-    this.#parts = parts;
-    this.components = wirePair(parts, this, {
+    this.#deps = deps;
+    this.components = wirePair(deps, this, {
       snapshot: () => this.snapshot,
       successor: () => this.#successor,
-      emit: (fact) => this.tell(fact),
+      emit: (fact) => this.emit(fact),
       run: (work) => this.#run(work),
-      onTransition: () => this.#stepped(),
-      onFrame: (frame) => this.#heard(frame),
+      onTransition: () => this.#onTransition(),
+      onFrame: (frame) => this.#onFrame(frame),
     });
   }
 
   /** Opens the backchannel and enters WAITING. Rejects if the port of the backchannel can't be opened. */
   async start(): Promise<void> {
     const { arbitration, link, healthMonitor, clientNetworkMonitor } = this.components;
-    await arbitration.checkGateway();
+    await arbitration.checkGatewayAtStart();
     // The disk may have failed meanwhile. Nothing would close the backchannel again.
-    if (this.#isEnding) return;
+    if (this.#isStopping) return;
     await link.open();
     healthMonitor.start();
     clientNetworkMonitor.start();
-    this.tell({ type: 'started' });
+    this.emit({ type: 'started' });
   }
 
   /** Stops the server cleanly: answers what clients have sent, informs the peer, and releases the lock. */
   async stop(why: string): Promise<void> {
     const { link, timers } = this.components;
-    const { arbiter, clients, replication, clock, timing } = this.#parts;
-    this.#stopWatching();
-    const tooLong = new Promise<void>((resolve) => clock.after(timing.handoverTimeout, resolve));
+    const { arbiter, clients, replication, clock, timing } = this.#deps;
+    this.#stopMonitors();
+    const timeout = new Promise<void>((resolve) => clock.after(timing.handoverTimeout, resolve));
     // This includes entries that the servers create for themselves. If the passive did not get one of them,
     // this server could not return alone (rule Stop).
     const drains = (): Promise<void> => clients.drain().then(() => replication.pipeline.idle());
-    if (serves(this.state)) await Promise.race([drains(), tooLong]);
+    if (serves(this.state)) await Promise.race([drains(), timeout]);
     if (this.peerState === 'DEAD') this.#successor = 'nobody';
-    const hasLock = this.memory.hold !== null;
-    this.tell({ type: 'stopAsked', why });
+    const hasLock = this.context.hold !== null;
+    this.emit({ type: 'stopAsked', why });
     timers.stopAll();
     link.leave();
     await clients.close(why, this.#successor);
     await arbiter.close(hasLock ? await this.#journalEnd() : undefined);
     await link.close();
-    await replication.rest();
+    await replication.quiesce();
   }
 
-  #stopWatching(): void {
+  #stopMonitors(): void {
     const { healthMonitor, clientNetworkMonitor, yieldMonitor } = this.components;
-    this.#isEnding = true;
-    for (const watch of [healthMonitor, clientNetworkMonitor, yieldMonitor]) watch.stop();
+    this.#isStopping = true;
+    for (const monitor of [healthMonitor, clientNetworkMonitor, yieldMonitor]) monitor.stop();
   }
 
   /**
@@ -101,17 +101,17 @@ export class PairDriver extends PairView {
    * long, because the lock must not be held for that.
    */
   #journalEnd(): Promise<JournalEnd | undefined> {
-    const { replication, clock, timing } = this.#parts;
-    const tooLong = new Promise<undefined>((resolve) => {
+    const { replication, clock, timing } = this.#deps;
+    const timeout = new Promise<undefined>((resolve) => {
       clock.after(timing.keeperTimeout / 2, () => resolve(undefined));
     });
-    return Promise.race([replication.journalEnd(), tooLong]);
+    return Promise.race([replication.journalEnd(), timeout]);
   }
 
   /** Asks the other server to switch over, or hands over to it. `switchover.ts` handles the whole procedure. */
-  askSwitchover(why: string): void {
+  requestSwitchover(why: string): void {
     if (this.state === 'PASSIVE') this.components.link.send({ type: 'switchoverWanted', why });
-    else this.tell({ type: 'switchoverAsked', why });
+    else this.emit({ type: 'switchoverAsked', why });
   }
 
   /** Sends a frame to the connected peer, for the replication. */
@@ -124,7 +124,7 @@ export class PairDriver extends PairView {
    * are pure, so nothing really happens.
    */
   takeoverDryRun(): StateName {
-    const { step, replication } = this.#parts;
+    const { step, replication } = this.#deps;
     return takeoverDryRun({ snapshot: this.snapshot, store: replication.replica.view(), step });
   }
 
@@ -134,8 +134,8 @@ export class PairDriver extends PairView {
    */
   async abandon(why: string): Promise<void> {
     const { link, timers } = this.components;
-    const { arbiter, clients, replication } = this.#parts;
-    this.#stopWatching();
+    const { arbiter, clients, replication } = this.#deps;
+    this.#stopMonitors();
     replication.closeEpoch();
     timers.stopAll();
     link.leave();
@@ -145,62 +145,62 @@ export class PairDriver extends PairView {
   }
 
   /** Processes a fact immediately, or after the step in progress. */
-  tell(fact: PairFact | TimerFact): void {
+  emit(fact: PairFact | TimerFact): void {
     this.#facts.push(fact);
     if (this.#isStepping) return;
     this.#isStepping = true;
     try {
-      for (let next = this.#facts.shift(); next !== undefined; next = this.#facts.shift()) this.#take(next);
+      for (let next = this.#facts.shift(); next !== undefined; next = this.#facts.shift()) this.#processFact(next);
     } finally {
       this.#isStepping = false;
     }
   }
 
-  #take(fact: PairFact | TimerFact): void {
+  #processFact(fact: PairFact | TimerFact): void {
     const { clientActivation, stateLogger, timers } = this.components;
     const before = stateOf(this.snapshot);
-    const step = this.#parts.step(this.snapshot, fact);
+    const step = this.#deps.step(this.snapshot, fact);
     const from = stepOf(this.snapshot);
     this.snapshot = step.snapshot;
     this.#debug(fact, from);
     if (!this.step.includes('.shrinking')) this.heldSince = null;
-    else this.heldSince ??= this.#parts.clock.now();
-    timers.obey(step.timers);
+    else this.heldSince ??= this.#deps.clock.now();
+    timers.execute(step.timers);
     // Execute the effects first. Whatever must stop has then stopped before anyone learns about the new state,
     // so the report is true.
-    for (const order of step.orders) this.#obey(order);
+    for (const effect of step.effects) this.#execute(effect);
     if (!this.isClaiming && !serves(this.state)) clientActivation.freePorts();
-    if (this.state !== before) this.#changed(before);
-    else if (this.state === 'WAITING') stateLogger.waits(this.memory.why);
-    stateLogger.noticePeer(this.peerState, this.memory.lastReport);
-    stateLogger.noticeForcing(this.#parts.replication.replica.store.identity.recordSeen);
-    this.#stepped();
+    if (this.state !== before) this.#onStateChange(before);
+    else if (this.state === 'WAITING') stateLogger.logWaitReason(this.context.why);
+    stateLogger.logPeerState(this.peerState, this.context.lastReport);
+    stateLogger.logForcedClaims(this.#deps.replication.replica.store.identity.recordSeen);
+    this.#onTransition();
     // Never retry: what the disk holds is unknown until the store is opened and read again (rule Ack).
-    if (fact.type === 'diskFailed') this.#parts.events.fatal(fact.why);
+    if (fact.type === 'diskFailed') this.#deps.events.fatal(fact.why);
   }
 
-  #stepped(): void {
-    this.components.yieldMonitor.see();
-    this.#parts.events.stepped();
+  #onTransition(): void {
+    this.components.yieldMonitor.update();
+    this.#deps.events.onTransition();
   }
 
   // Effects -------------------------------------------------------------------------------------------------
 
-  #obey(order: PairOrder): void {
+  #execute(effect: PairEffect): void {
     const { arbitration, clientActivation, helloBuilder, link, yieldMonitor } = this.components;
-    const { arbiter, replication, clients, timing } = this.#parts;
-    switch (order.type) {
+    const { arbiter, replication, clients, timing } = this.#deps;
+    switch (effect.type) {
       case 'askGateway':
-        return this.#run(arbitration.askGateway());
+        return this.#run(arbitration.probeGateway());
       case 'readShare':
         return this.#run(arbitration.readShare());
       case 'restJournal':
-        return this.#run(this.#restJournal());
+        return this.#run(this.#quiesceJournal());
       case 'takeLock':
         return this.#run(
           arbitration.takeLock(
-            order.isPatient ? timing.activeLockReacquisitionInterval / 2 : 0,
-            order.relief,
+            effect.isPatient ? timing.activeLockReacquisitionInterval / 2 : 0,
+            effect.relief,
           ),
         );
       case 'releaseLock':
@@ -208,23 +208,23 @@ export class PairDriver extends PairView {
       case 'bindPorts':
         return this.#run(clientActivation.bindPorts());
       case 'writeRecord':
-        return this.#run(arbitration.writeRecord(order));
+        return this.#run(arbitration.writeRecord(effect));
       case 'saveRecordSeen':
-        return this.#run(this.#saveRecordSeen(order.record));
+        return this.#run(this.#saveRecordSeen(effect.record));
       case 'openEpoch':
         return this.#run(
           replication
-            .openEpoch(order)
-            .then(() => this.tell({ type: 'epochOpened', store: replication.replica.view() })),
+            .openEpoch(effect)
+            .then(() => this.emit({ type: 'epochOpened', store: replication.replica.view() })),
         );
       case 'serve':
-        return clientActivation.serve(order);
+        return clientActivation.serve(effect);
       case 'stopServing':
-        return clientActivation.stopServing(order.why);
+        return clientActivation.stopServing(effect.why);
       case 'require':
-        return replication.require(order.confirmed, order.attempted);
+        return replication.require(effect.confirmed, effect.attempted);
       case 'beginSession':
-        return replication.beginSession(order.session, order.record);
+        return replication.beginSession(effect.session, effect.record);
       case 'endSession':
         return replication.endSession();
       case 'proveJoiner':
@@ -233,37 +233,37 @@ export class PairDriver extends PairView {
         return replication.awaitLevel();
       case 'tellNamed': {
         const session = servingOf(this.snapshot);
-        if (session !== null) link.send({ type: 'named', session, record: order.record });
+        if (session !== null) link.send({ type: 'named', session, record: effect.record });
         return;
       }
       case 'join':
-        return replication.join(order.session, order.record);
+        return replication.join(effect.session, effect.record);
       case 'leaveSession':
         return this.#run(replication.leaveSession());
       case 'sayHello':
-        return link.sayHello();
+        return link.sendHello();
       case 'tellCannotClaim':
-        return link.send({ type: 'cannotClaim', why: order.why });
+        return link.send({ type: 'cannotClaim', why: effect.why });
       case 'tellHandover':
         return link.send({
           type: 'handover',
           report: helloBuilder.report(),
-          yields: yieldMonitor.isOwn(this.memory.why),
+          yields: yieldMonitor.isOwnRequest(this.context.why),
         });
       case 'drain':
-        return this.#run(clients.drain().then(() => this.tell({ type: 'drained' })));
+        return this.#run(clients.drain().then(() => this.emit({ type: 'drained' })));
       case 'undrain':
         return clients.undrain();
       case 'dropChannel':
-        return link.drop(order.why);
+        return link.drop(effect.why);
       case 'warn':
-        return this.#parts.log.say({
+        return this.#deps.log.write({
           level: 'warn',
-          code: order.code,
-          text: inOwnWords(this.#parts.site, order.text),
+          code: effect.code,
+          text: withLockLabels(this.#deps.site, effect.text),
         });
       default:
-        return unreachable(order);
+        return unreachable(effect);
     }
   }
 
@@ -273,59 +273,59 @@ export class PairDriver extends PairView {
    */
   #run(work: Promise<void>): void {
     work.catch((failure: unknown) =>
-      this.#parts.events.fatal(
+      this.#deps.events.fatal(
         failure instanceof Error ? (failure.stack ?? failure.message) : String(failure),
       ),
     );
   }
 
   async #saveRecordSeen(record: ArbitrationRecord): Promise<void> {
-    const question = ++this.#asked.save;
-    await this.#parts.replication.replica.sawRecord(record);
-    if (question === this.#asked.save) this.tell({ type: 'recordSaved' });
+    const requestId = ++this.#requestIds.save;
+    await this.#deps.replication.replica.saveRecordSeen(record);
+    if (requestId === this.#requestIds.save) this.emit({ type: 'recordSaved' });
   }
 
-  async #restJournal(): Promise<void> {
-    const { replication, random } = this.#parts;
-    const question = ++this.#asked.rest;
-    await replication.restForClaim();
-    if (question !== this.#asked.rest) return;
+  async #quiesceJournal(): Promise<void> {
+    const { replication, random } = this.#deps;
+    const requestId = ++this.#requestIds.rest;
+    await replication.quiesceForClaim();
+    if (requestId !== this.#requestIds.rest) return;
     const ids = { claimId: claimId(random.id()), pairId: pairId(random.id()), lockId: lockId(random.id()) };
-    this.tell({ type: 'journalRested', ids });
+    this.emit({ type: 'journalRested', ids });
   }
 
   // What the peer sends -------------------------------------------------------------------------------------
 
-  #heard(frame: Frame): void {
+  #onFrame(frame: Frame): void {
     switch (frame.type) {
       case 'state':
-        return this.tell({ type: 'peerReported', report: frame.report });
+        return this.emit({ type: 'peerReported', report: frame.report });
       case 'cannotClaim':
-        return this.tell({ type: 'peerCannotClaim', why: frame.why });
+        return this.emit({ type: 'peerCannotClaim', why: frame.why });
       case 'switchoverWanted':
-        return this.tell({ type: 'switchoverAsked', why: frame.why });
+        return this.emit({ type: 'switchoverAsked', why: frame.why });
       case 'handover':
-        this.components.yieldMonitor.takesOver(frame.yields === true);
-        return this.tell({ type: 'handedOver', report: frame.report });
+        this.components.yieldMonitor.onHandover(frame.yields === true);
+        return this.emit({ type: 'handedOver', report: frame.report });
       case 'session':
-        return this.tell({ type: 'sessionOffered', session: frame.session, record: frame.record });
+        return this.emit({ type: 'sessionOffered', session: frame.session, record: frame.record });
       default:
-        return this.#parts.replication.heard(frame);
+        return this.#deps.replication.onFrame(frame);
     }
   }
 
   // What the peer is told -----------------------------------------------------------------------------------
 
-  #changed(before: StateName): void {
+  #onStateChange(before: StateName): void {
     const { arbitration, helloBuilder, link, stateLogger } = this.components;
     // The check creates the relief file, so that a takeover never has to (rule Relief).
-    if (this.state === 'PASSIVE') this.#run(arbitration.lookAtShare(() => false));
+    if (this.state === 'PASSIVE') this.#run(arbitration.checkShareHealth(() => false));
     helloBuilder.changed(before);
-    stateLogger.changed(this.state, before, this.memory.why);
+    stateLogger.logTransition(this.state, before, this.context.why);
     link.send({ type: 'state', report: helloBuilder.report() });
   }
 
   #debug(fact: PairFact | TimerFact, from: string): void {
-    this.#parts.log.say({ level: 'debug', text: `${fact.type}: ${from} → ${this.step}` });
+    this.#deps.log.write({ level: 'debug', text: `${fact.type}: ${from} → ${this.step}` });
   }
 }

@@ -1,5 +1,5 @@
 /** Runs the pair: executes the effects of the state machine and talks to the peer. */
-export { Looks } from './looks.ts';
+export { HealthResults } from './looks.ts';
 export { PairDriver } from './driver.ts';
-export { type DriverParts } from './wiring.ts';
+export { type DriverDeps } from './wiring.ts';
 export { type ClientSide, type Successor } from './client-switch.ts';

@@ -13,33 +13,33 @@ import {
   type FormatTable,
   type Frame,
   type Hello,
-  type Lack,
+  type UnmetNeed,
   type Release,
   type ServerName,
   type StoreFormats,
-  type TimeTold,
+  type ClockReport,
 } from '../../core/pair/index.ts';
 import type { Channel } from '../../ports/index.ts';
 
-export type LinkEvents = Readonly<{
+export type PeerLinkEvents = Readonly<{
   /**
    * Both hellos of this connection are known. Called again when either is renewed (`isNew` is then false).
    */
-  met: (hellos: Readonly<{ mine: Hello; theirs: Hello }>, isNew: boolean) => void;
+  onHello: (hellos: Readonly<{ mine: Hello; theirs: Hello }>, isNew: boolean) => void;
   lost: (why: string) => void;
   /** The peer's process is not running. */
   refused: () => void;
   /** A frame other than hello and beat, after both hellos. */
   frame: (frame: Frame) => void;
   /** The peer has sent its clocks. */
-  time: (told: TimeTold) => void;
+  time: (report: ClockReport) => void;
   /** The peer's store uses higher formats than before. */
   usesMore: (uses: StoreFormats) => void;
   /** The content of the peer's beats has changed. */
-  learned: () => void;
+  onPeerChanged: () => void;
 }>;
 
-export type LinkParts = Readonly<{
+export type PeerLinkDeps = Readonly<{
   me: ServerName;
   channel: Channel;
   clock: Clock;
@@ -50,7 +50,7 @@ export type LinkParts = Readonly<{
   /** What this server currently has and is missing, and the formats of its store. */
   needs: () => NeedsReport;
   uses: () => StoreFormats;
-  time: () => TimeTold;
+  time: () => ClockReport;
   formats: FormatTable;
   /** True if this server accepts clients. */
   takesClients: () => boolean;
@@ -58,52 +58,52 @@ export type LinkParts = Readonly<{
   clients: () => number;
 }>;
 
-export class Link {
-  readonly #parts: LinkParts;
-  readonly #events: LinkEvents;
+export class PeerLink {
+  readonly #deps: PeerLinkDeps;
+  readonly #events: PeerLinkEvents;
   /** The number of the connection. Timers and promises of older connections are ignored. */
   #connection = 0;
   #isUp = false;
   #mine: Hello | null = null;
   #mineAt = 0;
   #theirs: Hello | null = null;
-  #hasMet = false;
+  #hasHellos = false;
   #beats = { sent: 0, heard: 0, echoed: 0 };
-  #heardAt = 0;
+  #lastReceivedAt = 0;
   #echoedAt = 0;
   #timer: Cancel | null = null;
-  #greeting: Promise<void> | null = null;
+  #pendingHello: Promise<void> | null = null;
   #isLeaving = false;
-  #theirLacks: readonly Lack[] | null = null;
+  #theirUnmetNeeds: readonly UnmetNeed[] | null = null;
   #theirNeeds: NeedsReport | null = null;
   #theyTakeClients: boolean | null = null;
   #theirClients: number | null = null;
 
-  constructor(parts: LinkParts, events: LinkEvents) {
-    this.#parts = parts;
+  constructor(deps: PeerLinkDeps, events: PeerLinkEvents) {
+    this.#deps = deps;
     this.#events = events;
   }
 
-  get hasMet(): boolean {
-    return this.#hasMet;
+  get hasHellos(): boolean {
+    return this.#hasHellos;
   }
 
   /** Wall-clock time at which the peer was last heard; null if it was not heard since this server started. */
-  get heardAt(): number | null {
-    const { clock } = this.#parts;
-    return this.#connection === 0 ? null : Math.round(clock.wall() - (clock.now() - this.#heardAt));
+  get lastReceivedAt(): number | null {
+    const { clock } = this.#deps;
+    return this.#connection === 0 ? null : Math.round(clock.wall() - (clock.now() - this.#lastReceivedAt));
   }
 
   /**
    * What the peer is missing to be active, by its last beat; null if there is no peer or its release does not
    * report this.
    */
-  get theirLacks(): readonly Lack[] | null {
-    return this.#theirLacks;
+  get theirUnmetNeeds(): readonly UnmetNeed[] | null {
+    return this.#theirUnmetNeeds;
   }
 
   /**
-   * What the peer has and is missing, by its last beat; null as with `theirLacks`, and if its release reports
+   * What the peer has and is missing, by its last beat; null as with `theirUnmetNeeds`, and if its release reports
    * only what is missing.
    */
   get theirNeeds(): NeedsReport | null {
@@ -112,10 +112,10 @@ export class Link {
 
   /** The release of the connected peer; null if there is none. */
   get theirRelease(): Release | null {
-    return this.#hasMet && this.#theirs !== null ? releaseOf(this.#theirs) : null;
+    return this.#hasHellos && this.#theirs !== null ? releaseOf(this.#theirs) : null;
   }
 
-  /** Whether the peer accepts clients, by its last beat; null as with `theirLacks`. */
+  /** Whether the peer accepts clients, by its last beat; null as with `theirUnmetNeeds`. */
   get theyTakeClients(): boolean | null {
     return this.#theyTakeClients;
   }
@@ -129,7 +129,7 @@ export class Link {
   }
 
   open(): Promise<void> {
-    return this.#parts.channel.open({
+    return this.#deps.channel.open({
       up: () => this.#up(),
       frame: (frame) => this.#frame(frame),
       lost: (why) => this.#lost(why),
@@ -146,7 +146,7 @@ export class Link {
 
   async close(): Promise<void> {
     this.#timer?.();
-    await this.#parts.channel.close();
+    await this.#deps.channel.close();
   }
 
   /**
@@ -157,31 +157,31 @@ export class Link {
   send(frame: Frame): void {
     const release = this.theirRelease;
     if (release === null) return;
-    const number = this.#parts.formats.frames[frame.type] ?? FIRST_FORMATS.backchannel;
-    if (number <= release.knows.backchannel) this.#parts.channel.send(frame);
+    const number = this.#deps.formats.frames[frame.type] ?? FIRST_FORMATS.backchannel;
+    if (number <= release.knows.backchannel) this.#deps.channel.send(frame);
   }
 
   drop(why: string): void {
-    this.#parts.channel.drop(why);
+    this.#deps.channel.drop(why);
   }
 
   /** Reads the share and sends a new hello, one at a time. */
-  sayHello(): void {
-    if (!this.#isUp || this.#isLeaving || this.#greeting !== null) return;
+  sendHello(): void {
+    if (!this.#isUp || this.#isLeaving || this.#pendingHello !== null) return;
     const connection = this.#connection;
-    this.#greeting = this.#parts.hello().then((hello) => {
-      this.#greeting = null;
-      if (connection !== this.#connection || !this.#isUp) return this.sayHello();
+    this.#pendingHello = this.#deps.hello().then((hello) => {
+      this.#pendingHello = null;
+      if (connection !== this.#connection || !this.#isUp) return this.sendHello();
       this.#mine = hello;
-      this.#mineAt = this.#parts.clock.now();
-      this.#parts.channel.send({ type: 'hello', hello });
-      this.#meet();
+      this.#mineAt = this.#deps.clock.now();
+      this.#deps.channel.send({ type: 'hello', hello });
+      this.#onHellos();
     });
   }
 
   /** Sends a new hello if the last one is older than this. */
   renewHello(ageMs: number): void {
-    if (this.#parts.clock.now() - this.#mineAt > ageMs) this.sayHello();
+    if (this.#deps.clock.now() - this.#mineAt > ageMs) this.sendHello();
   }
 
   #up(): void {
@@ -189,56 +189,56 @@ export class Link {
     this.#isUp = true;
     this.#mine = null;
     this.#theirs = null;
-    this.#hasMet = false;
+    this.#hasHellos = false;
     this.#beats = { sent: 0, heard: 0, echoed: 0 };
-    this.#heardAt = this.#echoedAt = this.#parts.clock.now();
-    this.sayHello();
+    this.#lastReceivedAt = this.#echoedAt = this.#deps.clock.now();
+    this.sendHello();
     this.#beat();
   }
 
   #lost(why: string): void {
     if (!this.#isUp) return;
-    const hadMet = this.#hasMet;
-    const { clock, times } = this.#parts;
+    const hadHellos = this.#hasHellos;
+    const { clock, times } = this.#deps;
     // A connection that breaks while the peer was not silent shows when the peer failed.
-    if (clock.now() - this.#heardAt < 2 * times.pingIntervalMs) this.#heardAt = clock.now();
+    if (clock.now() - this.#lastReceivedAt < 2 * times.pingIntervalMs) this.#lastReceivedAt = clock.now();
     this.#isUp = false;
-    this.#hasMet = false;
-    this.#theirLacks = null;
+    this.#hasHellos = false;
+    this.#theirUnmetNeeds = null;
     this.#theirNeeds = null;
     this.#theyTakeClients = null;
     this.#timer?.();
     this.#timer = null;
-    if (hadMet) this.#events.lost(why);
+    if (hadHellos) this.#events.lost(why);
   }
 
   #frame(frame: Frame): void {
     if (!this.#isUp) return;
-    this.#heardAt = this.#parts.clock.now();
+    this.#lastReceivedAt = this.#deps.clock.now();
     switch (frame.type) {
       case 'beat':
         this.#beats.heard = frame.number;
-        this.#learn(frame);
+        this.#updateFromBeat(frame);
         if (frame.uses !== undefined) this.#noticeUses(frame.uses);
         if (frame.time !== undefined) this.#events.time(frame.time);
         if (frame.echo > this.#beats.echoed) {
           this.#beats.echoed = frame.echo;
-          this.#echoedAt = this.#heardAt;
+          this.#echoedAt = this.#lastReceivedAt;
         }
         return;
       case 'hello':
-        if (frame.hello.server !== otherServer(this.#parts.me))
+        if (frame.hello.server !== otherServer(this.#deps.me))
           return this.drop(`the peer reports that it is the ${frame.hello.server} too`);
         this.#theirs = frame.hello;
-        return this.#meet();
+        return this.#onHellos();
       case 'state':
         // If this server renews its hello, it must be combined with the peer's latest report, not with the
         // one in the peer's hello.
         if (this.#theirs !== null) this.#theirs = { ...this.#theirs, report: frame.report };
-        if (this.#hasMet) this.#events.frame(frame);
+        if (this.#hasHellos) this.#events.frame(frame);
         return;
       default:
-        if (this.#hasMet) this.#events.frame(frame);
+        if (this.#hasHellos) this.#events.frame(frame);
     }
   }
 
@@ -249,31 +249,31 @@ export class Link {
     this.#events.usesMore(uses);
   }
 
-  #learn({ lacks, has, ...beat }: Extract<Frame, { type: 'beat' }>): void {
+  #updateFromBeat({ lacks, has, ...beat }: Extract<Frame, { type: 'beat' }>): void {
     const takesClients = beat.takesClients ?? null;
     const needs = lacks === undefined || has === undefined ? null : { lacks, has };
     const isNew =
-      needsIn(lacks) !== needsIn(this.#theirLacks) ||
+      needsIn(lacks) !== needsIn(this.#theirUnmetNeeds) ||
       needs?.has.join() !== this.#theirNeeds?.has.join() ||
       takesClients !== this.#theyTakeClients;
-    this.#theirLacks = lacks ?? null;
+    this.#theirUnmetNeeds = lacks ?? null;
     this.#theirNeeds = needs;
     this.#theyTakeClients = takesClients;
     if (takesClients === true) this.#theirClients = beat.clients ?? null;
-    if (isNew) this.#events.learned();
+    if (isNew) this.#events.onPeerChanged();
   }
 
-  #meet(): void {
+  #onHellos(): void {
     if (this.#mine === null || this.#theirs === null) return;
-    const isNew = !this.#hasMet;
-    this.#hasMet = true;
-    this.#events.met({ mine: this.#mine, theirs: this.#theirs }, isNew);
+    const isNew = !this.#hasHellos;
+    this.#hasHellos = true;
+    this.#events.onHello({ mine: this.#mine, theirs: this.#theirs }, isNew);
   }
 
   /** Sends a beat immediately, because its content has changed. */
-  tellNow(): void {
+  sendBeat(): void {
     if (!this.#isUp) return;
-    const { channel, needs, takesClients, clients, uses, time } = this.#parts;
+    const { channel, needs, takesClients, clients, uses, time } = this.#deps;
     this.#beats.sent += 1;
     channel.send({
       type: 'beat',
@@ -288,13 +288,13 @@ export class Link {
   }
 
   #beat(): void {
-    const { clock, times } = this.#parts;
+    const { clock, times } = this.#deps;
     const now = clock.now();
-    if (now - this.#heardAt > times.peerTimeoutMs)
+    if (now - this.#lastReceivedAt > times.peerTimeoutMs)
       return this.drop(`nothing was received from the peer for ${times.peerTimeoutMs} ms`);
     if (now - this.#echoedAt > times.peerTimeoutMs)
       return this.drop(`the peer has received nothing from this server for ${times.peerTimeoutMs} ms`);
-    this.tellNow();
+    this.sendBeat();
     const connection = this.#connection;
     this.#timer = clock.after(times.pingIntervalMs, () => {
       if (connection === this.#connection && this.#isUp) this.#beat();
@@ -302,5 +302,5 @@ export class Link {
   }
 }
 
-const needsIn = (lacks: readonly Lack[] | null | undefined): string =>
+const needsIn = (lacks: readonly UnmetNeed[] | null | undefined): string =>
   (lacks ?? []).map(({ need }) => need).join(' ');

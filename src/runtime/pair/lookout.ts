@@ -4,16 +4,16 @@
  * PROTOCOL.md §4.
  */
 import type { Cancel, Clock } from '../../base/index.ts';
-import type { Sight } from '../../core/pair/index.ts';
-import type { Looks } from './looks.ts';
+import type { CheckResult } from '../../core/pair/index.ts';
+import type { HealthResults } from './looks.ts';
 import type { Arbitration } from './arbitration.ts';
 
-export type LookoutParts = Readonly<{
+export type HealthMonitorDeps = Readonly<{
   clock: Clock;
-  looks: Looks;
+  health: HealthResults;
   arbitration: Arbitration;
   /** Checks the ports for clients. Never rejects. */
-  lookAtPorts: () => Promise<Sight>;
+  checkPorts: () => Promise<CheckResult>;
   /**
    * `held`: this server has the lock, and its keeper proves continuously that the share can be written.
    * `busy`: the keeper has something else to do, which also shows whether the share works.
@@ -27,45 +27,45 @@ const FIRST_MS = 1_000;
 /** Rare enough to cost nothing, and frequent enough for people who read the time of the last check. */
 const INTERVAL_MS = 5_000;
 
-export class Lookout {
-  readonly #parts: LookoutParts;
+export class HealthMonitor {
+  readonly #deps: HealthMonitorDeps;
   #timer: Cancel = () => undefined;
-  #isOver = false;
+  #isStopped = false;
 
-  constructor(parts: LookoutParts) {
-    this.#parts = parts;
+  constructor(deps: HealthMonitorDeps) {
+    this.#deps = deps;
   }
 
   start(): void {
-    this.#later(FIRST_MS);
+    this.#schedule(FIRST_MS);
   }
 
   stop(): void {
-    this.#isOver = true;
+    this.#isStopped = true;
     this.#timer();
   }
 
-  #later(ms: number): void {
-    const { clock, run } = this.#parts;
-    if (!this.#isOver) this.#timer = clock.after(ms, () => run(this.#look()));
+  #schedule(ms: number): void {
+    const { clock, run } = this.#deps;
+    if (!this.#isStopped) this.#timer = clock.after(ms, () => run(this.#check()));
   }
 
-  async #look(): Promise<void> {
-    const { arbitration } = this.#parts;
-    await Promise.all([arbitration.lookAtGateway(), this.#lookAtShare(), this.#lookAtPorts()]);
-    this.#later(INTERVAL_MS);
+  async #check(): Promise<void> {
+    const { arbitration } = this.#deps;
+    await Promise.all([arbitration.checkGatewayHealth(), this.#checkShareHealth(), this.#checkPorts()]);
+    this.#schedule(INTERVAL_MS);
   }
 
-  async #lookAtShare(): Promise<void> {
-    const { arbitration, share } = this.#parts;
+  async #checkShareHealth(): Promise<void> {
+    const { arbitration, share } = this.#deps;
     const use = share();
-    if (use === 'held') arbitration.noteHeld();
-    else if (use === 'free') await arbitration.lookAtShare(() => !this.#isOver && share() === 'free');
+    if (use === 'held') arbitration.recordLockHeld();
+    else if (use === 'free') await arbitration.checkShareHealth(() => !this.#isStopped && share() === 'free');
   }
 
-  async #lookAtPorts(): Promise<void> {
-    const { looks, lookAtPorts } = this.#parts;
-    const sight = await lookAtPorts();
-    looks.note('ports', sight);
+  async #checkPorts(): Promise<void> {
+    const { health, checkPorts } = this.#deps;
+    const result = await checkPorts();
+    health.record('ports', result);
   }
 }

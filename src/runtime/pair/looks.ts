@@ -1,12 +1,12 @@
 /** Stores the result of the last health check for each need of this server. Source: core/pair/needs.ts. */
 import type { Clock } from '../../base/index.ts';
-import type { Lack, Look, Need, Sight } from '../../core/pair/index.ts';
+import type { UnmetNeed, HealthCheck, Need, CheckResult } from '../../core/pair/index.ts';
 
-export class Looks {
-  readonly #looks = new Map<Need, Look>();
+export class HealthResults {
+  readonly #checks = new Map<Need, HealthCheck>();
   readonly #clock: Clock;
   readonly #changed: () => void;
-  #lacks: readonly Lack[] = [];
+  #lacks: readonly UnmetNeed[] = [];
   #has: readonly Need[] = [];
 
   /** `changed`: called if this server starts or stops missing something. */
@@ -16,38 +16,38 @@ export class Looks {
   }
 
   /** Replaces the previous result for the same need. */
-  note(need: Need, sight: Sight): void {
-    const former = this.#looks.get(need);
-    this.#looks.set(need, { need, at: this.#clock.wall(), ...sight });
-    this.#sum(former?.isMet === false, sight.isMet === false);
+  record(need: Need, result: CheckResult): void {
+    const previous = this.#checks.get(need);
+    this.#checks.set(need, { need, at: this.#clock.wall(), ...result });
+    this.#summarise(previous?.isMet === false, result.isMet === false);
   }
 
   /** Removes a need that can't be checked any more. */
   forget(need: Need): void {
-    const former = this.#looks.get(need);
-    if (this.#looks.delete(need)) this.#sum(former?.isMet === false, false);
+    const previous = this.#checks.get(need);
+    if (this.#checks.delete(need)) this.#summarise(previous?.isMet === false, false);
   }
 
-  #sum(wasLacking: boolean, isLacking: boolean): void {
+  #summarise(wasUnmet: boolean, isUnmet: boolean): void {
     this.#lacks = this.all()
       .filter(({ isMet }) => isMet === false)
       .map(({ need, why, remedy }) => ({ need, why, remedy }));
     this.#has = this.all()
       .filter(({ isMet, isScant }) => isMet === true && isScant !== true)
-      .map((look) => look.need);
-    if (wasLacking !== isLacking) this.#changed();
+      .map((check) => check.need);
+    if (wasUnmet !== isUnmet) this.#changed();
   }
 
-  all(): readonly Look[] {
-    return [...this.#looks.values()];
+  all(): readonly HealthCheck[] {
+    return [...this.#checks.values()];
   }
 
-  at(need: Need): Look | null {
-    return this.#looks.get(need) ?? null;
+  at(need: Need): HealthCheck | null {
+    return this.#checks.get(need) ?? null;
   }
 
   /** The needs that are not met. Every beat reports them to the peer. */
-  get lacks(): readonly Lack[] {
+  get lacks(): readonly UnmetNeed[] {
     return this.#lacks;
   }
 

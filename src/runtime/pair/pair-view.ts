@@ -5,30 +5,30 @@
 import type { Clock } from '../../base/index.ts';
 import {
   isClaiming,
-  memoryOf,
+  contextOf,
   peerStateOf,
   stateOf,
   stepOf,
   type Hello,
-  type Lack,
-  type PairMemory,
+  type UnmetNeed,
+  type PairContext,
   type PairSnapshot,
   type Release,
   type StateName,
 } from '../../core/pair/index.ts';
 import type { Arbitration } from './arbitration.ts';
-import type { ClientSwitch } from './client-switch.ts';
-import type { Link } from './link.ts';
-import type { Looks } from './looks.ts';
-import type { SelfReport } from './self-report.ts';
+import type { ClientActivation } from './client-switch.ts';
+import type { PeerLink } from './link.ts';
+import type { HealthResults } from './looks.ts';
+import type { HelloBuilder } from './self-report.ts';
 
 /** The components that the view reads. */
 export type PairViewSources = Readonly<{
   arbitration: Arbitration;
-  clientActivation: ClientSwitch;
-  healthResults: Looks;
-  helloBuilder: SelfReport;
-  link: Link;
+  clientActivation: ClientActivation;
+  healthResults: HealthResults;
+  helloBuilder: HelloBuilder;
+  link: PeerLink;
 }>;
 
 /** Within this time, a lost peer is normally removed from the record, or its connection is back. */
@@ -50,8 +50,8 @@ export abstract class PairView {
     return stateOf(this.snapshot);
   }
 
-  get memory(): PairMemory {
-    return memoryOf(this.snapshot);
+  get context(): PairContext {
+    return contextOf(this.snapshot);
   }
 
   /** Time of the last change of state (wall clock), for display. */
@@ -65,7 +65,7 @@ export abstract class PairView {
 
   /** Time at which the peer was last heard (wall clock); null if it was not since this server started. */
   get peerHeardAt(): number | null {
-    return this.components.link.heardAt;
+    return this.components.link.lastReceivedAt;
   }
 
   /** The state with its step, for example `WAITING.yielding`, for status and debugging. */
@@ -82,7 +82,7 @@ export abstract class PairView {
   }
 
   /** The results of this server's own health checks. */
-  get looks(): Looks {
+  get health(): HealthResults {
     return this.components.healthResults;
   }
 
@@ -93,8 +93,8 @@ export abstract class PairView {
   /**
    * What the peer is missing to be active; null if it is not connected or its release does not report this.
    */
-  get peerLacks(): readonly Lack[] | null {
-    return this.components.link.theirLacks;
+  get peerLacks(): readonly UnmetNeed[] | null {
+    return this.components.link.theirUnmetNeeds;
   }
 
   /** The release of the connected peer, with the formats of its store; null if there is none. */
@@ -104,7 +104,7 @@ export abstract class PairView {
 
   /** The peer's hello; null if it is not connected. */
   get peerHello(): Hello | null {
-    return this.components.link.hasMet ? (this.memory.met?.theirs ?? null) : null;
+    return this.components.link.hasHellos ? (this.context.met?.theirs ?? null) : null;
   }
 
   /** True if every port accepts clients. */
@@ -124,7 +124,7 @@ export abstract class PairView {
 
   /** True if the peer is connected and active. */
   get peerServes(): boolean {
-    return (this.memory.met?.theirs.report.serving ?? null) !== null;
+    return (this.context.met?.theirs.report.serving ?? null) !== null;
   }
 
   /** True if this server is making a claim. */

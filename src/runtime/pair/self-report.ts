@@ -5,10 +5,10 @@
 import type { Clock, Log } from '../../base/index.ts';
 import {
   followingOf,
-  memoryOf,
+  contextOf,
   servingOf,
   stateOf,
-  whyApart,
+  whyIncompatible,
   type FormatTable,
   type Hello,
   type Incarnation,
@@ -21,7 +21,7 @@ import {
 import type { Replica } from '../replication/replica.ts';
 import type { Arbitration } from './arbitration.ts';
 
-export type SelfReportParts = Readonly<{
+export type HelloBuilderDeps = Readonly<{
   me: ServerName;
   incarnation: Incarnation;
   /** The release of this program, and the formats that it knows. */
@@ -38,16 +38,16 @@ export type SelfReportParts = Readonly<{
   snapshot: () => PairSnapshot;
 }>;
 
-export class SelfReport {
-  readonly #parts: SelfReportParts;
+export class HelloBuilder {
+  readonly #deps: HelloBuilderDeps;
   #previous: StateName = 'STOPPED';
   #since: number;
   /** Why the last peer can have no session with this server; null if it can. */
-  #apart: string | null = null;
+  #incompatibility: string | null = null;
 
-  constructor(parts: SelfReportParts) {
-    this.#parts = parts;
-    this.#since = parts.clock.wall();
+  constructor(deps: HelloBuilderDeps) {
+    this.#deps = deps;
+    this.#since = deps.clock.wall();
   }
 
   /** Time of the last change of state (wall clock), for display. */
@@ -58,20 +58,20 @@ export class SelfReport {
   /** Notes a change of state. */
   changed(previous: StateName): void {
     this.#previous = previous;
-    this.#since = this.#parts.clock.wall();
+    this.#since = this.#deps.clock.wall();
   }
 
   async hello(): Promise<Hello> {
     const { me, incarnation, program, formats, answers, peerAddress, arbitration, replica, snapshot } =
-      this.#parts;
-    const share = await arbitration.see();
+      this.#deps;
+    const share = await arbitration.refreshShareView();
     return {
       protocol: 1,
       server: me,
       incarnation,
       store: replica.view(),
       share,
-      wasPassive: memoryOf(snapshot()).wasPassive,
+      wasPassive: contextOf(snapshot()).wasPassive,
       following: followingOf(snapshot()),
       report: this.report(),
       release: { program, knows: formats.knows, uses: replica.store.uses },
@@ -81,15 +81,15 @@ export class SelfReport {
   }
 
   report(): StateReport {
-    const snapshot = this.#parts.snapshot();
-    const { hold, why } = memoryOf(snapshot);
+    const snapshot = this.#deps.snapshot();
+    const { hold, why } = contextOf(snapshot);
     return {
       previous: this.#previous,
       present: stateOf(snapshot),
       serving: servingOf(snapshot),
-      stamp: this.#parts.replica.view().stamp,
+      stamp: this.#deps.replica.view().stamp,
       lockHeld: hold !== null,
-      why: this.#apart ?? why,
+      why: this.#incompatibility ?? why,
     };
   }
 
@@ -98,12 +98,12 @@ export class SelfReport {
    * doesn't print this itself. It only prints the reason for this server's state, which it reads when they connect,
    * so they must connect once more. Returns why, or null if this is not necessary.
    */
-  met({ mine, theirs }: Readonly<{ mine: Hello; theirs: Hello }>): string | null {
-    const why = whyApart(mine, theirs);
-    const isNew = why !== null && why !== this.#apart;
-    this.#apart = why;
+  onHello({ mine, theirs }: Readonly<{ mine: Hello; theirs: Hello }>): string | null {
+    const why = whyIncompatible(mine, theirs);
+    const isNew = why !== null && why !== this.#incompatibility;
+    this.#incompatibility = why;
     if (!isNew) return null;
-    this.#parts.log.say({ level: 'warn', code: 'LS_PAIR_RELEASES', text: why });
+    this.#deps.log.write({ level: 'warn', code: 'LS_PAIR_RELEASES', text: why });
     return theirs.release === undefined ? why : null;
   }
 }

@@ -4,55 +4,55 @@
  * `io/arbitration/share-backend.ts` does them on the share. Source: PROTOCOL.md §4.
  */
 import {
-  inOwnWords,
-  lockWords,
-  met,
-  seenDisagrees,
+  withLockLabels,
+  lockLabels,
+  checkPassed,
+  conflictWithRecordSeen,
   type ArbitrationRecord,
-  type LockSite,
-  type Sight,
+  type LockLocation,
+  type CheckResult,
 } from '../../core/pair/index.ts';
 import type { LockOutcome, ReadOutcome } from '../../ports/index.ts';
 
-/** `seen`: `recordSeen` before the read, because the peer may have sent a newer record since. */
+/** `recordSeen`: `recordSeen` before the read, because the peer may have sent a newer record since. */
 export function shareHealth(
   outcome: ReadOutcome,
-  seen: ArbitrationRecord | null,
-  site: LockSite | undefined,
-): Sight {
+  recordSeen: ArbitrationRecord | null,
+  site: LockLocation | undefined,
+): CheckResult {
   if (outcome.kind === 'unreachable') return checkFailed(site, 'does not answer', outcome.why);
   const { reading, unwritable } = outcome;
   if (unwritable !== undefined) return checkFailed(site, "can't be written", unwritable);
   if (reading.kind === 'damaged')
     return checkFailed(site, 'damaged', 'a block on the share is damaged', 'ifDamaged');
-  if (reading.kind === 'none' && seen !== null)
+  if (reading.kind === 'none' && recordSeen !== null)
     return checkFailed(site, 'empty', 'the record that this server knows is not on the share', 'ifEmpty');
   const isAtWitness = site?.kind === 'witness' && reading.kind === 'record';
-  const disagreement = isAtWitness ? seenDisagrees(seen, reading.record) : null;
+  const disagreement = isAtWitness ? conflictWithRecordSeen(recordSeen, reading.record) : null;
   if (disagreement !== null) return checkFailed(site, 'old', disagreement, 'ifEmpty');
-  return met('answers');
+  return checkPassed('answers');
 }
 
 /** An active server may have the lock at a witness that has lost the record (rule Refill). */
 export function shareHealthAfterLock(
   outcome: LockOutcome,
-  seen: ArbitrationRecord | null,
-  site: LockSite | undefined,
-): Sight {
-  if (outcome.kind === 'unreachable') return shareHealth(outcome, seen, site);
-  if (outcome.kind === 'refused' || site?.kind !== 'witness') return met('answers');
-  return shareHealth({ kind: 'read', reading: outcome.reading }, seen, site);
+  recordSeen: ArbitrationRecord | null,
+  site: LockLocation | undefined,
+): CheckResult {
+  if (outcome.kind === 'unreachable') return shareHealth(outcome, recordSeen, site);
+  if (outcome.kind === 'refused' || site?.kind !== 'witness') return checkPassed('answers');
+  return shareHealth({ kind: 'read', reading: outcome.reading }, recordSeen, site);
 }
 
 function checkFailed(
-  site: LockSite | undefined,
+  site: LockLocation | undefined,
   value: string,
   why: string,
   remedy: 'ifSilent' | 'ifEmpty' | 'ifDamaged' = 'ifSilent',
-): Sight {
-  const text = inOwnWords(site, why);
+): CheckResult {
+  const text = withLockLabels(site, why);
   // An error of the witness has its own remedy, as a second sentence.
   const [cause = text, ...own] = site?.kind === 'witness' ? text.split('. ') : [text];
   const ownRemedy = own.join('. ').replace(/^./, (first) => first.toLowerCase());
-  return { isMet: false, value, why: cause, remedy: ownRemedy || lockWords(site)[remedy] };
+  return { isMet: false, value, why: cause, remedy: ownRemedy || lockLabels(site)[remedy] };
 }

@@ -10,7 +10,7 @@ import {
   stateOf,
   version,
   type PairFact,
-  type PairOrder,
+  type PairEffect,
   type PairSnapshot,
   type PairStep,
   type ShareReading,
@@ -20,7 +20,7 @@ import {
   type TimerFact,
 } from '../../core/pair/index.ts';
 
-export type Stand = Readonly<{
+export type DryRunState = Readonly<{
   snapshot: PairSnapshot;
   store: StoreView;
   step: typeof stepPair;
@@ -33,7 +33,7 @@ const STEPS_MAX = 20;
  * Returns the state that this server would reach after losing its active server, if the share contains what
  * this store saw last.
  */
-export function takeoverDryRun({ snapshot, store, step }: Stand): StateName {
+export function takeoverDryRun({ snapshot, store, step }: DryRunState): StateName {
   const facts: (PairFact | TimerFact)[] = [{ type: 'channelLost', why: 'in thought' }];
   let at = snapshot;
   for (let steps = 0; steps < STEPS_MAX; steps += 1) {
@@ -41,21 +41,21 @@ export function takeoverDryRun({ snapshot, store, step }: Stand): StateName {
     if (fact === undefined) break;
     const taken = step(at, fact);
     at = taken.snapshot;
-    facts.push(...answersTo(taken, store));
+    facts.push(...resultsOf(taken, store));
   }
   return stateOf(at);
 }
 
-function answersTo({ orders, timers }: PairStep, store: StoreView): (PairFact | TimerFact)[] {
-  const answers = orders.flatMap((order) => answerTo(order, store) ?? []);
-  if (answers.length > 0) return answers;
+function resultsOf({ effects, timers }: PairStep, store: StoreView): (PairFact | TimerFact)[] {
+  const results = effects.flatMap((effect) => resultOf(effect, store) ?? []);
+  if (results.length > 0) return results;
   // Without answers, the machine is waiting for a timer.
   return timers.flatMap((timer) => (timer.type === 'startTimer' ? [timer.fact] : [])).slice(0, 1);
 }
 
 /** Returns null if the effect has no result. */
-function answerTo(order: PairOrder, store: StoreView): PairFact | null {
-  switch (order.type) {
+function resultOf(effect: PairEffect, store: StoreView): PairFact | null {
+  switch (effect.type) {
     case 'askGateway':
       return { type: 'gatewayAnswered' };
     case 'restJournal':
@@ -64,15 +64,15 @@ function answerTo(order: PairOrder, store: StoreView): PairFact | null {
         ids: { claimId: claimId('thought'), pairId: pairId('thought'), lockId: lockId('thought') },
       };
     case 'readShare':
-      return { type: 'shareRead', reading: sharePerhaps(store), store };
+      return { type: 'shareRead', reading: assumedReading(store), store };
     case 'takeLock':
-      return { type: 'lockTaken', hold: hold(1), reading: sharePerhaps(store), store };
+      return { type: 'lockTaken', hold: hold(1), reading: assumedReading(store), store };
     case 'bindPorts':
       return { type: 'portsBound' };
     case 'writeRecord':
       return {
         type: 'recordWritten',
-        record: { ...order.draft, version: version(Math.max(order.replaces, order.above) + 1) },
+        record: { ...effect.draft, version: version(Math.max(effect.replaces, effect.above) + 1) },
       };
     case 'saveRecordSeen':
       return { type: 'recordSaved' };
@@ -84,7 +84,7 @@ function answerTo(order: PairOrder, store: StoreView): PairFact | null {
 }
 
 /** The contents of the share, if nobody has written to it since this store saw it. */
-const sharePerhaps = ({ recordSeen }: StoreView): ShareReading =>
+const assumedReading = ({ recordSeen }: StoreView): ShareReading =>
   recordSeen === null
     ? { kind: 'none', mark: null }
     : { kind: 'record', record: recordSeen, isSettled: true, mark: null };

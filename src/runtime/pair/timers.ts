@@ -7,22 +7,22 @@ import type { PairStep, TimerFact } from '../../core/pair/index.ts';
 
 export class Timers {
   readonly #clock: Clock;
-  readonly #tell: (fact: TimerFact) => void;
+  readonly #emit: (fact: TimerFact) => void;
   readonly #running = new Map<string, Cancel>();
 
-  constructor(clock: Clock, tell: (fact: TimerFact) => void) {
+  constructor(clock: Clock, emit: (fact: TimerFact) => void) {
     this.#clock = clock;
-    this.#tell = tell;
+    this.#emit = emit;
   }
 
-  obey(timers: PairStep['timers']): void {
+  execute(timers: PairStep['timers']): void {
     for (const timer of timers) {
       this.#running.get(timer.id)?.();
       this.#running.delete(timer.id);
       if (timer.type === 'stopTimer') continue;
       const cancel = this.#clock.after(timer.ms, () => {
         this.#running.delete(timer.id);
-        this.#tell(timer.fact);
+        this.#emit(timer.fact);
       });
       this.#running.set(timer.id, cancel);
     }

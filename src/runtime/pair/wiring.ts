@@ -6,7 +6,7 @@ import {
   type Frame,
   type Incarnation,
   type KnownAddress,
-  type LockSite,
+  type LockLocation,
   type PairFact,
   type PairOptions,
   type PairSnapshot,
@@ -17,19 +17,19 @@ import {
 import type { Arbiter, Channel, ClientNetwork, Gateway } from '../../ports/index.ts';
 import type { Replication } from '../replication/replication.ts';
 import { Arbitration } from './arbitration.ts';
-import { ClientSwitch, type ClientSide, type Successor } from './client-switch.ts';
-import { ClientWatch } from './client-watch.ts';
-import { ClockDifference } from './clock-difference.ts';
-import { ConsoleLines } from './console-lines.ts';
-import { Link } from './link.ts';
-import { Lookout } from './lookout.ts';
-import { Looks } from './looks.ts';
+import { ClientActivation, type ClientSide, type Successor } from './client-switch.ts';
+import { ClientNetworkMonitor } from './client-watch.ts';
+import { ClockSkewMonitor } from './clock-difference.ts';
+import { StateLogger } from './console-lines.ts';
+import { PeerLink } from './link.ts';
+import { HealthMonitor } from './lookout.ts';
+import { HealthResults } from './looks.ts';
 import type { PairView, PairViewSources } from './pair-view.ts';
-import { SelfReport } from './self-report.ts';
+import { HelloBuilder } from './self-report.ts';
 import { Timers } from './timers.ts';
-import { Yielding } from './yielding.ts';
+import { YieldMonitor } from './yielding.ts';
 
-export type DriverParts = Readonly<{
+export type DriverDeps = Readonly<{
   me: ServerName;
   incarnation: Incarnation;
   timing: PairOptions;
@@ -45,7 +45,7 @@ export type DriverParts = Readonly<{
   addresses: Readonly<{ peer: KnownAddress; own: KnownAddress | null }>;
   mayFoundAlone: boolean;
   /** Selects the wording of messages. The default is the wording for a share. */
-  site?: LockSite | undefined;
+  site?: LockLocation | undefined;
   /**
    * The step of the state machine, normally `stepPair`. The simulator can replace it to show what happens if
    * the machine is wrong.
@@ -62,7 +62,7 @@ export type DriverParts = Readonly<{
   clients: ClientSide;
   events: Readonly<{
     /** Called after every fact, and whenever either server starts or stops missing something. */
-    stepped: () => void;
+    onTransition: () => void;
     /**
      * Requests a switchover for this reason, as an operator would, because the passive is better off (rule
      * Yield).
@@ -87,90 +87,90 @@ type DriverHooks = Readonly<{
 
 export type PairComponents = PairViewSources &
   Readonly<{
-    clientNetworkMonitor: ClientWatch;
-    healthMonitor: Lookout;
-    stateLogger: ConsoleLines;
+    clientNetworkMonitor: ClientNetworkMonitor;
+    healthMonitor: HealthMonitor;
+    stateLogger: StateLogger;
     timers: Timers;
-    yieldMonitor: Yielding;
+    yieldMonitor: YieldMonitor;
   }>;
 
-export function wirePair(parts: DriverParts, view: PairView, hooks: DriverHooks): PairComponents {
-  const { me, timing, channel, clock, log } = parts;
+export function wirePair(deps: DriverDeps, view: PairView, hooks: DriverHooks): PairComponents {
+  const { me, timing, channel, clock, log } = deps;
   const { snapshot, successor, emit, run, onTransition, onFrame } = hooks;
   // The address under which clients know this server; null if not known.
-  let ownAddress = parts.addresses.own;
+  let ownAddress = deps.addresses.own;
   const timers = new Timers(clock, emit);
-  const stateLogger = new ConsoleLines(me, log, parts.site);
-  const healthResults = new Looks(clock, onTransition);
-  const yieldMonitor = new Yielding({
+  const stateLogger = new StateLogger(me, log, deps.site);
+  const healthResults = new HealthResults(clock, onTransition);
+  const yieldMonitor = new YieldMonitor({
     clock,
     me,
     mayYield: () => view.step === 'ACTIVE.together',
     hasPeer: () => view.peerState !== 'DEAD',
     own: () => healthResults,
     peer: () => link.theirNeeds,
-    order: (why) => parts.events.yields(why),
+    requestSwitchover: (why) => deps.events.yields(why),
   });
   const arbitration = new Arbitration({
-    arbiter: parts.arbiter,
-    site: parts.site,
-    gateway: parts.gateway,
-    replica: parts.replication.replica,
-    looks: healthResults,
+    arbiter: deps.arbiter,
+    site: deps.site,
+    gateway: deps.gateway,
+    replica: deps.replication.replica,
+    health: healthResults,
     clock,
     log,
-    takeOver: (end) => parts.replication.takeOver(end),
-    follows: () => (view.state === 'PASSIVE' ? view.memory.relief?.epoch : undefined),
-    tell: emit,
+    appendStopNoteEntries: (end) => deps.replication.appendStopNoteEntries(end),
+    follows: () => (view.state === 'PASSIVE' ? view.context.relief?.epoch : undefined),
+    emit,
   });
-  const helloBuilder = new SelfReport({
+  const helloBuilder = new HelloBuilder({
     me,
-    incarnation: parts.incarnation,
-    program: parts.program,
-    formats: parts.formats,
-    answers: parts.answers,
-    peerAddress: parts.addresses.peer,
+    incarnation: deps.incarnation,
+    program: deps.program,
+    formats: deps.formats,
+    answers: deps.answers,
+    peerAddress: deps.addresses.peer,
     clock,
     log,
     arbitration,
-    replica: parts.replication.replica,
+    replica: deps.replication.replica,
     snapshot,
   });
-  const healthMonitor = new Lookout({
+  const healthMonitor = new HealthMonitor({
     clock,
-    looks: healthResults,
+    health: healthResults,
     arbitration,
-    lookAtPorts: () => parts.clients.look(),
+    checkPorts: () => deps.clients.checkPorts(),
     share: () => {
-      if (view.memory.hold !== null) return 'held';
+      if (view.context.hold !== null) return 'held';
       // An active server without the lock constantly tries to get it back.
       return view.isClaiming || serves(view.state) ? 'busy' : 'free';
     },
     run,
   });
-  const clientNetworkMonitor = new ClientWatch({
+  const clientNetworkMonitor = new ClientNetworkMonitor({
     clock,
-    looks: healthResults,
-    network: parts.clientNetwork,
+    health: healthResults,
+    network: deps.clientNetwork,
     address: () => (ownAddress = view.peerHello?.yourAddress ?? ownAddress),
     hasPeer: () => view.peerState !== 'DEAD',
     run,
   });
-  const clientActivation = new ClientSwitch({
-    clients: parts.clients,
-    replication: parts.replication,
+  const clientActivation = new ClientActivation({
+    clients: deps.clients,
+    replication: deps.replication,
     clock,
     successor,
-    tell: emit,
-    waits: (why) => stateLogger.waits(why),
+    emit,
+    logWaitReason: (why) => stateLogger.logWaitReason(why),
     run,
     changed: () => {
-      link.tellNow();
+      link.sendBeat();
       onTransition();
     },
   });
-  const clockSkewMonitor = new ClockDifference(clock, log);
-  const link: Link = new Link(
+  const clockSkewMonitor = new ClockSkewMonitor(clock, log);
+  const link: PeerLink = new PeerLink(
     {
       me,
       channel,
@@ -179,40 +179,40 @@ export function wirePair(parts: DriverParts, view: PairView, hooks: DriverHooks)
       times: { pingIntervalMs: timing.pingInterval, peerTimeoutMs: timing.peerTimeout },
       hello: () => helloBuilder.hello(),
       needs: () => ({ lacks: healthResults.lacks, has: healthResults.has }),
-      uses: () => parts.replication.replica.store.uses,
-      time: () => parts.clients.time(),
-      formats: parts.formats,
+      uses: () => deps.replication.replica.store.uses,
+      time: () => deps.clients.time(),
+      formats: deps.formats,
       takesClients: () => clientActivation.takesClients,
-      clients: () => parts.clients.stats().clients,
+      clients: () => deps.clients.stats().clients,
     },
     {
-      met: (hellos, isNew) => {
-        const whyOnceMore = helloBuilder.met(hellos);
+      onHello: (hellos, isNew) => {
+        const whyOnceMore = helloBuilder.onHello(hellos);
         if (whyOnceMore !== null) link.drop(whyOnceMore);
         // The peer has not been told about a change of state between this server's hello and its own.
         if (hellos.mine.report.present !== view.state)
           link.send({ type: 'state', report: helloBuilder.report() });
-        parts.replication.formats.peerChanged();
+        deps.replication.formats.peerChanged();
         emit({ type: isNew ? 'channelUp' : 'hellosRenewed', ...hellos });
         // Each hello of the peer restarts the timer after which this server would renew its own (REASONS.md N12).
         if (!isNew && view.state === 'WAITING') link.renewHello(timing.passiveLockAcquisitionInterval);
       },
       lost: (why) => {
-        parts.replication.formats.peerChanged();
+        deps.replication.formats.peerChanged();
         emit({ type: 'channelLost', why });
       },
-      time: (told) => {
-        parts.clients.timeHeard(told);
-        clockSkewMonitor.heard(told.wall);
+      time: (report) => {
+        deps.clients.onPeerTime(report);
+        clockSkewMonitor.onPeerTime(report.wall);
       },
       usesMore: (uses) => {
-        const { formats } = parts.replication;
+        const { formats } = deps.replication;
         formats.peerChanged();
         if (view.peerServes) run(formats.follow(uses));
       },
       refused: () => emit({ type: 'peerRefused' }),
       frame: onFrame,
-      learned: onTransition,
+      onPeerChanged: onTransition,
     },
   );
   return {

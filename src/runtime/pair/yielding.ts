@@ -12,7 +12,7 @@ import {
   type ServerName,
 } from '../../core/pair/index.ts';
 
-export type YieldingParts = Readonly<{
+export type YieldMonitorDeps = Readonly<{
   clock: Clock;
   me: ServerName;
   /** True if this server is ACTIVE and its passive could take over. */
@@ -22,13 +22,13 @@ export type YieldingParts = Readonly<{
   /** Null if there is no peer or it does not report this. */
   peer: () => NeedsReport | null;
   /** Requests a switchover, as an operator would. */
-  order: (why: string) => void;
+  requestSwitchover: (why: string) => void;
 }>;
 
 type Reason = NonNullable<ReturnType<typeof whyYield>>;
 
-export class Yielding {
-  readonly #parts: YieldingParts;
+export class YieldMonitor {
+  readonly #deps: YieldMonitorDeps;
   #pending: Readonly<{ need: string; cancel: Cancel }> | null = null;
   #pauseEnds = -Infinity;
   /**
@@ -37,23 +37,23 @@ export class Yielding {
    */
   #accepted: readonly string[] = [];
   /** The reason given with the last request. */
-  #ordered: string | null = null;
+  #requestedReason: string | null = null;
 
-  constructor(parts: YieldingParts) {
-    this.#parts = parts;
+  constructor(deps: YieldMonitorDeps) {
+    this.#deps = deps;
   }
 
   /** Called after every step of the pair, and whenever the needs of either server change. */
-  see(): void {
-    const { clock, own, mayYield, hasPeer } = this.#parts;
-    const lacking = own().lacks.map(({ need }) => need);
-    this.#accepted = hasPeer() ? this.#accepted.filter((need) => lacking.includes(need)) : [];
+  update(): void {
+    const { clock, own, mayYield, hasPeer } = this.#deps;
+    const unmet = own().lacks.map(({ need }) => need);
+    this.#accepted = hasPeer() ? this.#accepted.filter((need) => unmet.includes(need)) : [];
     const reason = mayYield() ? this.#reason() : null;
     if (reason?.need === this.#pending?.need) return;
     this.stop();
     if (reason === null) return;
     const waitMs = Math.max(reason.afterMs, this.#pauseEnds - clock.now());
-    this.#pending = { need: reason.need, cancel: clock.after(waitMs, () => this.#order(reason)) };
+    this.#pending = { need: reason.need, cancel: clock.after(waitMs, () => this.#requestSwitchover(reason)) };
   }
 
   stop(): void {
@@ -62,31 +62,31 @@ export class Yielding {
   }
 
   /** Returns true if this server requested a switchover with this reason. */
-  isOwn(why: string): boolean {
-    return this.#ordered !== null && why.endsWith(this.#ordered);
+  isOwnRequest(why: string): boolean {
+    return this.#requestedReason !== null && why.endsWith(this.#requestedReason);
   }
 
   /** The peer has switched over to this server. `yields`: automatically; otherwise because of an operator. */
-  takesOver(yields: boolean): void {
+  onHandover(yields: boolean): void {
     if (yields) this.#pause();
-    this.#accepted = yields ? [] : this.#parts.own().lacks.map(({ need }) => need);
+    this.#accepted = yields ? [] : this.#deps.own().lacks.map(({ need }) => need);
   }
 
   #reason(): Reason | null {
-    const { own, peer } = this.#parts;
+    const { own, peer } = this.#deps;
     const reason = whyYield(own(), peer());
     return reason === null || this.#accepted.includes(reason.need) ? null : reason;
   }
 
-  #order({ why }: Reason): void {
-    const { me, order } = this.#parts;
+  #requestSwitchover({ why }: Reason): void {
+    const { me, requestSwitchover } = this.#deps;
     this.#pending = null;
     this.#pause();
-    this.#ordered = `the ${otherServer(me)} is better off than the ${me}: ${why}`;
-    order(this.#ordered);
+    this.#requestedReason = `the ${otherServer(me)} is better off than the ${me}: ${why}`;
+    requestSwitchover(this.#requestedReason);
   }
 
   #pause(): void {
-    this.#pauseEnds = this.#parts.clock.now() + YIELD_PAUSE_MS;
+    this.#pauseEnds = this.#deps.clock.now() + YIELD_PAUSE_MS;
   }
 }

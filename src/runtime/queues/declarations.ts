@@ -6,19 +6,19 @@
  */
 import type { Cancel, Clock, Log } from '../../base/index.ts';
 import {
-  isDeadLetters,
+  isDeadLetterQueue,
   isSameQueue,
   type Broker,
   type DeclaredQueue,
   type Op,
 } from '../../core/broker/index.ts';
-import type { Companion } from '../connections/index.ts';
+import type { BrokerPlugin } from '../connections/index.ts';
 
-const AGAIN_MS = 100;
+const RETRY_MS = 100;
 /** Clients wait at most this long for the other server to record the format. */
 const WAIT_MS_MAX = 10_000;
 
-export type DeclarationsParts = Readonly<{
+export type QueueDeclarerDeps = Readonly<{
   queues: readonly DeclaredQueue[];
   broker: Pick<Broker, 'queues'>;
   clock: Clock;
@@ -28,15 +28,15 @@ export type DeclarationsParts = Readonly<{
   raise: () => Promise<string | null>;
   propose: (op: Op, done: (() => void) | null) => void;
   /** Clients need not wait any more, although nothing was committed. */
-  released: () => void;
+  onReleased: () => void;
   /** All queues are declared. Called each time this server has become active. */
-  declared: () => void;
+  onDeclared: () => void;
 }>;
 
-export class Declarations implements Companion {
-  readonly #parts: DeclarationsParts;
+export class QueueDeclarer implements BrokerPlugin {
+  readonly #deps: QueueDeclarerDeps;
   /** Changes when this server stops being active. */
-  #term = 0;
+  #generation = 0;
   #cancel: Cancel = () => undefined;
   /** The queues that are new or have changed. */
   #missing: readonly DeclaredQueue[] = [];
@@ -44,8 +44,8 @@ export class Declarations implements Companion {
   /** `late`: the other server has not recorded the format in time. */
   #stage: 'idle' | 'declaring' | 'late' = 'idle';
 
-  constructor(parts: DeclarationsParts) {
-    this.#parts = parts;
+  constructor(deps: QueueDeclarerDeps) {
+    this.#deps = deps;
   }
 
   /** Why the queues are not declared yet; null if they are, or if this server is not active. */
@@ -53,38 +53,38 @@ export class Declarations implements Companion {
     return this.#whyNot;
   }
 
-  isHoldingBack(): boolean {
+  isThrottling(): boolean {
     if (this.#missing.length === 0 || this.#stage === 'late') return false;
-    return this.#stage === 'declaring' || this.#parts.whyNotRaise() === null;
+    return this.#stage === 'declaring' || this.#deps.whyNotRaise() === null;
   }
 
   begin(): void {
-    const { queues, broker } = this.#parts;
+    const { queues, broker } = this.#deps;
     this.#missing = queues.filter((queue) => {
-      const present = broker.queues.get(queue.name);
-      return present === null || !isSameQueue(present, queue);
+      const existing = broker.queues.get(queue.name);
+      return existing === null || !isSameQueue(existing, queue);
     });
     this.#stage = 'declaring';
   }
 
   claimed(): void {
-    if (this.#missing.length === 0) this.#parts.declared();
-    else void this.#declare(this.#term);
+    if (this.#missing.length === 0) this.#deps.onDeclared();
+    else void this.#declare(this.#generation);
   }
 
   end(): void {
-    this.#term += 1;
+    this.#generation += 1;
     this.#missing = [];
     this.#whyNot = null;
     this.#cancel();
   }
 
   get #names(): string {
-    return this.#missing.flatMap(({ name }) => (isDeadLetters(name) ? [] : name)).join(', ');
+    return this.#missing.flatMap(({ name }) => (isDeadLetterQueue(name) ? [] : name)).join(', ');
   }
 
-  async #declare(term: number): Promise<void> {
-    const { clock, log, raise, propose, declared } = this.#parts;
+  async #declare(generation: number): Promise<void> {
+    const { clock, log, raise, propose, onDeclared } = this.#deps;
     this.#stage = 'declaring';
     this.#cancel = clock.after(WAIT_MS_MAX, () =>
       this.#serveWithout(
@@ -93,32 +93,32 @@ export class Declarations implements Companion {
       ),
     );
     const whyNot = await raise();
-    if (term !== this.#term) return;
+    if (generation !== this.#generation) return;
     this.#cancel();
     if (whyNot !== null) {
-      this.#cancel = clock.after(AGAIN_MS, () => void this.#declare(term));
+      this.#cancel = clock.after(RETRY_MS, () => void this.#declare(generation));
       return this.#serveWithout('idle', whyNot);
     }
     this.#stage = 'declaring';
     for (const queue of this.#missing) propose({ type: 'declareQueue', ...queue }, null);
     propose({ type: 'barrier' }, () => {
-      if (term !== this.#term) return;
+      if (generation !== this.#generation) return;
       if (this.#whyNot !== null)
-        log.say({ level: 'info', text: `Messages are now collected for ${this.#names}` });
+        log.write({ level: 'info', text: `Messages are now collected for ${this.#names}` });
       this.#whyNot = null;
       this.#missing = [];
-      declared();
+      onDeclared();
     });
   }
 
   #serveWithout(stage: 'idle' | 'late', whyNot: string): void {
-    const { log, released } = this.#parts;
+    const { log, onReleased } = this.#deps;
     if (this.#whyNot !== whyNot) {
       const text = `Messages are not collected yet for ${this.#names}: ${whyNot}`;
-      log.say({ level: 'warn', code: 'LS_QUEUES_WAIT', text });
+      log.write({ level: 'warn', code: 'LS_QUEUES_WAIT', text });
     }
     this.#whyNot = whyNot;
     this.#stage = stage;
-    released();
+    onReleased();
   }
 }

@@ -3,8 +3,8 @@
  * metadata.
  */
 import { DROP_REASONS, NO_DROPS, totalOf, type Broker, type Drops } from '../../core/broker/index.ts';
-import type { Companion, Surroundings } from '../connections/index.ts';
-import type { SharedNotes } from '../notes/index.ts';
+import type { BrokerPlugin, ConnectionContext } from '../connections/index.ts';
+import type { ReplicatedMetadata } from '../notes/index.ts';
 
 /** A server that fails can lose the counts of this time. */
 const SAVE_MS = 100;
@@ -14,11 +14,11 @@ export type DropTotal = Drops & Readonly<{ at: number | null }>;
 
 const NONE: DropTotal = { ...NO_DROPS, at: null };
 
-export type DropTotalsParts = Pick<Surroundings, 'clock' | 'pairClock' | 'proposeLater' | 'isDraining'> &
-  Readonly<{ broker: Pick<Broker, 'drops'>; notes: Pick<SharedNotes, 'read' | 'operation'> }>;
+export type DropTotalsDeps = Pick<ConnectionContext, 'clock' | 'pairClock' | 'proposeLater' | 'isDraining'> &
+  Readonly<{ broker: Pick<Broker, 'drops'>; metadata: Pick<ReplicatedMetadata, 'read' | 'operation'> }>;
 
-export class DropTotals implements Companion {
-  readonly #parts: DropTotalsParts;
+export class DropTotals implements BrokerPlugin {
+  readonly #deps: DropTotalsDeps;
   /** The totals that have changed since this server became active, and by how many messages. */
   readonly #changed = new Map<string, Readonly<{ total: DropTotal; added: number }>>();
   readonly #unsaved = new Set<string>();
@@ -26,8 +26,8 @@ export class DropTotals implements Companion {
   #cancel: (() => void) | null = null;
   #isActive = false;
 
-  constructor(parts: DropTotalsParts) {
-    this.#parts = parts;
+  constructor(deps: DropTotalsDeps) {
+    this.#deps = deps;
   }
 
   /** `queue`: the name of a declared queue, which may be that of a forward or of dead letters. */
@@ -53,13 +53,13 @@ export class DropTotals implements Companion {
   begin(): void {
     this.#isActive = true;
     // The standby counts too, but the server that was active has saved those.
-    this.#parts.broker.drops.take();
+    this.#deps.broker.drops.take();
   }
 
   delivered(): void {
     this.#collect();
     if (this.#unsaved.size === 0 || this.#cancel !== null) return;
-    const { clock, isDraining } = this.#parts;
+    const { clock, isDraining } = this.#deps;
     if (isDraining()) return this.#save();
     this.#cancel = clock.after(Math.max(0, this.#savedAt + SAVE_MS - clock.now()), () => this.#save());
   }
@@ -79,7 +79,7 @@ export class DropTotals implements Companion {
 
   #collect(): void {
     if (!this.#isActive) return;
-    const { broker, pairClock } = this.#parts;
+    const { broker, pairClock } = this.#deps;
     for (const [queue, drops] of broker.drops.take()) {
       const total = { ...this.#totalOf(queue), at: pairClock.now() };
       for (const reason of DROP_REASONS) total[reason] += drops[reason];
@@ -91,21 +91,21 @@ export class DropTotals implements Companion {
   #totalOf(queue: string): DropTotal {
     const changed = this.#changed.get(queue);
     if (changed !== undefined) return changed.total;
-    const text = this.#parts.notes.read(noteOf(queue));
+    const text = this.#deps.metadata.read(metadataKey(queue));
     return text === null ? NONE : { ...NONE, ...(JSON.parse(text) as Partial<DropTotal>) }; // From `#save`.
   }
 
   #save(): void {
-    const { clock, notes, proposeLater } = this.#parts;
+    const { clock, metadata, proposeLater } = this.#deps;
     this.#cancel?.();
     this.#cancel = null;
     this.#savedAt = clock.now();
     for (const queue of this.#unsaved) {
       const total = this.#totalOf(queue);
-      proposeLater(notes.operation(noteOf(queue), total === NONE ? '' : JSON.stringify(total), null), null);
+      proposeLater(metadata.operation(metadataKey(queue), total === NONE ? '' : JSON.stringify(total), null), null);
     }
     this.#unsaved.clear();
   }
 }
 
-const noteOf = (queue: string): string => `drops/${queue}`;
+const metadataKey = (queue: string): string => `drops/${queue}`;

@@ -4,8 +4,8 @@
  * messages are checked for expiry when they are due for delivery (see `Message.hasExpired`).
  */
 import type { Cancel } from '../../base/index.ts';
-import { isDeadLetters, type MessageQueue } from '../../core/broker/index.ts';
-import type { Companion, Surroundings } from '../connections/index.ts';
+import { isDeadLetterQueue, type MessageQueue } from '../../core/broker/index.ts';
+import type { BrokerPlugin, ConnectionContext } from '../connections/index.ts';
 
 /** The interval between two sweeps, and between the steps of one. */
 const [SWEEP_MS, STEP_MS] = [1_000, 50] as const;
@@ -14,49 +14,49 @@ const STEP = { messages: 1_000, bytes: 1024 * 1024 } as const;
 /** The numbers from `from` to before `to`. `dueAt`: pair time (ms) at which to read them again. */
 type Range = { from: number; to: number; dueAt: number };
 /** `through`: messages from this number on are in no range yet. */
-type Known = { through: number; ranges: Range[] };
+type SweepProgress = { through: number; ranges: Range[] };
 
 export type SweptQueue = Readonly<{ queue: MessageQueue; expire: (numbers: readonly number[]) => void }>;
-type SweepParts = Pick<Surroundings, 'clock' | 'pairClock' | 'isHoldingBack'>;
+type SweepDeps = Pick<ConnectionContext, 'clock' | 'pairClock' | 'isThrottling'>;
 
-export class ExpirySweep implements Companion {
-  readonly #parts: SweepParts;
+export class MessageExpirySweep implements BrokerPlugin {
+  readonly #deps: SweepDeps;
   readonly #queues: () => readonly SweptQueue[];
-  #known = new WeakMap<MessageQueue, Known>();
+  #progress = new WeakMap<MessageQueue, SweepProgress>();
   #cancel: Cancel = () => undefined;
   #steps = 0;
 
-  constructor(parts: SweepParts, queues: () => readonly SweptQueue[]) {
-    this.#parts = parts;
+  constructor(deps: SweepDeps, queues: () => readonly SweptQueue[]) {
+    this.#deps = deps;
     this.#queues = queues;
   }
 
   begin(): void {
-    this.#cancel = this.#parts.clock.after(SWEEP_MS, () => this.#step());
+    this.#cancel = this.#deps.clock.after(SWEEP_MS, () => this.#step());
   }
 
   end(): void {
     this.#cancel();
-    this.#known = new WeakMap();
+    this.#progress = new WeakMap();
   }
 
   #step(): void {
-    const queues = this.#parts.isHoldingBack() ? [] : this.#queues();
-    const left = { ...STEP };
+    const queues = this.#deps.isThrottling() ? [] : this.#queues();
+    const budget = { ...STEP };
     // Each step starts with another queue, so that a long one does not hold up the others.
     const first = (this.#steps += 1) % queues.length;
     const isComplete = [...queues.slice(first), ...queues.slice(0, first)].every((one) =>
-      this.#sweep(one, left),
+      this.#sweep(one, budget),
     );
-    this.#cancel = this.#parts.clock.after(isComplete ? SWEEP_MS : STEP_MS, () => this.#step());
+    this.#cancel = this.#deps.clock.after(isComplete ? SWEEP_MS : STEP_MS, () => this.#step());
   }
 
   /** Returns false if nothing is left of the step. */
-  #sweep({ queue, expire }: SweptQueue, left: Record<keyof typeof STEP, number>): boolean {
-    const now = this.#parts.pairClock.now();
+  #sweep({ queue, expire }: SweptQueue, budget: Record<keyof typeof STEP, number>): boolean {
+    const now = this.#deps.pairClock.now();
     const ranges = this.#rangesOf(queue);
     const expired: number[] = [];
-    const isSpent = (): boolean => left.messages <= 0 || left.bytes <= 0;
+    const isSpent = (): boolean => budget.messages <= 0 || budget.bytes <= 0;
     for (const [n, range] of ranges.entries()) {
       if (range.dueAt > now) continue;
       if (isSpent()) break;
@@ -68,8 +68,8 @@ export class ExpirySweep implements Companion {
           range.to = number;
           break;
         }
-        left.messages -= 1;
-        left.bytes -= message.bytes;
+        budget.messages -= 1;
+        budget.bytes -= message.bytes;
         if (message.hasExpired(now)) expired.push(number);
         // An expired message stays if a reader has it.
         range.dueAt = Math.min(range.dueAt, Math.max(message.expiresAt ?? Infinity, now + SWEEP_MS));
@@ -81,34 +81,34 @@ export class ExpirySweep implements Companion {
 
   /** Adds a range for new messages, removes those that are not needed, and joins short ones. */
   #rangesOf(queue: MessageQueue): Range[] {
-    const known = this.#known.get(queue) ?? { through: 0, ranges: [] };
-    this.#known.set(queue, known);
-    const oldest = known.ranges.length === 0 ? 0 : (queue.from(0)?.number ?? queue.next);
+    const progress = this.#progress.get(queue) ?? { through: 0, ranges: [] };
+    this.#progress.set(queue, progress);
+    const oldest = progress.ranges.length === 0 ? 0 : (queue.from(0)?.number ?? queue.next);
     const ranges: Range[] = [];
-    for (const range of known.ranges) {
+    for (const range of progress.ranges) {
       const last = ranges.at(-1);
       if (range.to <= oldest || range.dueAt === Infinity) continue;
       if (last === undefined || range.dueAt === 0 || range.to - last.from > STEP.messages) ranges.push(range);
       else Object.assign(last, { to: range.to, dueAt: Math.min(last.dueAt, range.dueAt) });
     }
-    if (queue.expiringThrough > known.through)
-      ranges.push({ from: known.through, to: queue.expiringThrough, dueAt: 0 });
-    known.through = queue.expiringThrough;
-    return (known.ranges = ranges);
+    if (queue.expiringThrough > progress.through)
+      ranges.push({ from: progress.through, to: queue.expiringThrough, dueAt: 0 });
+    progress.through = queue.expiringThrough;
+    return (progress.ranges = ranges);
   }
 }
 
 /** Returns the sweep for the queues that clients read. Dead letters don't expire. */
-export const sweepOfQueues = (around: Surroundings): ExpirySweep =>
-  new ExpirySweep(around, () =>
-    around.broker.queues
+export const createExpirySweep = (context: ConnectionContext): MessageExpirySweep =>
+  new MessageExpirySweep(context, () =>
+    context.broker.queues
       .all()
-      .filter(({ name, terms }) => terms.readers === 'clients' && !isDeadLetters(name))
+      .filter(({ name, settings }) => settings.readers === 'clients' && !isDeadLetterQueue(name))
       .map(({ name, queue }) => ({
         queue,
         expire: (numbers) => {
-          around.broker.lending.expire(name, numbers);
-          around.deliverReady();
+          context.broker.groupDispatch.expire(name, numbers);
+          context.deliverReady();
         },
       })),
   );

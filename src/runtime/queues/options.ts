@@ -7,7 +7,7 @@ import {
   list,
   named,
   size,
-  typedFault,
+  typedTextIssue,
   type ValuesOf,
 } from '../../base/index.ts';
 import type { DeclaredQueue } from '../../core/broker/index.ts';
@@ -46,7 +46,7 @@ export const queuesOption = named(
   { relation: 'same', countMax: 1_000, names: 'topic' },
 );
 
-export type Queues = ValuesOf<typeof queuesOption>;
+export type QueueOptions = ValuesOf<typeof queuesOption>;
 
 /**
  * Returns the text as the journal stores it. Otherwise a byte that is not UTF-8 would make a queue look changed for
@@ -54,10 +54,10 @@ export type Queues = ValuesOf<typeof queuesOption>;
  */
 const asStored = (text: string): string => Buffer.from(text).toString();
 
-export const queuesFrom = (queues: Queues): readonly DeclaredQueue[] =>
+export const queuesFrom = (queues: QueueOptions): readonly DeclaredQueue[] =>
   Object.entries(queues).map(([name, { from, messagesMax, sizeMax, whenFull, failuresMax }]) => ({
     name: asStored(name),
-    terms: {
+    settings: {
       readers: 'clients',
       filters: from.map(asStored),
       // A message with QoS 2 would belong to the first client that gets it, even if that client never comes back.
@@ -67,16 +67,16 @@ export const queuesFrom = (queues: Queues): readonly DeclaredQueue[] =>
     },
   }));
 
-type Wrong = Readonly<{ path: readonly string[]; found?: string; wanted: string }>;
+type QueueIssue = Readonly<{ path: readonly string[]; found?: string; wanted: string }>;
 
 /** The queues of forwards have names that start with this. */
 const FORWARDS = 'forward/';
 /** Topics that start with these are not published by clients, or have a meaning of their own. */
 const SPECIAL = /^\$(share|SYS|queue)(\/|$)/;
 
-export function checkQueues(queues: Queues): readonly Wrong[] {
+export function checkQueues(queues: QueueOptions): readonly QueueIssue[] {
   return Object.entries(queues).flatMap(([name, { from }]) => {
-    const wrong: Wrong[] = from
+    const issues: QueueIssue[] = from
       .filter((filter) => !isTopicFilter(filter) || SPECIAL.test(filter))
       .map((filter) => ({
         path: ['queues', name, 'from'],
@@ -84,17 +84,17 @@ export function checkQueues(queues: Queues): readonly Wrong[] {
         wanted: 'topic filters such as plant/+/orders or plant/#, without $share, $SYS and $queue',
       }));
     if (name.startsWith(FORWARDS))
-      wrong.push({
+      issues.push({
         path: ['queues', name],
         found: name,
         wanted: `a name that does not start with ${FORWARDS}, because forwards use such names`,
       });
-    return wrong;
+    return issues;
   });
 }
 
 /** Finds names and filters that a server accepts, but that may not mean what was typed. */
-export const queueWarnings = (queues: Queues): readonly Wrong[] =>
+export const queueWarnings = (queues: QueueOptions): readonly QueueIssue[] =>
   Object.entries(queues).flatMap(([name, { from }]) =>
     [
       { path: ['queues', name], found: name, wanted: nameWarning(name) },
@@ -108,6 +108,6 @@ function nameWarning(name: string): string | null {
   if (name.startsWith('$queue/'))
     return `a name without $queue/, because clients would have to use $queue/${name}`;
   if (name !== name.trim()) return 'a name without spaces around it';
-  const odd = typedFault(name);
-  return odd === null ? null : `a name that clients can type, but ${odd}`;
+  const issue = typedTextIssue(name);
+  return issue === null ? null : `a name that clients can type, but ${issue}`;
 }

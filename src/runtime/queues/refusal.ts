@@ -1,22 +1,22 @@
 /** Refuses messages that no queue could keep, so that they are not acknowledged. */
 import {
-  addressOf,
-  isDeadLetters,
+  queueAddress,
+  isDeadLetterQueue,
   type Broker,
-  type Content,
+  type MessageContent,
   type DeclaredQueue,
   type QueueRefusal,
 } from '../../core/broker/index.ts';
 
-const PREFIX = addressOf('');
+const PREFIX = queueAddress('');
 
-const isQueue = ({ name, terms }: DeclaredQueue): boolean =>
-  terms.readers === 'clients' && !isDeadLetters(name);
+const isQueue = ({ name, settings }: DeclaredQueue): boolean =>
+  settings.readers === 'clients' && !isDeadLetterQueue(name);
 
 /** `queues`: those of the profile. In a pair without queues, `$queue/…` is an ordinary topic. */
 export const queueRefusals =
   (broker: Pick<Broker, 'queues' | 'hasRecipients'>, queues: readonly DeclaredQueue[]) =>
-  ({ address, payload, properties, isRetained }: Content): QueueRefusal | null => {
+  ({ address, payload, properties, isRetained }: MessageContent): QueueRefusal | null => {
     if (broker.queues.isTooLarge(address, payload.length + properties.length)) return 'tooLarge';
     // An empty retained message only deletes one.
     if (!address.startsWith(PREFIX) || (isRetained && payload.length === 0)) return null;

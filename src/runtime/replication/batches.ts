@@ -5,7 +5,7 @@
  * PROTOCOL.md §2 Ack.
  */
 import { assert, ByteWriter, type Clock } from '../../base/index.ts';
-import { encodeOp, type Broker, type Op, type Outcome } from '../../core/broker/index.ts';
+import { encodeOp, type Broker, type Op, type OpOutcome } from '../../core/broker/index.ts';
 import { openEntry, type Entry } from '../../core/replication/index.ts';
 import { Deadline } from './deadline.ts';
 
@@ -22,12 +22,12 @@ const LATER_MS = 10;
  * An entry waits for more operations if the last one had at least this many. With 16 publishers and one message in
  * flight each, this gives a fifth more messages for a third less CPU time. With 64 each, it only saves CPU time.
  */
-const COMPANY_MIN = 3;
+const BUSY_OPS_MIN = 3;
 /**
  * Minimum time between the entries of a steady stream, if their operations may wait for others. Two thousand clients
  * with a message a second each would otherwise have a write, a sync and a frame for every message, on both servers.
  */
-const DISTANCE_MS = 3;
+const ENTRY_INTERVAL_MS = 3;
 /** A stream is steady after this many entries in a row that each follow the last one within this time. */
 const [STEADY_ENTRIES, STEADY_MS] = [4, 10] as const;
 /**
@@ -35,40 +35,40 @@ const [STEADY_ENTRIES, STEADY_MS] = [4, 10] as const;
  * follow share an entry. It is written at the first longer gap, after `msMax`, or when it has `entrySize`
  * operations.
  */
-const CROWD = { sizeMin: 8, gapMs: 5, msMax: 20, entrySize: 16 } as const;
+const CONNECT_BURST = { sizeMin: 8, gapMs: 5, msMax: 20, entrySize: 16 } as const;
 /** How long an entry waits for more operations. After this time the current turn is the last. */
-const GATHERING_MS_MAX = 1;
+const LINGER_MS_MAX = 1;
 
-export type Done = ((outcome: Outcome) => void) | null;
+export type CommitCallback = ((outcome: OpOutcome) => void) | null;
 /**
  * The last entry had `BUSY_OPS_MIN` operations, or was written together with others. Outlives a claim, because its
  * clients come back.
  */
-export type Company = { isThere: boolean };
+export type BatchingHint = { isBusy: boolean };
 /** An entry, with the callback of each of its operations. */
-export type Batch = Readonly<{ entry: Entry; dones: readonly Done[] }>;
+export type SealedBatch = Readonly<{ entry: Entry; callbacks: readonly CommitCallback[] }>;
 
-export type BatchesParts = Readonly<{
+export type GroupCommitDeps = Readonly<{
   broker: Broker;
   clock: Clock;
-  company: Company;
+  batchingHint: BatchingHint;
   /** The other server knows operations of this type (rule Formats). */
   mayPropose: (operation: string) => boolean;
   /** Turns the written operations into the next entry. */
   seal: (writer: ByteWriter) => Entry;
   /** Gives entries to the journal; `written` is called once they are durable. */
-  write: (batches: readonly Batch[]) => void;
+  write: (batches: readonly SealedBatch[]) => void;
 }>;
 
-export class Batches {
-  readonly #parts: BatchesParts;
+export class GroupCommit {
+  readonly #deps: GroupCommitDeps;
   /** The open batch. */
   readonly #writer = new ByteWriter(64 * 1024);
-  #dones: Done[] = [];
+  #callbacks: CommitCallback[] = [];
   /** What the open batch will cost when it is applied, roughly. */
   #steps = 0;
   /** Sealed and not yet given to the journal. */
-  #sealed: Batch[] = [];
+  #sealed: SealedBatch[] = [];
   /** `writing` from the start, because the claim's own entry comes first. */
   #journal: 'free' | 'writing' | 'over' = 'writing';
   #isFlushDue = false;
@@ -80,21 +80,21 @@ export class Batches {
   #connectedAt = -Infinity;
   #connectedBefore = 0;
   /** The deadline for the next client of a burst. */
-  readonly #crowdEnd: Deadline;
+  readonly #burstEnd: Deadline;
   /** When the last entry was made. */
   #madeAt = -Infinity;
   /** Number of entries in a row that have followed each other closely. */
   #streak = 0;
 
-  constructor(parts: BatchesParts) {
-    this.#parts = parts;
-    this.#later = new Deadline(parts.clock, () => this.hurry());
-    this.#crowdEnd = new Deadline(parts.clock, () => this.hurry());
+  constructor(deps: GroupCommitDeps) {
+    this.#deps = deps;
+    this.#later = new Deadline(deps.clock, () => this.flushPending());
+    this.#burstEnd = new Deadline(deps.clock, () => this.flushPending());
   }
 
   /** Everything proposed was given to the journal. */
   get isEmpty(): boolean {
-    return this.#dones.length === 0 && this.#sealed.length === 0;
+    return this.#callbacks.length === 0 && this.#sealed.length === 0;
   }
 
   /** Size of the open batch. */
@@ -102,48 +102,48 @@ export class Batches {
     return this.#writer.length;
   }
 
-  propose(op: Op, done: Done): void {
+  propose(op: Op, done: CommitCallback): void {
     this.#add(op, done);
-    this.hurry();
+    this.flushPending();
   }
 
-  proposeTogether(ops: readonly Op[], done: (outcomes: readonly Outcome[]) => void): void {
-    const outcomes: Outcome[] = [];
+  proposeTogether(ops: readonly Op[], done: (outcomes: readonly OpOutcome[]) => void): void {
+    const outcomes: OpOutcome[] = [];
     for (const op of ops)
       this.#put(op, (outcome) => {
         outcomes.push(outcome);
         if (outcomes.length === ops.length) done(outcomes);
       });
     this.#closeIfFull();
-    this.hurry();
+    this.flushPending();
   }
 
-  proposeLater(op: Op, done: Done): void {
+  proposeLater(op: Op, done: CommitCallback): void {
     this.#add(op, done);
-    this.#hurryAt(this.#parts.clock.now() + LATER_MS);
+    this.#flushPendingAt(this.#deps.clock.now() + LATER_MS);
   }
 
-  proposeWithOthers(op: Op, done: Done): void {
-    const next = this.#madeAt + DISTANCE_MS;
-    if (this.#streak < STEADY_ENTRIES || this.#parts.clock.now() >= next) return this.propose(op, done);
+  proposeBatched(op: Op, done: CommitCallback): void {
+    const next = this.#madeAt + ENTRY_INTERVAL_MS;
+    if (this.#streak < STEADY_ENTRIES || this.#deps.clock.now() >= next) return this.propose(op, done);
     this.#add(op, done);
-    this.#hurryAt(next);
+    this.#flushPendingAt(next);
   }
 
-  proposeInCrowd(op: Op, done: Done): void {
-    const now = this.#parts.clock.now();
-    this.#connectedBefore = now - this.#connectedAt < CROWD.gapMs ? this.#connectedBefore + 1 : 0;
+  proposeConnect(op: Op, done: CommitCallback): void {
+    const now = this.#deps.clock.now();
+    this.#connectedBefore = now - this.#connectedAt < CONNECT_BURST.gapMs ? this.#connectedBefore + 1 : 0;
     this.#connectedAt = now;
-    if (this.#connectedBefore < CROWD.sizeMin || this.#dones.length + 1 >= CROWD.entrySize)
+    if (this.#connectedBefore < CONNECT_BURST.sizeMin || this.#callbacks.length + 1 >= CONNECT_BURST.entrySize)
       return this.propose(op, done);
-    this.#crowdEnd.set(now + CROWD.gapMs);
+    this.#burstEnd.set(now + CONNECT_BURST.gapMs);
     this.#add(op, done);
-    this.#hurryAt(now + CROWD.msMax);
+    this.#flushPendingAt(now + CONNECT_BURST.msMax);
   }
 
-  hurry(): void {
+  flushPending(): void {
     this.#later.clear();
-    if (this.#dones.length === 0) return;
+    if (this.#callbacks.length === 0) return;
     this.#isUrgent = true;
     this.#flushSoon();
   }
@@ -170,24 +170,24 @@ export class Batches {
   end(): void {
     this.#journal = 'over';
     this.#later.stop();
-    this.#crowdEnd.stop();
+    this.#burstEnd.stop();
   }
 
-  #hurryAt(at: number): void {
+  #flushPendingAt(at: number): void {
     if (!this.#isUrgent) this.#later.setUnlessEarlier(at);
   }
 
-  #add(op: Op, done: Done): void {
+  #add(op: Op, done: CommitCallback): void {
     this.#put(op, done);
     this.#closeIfFull();
   }
 
-  #put(op: Op, done: Done): void {
-    const { broker, mayPropose } = this.#parts;
+  #put(op: Op, done: CommitCallback): void {
+    const { broker, mayPropose } = this.#deps;
     assert(mayPropose(op.type), 'an operation that the other server may not know');
     if (this.#writer.length === 0) openEntry(this.#writer);
     encodeOp(this.#writer, op);
-    this.#dones.push(done);
+    this.#callbacks.push(done);
     this.#steps += broker.costOf(op);
   }
 
@@ -198,18 +198,18 @@ export class Batches {
   #flushSoon(): void {
     if (this.#isFlushDue || this.#journal !== 'free') return;
     this.#isFlushDue = true;
-    const { clock, company } = this.#parts;
-    if (company.isThere && this.#sealed.length === 0) return this.#flushWhenQuiet(clock.now(), 0);
+    const { clock, batchingHint } = this.#deps;
+    if (batchingHint.isBusy && this.#sealed.length === 0) return this.#flushWhenQuiet(clock.now(), 0);
     // After this turn: everything that one chunk of a socket proposes shares one entry.
     void Promise.resolve().then(() => this.#flushNow());
   }
 
   /** Flushes after a turn without new operations. `before`: their number at the start of the turn. */
   #flushWhenQuiet(since: number, before: number): void {
-    const { clock } = this.#parts;
+    const { clock } = this.#deps;
     clock.soon(() => {
-      const { length } = this.#dones;
-      if (length === before || clock.now() - since >= GATHERING_MS_MAX) this.#flushNow();
+      const { length } = this.#callbacks;
+      if (length === before || clock.now() - since >= LINGER_MS_MAX) this.#flushNow();
       else this.#flushWhenQuiet(since, length);
     });
   }
@@ -225,27 +225,27 @@ export class Batches {
     const together = this.#takeSealed();
     const [first] = together;
     if (first === undefined) return;
-    this.#parts.company.isThere = together.length > 1 || first.dones.length >= COMPANY_MIN;
+    this.#deps.batchingHint.isBusy = together.length > 1 || first.callbacks.length >= BUSY_OPS_MIN;
     this.#journal = 'writing';
-    this.#parts.write(together);
+    this.#deps.write(together);
   }
 
   #seal(): void {
-    if (this.#dones.length === 0) return;
-    const dones = this.#dones;
-    this.#dones = [];
+    if (this.#callbacks.length === 0) return;
+    const callbacks = this.#callbacks;
+    this.#callbacks = [];
     this.#steps = 0;
     this.#isUrgent = false;
     this.#later.clear();
-    this.#crowdEnd.clear();
-    const now = this.#parts.clock.now();
+    this.#burstEnd.clear();
+    const now = this.#deps.clock.now();
     this.#streak = now - this.#madeAt < STEADY_MS ? this.#streak + 1 : 0;
     this.#madeAt = now;
-    this.#sealed.push({ entry: this.#parts.seal(this.#writer), dones });
+    this.#sealed.push({ entry: this.#deps.seal(this.#writer), callbacks });
   }
 
   /** Entries are small so that none takes long to apply. They share a write and its sync. */
-  #takeSealed(): readonly Batch[] {
+  #takeSealed(): readonly SealedBatch[] {
     let bytes = 0;
     const end = this.#sealed.findIndex(({ entry }, n) => {
       bytes += entry.bytes.length;

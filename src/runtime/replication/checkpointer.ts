@@ -24,7 +24,7 @@ export type CheckpointTimes = Readonly<{
  * a backlog grows. A backlog must be written anyway, and small checkpoints delay the journal on the same disk less
  * than a large one.
  */
-const EARLY_PART = 1 / 20;
+const EARLY_FRACTION = 1 / 20;
 
 export class Checkpointer {
   readonly #replica: Replica;
@@ -33,28 +33,28 @@ export class Checkpointer {
   /** Called when checkpoints have caught up. */
   readonly #caughtUp: () => void;
   readonly #due: Deadline;
-  #underWay: Promise<void> | null = null;
+  #inProgress: Promise<void> | null = null;
   /** The next checkpoint, if a caller is waiting for it. */
-  #following: Promise<void> | null = null;
+  #next: Promise<void> | null = null;
   /** Size of the entries applied since the last checkpoint. */
   #bytes = 0;
   /** Bytes that had been read from the state at the last checkpoint. */
   #readAt = 0;
   /** Size of the messages in the checkpoint in progress. */
-  #underWayBytes = 0;
+  #inProgressBytes = 0;
   #isClosed = false;
   #hasFailed = false;
   #wasBehind = false;
   #waiting: (() => void)[] = [];
   /** The disk is short of space, so the journal drops everything that is already in the state. */
-  isSparing = false;
+  isSavingSpace = false;
 
   constructor(replica: Replica, clock: Clock, times: CheckpointTimes, caughtUp: () => void) {
     this.#replica = replica;
     this.#clock = clock;
     this.#times = times;
     this.#caughtUp = caughtUp;
-    this.#due = new Deadline(clock, () => void (this.#underWay ?? this.#begin()));
+    this.#due = new Deadline(clock, () => void (this.#inProgress ?? this.#begin()));
     this.resume();
   }
 
@@ -66,19 +66,19 @@ export class Checkpointer {
 
   /** Size of the messages in memory that are not in the state files yet. */
   get unsavedBytes(): number {
-    return this.#replica.broker.freshBytes + this.#underWayBytes;
+    return this.#replica.broker.freshBytes + this.#inProgressBytes;
   }
 
   /** True if the disk can't keep up with the applied entries. Callers should add nothing more until `caughtUp`. */
   isBehind(): boolean {
     const { freshBytes } = this.#replica.broker;
-    const isBehind = this.#underWay !== null && freshBytes >= 2 * this.#times.freshBytesMax;
+    const isBehind = this.#inProgress !== null && freshBytes >= 2 * this.#times.freshBytesMax;
     if (isBehind) this.#wasBehind = true;
     return isBehind;
   }
 
   /** Resolves when checkpoints have caught up. */
-  room(): Promise<void> {
+  waitForCapacity(): Promise<void> {
     return this.isBehind() ? new Promise((resolve) => this.#waiting.push(resolve)) : Promise.resolve();
   }
 
@@ -87,13 +87,13 @@ export class Checkpointer {
    * checkpoint runs at a time.
    */
   checkpoint(): Promise<void> {
-    if (this.#underWay === null) return this.#begin();
+    if (this.#inProgress === null) return this.#begin();
     // The checkpoint in progress may not include the latest entries.
-    this.#following ??= this.#underWay.then(() => {
-      this.#following = null;
-      return this.#underWay ?? this.#begin();
+    this.#next ??= this.#inProgress.then(() => {
+      this.#next = null;
+      return this.#inProgress ?? this.#begin();
     });
-    return this.#following;
+    return this.#next;
   }
 
   /**
@@ -103,7 +103,7 @@ export class Checkpointer {
   async pause(): Promise<void> {
     this.#isClosed = true;
     this.#due.stop();
-    await this.#underWay;
+    await this.#inProgress;
   }
 
   resume(): void {
@@ -115,11 +115,11 @@ export class Checkpointer {
   #schedule(): void {
     if (this.#isClosed || this.#hasFailed) return;
     const { intervalMs, bytesMax, freshBytesMax } = this.#times;
-    const { freshBytes, hasLeftovers, isMostlyBacklog } = this.#replica.broker;
+    const { freshBytes, hasOrphanedPages, isMostlyBacklog } = this.#replica.broker;
     const bytes = this.#bytes + this.#replica.store.state.readBytes - this.#readAt;
-    if (bytes >= bytesMax || freshBytes >= freshBytesMax) void (this.#underWay ?? this.#begin());
-    else if (hasLeftovers || isMostlyBacklog || (this.isSparing && this.#bytes > 0))
-      this.#after(intervalMs * EARLY_PART);
+    if (bytes >= bytesMax || freshBytes >= freshBytesMax) void (this.#inProgress ?? this.#begin());
+    else if (hasOrphanedPages || isMostlyBacklog || (this.isSavingSpace && this.#bytes > 0))
+      this.#after(intervalMs * EARLY_FRACTION);
     else if (this.#bytes > 0) this.#after(intervalMs);
   }
 
@@ -130,11 +130,11 @@ export class Checkpointer {
   #begin(): Promise<void> {
     this.#due.stop();
     const begun = this.#write().finally(() => {
-      this.#underWay = null;
+      this.#inProgress = null;
       this.#schedule();
       this.#catchUp();
     });
-    this.#underWay = begun;
+    this.#inProgress = begun;
     return begun;
   }
 
@@ -150,16 +150,16 @@ export class Checkpointer {
     const { store, broker } = this.#replica;
     // The changes and the seq belong together: both are taken within one turn.
     const at = this.#replica.appliedSeq;
-    this.#underWayBytes = broker.freshBytes;
+    this.#inProgressBytes = broker.freshBytes;
     const changes = broker.changes();
     this.#bytes = 0;
     this.#readAt = store.state.readBytes;
     try {
       await store.state.checkpoint(changes, at);
-      this.#underWayBytes = 0;
-      broker.stored();
+      this.#inProgressBytes = 0;
+      broker.markStored();
       const through = this.#replica.trimmable(at);
-      await (this.isSparing ? store.journal.trim(through, 'everything') : store.journal.trim(through));
+      await (this.isSavingSpace ? store.journal.trim(through, 'everything') : store.journal.trim(through));
     } catch (failure) {
       // This checkpoint has consumed its changes, so later ones would miss them. The stored state and the journal
       // together are still complete.

@@ -4,8 +4,8 @@
  * being active, so late answers have no effect.
  * Source: PROTOCOL.md §2 Ack, Claim; REASONS.md A4, A7, B4.
  */
-import { assert, ByteWriter, present, type Cancel, type Clock } from '../../base/index.ts';
-import type { Outcome } from '../../core/broker/index.ts';
+import { assert, ByteWriter, required, type Cancel, type Clock } from '../../base/index.ts';
+import type { OpOutcome } from '../../core/broker/index.ts';
 import {
   committedSeq,
   requiredSet,
@@ -18,20 +18,20 @@ import {
   type StoreId,
 } from '../../core/pair/index.ts';
 import { epochAt, openEntry, sealEntry, type Entry } from '../../core/replication/index.ts';
-import { Batches, type Batch, type Company } from './batches.ts';
-import { Patience } from './patience.ts';
+import { GroupCommit, type SealedBatch, type BatchingHint } from './batches.ts';
+import { DiskTimeout } from './patience.ts';
 import type { Replica } from './replica.ts';
 
 /** `inSync`: the stores that the record of the claim names. */
-export type ClaimTerms = Readonly<{ epoch: Epoch; claimId: ClaimId; inSync: InSync }>;
+export type ClaimSettings = Readonly<{ epoch: Epoch; claimId: ClaimId; inSync: InSync }>;
 
-export type ClaimTimes = Readonly<{ ackTimeoutMs: number; diskTimeoutMs: number }>;
+export type ClaimTimeouts = Readonly<{ ackTimeoutMs: number; diskTimeoutMs: number }>;
 
-export type ClaimParts = Readonly<{
+export type ClaimWriterDeps = Readonly<{
   replica: Replica;
   clock: Clock;
-  times: ClaimTimes;
-  company: Company;
+  times: ClaimTimeouts;
+  batchingHint: BatchingHint;
   /** True if the other server knows operations of this type (rule Formats). */
   mayPropose: (operation: string) => boolean;
   /** Called with new entries, so that they can be sent. They may not be durable anywhere yet. */
@@ -39,51 +39,51 @@ export type ClaimParts = Readonly<{
   /** Called when the commit index has advanced. */
   committed: (stamp: Stamp) => void;
   /** The peer has not stored an entry for `ackTimeout`. */
-  peerTooSlow: (why: string) => void;
+  onAckTimeout: (why: string) => void;
   diskFailed: (why: string) => void;
 }>;
 
-export class Claim {
-  readonly #parts: ClaimParts;
-  readonly #terms: ClaimTerms;
+export class ClaimWriter {
+  readonly #deps: ClaimWriterDeps;
+  readonly #settings: ClaimSettings;
   readonly #own: StoreId;
-  readonly batches: Batches;
-  readonly #patience: Patience;
+  readonly batches: GroupCommit;
+  readonly #diskTimeout: DiskTimeout;
   /** The last sealed entry, which the next one follows. */
   #newest: Readonly<{ seq: Seq; chain: number }>;
   #required: ReadonlySet<StoreId>;
   readonly #durable = new Map<StoreId, Seq>();
   /** Batches passed to the journal and not yet applied, oldest first. */
-  #pending: (Batch | null)[] = [];
+  #pending: (SealedBatch | null)[] = [];
   #head = 0;
   /** Size of the entries that were sealed and not yet applied. */
   #bytes = 0;
   readonly #firstSeq: Seq;
-  #tellOpened = (): void => undefined;
+  #resolveOpened = (): void => undefined;
   /** Resolves when the claim's first entry is applied, and with it all earlier entries. */
   readonly opened = new Promise<void>((resolve) => {
-    this.#tellOpened = resolve;
+    this.#resolveOpened = resolve;
   });
   #peerSince: number | null = null;
   #watch: Cancel | null = null;
   #idle: (() => void)[] = [];
-  #isOver = false;
+  #isStopped = false;
 
   /** The journal writer must be idle. */
-  constructor(parts: ClaimParts, terms: ClaimTerms) {
-    const { replica, clock, times, company, mayPropose, diskFailed } = parts;
+  constructor(deps: ClaimWriterDeps, settings: ClaimSettings) {
+    const { replica, clock, times, batchingHint, mayPropose, diskFailed } = deps;
     const { identity, journal } = replica.store;
-    this.#parts = parts;
-    this.#terms = terms;
+    this.#deps = deps;
+    this.#settings = settings;
     this.#own = identity.storeId;
     this.#newest = { seq: journal.last.seq, chain: journal.lastChain };
     this.#firstSeq = seq(journal.last.seq + 1);
-    this.#required = requiredSet(terms.inSync, []);
-    this.#patience = new Patience(clock, times.diskTimeoutMs, diskFailed);
-    this.batches = new Batches({
+    this.#required = requiredSet(settings.inSync, []);
+    this.#diskTimeout = new DiskTimeout(clock, times.diskTimeoutMs, diskFailed);
+    this.batches = new GroupCommit({
       broker: replica.broker,
       clock,
-      company,
+      batchingHint,
       mayPropose,
       seal: (writer) => {
         const entry = this.#seal(writer, 'batch');
@@ -100,14 +100,14 @@ export class Claim {
    * (rule Consent). Resolves without waiting for the peer.
    */
   async begin(): Promise<void> {
-    const { replica } = this.#parts;
+    const { replica } = this.#deps;
     const writer = new ByteWriter();
     openEntry(writer);
-    const entry = this.#seal(writer.raw(Buffer.from(this.#terms.claimId, 'utf8')), 'claim');
+    const entry = this.#seal(writer.raw(Buffer.from(this.#settings.claimId, 'utf8')), 'claim');
     await replica.append([entry], entry.bytes);
     this.#stored(entry.seq);
     await replica.applied();
-    this.#watchTimes();
+    this.#watchAckTimeout();
   }
 
   /**
@@ -115,9 +115,9 @@ export class Claim {
    * committed.
    */
   end(): void {
-    this.#isOver = true;
+    this.#isStopped = true;
     this.#watch?.();
-    this.#patience.stop();
+    this.#diskTimeout.stop();
     this.batches.end();
     for (const resolve of this.#idle) resolve();
   }
@@ -135,7 +135,7 @@ export class Claim {
 
   /** Records that the peer's store has everything through `through`, as reported in the current session. */
   peerDurable(store: StoreId, through: Seq): void {
-    const { replica, clock } = this.#parts;
+    const { replica, clock } = this.#deps;
     this.#durable.set(store, through);
     this.#peerSince = through >= replica.lastSeq ? null : clock.now();
     this.#advance();
@@ -143,7 +143,7 @@ export class Claim {
 
   /** Called when a session starts. If the peer is required, it must report what it has within `ackTimeout`. */
   awaitPeer(): void {
-    if (this.needsPeer) this.#peerSince = this.#parts.clock.now();
+    if (this.needsPeer) this.#peerSince = this.#deps.clock.now();
   }
 
   /** Discards the peer's reports, because the session has ended. */
@@ -183,27 +183,27 @@ export class Claim {
   #seal(writer: ByteWriter, kind: 'claim' | 'batch'): Entry {
     const entry = sealEntry(writer, {
       kind,
-      epoch: this.#terms.epoch,
+      epoch: this.#settings.epoch,
       seq: seq(this.#newest.seq + 1),
-      committed: this.#parts.replica.committedSeq,
+      committed: this.#deps.replica.committedSeq,
       before: this.#newest.chain,
     });
     this.#newest = entry;
     return entry;
   }
 
-  #write(batches: readonly Batch[]): void {
-    const { replica, clock, written } = this.#parts;
+  #write(batches: readonly SealedBatch[]): void {
+    const { replica, clock, written } = this.#deps;
     const entries = batches.map(({ entry }) => entry);
-    const newest = present(entries.at(-1), 'an entry to write');
+    const newest = required(entries.at(-1), 'an entry to write');
     this.#pending.push(...batches);
     this.#peerSince ??= clock.now();
-    this.#patience.wait();
+    this.#diskTimeout.start();
     const bytes = entries.length === 1 ? newest.bytes : Buffer.concat(entries.map((entry) => entry.bytes));
     const append = replica.append(entries, bytes);
     written(entries);
     void append.then(() => {
-      this.#patience.answered();
+      this.#diskTimeout.clear();
       this.#stored(newest.seq);
     });
   }
@@ -215,16 +215,16 @@ export class Claim {
   }
 
   #advance(): void {
-    const { replica, committed } = this.#parts;
+    const { replica, committed } = this.#deps;
     const through = committedSeq(this.#durable, this.#required);
-    if (this.#isOver || through <= replica.committedSeq) return;
+    if (this.#isStopped || through <= replica.committedSeq) return;
     replica.commitThrough(through);
     committed({ epoch: epochAt(replica.store.journal.epochs, through), seq: through });
   }
 
   /** Passes the outcomes of an applied entry to its proposers, in the order of their proposals. */
-  applied(entry: Entry, outcomes: readonly Outcome[]): void {
-    if (entry.seq === this.#firstSeq) this.#tellOpened();
+  applied(entry: Entry, outcomes: readonly OpOutcome[]): void {
+    if (entry.seq === this.#firstSeq) this.#resolveOpened();
     const oldest = this.#pending[this.#head];
     if (oldest?.entry.seq !== entry.seq) return;
     this.#pending[this.#head] = null;
@@ -234,24 +234,24 @@ export class Claim {
       this.#pending = this.#pending.slice(this.#head);
       this.#head = 0;
     }
-    assert(outcomes.length === oldest.dones.length, 'one outcome for each operation');
-    oldest.dones.forEach((done, n) => {
+    assert(outcomes.length === oldest.callbacks.length, 'one outcome for each operation');
+    oldest.callbacks.forEach((done, n) => {
       const outcome = outcomes[n];
       if (done !== null && outcome !== undefined) done(outcome);
     });
     this.#settleIdle();
   }
 
-  #watchTimes(): void {
-    if (this.#isOver) return;
-    const { clock, times, peerTooSlow } = this.#parts;
+  #watchAckTimeout(): void {
+    if (this.#isStopped) return;
+    const { clock, times, onAckTimeout } = this.#deps;
     this.#watch = clock.after(times.ackTimeoutMs / 4, () => {
       const now = clock.now();
       if (this.needsPeer && this.#peerSince !== null && now - this.#peerSince > times.ackTimeoutMs) {
         this.#peerSince = null;
-        peerTooSlow(`it has stored nothing for ${times.ackTimeoutMs} ms`);
+        onAckTimeout(`it has stored nothing for ${times.ackTimeoutMs} ms`);
       }
-      this.#watchTimes();
+      this.#watchAckTimeout();
     });
   }
 }

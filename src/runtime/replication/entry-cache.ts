@@ -8,7 +8,7 @@ import { assert } from '../../base/index.ts';
 import type { Entry } from '../../core/replication/index.ts';
 
 /** The array is compacted when it has at least this many empty slots. */
-const EMPTY_PLACES_MAX = 64;
+const EMPTY_SLOTS_MAX = 64;
 
 export class EntryCache {
   readonly #bytesMax: number;
@@ -56,7 +56,7 @@ export class EntryCache {
     this.#bytes -= this.#entries[this.#head]?.bytes.length ?? 0;
     this.#entries[this.#head] = null;
     this.#head += 1;
-    if (this.#head < EMPTY_PLACES_MAX || this.#head * 2 < this.#entries.length) return;
+    if (this.#head < EMPTY_SLOTS_MAX || this.#head * 2 < this.#entries.length) return;
     this.#entries.splice(0, this.#head);
     this.#head = 0;
   }

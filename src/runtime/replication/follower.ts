@@ -16,25 +16,25 @@ import {
   type PairFact,
   type Seq,
   type ReplicationSession,
-  type ShareSight,
+  type ShareView,
 } from '../../core/pair/index.ts';
 import { readEntries, type Entry } from '../../core/replication/index.ts';
 import type { Store } from '../../ports/index.ts';
-import { Patience } from './patience.ts';
+import { DiskTimeout } from './patience.ts';
 import type { Replica } from './replica.ts';
-import { SyncProgress, type SyncView } from './sync-progress.ts';
-import { asideText, storyOf, tailText } from './tail-story.ts';
+import { SyncProgressLogger, type SyncView } from './sync-progress.ts';
+import { setAsideMessage, analyseTruncation, truncationMessage } from './tail-story.ts';
 
-export type FollowerParts = Readonly<{
+export type FollowerDeps = Readonly<{
   replica: Replica;
   clock: Clock;
   log: Log;
   send: (frame: Frame) => void;
-  tell: (fact: PairFact) => void;
+  emit: (fact: PairFact) => void;
   /** Reads the share. If the record is settled, this also saves it as `recordSeen`. */
-  seeShare: () => Promise<ShareSight>;
+  readShareView: () => Promise<ShareView>;
   /** Switches this store to the formats that the active server's store uses (rule Formats). */
-  takeOverFormats: () => Promise<void>;
+  adoptFormats: () => Promise<void>;
   /**
    * Replaces the previous store with the installed one. `keep`: the reason to set the previous store aside, or
    * null.
@@ -42,7 +42,7 @@ export type FollowerParts = Readonly<{
   adopt: (next: Store, keep: string | null) => Promise<void>;
   diskTimeoutMs: number;
   /** Resolves when the disk can take more entries; null if it can now. */
-  room: () => Promise<void> | null;
+  waitForCapacity: () => Promise<void> | null;
 }>;
 
 /** Maximum number of chunks in one transaction, which blocks everything else while it inserts their keys and values. */
@@ -51,11 +51,11 @@ const CHUNKS_TOGETHER_MAX = 8;
 type FrameOf<T extends Frame['type']> = Extract<Frame, { type: T }>;
 
 export class Follower {
-  readonly #parts: FollowerParts;
+  readonly #deps: FollowerDeps;
   readonly #session: ReplicationSession;
   readonly #record: ArbitrationRecord;
-  readonly #patience: Patience;
-  #isOver = false;
+  readonly #diskTimeout: DiskTimeout;
+  #isStopped = false;
   /** The queue of work that changes the store, done in sequence. */
   #work: Promise<void> = Promise.resolve();
   #received: Buffer[] = [];
@@ -70,13 +70,13 @@ export class Follower {
   #isAligned = false;
   #next: { store: Store; keep: string | null; taken: number } | null = null;
   #wantsFull: string | null = null;
-  #progress: SyncProgress | null = null;
+  #progress: SyncProgressLogger | null = null;
 
-  constructor(parts: FollowerParts, session: ReplicationSession, record: ArbitrationRecord) {
-    this.#parts = parts;
+  constructor(deps: FollowerDeps, session: ReplicationSession, record: ArbitrationRecord) {
+    this.#deps = deps;
     this.#session = session;
     this.#record = record;
-    this.#patience = new Patience(parts.clock, parts.diskTimeoutMs, (why) => parts.replica.fail(why));
+    this.#diskTimeout = new DiskTimeout(deps.clock, deps.diskTimeoutMs, (why) => deps.replica.fail(why));
     this.#queue(() => this.#join());
   }
 
@@ -86,20 +86,20 @@ export class Follower {
 
   /** Stops accepting frames of this session. Resolves when the work in progress has finished. */
   async leave(): Promise<void> {
-    this.#isOver = true;
+    this.#isStopped = true;
     this.#progress?.end('the session ended');
     this.#progress = null;
     this.#received = [];
     await this.#work;
-    this.#patience.stop();
+    this.#diskTimeout.stop();
     const next = this.#next;
     this.#next = null;
-    if (next !== null) await this.#parts.replica.abandonInstall(next.store);
+    if (next !== null) await this.#deps.replica.abandonInstall(next.store);
   }
 
   /** Handles a frame from the active server. Frames of other sessions are dropped (rule Fence). */
-  heard(frame: Frame): void {
-    if (this.#isOver || !('session' in frame) || !sameSession(frame.session, this.#session)) return;
+  onFrame(frame: Frame): void {
+    if (this.#isStopped || !('session' in frame) || !sameSession(frame.session, this.#session)) return;
     switch (frame.type) {
       case 'delta':
         return this.#queue(() => this.#delta(frame));
@@ -132,7 +132,7 @@ export class Follower {
       case 'named':
         return this.#queue(async () => {
           this.#hasCaughtUp();
-          this.#parts.tell({ type: 'named', record: frame.record });
+          this.#deps.emit({ type: 'named', record: frame.record });
         });
       default:
         return;
@@ -141,41 +141,41 @@ export class Follower {
 
   #queue(work: () => Promise<void>): void {
     this.#work = this.#work.then(async () => {
-      if (this.#isOver) return;
+      if (this.#isStopped) return;
       try {
         await work();
       } catch (failure) {
-        this.#fails(failure instanceof Error ? failure.message : String(failure));
+        this.#fail(failure instanceof Error ? failure.message : String(failure));
       }
     });
   }
 
-  #fails(why: string): void {
-    if (this.#isOver) return;
-    this.#isOver = true;
+  #fail(why: string): void {
+    if (this.#isStopped) return;
+    this.#isStopped = true;
     this.#progress?.end(why);
-    this.#parts.tell({ type: 'joinFailed', why });
+    this.#deps.emit({ type: 'joinFailed', why });
   }
 
   // Delta or full -------------------------------------------------------------------------------------------
 
   async #join(): Promise<void> {
-    const { replica, send, takeOverFormats, log } = this.#parts;
-    await replica.rest();
-    await takeOverFormats();
-    if (this.#isOver) return;
+    const { replica, send, adoptFormats, log } = this.#deps;
+    await replica.quiesce();
+    await adoptFormats();
+    if (this.#isStopped) return;
     const store = replica.view();
     if (store.pairId !== null && store.pairId !== this.#record.pairId)
-      return this.#fails("the active server belongs to another pair, so this store can't join it");
+      return this.#fail("the active server belongs to another pair, so this store can't join it");
     if (store.pairId === null && !isVirgin(store))
-      return this.#fails('this store has messages but belongs to no known pair');
+      return this.#fail('this store has messages but belongs to no known pair');
     if (seenEpoch(store) > this.#session.epoch)
-      return this.#fails(
+      return this.#fail(
         `this store knows a higher epoch (${seenEpoch(store)}) than the session's (${this.#session.epoch})`,
       );
     const isClone = isCloneOfHolder(store.storeId, this.#record);
     if (isClone)
-      log.say({
+      log.write({
         level: 'warn',
         code: 'LS_STORE_CLONED',
         text: "this store is a copy of the other server's, perhaps because a machine was cloned. A full synchronisation will replace it; until then it provides no protection",
@@ -192,33 +192,33 @@ export class Follower {
 
   /** Rule Tail. The cut is durable before the follower replies. */
   async #delta({ common, chain }: FrameOf<'delta'>): Promise<void> {
-    const { replica, send, log, clock } = this.#parts;
+    const { replica, send, log, clock } = this.#deps;
     if (common < replica.appliedSeq)
-      return this.#askFull('the follower has applied entries beyond the common point');
+      return this.#requestFullSync('the follower has applied entries beyond the common point');
     if ((await replica.store.journal.chainAt(seq(common))) !== chain)
-      return this.#askFull('the checksums at the common point differ');
+      return this.#requestFullSync('the checksums at the common point differ');
     await replica.applied();
     await replica.joinPair(this.#record.pairId);
-    const story = await storyOf(replica, seq(common), this.#record);
+    const truncation = await analyseTruncation(replica, seq(common), this.#record);
     const tail = await replica.cut(seq(common));
-    if (tail !== null) log.say({ level: 'warn', code: 'LS_TAIL_CUT', text: tailText(tail, story) });
+    if (tail !== null) log.write({ level: 'warn', code: 'LS_TAIL_CUT', text: truncationMessage(tail, truncation) });
     this.#aligned();
-    this.#progress = new SyncProgress({ kind: 'delta', side: 'gets', entries: 0, bytes: 0 }, clock, log);
-    if (!this.#isOver) send({ type: 'durable', session: this.#session, seq: common });
+    this.#progress = new SyncProgressLogger({ kind: 'delta', side: 'gets', entries: 0, bytes: 0 }, clock, log);
+    if (!this.#isStopped) send({ type: 'durable', session: this.#session, seq: common });
   }
 
   /** Requests a full synchronisation, because the common point can't be trusted. The whole store is set aside. */
-  #askFull(why: string): void {
-    const { send } = this.#parts;
+  #requestFullSync(why: string): void {
+    const { send } = this.#deps;
     this.#wantsFull = why;
-    this.#sayDiverged(why);
+    this.#logDiverged(why);
     send({ type: 'fullWanted', session: this.#session, why });
   }
 
-  #sayDiverged(why: string): void {
-    const { log, replica } = this.#parts;
-    const aside = asideText(this.#record, replica.view().stamp.epoch);
-    log.say({
+  #logDiverged(why: string): void {
+    const { log, replica } = this.#deps;
+    const aside = setAsideMessage(this.#record, replica.view().stamp.epoch);
+    log.write({
       level: 'error',
       code: 'LS_STORE_DIVERGED',
       text: `this store has diverged from the active server's: ${why}. It will be set aside and replaced by a full synchronisation${aside}`,
@@ -226,13 +226,13 @@ export class Follower {
   }
 
   async #full({ parted, origin, bytes }: FrameOf<'full'>): Promise<void> {
-    const { replica, clock, log } = this.#parts;
-    if (parted !== null) this.#sayDiverged(parted);
+    const { replica, clock, log } = this.#deps;
+    if (parted !== null) this.#logDiverged(parted);
     const keep = this.#wantsFull ?? parted ?? this.#divergence(origin.epochs);
     if (this.#next !== null) await replica.abandonInstall(this.#next.store);
     const store = await replica.beginInstall(origin, this.#record.pairId);
     this.#next = { store, keep, taken: 0 };
-    this.#progress = new SyncProgress({ kind: 'full', side: 'gets', entries: 0, bytes }, clock, log);
+    this.#progress = new SyncProgressLogger({ kind: 'full', side: 'gets', entries: 0, bytes }, clock, log);
   }
 
   /**
@@ -240,7 +240,7 @@ export class Follower {
    * out of date is not kept.
    */
   #divergence(epochs: readonly { epoch: number; claimId: string }[]): string | null {
-    const { stamp, epochs: own } = this.#parts.replica.view();
+    const { stamp, epochs: own } = this.#deps.replica.view();
     if (stamp.seq === 0) return null;
     const isShared = own.every((mine) =>
       epochs.some((theirs) => theirs.epoch === mine.epoch && theirs.claimId === mine.claimId),
@@ -250,7 +250,7 @@ export class Follower {
 
   /** Installs the chunks received so far, which all belong to one snapshot. */
   async #install(chunks: readonly FrameOf<'chunk'>[]): Promise<void> {
-    const { send } = this.#parts;
+    const { send } = this.#deps;
     if (this.#chunks === chunks) this.#chunks = null;
     if (this.#next === null) throw new Error('a chunk of a snapshot that was not announced');
     let { taken } = this.#next;
@@ -262,16 +262,16 @@ export class Follower {
     await this.#next.store.state.install(body);
     this.#next.taken = taken;
     this.#progress?.moved(body.length);
-    if (!this.#isOver) send({ type: 'chunkTaken', session: this.#session, number: taken });
+    if (!this.#isStopped) send({ type: 'chunkTaken', session: this.#session, number: taken });
   }
 
   async #chunksEnd(): Promise<void> {
-    const { adopt, send } = this.#parts;
+    const { adopt, send } = this.#deps;
     if (this.#next === null) throw new Error('the end of a snapshot that was not announced');
     const { store, keep } = this.#next;
     const at = store.journal.last.seq;
     await store.state.finishInstall(at);
-    if (this.#isOver) return;
+    if (this.#isStopped) return;
     this.#next = null;
     await adopt(store, keep);
     this.#aligned();
@@ -282,12 +282,12 @@ export class Follower {
 
   /** Appends everything received since the last sync, in one write. */
   async #append(): Promise<void> {
-    const { replica, send, room } = this.#parts;
+    const { replica, send, waitForCapacity } = this.#deps;
     // Nothing is reported as durable until there is space, so the active server waits.
-    const waiting = room();
+    const waiting = waitForCapacity();
     if (waiting !== null) {
-      await this.#answered(waiting);
-      if (this.#isOver) return;
+      await this.#withDiskTimeout(waiting);
+      if (this.#isStopped) return;
     }
     const parts = this.#received;
     this.#received = [];
@@ -298,19 +298,19 @@ export class Follower {
     const entries = this.#checked(bytes);
     // Blocking is fine here: this server has no clients, and its peer is waiting for this answer. If the disk
     // hangs, the server freezes, and the peer notices that it is not responding.
-    await this.#answered(replica.append(entries, bytes, true));
+    await this.#withDiskTimeout(replica.append(entries, bytes, true));
     const last = entries.at(-1);
-    if (last === undefined || this.#isOver) return;
+    if (last === undefined || this.#isStopped) return;
     send({ type: 'durable', session: this.#session, seq: last.seq });
     for (const entry of entries) this.#committed = seq(Math.max(this.#committed, entry.committed));
     this.#apply();
   }
 
   /** Waits for `work`, and treats a disk that is not responding as failed. */
-  async #answered(work: Promise<void>): Promise<void> {
-    this.#patience.wait();
+  async #withDiskTimeout(work: Promise<void>): Promise<void> {
+    this.#diskTimeout.start();
     await work;
-    this.#patience.answered();
+    this.#diskTimeout.clear();
   }
 
   /**
@@ -320,7 +320,7 @@ export class Follower {
   #checked(bytes: Buffer): Entry[] {
     const entries = readEntries(bytes);
     if (entries === null) throw new Error('a frame of entries is damaged');
-    const { journal } = this.#parts.replica.store;
+    const { journal } = this.#deps.replica.store;
     let { seq: last } = journal.last;
     let chain = journal.lastChain;
     for (const entry of entries) {
@@ -339,7 +339,7 @@ export class Follower {
 
   #apply(): void {
     if (!this.#isAligned) return;
-    const { replica } = this.#parts;
+    const { replica } = this.#deps;
     replica.commitThrough(seq(Math.min(this.#committed, replica.view().stamp.seq)));
   }
 
@@ -350,10 +350,10 @@ export class Follower {
 
   /** Reports what is durable here, and which share this server sees through its own mount (rule Grow). */
   async #prove(): Promise<void> {
-    const { replica, seeShare, send } = this.#parts;
-    await replica.rest();
-    const share = await seeShare();
-    if (this.#isOver) return;
+    const { replica, readShareView, send } = this.#deps;
+    await replica.quiesce();
+    const share = await readShareView();
+    if (this.#isStopped) return;
     const { storeId, isComplete, stamp } = replica.view();
     this.#hasCaughtUp();
     send({ type: 'proof', session: this.#session, storeId, isComplete, durable: stamp, share });

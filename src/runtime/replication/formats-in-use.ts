@@ -14,7 +14,7 @@ import {
 } from '../../core/pair/index.ts';
 import type { Replica } from './replica.ts';
 
-export type FormatParts = Readonly<{
+export type FormatsInUseDeps = Readonly<{
   table: FormatTable;
   replica: Replica;
   /** The formats that a new store starts with, because the profile needs them. */
@@ -26,23 +26,23 @@ export type FormatParts = Readonly<{
 type Raising = Readonly<{ to: StoreFormats; from: StoreFormats; agreed: Promise<void>; done: () => void }>;
 
 export class FormatsInUse {
-  readonly #parts: FormatParts;
+  readonly #deps: FormatsInUseDeps;
   #raising: Raising | null = null;
   /** What the other server announced last; null if it was never connected to this process. */
   #lastPeer: Release | null = null;
 
-  constructor(parts: FormatParts) {
-    this.#parts = parts;
+  constructor(deps: FormatsInUseDeps) {
+    this.#deps = deps;
   }
 
   /** The formats that may be written into journal and state now. */
   get current(): StoreFormats {
-    return this.#raising?.from ?? this.#parts.replica.store.uses;
+    return this.#raising?.from ?? this.#deps.replica.store.uses;
   }
 
   /** Returns false if another operation must be proposed instead. Must be called before proposing. */
   mayPropose(operation: string): boolean {
-    const number = this.#parts.table.operations[operation];
+    const number = this.#deps.table.operations[operation];
     return number === undefined || number <= this.current.journal;
   }
 
@@ -51,12 +51,12 @@ export class FormatsInUse {
    * `isAtFounding`: a new pair starts with them, even without the other server, unless that is known to be older.
    */
   whyNotRaise(wanted: StoreFormats, isAtFounding = false): string | null {
-    const { replica } = this.#parts;
+    const { replica } = this.#deps;
     if (covers(this.current, wanted)) return null;
     if (this.#raising !== null)
       return covers(this.#raising.to, wanted) ? null : 'another change of formats is in progress';
     const isFounding = isAtFounding && replica.store.journal.last.epoch === 1;
-    const peer = this.#parts.peer() ?? (isFounding ? this.#lastPeer : null);
+    const peer = this.#deps.peer() ?? (isFounding ? this.#lastPeer : null);
     if (peer === null) return isFounding ? null : 'the other server is not connected. Start it';
     return covers(peer.knows, wanted)
       ? null
@@ -68,7 +68,7 @@ export class FormatsInUse {
    * this pair. Resolves with null when they may be written, otherwise as `whyNotRaise`.
    */
   async raise(wanted: StoreFormats, isAtFounding = false): Promise<string | null> {
-    assert(covers(this.#parts.table.knows, wanted), 'a server raises to what it knows');
+    assert(covers(this.#deps.table.knows, wanted), 'a server raises to what it knows');
     const whyNot = this.whyNotRaise(wanted, isAtFounding);
     if (whyNot !== null || covers(this.current, wanted)) return whyNot;
     if (this.#raising === null) await this.#beginRaise(wanted);
@@ -84,15 +84,15 @@ export class FormatsInUse {
 
   /** Returns the formats that a virgin store starts with, or null if the other server is known to be too old. */
   #initial(): StoreFormats | null {
-    const { initial, replica } = this.#parts;
-    const peer = this.#parts.peer() ?? this.#lastPeer;
+    const { initial, replica } = this.#deps;
+    const peer = this.#deps.peer() ?? this.#lastPeer;
     if (initial === null || !isVirgin(replica.view())) return null;
     return peer === null || covers(peer.knows, initial) ? initial : null;
   }
 
   /** Resolves when this store has recorded the formats. */
   async #beginRaise(wanted: StoreFormats): Promise<void> {
-    const { replica } = this.#parts;
+    const { replica } = this.#deps;
     const to = higherOf(replica.store.uses, wanted);
     let done = (): void => undefined;
     const agreed = new Promise<void>((resolve) => (done = resolve));
@@ -106,10 +106,10 @@ export class FormatsInUse {
    * comes back, it announces the formats of its store again before it joins, and then uses those of this store.
    */
   peerChanged(): void {
-    const peer = this.#parts.peer();
+    const peer = this.#deps.peer();
     const raising = this.#raising;
     this.#lastPeer = peer ?? this.#lastPeer;
-    if (raising === null || !covers(this.#parts.replica.store.uses, raising.to)) return;
+    if (raising === null || !covers(this.#deps.replica.store.uses, raising.to)) return;
     if (peer !== null && !covers(peer.uses, raising.to)) return;
     this.#raising = null;
     raising.done();
@@ -120,7 +120,7 @@ export class FormatsInUse {
    * store takes its initial formats too, because the active server may fail before it has announced them.
    */
   async follow(uses: StoreFormats): Promise<void> {
-    const { replica, table } = this.#parts;
+    const { replica, table } = this.#deps;
     if (covers(table.knows, uses)) await replica.uses(higherOf(uses, this.#initial() ?? uses));
   }
 }

@@ -4,8 +4,8 @@
  */
 import { decodeOps } from '../../core/broker/index.ts';
 import { seq, type JournalEnd } from '../../core/pair/index.ts';
-import { epochAt, follow, readEntries, type Entry, type Position } from '../../core/replication/index.ts';
-import { isSharedNote } from '../notes/index.ts';
+import { epochAt, positionAfter, readEntries, type Entry, type JournalPosition } from '../../core/replication/index.ts';
+import { isMetadataMessage } from '../notes/index.ts';
 import type { Replica } from './replica.ts';
 
 /**
@@ -23,7 +23,7 @@ export async function journalEndOf({ store: { journal } }: Replica): Promise<Jou
   for (let bytes = 0; own.length < ENTRIES_MAX && at >= journal.firstSeq; at = seq(at - 1)) {
     const [entry] = readEntries((await journal.read(at, 1)) ?? Buffer.alloc(0)) ?? [];
     bytes += entry?.bytes.length ?? 0;
-    if (entry === undefined || bytes > BYTES_MAX || !isOwn(entry)) break;
+    if (entry === undefined || bytes > BYTES_MAX || !isInternal(entry)) break;
     own.unshift(entry.bytes);
   }
   const after = { epoch: epochAt(journal.epochs, at), seq: at };
@@ -34,28 +34,28 @@ export async function journalEndOf({ store: { journal } }: Replica): Promise<Jou
  * True for entries that no client requested or will see: a claim, the removal of the previous claim's clients, and
  * the servers' metadata.
  */
-const isOwn = (entry: Entry): boolean =>
+const isInternal = (entry: Entry): boolean =>
   entry.kind === 'claim' ||
   [...decodeOps(entry.body)].every(
-    (op) => op.type === 'claimed' || (op.type === 'publish' && isSharedNote(op)),
+    (op) => op.type === 'claimed' || (op.type === 'publish' && isMetadataMessage(op)),
   );
 
 /**
  * Appends the entries of `end` that the journal is missing. They are durable when the promise resolves. Returns
  * false and changes nothing if the journal has diverged or is missing more. The journal writer must be idle.
  */
-export async function takeOverEnd(replica: Replica, end: JournalEnd): Promise<boolean> {
+export async function appendJournalEnd(replica: Replica, end: JournalEnd): Promise<boolean> {
   const { journal } = replica.store;
   const entries = readEntries(Buffer.from(end.entries, 'base64')) ?? [];
   const missing = entries.filter((entry) => entry.seq > journal.last.seq);
-  let place: Position = { last: journal.last, chain: journal.lastChain, epochs: journal.epochs };
+  let position: JournalPosition = { last: journal.last, chain: journal.lastChain, epochs: journal.epochs };
   for (const entry of missing) {
-    const next = follow(place, entry);
+    const next = positionAfter(position, entry);
     if (typeof next === 'string') return false;
-    place = next;
+    position = next;
   }
-  const isSame = place.last.seq === end.last.seq && place.last.epoch === end.last.epoch;
-  if (!isSame || place.chain !== end.chain) return false;
+  const isSame = position.last.seq === end.last.seq && position.last.epoch === end.last.epoch;
+  if (!isSame || position.chain !== end.chain) return false;
   if (missing.length > 0) await replica.append(missing, Buffer.concat(missing.map(({ bytes }) => bytes)));
   return true;
 }

@@ -13,29 +13,29 @@ import { Deadline } from './deadline.ts';
 const BEATS = 4;
 
 /** Watches one disk operation at a time. */
-export class Patience {
+export class DiskTimeout {
   readonly #clock: Clock;
   readonly #beatMs: number;
   readonly #beat: Deadline;
   #left = 0;
 
-  /** Calls `tooLong` once, at or shortly after `ms` milliseconds of waiting. */
-  constructor(clock: Clock, ms: number, tooLong: (why: string) => void) {
+  /** Calls `onTimeout` once, at or shortly after `ms` milliseconds of waiting. */
+  constructor(clock: Clock, ms: number, onTimeout: (why: string) => void) {
     this.#clock = clock;
     this.#beatMs = ms / BEATS;
     this.#beat = new Deadline(clock, (lateMs) => {
       if (lateMs <= this.#beatMs) this.#left -= 1;
-      if (this.#left === 0) tooLong(`the disk has not answered for ${ms} ms`);
+      if (this.#left === 0) onTimeout(`the disk has not answered for ${ms} ms`);
       else this.#nextBeat();
     });
   }
 
-  wait(): void {
+  start(): void {
     this.#left = BEATS;
     this.#nextBeat();
   }
 
-  answered(): void {
+  clear(): void {
     this.#beat.clear();
   }
 

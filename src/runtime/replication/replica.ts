@@ -4,11 +4,11 @@
  * PROTOCOL.md §1 (state), §2 Ack, §5.
  */
 import { assert, type Clock, type Log } from '../../base/index.ts';
-import type { Broker, Outcome } from '../../core/broker/index.ts';
+import type { Broker, OpOutcome } from '../../core/broker/index.ts';
 import {
   covers,
   higherOf,
-  knownPart,
+  withKnownFields,
   seq,
   type ArbitrationRecord,
   type PairId,
@@ -18,7 +18,7 @@ import {
   type StoreView,
 } from '../../core/pair/index.ts';
 import { readEntries, type Entry } from '../../core/replication/index.ts';
-import type { CutTail, Identity, JournalOrigin, Store, StoreRoot } from '../../ports/index.ts';
+import type { CutTail, StoreIdentity, JournalOrigin, Store, StoreRoot } from '../../ports/index.ts';
 import { EntryCache } from './entry-cache.ts';
 
 const CACHE_BYTES = 32 * 1024 * 1024;
@@ -36,14 +36,14 @@ export type ReplicaEvents = Readonly<{
    * An entry was applied; `outcomes` holds one for each of its operations. Called in order, within the turn that
    * applies.
    */
-  applied: (entry: Entry, outcomes: readonly Outcome[]) => void;
+  applied: (entry: Entry, outcomes: readonly OpOutcome[]) => void;
   /** An append to the journal is durable, and has taken this long. */
   appended?: ((ms: number) => void) | undefined;
   /** The disk failed, so this store must not be used for clients any more. */
   diskFailed: (why: string) => void;
 }>;
 
-export type ReplicaParts = Readonly<{
+export type ReplicaDeps = Readonly<{
   root: StoreRoot;
   broker: Broker;
   log: Log;
@@ -77,7 +77,7 @@ export class Replica {
   #hasFailed = false;
   readonly #pins = new Map<object, Seq>();
 
-  private constructor({ root, broker, log, clock, events }: ReplicaParts, store: Store) {
+  private constructor({ root, broker, log, clock, events }: ReplicaDeps, store: Store) {
     this.#root = root;
     this.#clock = clock;
     this.#store = store;
@@ -95,10 +95,10 @@ export class Replica {
    * Opens the store and loads the state of the last checkpoint. Later entries are applied once they are known to
    * be committed.
    */
-  static async open(parts: ReplicaParts): Promise<Replica> {
-    const store = await parts.root.open();
-    parts.broker.load(store.state);
-    return new Replica(parts, store);
+  static async open(deps: ReplicaDeps): Promise<Replica> {
+    const store = await deps.root.open();
+    deps.broker.load(store.state);
+    return new Replica(deps, store);
   }
 
   get store(): Store {
@@ -165,10 +165,10 @@ export class Replica {
   }
 
   /** Waits for the append in progress, and makes the whole journal durable. */
-  async rest(): Promise<void> {
+  async quiesce(): Promise<void> {
     await this.#appending;
     if (this.#hasFailed) return never();
-    await this.#orNever(this.#store.journal.rest());
+    await this.#orNever(this.#store.journal.quiesce());
   }
 
   /** Reports a failure to `diskFailed` and leaves the promise pending. Disk operations are never retried (rule Ack). */
@@ -180,13 +180,13 @@ export class Replica {
   }
 
   /** Saves a record as `recordSeen` if it is newer and belongs to this pair. Resolves after the fsync. */
-  sawRecord(record: ArbitrationRecord): Promise<void> {
+  saveRecordSeen(record: ArbitrationRecord): Promise<void> {
     return this.#changeIdentity((identity) => {
       const { pairId, recordSeen, storeId } = identity;
       const isOwnPair = pairId === null ? isNamed(record, storeId) : pairId === record.pairId;
       const isNewer = recordSeen?.pairId !== record.pairId || recordSeen.version < record.version;
       return isOwnPair && isNewer
-        ? { ...identity, pairId: record.pairId, recordSeen: knownPart(record) }
+        ? { ...identity, pairId: record.pairId, recordSeen: withKnownFields(record) }
         : null;
     });
   }
@@ -212,7 +212,7 @@ export class Replica {
    * Applies changes in sequence, each to the result of the previous one. If `change` returns null, nothing is
    * saved.
    */
-  #changeIdentity(change: (identity: Identity) => Identity | null): Promise<void> {
+  #changeIdentity(change: (identity: StoreIdentity) => StoreIdentity | null): Promise<void> {
     this.#identifying = this.#identifying.then(async () => {
       const changed = change(this.#store.identity);
       if (changed !== null) await this.#orNever(this.#store.saveIdentity(changed));
@@ -244,8 +244,8 @@ export class Replica {
   }
 
   #applyFromMemory(): void {
-    const isOver = this.#turn();
-    while (this.#appliedSeq < this.#committedSeq && !isOver()) {
+    const isBudgetSpent = this.#turn();
+    while (this.#appliedSeq < this.#committedSeq && !isBudgetSpent()) {
       const entry = this.cache.at(this.#appliedSeq + 1);
       if (entry === null) return;
       this.#apply(entry);
@@ -264,11 +264,11 @@ export class Replica {
       const bytes = await store.journal.read(from, READ_BYTES);
       const entries = bytes === null ? null : readEntries(bytes);
       if (entries === null) return this.fail(new Error(`entry ${from} can't be read from the journal`));
-      let isOver = this.#turn();
+      let isBudgetSpent = this.#turn();
       for (const entry of entries) {
-        if (isOver()) {
+        if (isBudgetSpent()) {
           await this.#nextTurn();
-          isOver = this.#turn();
+          isBudgetSpent = this.#turn();
         }
         // The store may have been replaced in the meantime.
         if (store !== this.#store) break;
@@ -325,12 +325,12 @@ export class Replica {
   /** Replaces the current store with the installed one. `keep`: the reason to set the previous store aside, or null. */
   async adopt(next: Store, keep: string | null): Promise<void> {
     await this.#identifying;
-    const former = this.#store;
-    const { recordSeen } = former.identity;
+    const previous = this.#store;
+    const { recordSeen } = previous.identity;
     const own = next.identity;
     const isOfPair = recordSeen !== null && recordSeen.pairId === own.pairId;
     await next.saveIdentity({ ...own, isComplete: true, recordSeen: isOfPair ? recordSeen : null });
-    await this.#orNever(this.#root.swap(former, next, keep));
+    await this.#orNever(this.#root.swap(previous, next, keep));
     this.#store = next;
     this.cache.clear();
     this.broker.load(next.state);
@@ -338,7 +338,7 @@ export class Replica {
     this.#committedSeq = next.state.appliedSeq;
     this.#durable = next.journal.last;
     this.#lastSeq = this.#durable.seq;
-    this.#log.say({
+    this.#log.write({
       level: 'info',
       text: `The store was replaced by a full synchronisation (${own.storeId})`,
     });

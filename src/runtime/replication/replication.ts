@@ -14,27 +14,27 @@ import {
   type PairFact,
   type Release,
   type ReplicationSession,
-  type ShareSight,
+  type ShareView,
   type Stamp,
   type StoreFormats,
 } from '../../core/pair/index.ts';
 import { assert, type Clock, type Log } from '../../base/index.ts';
-import type { Broker, Outcome } from '../../core/broker/index.ts';
+import type { Broker, OpOutcome } from '../../core/broker/index.ts';
 import type { Entry } from '../../core/replication/index.ts';
-import type { Room, StoreRoot } from '../../ports/index.ts';
+import type { DiskSpace, StoreRoot } from '../../ports/index.ts';
 import type { Pipeline } from '../proposals.ts';
 import { Checkpointer, type CheckpointTimes } from './checkpointer.ts';
-import { Claim, type ClaimParts, type ClaimTerms, type ClaimTimes } from './claim.ts';
+import { ClaimWriter, type ClaimWriterDeps, type ClaimSettings, type ClaimTimeouts } from './claim.ts';
 import { FormatsInUse } from './formats-in-use.ts';
 import { Replica } from './replica.ts';
-import { RoomKeeping, type RoomHooks } from './room-keeping.ts';
+import { LowDiskPolicy, type LowDiskHooks } from './room-keeping.ts';
 import { Follower } from './follower.ts';
-import { journalEndOf, takeOverEnd } from './journal-end.ts';
-import { Sender } from './sender.ts';
+import { journalEndOf, appendJournalEnd } from './journal-end.ts';
+import { ReplicationSender } from './sender.ts';
 import { copyOf, type StoreCopy } from './store-copy.ts';
 import type { SyncView } from './sync-progress.ts';
 
-export type ReplicationParts = Readonly<{
+export type ReplicationDeps = Readonly<{
   root: StoreRoot;
   broker: Broker;
   clock: Clock;
@@ -44,11 +44,11 @@ export type ReplicationParts = Readonly<{
   initialFormats?: StoreFormats | undefined;
   /** Gets the time that each append to the journal has taken. */
   appended?: ((ms: number) => void) | undefined;
-  times: ClaimTimes & Readonly<{ checkpoint: CheckpointTimes }>;
+  times: ClaimTimeouts & Readonly<{ checkpoint: CheckpointTimes }>;
   hooks: Readonly<{
-    tell: (fact: PairFact) => void;
+    emit: (fact: PairFact) => void;
     send: (frame: Frame) => void;
-    seeShare: () => Promise<ShareSight>;
+    readShareView: () => Promise<ShareView>;
     /** What the connected peer has announced, including its last heartbeat; null if it is not connected. */
     peer: () => Release | null;
     /** For the mark in the lock file. */
@@ -60,98 +60,98 @@ export type ReplicationParts = Readonly<{
     applied: () => void;
   }>;
   /** Null turns off the monitoring of disk space, for example for a temporary store. */
-  room: RoomHooks | null;
+  lowDisk: LowDiskHooks | null;
 }>;
 
 export class Replication {
-  readonly #parts: ReplicationParts;
+  readonly #deps: ReplicationDeps;
   readonly replica: Replica;
   /** Takes proposals for the current claim. Between claims, they are ignored. */
   readonly pipeline: Pipeline;
   readonly formats: FormatsInUse;
   readonly #checkpointer: Checkpointer;
-  readonly #room: RoomKeeping | null;
-  readonly #claimParts: ClaimParts;
-  #claim: Claim | null = null;
+  readonly #lowDisk: LowDiskPolicy | null;
+  readonly #claimDeps: ClaimWriterDeps;
+  #claim: ClaimWriter | null = null;
   /** The follower has caught up but is short of space, so it is not asked for its proof until it has space again. */
-  #isProofPutOff = false;
-  #sender: Sender | null = null;
+  #isProofDeferred = false;
+  #sender: ReplicationSender | null = null;
   #follower: Follower | null = null;
   #leaving: Promise<void> = Promise.resolve();
   /**
    * The session to join once the previous one has finished. On a slow disk, it may end and another may be offered
    * before that.
    */
-  #wanted: ReplicationSession | null = null;
+  #nextSession: ReplicationSession | null = null;
 
-  private constructor(parts: ReplicationParts, replica: Replica) {
-    const { clock, times, hooks } = parts;
-    this.#parts = parts;
+  private constructor(deps: ReplicationDeps, replica: Replica) {
+    const { clock, times, hooks } = deps;
+    this.#deps = deps;
     this.replica = replica;
-    this.#checkpointer = new Checkpointer(replica, clock, times.checkpoint, () => this.#tellApplied());
+    this.#checkpointer = new Checkpointer(replica, clock, times.checkpoint, () => this.#emitApplied());
     this.formats = new FormatsInUse({
-      table: parts.formats,
+      table: deps.formats,
       replica,
-      initial: parts.initialFormats ?? null,
+      initial: deps.initialFormats ?? null,
       peer: () => hooks.peer(),
     });
-    this.#claimParts = {
+    this.#claimDeps = {
       replica,
       clock,
       times,
-      company: { isThere: false },
+      batchingHint: { isBusy: false },
       mayPropose: (operation) => this.formats.mayPropose(operation),
       written: () => this.#sender?.pump(),
       committed: (stamp) => {
         hooks.committed(stamp);
         this.#sender?.pump();
       },
-      peerTooSlow: (why) => hooks.tell({ type: 'peerLost', why }),
-      diskFailed: (why) => hooks.tell({ type: 'diskFailed', why }),
+      onAckTimeout: (why) => hooks.emit({ type: 'peerLost', why }),
+      diskFailed: (why) => hooks.emit({ type: 'diskFailed', why }),
     };
     this.pipeline = {
       propose: (op, done) => this.#claim?.batches.propose(op, done),
       proposeTogether: (ops, done) => this.#claim?.batches.proposeTogether(ops, done),
-      proposeWithOthers: (op, done) => this.#claim?.batches.proposeWithOthers(op, done),
-      proposeInCrowd: (op, done) => this.#claim?.batches.proposeInCrowd(op, done),
+      proposeBatched: (op, done) => this.#claim?.batches.proposeBatched(op, done),
+      proposeConnect: (op, done) => this.#claim?.batches.proposeConnect(op, done),
       proposeLater: (op, done) => this.#claim?.batches.proposeLater(op, done),
-      hurry: () => this.#claim?.batches.hurry(),
+      flushPending: () => this.#claim?.batches.flushPending(),
       idle: () => this.#claim?.idle() ?? Promise.resolve(),
       pendingBytes: () => this.#claim?.pendingBytes ?? 0,
-      isBehind: () => this.#checkpointer.isBehind() || (this.#room?.isInDoubt ?? false),
-      lacksRoom: () => this.#room?.isLacking ?? false,
+      isBehind: () => this.#checkpointer.isBehind() || (this.#lowDisk?.mayBeFull ?? false),
+      isDiskFull: () => this.#lowDisk?.isDiskFull ?? false,
     };
-    this.#room =
-      parts.room === null
+    this.#lowDisk =
+      deps.lowDisk === null
         ? null
-        : new RoomKeeping({
+        : new LowDiskPolicy({
             replica,
             clock,
-            log: parts.log,
-            hooks: parts.room,
+            log: deps.log,
+            hooks: deps.lowDisk,
             needsPeer: () => this.#claim?.needsPeer ?? false,
-            coming: () => this.pipeline.pendingBytes(),
+            pendingBytes: () => this.pipeline.pendingBytes(),
             unsaved: () => this.#checkpointer.unsavedBytes,
-            spares: () => {
-              this.#checkpointer.isSparing = true;
+            saveSpace: () => {
+              this.#checkpointer.isSavingSpace = true;
               return this.#checkpointer.checkpoint();
             },
-            hasRoom: () => {
-              this.#checkpointer.isSparing = false;
+            onSpaceAvailable: () => {
+              this.#checkpointer.isSavingSpace = false;
             },
-            strikeOff: (why) => hooks.tell({ type: 'peerLost', why }),
-            looked: () => {
-              if (this.#isProofPutOff) this.proveJoiner();
-              this.#tellApplied();
+            dropPeer: (why) => hooks.emit({ type: 'peerLost', why }),
+            onChecked: () => {
+              if (this.#isProofDeferred) this.proveJoiner();
+              this.#emitApplied();
             },
           });
   }
 
   /** Opens the store and loads its state. Rejects with a coded error when the store can't be opened. */
-  static async open(parts: ReplicationParts): Promise<Replication> {
-    const { root, broker, log, clock, hooks } = parts;
-    // The replica reports applied entries only once it is in use, and by then `whole.replication` is set.
-    const whole: { replication: Replication | null } = { replication: null };
+  static async open(deps: ReplicationDeps): Promise<Replication> {
+    const { root, broker, log, clock, hooks } = deps;
+    // The replica reports applied entries only once it is in use, and by then `late.replication` is set.
+    const late: { replication: Replication | null } = { replication: null };
     const replica = await Replica.open({
       root,
       broker,
@@ -159,32 +159,32 @@ export class Replication {
       clock,
       events: {
         applied: (entry, outcomes) => {
-          whole.replication?.applied(entry, outcomes);
+          late.replication?.applied(entry, outcomes);
         },
-        appended: parts.appended,
-        diskFailed: (why) => hooks.tell({ type: 'diskFailed', why }),
+        appended: deps.appended,
+        diskFailed: (why) => hooks.emit({ type: 'diskFailed', why }),
       },
     });
-    whole.replication = new Replication(parts, replica);
-    whole.replication.#room?.begin();
-    return whole.replication;
+    late.replication = new Replication(deps, replica);
+    late.replication.#lowDisk?.begin();
+    return late.replication;
   }
 
   /** The disk of the store; null if the system does not report it. */
-  get disk(): Room | null {
-    return this.#room?.disk ?? null;
+  get disk(): DiskSpace | null {
+    return this.#lowDisk?.disk ?? null;
   }
 
   /** First the proposers are answered (a publisher gets its acknowledgement), then subscribers are served. */
-  applied(entry: Entry, outcomes: readonly Outcome[]): void {
+  applied(entry: Entry, outcomes: readonly OpOutcome[]): void {
     this.#claim?.applied(entry, outcomes);
     this.#checkpointer.applied(entry.bytes.length);
-    this.#room?.taken(entry.bytes.length);
-    this.#tellApplied();
+    this.#lowDisk?.taken(entry.bytes.length);
+    this.#emitApplied();
   }
 
-  #tellApplied(): void {
-    if (this.#claim !== null) this.#parts.hooks.applied();
+  #emitApplied(): void {
+    if (this.#claim !== null) this.#deps.hooks.applied();
   }
 
   get sync(): SyncView | null {
@@ -197,22 +197,22 @@ export class Replication {
 
   /** Returns a consistent copy of the store for operators, while the server continues to run. */
   copy(): Promise<StoreCopy> {
-    return copyOf(this.replica, () => this.#checkpointer.checkpoint(), this.#parts.clock);
+    return copyOf(this.replica, () => this.#checkpointer.checkpoint(), this.#deps.clock);
   }
 
   /** Ends all sessions and waits until the journal writer is idle and the whole journal is durable. */
-  async rest(): Promise<void> {
+  async quiesce(): Promise<void> {
     this.endSession();
     await this.leaveSession();
-    await this.replica.rest();
+    await this.replica.quiesce();
   }
 
   /**
-   * Like `rest`, but also reserves disk space for the claim, so that it can't run out of space after the record is
+   * Like `quiesce`, but also reserves disk space for the claim, so that it can't run out of space after the record is
    * written.
    */
-  async restForClaim(): Promise<void> {
-    await this.rest();
+  async quiesceForClaim(): Promise<void> {
+    await this.quiesce();
     await this.#reserveClaim();
     await this.formats.raiseToInitial();
   }
@@ -228,7 +228,7 @@ export class Replication {
 
   /** Returns the end of the journal, for the note that a stopping server leaves (rule Stop). */
   async journalEnd(): Promise<JournalEnd> {
-    await this.rest();
+    await this.quiesce();
     return journalEndOf(this.replica);
   }
 
@@ -236,9 +236,9 @@ export class Replication {
    * Before a claim, appends the entries that the other server left when it stopped, and reserves disk space for
    * the claim again. Returns false if this journal is missing more than that, or has diverged.
    */
-  async takeOver(end: JournalEnd): Promise<boolean> {
-    if (this.#claim !== null || this.#follower !== null || this.#wanted !== null) return false;
-    const isSame = await takeOverEnd(this.replica, end);
+  async appendStopNoteEntries(end: JournalEnd): Promise<boolean> {
+    if (this.#claim !== null || this.#follower !== null || this.#nextSession !== null) return false;
+    const isSame = await appendJournalEnd(this.replica, end);
     if (isSame) await this.#reserveClaim();
     return isSame;
   }
@@ -247,9 +247,9 @@ export class Replication {
    * Starts a claim that was written. Resolves when its first entry is durable here and all committed entries are
    * applied.
    */
-  async openEpoch(terms: ClaimTerms): Promise<void> {
+  async openEpoch(settings: ClaimSettings): Promise<void> {
     assert(this.#claim === null, 'one claim at a time');
-    this.#claim = new Claim(this.#claimParts, terms);
+    this.#claim = new ClaimWriter(this.#claimDeps, settings);
     await this.#claim.begin();
   }
 
@@ -273,18 +273,18 @@ export class Replication {
 
   beginSession(session: ReplicationSession, record: ArbitrationRecord): void {
     this.endSession();
-    const { clock, log, hooks } = this.#parts;
+    const { clock, log, hooks } = this.#deps;
     const claim = this.#claim;
     if (claim === null) return;
     claim.awaitPeer();
-    this.#sender = new Sender(
+    this.#sender = new ReplicationSender(
       {
         replica: this.replica,
         claim,
         clock,
         log,
         send: hooks.send,
-        tell: hooks.tell,
+        emit: hooks.emit,
         checkpoint: () => this.#checkpointer.checkpoint(),
       },
       session,
@@ -295,12 +295,12 @@ export class Replication {
   endSession(): void {
     this.#sender?.end();
     this.#sender = null;
-    this.#isProofPutOff = false;
+    this.#isProofDeferred = false;
   }
 
   proveJoiner(): void {
-    this.#isProofPutOff = this.#room?.isPeerAloneShort ?? false;
-    if (!this.#isProofPutOff) this.#sender?.proveJoiner();
+    this.#isProofDeferred = this.#lowDisk?.isPeerAloneShort ?? false;
+    if (!this.#isProofDeferred) this.#sender?.proveJoiner();
   }
 
   awaitLevel(): void {
@@ -308,26 +308,26 @@ export class Replication {
   }
 
   join(session: ReplicationSession, record: ArbitrationRecord): void {
-    const { clock, log, hooks, times } = this.#parts;
-    const former = this.leaveSession();
-    this.#wanted = session;
+    const { clock, log, hooks, times } = this.#deps;
+    const previous = this.leaveSession();
+    this.#nextSession = session;
     const { replica } = this;
-    void former.then(() => {
-      if (this.#wanted !== session) return;
-      this.#wanted = null;
+    void previous.then(() => {
+      if (this.#nextSession !== session) return;
+      this.#nextSession = null;
       this.#follower = new Follower(
         {
           replica,
           clock,
           log,
           send: hooks.send,
-          tell: hooks.tell,
-          seeShare: hooks.seeShare,
-          takeOverFormats: () => this.formats.follow(hooks.peer()?.uses ?? replica.store.uses),
+          emit: hooks.emit,
+          readShareView: hooks.readShareView,
+          adoptFormats: () => this.formats.follow(hooks.peer()?.uses ?? replica.store.uses),
           diskTimeoutMs: times.diskTimeoutMs,
-          room: () =>
-            this.#checkpointer.isBehind() || this.#room?.mayDelay === true
-              ? this.#checkpointer.room().then(() => this.#room?.told())
+          waitForCapacity: () =>
+            this.#checkpointer.isBehind() || this.#lowDisk?.mayDelay === true
+              ? this.#checkpointer.waitForCapacity().then(() => this.#lowDisk?.waitForPeerNotice())
               : null,
           adopt: async (next, keep) => {
             await this.#checkpointer.pause();
@@ -345,19 +345,19 @@ export class Replication {
   leaveSession(): Promise<void> {
     const follower = this.#follower;
     this.#follower = null;
-    this.#wanted = null;
+    this.#nextSession = null;
     if (follower !== null) this.#leaving = this.#leaving.then(() => follower.leave());
     return this.#leaving;
   }
 
-  heard(frame: Frame): void {
-    this.#sender?.heard(frame);
-    this.#follower?.heard(frame);
+  onFrame(frame: Frame): void {
+    this.#sender?.onFrame(frame);
+    this.#follower?.onFrame(frame);
   }
 
   /** Writes a last checkpoint, so that the next start has nothing to replay, and closes the store. */
   async close(): Promise<void> {
-    this.#room?.end();
+    this.#lowDisk?.end();
     await this.#checkpointer.checkpoint();
     await this.#checkpointer.pause();
     await this.replica.close();

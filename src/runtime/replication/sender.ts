@@ -21,10 +21,10 @@ import {
 } from '../../core/pair/index.ts';
 import { commonPoint, lastSeqOf } from '../../core/replication/index.ts';
 import type { Snapshot } from '../../ports/index.ts';
-import type { Claim } from './claim.ts';
+import type { ClaimWriter } from './claim.ts';
 import type { Replica } from './replica.ts';
 import { originAt } from './store-copy.ts';
-import { SyncProgress, type SyncView } from './sync-progress.ts';
+import { SyncProgressLogger, type SyncView } from './sync-progress.ts';
 
 /** Maximum number of bytes sent but not yet stored by the follower. Above this, the sender waits. */
 const WINDOW_BYTES = 16 * 1024 * 1024;
@@ -41,19 +41,19 @@ const COMMITTED_LATER_MS = 10;
 /** A follower this close to the end counts as near, because the rest takes only milliseconds. */
 const NEAR_ENTRIES = 64;
 
-export type SenderParts = Readonly<{
+export type ReplicationSenderDeps = Readonly<{
   replica: Replica;
-  claim: Claim;
+  claim: ClaimWriter;
   clock: Clock;
   log: Log;
   send: (frame: Frame) => void;
-  tell: (fact: PairFact) => void;
+  emit: (fact: PairFact) => void;
   /** Brings the state on disk up to date. */
   checkpoint: () => Promise<void>;
 }>;
 
-export class Sender {
-  readonly #parts: SenderParts;
+export class ReplicationSender {
+  readonly #deps: ReplicationSenderDeps;
   readonly #session: ReplicationSession;
   readonly #record: ArbitrationRecord;
   #phase: 'offered' | 'comparing' | 'snapshot' | 'streaming' | 'over' = 'offered';
@@ -72,14 +72,14 @@ export class Sender {
   #isRequired: boolean;
   #snapshot: { source: Snapshot; sent: number; taken: number } | null = null;
   #isSendingChunks = false;
-  #progress: SyncProgress | null = null;
+  #progress: SyncProgressLogger | null = null;
 
-  constructor(parts: SenderParts, session: ReplicationSession, record: ArbitrationRecord) {
-    this.#parts = parts;
+  constructor(deps: ReplicationSenderDeps, session: ReplicationSession, record: ArbitrationRecord) {
+    this.#deps = deps;
     this.#session = session;
     this.#record = record;
     this.#isRequired = record.inSync.primary !== undefined && record.inSync.secondary !== undefined;
-    parts.send({ type: 'session', session, pairId: record.pairId, record });
+    deps.send({ type: 'session', session, pairId: record.pairId, record });
   }
 
   get progress(): SyncView | null {
@@ -88,7 +88,7 @@ export class Sender {
 
   /** How far the follower is behind, in entries. */
   get lagEntries(): number {
-    return Math.max(0, this.#parts.replica.lastSeq - this.#durableSeq);
+    return Math.max(0, this.#deps.replica.lastSeq - this.#durableSeq);
   }
 
   get lagBytes(): number {
@@ -101,12 +101,12 @@ export class Sender {
     this.#snapshot = null;
     this.#committedLater?.();
     this.#progress?.end('the session ended');
-    this.#parts.replica.unpin(this);
-    this.#parts.claim.forgetPeer();
+    this.#deps.replica.unpin(this);
+    this.#deps.claim.forgetPeer();
   }
 
   /** Handles a frame from the follower. Frames of other sessions are dropped (rule Fence). */
-  heard(frame: Frame): void {
+  onFrame(frame: Frame): void {
     if (this.#phase === 'over' || !('session' in frame) || !sameSession(frame.session, this.#session)) return;
     switch (frame.type) {
       case 'join':
@@ -130,13 +130,13 @@ export class Sender {
   }
 
   proveJoiner(): void {
-    this.#parts.send({ type: 'proofWanted', session: this.#session });
+    this.#deps.send({ type: 'proofWanted', session: this.#session });
   }
 
   /** Reports `joinerLevel` once the follower has everything written so far. */
   awaitLevel(): void {
     this.#isRequired = true;
-    this.#level = this.#parts.claim.lastProposed();
+    this.#level = this.#deps.claim.lastProposed();
     this.#checkLevel();
   }
 
@@ -144,7 +144,7 @@ export class Sender {
     work.catch((failure: unknown) => {
       if (this.#phase === 'over') return;
       const why = failure instanceof Error ? failure.message : String(failure);
-      this.#parts.tell({ type: 'sessionFailed', why });
+      this.#deps.emit({ type: 'sessionFailed', why });
     });
   }
 
@@ -153,14 +153,14 @@ export class Sender {
   async #compare(frame: Extract<Frame, { type: 'join' }>): Promise<void> {
     if (this.#phase !== 'offered') return;
     this.#phase = 'comparing';
-    const { replica, send } = this.#parts;
+    const { replica, send } = this.#deps;
     // The follower is required from the first entry on (rules Consent, Resume). It has synced everything that it
     // reports.
     if (this.#isRequired) this.#follower = this.#named(frame.store.storeId);
     // A resuming passive may have entries from the previous session that are still being written here. They must
     // not be mistaken for a tail.
     await replica.written();
-    if (this.#isOver()) return;
+    if (this.#isStopped()) return;
     const { journal } = replica.store;
     const unfit = this.#unfit(frame.store);
     const found =
@@ -180,7 +180,7 @@ export class Sender {
     replica.pin(this, found.seq);
     // In a switchover, clients are waiting and only the claim's own entry is missing, so try the cache first.
     const chain = replica.cache.at(found.seq + 1)?.before ?? (await journal.chainAt(found.seq));
-    if (this.#isOver()) return;
+    if (this.#isStopped()) return;
     if (chain === null) return this.#sendFull('the journal no longer holds the common point');
     this.#sentSeq = found.seq;
     this.#begin('delta', replica.lastSeq - found.seq, 0);
@@ -201,7 +201,7 @@ export class Sender {
    */
   async #sendFull(why: string, parted: string | null = null): Promise<void> {
     if (this.#phase === 'snapshot') return;
-    const { replica, send, log, checkpoint } = this.#parts;
+    const { replica, send, log, checkpoint } = this.#deps;
     // A full synchronisation replaces the follower's store, so a required store must first be removed from the
     // record (rule Tail).
     if (this.#isRequired)
@@ -211,14 +211,14 @@ export class Sender {
     this.#phase = 'snapshot';
     // A new checkpoint leaves fewer entries to send afterwards, and none from before a damaged part of the journal.
     await checkpoint();
-    if (this.#isOver()) return;
+    if (this.#isStopped()) return;
     const source = replica.store.state.snapshot(CHUNK_BYTES);
     const at = source.appliedSeq;
     replica.pin(this, at);
     this.#snapshot = { source, sent: 0, taken: 0 };
     const origin = await originAt(replica.store.journal, at);
-    if (this.#isOver()) return;
-    log.say({ level: 'info', text: `The peer gets a full synchronisation: ${why}` });
+    if (this.#isStopped()) return;
+    log.write({ level: 'info', text: `The peer gets a full synchronisation: ${why}` });
     this.#begin('full', replica.lastSeq - at, source.bytes);
     send({ type: 'full', session: this.#session, parted, origin, bytes: source.bytes });
     this.#sentSeq = at;
@@ -239,7 +239,7 @@ export class Sender {
   }
 
   async #sendChunks(): Promise<void> {
-    const { send, clock } = this.#parts;
+    const { send, clock } = this.#deps;
     if (this.#isSendingChunks) return;
     this.#isSendingChunks = true;
     while (this.#snapshot !== null && this.#snapshot.sent - this.#snapshot.taken < CHUNKS_AHEAD) {
@@ -263,7 +263,7 @@ export class Sender {
   // The stream ----------------------------------------------------------------------------------------------
 
   #stored(through: Seq): void {
-    const { replica, claim } = this.#parts;
+    const { replica, claim } = this.#deps;
     assert(through <= replica.lastSeq, 'a follower stores only what it was sent');
     this.#durableSeq = through;
     while (this.#unstored[0] !== undefined && this.#unstored[0].seq <= through) {
@@ -276,36 +276,36 @@ export class Sender {
     if (this.#follower !== null) claim.peerDurable(this.#follower, through);
     if (!this.#isNear && this.lagEntries <= NEAR_ENTRIES) {
       this.#isNear = true;
-      this.#parts.tell({ type: 'joinerNear' });
+      this.#deps.emit({ type: 'joinerNear' });
     }
     this.#checkLevel();
     this.pump();
   }
 
   #checkLevel(): void {
-    if (this.#level === null || this.#durableSeq < this.#level || this.#isOver()) return;
-    const { claim } = this.#parts;
+    if (this.#level === null || this.#durableSeq < this.#level || this.#isStopped()) return;
+    const { claim } = this.#deps;
     const { epoch } = this.#session;
     const theirs = { epoch, seq: this.#durableSeq };
     this.#level = null;
     this.#progress?.end(null);
     this.#progress = null;
-    this.#parts.tell({
+    this.#deps.emit({
       type: 'joinerLevel',
       stamps: { mine: { epoch, seq: claim.ownDurable() }, theirs },
     });
   }
 
   #proved({ storeId, isComplete, durable, share }: Extract<Frame, { type: 'proof' }>): void {
-    const { claim, replica, tell } = this.#parts;
+    const { claim, replica, emit } = this.#deps;
     const proof: JoinerProof = { storeId, isComplete, durable, share };
     this.#follower = storeId;
     claim.peerDurable(storeId, this.#durableSeq);
-    tell({ type: 'joinerProved', proof, store: replica.view() });
+    emit({ type: 'joinerProved', proof, store: replica.view() });
   }
 
   #stream(): void {
-    const { replica } = this.#parts;
+    const { replica } = this.#deps;
     while (this.#sentSeq < replica.lastSeq && this.#unstoredBytes < WINDOW_BYTES && !this.#isReading) {
       const bytes = this.#fromMemory();
       if (bytes === null) {
@@ -315,26 +315,26 @@ export class Sender {
       this.#sendEntries(bytes.body, bytes.through);
     }
     if (this.#hasCommitted())
-      this.#committedLater ??= this.#parts.clock.after(COMMITTED_LATER_MS, () => this.#sendCommitted());
+      this.#committedLater ??= this.#deps.clock.after(COMMITTED_LATER_MS, () => this.#sendCommitted());
   }
 
   /** True if entries sent to the follower have been committed, and it does not know yet. */
   #hasCommitted(): boolean {
-    const { committedSeq } = this.#parts.replica;
+    const { committedSeq } = this.#deps.replica;
     return this.#committedSent < committedSeq && this.#sentSeq >= committedSeq;
   }
 
   #sendCommitted(): void {
     this.#committedLater = null;
     if (this.#phase !== 'streaming' || !this.#hasCommitted()) return;
-    const { replica, send } = this.#parts;
+    const { replica, send } = this.#deps;
     this.#committedSent = replica.committedSeq;
     send({ type: 'committed', session: this.#session, committed: replica.committedSeq });
   }
 
   /** Returns as many cached entries as fit in a frame. A single entry is sent without being copied. */
   #fromMemory(): { body: Buffer; through: Seq } | null {
-    const { cache } = this.#parts.replica;
+    const { cache } = this.#deps.replica;
     const first = cache.at(this.#sentSeq + 1);
     if (first === null) return null;
     const parts = [first.bytes];
@@ -350,7 +350,7 @@ export class Sender {
   }
 
   async #fromJournal(): Promise<void> {
-    const { replica } = this.#parts;
+    const { replica } = this.#deps;
     const from = seq(this.#sentSeq + 1);
     const body = await replica.store.journal
       .read(from, FRAME_BYTES)
@@ -358,7 +358,7 @@ export class Sender {
       .finally(() => {
         this.#isReading = false;
       });
-    if (this.#isOver()) return;
+    if (this.#isStopped()) return;
     if (body === null) return this.#sendFull(`entry ${from} can't be read from the journal`);
     this.#sendEntries(body, lastSeqOf(body));
     this.#stream();
@@ -370,12 +370,12 @@ export class Sender {
    */
   #noteDamage(damage: unknown): null {
     const text = damage instanceof Error ? damage.message : String(damage);
-    this.#parts.log.say({ level: 'error', code: 'LS_JOURNAL_DAMAGED', text });
+    this.#deps.log.write({ level: 'error', code: 'LS_JOURNAL_DAMAGED', text });
     return null;
   }
 
   #sendEntries(body: Buffer, through: Seq): void {
-    const { replica, send } = this.#parts;
+    const { replica, send } = this.#deps;
     this.#sentSeq = through;
     this.#unstored.push({ seq: through, bytes: body.length });
     this.#unstoredBytes += body.length;
@@ -385,12 +385,12 @@ export class Sender {
   }
 
   #begin(kind: 'delta' | 'full', entries: number, bytes: number): void {
-    const { clock, log } = this.#parts;
-    this.#progress = new SyncProgress({ kind, side: 'sends', entries, bytes }, clock, log);
+    const { clock, log } = this.#deps;
+    this.#progress = new SyncProgressLogger({ kind, side: 'sends', entries, bytes }, clock, log);
   }
 
   /** Checked after every wait, because the session may have ended in the meantime. */
-  #isOver(): boolean {
+  #isStopped(): boolean {
     return this.#phase === 'over';
   }
 }

@@ -13,7 +13,7 @@ const CHUNK_BYTES = 1024 * 1024;
  * The passive learns of commits slightly later. The copy waits for that, so that it includes everything stored so
  * far.
  */
-const [LOOK_MS, APPLIED_MS_MAX] = [10, 2_000] as const;
+const [POLL_MS, APPLIED_MS_MAX] = [10, 2_000] as const;
 
 export type StoreCopy = Readonly<{
   pairId: PairId;
@@ -34,8 +34,8 @@ export async function copyOf(
   clock: Clock,
 ): Promise<StoreCopy> {
   const wanted = replica.lastSeq;
-  for (let waited = 0; replica.appliedSeq < wanted && waited < APPLIED_MS_MAX; waited += LOOK_MS)
-    await new Promise<void>((resolve) => clock.after(LOOK_MS, resolve));
+  for (let waited = 0; replica.appliedSeq < wanted && waited < APPLIED_MS_MAX; waited += POLL_MS)
+    await new Promise<void>((resolve) => clock.after(POLL_MS, resolve));
   await checkpoint();
   const { store } = replica;
   const { pairId, isComplete } = store.identity;

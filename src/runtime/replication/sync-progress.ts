@@ -13,29 +13,29 @@ export type SyncView = Readonly<{
   entriesLeft: number;
 }>;
 
-type What = Readonly<{ kind: 'delta' | 'full'; side: 'sends' | 'gets'; entries: number; bytes: number }>;
+type SyncPlan = Readonly<{ kind: 'delta' | 'full'; side: 'sends' | 'gets'; entries: number; bytes: number }>;
 
 const LINE_EVERY_MS = 2_000;
 
-export class SyncProgress {
-  readonly #what: What;
+export class SyncProgressLogger {
+  readonly #plan: SyncPlan;
   readonly #clock: Clock;
   readonly #log: Log;
   readonly #since: number;
   #bytes = 0;
   #entriesLeft: number;
   #lastLine: number;
-  #isOver = false;
+  #isStopped = false;
 
-  constructor(what: What, clock: Clock, log: Log) {
-    this.#what = what;
+  constructor(plan: SyncPlan, clock: Clock, log: Log) {
+    this.#plan = plan;
     this.#clock = clock;
     this.#log = log;
     this.#since = clock.now();
     this.#lastLine = this.#since;
-    this.#entriesLeft = what.entries;
-    const size = what.kind === 'full' ? `, about ${megabytes(what.bytes)} MB` : '';
-    this.#say(`begins: ${what.entries} entries to go${size}`);
+    this.#entriesLeft = plan.entries;
+    const size = plan.kind === 'full' ? `, about ${megabytes(plan.bytes)} MB` : '';
+    this.#writeLine(`begins: ${plan.entries} entries to go${size}`);
   }
 
   moved(bytes: number): void {
@@ -50,10 +50,10 @@ export class SyncProgress {
 
   /** `why`: null if it succeeded. */
   end(why: string | null): void {
-    if (this.#isOver) return;
-    this.#isOver = true;
+    if (this.#isStopped) return;
+    this.#isStopped = true;
     const seconds = (this.#clock.now() - this.#since) / 1000;
-    this.#say(
+    this.#writeLine(
       why === null
         ? `has ended: ${megabytes(this.#bytes)} MB in ${seconds.toFixed(1)} s`
         : `was interrupted: ${why}`,
@@ -62,7 +62,7 @@ export class SyncProgress {
 
   view(): SyncView {
     const seconds = Math.max(0.001, (this.#clock.now() - this.#since) / 1000);
-    const { kind, entries, bytes } = this.#what;
+    const { kind, entries, bytes } = this.#plan;
     const done =
       kind === 'full' ? this.#bytes / Math.max(1, bytes) : 1 - this.#entriesLeft / Math.max(1, entries);
     return {
@@ -75,16 +75,16 @@ export class SyncProgress {
 
   #line(): void {
     const now = this.#clock.now();
-    if (this.#isOver || now - this.#lastLine < LINE_EVERY_MS) return;
+    if (this.#isStopped || now - this.#lastLine < LINE_EVERY_MS) return;
     this.#lastLine = now;
     const { percent, megabytesPerSecond, entriesLeft } = this.view();
-    this.#say(`${percent ?? 0} %, ${megabytesPerSecond} MB/s, ${entriesLeft} entries to go`);
+    this.#writeLine(`${percent ?? 0} %, ${megabytesPerSecond} MB/s, ${entriesLeft} entries to go`);
   }
 
-  #say(text: string): void {
-    const { kind, side } = this.#what;
+  #writeLine(text: string): void {
+    const { kind, side } = this.#plan;
     const name = kind === 'full' ? 'Full synchronisation' : 'Synchronisation';
-    this.#log.say({
+    this.#log.write({
       level: 'info',
       text: `${name} ${side === 'sends' ? 'of the peer' : 'from the peer'} ${text}`,
     });

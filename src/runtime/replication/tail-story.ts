@@ -12,7 +12,7 @@ import type { Replica } from './replica.ts';
 /** Bytes scanned in one turn. */
 const READ_BYTES = 256 * 1024;
 
-type Story = Readonly<{
+type Truncation = Readonly<{
   /** The force that caused the cut. */
   forced: Forced;
   epoch: number;
@@ -26,11 +26,11 @@ type Story = Readonly<{
  * Call this before the cut. `record`: the active server's record. Returns null if nothing in the tail was ever
  * acknowledged.
  */
-export async function storyOf(
+export async function analyseTruncation(
   replica: Replica,
   common: Seq,
   record: ArbitrationRecord,
-): Promise<Story | null> {
+): Promise<Truncation | null> {
   const { foundRecord } = replica;
   const { journal, identity } = replica.store;
   const epoch = epochAt(journal.epochs, seq(common + 1));
@@ -61,17 +61,17 @@ const forcedSince = ({ forced }: ArbitrationRecord, epoch: number): Forced | und
  * Returns a sentence about a store that is set aside; empty if the pair has not been forced since the store was
  * written.
  */
-export function asideText(record: ArbitrationRecord, epoch: number): string {
+export function setAsideMessage(record: ArbitrationRecord, epoch: number): string {
   const forced = forcedSince(record, epoch);
   return forced === undefined
     ? ''
     : `. The pair was forced by ${forced.by}, at ${forced.at}. Messages that this server acknowledged alone before then are only in the store that is set aside`;
 }
 
-export function tailText({ entries, file }: CutTail, story: Story | null): string {
-  if (story === null)
+export function truncationMessage({ entries, file }: CutTail, truncation: Truncation | null): string {
+  if (truncation === null)
     return `${entries} entries that were never acknowledged were cut from the journal and kept in ${file}`;
-  const { forced, epoch, isAcknowledged, times } = story;
+  const { forced, epoch, isAcknowledged, times } = truncation;
   const did = isAcknowledged ? 'had acknowledged alone' : 'may have acknowledged alone';
   const when =
     times === null

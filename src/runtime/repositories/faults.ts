@@ -1,6 +1,6 @@
 /** Log texts for errors of repositories. These errors never affect messages. */
 
-export const repositoryFaults = {
+export const repositoryErrors = {
   LS_REPOSITORY_STOPPED: (name: string, why: string) =>
     `Repository ${name} is not being synchronised: ${why}. Lockstep retries automatically; to retry now, run \`lockstep repository resume ${name}\``,
   LS_REPOSITORY_ASIDE: ({

@@ -1,10 +1,10 @@
 /** Sends several files in one stream of bytes. Each file has a line with its hash and size, followed by its content. */
-import type { Bytes, Content } from '../../ports/index.ts';
+import type { Bytes, FileContent } from '../../ports/index.ts';
 
-export type SentFile = Readonly<{ hash: string; content: Content }>;
+export type SentFile = Readonly<{ hash: string; content: FileContent }>;
 
 /** Throws if a file has become shorter in the meantime. */
-export async function* sentFiles(files: AsyncIterable<SentFile>): Bytes {
+export async function* encodeFiles(files: AsyncIterable<SentFile>): Bytes {
   for await (const { hash, content } of files) {
     yield Buffer.from(`${hash} ${content.size}\n`);
     let left = content.size;
@@ -19,11 +19,11 @@ export async function* sentFiles(files: AsyncIterable<SentFile>): Bytes {
 }
 
 /** Calls `take` for each file, which must read it to the end before it resolves. Rejects if the stream ends early. */
-export async function takeFiles(
+export async function decodeFiles(
   stream: Bytes,
   take: (hash: string, size: number, bytes: Bytes) => Promise<void>,
 ): Promise<void> {
-  const source = new Source(stream);
+  const source = new StreamReader(stream);
   try {
     for (let line = await source.line(); line !== null; line = await source.line()) {
       const [, hash, size] = /^([0-9a-f]{64}) (\d+)$/.exec(line) ?? [];
@@ -37,7 +37,7 @@ export async function takeFiles(
 
 const LINE_BYTES_MAX = 100;
 
-class Source {
+class StreamReader {
   readonly #pieces: AsyncIterator<Uint8Array>;
   #rest: Buffer = Buffer.alloc(0);
 

@@ -6,35 +6,35 @@
  */
 import type { Clock } from '../../base/index.ts';
 import {
-  countOf,
-  isFolder,
-  isOfList,
-  nextList,
-  NOTHING,
+  manifestFileCount,
+  isDirectoryPath,
+  concernsManifest,
+  nextManifest,
+  EMPTY_MANIFEST,
   type Difference,
-  type FileList,
-  type Settling,
+  type Manifest,
+  type ChangeDebouncer,
 } from '../../core/repositories/index.ts';
 import type { SyncKind } from '../../core/repositories/options.ts';
-import type { Folder } from '../../ports/index.ts';
-import { NowhereLeft, type Installer } from './installer.ts';
+import type { SyncedDirectory } from '../../ports/index.ts';
+import { ContentLostError, type Installer } from './installer.ts';
 import type { Inventory } from './inventory.ts';
-import { refuseTooMuch } from './limits.ts';
-import type { FirstCopy, OfferAnswer } from './surroundings.ts';
-import { countText, namesText } from './texts.ts';
-import type { Turn } from './turn.ts';
-import { unhurried } from './unhurried.ts';
+import { enforceRepositoryLimits } from './limits.ts';
+import type { FirstCopy, OfferResponse } from './surroundings.ts';
+import { pluralText, pathsText } from './texts.ts';
+import type { RoleTask } from './turn.ts';
+import { timeSliced } from './unhurried.ts';
 
 /**
  * After this time without the other server, this one assumes that the other has no files, and services may
  * start without them. A server that is just restarting is back by then.
  */
-const UNHEARD_MS = 15_000;
+const PEER_TIMEOUT_MS = 15_000;
 
-type Parts = Readonly<{
-  folder: Folder;
+type FirstCopyDeps = Readonly<{
+  directory: SyncedDirectory;
   inventory: Inventory;
-  turn: Turn;
+  task: RoleTask;
   clock: Clock;
   first: FirstCopy;
   other: string;
@@ -43,10 +43,10 @@ type Parts = Readonly<{
 export type OwnFiles = Readonly<{ list: string; files: number; why: string }>;
 
 /** True if the directory contains anything that did not come from the other server. */
-export async function hasOwnFiles({ folder, inventory, first }: Parts): Promise<boolean> {
-  if ((await folder.mark()).isFilling === true) return false;
-  const filled = (await inventory.list(first.filled)) ?? NOTHING;
-  return (await inventory.differences(filled)).some(isOfList);
+export async function hasOwnFiles({ directory, inventory, first }: FirstCopyDeps): Promise<boolean> {
+  if ((await directory.marker()).isFilling === true) return false;
+  const filled = (await inventory.list(first.filled)) ?? EMPTY_MANIFEST;
+  return (await inventory.differences(filled)).some(concernsManifest);
 }
 
 /**
@@ -54,62 +54,62 @@ export async function hasOwnFiles({ folder, inventory, first }: Parts): Promise<
  * same. Files that change all the time are named, but left out of the directory's own list.
  */
 export async function ownFiles(
-  parts: Parts,
-  settling: Settling,
-  list: FileList,
+  deps: FirstCopyDeps,
+  debouncer: ChangeDebouncer,
+  list: Manifest,
 ): Promise<OwnFiles | 'unsettled' | null> {
-  const { inventory, turn, clock } = parts;
-  if (!(await hasOwnFiles(parts))) return null;
-  const changes = (await inventory.differences(list)).filter(isOfList);
-  refuseTooMuch(inventory.files);
-  const finished = new Set(await unhurried(settling.finished(changes, clock.now()), clock));
-  if (finished.size < changes.length && !settling.isOverdue) return 'unsettled';
-  settling.taken();
-  const restless = changes.filter((change) => !finished.has(change));
-  const different = [...restless, ...(await inventory.read([...finished], turn.goOn))];
+  const { inventory, task, clock } = deps;
+  if (!(await hasOwnFiles(deps))) return null;
+  const changes = (await inventory.differences(list)).filter(concernsManifest);
+  enforceRepositoryLimits(inventory.files);
+  const finished = new Set(await timeSliced(debouncer.stableChanges(changes, clock.now()), clock));
+  if (finished.size < changes.length && !debouncer.isOverdue) return 'unsettled';
+  debouncer.reset();
+  const changing = changes.filter((change) => !finished.has(change));
+  const different = [...changing, ...(await inventory.read([...finished], task.throwIfEnded))];
   if (different.length === 0) return null;
-  const left = new Set(restless.map(({ path }) => path));
-  const resting = (await inventory.differences(NOTHING)).filter(({ path }) => !left.has(path));
-  const all = await inventory.read(resting, turn.goOn);
-  const own = (await unhurried(nextList('full', NOTHING, all), clock)) ?? NOTHING;
-  const why = `${countText(different.length, 'file differs', 'files differ')} (${namesText(different.map(nameOf))})`;
-  return { list: await inventory.keep(own), files: countOf(own), why };
+  const left = new Set(changing.map(({ path }) => path));
+  const stable = (await inventory.differences(EMPTY_MANIFEST)).filter(({ path }) => !left.has(path));
+  const all = await inventory.read(stable, task.throwIfEnded);
+  const own = (await timeSliced(nextManifest('full', EMPTY_MANIFEST, all), clock)) ?? EMPTY_MANIFEST;
+  const why = `${pluralText(different.length, 'file differs', 'files differ')} (${pathsText(different.map(nameOf))})`;
+  return { list: await inventory.storeManifest(own), files: manifestFileCount(own), why };
 }
 
-const nameOf = ({ path }: Difference): string => (isFolder(path) ? `permissions of ${path}` : path);
+const nameOf = ({ path }: Difference): string => (isDirectoryPath(path) ? `permissions of ${path}` : path);
 
 /**
  * Puts the other server's files into this directory. `isReplacing`: an operator has decided that they replace
  * everything here. Returns false if something has changed in the meantime.
  */
-export async function fill(
-  parts: Parts,
+export async function fillFromPeer(
+  deps: FirstCopyDeps,
   installer: Installer,
-  { list: hash = '', why }: Pick<OfferAnswer, 'list' | 'why'>,
+  { list: hash = '', why }: Pick<OfferResponse, 'list' | 'why'>,
   isReplacing: boolean,
 ): Promise<boolean> {
-  const { folder, inventory, turn, first, other } = parts;
+  const { directory, inventory, task, first, other } = deps;
   const list = await installer.list(hash);
   // Once the mark is set, this directory counts as empty, so all contents must be here before.
-  if (!(await installer.hold(list))) return false;
-  const mark = await folder.mark();
+  if (!(await installer.stage(list))) return false;
+  const marker = await directory.marker();
   const changes = await inventory.differences(list);
-  if (!isReplacing && (await hasOwnFiles(parts))) return false;
-  if (mark.isFilling !== true && !changes.some(isOfList)) throw new Error(restlessText(other, why));
+  if (!isReplacing && (await hasOwnFiles(deps))) return false;
+  if (marker.isFilling !== true && !changes.some(concernsManifest)) throw new Error(keepsChangingText(other, why));
   // After a crash, a partial copy must not count as this server's own files.
-  await folder.setMark({ ...mark, isFilling: true });
-  turn.goOn();
+  await directory.setMarker({ ...marker, isFilling: true });
+  task.throwIfEnded();
   try {
     await installer.install(hash, list, changes);
     first.filled = hash;
     return true;
   } catch (failure) {
-    if (failure instanceof NowhereLeft) return false;
+    if (failure instanceof ContentLostError) return false;
     throw failure;
   }
 }
 
-const restlessText = (other: string, why: string): string =>
+const keepsChangingText = (other: string, why: string): string =>
   `files on the ${other} keep changing: ${why}. The first copy starts when they stop changing; if they never do, add them to \`ignore\``;
 
 export const undecidedText = (name: string, why: string): string =>
@@ -128,5 +128,5 @@ export function isFirstCopyDue(
 ): boolean {
   if (isFilling) return true;
   if (sync !== 'full' || !isEmpty || there === 'nothing') return false;
-  return there === 'files' || aloneMs === null || aloneMs < UNHEARD_MS;
+  return there === 'files' || aloneMs === null || aloneMs < PEER_TIMEOUT_MS;
 }

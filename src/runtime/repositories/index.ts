@@ -3,6 +3,6 @@
  * Source: docs/REPOSITORIES.md.
  */
 export { Repositories } from './repositories.ts';
-export { Repository } from './repository.ts';
-export { type RepositoryView, type Surroundings } from './surroundings.ts';
-export { type Role } from './turn.ts';
+export { RepositoryFileSync } from './repository.ts';
+export { type RepositoryView, type RepositoryContext } from './surroundings.ts';
+export { type RepositoryRole } from './turn.ts';

@@ -6,21 +6,21 @@
 import type { Clock } from '../../base/index.ts';
 import {
   differences,
-  foldersOf,
-  isFolder,
-  isSame,
-  NOTHING,
-  rowLine,
-  rowsFrom,
+  parentDirectoriesOf,
+  isDirectoryPath,
+  matchesEntry,
+  EMPTY_MANIFEST,
+  manifestLine,
+  parseManifestLine,
   type Difference,
-  type FileList,
-  type Row,
-  type Sight,
-  type Steps,
+  type Manifest,
+  type ManifestEntry,
+  type ScanResult,
+  type ChunkedWork,
 } from '../../core/repositories/index.ts';
-import type { Bytes, Folder } from '../../ports/index.ts';
+import type { Bytes, SyncedDirectory } from '../../ports/index.ts';
 import { FILE_BYTES_MAX } from './limits.ts';
-import { unhurried } from './unhurried.ts';
+import { timeSliced } from './unhurried.ts';
 
 /**
  * Number of files to read at the same time. On a busy machine, waking the reading thread takes longer than
@@ -40,17 +40,17 @@ const UNREAD = '';
 const FORGOTTEN_MIN = 500;
 
 export class Inventory {
-  readonly #folder: Folder;
+  readonly #directory: SyncedDirectory;
   readonly #clock: Clock;
   /** Hashes of files, by fingerprint. */
   #hashes = new Map<string, string>();
-  #isAnew = true;
+  #needsFullScan = true;
   /** Duration of the last scan. */
-  lookMs = 0;
-  #sight: Sight = {
+  scanMs = 0;
+  #scan: ScanResult = {
     files: new Map(),
-    folders: new Map(),
-    plainRights: '',
+    directories: new Map(),
+    defaultPermissions: '',
     unread: [],
     leftOut: new Map(),
     links: new Map(),
@@ -58,76 +58,76 @@ export class Inventory {
   /** Files of a list that are not put into this directory, with the reason. */
   readonly #refused = new Map<string, string>();
   /** The lists that were used last, by hash. */
-  readonly #lists = new Map<string, FileList>();
+  readonly #manifests = new Map<string, Manifest>();
 
-  constructor(folder: Folder, clock: Clock) {
-    this.#folder = folder;
+  constructor(directory: SyncedDirectory, clock: Clock) {
+    this.#directory = directory;
     this.#clock = clock;
   }
 
   /** Null if this server does not have the list. */
-  async list(hash: string | null): Promise<FileList | null> {
-    if (hash === null) return NOTHING;
-    const known = this.#lists.get(hash);
+  async list(hash: string | null): Promise<Manifest | null> {
+    if (hash === null) return EMPTY_MANIFEST;
+    const known = this.#manifests.get(hash);
     if (known !== undefined) return known;
-    const bytes = await this.#folder.list(hash);
-    return bytes === null ? null : this.#remember(hash, await this.#parsed(bytes));
+    const bytes = await this.#directory.readManifest(hash);
+    return bytes === null ? null : this.#remember(hash, await this.#parse(bytes));
   }
 
   /** Stores the list durably, and returns its hash. */
-  async keep(list: FileList): Promise<string> {
-    const hash = await this.#folder.keepList(textOf(list));
+  async storeManifest(list: Manifest): Promise<string> {
+    const hash = await this.#directory.storeManifest(textOf(list));
     this.#remember(hash, list);
     return hash;
   }
 
   /** Stores a list that comes from the other server. Rejects if it does not match its hash. */
-  async take(hash: string, bytes: Bytes): Promise<FileList> {
-    const found = await this.#folder.keepList(bytes);
+  async receiveManifest(hash: string, bytes: Bytes): Promise<Manifest> {
+    const found = await this.#directory.storeManifest(bytes);
     const list = found === hash ? await this.list(hash) : null;
     if (list === null) throw new Error('the list was corrupted in transit');
     return list;
   }
 
   /** Returns the differences between the directory and the list, as far as they are known without reading files. */
-  async differences(list: FileList): Promise<readonly Difference[]> {
+  async differences(list: Manifest): Promise<readonly Difference[]> {
     const began = this.#clock.now();
-    const found = await this.#folder.look(this.#isAnew);
-    const sight =
+    const found = await this.#directory.scan(this.#needsFullScan);
+    const scan =
       this.#refused.size === 0 ? found : { ...found, leftOut: new Map([...found.leftOut, ...this.#refused]) };
-    this.#isAnew = false;
-    this.lookMs = this.#clock.now() - began;
-    this.#sight = sight;
-    if (this.#hashes.size > 2 * sight.files.size + FORGOTTEN_MIN)
-      await unhurried(this.#forgetGone(), this.#clock);
-    return unhurried(
-      differences(list, sight, (print) => this.#hashes.get(print)),
+    this.#needsFullScan = false;
+    this.scanMs = this.#clock.now() - began;
+    this.#scan = scan;
+    if (this.#hashes.size > 2 * scan.files.size + FORGOTTEN_MIN)
+      await timeSliced(this.#forgetGone(), this.#clock);
+    return timeSliced(
+      differences(list, scan, (fingerprint) => this.#hashes.get(fingerprint)),
       this.#clock,
     );
   }
 
-  *#forgetGone(): Steps<void> {
+  *#forgetGone(): ChunkedWork<void> {
     const hashes = new Map<string, string>();
-    for (const { print } of this.#sight.files.values()) {
+    for (const { print: fingerprint } of this.#scan.files.values()) {
       yield;
-      const hash = this.#hashes.get(print);
-      if (hash !== undefined) hashes.set(print, hash);
+      const hash = this.#hashes.get(fingerprint);
+      if (hash !== undefined) hashes.set(fingerprint, hash);
     }
     this.#hashes = hashes;
   }
 
   /** Files that can't be copied, with the reason. */
   get leftOut(): ReadonlyMap<string, string> {
-    return this.#sight.leftOut;
+    return this.#scan.leftOut;
   }
 
   /** The directory's files, as the last scan found them. */
-  get files(): Sight['files'] {
-    return this.#sight.files;
+  get files(): ScanResult['files'] {
+    return this.#scan.files;
   }
 
-  get links(): Sight['links'] {
-    return this.#sight.links;
+  get links(): ScanResult['links'] {
+    return this.#scan.links;
   }
 
   /** Marks a file of the list as not expected here. */
@@ -135,35 +135,35 @@ export class Inventory {
     this.#refused.set(path, why);
   }
 
-  /** Like `places`, but scans the directory again and reads every file that has not been read yet. */
+  /** Like `locate`, but scans the directory again and reads every file that has not been read yet. */
   async find(hashes: ReadonlySet<string>): Promise<ReadonlyMap<string, string>> {
-    const known = await this.places(hashes);
+    const known = await this.locate(hashes);
     if (known.size === hashes.size) return known;
-    await this.read(await this.differences(NOTHING), () => undefined);
-    return this.places(hashes);
+    await this.read(await this.differences(EMPTY_MANIFEST), () => undefined);
+    return this.locate(hashes);
   }
 
   /** Finds files with these contents, by hash, as the last scan found them. */
-  places(hashes: ReadonlySet<string>): Promise<ReadonlyMap<string, string>> {
-    return unhurried(this.#placesOf(hashes), this.#clock);
+  locate(hashes: ReadonlySet<string>): Promise<ReadonlyMap<string, string>> {
+    return timeSliced(this.#pathsOf(hashes), this.#clock);
   }
 
-  *#placesOf(hashes: ReadonlySet<string>): Steps<ReadonlyMap<string, string>> {
+  *#pathsOf(hashes: ReadonlySet<string>): ChunkedWork<ReadonlyMap<string, string>> {
     const found = new Map<string, string>();
-    for (const [path, { print }] of this.#sight.files) {
+    for (const [path, { print: fingerprint }] of this.#scan.files) {
       yield;
-      const hash = this.#hashes.get(print);
+      const hash = this.#hashes.get(fingerprint);
       if (hash !== undefined && hashes.has(hash)) found.set(hash, path);
     }
     return found;
   }
 
   /** Reads all files whose hash is unknown. Leaves out files that are the same after all, or that change meanwhile. */
-  async read(changes: readonly Difference[], goOn: () => void): Promise<Difference[]> {
-    const isKnown = ({ seen, hash }: Difference): boolean => seen === null || hash !== null;
+  async read(changes: readonly Difference[], throwIfEnded: () => void): Promise<Difference[]> {
+    const isKnown = ({ stat, hash }: Difference): boolean => stat === null || hash !== null;
     const found = changes.filter(isKnown);
     for (const some of groupsOf(changes.filter((change) => !isKnown(change)))) {
-      goOn();
+      throwIfEnded();
       for (const change of await Promise.all(some.map((one) => this.#read(one))))
         if (change !== null) found.push(change);
     }
@@ -172,55 +172,55 @@ export class Inventory {
 
   /** Null if the file is the same after all, or has changed. */
   async #read(change: Difference): Promise<Difference | null> {
-    const { path, seen } = change;
-    const isTooLarge = seen !== null && seen.size > FILE_BYTES_MAX;
-    const hash = seen === null ? null : isTooLarge ? UNREAD : await this.#folder.digest(path, seen);
-    if (seen === null || hash === null) return null;
-    this.#hashes.set(seen.print, hash);
-    return isSame({ ...change, hash }) ? null : { ...change, hash };
+    const { path, stat } = change;
+    const isTooLarge = stat !== null && stat.size > FILE_BYTES_MAX;
+    const hash = stat === null ? null : isTooLarge ? UNREAD : await this.#directory.digest(path, stat);
+    if (stat === null || hash === null) return null;
+    this.#hashes.set(stat.print, hash);
+    return matchesEntry({ ...change, hash }) ? null : { ...change, hash };
   }
 
   /** Makes the next scan read every directory, even if the system has reported no change. */
-  lookAnew(): void {
-    this.#isAnew = true;
+  requestFullScan(): void {
+    this.#needsFullScan = true;
   }
 
   /** Records the hash of a file that was just put in place, so that it need not be read. */
-  learn(print: string, hash: string): void {
-    this.#hashes.set(print, hash);
+  recordHash(fingerprint: string, hash: string): void {
+    this.#hashes.set(fingerprint, hash);
   }
 
   /** Makes the next scan read everything again. */
   forget(): void {
     this.#hashes.clear();
-    this.lookAnew();
+    this.requestFullScan();
   }
 
-  async #parsed(bytes: Bytes): Promise<FileList> {
-    const rows = new Map<string, Row>();
+  async #parse(bytes: Bytes): Promise<Manifest> {
+    const rows = new Map<string, ManifestEntry>();
     let rest: Uint8Array = Buffer.alloc(0);
-    const take = function* (text: string): Steps<void> {
+    const parseLines = function* (text: string): ChunkedWork<void> {
       for (const line of text.split('\n')) {
         yield;
         if (line === '') continue;
-        for (const row of rowsFrom(line)) rows.set(row.path, row);
+        for (const row of parseManifestLine(line)) rows.set(row.path, row);
       }
     };
     for await (const piece of bytes) {
       const all = Buffer.concat([rest, piece]);
       const end = all.lastIndexOf(10) + 1;
-      await unhurried(take(all.toString('utf8', 0, end)), this.#clock);
+      await timeSliced(parseLines(all.toString('utf8', 0, end)), this.#clock);
       rest = all.subarray(end);
     }
-    await unhurried(take(Buffer.from(rest).toString('utf8')), this.#clock);
+    await timeSliced(parseLines(Buffer.from(rest).toString('utf8')), this.#clock);
     return rows;
   }
 
-  #remember(hash: string, list: FileList): FileList {
-    this.#lists.delete(hash);
-    this.#lists.set(hash, list);
-    const [oldest] = this.#lists.keys();
-    if (this.#lists.size > 3 && oldest !== undefined) this.#lists.delete(oldest);
+  #remember(hash: string, list: Manifest): Manifest {
+    this.#manifests.delete(hash);
+    this.#manifests.set(hash, list);
+    const [oldest] = this.#manifests.keys();
+    if (this.#manifests.size > 3 && oldest !== undefined) this.#manifests.delete(oldest);
     return list;
   }
 }
@@ -230,7 +230,7 @@ function* groupsOf(changes: readonly Difference[]): Generator<readonly Differenc
   let [some, bytes] = [[] as Difference[], 0];
   for (const change of changes) {
     some.push(change);
-    bytes += change.seen?.size ?? 0;
+    bytes += change.stat?.size ?? 0;
     if (some.length < READ_AT_ONCE && bytes < READ_BYTES) continue;
     yield some;
     [some, bytes] = [[], 0];
@@ -238,18 +238,18 @@ function* groupsOf(changes: readonly Difference[]): Generator<readonly Differenc
   if (some.length > 0) yield some;
 }
 
-async function* textOf(list: FileList): Bytes {
+async function* textOf(list: Manifest): Bytes {
   let lines: string[] = [];
   let before = '';
-  const told = new Set<string>();
+  const written = new Set<string>();
   for (const row of list.values()) {
-    if (isFolder(row.path)) continue;
-    const folder = row.path.slice(0, row.path.lastIndexOf('/') + 1);
-    const rights = told.has(folder)
+    if (isDirectoryPath(row.path)) continue;
+    const directory = row.path.slice(0, row.path.lastIndexOf('/') + 1);
+    const permissions = written.has(directory)
       ? []
-      : Array.from(foldersOf(row.path), (above) => list.get(above)?.rights ?? '');
-    told.add(folder);
-    lines.push(rowLine(row, rights));
+      : Array.from(parentDirectoriesOf(row.path), (above) => list.get(above)?.rights ?? '');
+    written.add(directory);
+    lines.push(manifestLine(row, permissions));
     if (lines.length < LINES) continue;
     yield Buffer.from(before + lines.join('\n'));
     [lines, before] = [[], '\n'];

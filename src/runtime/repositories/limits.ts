@@ -1,6 +1,6 @@
 /** Limits for the contents of a repository. */
 import { bytesText } from '../../base/index.ts';
-import { isFolder } from '../../core/repositories/index.ts';
+import { isDirectoryPath } from '../../core/repositories/index.ts';
 
 const FILES_MAX = 100_000;
 const GIB = 1024 ** 3;
@@ -11,10 +11,10 @@ export const FILE_BYTES_MAX = 2 * GIB;
  * Throws if there is too much, with a remedy. `files`: by path, from a list or from a scan, so that this is
  * known before the files are read.
  */
-export function refuseTooMuch(files: ReadonlyMap<string, Readonly<{ size: number }>>): void {
+export function enforceRepositoryLimits(files: ReadonlyMap<string, Readonly<{ size: number }>>): void {
   let [count, bytes, largest] = [0, 0, { path: '', size: 0 }];
   for (const [path, { size }] of files) {
-    if (!isFolder(path)) count += 1;
+    if (!isDirectoryPath(path)) count += 1;
     bytes += size;
     if (size > largest.size) largest = { path, size };
   }

@@ -2,14 +2,14 @@
  * Records what blocks the synchronisation of a repository on this server. Each reason is reported once, however
  * often the repository retries.
  */
-export class Standstill {
-  readonly #begun: (why: string) => void;
-  readonly #over: () => void;
+export class SyncBlocker {
+  readonly #onBlocked: (why: string) => void;
+  readonly #onCleared: () => void;
   #why: string | null = null;
 
-  constructor(begun: (why: string) => void, over: () => void) {
-    this.#begun = begun;
-    this.#over = over;
+  constructor(onBlocked: (why: string) => void, onCleared: () => void) {
+    this.#onBlocked = onBlocked;
+    this.#onCleared = onCleared;
   }
 
   /** Null while the repository is working. */
@@ -17,16 +17,16 @@ export class Standstill {
     return this.#why;
   }
 
-  begin(why: string): void {
-    const isNews = this.#why === null || kindOf(this.#why) !== kindOf(why);
+  block(why: string): void {
+    const hasChanged = this.#why === null || kindOf(this.#why) !== kindOf(why);
     this.#why = why;
-    if (isNews) this.#begun(why);
+    if (hasChanged) this.#onBlocked(why);
   }
 
-  end(): void {
+  clear(): void {
     if (this.#why === null) return;
     this.#why = null;
-    this.#over();
+    this.#onCleared();
   }
 }
 

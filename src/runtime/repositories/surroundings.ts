@@ -1,23 +1,23 @@
 /** The context of a repository: its directory, the other server, and the metadata that both servers keep. */
 import type { Clock, Log } from '../../base/index.ts';
-import type { Happening } from '../../core/events/index.ts';
-import type { Difference, FileList, Generation } from '../../core/repositories/index.ts';
+import type { EventPayload } from '../../core/events/index.ts';
+import type { Difference, Manifest, Generation } from '../../core/repositories/index.ts';
 import type { RepositorySettings, SynchronisationOptions } from '../../core/repositories/options.ts';
-import type { Folder, PeerQuestions } from '../../ports/index.ts';
+import type { SyncedDirectory, PeerRpc } from '../../ports/index.ts';
 import type { Installer } from './installer.ts';
 import type { Inventory } from './inventory.ts';
-import type { Turn } from './turn.ts';
+import type { RoleTask } from './turn.ts';
 
-export type Surroundings = Readonly<{
+export type RepositoryContext = Readonly<{
   name: string;
   /** Names of this server and the other one. */
   me: string;
   other: string;
   settings: RepositorySettings;
   times: SynchronisationOptions;
-  folder: Folder;
-  questions: Pick<PeerQuestions, 'ask' | 'fetch'>;
-  note: Readonly<{
+  directory: SyncedDirectory;
+  rpc: Pick<PeerRpc, 'request' | 'fetch'>;
+  generationStore: Readonly<{
     read: () => Generation | null;
     /** `done` is called when both servers have the note, and never if this server stops being active first. */
     write: (generation: Generation, done: () => void) => void;
@@ -25,11 +25,11 @@ export type Surroundings = Readonly<{
   clock: Clock;
   log: Log;
   newId: () => string;
-  tell: (happening: Happening) => void;
+  emit: (event: EventPayload) => void;
 }>;
 
 /** What the active server offers the other one: the present state of its directory, or the next one. */
-export type Offer = Readonly<{
+export type SyncOffer = Readonly<{
   repository: string;
   sync: string;
   hash: string;
@@ -58,7 +58,7 @@ export type Offer = Readonly<{
  * stopped there, for the reason in `why`. `other`: there is no copy yet, and the directory has files of its
  * own; `why` names those that differ.
  */
-export type OfferAnswer = Readonly<{
+export type OfferResponse = Readonly<{
   state: 'held' | 'coming' | 'gone' | 'shared' | 'stopped' | 'other';
   files: number;
   bytes: number;
@@ -67,7 +67,7 @@ export type OfferAnswer = Readonly<{
   list?: string;
 }>;
 
-export const SUBJECTS = {
+export const REPOSITORY_SUBJECTS = {
   offer: 'repository-offer',
   list: 'repository-list',
   files: 'repository-files',
@@ -78,10 +78,10 @@ export const SUBJECTS = {
 } as const;
 
 /** Changes that somebody had made on the standby, as a text for people. */
-export type ChangedThere = Readonly<{ repository: string; files: string }>;
+export type StandbyChanges = Readonly<{ repository: string; files: string }>;
 
 /** True while an operator's order to make everything the same is being carried out. */
-export type WholeWish = { isOpen: boolean };
+export type FullSyncRequest = { isOpen: boolean };
 
 /** What this server knows before there is a copy. */
 export type FirstCopy = {
@@ -115,24 +115,24 @@ export type RepositoryView = Readonly<{
 }>;
 
 /** Updates the view with everything that has changed. */
-export type Show = (
-  news: Readonly<{
+export type ViewUpdater = (
+  update: Readonly<{
     state?: RepositoryView['state'];
     text?: string;
     generation?: number;
-    list?: FileList;
+    list?: Manifest;
     different?: readonly Difference[];
     checkedAt?: number;
   }>,
 ) => void;
 
 /** What a publisher or a follower works with. */
-export type PassParts = Surroundings &
+export type PassDeps = RepositoryContext &
   Readonly<{
     inventory: Inventory;
     installer: Installer;
-    turn: Turn;
-    show: Show;
-    whole: WholeWish;
+    task: RoleTask;
+    updateView: ViewUpdater;
+    fullSync: FullSyncRequest;
     first: FirstCopy;
   }>;

@@ -1,22 +1,22 @@
 /** How a feature with queues of its own, such as forwards, plugs into a server. */
 import type { Log } from '../../base/index.ts';
 import type { Broker, DeclaredQueue } from '../../core/broker/index.ts';
-import type { Companion, Surroundings } from '../connections/index.ts';
-import type { SharedNotes } from '../notes/index.ts';
-import type { Declarations, DropTotals } from '../queues/index.ts';
+import type { BrokerPlugin, ConnectionContext } from '../connections/index.ts';
+import type { ReplicatedMetadata } from '../notes/index.ts';
+import type { QueueDeclarer, DropTotals } from '../queues/index.ts';
 import type { Replication } from '../replication/index.ts';
 
 export type PluginHost = Readonly<{
   broker: Broker;
   replication: Replication;
-  notes: SharedNotes;
-  declarations: Pick<Declarations, 'whyNot'>;
+  metadata: ReplicatedMetadata;
+  declarations: Pick<QueueDeclarer, 'whyNot'>;
   drops: Pick<DropTotals, 'of' | 'sinceActive' | 'forget'>;
   pairLabel: () => string;
   log: Log;
 }>;
 
-export interface AttachedPlugin extends Companion {
+export interface AttachedPlugin extends BrokerPlugin {
   /** All queues are declared. Called each time this server has become active. */
   declared(): void;
 }
@@ -25,5 +25,5 @@ export interface ServerPlugin {
   /** The queues to declare while this server is active. A queue of the profile replaces one with the same name. */
   readonly queues: readonly DeclaredQueue[];
   /** Called once, while the server opens. */
-  attach(around: Surroundings, host: PluginHost): AttachedPlugin;
+  attach(context: ConnectionContext, host: PluginHost): AttachedPlugin;
 }

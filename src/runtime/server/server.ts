@@ -3,7 +3,7 @@
  * and the pair's driver. `server/` passes real ports, and the simulator its own. So the simulator runs the
  * same wiring as the shipped program.
  */
-import { present, type Clock, type Log, type Random } from '../../base/index.ts';
+import { required, type Clock, type Log, type Random } from '../../base/index.ts';
 import { Broker, type DeclaredQueue, type PagingSizes } from '../../core/broker/index.ts';
 import { covers, QUEUE_FORMATS, type PairFact, type ServerName, type Stamp } from '../../core/pair/index.ts';
 import type {
@@ -15,18 +15,18 @@ import type {
   Listener,
   StoreRoot,
 } from '../../ports/index.ts';
-import type { AccessGate } from '../access/index.ts';
+import type { AccessController } from '../access/index.ts';
 import {
   Connections,
-  speakMqtt,
+  mqttProtocol,
   type MqttOptions,
-  type MqttParts,
-  type Surroundings,
+  type MqttProtocolDeps,
+  type ConnectionContext,
 } from '../connections/index.ts';
-import { SharedNotes } from '../notes/index.ts';
-import { PairDriver, type DriverParts } from '../pair/index.ts';
-import { Declarations, DropTotals, queueRefusals, sweepOfQueues } from '../queues/index.ts';
-import { Replication, type ReplicationParts, type RoomBounds } from '../replication/index.ts';
+import { ReplicatedMetadata } from '../notes/index.ts';
+import { PairDriver, type DriverDeps } from '../pair/index.ts';
+import { QueueDeclarer, DropTotals, queueRefusals, createExpirySweep } from '../queues/index.ts';
+import { Replication, type ReplicationDeps, type DiskReserve } from '../replication/index.ts';
 import { pairLabel } from './pair-label.ts';
 import type { AttachedPlugin, PluginHost, ServerPlugin } from './plugin.ts';
 
@@ -47,11 +47,11 @@ export type ServerPorts = Readonly<{
 export type ServerSettings = Readonly<{
   mqtt: MqttOptions;
   /** Decides who may connect, by the users and rules of this broker. */
-  access: (broker: Broker) => AccessGate;
-  clients: Omit<MqttParts, 'options' | 'pair' | 'queueRefusal'>;
+  access: (broker: Broker) => AccessController;
+  clients: Omit<MqttProtocolDeps, 'options' | 'pair' | 'queueRefusal'>;
   paging: PagingSizes;
-  checkpoint: ReplicationParts['times']['checkpoint'];
-  room: RoomBounds;
+  checkpoint: ReplicationDeps['times']['checkpoint'];
+  diskReserve: DiskReserve;
   /** The queues to declare while this server is active, besides those of plugins. */
   queues: readonly DeclaredQueue[];
   plugins: readonly ServerPlugin[];
@@ -59,7 +59,7 @@ export type ServerSettings = Readonly<{
   pair: string;
 }> &
   Pick<
-    DriverParts,
+    DriverDeps,
     | 'me'
     | 'incarnation'
     | 'timing'
@@ -73,15 +73,15 @@ export type ServerSettings = Readonly<{
   >;
 
 /** These are only called after the server was opened. */
-export type ServerEvents = Omit<DriverParts['events'], 'fatal'> &
+export type ServerEvents = Omit<DriverDeps['events'], 'fatal'> &
   Readonly<{
     /** This server is active and has committed an entry. */
     committed?: (stamp: Stamp) => void;
     /**
-     * The process can't continue, and its store must stay as it is. Called once. `over`: the lock was
+     * The process can't continue, and its store must stay as it is. Called once. `released`: the lock was
      * released, or the keeper is not responding.
      */
-    failed: (why: string, over: Promise<void>) => void;
+    failed: (why: string, released: Promise<void>) => void;
   }>;
 
 const queuesToDeclare = ({ queues, plugins }: ServerSettings): DeclaredQueue[] => [
@@ -91,26 +91,26 @@ const queuesToDeclare = ({ queues, plugins }: ServerSettings): DeclaredQueue[] =
     .filter(({ name }) => !queues.some((own) => own.name === name)),
 ];
 
-export class Server {
+export class ServerCore {
   readonly me: ServerName;
   readonly broker: Broker;
   readonly replication: Replication;
   readonly connections: Connections;
-  readonly notes: SharedNotes;
-  readonly declarations: Declarations;
+  readonly metadata: ReplicatedMetadata;
+  readonly declarations: QueueDeclarer;
   readonly drops: PluginHost['drops'];
   readonly pair: PairDriver;
   #hasFailed = false;
 
   /** Opens the store. `pair.start()` then looks for the other server. */
-  static async open(settings: ServerSettings, ports: ServerPorts, events: ServerEvents): Promise<Server> {
-    const { timing, mqtt, paging, checkpoint, room, formats } = settings;
+  static async open(settings: ServerSettings, ports: ServerPorts, events: ServerEvents): Promise<ServerCore> {
+    const { timing, mqtt, paging, checkpoint, diskReserve, formats } = settings;
     const { clock, log, root } = ports;
     // The store opens before the parts that it reports to exist.
-    const late: { server: Server | null } = { server: null };
-    const tell = (fact: PairFact): void => late.server?.pair.tell(fact);
+    const late: { server: ServerCore | null } = { server: null };
+    const emit = (fact: PairFact): void => late.server?.pair.emit(fact);
     const arbiter = ports.arbiter({
-      lockLost: (why) => tell({ type: 'lockLost', why }),
+      lockLost: (why) => emit({ type: 'lockLost', why }),
       lockMoved: () => late.server?.pair.arbitration.lockMoved(),
     });
     const broker = new Broker(paging, mqtt.localQueuesSizeMax);
@@ -125,9 +125,9 @@ export class Server {
       appended: ports.appended,
       times: { ackTimeoutMs: timing.ackTimeout, diskTimeoutMs: timing.diskTimeout, checkpoint },
       hooks: {
-        tell,
+        emit,
         send: (frame) => late.server?.pair.send(frame),
-        seeShare: () => late.server?.pair.arbitration.see() ?? Promise.resolve({ kind: 'unreachable' }),
+        readShareView: () => late.server?.pair.arbitration.refreshShareView() ?? Promise.resolve({ kind: 'unreachable' }),
         peer: () => late.server?.pair.peerRelease ?? null,
         committed: (stamp) => {
           if (late.server !== null) events.committed?.(stamp);
@@ -135,14 +135,14 @@ export class Server {
         },
         applied: () => late.server?.connections.applied(),
       },
-      room: {
-        bounds: room,
+      lowDisk: {
+        bounds: diskReserve,
         beatMs: Math.min(timing.pingInterval, timing.ackTimeout / 4),
-        noted: (sight) => late.server?.pair.looks.note('room', sight),
+        onResult: (result) => late.server?.pair.health.record('room', result),
         isPeerShort: () => late.server?.pair.peerLacks?.some(({ need }) => need === 'room') ?? false,
       },
     });
-    late.server = new Server(settings, ports, events, { arbiter, broker, replication });
+    late.server = new ServerCore(settings, ports, events, { arbiter, broker, replication });
     return late.server;
   }
 
@@ -162,30 +162,30 @@ export class Server {
     this.broker = broker;
     this.replication = replication;
     const now = (): number => this.connections.now();
-    this.notes = new SharedNotes({ broker, proposals: replication.pipeline, clock, now });
-    this.declarations = new Declarations({
+    this.metadata = new ReplicatedMetadata({ broker, proposals: replication.pipeline, clock, now });
+    this.declarations = new QueueDeclarer({
       queues: queuesToDeclare(settings),
       broker,
       clock,
       log,
       whyNotRaise: () => replication.formats.whyNotRaise(QUEUE_FORMATS, true),
       raise: () => replication.formats.raise(QUEUE_FORMATS, true),
-      released: () => this.connections.released(),
+      onReleased: () => this.connections.checkBackpressure(),
       propose: (op, done) => replication.pipeline.propose(op, done),
-      declared: () => attached.forEach((plugin) => plugin.declared()),
+      onDeclared: () => attached.forEach((plugin) => plugin.declared()),
     });
     const pair = (): string => pairLabel(settings.pair, replication.replica.store.identity.pairId ?? '');
     const queueRefusal = queueRefusals(broker, settings.queues);
     // The connections create these, because they work only while they are open.
     const late: { drops?: DropTotals } = {};
     const attached: AttachedPlugin[] = [];
-    const attach = (plugin: ServerPlugin) => (around: Surroundings) => {
-      const { notes, declarations } = this;
-      const drops = present(late.drops, 'the totals of dropped messages');
-      const one = plugin.attach(around, {
+    const attach = (plugin: ServerPlugin) => (context: ConnectionContext) => {
+      const { metadata, declarations } = this;
+      const drops = required(late.drops, 'the totals of dropped messages');
+      const one = plugin.attach(context, {
         broker,
         replication,
-        notes,
+        metadata,
         declarations,
         drops,
         pairLabel: pair,
@@ -203,28 +203,28 @@ export class Server {
       random,
       log,
       options: settings.mqtt,
-      protocols: { mqtt: speakMqtt({ options: settings.mqtt, pair, queueRefusal, ...settings.clients }) },
-      companions: [
+      protocols: { mqtt: mqttProtocol({ options: settings.mqtt, pair, queueRefusal, ...settings.clients }) },
+      plugins: [
         () => this.declarations,
-        sweepOfQueues,
-        (around) => (late.drops = new DropTotals({ ...around, notes: this.notes })),
+        createExpirySweep,
+        (context) => (late.drops = new DropTotals({ ...context, metadata: this.metadata })),
         ...settings.plugins.map(attach),
       ],
     });
-    this.drops = present(late.drops, 'the totals of dropped messages');
+    this.drops = required(late.drops, 'the totals of dropped messages');
     this.pair = new PairDriver({
       ...{ me, incarnation, timing, program, formats, answers, addresses, mayFoundAlone, step },
       ...{ arbiter, gateway, channel, clientNetwork, clock, random, log, replication },
       site: settings.site,
       clients: this.connections,
-      events: { ...events, fatal: (why) => this.#fails(why, settings, ports, events) },
+      events: { ...events, fatal: (why) => this.#fail(why, settings, ports, events) },
     });
   }
 
-  #fails(why: string, { timing }: ServerSettings, { clock }: ServerPorts, { failed }: ServerEvents): void {
+  #fail(why: string, { timing }: ServerSettings, { clock }: ServerPorts, { failed }: ServerEvents): void {
     if (this.#hasFailed) return;
     this.#hasFailed = true;
-    const patience = new Promise<void>((settle) => clock.after(timing.keeperTimeout * 2, settle));
-    failed(why, Promise.race([this.pair.abandon(why), patience]));
+    const timeout = new Promise<void>((settle) => clock.after(timing.keeperTimeout * 2, settle));
+    failed(why, Promise.race([this.pair.abandon(why), timeout]));
   }
 }

@@ -5,13 +5,13 @@
 import { errorText, type Cancel, type Clock } from '../../base/index.ts';
 import type { Inbox, TakenFile } from '../../ports/index.ts';
 
-const LOOK_MS = 500;
+const POLL_MS = 500;
 /** After this many failures, a file is set aside. */
-const TRIES_MAX = 3;
-const AGAIN_MS = 5_000;
+const ATTEMPTS_MAX = 3;
+const RETRY_MS = 5_000;
 
 /** Why a file could not be processed. */
-export type Outcome = Readonly<{
+export type FileFailure = Readonly<{
   why: string;
   /**
    * `perhaps all`: the same may happen to every file, so the others wait until this one is retried. `this
@@ -21,11 +21,11 @@ export type Outcome = Readonly<{
   concerns: 'perhaps all' | 'this one' | 'never' | 'not finished';
 }>;
 
-export type FolderMonitorParts = Readonly<{
+export type InboxServiceDeps = Readonly<{
   inbox: Inbox;
   clock: Clock;
   /** Processes a file. Null if that succeeded, otherwise the reason. */
-  handle: (file: TakenFile) => Promise<Outcome | null>;
+  handle: (file: TakenFile) => Promise<FileFailure | null>;
   /** Reports a problem to operators. */
   failed: (text: string) => void;
 }>;
@@ -33,27 +33,27 @@ export type FolderMonitorParts = Readonly<{
 /** Each start creates a new object, even if the token is the same. */
 type Run = Readonly<{ token: number }>;
 
-export class FolderMonitor {
-  readonly #parts: FolderMonitorParts;
+export class InboxService {
+  readonly #deps: InboxServiceDeps;
   /** Null while the service is stopped. */
   #run: Run | null = null;
   #next: Cancel | null = null;
   #work: Promise<void> = Promise.resolve();
-  readonly #tries = new Map<string, number>();
+  readonly #attempts = new Map<string, number>();
   /** The time of the next retry, for each file whose failure doesn't hold up the others. */
-  readonly #resting = new Map<string, number>();
+  readonly #retryAt = new Map<string, number>();
   /** A file that was processed but could not be moved yet. It must not be processed again. */
   #unsettled: Readonly<{ file: TakenFile; where: 'done' | 'failed' }> | null = null;
-  #said = '';
-  #saidOfPlaces = '';
+  #lastError = '';
+  #lastMoveError = '';
 
-  constructor(parts: FolderMonitorParts) {
-    this.#parts = parts;
+  constructor(deps: InboxServiceDeps) {
+    this.#deps = deps;
   }
 
   start(token: number): void {
     this.#run = { token };
-    this.#soon(0);
+    this.#schedulePoll(0);
   }
 
   /**
@@ -66,58 +66,58 @@ export class FolderMonitor {
     await this.#work;
   }
 
-  #soon(ms: number): void {
-    this.#next = this.#parts.clock.after(ms, () => void this.#go());
+  #schedulePoll(ms: number): void {
+    this.#next = this.#deps.clock.after(ms, () => void this.#poll());
   }
 
-  async #go(): Promise<void> {
+  async #poll(): Promise<void> {
     const run = this.#run;
     if (run === null) return;
-    let ms = LOOK_MS;
+    let ms = POLL_MS;
     try {
       if (this.#unsettled !== null) await this.#settle(this.#unsettled.file, this.#unsettled.where);
-      const file = await this.#parts.inbox.take(run.token, (name) => this.#isResting(name));
+      const file = await this.#deps.inbox.take(run.token, (name) => this.#isBackingOff(name));
       // The directory may have taken long to answer, for example on a file server that hung.
       if (this.#run !== run) return;
       if (file !== null) {
-        const handled = this.#handled(file, run);
-        this.#work = handled.then(
+        const processed = this.#process(file, run);
+        this.#work = processed.then(
           () => undefined,
           () => undefined,
         );
-        ms = await handled;
+        ms = await processed;
       }
-      this.#said = '';
+      this.#lastError = '';
     } catch (failure) {
       const why = errorText(failure);
-      if (why !== this.#said) this.#parts.failed(why);
-      this.#said = why;
-      ms = AGAIN_MS;
+      if (why !== this.#lastError) this.#deps.failed(why);
+      this.#lastError = why;
+      ms = RETRY_MS;
     }
     // The service may have been stopped in the meantime.
-    if (this.#run === run) this.#soon(ms);
+    if (this.#run === run) this.#schedulePoll(ms);
   }
 
   /** Processes a file, and returns the pause until the next one. */
-  async #handled(file: TakenFile, run: Run): Promise<number> {
-    const { handle, failed, clock } = this.#parts;
+  async #process(file: TakenFile, run: Run): Promise<number> {
+    const { handle, failed, clock } = this.#deps;
     const { name } = file;
     const outcome = await handle(file);
     if (outcome === null) {
-      this.#tries.delete(name);
+      this.#attempts.delete(name);
       await this.#settle(file, 'done');
       return 0;
     }
     const { why, concerns } = outcome;
     if (this.#run !== run || concerns === 'not finished') return 0;
-    const tries = (this.#tries.get(name) ?? 0) + 1;
-    this.#tries.set(name, tries);
-    if (tries < TRIES_MAX && concerns === 'perhaps all') return AGAIN_MS;
-    if (tries < TRIES_MAX && concerns === 'this one') {
-      this.#resting.set(name, clock.now() + AGAIN_MS);
+    const attempts = (this.#attempts.get(name) ?? 0) + 1;
+    this.#attempts.set(name, attempts);
+    if (attempts < ATTEMPTS_MAX && concerns === 'perhaps all') return RETRY_MS;
+    if (attempts < ATTEMPTS_MAX && concerns === 'this one') {
+      this.#retryAt.set(name, clock.now() + RETRY_MS);
       return 0;
     }
-    this.#tries.delete(name);
+    this.#attempts.delete(name);
     await this.#settle(file, 'failed');
     failed(`${name} was moved to the directory \`failed\`: ${why}`);
     return 0;
@@ -125,18 +125,18 @@ export class FolderMonitor {
 
   async #settle(file: TakenFile, where: 'done' | 'failed'): Promise<void> {
     this.#unsettled = { file, where };
-    const why = await this.#parts.inbox.settle(file, where);
+    const why = await this.#deps.inbox.settle(file, where);
     this.#unsettled = null;
     // Reported once, not for each file.
-    if (why !== null && this.#saidOfPlaces === '') this.#parts.failed(why);
-    this.#saidOfPlaces = why ?? '';
+    if (why !== null && this.#lastMoveError === '') this.#deps.failed(why);
+    this.#lastMoveError = why ?? '';
   }
 
-  #isResting(name: string): boolean {
-    const until = this.#resting.get(name);
+  #isBackingOff(name: string): boolean {
+    const until = this.#retryAt.get(name);
     if (until === undefined) return false;
-    if (this.#parts.clock.now() < until) return true;
-    this.#resting.delete(name);
+    if (this.#deps.clock.now() < until) return true;
+    this.#retryAt.delete(name);
     return false;
   }
 }

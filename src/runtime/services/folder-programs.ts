@@ -3,28 +3,28 @@
  * to the warden. The files are passed to one of the warden's programs, or published.
  */
 import { errorText, type Clock, type Log } from '../../base/index.ts';
-import type { Ended, ServiceOptions, Services } from '../../core/services/index.ts';
-import type { Inbox, Program, ProgramEvents, Programs, TakenFile } from '../../ports/index.ts';
-import { serviceFaults } from './faults.ts';
-import { FolderMonitor, type Outcome } from './folder-monitor.ts';
+import type { ProcessExit, ServiceOptions, ServiceDefinitions } from '../../core/services/index.ts';
+import type { Inbox, ProgramSpec, ProgramEvents, Programs, TakenFile } from '../../ports/index.ts';
+import { serviceErrors } from './faults.ts';
+import { InboxService, type FileFailure } from './folder-monitor.ts';
 
-export type FolderProgramsParts = Readonly<{
+export type InboxProgramsDeps = Readonly<{
   programs: Programs;
-  services: Services;
+  services: ServiceDefinitions;
   clock: Clock;
   inboxOf: (options: ServiceOptions) => Inbox;
   /** How many bytes a message on this topic may have for clients to accept it. */
-  roomIn: (topic: string) => number;
+  payloadBytesMax: (topic: string) => number;
   /** Resolves when the message is committed, which may never happen. */
   publish: (topic: string, payload: Uint8Array) => Promise<void>;
   log: Log;
 }>;
 
 type Monitor = {
-  readonly monitor: FolderMonitor;
+  readonly monitor: InboxService;
   readonly options: ServiceOptions;
   /** The program as it was started; null while it is not running. */
-  program: Program | null;
+  program: ProgramSpec | null;
   /** Ends the wait for a program, or for a message to be committed. */
   settle: ((why: string | null) => void) | null;
   hasCommand: boolean;
@@ -32,34 +32,34 @@ type Monitor = {
 
 const STOPPED = 'it was stopped';
 
-export class FolderPrograms implements Programs {
-  readonly #parts: FolderProgramsParts;
+export class InboxPrograms implements Programs {
+  readonly #deps: InboxProgramsDeps;
   readonly #monitors: ReadonlyMap<string, Monitor>;
   #events: ProgramEvents | null = null;
 
-  constructor(parts: FolderProgramsParts) {
-    this.#parts = parts;
-    const folders = Object.entries(parts.services).filter(([, { folder }]) => folder !== '');
-    this.#monitors = new Map(folders.map(([name, options]) => [name, this.#monitor(name, options)]));
+  constructor(deps: InboxProgramsDeps) {
+    this.#deps = deps;
+    const inboxServices = Object.entries(deps.services).filter(([, { folder }]) => folder !== '');
+    this.#monitors = new Map(inboxServices.map(([name, options]) => [name, this.#monitor(name, options)]));
   }
 
   open(given: Parameters<Programs['open']>[0], events: ProgramEvents): void {
     this.#events = events;
-    this.#parts.programs.open(given, {
+    this.#deps.programs.open(given, {
       ...events,
-      begun: (name) => {
-        if (!this.#monitors.has(name)) events.begun(name);
+      started: (name) => {
+        if (!this.#monitors.has(name)) events.started(name);
       },
-      ended: (name, ending) => {
+      exited: (name, exit) => {
         const monitor = this.#monitors.get(name);
-        if (monitor === undefined) return events.ended(name, ending);
+        if (monitor === undefined) return events.exited(name, exit);
         monitor.hasCommand = false;
-        monitor.settle?.(ending.code === 0 ? null : ending.why);
+        monitor.settle?.(exit.code === 0 ? null : exit.why);
       },
       lost: (why) => {
         for (const [name, monitor] of this.#monitors) {
           monitor.hasCommand = false;
-          this.#stop(name, null);
+          this.#stopInbox(name, null);
         }
         events.lost(why);
       },
@@ -67,97 +67,97 @@ export class FolderPrograms implements Programs {
   }
 
   now(): number {
-    return this.#parts.programs.now();
+    return this.#deps.programs.now();
   }
 
-  allow(until: Readonly<Record<string, number>>): void {
-    this.#parts.programs.allow(until);
+  setLeases(until: Readonly<Record<string, number>>): void {
+    this.#deps.programs.setLeases(until);
     for (const [name] of this.#monitors)
       if ((until[name] ?? -Infinity) <= this.now())
-        this.#stop(name, { code: null, why: 'this server may no longer run it', by: 'lease' });
+        this.#stopInbox(name, { code: null, why: 'this server may no longer run it', by: 'lease' });
   }
 
-  hold(until: number): void {
-    this.#parts.programs.hold(until);
+  holdAddresses(until: number): void {
+    this.#deps.programs.holdAddresses(until);
   }
 
-  begin(program: Program): void {
+  start(program: ProgramSpec): void {
     const monitor = this.#monitors.get(program.name);
-    if (monitor === undefined) return this.#parts.programs.begin(program);
+    if (monitor === undefined) return this.#deps.programs.start(program);
     monitor.program = program;
     monitor.monitor.start(Number(program.variables['LOCKSTEP_TOKEN']));
-    this.#events?.begun(program.name);
+    this.#events?.started(program.name);
   }
 
-  end(name: string, patienceMs: number): void {
+  stop(name: string, timeoutMs: number): void {
     const monitor = this.#monitors.get(name);
-    if (monitor === undefined || monitor.hasCommand) this.#parts.programs.end(name, patienceMs);
-    this.#stop(name, { code: 0, why: STOPPED, by: 'order' });
+    if (monitor === undefined || monitor.hasCommand) this.#deps.programs.stop(name, timeoutMs);
+    this.#stopInbox(name, { code: 0, why: STOPPED, by: 'order' });
   }
 
-  check(program: Program, msMax: number): Promise<string | null> {
-    return this.#parts.programs.check(program, msMax);
+  healthCheck(program: ProgramSpec, msMax: number): Promise<string | null> {
+    return this.#deps.programs.healthCheck(program, msMax);
   }
 
   close(): Promise<void> {
-    for (const [name] of this.#monitors) this.#stop(name, null);
-    return this.#parts.programs.close();
+    for (const [name] of this.#monitors) this.#stopInbox(name, null);
+    return this.#deps.programs.close();
   }
 
-  /** `ending`: null if the end need not be reported. */
-  #stop(name: string, ending: Ended | null): void {
+  /** `exit`: null if the end need not be reported. */
+  #stopInbox(name: string, exit: ProcessExit | null): void {
     const monitor = this.#monitors.get(name);
     if (monitor === undefined || monitor.program === null) return;
     monitor.program = null;
     // A program that has a file may finish it. A message that is not committed yet is not waited for.
     if (!monitor.hasCommand) monitor.settle?.(STOPPED);
     void monitor.monitor.stop().then(() => {
-      if (ending !== null) this.#events?.ended(name, ending);
+      if (exit !== null) this.#events?.exited(name, exit);
     });
   }
 
   #monitor(name: string, options: ServiceOptions): Monitor {
-    const { clock, inboxOf, log } = this.#parts;
+    const { clock, inboxOf, log } = this.#deps;
     const inbox = inboxOf(options);
     const made: Monitor = {
       options,
       program: null,
       settle: null,
       hasCommand: false,
-      monitor: new FolderMonitor({
+      monitor: new InboxService({
         inbox,
         clock,
         handle: (file) => this.#handle(made, inbox, file),
         failed: (text) =>
-          log.say({
+          log.write({
             level: 'warn',
             code: 'LS_SERVICE_FOLDER',
-            text: serviceFaults.LS_SERVICE_FOLDER(name, text),
+            text: serviceErrors.LS_SERVICE_FOLDER(name, text),
           }),
       }),
     };
     return made;
   }
 
-  async #handle(monitor: Monitor, inbox: Inbox, file: TakenFile): Promise<Outcome | null> {
+  async #handle(monitor: Monitor, inbox: Inbox, file: TakenFile): Promise<FileFailure | null> {
     const { options, program } = monitor;
     if (program === null) return { why: STOPPED, concerns: 'perhaps all' };
     const outcome = new Promise<string | null>((settle) => (monitor.settle = settle));
     if (options.topic === '') {
       monitor.hasCommand = true;
-      this.#parts.programs.begin({
+      this.#deps.programs.start({
         ...program,
         command: [...options.command, file.path],
         variables: { ...program.variables, LOCKSTEP_FILE: file.name },
       });
     } else {
       const topic = `${options.topic.replace(/\/+$/, '')}/${levelOf(file.name)}`;
-      if (file.sizeBytes > this.#parts.roomIn(topic))
+      if (file.sizeBytes > this.#deps.payloadBytesMax(topic))
         return { why: 'it is larger than mqtt.packetSizeMax', concerns: 'never' };
       const bytes = await inbox.read(file).catch(errorText);
       if (bytes === null) return { why: 'it is still being written', concerns: 'not finished' };
       if (typeof bytes === 'string') return { why: `it can't be read: ${bytes}`, concerns: 'this one' };
-      void this.#parts.publish(topic, bytes).then(() => monitor.settle?.(null));
+      void this.#deps.publish(topic, bytes).then(() => monitor.settle?.(null));
     }
     const why = await outcome;
     monitor.settle = null;

@@ -3,13 +3,13 @@
  * log, as events and in its status. The warden sets them on the interfaces.
  */
 import type { Log } from '../../base/index.ts';
-import type { Happening } from '../../core/events/index.ts';
+import type { EventPayload } from '../../core/events/index.ts';
 import type { Addresses } from '../../core/services/index.ts';
-import type { HeldAddress, Programs } from '../../ports/index.ts';
-import { serviceFaults } from './faults.ts';
+import type { InterfaceAddress, Programs } from '../../ports/index.ts';
+import { serviceErrors } from './faults.ts';
 
 /** `is`: here, gone, foreign or failed. */
-export type AddressStanding = Readonly<{
+export type FloatingAddressStatus = Readonly<{
   name: string;
   address: string;
   interface: string;
@@ -24,12 +24,12 @@ type FloatingAddressesDeps = Readonly<{
   takesClients: () => boolean;
   programs: Programs;
   log: Log;
-  tell: (happening: Happening) => void;
+  emit: (event: EventPayload) => void;
 }>;
 
-export class HeldAddresses {
+export class FloatingAddresses {
   readonly #deps: FloatingAddressesDeps;
-  readonly #words = new Map<string, Pick<AddressStanding, 'is' | 'why'>>();
+  readonly #states = new Map<string, Pick<FloatingAddressStatus, 'is' | 'why'>>();
   #checkedAt: number;
   #wokenAt = -Infinity;
 
@@ -38,40 +38,40 @@ export class HeldAddresses {
     this.#checkedAt = deps.programs.now();
   }
 
-  get configured(): readonly HeldAddress[] {
+  get configured(): readonly InterfaceAddress[] {
     return Object.entries(this.#deps.addresses).map(([name, address]) => ({ name, ...address }));
   }
 
-  get standings(): readonly AddressStanding[] {
+  get statuses(): readonly FloatingAddressStatus[] {
     return Object.entries(this.#deps.addresses).map(([name, address]) => ({
       name,
       ...address,
-      ...(this.#words.get(name) ?? { is: 'gone', why: '' }),
+      ...(this.#states.get(name) ?? { is: 'gone', why: '' }),
     }));
   }
 
   /** Extends the time for which this server has the addresses, or releases them. Call it often. */
   renew(): void {
     const { programs, addressMs } = this.#deps;
-    programs.hold(this.#mayHold() ? programs.now() + addressMs : 0);
+    programs.holdAddresses(this.#mayHold() ? programs.now() + addressMs : 0);
   }
 
-  become(name: string, is: string, why: string): void {
-    const { addresses, log, tell } = this.#deps;
+  report(name: string, is: string, why: string): void {
+    const { addresses, log, emit } = this.#deps;
     const { address = name, interface: device = '' } = addresses[name] ?? {};
-    this.#words.set(name, { is, why });
+    this.#states.set(name, { is, why });
     if (why === '' && is !== 'failed')
-      log.say({
+      log.write({
         level: 'info',
         text: `Address ${address} is ${is === 'here' ? 'on' : 'no longer on'} ${device}`,
       });
     else
-      log.say({
+      log.write({
         level: 'warn',
         code: 'LS_ADDRESS',
-        text: serviceFaults.LS_ADDRESS(address, device, why),
+        text: serviceErrors.LS_ADDRESS(address, device, why),
       });
-    tell({ type: 'address', fields: { address: name, present: is, why } });
+    emit({ type: 'address', fields: { address: name, present: is, why } });
   }
 
   /**

@@ -1,12 +1,12 @@
 /** Runs the services of a profile on the active server. */
-export { FolderPrograms, type FolderProgramsParts } from './folder-programs.ts';
-export { serviceFaults } from './faults.ts';
+export { InboxPrograms, type InboxProgramsDeps } from './folder-programs.ts';
+export { serviceErrors } from './faults.ts';
 export {
   memberId,
   nameOfOwner,
   PairRegistry,
-  type RegistryAnswer,
-  type RegistryQuestion,
+  type RegistryResponse,
+  type RegistryRequest,
 } from './pair-registry.ts';
-export { ServiceRunner, type HeldService, type ServiceRunnerParts } from './service-runner.ts';
-export { type AddressStanding } from './held-addresses.ts';
+export { ServiceRunner, type ServiceView, type ServiceRunnerDeps } from './service-runner.ts';
+export { type FloatingAddressStatus } from './held-addresses.ts';

@@ -1,32 +1,32 @@
 /**
- * Implements the port `Registry` with the pair's own replicated state, for sites without a database. The
+ * Implements the port `ServiceRegistry` with the pair's own replicated state, for sites without a database. The
  * active server writes every change. The other server and members send their requests to it. Each renewal is
  * committed, so a server that only believes it is active renews nothing.
  */
 import type { Clock } from '../../base/index.ts';
-import type { Row } from '../../core/services/index.ts';
-import type { PeerQuestions, Registry } from '../../ports/index.ts';
+import type { RegistryRow } from '../../core/services/index.ts';
+import type { PeerRpc, ServiceRegistry } from '../../ports/index.ts';
 
 const SUBJECT = 'registry';
-const NOTE = 'registry';
-const NOBODY = 'no server is active';
+const METADATA_KEY = 'registry';
+const NO_ACTIVE_SERVER = 'no server is active';
 
 /** Maximum number of rows. Rows of services stay, even if no profile names them any more. */
 const ROWS_MAX = 256;
 /** After this many heartbeat intervals without a request, a process counts as ended. */
-const SILENT_BEATS = 2.5;
+const MISSED_HEARTBEATS_MAX = 2.5;
 
 /** For `join` and `read`, `service` is empty. */
-export type RegistryQuestion = Readonly<{
+export type RegistryRequest = Readonly<{
   type: 'join' | 'read' | 'take' | 'keep' | 'free';
   by: string;
   service: string;
   token: number;
   beats: number;
 }>;
-type Rows = Readonly<Record<string, Row>>;
+type Rows = Readonly<Record<string, RegistryRow>>;
 
-export type RegistryAnswer = Readonly<{
+export type RegistryResponse = Readonly<{
   /** Null if the row does not belong to the server that was expected. */
   token: number | null;
   /** Only filled if they were asked for. */
@@ -42,51 +42,51 @@ export type RegistryAnswer = Readonly<{
 export const memberId = (name: string, own: string): string => `${name}#${own}`;
 export const nameOfOwner = (owner: string): string => owner.split('#', 1)[0] ?? owner;
 
-export type PairRegistryParts = Readonly<{
+export type PairRegistryDeps = Readonly<{
   me: string;
-  questions: PeerQuestions;
-  notes: Readonly<{
+  rpc: PeerRpc;
+  metadata: Readonly<{
     read: (name: string) => string | null;
     write: (name: string, text: string, forMs: null, done: () => void) => void;
   }>;
   clock: Clock;
   /** Returns the epoch; null if this server is not active. */
   term: () => number | null;
-  patienceMs: number;
+  timeoutMs: number;
 }>;
 
-export class PairRegistry implements Registry {
-  readonly #parts: PairRegistryParts;
+export class PairRegistry implements ServiceRegistry {
+  readonly #deps: PairRegistryDeps;
   /** The rows that this server has written in its term, because the state may be a moment behind. */
   #written: Readonly<{ term: number; rows: Rows }> | null = null;
   #last: Promise<unknown> = Promise.resolve();
   /** Members, with the time of their last request. */
-  readonly #heard = new Map<string, number>();
+  readonly #lastRequestAt = new Map<string, number>();
 
   /** Must be created before the pair starts. */
-  constructor(parts: PairRegistryParts) {
-    this.#parts = parts;
-    parts.questions.answer(SUBJECT, (question) => this.#answer(question as RegistryQuestion)); // Sent by the other server.
+  constructor(deps: PairRegistryDeps) {
+    this.#deps = deps;
+    deps.rpc.handle(SUBJECT, (request) => this.#handle(request as RegistryRequest)); // Sent by the other server.
   }
 
   join(): Promise<null> {
     return Promise.resolve(null);
   }
 
-  read(): Promise<ReadonlyMap<string, Row>> {
+  read(): Promise<ReadonlyMap<string, RegistryRow>> {
     return Promise.resolve(new Map(Object.entries(this.#rows())));
   }
 
-  take(service: string, { token, beats }: Row): Promise<number | null> {
-    return this.#change({ type: 'take', by: this.#parts.me, service, token, beats });
+  acquire(service: string, { token, beats }: RegistryRow): Promise<number | null> {
+    return this.#change({ type: 'take', by: this.#deps.me, service, token, beats });
   }
 
-  async keep(service: string, token: number): Promise<boolean> {
-    return (await this.#change({ type: 'keep', by: this.#parts.me, service, token, beats: 0 })) !== null;
+  async renew(service: string, token: number): Promise<boolean> {
+    return (await this.#change({ type: 'keep', by: this.#deps.me, service, token, beats: 0 })) !== null;
   }
 
-  async free(service: string, token: number): Promise<void> {
-    await this.#change({ type: 'free', by: this.#parts.me, service, token, beats: 0 });
+  async release(service: string, token: number): Promise<void> {
+    await this.#change({ type: 'free', by: this.#deps.me, service, token, beats: 0 });
   }
 
   close(): Promise<void> {
@@ -94,58 +94,58 @@ export class PairRegistry implements Registry {
   }
 
   /** True if the service has a row, which means that a server has it or had it. */
-  knows(service: string): boolean {
+  hasService(service: string): boolean {
     return Object.hasOwn(this.#rows(), service);
   }
 
   /** Rejects if no server is active. */
-  async ask(question: RegistryQuestion): Promise<RegistryAnswer> {
-    const { questions, term, patienceMs } = this.#parts;
-    if (term() !== null) return this.#answer(question);
-    const answer = await questions.ask(SUBJECT, question, patienceMs);
-    if (answer.kind !== 'answered') throw new Error(answer.why);
-    return answer.value as RegistryAnswer; // Made by this class on the active server.
+  async request(request: RegistryRequest): Promise<RegistryResponse> {
+    const { rpc, term, timeoutMs } = this.#deps;
+    if (term() !== null) return this.#handle(request);
+    const response = await rpc.request(SUBJECT, request, timeoutMs);
+    if (response.kind !== 'answered') throw new Error(response.why);
+    return response.value as RegistryResponse; // Made by this class on the active server.
   }
 
-  async #change(question: RegistryQuestion): Promise<number | null> {
-    return (await this.ask(question)).token;
+  async #change(request: RegistryRequest): Promise<number | null> {
+    return (await this.request(request)).token;
   }
 
-  async #answer(question: RegistryQuestion): Promise<RegistryAnswer> {
-    const { by, type } = question;
+  async #handle(request: RegistryRequest): Promise<RegistryResponse> {
+    const { by, type } = request;
     const plain = { token: null, rows: {}, hasRival: false };
-    if (this.#parts.term() === null) throw new Error(NOBODY);
+    if (this.#deps.term() === null) throw new Error(NO_ACTIVE_SERVER);
     if (type === 'join') return { ...plain, hasRival: this.#hasRival(by) };
-    this.#heard.set(by, this.#parts.clock.now());
+    this.#lastRequestAt.set(by, this.#deps.clock.now());
     return type === 'read'
       ? { ...plain, rows: this.#rows() }
-      : { ...plain, token: await this.#inTurn(question) };
+      : { ...plain, token: await this.#serialised(request) };
   }
 
   #hasRival(by: string): boolean {
-    const since = this.#parts.clock.now() - this.#parts.patienceMs * SILENT_BEATS;
-    for (const [id, at] of this.#heard) if (at < since) this.#heard.delete(id);
-    return [...this.#heard.keys()].some((id) => id !== by && nameOfOwner(id) === nameOfOwner(by));
+    const since = this.#deps.clock.now() - this.#deps.timeoutMs * MISSED_HEARTBEATS_MAX;
+    for (const [id, at] of this.#lastRequestAt) if (at < since) this.#lastRequestAt.delete(id);
+    return [...this.#lastRequestAt.keys()].some((id) => id !== by && nameOfOwner(id) === nameOfOwner(by));
   }
 
   /** Runs changes one after the other, so that each sees what the previous one has written. */
-  #inTurn(change: RegistryQuestion): Promise<number | null> {
+  #serialised(change: RegistryRequest): Promise<number | null> {
     const next = this.#last.then(() => this.#write(change));
     this.#last = next.catch(() => undefined);
     return next;
   }
 
-  #write({ type, by, service, token, beats }: RegistryQuestion): Promise<number | null> {
-    const { term, notes, clock, patienceMs } = this.#parts;
+  #write({ type, by, service, token, beats }: RegistryRequest): Promise<number | null> {
+    const { term, metadata, clock, timeoutMs } = this.#deps;
     const now = term();
-    if (now === null) return Promise.reject(new Error(NOBODY));
+    if (now === null) return Promise.reject(new Error(NO_ACTIVE_SERVER));
     const rows = this.#written?.term === now ? this.#written.rows : this.#rows();
     const row = rows[service] ?? { owner: null, token: 0, beats: 0 };
-    const isSeen = row.token === token && (type === 'take' ? row.beats === beats : row.owner === by);
-    if (!isSeen) return Promise.resolve(null);
+    const isExpected = row.token === token && (type === 'take' ? row.beats === beats : row.owner === by);
+    if (!isExpected) return Promise.resolve(null);
     if (rows[service] === undefined && Object.keys(rows).length >= ROWS_MAX)
       return Promise.reject(new Error(`there are ${ROWS_MAX} services already, which is the limit`));
-    const next: Row = {
+    const next: RegistryRow = {
       owner: type === 'free' ? null : by,
       // A token is at least the current time, so that no token repeats if the pair's state is lost.
       token: type === 'take' ? Math.max(row.token + 1, clock.wall()) : row.token,
@@ -153,12 +153,12 @@ export class PairRegistry implements Registry {
     };
     const all = { ...rows, [service]: next };
     return new Promise((settle, reject) => {
-      const cancel = clock.after(patienceMs, () => {
+      const cancel = clock.after(timeoutMs, () => {
         // The change may still be committed, so the replicated state counts from now on.
         this.#written = null;
         reject(new Error('the change is not committed yet'));
       });
-      notes.write(NOTE, JSON.stringify(all), null, () => {
+      metadata.write(METADATA_KEY, JSON.stringify(all), null, () => {
         cancel();
         this.#written = { term: now, rows: all };
         settle(next.token);
@@ -167,7 +167,7 @@ export class PairRegistry implements Registry {
   }
 
   #rows(): Rows {
-    const text = this.#parts.notes.read(NOTE);
+    const text = this.#deps.metadata.read(METADATA_KEY);
     return text === null || text === '' ? {} : (JSON.parse(text) as Rows); // Written by `#write`.
   }
 }

@@ -3,14 +3,14 @@
  * it has, and gives back those that it no longer wants.
  */
 import { errorText, type Cancel, type Clock } from '../../base/index.ts';
-import { RowLease } from '../../core/services/index.ts';
-import type { Registry } from '../../ports/index.ts';
+import { RegistryLease } from '../../core/services/index.ts';
+import type { ServiceRegistry } from '../../ports/index.ts';
 
-export type RegisteredParts = Readonly<{
+export type RegisteredServicesDeps = Readonly<{
   /** This server's name in the registry. */
   me: string;
   services: readonly string[];
-  registry: Registry;
+  registry: ServiceRegistry;
   heartbeatMs: number;
   leaseMs: number;
   /** The clock of the programs. */
@@ -23,36 +23,36 @@ export type RegisteredParts = Readonly<{
   /** Called when this server has got or lost a service. */
   changed: () => void;
   /** Called with the reason if the registry is not responding, and with null when it responds again. */
-  silent: (why: string | null) => void;
+  onAvailability: (why: string | null) => void;
 }>;
 
 export class RegisteredServices {
-  readonly #parts: RegisteredParts;
-  readonly #leases: ReadonlyMap<string, RowLease>;
+  readonly #deps: RegisteredServicesDeps;
+  readonly #leases: ReadonlyMap<string, RegistryLease>;
   #next: Cancel | null = null;
   #round: Promise<void> = Promise.resolve();
   #hasJoined = false;
-  #isSilent = false;
+  #isUnreachable = false;
   #isClosed = false;
 
-  constructor(parts: RegisteredParts) {
-    this.#parts = parts;
-    this.#leases = new Map(parts.services.map((service) => [service, new RowLease(parts.me, parts.leaseMs)]));
+  constructor(deps: RegisteredServicesDeps) {
+    this.#deps = deps;
+    this.#leases = new Map(deps.services.map((service) => [service, new RegistryLease(deps.me, deps.leaseMs)]));
   }
 
   start(): void {
-    this.#next = this.#parts.clock.after(this.#parts.heartbeatMs, () => this.start());
-    this.soon();
+    this.#next = this.#deps.clock.after(this.#deps.heartbeatMs, () => this.start());
+    this.scheduleRound();
   }
 
   /** Starts an additional round after the current one. */
-  soon(): void {
-    this.#round = this.#round.then(() => (this.#isClosed ? undefined : this.#go()));
+  scheduleRound(): void {
+    this.#round = this.#round.then(() => (this.#isClosed ? undefined : this.#runRound()));
   }
 
   /** The token of the service; null if this server does not have it. */
   token(service: string): number | null {
-    return this.#leases.get(service)?.token(this.#parts.now()) ?? null;
+    return this.#leases.get(service)?.token(this.#deps.now()) ?? null;
   }
 
   until(service: string): number {
@@ -65,62 +65,62 @@ export class RegisteredServices {
   }
 
   /** Gives back services that have ended here and are no longer wanted. */
-  async settle(): Promise<void> {
-    this.soon();
+  async flush(): Promise<void> {
+    this.scheduleRound();
     await this.#round;
   }
 
   async close(): Promise<void> {
     this.#next?.();
     this.#isClosed = true;
-    await this.#parts.registry.close();
+    await this.#deps.registry.close();
   }
 
-  async #go(): Promise<void> {
-    const { registry, services, silent } = this.#parts;
+  async #runRound(): Promise<void> {
+    const { registry, services, onAvailability } = this.#deps;
     try {
       if (!this.#hasJoined) {
         const why = await registry.join(services);
         if (why !== null) throw new Error(why);
         this.#hasJoined = true;
       }
-      for (const [service, lease] of this.#leases) await this.#keep(service, lease);
+      for (const [service, lease] of this.#leases) await this.#renew(service, lease);
       const rows = await registry.read();
-      const now = this.#parts.now();
+      const now = this.#deps.now();
       for (const [service, lease] of this.#leases)
-        lease.see(rows.get(service) ?? { owner: null, token: 0, beats: 0 }, now);
-      for (const [service, lease] of this.#leases) await this.#take(service, lease);
-      if (this.#isSilent) silent(null);
-      this.#isSilent = false;
+        lease.update(rows.get(service) ?? { owner: null, token: 0, beats: 0 }, now);
+      for (const [service, lease] of this.#leases) await this.#acquire(service, lease);
+      if (this.#isUnreachable) onAvailability(null);
+      this.#isUnreachable = false;
     } catch (failure) {
       // If a service can't be renewed, its lease ends on its own.
-      if (!this.#isSilent) silent(errorText(failure));
-      this.#isSilent = true;
+      if (!this.#isUnreachable) onAvailability(errorText(failure));
+      this.#isUnreachable = true;
     }
   }
 
-  async #keep(service: string, lease: RowLease): Promise<void> {
-    const { registry, wants, runs, now, changed } = this.#parts;
+  async #renew(service: string, lease: RegistryLease): Promise<void> {
+    const { registry, wants, runs, now, changed } = this.#deps;
     const at = now();
     const token = lease.token(at);
     if (token === null) return;
     if (!wants(service) && !runs(service)) {
-      lease.lost();
-      await registry.free(service, token);
-    } else if (await registry.keep(service, token)) lease.kept(at, now());
+      lease.onLost();
+      await registry.release(service, token);
+    } else if (await registry.renew(service, token)) lease.onRenewed(at, now());
     else {
-      lease.lost();
+      lease.onLost();
       changed();
     }
   }
 
-  async #take(service: string, lease: RowLease): Promise<void> {
-    const { registry, wants, runs, now, changed } = this.#parts;
+  async #acquire(service: string, lease: RegistryLease): Promise<void> {
+    const { registry, wants, runs, now, changed } = this.#deps;
     const at = now();
-    const row = wants(service) && !runs(service) ? lease.takeable(at) : null;
-    const token = row === null ? null : await registry.take(service, row);
+    const row = wants(service) && !runs(service) ? lease.acquirableRow(at) : null;
+    const token = row === null ? null : await registry.acquire(service, row);
     if (token === null) return;
-    lease.taken(token, at);
+    lease.onAcquired(token, at);
     changed();
   }
 }

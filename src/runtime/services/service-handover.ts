@@ -3,8 +3,8 @@
  * the other server, and lets them start again if nothing follows.
  */
 import type { Cancel, Clock } from '../../base/index.ts';
-import { endMsMax, type Roster, type Services } from '../../core/services/index.ts';
-import type { PeerQuestions } from '../../ports/index.ts';
+import { serviceStopMsMax, type ServiceScheduler, type ServiceDefinitions } from '../../core/services/index.ts';
+import type { PeerRpc } from '../../ports/index.ts';
 import type { RegisteredServices } from './registered.ts';
 
 /** The request to stop services before a switchover (true), or to cancel that (false). */
@@ -21,10 +21,10 @@ const RESUME_MS = 10_000;
 type StopScope = 'role' | 'all';
 
 type ServiceHandoverDeps = Readonly<{
-  services: Services;
-  rpc: PeerQuestions;
+  services: ServiceDefinitions;
+  rpc: PeerRpc;
   clock: Clock;
-  scheduler: Roster;
+  scheduler: ServiceScheduler;
   /** Null if the profile has no services with `run: one`. */
   registered: RegisteredServices | null;
   /** Makes the runner act on a new `scope`. */
@@ -39,7 +39,7 @@ export class ServiceHandover {
   /** Must be created before the pair starts. */
   constructor(deps: ServiceHandoverDeps) {
     this.#deps = deps;
-    deps.rpc.answer(SUBJECT, (mustStop) =>
+    deps.rpc.handle(SUBJECT, (mustStop) =>
       mustStop === true ? this.stopServices('role') : Promise.resolve(this.cancel()),
     );
   }
@@ -53,7 +53,7 @@ export class ServiceHandover {
   async stopServices(scope: StopScope): Promise<readonly string[]> {
     const stuck = await this.#stop(scope);
     // Releases the services in the registry, so that another server can take them immediately.
-    if (scope === 'all') await this.#deps.registered?.settle();
+    if (scope === 'all') await this.#deps.registered?.flush();
     return stuck;
   }
 
@@ -69,13 +69,13 @@ export class ServiceHandover {
    */
   async stopPeerServices(): Promise<readonly string[]> {
     const { rpc, services } = this.#deps;
-    const response = await rpc.ask(SUBJECT, true, endMsMax(services) + RESPONSE_MS);
+    const response = await rpc.request(SUBJECT, true, serviceStopMsMax(services) + RESPONSE_MS);
     // The value comes from `stopServices` on the other server.
     return response.kind === 'answered' ? (response.value as readonly string[]) : [];
   }
 
   async cancelOnPeer(): Promise<void> {
-    await this.#deps.rpc.ask(SUBJECT, false);
+    await this.#deps.rpc.request(SUBJECT, false);
   }
 
   /** Call it whenever a service may have stopped or become stuck. */
@@ -89,7 +89,7 @@ export class ServiceHandover {
 
   #stop(scope: StopScope): Promise<readonly string[]> {
     const { clock, services, scheduler, update } = this.#deps;
-    const timeoutMs = endMsMax(services);
+    const timeoutMs = serviceStopMsMax(services);
     const remaining = (): string[] =>
       scheduler.running.filter((name) => scope === 'all' || services[name]?.run === 'active');
     this.#holdFor(scope, timeoutMs + RESUME_MS);

@@ -5,43 +5,43 @@
  */
 import {
   NO_SERVICES,
-  REST_MORE_MS,
-  RoleLease,
-  type Answer,
-  type Question,
-  type Role,
+  LEASE_MARGIN_MS,
+  ServiceLease,
+  type LeaseResponse,
+  type LeaseRequest,
+  type ServiceRole,
 } from '../../core/services/index.ts';
-import type { PeerQuestions } from '../../ports/index.ts';
+import type { PeerRpc } from '../../ports/index.ts';
 
 const SUBJECT = 'services';
 /** Number of requests during one lease. */
-const QUESTIONS = 12;
+const RENEWALS_PER_LEASE = 12;
 
-export type RoleServicesParts = Readonly<{
+export type RoleServicesDeps = Readonly<{
   services: readonly string[];
   leaseMs: number;
-  questions: PeerQuestions;
+  rpc: PeerRpc;
   /** The clock of the programs. */
   now: () => number;
-  role: () => Role;
+  role: () => ServiceRole;
   /** Services that have a program here; null if that is not known yet. */
   running: () => readonly string[] | null;
   changed: () => void;
 }>;
 
 export class RoleServices {
-  readonly #parts: RoleServicesParts;
-  readonly #lease: RoleLease;
-  readonly #began: number;
-  #askedAt = -Infinity;
-  #isAsking = false;
+  readonly #deps: RoleServicesDeps;
+  readonly #lease: ServiceLease;
+  readonly #startedAt: number;
+  #requestedAt = -Infinity;
+  #isRenewing = false;
 
   /** Must be created before the pair starts. */
-  constructor(parts: RoleServicesParts) {
-    this.#parts = parts;
-    this.#began = parts.now();
-    this.#lease = new RoleLease(parts.leaseMs, this.#began);
-    parts.questions.answer(SUBJECT, (question) => Promise.resolve(this.#answer(question as Question))); // Sent by the other server.
+  constructor(deps: RoleServicesDeps) {
+    this.#deps = deps;
+    this.#startedAt = deps.now();
+    this.#lease = new ServiceLease(deps.leaseMs, this.#startedAt);
+    deps.rpc.handle(SUBJECT, (request) => Promise.resolve(this.#handle(request as LeaseRequest))); // Sent by the other server.
   }
 
   get token(): number | null {
@@ -53,39 +53,39 @@ export class RoleServices {
   }
 
   waitsUntil(service: string): number | null {
-    return this.#lease.waitsUntil(service, this.#parts.now());
+    return this.#lease.waitsUntil(service, this.#deps.now());
   }
 
   /** Call it at each step of the pair, and often in between. */
-  see(): void {
-    this.#lease.see(this.#parts.role(), this.#parts.now());
-    void this.#ask();
+  update(): void {
+    this.#lease.update(this.#deps.role(), this.#deps.now());
+    void this.#renew();
   }
 
-  #answer(question: Question): Answer {
-    const { services, leaseMs, running, now, changed } = this.#parts;
+  #handle(request: LeaseRequest): LeaseResponse {
+    const { services, leaseMs, running, now, changed } = this.#deps;
     const at = now();
     // An earlier process of this server may have left programs running. Its warden ends them within a lease.
-    const isUnsure = at - this.#began < leaseMs + REST_MORE_MS;
-    const answer = this.#lease.answer(question, running() ?? (isUnsure ? services : []), at);
+    const isUnsure = at - this.#startedAt < leaseMs + LEASE_MARGIN_MS;
+    const response = this.#lease.respond(request, running() ?? (isUnsure ? services : []), at);
     changed();
-    return answer;
+    return response;
   }
 
-  async #ask(): Promise<void> {
-    const { services, leaseMs, questions, now, changed } = this.#parts;
+  async #renew(): Promise<void> {
+    const { services, leaseMs, rpc, now, changed } = this.#deps;
     const at = now();
     const { token } = this.#lease;
-    const isDue = !this.#isAsking && at - this.#askedAt >= leaseMs / QUESTIONS;
+    const isDue = !this.#isRenewing && at - this.#requestedAt >= leaseMs / RENEWALS_PER_LEASE;
     if (token === null || services.length === 0 || !isDue) return;
-    this.#askedAt = at;
-    this.#isAsking = true;
-    const answer = await questions.ask(SUBJECT, { token }, leaseMs / 3);
-    this.#isAsking = false;
-    const asked = { token, at };
-    if (answer.kind === 'answered')
-      this.#lease.answered(answer.value as Answer, asked, now()); // Made by the other server.
-    else if (answer.kind === 'unknown') this.#lease.answered(NO_SERVICES, asked, now());
+    this.#requestedAt = at;
+    this.#isRenewing = true;
+    const response = await rpc.request(SUBJECT, { token }, leaseMs / 3);
+    this.#isRenewing = false;
+    const request = { token, at };
+    if (response.kind === 'answered')
+      this.#lease.onResponse(response.value as LeaseResponse, request, now()); // Made by the other server.
+    else if (response.kind === 'unknown') this.#lease.onResponse(NO_SERVICES, request, now());
     else return;
     changed();
   }

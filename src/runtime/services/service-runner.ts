@@ -3,33 +3,33 @@
  * Source: core/services, docs/SERVICES.md.
  */
 import { unreachable, type Cancel, type Clock, type Log } from '../../base/index.ts';
-import type { Happening } from '../../core/events/index.ts';
-import { met, type Sight } from '../../core/pair/index.ts';
+import type { EventPayload } from '../../core/events/index.ts';
+import { checkPassed, type CheckResult } from '../../core/pair/index.ts';
 import {
-  Roster,
+  ServiceScheduler,
   type Addresses,
-  type Ended,
-  type Role,
+  type ProcessExit,
+  type ServiceRole,
   type ServiceOptions,
-  type ServiceOrder,
-  type Services,
-  type ServiceStanding,
-  type Situation,
-  type Word,
+  type ServiceEffect,
+  type ServiceDefinitions,
+  type ServiceStatus,
+  type SchedulerInput,
+  type OperatorOverride,
 } from '../../core/services/index.ts';
-import type { PeerQuestions, Program, Programs, Registry } from '../../ports/index.ts';
-import { serviceFaults, type ServiceFault } from './faults.ts';
-import { HeldAddresses, type AddressStanding } from './held-addresses.ts';
+import type { PeerRpc, ProgramSpec, Programs, ServiceRegistry } from '../../ports/index.ts';
+import { serviceErrors, type ServiceErrorCode } from './faults.ts';
+import { FloatingAddresses, type FloatingAddressStatus } from './held-addresses.ts';
 import { nameOfOwner } from './pair-registry.ts';
 import { RegisteredServices } from './registered.ts';
 import { ServiceHandover } from './service-handover.ts';
 import { RoleServices } from './service-lease.ts';
 
-const LOOK_MS = 100;
+const POLL_MS = 100;
 
-export type ServiceRunnerParts = Readonly<{
+export type ServiceRunnerDeps = Readonly<{
   me: string;
-  services: Services;
+  services: ServiceDefinitions;
   leaseMs: number;
   addresses: Addresses;
   /**
@@ -40,69 +40,69 @@ export type ServiceRunnerParts = Readonly<{
   /** True while clients are accepted here. */
   takesClients: () => boolean;
   programs: Programs;
-  questions: PeerQuestions;
+  rpc: PeerRpc;
   clock: Clock;
   log: Log;
-  role: () => Role;
+  role: () => ServiceRole;
   /** For services with `run: one`. */
-  registry: Readonly<{ port: Registry; name: string; heartbeatMs: number; leaseMs: number }>;
+  registry: Readonly<{ port: ServiceRegistry; name: string; heartbeatMs: number; leaseMs: number }>;
   /** The operators' overrides for services, as both servers keep them. */
-  words: () => Readonly<Record<string, Word>>;
+  overrides: () => Readonly<Record<string, OperatorOverride>>;
   /** What a service needs and does not have here; null if nothing is missing. */
-  lackOf: (service: string) => string | null;
-  filesOf: Situation['filesOf'];
-  tell: (happening: Happening) => void;
+  unmetNeedOf: (service: string) => string | null;
+  filesOf: SchedulerInput['filesOf'];
+  emit: (event: EventPayload) => void;
   /**
    * Reports whether this server can run the services for which the pair may switch over (rule Yield). Not
    * called if there are none.
    */
-  noted?: (sight: Sight) => void;
+  reportHealth?: (result: CheckResult) => void;
 }>;
 
 /** `since`: wall-clock time. */
-export type HeldService = ServiceStanding &
+export type ServiceView = ServiceStatus &
   Readonly<{
     /** For how long no other server can have the service; 0 if this server does not have it. */
     holdsForMs: number;
   }>;
 
 export class ServiceRunner {
-  readonly #parts: ServiceRunnerParts;
+  readonly #deps: ServiceRunnerDeps;
   readonly #role: RoleServices;
   /** Null if the profile has no such services. */
   readonly #registered: RegisteredServices | null;
-  readonly #roster: Roster;
+  readonly #scheduler: ServiceScheduler;
   #isReady = false;
   #isDeciding = false;
   #hasBeenReady = false;
-  #weakness: string | null = null;
+  #isolationWarning: string | null = null;
   #whyLost = '';
   /** Null if the registry is responding, or if none is needed. */
-  registrySilence: string | null = null;
+  registryFailure: string | null = null;
   readonly handover: ServiceHandover;
   /** Services that were given up for another server, and until when this one avoids them. */
   readonly #avoided = new Map<string, number>();
-  #looking: Cancel | null = null;
-  readonly #addresses: HeldAddresses;
+  #cancelPoll: Cancel | null = null;
+  readonly #addresses: FloatingAddresses;
 
-  constructor(parts: ServiceRunnerParts) {
-    this.#parts = parts;
-    const { services, programs, questions, leaseMs, role, registry, clock } = parts;
+  constructor(deps: ServiceRunnerDeps) {
+    this.#deps = deps;
+    const { services, programs, rpc, leaseMs, role, registry, clock } = deps;
     const now = (): number => programs.now();
     const changed = (): void => {
-      if (this.#looking !== null) this.#see();
+      if (this.#cancelPoll !== null) this.#update();
     };
-    this.#roster = new Roster(services, now());
-    this.#addresses = new HeldAddresses(parts);
+    this.#scheduler = new ServiceScheduler(services, now());
+    this.#addresses = new FloatingAddresses(deps);
     const named = (run: ServiceOptions['run']): string[] =>
       Object.keys(services).filter((name) => services[name]?.run === run);
     this.#role = new RoleServices({
       services: named('active'),
       leaseMs,
-      questions,
+      rpc,
       now,
       role,
-      running: () => (this.#hasBeenReady ? this.#roster.running : null),
+      running: () => (this.#hasBeenReady ? this.#scheduler.running : null),
       changed,
     });
     this.#registered =
@@ -117,78 +117,78 @@ export class ServiceRunner {
             now,
             clock,
             wants: (name) => this.#wants(name),
-            runs: (name) => this.#roster.running.includes(name),
+            runs: (name) => this.#scheduler.running.includes(name),
             changed,
-            silent: (why) => {
-              this.registrySilence = why;
-              if (why === null) this.#say('The service registry is responding again');
-              else this.#warn('LS_REGISTRY', serviceFaults.LS_REGISTRY(why));
+            onAvailability: (why) => {
+              this.registryFailure = why;
+              if (why === null) this.#info('The service registry is responding again');
+              else this.#warn('LS_REGISTRY', serviceErrors.LS_REGISTRY(why));
             },
           });
     this.handover = new ServiceHandover({
       services,
-      rpc: questions,
+      rpc,
       clock,
-      scheduler: this.#roster,
+      scheduler: this.#scheduler,
       registered: this.#registered,
-      update: () => this.#see(),
+      update: () => this.#update(),
     });
   }
 
   start(): void {
-    const { programs, services, log } = this.#parts;
+    const { programs, services, log } = this.#deps;
     const undoable = Object.entries(services)
       .filter(([, { down }]) => down.length > 0)
       .map(([name, options]) => this.#program(name, options, 0));
     programs.open(
       { undoable, addresses: this.#addresses.configured },
       {
-        ready: (weakness) => this.#ready(weakness),
-        begun: (name) => {
-          this.#begun(name);
-          this.stepped();
+        ready: (isolationWarning) => this.#onReady(isolationWarning),
+        started: (name) => {
+          this.#onStarted(name);
+          this.onTransition();
         },
-        ended: (name, ending) => {
-          this.#ended(name, ending);
-          this.stepped();
+        exited: (name, exit) => {
+          this.#onExited(name, exit);
+          this.onTransition();
         },
-        hangs: (name, why) => {
-          if (!this.#roster.hangs(name, why)) return;
-          this.#warn('LS_SERVICE_STUCK', serviceFaults.LS_SERVICE_STUCK(name, why));
-          this.#told(name, 'stuck', why);
+        stuck: (name, why) => {
+          if (!this.#scheduler.onStuck(name, why)) return;
+          this.#warn('LS_SERVICE_STUCK', serviceErrors.LS_SERVICE_STUCK(name, why));
+          this.#emitEvent(name, 'stuck', why);
         },
-        said: (name, line) => {
-          if (this.#roster.failure(name) === null) log.say({ level: 'info', text: `${name}: ${line}` });
+        output: (name, line) => {
+          if (this.#scheduler.failure(name) === null) log.write({ level: 'info', text: `${name}: ${line}` });
         },
-        address: (name, is, why) => this.#addresses.become(name, is, why),
+        address: (name, is, why) => this.#addresses.report(name, is, why),
         lost: (why) => {
           this.#isReady = false;
           this.#whyLost = why;
-          this.#warn('LS_SERVICE_WARDEN', serviceFaults.LS_SERVICE_WARDEN(why));
+          this.#warn('LS_SERVICE_WARDEN', serviceErrors.LS_SERVICE_WARDEN(why));
         },
       },
     );
-    this.#look();
+    this.#poll();
     this.#registered?.start();
   }
 
   /** Called at each step of the pair, and of a program. */
-  stepped(): void {
-    if (this.#looking !== null) this.#see();
+  onTransition(): void {
+    if (this.#cancelPoll !== null) this.#update();
   }
 
-  get standings(): readonly HeldService[] {
-    const [now, wall] = [this.#parts.programs.now(), this.#parts.clock.wall()];
-    return this.#roster.standings(this.#situation()).map((standing) => ({
-      ...standing,
-      why: standing.state === 'stands by' ? this.#whoHas(standing.name) : standing.why,
-      since: Math.round(wall - (now - standing.since)),
-      holdsForMs: standing.state === 'runs' ? Math.max(0, Math.round(this.#until(standing.name) - now)) : 0,
+  get statuses(): readonly ServiceView[] {
+    const [now, wall] = [this.#deps.programs.now(), this.#deps.clock.wall()];
+    return this.#scheduler.statuses(this.#schedulerInput()).map((status) => ({
+      ...status,
+      why: status.state === 'stands by' ? this.#describeOwner(status.name) : status.why,
+      since: Math.round(wall - (now - status.since)),
+      holdsForMs: status.state === 'runs' ? Math.max(0, Math.round(this.#until(status.name) - now)) : 0,
     }));
   }
 
-  get addresses(): readonly AddressStanding[] {
-    return this.#addresses.standings;
+  get addresses(): readonly FloatingAddressStatus[] {
+    return this.#addresses.statuses;
   }
 
   /**
@@ -196,52 +196,52 @@ export class ServiceRunner {
    * the service is not here.
    */
   giveUp(name: string): boolean {
-    if (!this.#isRegistered(name) || !this.#roster.running.includes(name)) return false;
-    const { programs, registry } = this.#parts;
+    if (!this.#isRegistered(name) || !this.#scheduler.running.includes(name)) return false;
+    const { programs, registry } = this.#deps;
     this.#avoided.set(name, programs.now() + registry.leaseMs);
-    this.#see();
+    this.#update();
     return true;
   }
 
   async close(): Promise<void> {
-    this.#looking?.();
-    this.#looking = null;
+    this.#cancelPoll?.();
+    this.#cancelPoll = null;
     this.handover.close();
     await this.#registered?.close();
-    await this.#parts.programs.close();
+    await this.#deps.programs.close();
   }
 
-  #look(): void {
-    this.#looking = this.#parts.clock.after(LOOK_MS, () => this.#look());
-    this.#see();
+  #poll(): void {
+    this.#cancelPoll = this.#deps.clock.after(POLL_MS, () => this.#poll());
+    this.#update();
   }
 
-  #see(): void {
-    const { programs } = this.#parts;
-    this.#role.see();
+  #update(): void {
+    const { programs } = this.#deps;
+    this.#role.update();
     // This server has switched over, and may become active again at any time.
     if (this.#role.token === null && this.handover.scope === 'role') this.handover.cancel();
-    programs.allow(
-      Object.fromEntries(Object.keys(this.#parts.services).map((name) => [name, this.#until(name)])),
+    programs.setLeases(
+      Object.fromEntries(Object.keys(this.#deps.services).map((name) => [name, this.#until(name)])),
     );
     this.#addresses.renew();
     if (this.#isReady) this.#decide();
-    this.#note();
+    this.#reportHealth();
     this.handover.checkStopped();
   }
 
-  #note(): void {
-    const { services, noted } = this.#parts;
-    if (noted === undefined || !Object.values(services).some((one) => one.whenFailed === 'switchover'))
+  #reportHealth(): void {
+    const { services, reportHealth } = this.#deps;
+    if (reportHealth === undefined || !Object.values(services).some((one) => one.whenFailed === 'switchover'))
       return;
-    const { unfit } = this.#roster;
-    if (unfit === null) noted(met('no service has failed here'));
+    const { failedService } = this.#scheduler;
+    if (failedService === null) reportHealth(checkPassed('no service has failed here'));
     else
-      noted({
+      reportHealth({
         isMet: false,
-        value: `service ${unfit.name} has failed here`,
-        why: `service ${unfit.name} has failed too often on the ${this.#parts.me}: ${unfit.why}`,
-        remedy: `fix the cause, then run: lockstep service start ${unfit.name}`,
+        value: `service ${failedService.name} has failed here`,
+        why: `service ${failedService.name} has failed too often on the ${this.#deps.me}: ${failedService.why}`,
+        remedy: `fix the cause, then run: lockstep service start ${failedService.name}`,
       });
   }
 
@@ -254,24 +254,24 @@ export class ServiceRunner {
     if (this.#isDeciding) return;
     this.#isDeciding = true;
     try {
-      let orders: readonly ServiceOrder[];
+      let effects: readonly ServiceEffect[];
       do {
-        orders = this.#roster.decide(this.#parts.programs.now(), this.#situation());
-        for (const order of orders) this.#obey(order);
-      } while (orders.length > 0);
+        effects = this.#scheduler.decide(this.#deps.programs.now(), this.#schedulerInput());
+        for (const effect of effects) this.#execute(effect);
+      } while (effects.length > 0);
     } finally {
       this.#isDeciding = false;
     }
   }
 
   /** For a service that does not follow the active server. */
-  #whoHas(name: string): string {
+  #describeOwner(name: string): string {
     const owner = this.#registered?.owner(name) ?? null;
     return owner === null ? '' : `${nameOfOwner(owner)} has it`;
   }
 
   #isRegistered(name: string): boolean {
-    return this.#parts.services[name]?.run === 'one';
+    return this.#deps.services[name]?.run === 'one';
   }
 
   #until(name: string): number {
@@ -280,110 +280,110 @@ export class ServiceRunner {
 
   /** Whether this server should have a service with `run: one`. */
   #wants(name: string): boolean {
-    const { words, services, programs } = this.#parts;
+    const { overrides, services, programs } = this.#deps;
     const now = programs.now();
-    const word = words()[name]?.is ?? (services[name]?.autostart === false ? 'stopped' : 'started');
-    const isAvoided = (this.#avoided.get(name) ?? -Infinity) > now || this.#roster.gaveUp(name, now);
-    return this.#isReady && word === 'started' && !isAvoided && this.handover.scope !== 'all';
+    const override = overrides()[name]?.is ?? (services[name]?.autostart === false ? 'stopped' : 'started');
+    const isAvoided = (this.#avoided.get(name) ?? -Infinity) > now || this.#scheduler.gaveUp(name, now);
+    return this.#isReady && override === 'started' && !isAvoided && this.handover.scope !== 'all';
   }
 
-  #situation(): Situation {
+  #schedulerInput(): SchedulerInput {
     return {
       tokenOf: (name) => {
         if (this.#isRegistered(name))
           return this.#wants(name) ? (this.#registered?.token(name) ?? null) : null;
         return this.handover.scope === null ? this.#role.token : null;
       },
-      obstacleOf: (name) => {
-        const mayBegin = this.#isRegistered(name) || this.#role.waitsUntil(name) === null;
-        return mayBegin ? this.#parts.lackOf(name) : 'the other server may still be running it';
+      blockerOf: (name) => {
+        const mayStart = this.#isRegistered(name) || this.#role.waitsUntil(name) === null;
+        return mayStart ? this.#deps.unmetNeedOf(name) : 'the other server may still be running it';
       },
-      words: this.#parts.words(),
-      filesOf: this.#parts.filesOf,
+      overrides: this.#deps.overrides(),
+      filesOf: this.#deps.filesOf,
     };
   }
 
-  #obey(order: ServiceOrder): void {
-    const { programs, services } = this.#parts;
-    const options = services[order.name];
+  #execute(effect: ServiceEffect): void {
+    const { programs, services } = this.#deps;
+    const options = services[effect.name];
     if (options === undefined) return;
-    switch (order.type) {
+    switch (effect.type) {
       case 'begin': {
-        if (this.#roster.failure(order.name) === null)
-          this.#say(`Service ${order.name} is starting here with token ${order.token}`);
-        const program = this.#program(order.name, options, order.token);
+        if (this.#scheduler.failure(effect.name) === null)
+          this.#info(`Service ${effect.name} is starting here with token ${effect.token}`);
+        const program = this.#program(effect.name, options, effect.token);
         // A service without a command is only assigned to this server; no program starts.
-        if (isProgram(options)) programs.begin(program);
-        else this.#begun(order.name);
+        if (isProgram(options)) programs.start(program);
+        else this.#onStarted(effect.name);
         return;
       }
       case 'end':
-        this.#say(`Service ${order.name} is stopping here: ${order.why}`);
-        if (isProgram(options)) return programs.end(order.name, options.stopTimeout);
-        return this.#ended(order.name, { code: 0, why: order.why, by: 'order' });
+        this.#info(`Service ${effect.name} is stopping here: ${effect.why}`);
+        if (isProgram(options)) return programs.stop(effect.name, options.stopTimeout);
+        return this.#onExited(effect.name, { code: 0, why: effect.why, by: 'order' });
       case 'check': {
-        const program = { ...this.#program(order.name, options, 0), command: options.check, undo: null };
-        void programs.check(program, options.checkTimeout).then((why) => {
-          if (why !== null) this.#warn('LS_SERVICE_UNWELL', serviceFaults.LS_SERVICE_UNWELL(order.name, why));
-          this.#roster.checked(order.name, why, programs.now());
+        const program = { ...this.#program(effect.name, options, 0), command: options.check, undo: null };
+        void programs.healthCheck(program, options.checkTimeout).then((why) => {
+          if (why !== null) this.#warn('LS_SERVICE_UNWELL', serviceErrors.LS_SERVICE_UNWELL(effect.name, why));
+          this.#scheduler.onHealthCheck(effect.name, why, programs.now());
         });
         return;
       }
       default:
-        return unreachable(order);
+        return unreachable(effect);
     }
   }
 
-  #program(name: string, { command, up, down, user }: ServiceOptions, token: number): Program {
+  #program(name: string, { command, up, down, user }: ServiceOptions, token: number): ProgramSpec {
     return {
       name,
       command: up.length > 0 ? up : command,
       undo: down.length > 0 ? down : null,
       user,
-      variables: { LOCKSTEP_SERVICE: name, LOCKSTEP_TOKEN: String(token), LOCKSTEP_SERVER: this.#parts.me },
+      variables: { LOCKSTEP_SERVICE: name, LOCKSTEP_TOKEN: String(token), LOCKSTEP_SERVER: this.#deps.me },
     };
   }
 
-  #ready(weakness: string | null): void {
-    if (weakness !== null && weakness !== this.#weakness)
-      this.#warn('LS_SERVICE_OPEN', serviceFaults.LS_SERVICE_OPEN(weakness));
-    this.#weakness = weakness;
+  #onReady(isolationWarning: string | null): void {
+    if (isolationWarning !== null && isolationWarning !== this.#isolationWarning)
+      this.#warn('LS_SERVICE_OPEN', serviceErrors.LS_SERVICE_OPEN(isolationWarning));
+    this.#isolationWarning = isolationWarning;
     // Programs that the previous warden was running are gone now.
-    for (const name of this.#roster.running)
-      this.#ended(name, { code: null, why: this.#whyLost, by: 'itself' });
+    for (const name of this.#scheduler.running)
+      this.#onExited(name, { code: null, why: this.#whyLost, by: 'itself' });
     this.#isReady = this.#hasBeenReady = true;
-    this.#see();
+    this.#update();
   }
 
-  #begun(name: string): void {
-    this.#roster.begun(name, this.#parts.programs.now());
-    this.#told(name, 'runs', '');
+  #onStarted(name: string): void {
+    this.#scheduler.onStarted(name, this.#deps.programs.now());
+    this.#emitEvent(name, 'runs', '');
   }
 
-  #ended(name: string, ending: Ended): void {
-    const former = this.#roster.failure(name);
-    const why = this.#roster.ended(name, ending, this.#parts.programs.now());
-    const isFailed = this.#roster.failure(name) !== null;
+  #onExited(name: string, exit: ProcessExit): void {
+    const previous = this.#scheduler.failure(name);
+    const why = this.#scheduler.onExited(name, exit, this.#deps.programs.now());
+    const isFailed = this.#scheduler.failure(name) !== null;
     // Repeated failures are reported again only if the reason changes.
-    if (isFailed && former === why) return;
-    const isTriedAgain = isFailed && this.#roster.isTriedAgain(name);
-    this.#say(`Service ${name} has ended here: ${ending.why}`);
-    if (isFailed) this.#warn('LS_SERVICE_FAILED', serviceFaults.LS_SERVICE_FAILED(name, why, isTriedAgain));
-    this.#told(name, isFailed ? 'failed' : 'ended', why);
-    if (this.#isRegistered(name)) this.#registered?.soon();
+    if (isFailed && previous === why) return;
+    const willRetry = isFailed && this.#scheduler.willRetry(name);
+    this.#info(`Service ${name} has ended here: ${exit.why}`);
+    if (isFailed) this.#warn('LS_SERVICE_FAILED', serviceErrors.LS_SERVICE_FAILED(name, why, willRetry));
+    this.#emitEvent(name, isFailed ? 'failed' : 'ended', why);
+    if (this.#isRegistered(name)) this.#registered?.scheduleRound();
     this.handover.checkStopped();
   }
 
-  #told(service: string, present: string, why: string): void {
-    this.#parts.tell({ type: 'service', fields: { service, present, why } });
+  #emitEvent(service: string, present: string, why: string): void {
+    this.#deps.emit({ type: 'service', fields: { service, present, why } });
   }
 
-  #say(text: string): void {
-    this.#parts.log.say({ level: 'info', text });
+  #info(text: string): void {
+    this.#deps.log.write({ level: 'info', text });
   }
 
-  #warn(code: ServiceFault, text: string): void {
-    this.#parts.log.say({ level: 'warn', code, text });
+  #warn(code: ServiceErrorCode, text: string): void {
+    this.#deps.log.write({ level: 'warn', code, text });
   }
 }
 

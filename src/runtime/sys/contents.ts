@@ -2,12 +2,12 @@
  * The `$SYS/` topics and texts of the figures that a server publishes. Names and units are those that operators know
  * from Mosquitto, and there are some for the pair.
  */
-import { NO_PROPERTIES, type Content } from '../../core/broker/index.ts';
+import { NO_PROPERTIES, type MessageContent } from '../../core/broker/index.ts';
 import type { Averages } from './load.ts';
-import type { Traffic } from './traffic.ts';
+import type { TrafficCounters } from './traffic.ts';
 
 /** The pair as this server sees it. */
-export type PairSight = Readonly<{
+export type SysPairView = Readonly<{
   server: string;
   state: string;
   epoch: number;
@@ -27,7 +27,7 @@ export type SysSnapshot = Readonly<{
   version: string;
   uptimeMs: number;
   clients: Readonly<{ connected: number; disconnected: number; maximum: number }>;
-  traffic: Readonly<Traffic>;
+  traffic: Readonly<TrafficCounters>;
   droppedMessages: number;
   subscriptions: number;
   retainedMessages: number;
@@ -37,11 +37,11 @@ export type SysSnapshot = Readonly<{
   /** The last committed entry. */
   committed: number;
   /** Null if it is not known. */
-  pair: PairSight | null;
+  pair: SysPairView | null;
 }>;
 
 /** Counters whose averages are published below `load/`. */
-export const loaded = ({ traffic, droppedMessages }: SysSnapshot): Readonly<Record<string, number>> => ({
+export const loadCounters = ({ traffic, droppedMessages }: SysSnapshot): Readonly<Record<string, number>> => ({
   'messages/received': traffic.packetsIn,
   'messages/sent': traffic.packetsOut,
   'publish/dropped': droppedMessages,
@@ -56,7 +56,7 @@ export const loaded = ({ traffic, droppedMessages }: SysSnapshot): Readonly<Reco
 const BROKER = '$SYS/broker';
 
 /** Returns every topic with its text. */
-export function sysTopics(
+export function sysTopicValues(
   snapshot: SysSnapshot,
   loads: ReadonlyMap<string, Averages>,
 ): ReadonlyMap<string, string> {
@@ -93,7 +93,7 @@ export function sysTopics(
   return new Map(Object.entries(texts).map(([name, text]) => [`${BROKER}/${name}`, String(text)]));
 }
 
-const pairTexts = (pair: PairSight): Record<string, string | number> => ({
+const pairTexts = (pair: SysPairView): Record<string, string | number> => ({
   'pair/server': pair.server,
   'pair/state': pair.state,
   'pair/epoch': pair.epoch,
@@ -110,7 +110,7 @@ const pairTexts = (pair: PairSight): Record<string, string | number> => ({
 });
 
 /** Converts the topics to retained messages with QoS 0. */
-export const sysContents = (topics: Iterable<readonly [string, string]>): readonly Content[] =>
+export const sysMessages = (topics: Iterable<readonly [string, string]>): readonly MessageContent[] =>
   [...topics].map(([address, text]) => ({
     address,
     payload: Buffer.from(text),

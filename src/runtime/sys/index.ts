@@ -3,7 +3,7 @@
  * journal or acknowledged. Connected clients get them with QoS 0, and after a failover the other server
  * publishes its own.
  */
-export { Load } from './load.ts';
-export { type PairSight, type SysSnapshot } from './contents.ts';
-export { SysTopics } from './sys-topics.ts';
-export { Traffic } from './traffic.ts';
+export { LoadAverage } from './load.ts';
+export { type SysPairView, type SysSnapshot } from './contents.ts';
+export { SysPublisher } from './sys-topics.ts';
+export { TrafficCounters } from './traffic.ts';

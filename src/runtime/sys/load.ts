@@ -6,7 +6,7 @@
 /** By the number of minutes that they cover. */
 export type Averages = Readonly<Record<1 | 5 | 15, number>>;
 
-export class Load {
+export class LoadAverage {
   #count: number;
   #averages: Averages = { 1: 0, 5: 0, 15: 0 };
 
@@ -19,13 +19,13 @@ export class Load {
   }
 
   /** Updates the averages with the counter's new value, `ms` after the previous one. */
-  see(count: number, ms: number): void {
+  update(count: number, ms: number): void {
     if (ms <= 0) return;
     const minutes = ms / 60_000;
     const rate = (count - this.#count) / minutes;
     this.#count = count;
-    const next = (over: keyof Averages): number =>
-      rate + Math.exp(-minutes / over) * (this.#averages[over] - rate);
+    const next = (windowMinutes: keyof Averages): number =>
+      rate + Math.exp(-minutes / windowMinutes) * (this.#averages[windowMinutes] - rate);
     this.#averages = { 1: next(1), 5: next(5), 15: next(15) };
   }
 }

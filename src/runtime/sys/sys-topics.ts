@@ -1,38 +1,38 @@
 /** Publishes the `$SYS/` topics: keeps their values, and sends the changed ones at an interval. */
 import type { Cancel, Clock } from '../../base/index.ts';
-import { matches, type Content } from '../../core/broker/index.ts';
-import { loaded, sysContents, sysTopics, type SysSnapshot } from './contents.ts';
-import { Load } from './load.ts';
+import { topicMatches, type MessageContent } from '../../core/broker/index.ts';
+import { loadCounters, sysMessages, sysTopicValues, type SysSnapshot } from './contents.ts';
+import { LoadAverage } from './load.ts';
 
-export type SysTopicsParts = Readonly<{
+export type SysPublisherDeps = Readonly<{
   clock: Clock;
   /** 0: nothing is published. */
   intervalMs: number;
   snapshot: () => SysSnapshot;
   /** Sends topics to connected clients that have subscribed to them. */
-  publish: (changed: readonly Content[]) => void;
+  publish: (changed: readonly MessageContent[]) => void;
 }>;
 
 /** A server that has just become active accepts its clients first. */
 const FIRST_MS = 1_000;
 
-export class SysTopics {
-  readonly #parts: SysTopicsParts;
-  readonly #loads = new Map<string, Load>();
+export class SysPublisher {
+  readonly #deps: SysPublisherDeps;
+  readonly #loads = new Map<string, LoadAverage>();
   #topics: ReadonlyMap<string, string> = new Map();
-  #seenAt: number;
+  #updatedAt: number;
   #timer: Cancel | null = null;
 
-  constructor(parts: SysTopicsParts) {
-    this.#parts = parts;
-    this.#seenAt = parts.clock.now();
+  constructor(deps: SysPublisherDeps) {
+    this.#deps = deps;
+    this.#updatedAt = deps.clock.now();
   }
 
   /** Starts to publish, because this server is now active. */
   begin(): void {
-    const { clock, intervalMs } = this.#parts;
+    const { clock, intervalMs } = this.#deps;
     this.stop();
-    if (intervalMs > 0) this.#timer = clock.after(Math.min(intervalMs, FIRST_MS), () => this.#look());
+    if (intervalMs > 0) this.#timer = clock.after(Math.min(intervalMs, FIRST_MS), () => this.#publishChanges());
   }
 
   stop(): void {
@@ -45,31 +45,31 @@ export class SysTopics {
    * Returns the messages for a new subscription with this filter. The values are those of the last interval,
    * or current ones before the first interval has ended.
    */
-  matching(filter: string): readonly Content[] {
+  matching(filter: string): readonly MessageContent[] {
     if (!filter.startsWith('$SYS/')) return [];
-    if (this.#timer !== null && this.#topics.size === 0) this.#see();
-    return sysContents([...this.#topics].filter(([topic]) => matches(filter, topic)));
+    if (this.#timer !== null && this.#topics.size === 0) this.#update();
+    return sysMessages([...this.#topics].filter(([topic]) => topicMatches(filter, topic)));
   }
 
-  #look(): void {
-    const { clock, intervalMs, publish } = this.#parts;
-    const former = this.#topics;
-    this.#see();
-    publish(sysContents([...this.#topics].filter(([topic, text]) => former.get(topic) !== text)));
-    this.#timer = clock.after(intervalMs, () => this.#look());
+  #publishChanges(): void {
+    const { clock, intervalMs, publish } = this.#deps;
+    const previous = this.#topics;
+    this.#update();
+    publish(sysMessages([...this.#topics].filter(([topic, text]) => previous.get(topic) !== text)));
+    this.#timer = clock.after(intervalMs, () => this.#publishChanges());
   }
 
-  #see(): void {
-    const { clock, snapshot } = this.#parts;
-    const seen = snapshot();
-    const ms = clock.now() - this.#seenAt;
-    this.#seenAt = clock.now();
-    for (const [name, count] of Object.entries(loaded(seen))) {
-      const load = this.#loads.get(name) ?? new Load();
-      load.see(count, ms);
+  #update(): void {
+    const { clock, snapshot } = this.#deps;
+    const current = snapshot();
+    const ms = clock.now() - this.#updatedAt;
+    this.#updatedAt = clock.now();
+    for (const [name, count] of Object.entries(loadCounters(current))) {
+      const load = this.#loads.get(name) ?? new LoadAverage();
+      load.update(count, ms);
       this.#loads.set(name, load);
     }
     const averages = new Map([...this.#loads].map(([name, load]) => [name, load.averages]));
-    this.#topics = sysTopics(seen, averages);
+    this.#topics = sysTopicValues(current, averages);
   }
 }

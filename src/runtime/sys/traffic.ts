@@ -1,5 +1,5 @@
 /** Counts the traffic that has gone through this process since it started. */
-export class Traffic {
+export class TrafficCounters {
   /** Connections that were opened, even without a CONNECT. */
   sockets = 0;
   /** CONNECT packets that were accepted. */

@@ -6,197 +6,197 @@
 import type { Cancel, Clock } from '../../base/index.ts';
 import { subjectOf, type PairEvent } from '../../core/events/index.ts';
 import {
-  Alarm,
-  NEW_RECORD,
-  OWED_MAX,
-  patienceMs,
-  waysOf,
-  type Arrival,
-  type Arrivals,
-  type Owed,
+  AlertPolicy,
+  EMPTY_TRIGGER_RECORD,
+  PENDING_ALERTS_MAX,
+  alertBackoffMs,
+  alertMethodsOf,
+  type AlertResult,
+  type AlertResults,
+  type PendingAlert,
   type TriggerRecord,
-  type Way,
+  type AlertMethod,
 } from '../../core/triggers/index.ts';
 import type { Trigger } from '../../core/triggers/options.ts';
-import type { Delivery } from '../../ports/index.ts';
+import type { SendResult } from '../../ports/index.ts';
 
 /** Maximum length of a reason, because a mail server may return a long text. */
 const WHY_MAX = 500;
 
-export type AlertQueueParts = Readonly<{
+export type AlertQueueDeps = Readonly<{
   name: string;
   trigger: Trigger;
   clock: Clock;
   /** Never rejects. */
-  send: (owed: Owed) => Promise<Delivery>;
+  send: (alert: PendingAlert) => Promise<SendResult>;
   /**
    * Stores the record. `done` is called when it can no longer be lost, and never if this server stops being
    * active first.
    */
-  keep: (record: TriggerRecord, done: () => void) => void;
-  failed: (owed: Owed, outcome: 'waits' | 'lost', why: string) => void;
+  save: (record: TriggerRecord, done: () => void) => void;
+  onFailed: (alert: PendingAlert, outcome: 'waits' | 'lost', why: string) => void;
   /** Everything that currently applies, as events. */
-  present: () => readonly PairEvent[];
+  activeEvents: () => readonly PairEvent[];
   /** End of the time in which nothing is sent, in wall-clock milliseconds; null if the trigger is not muted. */
   mutedUntil: () => number | null;
 }>;
 
 export class AlertQueue {
-  readonly #parts: AlertQueueParts;
-  readonly #alarm: Alarm;
-  #owed: readonly Owed[];
-  #arrivals: Arrivals;
+  readonly #deps: AlertQueueDeps;
+  readonly #policy: AlertPolicy;
+  #pending: readonly PendingAlert[];
+  #results: AlertResults;
   /** Messages whose record can no longer be lost. Only these are sent. */
-  readonly #kept = new Set<Owed>();
-  readonly #busy = new Set<Way>();
+  readonly #saved = new Set<PendingAlert>();
+  readonly #busy = new Set<AlertMethod>();
   readonly #timers = new Set<Cancel>();
-  #look: Cancel = () => undefined;
-  #isOver = false;
+  #cancelCheck: Cancel = () => undefined;
+  #isStopped = false;
 
   /** `record`: the stored record; null if there is none. */
-  constructor(parts: AlertQueueParts, record: TriggerRecord | null) {
-    this.#parts = parts;
-    const now = parts.clock.wall();
-    const { memory, owed, arrivals } = record ?? NEW_RECORD;
+  constructor(deps: AlertQueueDeps, record: TriggerRecord | null) {
+    this.#deps = deps;
+    const now = deps.clock.wall();
+    const { memory, owed, arrivals } = record ?? EMPTY_TRIGGER_RECORD;
     // The other server's clock may have been ahead, which must not prolong the silence.
     const toldAt = memory.toldAt === null ? null : Math.min(memory.toldAt, now);
-    this.#alarm = new Alarm(parts.trigger, { ...memory, toldAt });
-    const ways = waysOf(parts.trigger);
-    this.#arrivals = arrivals;
-    this.#owed = owed.filter(({ way }) => ways.includes(way));
-    for (const one of this.#owed) this.#kept.add(one);
-    this.#tellDue();
+    this.#policy = new AlertPolicy(deps.trigger, { ...memory, toldAt });
+    const methods = alertMethodsOf(deps.trigger);
+    this.#results = arrivals;
+    this.#pending = owed.filter(({ way }) => methods.includes(way));
+    for (const one of this.#pending) this.#saved.add(one);
+    this.#enqueueDue();
     this.#sendNext();
   }
 
   /** The pending alerts, the policy's history, and the results of sent alerts. */
   get record(): TriggerRecord {
-    return { memory: this.#alarm.memory, owed: this.#owed, arrivals: this.#arrivals };
+    return { memory: this.#policy.history, owed: this.#pending, arrivals: this.#results };
   }
 
   /** Called when an operator has muted or unmuted the trigger. */
-  lookAgain(): void {
-    if (!this.#isOver) this.#tellDue();
+  onMutesChanged(): void {
+    if (!this.#isStopped) this.#enqueueDue();
   }
 
   /** Takes conditions into account that apply now and may have started before this trigger did. */
-  resume(present: readonly PairEvent[]): void {
-    if (this.#isOver) return;
-    this.#alarm.resume(present);
-    this.#tellDue();
+  resume(activeEvents: readonly PairEvent[]): void {
+    if (this.#isStopped) return;
+    this.#policy.resume(activeEvents);
+    this.#enqueueDue();
   }
 
   matches(event: PairEvent): boolean {
-    return this.#alarm.matches(event);
+    return this.#policy.matches(event);
   }
 
-  take(event: PairEvent): void {
-    if (event.type !== this.#parts.trigger.on) return;
-    this.#alarm.take(event);
-    this.#tellDue();
+  onEvent(event: PairEvent): void {
+    if (event.type !== this.#deps.trigger.on) return;
+    this.#policy.onEvent(event);
+    this.#enqueueDue();
   }
 
   /** Stops sending. The record of pending alerts is kept. */
   close(): void {
-    this.#isOver = true;
-    this.#look();
+    this.#isStopped = true;
+    this.#cancelCheck();
     for (const cancel of this.#timers) cancel();
   }
 
-  #tellDue(): void {
-    this.#look();
-    const { clock, name, trigger } = this.#parts;
+  #enqueueDue(): void {
+    this.#cancelCheck();
+    const { clock, name, trigger } = this.#deps;
     const now = clock.wall();
-    const before = this.#alarm.memory;
-    const until = this.#parts.mutedUntil();
+    const before = this.#policy.history;
+    const until = this.#deps.mutedUntil();
     if (until !== null) {
-      this.#alarm.hush();
-      if (this.#alarm.memory !== before) this.#keep();
-      if (!this.#isOver) this.#look = clock.after(Math.max(until - now, 1), () => this.#tellDue());
+      this.#policy.mute();
+      if (this.#policy.history !== before) this.#save();
+      if (!this.#isStopped) this.#cancelCheck = clock.after(Math.max(until - now, 1), () => this.#enqueueDue());
       return;
     }
-    for (let notice = this.#alarm.due(now); notice !== null; notice = this.#alarm.due(now)) {
+    for (let notice = this.#policy.takeDue(now); notice !== null; notice = this.#policy.takeDue(now)) {
       const { phase } = notice;
-      const event = phase === 'begun' ? this.#asItIsNow(notice.event) : notice.event;
+      const event = phase === 'begun' ? this.#withCurrentReason(notice.event) : notice.event;
       const id = `${event.server}-${event.at}-${name}-${phase}`;
-      const owed = waysOf(trigger).map((way) => ({ ...notice, event, id, way, owedAt: now }));
-      this.#owed = [...this.#owed, ...owed].slice(-OWED_MAX);
+      const alerts = alertMethodsOf(trigger).map((way) => ({ ...notice, event, id, way, owedAt: now }));
+      this.#pending = [...this.#pending, ...alerts].slice(-PENDING_ALERTS_MAX);
     }
-    if (this.#alarm.memory !== before) this.#keep();
-    const next = this.#alarm.next();
-    if (next !== null && !this.#isOver)
-      this.#look = clock.after(Math.max(next - now, 1), () => this.#tellDue());
+    if (this.#policy.history !== before) this.#save();
+    const next = this.#policy.nextDueAt();
+    if (next !== null && !this.#isStopped)
+      this.#cancelCheck = clock.after(Math.max(next - now, 1), () => this.#enqueueDue());
   }
 
   /** Returns the event with its current reason, which may have changed since the start. */
-  #asItIsNow(event: PairEvent): PairEvent {
+  #withCurrentReason(event: PairEvent): PairEvent {
     const same = ({ at, type, server }: PairEvent): boolean =>
       at === event.at && type === event.type && server === event.server;
-    return this.#parts.present().find((one) => same(one) && subjectOf(one) === subjectOf(event)) ?? event;
+    return this.#deps.activeEvents().find((one) => same(one) && subjectOf(one) === subjectOf(event)) ?? event;
   }
 
-  #keep(): void {
-    const owed = this.#owed;
-    this.#parts.keep(this.record, () => {
-      for (const one of owed) this.#kept.add(one);
+  #save(): void {
+    const pending = this.#pending;
+    this.#deps.save(this.record, () => {
+      for (const one of pending) this.#saved.add(one);
       this.#sendNext();
     });
   }
 
   #sendNext(): void {
-    for (const way of waysOf(this.#parts.trigger)) {
-      const first = this.#owed.find((owed) => owed.way === way);
-      if (this.#isOver || first === undefined || !this.#kept.has(first) || this.#busy.has(way)) continue;
+    for (const way of alertMethodsOf(this.#deps.trigger)) {
+      const first = this.#pending.find((alert) => alert.way === way);
+      if (this.#isStopped || first === undefined || !this.#saved.has(first) || this.#busy.has(way)) continue;
       this.#busy.add(way);
       void this.#send(first, 1);
     }
   }
 
-  async #send(owed: Owed, tries: number): Promise<void> {
-    const { clock, send, failed } = this.#parts;
-    const delivery = await send(owed);
-    if (this.#isOver) return;
-    if (delivery.kind === 'failed') {
-      const ms = patienceMs(tries, clock.wall() - owed.owedAt);
+  async #send(alert: PendingAlert, attempts: number): Promise<void> {
+    const { clock, send, onFailed } = this.#deps;
+    const result = await send(alert);
+    if (this.#isStopped) return;
+    if (result.kind === 'failed') {
+      const ms = alertBackoffMs(attempts, clock.wall() - alert.owedAt);
       if (ms !== null) {
-        const rest = delivery.left === undefined ? owed : this.#left(owed, delivery.left);
-        if (tries === 1) {
-          failed(owed, 'waits', delivery.why);
-          this.#came(owed, 'waits', delivery.why);
+        const rest = result.left === undefined ? alert : this.#left(alert, result.left);
+        if (attempts === 1) {
+          onFailed(alert, 'waits', result.why);
+          this.#recordResult(alert, 'waits', result.why);
         }
-        if (tries === 1 || rest !== owed) this.#keep();
+        if (attempts === 1 || rest !== alert) this.#save();
         const cancel = clock.after(ms, () => {
           this.#timers.delete(cancel);
-          void this.#send(rest, tries + 1);
+          void this.#send(rest, attempts + 1);
         });
         this.#timers.add(cancel);
         return;
       }
     }
-    if (delivery.kind !== 'sent') failed(owed, 'lost', delivery.why);
-    this.#came(
-      owed,
-      delivery.kind === 'sent' ? 'sent' : 'lost',
-      delivery.kind === 'sent' ? '' : delivery.why,
+    if (result.kind !== 'sent') onFailed(alert, 'lost', result.why);
+    this.#recordResult(
+      alert,
+      result.kind === 'sent' ? 'sent' : 'lost',
+      result.kind === 'sent' ? '' : result.why,
     );
-    this.#busy.delete(owed.way);
-    this.#kept.delete(owed);
-    this.#owed = this.#owed.filter((one) => one !== owed);
-    this.#keep();
+    this.#busy.delete(alert.way);
+    this.#saved.delete(alert);
+    this.#pending = this.#pending.filter((one) => one !== alert);
+    this.#save();
   }
 
   /** Some recipients have received the message, so it is now pending only for the others. */
-  #left(owed: Owed, left: readonly string[]): Owed {
-    const rest = { ...owed, left };
-    this.#owed = this.#owed.map((one) => (one === owed ? rest : one));
-    this.#kept.delete(owed);
-    this.#kept.add(rest);
+  #left(alert: PendingAlert, left: readonly string[]): PendingAlert {
+    const rest = { ...alert, left };
+    this.#pending = this.#pending.map((one) => (one === alert ? rest : one));
+    this.#saved.delete(alert);
+    this.#saved.add(rest);
     return rest;
   }
 
-  #came({ way }: Owed, is: Arrival['is'], why: string): void {
-    const at = this.#parts.clock.wall();
-    const sentAt = is === 'sent' ? at : (this.#arrivals[way]?.sentAt ?? null);
-    this.#arrivals = { ...this.#arrivals, [way]: { is, at, why: why.slice(0, WHY_MAX), sentAt } };
+  #recordResult({ way }: PendingAlert, is: AlertResult['is'], why: string): void {
+    const at = this.#deps.clock.wall();
+    const sentAt = is === 'sent' ? at : (this.#results[way]?.sentAt ?? null);
+    this.#results = { ...this.#results, [way]: { is, at, why: why.slice(0, WHY_MAX), sentAt } };
   }
 }

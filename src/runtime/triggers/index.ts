@@ -1,2 +1,2 @@
 /** Runs the triggers, which alert operators once about each event, even across a failover. */
-export { TriggerDesk, type DeskParts, type Role, type TriggerStanding } from './desk.ts';
+export { AlertCoordinator, type AlertCoordinatorDeps, type AlertRole, type TriggerStatus } from './desk.ts';

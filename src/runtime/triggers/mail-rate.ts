@@ -6,10 +6,10 @@ import type { Clock } from '../../base/index.ts';
 
 const HOUR_MS = 3_600_000;
 
-export class MailRate {
+export class MailRateLimiter {
   readonly #clock: Clock;
   readonly #max: number;
-  readonly #left: number[] = [];
+  readonly #sentAt: number[] = [];
 
   constructor(clock: Clock, max: number) {
     this.#clock = clock;
@@ -19,13 +19,13 @@ export class MailRate {
   /** `last`: one more may be sent, and must say that no more will follow for now. */
   take(): 'one' | 'last' | 'none' {
     const now = this.#clock.now();
-    while (this.#left[0] !== undefined && now - this.#left[0] >= HOUR_MS) this.#left.shift();
-    if (this.#left.length >= this.#max) return 'none';
-    this.#left.push(now);
-    return this.#left.length === this.#max ? 'last' : 'one';
+    while (this.#sentAt[0] !== undefined && now - this.#sentAt[0] >= HOUR_MS) this.#sentAt.shift();
+    if (this.#sentAt.length >= this.#max) return 'none';
+    this.#sentAt.push(now);
+    return this.#sentAt.length === this.#max ? 'last' : 'one';
   }
 
-  get lastWords(): string {
+  get limitNotice(): string {
     return `This is e-mail ${this.#max} within an hour (mail.perHourMax). No more will be sent until the hour is over; lockstep log shows all events.`;
   }
 }

@@ -2,21 +2,21 @@
  * Builds the message of an alert for its delivery method: with recipients, programs and addresses from the profile,
  * and texts that contain the event's details.
  */
-import { hintsFor, unreachable } from '../../base/index.ts';
-import { filledIn, plain, type Owed, type TemplateFields } from '../../core/triggers/index.ts';
+import { addInstanceToHints, unreachable } from '../../base/index.ts';
+import { renderTemplate, singleLine, type PendingAlert, type TemplateFields } from '../../core/triggers/index.ts';
 import type { Trigger } from '../../core/triggers/options.ts';
-import type { Outgoing } from '../../ports/index.ts';
+import type { AlertMessage } from '../../ports/index.ts';
 
-export type Published = Readonly<{ way: 'message'; topic: string; payload: string }>;
+export type MqttAlert = Readonly<{ way: 'message'; topic: string; payload: string }>;
 
-export function outgoingOf(
+export function buildAlertMessage(
   trigger: Trigger,
-  { way, id, event, phase, left }: Owed,
+  { way, id, event, phase, left }: PendingAlert,
   {
     fields,
     chat,
   }: Readonly<{ fields: TemplateFields; /** The same without markup. */ chat: TemplateFields }>,
-): Outgoing | Published {
+): AlertMessage | MqttAlert {
   const { email, script, webhook, message } = trigger;
   switch (way) {
     case 'email':
@@ -24,8 +24,8 @@ export function outgoingOf(
         way,
         id,
         to: left === undefined ? email.to : email.to.filter((address) => left.includes(address)),
-        subject: plain(filledIn(email.subject, fields)),
-        text: filledIn(email.text, fields),
+        subject: singleLine(renderTemplate(email.subject, fields)),
+        text: renderTemplate(email.text, fields),
       };
     case 'script':
       return {
@@ -41,28 +41,28 @@ export function outgoingOf(
         url: webhook.url,
         caFile: webhook.caFile,
         body: JSON.stringify({
-          text: filledIn(webhook.text, chat),
+          text: renderTemplate(webhook.text, chat),
           ...(webhook.body === 'text' ? {} : { id, phase, at: event.at, event: fields }),
         }),
       };
     case 'message':
-      return { way, topic: message.topic, payload: filledIn(message.payload, fields) };
+      return { way, topic: message.topic, payload: renderTemplate(message.payload, fields) };
     default:
       return unreachable(way);
   }
 }
 
 /** Adds the name of a further pair to the commands that the fields suggest. */
-export const hinted = (instance: string | undefined, fields: TemplateFields): TemplateFields =>
+export const addInstanceHints = (instance: string | undefined, fields: TemplateFields): TemplateFields =>
   Object.fromEntries(
     Object.entries(fields).map(([name, value]) => [
       name,
-      typeof value === 'string' ? hintsFor(instance, value) : value,
+      typeof value === 'string' ? addInstanceToHints(instance, value) : value,
     ]),
   );
 
 /** For example `LOCKSTEP_SUMMARY`. */
 const variablesOf = (fields: TemplateFields): Record<string, string> =>
   Object.fromEntries(
-    Object.entries(fields).map(([name, value]) => [`LOCKSTEP_${name.toUpperCase()}`, plain(String(value))]),
+    Object.entries(fields).map(([name, value]) => [`LOCKSTEP_${name.toUpperCase()}`, singleLine(String(value))]),
   );

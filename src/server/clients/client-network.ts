@@ -1,7 +1,7 @@
 /** Checks the clients' network that the profile describes. Source: PROTOCOL.md §2 Yield. */
 import type { KnownAddress } from '../../core/pair/index.ts';
 import { addressesOf, TcpGateway } from '../../io/arbitration/index.ts';
-import { Interfaces, openListeners } from '../../io/net/index.ts';
+import { Interfaces, enabledListeners } from '../../io/net/index.ts';
 import type { ClientNetwork } from '../../ports/index.ts';
 import type { Profile } from '../../profile/index.ts';
 
@@ -23,7 +23,7 @@ export function clientNetworkOf({ clientNetwork, addresses, peer, timing }: Prof
   const probe = gatewayAt(clientNetwork, timing);
   return {
     link: (known) => interfaces.link(known, moving, isMoving(known)),
-    answer: async () => (host === '' ? null : { host, answers: await probe.answers() }),
+    probeHost: async () => (host === '' ? null : { host, isReachable: await probe.isReachable() }),
   };
 }
 
@@ -36,7 +36,7 @@ export function clientAddressesOf({
   listeners,
 }: Profile): Readonly<{ peer: KnownAddress; own: KnownAddress | null }> {
   const isAssumed = peer.clientHost === '';
-  const [listener] = openListeners(listeners);
+  const [listener] = enabledListeners(listeners);
   return {
     peer: { host: isAssumed ? peer.host : peer.clientHost, isAssumed },
     own: listener === undefined ? null : { host: listener.host, isAssumed: false },

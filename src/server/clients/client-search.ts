@@ -5,13 +5,13 @@
 import type { Clock } from '../../base/index.ts';
 import type { Session } from '../../core/broker/index.ts';
 import type { Connections } from '../../runtime/connections/index.ts';
-import { addInOrder } from '../first-few.ts';
+import { addToTopN } from '../first-few.ts';
 
 /**
  * Maximum work in one turn, and number of turns for one search: 100 ms together. Counting turns, not their time,
  * lets a search finish on a busy machine, where the process often has to wait within a turn.
  */
-const [TURN_MS_MAX, TURNS_MAX] = [2, 50] as const;
+const [SLICE_MS_MAX, SLICES_MAX] = [2, 50] as const;
 /** Number of sessions after which the search checks the clock. */
 const TIMED_EACH = 32;
 
@@ -22,17 +22,17 @@ const RANKS = {
   name: () => 0,
 } as const;
 
-export type Sort = keyof typeof RANKS;
-export const SORTS = Object.keys(RANKS) as readonly Sort[]; // These are the keys of RANKS.
+export type ClientSort = keyof typeof RANKS;
+export const CLIENT_SORTS = Object.keys(RANKS) as readonly ClientSort[]; // These are the keys of RANKS.
 
-type Place = Readonly<{ rank: number; clientId: string }>;
+type SortKey = Readonly<{ rank: number; clientId: string }>;
 
 export type ClientSearch = Readonly<{
   sessions: Iterable<Session>;
   isWanted: (session: Session) => boolean;
   /** Empty to find all clients. */
   search: string;
-  sort: Sort;
+  sort: ClientSort;
   /** The cursor of a client. Only clients after it are returned. */
   after: string | null;
   countMax: number;
@@ -40,7 +40,7 @@ export type ClientSearch = Readonly<{
 
 export type FoundClients = Readonly<{
   /** The first `countMax`, each with its cursor. */
-  found: readonly Readonly<{ session: Session; mark: string }>[];
+  found: readonly Readonly<{ session: Session; cursor: string }>[];
   /** Number of clients that match, on all pages. */
   matches: number;
   /** The search stopped early. */
@@ -51,40 +51,40 @@ export async function searchClients(
   { connections, clock }: Readonly<{ connections: Pick<Connections, 'connectionOf'>; clock: Clock }>,
   { sessions, isWanted, search, sort, after, countMax }: ClientSearch,
 ): Promise<FoundClients> {
-  const word = search.toLowerCase();
-  const last = after === null ? null : placeIn(after);
+  const needle = search.toLowerCase();
+  const last = after === null ? null : parseCursor(after);
   const isMatch = (session: Session): boolean => {
-    if (word === '') return true;
+    if (needle === '') return true;
     const { clientId, user } = session;
     const connection = connections.connectionOf(clientId);
     const texts = [clientId, user ?? connection?.identity?.user, connection?.remote];
-    return texts.some((text) => text?.toLowerCase().includes(word) === true);
+    return texts.some((text) => text?.toLowerCase().includes(needle) === true);
   };
-  const first: (Place & Readonly<{ session: Session }>)[] = [];
-  let [looked, matches, turns, began] = [0, 0, 1, clock.now()];
+  const first: (SortKey & Readonly<{ session: Session }>)[] = [];
+  let [scanned, matches, slices, startedAt] = [0, 0, 1, clock.now()];
   let isPartial = false;
   for (const session of sessions) {
-    looked += 1;
-    if (looked % TIMED_EACH === 0 && clock.now() - began >= TURN_MS_MAX) {
-      isPartial = turns === TURNS_MAX;
+    scanned += 1;
+    if (scanned % TIMED_EACH === 0 && clock.now() - startedAt >= SLICE_MS_MAX) {
+      isPartial = slices === SLICES_MAX;
       if (isPartial) break;
-      turns += 1;
+      slices += 1;
       await new Promise<void>((resolve) => clock.soon(resolve));
-      began = clock.now();
+      startedAt = clock.now();
     }
     if (!isWanted(session) || !isMatch(session)) continue;
     matches += 1;
-    const place = { rank: RANKS[sort](session), clientId: session.clientId, session };
-    if (last === null || isBefore(last, place)) addInOrder(first, place, isBefore, countMax);
+    const sortKey = { rank: RANKS[sort](session), clientId: session.clientId, session };
+    if (last === null || isBefore(last, sortKey)) addToTopN(first, sortKey, isBefore, countMax);
   }
-  const found = first.map(({ session, rank, clientId }) => ({ session, mark: `${rank}.${clientId}` }));
+  const found = first.map(({ session, rank, clientId }) => ({ session, cursor: `${rank}.${clientId}` }));
   return { found, matches, isPartial };
 }
 
-const isBefore = (a: Place, b: Place): boolean =>
+const isBefore = (a: SortKey, b: SortKey): boolean =>
   a.rank < b.rank || (a.rank === b.rank && a.clientId < b.clientId);
 
-function placeIn(mark: string): Place {
-  const dot = mark.indexOf('.');
-  return { rank: Number(mark.slice(0, dot)), clientId: mark.slice(dot + 1) };
+function parseCursor(cursor: string): SortKey {
+  const dot = cursor.indexOf('.');
+  return { rank: Number(cursor.slice(0, dot)), clientId: cursor.slice(dot + 1) };
 }

@@ -6,7 +6,7 @@ import type { Clock } from '../../base/index.ts';
 import {
   clientWait,
   powerCutMs,
-  sentence,
+  toSentence,
   WaitCounts,
   type ClientWait,
   type WaitingPair,
@@ -14,40 +14,40 @@ import {
 } from '../../core/doctor/index.ts';
 import { otherServer } from '../../core/pair/index.ts';
 import { plainAddress } from '../../io/net/index.ts';
-import type { PeerQuestions } from '../../ports/index.ts';
-import { isLoopback, type Profile } from '../../profile/index.ts';
+import type { PeerRpc } from '../../ports/index.ts';
+import { isLoopbackHost, type Profile } from '../../profile/index.ts';
 import type { Connection, Connections } from '../../runtime/connections/index.ts';
-import type { Server } from '../../runtime/server/index.ts';
+import type { ServerCore } from '../../runtime/server/index.ts';
 
 const SUBJECT = 'can-reset';
-const ANSWER_MS_MAX = 3_000;
+const RESPONSE_MS_MAX = 3_000;
 /** The standby starts a process for each answer, so an answer is kept for this long. */
-const KEPT_MS = 60_000;
+const CACHE_MS = 60_000;
 /** The rate of `sendTickleAcks`. */
 const RESETS_PER_MS = 10;
 /** The first check of a connection takes a system call. */
-const TURN_MAX = 500;
+const SLICE_MAX = 500;
 
-export type ClientWaitsParts = Readonly<{
+export type ClientWaitsDeps = Readonly<{
   profile: Pick<Profile, 'server' | 'timing' | 'addresses' | 'lock' | 'peer'>;
-  pair: Pick<Server['pair'], 'peerHello' | 'peerState'>;
+  pair: Pick<ServerCore['pair'], 'peerHello' | 'peerState'>;
   connections: Pick<Connections, 'connected' | 'stats'>;
-  questions: Pick<PeerQuestions, 'answer' | 'ask'>;
+  rpc: Pick<PeerRpc, 'handle' | 'request'>;
   /** Returns null if this server can reset connections, otherwise the reason and the remedy. */
   whyNoResets: () => Promise<string | null>;
   clock: Pick<Clock, 'now' | 'soon'>;
 }>;
 
 export class ClientWaits {
-  readonly #parts: ClientWaitsParts;
+  readonly #deps: ClientWaitsDeps;
   /** `of`: the standby's process. */
-  #kept: Readonly<{ of: string; until: number; why: Promise<string | null> }> | null = null;
+  #cached: Readonly<{ of: string; until: number; why: Promise<string | null> }> | null = null;
   #summary: Promise<WaitSummary> | null = null;
 
   /** Must be called before the pair starts. */
-  constructor(parts: ClientWaitsParts) {
-    this.#parts = parts;
-    parts.questions.answer(SUBJECT, parts.whyNoResets);
+  constructor(deps: ClientWaitsDeps) {
+    this.#deps = deps;
+    deps.rpc.handle(SUBJECT, deps.whyNoResets);
   }
 
   /** Returns a function that gives the wait of a client, or null if it is not connected. */
@@ -58,26 +58,26 @@ export class ClientWaits {
 
   /** Callers at the same time share the work. */
   summary(): Promise<WaitSummary> {
-    return (this.#summary ??= this.#counted().finally(() => (this.#summary = null)));
+    return (this.#summary ??= this.#count().finally(() => (this.#summary = null)));
   }
 
-  async #counted(): Promise<WaitSummary> {
-    const { connections, clock } = this.#parts;
+  async #count(): Promise<WaitSummary> {
+    const { connections, clock } = this.#deps;
     const [pair, counts] = [await this.#pair(), new WaitCounts()];
     // Clients that connect meanwhile come last. Without a limit, they could keep this loop running.
     const limit = connections.stats().clients;
-    let looked = 0;
+    let scanned = 0;
     for (const connection of connections.connected()) {
-      if ((looked += 1) > limit) break;
+      if ((scanned += 1) > limit) break;
       const wait = waitOf(connection, pair);
-      if (wait !== null) counts.add(wait, connection.manner?.protocol === 'MQTT 5');
-      if (looked % TURN_MAX === 0) await new Promise<void>((resolve) => clock.soon(resolve));
+      if (wait !== null) counts.add(wait, connection.info?.protocol === 'MQTT 5');
+      if (scanned % SLICE_MAX === 0) await new Promise<void>((resolve) => clock.soon(resolve));
     }
     return counts.summary(pair);
   }
 
   async #pair(): Promise<WaitingPair> {
-    const { profile, pair, connections } = this.#parts;
+    const { profile, pair, connections } = this.#deps;
     const floatingAddresses = Object.values(profile.addresses).map(({ address }) => plainAddress(address));
     return {
       whyNoReset: floatingAddresses.length === 0 ? null : await this.#whyNoReset(),
@@ -85,38 +85,38 @@ export class ClientWaits {
       hasStandby: pair.peerState === 'PASSIVE',
       floatingAddresses,
       resetMs: Math.round(connections.stats().clients / RESETS_PER_MS),
-      isTrial: isLoopback(profile.peer.host),
+      isTrial: isLoopbackHost(profile.peer.host),
     };
   }
 
   async #whyNoReset(): Promise<string | null> {
-    const { pair, clock } = this.#parts;
+    const { pair, clock } = this.#deps;
     const of = pair.peerState === 'DEAD' ? undefined : pair.peerHello?.incarnation;
     if (of === undefined) return `The ${this.#standby} is not connected. Start it, or check its console.`;
-    if (this.#kept?.of !== of || clock.now() >= this.#kept.until)
-      this.#kept = { of, until: clock.now() + KEPT_MS, why: this.#asked() };
-    return this.#kept.why;
+    if (this.#cached?.of !== of || clock.now() >= this.#cached.until)
+      this.#cached = { of, until: clock.now() + CACHE_MS, why: this.#requestWhyNoReset() };
+    return this.#cached.why;
   }
 
-  async #asked(): Promise<string | null> {
-    const answer = await this.#parts.questions.ask(SUBJECT, null, ANSWER_MS_MAX);
-    if (answer.kind === 'unknown') return `The ${this.#standby} runs an older release. Upgrade it.`;
-    if (answer.kind === 'answered')
-      return typeof answer.value === 'string'
-        ? sentence(`the ${this.#standby} reports: ${answer.value}`)
+  async #requestWhyNoReset(): Promise<string | null> {
+    const response = await this.#deps.rpc.request(SUBJECT, null, RESPONSE_MS_MAX);
+    if (response.kind === 'unknown') return `The ${this.#standby} runs an older release. Upgrade it.`;
+    if (response.kind === 'answered')
+      return typeof response.value === 'string'
+        ? toSentence(`the ${this.#standby} reports: ${response.value}`)
         : null;
-    this.#kept = null;
-    return `The ${this.#standby} did not report whether it can: ${answer.why}. Check its console.`;
+    this.#cached = null;
+    return `The ${this.#standby} did not report whether it can: ${response.why}. Check its console.`;
   }
 
   get #standby(): string {
-    return otherServer(this.#parts.profile.server);
+    return otherServer(this.#deps.profile.server);
   }
 }
 
 function waitOf(connection: Connection | null, pair: WaitingPair): ClientWait | null {
-  if (connection?.manner == null) return null;
+  if (connection?.info == null) return null;
   const { localAddress = '', isProxied = false, isLocal = false } = connection.route ?? {};
-  const { keepAliveSeconds } = connection.manner;
+  const { keepAliveSeconds } = connection.info;
   return clientWait({ keepAliveSeconds, localAddress, isProxied, isLocal }, pair);
 }

@@ -6,10 +6,10 @@
 import { isIP } from 'node:net';
 import type { Cancel, Clock, Log } from '../../base/index.ts';
 import { CONNECTIONS_MAX, type OpenConnections, type sendTickleAcks } from '../../io/net/index.ts';
-import type { Bytes, PeerQuestions } from '../../ports/index.ts';
+import type { Bytes, PeerRpc } from '../../ports/index.ts';
 
 const SUBJECT = 'connections';
-const ASK_AGAIN_MS = 1_000;
+const RETRY_MS = 1_000;
 const ADDRESS_CHECK_MS = 20;
 /** The list is dropped if the address has not arrived by then. */
 const ADDRESS_MS_MAX = 60_000;
@@ -17,7 +17,7 @@ const ADDRESS_MS_MAX = 60_000;
 const PAUSES_MS = [0, 200, 500, 2_000, 4_000];
 const LINE_MAX = 128;
 
-export type DeadConnectionsParts = Readonly<{
+export type DeadConnectionsDeps = Readonly<{
   /** The floating addresses of the profile. */
   addresses: readonly string[];
   /** Returns true if this machine has that address now. */
@@ -25,59 +25,59 @@ export type DeadConnectionsParts = Readonly<{
   /** The ports of this server's listeners. */
   ports: readonly number[];
   own: Pick<OpenConnections, 'changes'>;
-  questions: Pick<PeerQuestions, 'answer' | 'fetch'>;
+  rpc: Pick<PeerRpc, 'handle' | 'fetch'>;
   send: typeof sendTickleAcks;
   clock: Clock;
   log: Log;
 }>;
 
 /** `active`: its listeners are open. `standby`: the other server is active and connected. */
-export type Role = 'active' | 'standby' | 'neither';
+export type ResetRole = 'active' | 'standby' | 'neither';
 
 export class DeadConnections {
-  readonly #parts: DeadConnectionsParts;
-  #role: Role = 'neither';
+  readonly #deps: DeadConnectionsDeps;
+  #role: ResetRole = 'neither';
   /** Aborted when the role changes. */
-  #turn = new AbortController();
+  #roleAbort = new AbortController();
   /** As in `OpenConnections`. */
   #list = new Set<string>();
 
   /** Must be called before the pair starts. */
-  constructor(parts: DeadConnectionsParts) {
-    this.#parts = parts;
-    parts.questions.answer(SUBJECT, async () => {
+  constructor(deps: DeadConnectionsDeps) {
+    this.#deps = deps;
+    deps.rpc.handle(SUBJECT, async () => {
       if (this.#role !== 'active') throw new Error('this server is not active');
-      const { signal } = this.#turn;
-      return parts.own.changes(() => !signal.aborted);
+      const { signal } = this.#roleAbort;
+      return deps.own.changes(() => !signal.aborted);
     });
   }
 
   /** Must be called after every step of the pair, and with `neither` at the end. */
-  see(role: Role): void {
-    if (role === this.#role || this.#parts.addresses.length === 0) return;
+  update(role: ResetRole): void {
+    if (role === this.#role || this.#deps.addresses.length === 0) return;
     this.#role = role;
-    this.#turn.abort();
-    const { signal } = (this.#turn = new AbortController());
+    this.#roleAbort.abort();
+    const { signal } = (this.#roleAbort = new AbortController());
     if (role === 'standby') void this.#follow(signal);
     if (role !== 'active') return;
     const list = this.#list;
     this.#list = new Set();
-    for (const address of this.#parts.addresses) void this.#reset(address, list, signal);
+    for (const address of this.#deps.addresses) void this.#reset(address, list, signal);
   }
 
   async #follow(signal: AbortSignal): Promise<void> {
     do {
-      const answer = await this.#parts.questions.fetch(SUBJECT, {});
+      const response = await this.#deps.rpc.fetch(SUBJECT, {});
       // The list stays if the transfer breaks off, because that is what a power cut looks like.
-      if (answer.kind === 'answered') await this.#read(answer.value, signal).catch(() => undefined);
-    } while (await this.#pause(ASK_AGAIN_MS, signal));
+      if (response.kind === 'answered') await this.#read(response.value, signal).catch(() => undefined);
+    } while (await this.#pause(RETRY_MS, signal));
   }
 
   async #read(bytes: Bytes, signal: AbortSignal): Promise<void> {
     const list = new Set<string>();
     let rest = '';
-    for await (const piece of bytes) {
-      const lines = (rest + Buffer.from(piece).toString('latin1')).split('\n');
+    for await (const chunk of bytes) {
+      const lines = (rest + Buffer.from(chunk).toString('latin1')).split('\n');
       rest = lines.pop() ?? '';
       if (signal.aborted || rest.length > LINE_MAX) return;
       for (const line of lines)
@@ -91,12 +91,12 @@ export class DeadConnections {
   /** True if the text is a connection to a floating address and a listener of this server. */
   #isOwn(text: string): boolean {
     const [, local = '', port, remote = ''] = /^(\S+) (\d{1,5}) ([\da-f.:]+) \d{1,5}$/.exec(text) ?? [];
-    const { addresses, ports } = this.#parts;
+    const { addresses, ports } = this.#deps;
     return ports.includes(Number(port)) && addresses.includes(local) && isIP(remote) === isIP(local);
   }
 
   async #reset(address: string, list: ReadonlySet<string>, signal: AbortSignal): Promise<void> {
-    const { isHeld, send, clock, log } = this.#parts;
+    const { isHeld, send, clock, log } = this.#deps;
     const end = clock.now() + ADDRESS_MS_MAX;
     if (list.size === 0) return;
     while (!isHeld(address)) if (clock.now() >= end || !(await this.#pause(ADDRESS_CHECK_MS, signal))) return;
@@ -108,12 +108,12 @@ export class DeadConnections {
       if (!(await this.#pause(ms, signal)) || !isHeld(address)) return;
       const why = await send(address, connections, signal);
       if (why !== null)
-        return log.say({
+        return log.write({
           level: 'warn',
           code: 'LS_CONNECTION_RESET',
           text: `Can't reset ${what}, so clients notice the takeover only when their keep-alive ends: ${why}`,
         });
-      if (round === 0) log.say({ level: 'info', text: `Reset ${what}` });
+      if (round === 0) log.write({ level: 'info', text: `Reset ${what}` });
     }
   }
 
@@ -126,7 +126,7 @@ export class DeadConnections {
         signal.removeEventListener('abort', end);
         resolve(!signal.aborted);
       };
-      const cancel: Cancel = this.#parts.clock.after(ms, end);
+      const cancel: Cancel = this.#deps.clock.after(ms, end);
       signal.addEventListener('abort', end);
     });
   }

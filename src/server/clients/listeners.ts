@@ -8,10 +8,10 @@ import {
   isSecured,
   isWebSocket,
   OpenConnections,
-  openListeners,
+  enabledListeners,
   ownTls,
   plainAddress,
-  type ListenerPlace,
+  type ListenerConfig,
 } from '../../io/net/index.ts';
 import type { Profile } from '../../profile/index.ts';
 
@@ -24,7 +24,7 @@ const FRAMING_BYTES = 64 * 1024;
 /** MQTT 3.1 uses the second one. */
 const SUB_PROTOCOLS = ['mqtt', 'mqttv3.1'];
 
-export type ClientSide = Readonly<{
+export type ListenerSet = Readonly<{
   listeners: readonly ClientListener[];
   limits: AcceptLimits;
   connections: OpenConnections;
@@ -32,35 +32,35 @@ export type ClientSide = Readonly<{
   certificates: readonly Certificates[];
 }>;
 
-export type ClientSideParts = Readonly<{ profile: Profile; clock: Clock; log: Log }>;
+export type ListenerSetDeps = Readonly<{ profile: Profile; clock: Clock; log: Log }>;
 
-/** Reads the certificates. The listeners without their own share those in section tls. Rejects with `NetFault`. */
+/** Reads the certificates. The listeners without their own share those in section tls. Rejects with `NetError`. */
 async function certificatesOf(
-  { profile, clock, log }: ClientSideParts,
+  { profile, clock, log }: ListenerSetDeps,
   isStart: boolean,
 ): Promise<ReadonlyMap<string, Certificates>> {
-  const parts = { clock, log, isStart };
+  const deps = { clock, log, isStart };
   const found = new Map<string, Certificates>();
   let shared: Certificates | null = null;
-  for (const place of openListeners(profile.listeners).filter(isSecured)) {
-    const own = ownTls(place, profile.tls);
-    if (own !== null) found.set(place.name, await Certificates.read({ ...own, ...parts }));
-    else found.set(place.name, (shared ??= await Certificates.read({ options: profile.tls, ...parts })));
+  for (const config of enabledListeners(profile.listeners).filter(isSecured)) {
+    const own = ownTls(config, profile.tls);
+    if (own !== null) found.set(config.name, await Certificates.read({ ...own, ...deps }));
+    else found.set(config.name, (shared ??= await Certificates.read({ options: profile.tls, ...deps })));
   }
   return found;
 }
 
-/** Reports problems with the certificates, as a start would. Rejects with `NetFault` if one can't be used. */
-export async function tellCertificates(profile: Profile, log: Log): Promise<void> {
+/** Reports problems with the certificates, as a start would. Rejects with `NetError` if one can't be used. */
+export async function checkCertificates(profile: Profile, log: Log): Promise<void> {
   await certificatesOf({ profile, clock: new SystemClock(), log }, false);
 }
 
 /**
  * Creates the listeners, and checks whether each port could be opened and each certificate used. A standby would
  * otherwise notice a problem only in a takeover. Leaves all ports closed, because clients would take this server for
- * the active one. Rejects with `NetFault`.
+ * the active one. Rejects with `NetError`.
  */
-export async function clientSide({ profile, clock, log }: ClientSideParts): Promise<ClientSide> {
+export async function createClientListeners({ profile, clock, log }: ListenerSetDeps): Promise<ListenerSet> {
   const certificates = await certificatesOf({ profile, clock, log }, true);
   const { packetSizeMax, connectTimeout, connectionsMax, connectionRateMax, connectionRushTime } =
     profile.mqtt;
@@ -74,23 +74,23 @@ export async function clientSide({ profile, clock, log }: ClientSideParts): Prom
     Object.values(profile.addresses).map(({ address }) => plainAddress(address)),
   );
   const messageBytesMax = packetSizeMax + FRAMING_BYTES;
-  const listenerAt = (place: ListenerPlace): ClientListener => {
-    const { name, topicPrefix, path } = place;
+  const listenerAt = (config: ListenerConfig): ClientListener => {
+    const { name, topicPrefix, path } = config;
     return new ClientListener({
       name,
       protocol: 'mqtt',
       topicPrefix,
-      place,
+      config,
       certificates: certificates.get(name) ?? null,
-      webSocket: isWebSocket(place) ? { path, subProtocols: SUB_PROTOCOLS, messageBytesMax } : null,
-      arrivalMs: connectTimeout,
+      webSocket: isWebSocket(config) ? { path, subProtocols: SUB_PROTOCOLS, messageBytesMax } : null,
+      handshakeTimeoutMs: connectTimeout,
       limits,
       connections,
       clock,
       log,
     });
   };
-  const listeners = openListeners(profile.listeners).map(listenerAt);
-  for (const listener of listeners) await listener.tryOut();
+  const listeners = enabledListeners(profile.listeners).map(listenerAt);
+  for (const listener of listeners) await listener.probe();
   return { listeners, limits, connections, certificates: [...new Set(certificates.values())] };
 }

@@ -2,7 +2,7 @@
  * Removes a user with its rules, its sessions and their queued messages. Otherwise the next user with the same name
  * would get them. Uses only operations that every release supports.
  */
-import type { Removed } from '../../admin/index.ts';
+import type { UserRemovalResult } from '../../admin/index.ts';
 import type { Clock } from '../../base/index.ts';
 import type { AccessOp, Rule } from '../../core/access/index.ts';
 import type { Broker } from '../../core/broker/index.ts';
@@ -10,7 +10,7 @@ import type { AccessOptions } from '../../runtime/access/index.ts';
 import type { Connections } from '../../runtime/connections/index.ts';
 
 /** Number of sessions to check in one turn, and to end in one turn. */
-const [LOOKED_MAX, ENDED_MAX] = [5_000, 200] as const;
+const [SCAN_SLICE, END_BATCH] = [5_000, 200] as const;
 
 /**
  * Replaces the last rules, because without any rule every client may do everything. It denies only a topic to which
@@ -18,7 +18,7 @@ const [LOOKED_MAX, ENDED_MAX] = [5_000, 200] as const;
  */
 const PLACEHOLDER: Rule = { effect: 'deny', who: '*', action: 'publish', filter: '$SYS', clientId: null };
 
-export type UserRemovalParts = Readonly<{
+export type UserRemovalDeps = Readonly<{
   broker: Broker;
   connections: Pick<Connections, 'endSessions'>;
   options: Pick<AccessOptions, 'certificateNames' | 'anonymousName'>;
@@ -26,12 +26,12 @@ export type UserRemovalParts = Readonly<{
 }>;
 
 export class UserRemoval {
-  readonly #parts: UserRemovalParts;
+  readonly #deps: UserRemovalDeps;
   /** Users that no longer exist but still have sessions. */
   #unknown: Readonly<{ since: object; owners: ReadonlySet<string> }> | null = null;
 
-  constructor(parts: UserRemovalParts) {
-    this.#parts = parts;
+  constructor(deps: UserRemovalDeps) {
+    this.#deps = deps;
   }
 
   /**
@@ -39,7 +39,7 @@ export class UserRemoval {
    * permissions.
    */
   opsFor(name: string): AccessOp[] {
-    const { access } = this.#parts.broker;
+    const { access } = this.#deps.broker;
     const own = this.#isStillUsed(name) ? [] : access.rules().filter(({ who }) => who === name);
     const of = (effect: Rule['effect']): AccessOp[] =>
       own.filter((rule) => rule.effect === effect).map((rule) => ({ type: 'removeRule', rule }));
@@ -56,21 +56,21 @@ export class UserRemoval {
    * Ends the sessions of a removed user. Must be called when the removal is committed, because until then the user
    * may open more. Never fulfils if this server stops being active first.
    */
-  async endSessions(name: string): Promise<Pick<Removed, 'sessions' | 'messages'>> {
-    const { broker, clock } = this.#parts;
+  async endSessions(name: string): Promise<Pick<UserRemovalResult, 'sessions' | 'messages'>> {
+    const { broker, clock } = this.#deps;
     const ended = { sessions: 0, messages: 0 };
     if (this.#isStillUsed(name) || broker.access.user(name) !== null) return ended;
     const clientIds: string[] = [];
-    let looked = 0;
+    let scanned = 0;
     for (const session of broker.sessions()) {
-      looked += 1;
+      scanned += 1;
       if (session.user === name) {
         clientIds.push(session.clientId);
         ended.sessions += 1;
         ended.messages += session.queue.length;
       }
-      if (clientIds.length === ENDED_MAX) await this.#end(clientIds.splice(0));
-      else if (looked % LOOKED_MAX === 0) await new Promise<void>((resolve) => clock.after(0, resolve));
+      if (clientIds.length === END_BATCH) await this.#end(clientIds.splice(0));
+      else if (scanned % SCAN_SLICE === 0) await new Promise<void>((resolve) => clock.after(0, resolve));
     }
     if (clientIds.length > 0) await this.#end(clientIds);
     return ended;
@@ -80,29 +80,29 @@ export class UserRemoval {
    * Ends sessions that an older release left behind when it removed a user with this name. Must be called before the
    * new user is added. If names can come from certificates, the sessions may belong to the new user and stay.
    */
-  async endFormerSessions(name: string): Promise<void> {
-    if (this.#parts.options.certificateNames !== 'ignore') return;
+  async endOrphanedSessions(name: string): Promise<void> {
+    if (this.#deps.options.certificateNames !== 'ignore') return;
     if ((await this.#unknownOwners()).has(name)) await this.endSessions(name);
   }
 
   /** Finds the owners once for all users of a file, because only a removal adds to them. */
   async #unknownOwners(): Promise<ReadonlySet<string>> {
-    const { broker, clock } = this.#parts;
-    const { usersLost } = broker.access;
-    if (this.#unknown?.since === usersLost) return this.#unknown.owners;
+    const { broker, clock } = this.#deps;
+    const { userRevocation } = broker.access;
+    if (this.#unknown?.since === userRevocation) return this.#unknown.owners;
     const owners = new Set<string>();
-    let looked = 0;
+    let scanned = 0;
     for (const { user } of broker.sessions()) {
-      looked += 1;
+      scanned += 1;
       if (user !== null && broker.access.user(user) === null) owners.add(user);
-      if (looked % LOOKED_MAX === 0) await new Promise<void>((resolve) => clock.after(0, resolve));
+      if (scanned % SCAN_SLICE === 0) await new Promise<void>((resolve) => clock.after(0, resolve));
     }
-    this.#unknown = { since: usersLost, owners };
+    this.#unknown = { since: userRevocation, owners };
     return owners;
   }
 
   #end(clientIds: readonly string[]): Promise<void> {
-    return new Promise((resolve) => this.#parts.connections.endSessions(clientIds, resolve));
+    return new Promise((resolve) => this.#deps.connections.endSessions(clientIds, resolve));
   }
 
   /**
@@ -110,7 +110,7 @@ export class UserRemoval {
    * clients.
    */
   #isStillUsed(name: string): boolean {
-    const { certificateNames, anonymousName } = this.#parts.options;
+    const { certificateNames, anonymousName } = this.#deps.options;
     return certificateNames === 'any' || (anonymousName !== '' && anonymousName === name);
   }
 }

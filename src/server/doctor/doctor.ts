@@ -2,156 +2,156 @@
  * Checks the whole pair: each server checks its own machine, and together they test the lock. Source: docs/DOCTOR.md.
  */
 import { dirname } from 'node:path';
-import { AdminFault, type ServerStatus } from '../../admin/index.ts';
+import { AdminError, type ServerStatus } from '../../admin/index.ts';
 import type { Clock } from '../../base/index.ts';
 import {
   clockFinding,
-  fine,
+  okFinding,
   lockFinding,
-  merged,
-  pausesIn,
-  repair,
+  mergeFindings,
+  parsePauses,
+  errorFinding,
   sameWitnessFinding,
-  think,
+  warningFinding,
   timeoutsFinding,
-  waitsOf,
-  type CertificateEnd,
-  type Examination,
+  estimateFailovers,
+  type CertificateExpiry,
+  type DoctorReport,
   type Finding,
-  type LockTrial,
+  type LockTestResult,
   type Pauses,
   type ServerFinding,
 } from '../../core/doctor/index.ts';
-import { otherServer, type Look, type ServerName } from '../../core/pair/index.ts';
+import { otherServer, type HealthCheck, type ServerName } from '../../core/pair/index.ts';
 import { stat } from '../../io/side/index.ts';
-import type { Answer, PeerQuestions } from '../../ports/index.ts';
-import { isManifold, misfits, sayingsOf, type Profile, type Sayings } from '../../profile/index.ts';
-import { otherServerClient } from '../other-server.ts';
-import type { AddressStanding } from '../../runtime/services/index.ts';
-import { forwardReach } from './forwards.ts';
-import { examinedHere, type Half } from './half.ts';
-import { Holder, triedLock } from './lock-trial.ts';
+import type { RpcResult, PeerRpc } from '../../ports/index.ts';
+import { isCollection, pairMismatches, effectiveValuesOf, type Profile, type EffectiveValues } from '../../profile/index.ts';
+import { peerAdminClient } from '../other-server.ts';
+import type { FloatingAddressStatus } from '../../runtime/services/index.ts';
+import { checkForwardReachability } from './forwards.ts';
+import { examineMachine, type MachineReport } from './half.ts';
+import { LockHolder, testLock } from './lock-trial.ts';
 
 const SUBJECT = 'doctor';
 /** Enough for several checks that may hang for 5 s each, on a busy machine. */
-const HALF_MS = 40_000;
+const MACHINE_CHECK_MS = 40_000;
 
-export type DoctorParts = Readonly<{
+export type DoctorDeps = Readonly<{
   profile: Profile;
   version: string;
-  questions: PeerQuestions;
-  looks: () => readonly Look[];
-  certificates: () => readonly CertificateEnd[];
-  addresses: () => readonly AddressStanding[];
+  rpc: PeerRpc;
+  healthChecks: () => readonly HealthCheck[];
+  certificates: () => readonly CertificateExpiry[];
+  addresses: () => readonly FloatingAddressStatus[];
   pauses: () => Pauses;
   clock: Clock;
 }>;
 
-type Question = Readonly<{ about: 'clock' | 'half' | 'hold' } | { about: 'release'; name: string }>;
+type DoctorRequest = Readonly<{ about: 'clock' | 'half' | 'hold' } | { about: 'release'; name: string }>;
 
 export class Doctor {
-  readonly #parts: DoctorParts;
-  readonly #holder: Holder;
+  readonly #deps: DoctorDeps;
+  readonly #lockHolder: LockHolder;
   readonly #peer: ServerName;
 
   /** Must be created before the pair starts. */
-  constructor(parts: DoctorParts) {
-    this.#parts = parts;
-    this.#holder = new Holder(dirname(parts.profile.lock.file), parts.clock);
-    this.#peer = otherServer(parts.profile.server);
-    parts.questions.answer(SUBJECT, (question) => this.#answer(question as Question)); // `#answer` refuses anything else.
+  constructor(deps: DoctorDeps) {
+    this.#deps = deps;
+    this.#lockHolder = new LockHolder(dirname(deps.profile.lock.file), deps.clock);
+    this.#peer = otherServer(deps.profile.server);
+    deps.rpc.handle(SUBJECT, (request) => this.#handle(request as DoctorRequest)); // `#answer` refuses anything else.
   }
 
-  async #answer(question: Question): Promise<unknown> {
-    const { profile, version, clock, pauses } = this.#parts;
-    switch (question.about) {
+  async #handle(request: DoctorRequest): Promise<unknown> {
+    const { profile, version, clock, pauses } = this.#deps;
+    switch (request.about) {
       case 'clock':
         return { at: clock.wall() };
       case 'half': {
-        const { findings, witness } = await this.#half(false);
+        const { findings, witness } = await this.#checkMachine(false);
         return {
           version,
-          says: sayingsOf(profile),
-          findings: [...findings, await this.#orders()],
+          says: effectiveValuesOf(profile),
+          findings: [...findings, await this.#checkAdminReach()],
           witness,
           pauses: pauses(),
         };
       }
       case 'hold':
         if (profile.lock.kind !== 'share') throw new Error('the other server has no share');
-        return { name: await this.#holder.hold() };
+        return { name: await this.#lockHolder.hold() };
       case 'release':
-        return this.#holder.release(question.name);
+        return this.#lockHolder.release(request.name);
       default:
         throw new Error('this release does not support the check; upgrade it');
     }
   }
 
   /** Checks this machine, without the checks that the server repeats all the time. */
-  async look(): Promise<readonly Finding[]> {
-    const { profile } = this.#parts;
-    const running = { looks: [], certificates: [], addresses: [] };
-    const { findings } = await examinedHere({ profile, running, isQuick: true });
-    return [...findings, ...(await forwardReach(profile.forwards))];
+  async quickCheck(): Promise<readonly Finding[]> {
+    const { profile } = this.#deps;
+    const running = { healthChecks: [], certificates: [], addresses: [] };
+    const { findings } = await examineMachine({ profile, running, isQuick: true });
+    return [...findings, ...(await checkForwardReachability(profile.forwards))];
   }
 
-  async examine(isQuick: boolean): Promise<Examination> {
-    const { server } = this.#parts.profile;
-    const pauses = { [server]: this.#parts.pauses() };
-    if (isQuick) return examination(this.#parts.profile, { half: await this.#half(true), isQuick, pauses });
-    const clock = await this.#clocks();
-    const [half, answer] = await Promise.all([
-      this.#half(false),
-      this.#parts.questions.ask(SUBJECT, { about: 'half' } satisfies Question, HALF_MS),
+  async examine(isQuick: boolean): Promise<DoctorReport> {
+    const { server } = this.#deps.profile;
+    const pauses = { [server]: this.#deps.pauses() };
+    if (isQuick) return buildReport(this.#deps.profile, { machine: await this.#checkMachine(true), isQuick, pauses });
+    const clock = await this.#checkClocks();
+    const [machine, response] = await Promise.all([
+      this.#checkMachine(false),
+      this.#deps.rpc.request(SUBJECT, { about: 'half' } satisfies DoctorRequest, MACHINE_CHECK_MS),
     ]);
     const theirs =
-      answer.kind === 'silent' && (await this.#isStranger())
-        ? { findings: [], together: [this.#stranger()] }
-        : this.#judged(answer);
-    const { lock } = this.#parts.profile;
-    const trial = lock.kind === 'share' ? await this.#locks() : null;
-    const other = answer.kind === 'answered' ? fieldOf(answer.value, 'witness') : null;
-    const theirPauses = answer.kind === 'answered' ? pausesIn(fieldOf(answer.value, 'pauses')) : null;
-    const together = [
+      response.kind === 'silent' && (await this.#hasWrongSecret())
+        ? { findings: [], pairFindings: [this.#wrongSecretFinding()] }
+        : this.#evaluatePeer(response);
+    const { lock } = this.#deps.profile;
+    const lockTest = lock.kind === 'share' ? await this.#checkLock() : null;
+    const other = response.kind === 'answered' ? fieldOf(response.value, 'witness') : null;
+    const theirPauses = response.kind === 'answered' ? parsePauses(fieldOf(response.value, 'pauses')) : null;
+    const pairFindings = [
       clock,
-      trial === null
-        ? sameWitnessFinding(half.witness ?? null, typeof other === 'string' ? other : null)
-        : lockFinding(trial, dirname(lock.file)),
-      ...theirs.together,
+      lockTest === null
+        ? sameWitnessFinding(machine.witness ?? null, typeof other === 'string' ? other : null)
+        : lockFinding(lockTest, dirname(lock.file)),
+      ...theirs.pairFindings,
     ];
     // If the other server is not responding, that finding is enough.
-    const orders = answer.kind === 'silent' ? [] : [await this.#orders()];
-    return examination(this.#parts.profile, {
-      half: { ...half, findings: [...half.findings, ...orders] },
+    const adminReach = response.kind === 'silent' ? [] : [await this.#checkAdminReach()];
+    return buildReport(this.#deps.profile, {
+      machine: { ...machine, findings: [...machine.findings, ...adminReach] },
       isQuick,
       peer: theirs.findings.map((one) => ({ ...one, on: otherServer(server) })),
-      together: together.filter((one) => one !== null),
+      pairFindings: pairFindings.filter((one) => one !== null),
       pauses: theirPauses === null ? pauses : { ...pauses, [this.#peer]: theirPauses },
-      isWhole: answer.kind === 'answered',
-      freeMs: trial?.kind === 'free' ? trial.ms : null,
+      isWhole: response.kind === 'answered',
+      freeMs: lockTest?.kind === 'free' ? lockTest.ms : null,
     });
   }
 
-  #half(isQuick: boolean): Promise<Half> {
-    const { profile, looks, certificates, addresses } = this.#parts;
-    const running = { looks: looks(), certificates: certificates(), addresses: addresses() };
-    return examinedHere({ profile, running, isQuick });
+  #checkMachine(isQuick: boolean): Promise<MachineReport> {
+    const { profile, healthChecks, certificates, addresses } = this.#deps;
+    const running = { healthChecks: healthChecks(), certificates: certificates(), addresses: addresses() };
+    return examineMachine({ profile, running, isQuick });
   }
 
   #peerStatus(): Promise<ServerStatus | null> {
-    return otherServerClient(this.#parts.profile).status();
+    return peerAdminClient(this.#deps.profile).status();
   }
 
   /** Returns true if the other server is running with another secret. */
-  #isStranger(): Promise<boolean> {
+  #hasWrongSecret(): Promise<boolean> {
     return this.#peerStatus().then(
       () => false,
-      (error: unknown) => error instanceof AdminFault && error.code === 'LS_ADMIN_TOKEN',
+      (error: unknown) => error instanceof AdminError && error.code === 'LS_ADMIN_TOKEN',
     );
   }
 
-  #stranger(): Finding {
-    return repair(
+  #wrongSecretFinding(): Finding {
+    return errorFinding(
       'peer',
       `The ${this.#peer} uses a different pair.secret, so the two servers can't communicate.`,
       'Write the same pair.secret to both profiles, on both machines. Then run systemctl restart lockstep on the machine whose server still uses the old one.',
@@ -159,12 +159,12 @@ export class Doctor {
   }
 
   /** Checks whether commands on this machine reach the other server, as `lockstep status` requires. */
-  async #orders(): Promise<Finding> {
-    const { peer } = this.#parts.profile;
+  async #checkAdminReach(): Promise<Finding> {
+    const { peer } = this.#deps.profile;
     const status = await this.#peerStatus().catch(() => null);
     return status !== null
-      ? fine('peer', 'Commands on this machine reach the other server.')
-      : think(
+      ? okFinding('peer', 'Commands on this machine reach the other server.')
+      : warningFinding(
           'peer',
           `Commands on this machine do not reach the ${this.#peer} (${peer.host}:${peer.adminPort}), so lockstep status shows only one server.`,
           `Set admin.host in the profile of the ${this.#peer} to an address that this machine can reach, and check the firewall there.`,
@@ -172,69 +172,69 @@ export class Doctor {
   }
 
   /** Returns null if the other server is not responding, which another finding reports. */
-  async #clocks(): Promise<Finding | null> {
-    const { questions, clock } = this.#parts;
+  async #checkClocks(): Promise<Finding | null> {
+    const { rpc, clock } = this.#deps;
     const before = clock.wall();
-    const answer = await questions.ask(SUBJECT, { about: 'clock' } satisfies Question, 2_000);
-    const at = answer.kind === 'answered' ? fieldOf(answer.value, 'at') : null;
+    const response = await rpc.request(SUBJECT, { about: 'clock' } satisfies DoctorRequest, 2_000);
+    const at = response.kind === 'answered' ? fieldOf(response.value, 'at') : null;
     return typeof at === 'number' ? clockFinding((before + clock.wall()) / 2 - at) : null;
   }
 
-  async #locks(): Promise<LockTrial> {
-    const { questions, profile } = this.#parts;
-    const held = await questions.ask(SUBJECT, { about: 'hold' } satisfies Question, HALF_MS);
+  async #checkLock(): Promise<LockTestResult> {
+    const { rpc, profile } = this.#deps;
+    const held = await rpc.request(SUBJECT, { about: 'hold' } satisfies DoctorRequest, MACHINE_CHECK_MS);
     if (held.kind !== 'answered') return { kind: 'untried', why: held.why };
     const name = String(fieldOf(held.value, 'name'));
-    return triedLock(dirname(profile.lock.file), name, () =>
-      questions.ask(SUBJECT, { about: 'release', name } satisfies Question),
+    return testLock(dirname(profile.lock.file), name, () =>
+      rpc.request(SUBJECT, { about: 'release', name } satisfies DoctorRequest),
     );
   }
 
-  #judged(answer: Answer<unknown>): { findings: readonly Finding[]; together: readonly Finding[] } {
+  #evaluatePeer(response: RpcResult<unknown>): { findings: readonly Finding[]; pairFindings: readonly Finding[] } {
     const peer = this.#peer;
-    if (answer.kind === 'answered') {
-      const { findings, says, version } = answer.value as {
+    if (response.kind === 'answered') {
+      const { findings, says, version } = response.value as {
         findings: readonly Finding[];
-        says: Sayings;
+        says: EffectiveValues;
         version: string;
       }; // From `#answer` of the other server, which has authenticated itself.
-      return { findings, together: [...this.#profiles(says), this.#releases(version)] };
+      return { findings, pairFindings: [...this.#compareProfiles(says), this.#compareReleases(version)] };
     }
     const todo = 'Start it, or check its console. Then run lockstep doctor again.';
     const finding =
-      answer.kind === 'silent'
-        ? repair('peer', `The ${peer} is not responding: ${answer.why}. Its machine was not checked.`, todo)
-        : think(
+      response.kind === 'silent'
+        ? errorFinding('peer', `The ${peer} is not responding: ${response.why}. Its machine was not checked.`, todo)
+        : warningFinding(
             'peer',
-            `The ${peer} did not check its machine: ${answer.why}.`,
+            `The ${peer} did not check its machine: ${response.why}.`,
             'Run lockstep doctor on its machine too.',
           );
-    return { findings: [], together: [finding] };
+    return { findings: [], pairFindings: [finding] };
   }
 
-  #releases(version: string): Finding {
-    return version === this.#parts.version
-      ? fine('peer', `Both servers run release ${version}.`)
-      : think(
+  #compareReleases(version: string): Finding {
+    return version === this.#deps.version
+      ? okFinding('peer', `Both servers run release ${version}.`)
+      : warningFinding(
           'peer',
-          `The ${this.#parts.profile.server} runs release ${this.#parts.version}, and the ${this.#peer} ${version}.`,
+          `The ${this.#deps.profile.server} runs release ${this.#deps.version}, and the ${this.#peer} ${version}.`,
           'Upgrade the older one.',
         );
   }
 
-  #profiles(theirs: Sayings): Finding[] {
-    const { profile } = this.#parts;
-    const mine = sayingsOf(profile);
+  #compareProfiles(theirs: EffectiveValues): Finding[] {
+    const { profile } = this.#deps;
+    const mine = effectiveValuesOf(profile);
     const wrong = [
-      ...misfits(mine, theirs).map((misfit) => ({ ...misfit, of: profile.server, other: this.#peer })),
-      ...misfits(theirs, mine)
+      ...pairMismatches(mine, theirs).map((mismatch) => ({ ...mismatch, of: profile.server, other: this.#peer })),
+      ...pairMismatches(theirs, mine)
         .filter(({ leaf }) => leaf.option.relation !== 'same' && leaf.option.relation !== 'names')
-        .map((misfit) => ({ ...misfit, of: this.#peer, other: profile.server })),
+        .map((mismatch) => ({ ...mismatch, of: this.#peer, other: profile.server })),
     ];
-    if (wrong.length === 0) return [fine('profiles', 'The profiles of the two servers match.')];
+    if (wrong.length === 0) return [okFinding('profiles', 'The profiles of the two servers match.')];
     return wrong.map(({ leaf, there, mine: here, theirs: other, of, other: name }) => {
-      const isLong = isManifold(leaf.option);
-      return repair(
+      const isLong = isCollection(leaf.option);
+      return errorFinding(
         'profiles',
         isLong
           ? `${leaf.key} differs between the two profiles.`
@@ -245,22 +245,22 @@ export class Doctor {
   }
 }
 
-type Parts = Readonly<{
-  half: Half;
+type ReportInputs = Readonly<{
+  machine: MachineReport;
   isQuick: boolean;
   peer?: readonly ServerFinding[];
-  together?: readonly Finding[];
+  pairFindings?: readonly Finding[];
   isWhole?: boolean;
   freeMs?: number | null;
-  pauses?: Examination['pauses'];
+  pauses?: DoctorReport['pauses'];
 }>;
 
-function examination(
+function buildReport(
   { server, pair, timing, lock }: Profile,
-  { half, isQuick, peer = [], together = [], isWhole = false, freeMs = null, pauses }: Parts,
-): Examination {
-  const own = half.findings.map((one) => ({ ...one, on: server }));
-  const { share, shareMs } = half;
+  { machine, isQuick, peer = [], pairFindings = [], isWhole = false, freeMs = null, pauses }: ReportInputs,
+): DoctorReport {
+  const own = machine.findings.map((one) => ({ ...one, on: server }));
+  const { share, shareMs } = machine;
   const timeouts = pauses === undefined ? [] : [timeoutsFinding({ timing, lock: lock.kind, pauses })];
   return {
     pair: pair.name,
@@ -268,15 +268,15 @@ function examination(
     isWhole,
     isQuick,
     findings: [
-      ...merged(own, peer),
-      ...[...together, ...timeouts].map((one) => ({ ...one, on: 'pair' as const })),
+      ...mergeFindings(own, peer),
+      ...[...pairFindings, ...timeouts].map((one) => ({ ...one, on: 'pair' as const })),
     ],
-    waits: waitsOf({ timing, share, shareMs, freeMs }),
+    waits: estimateFailovers({ timing, share, shareMs, freeMs }),
     ...(pauses === undefined ? {} : { pauses }),
   };
 }
 
-type Alone = Readonly<{
+type OfflineOptions = Readonly<{
   isQuick: boolean;
   /** Returns why a start would refuse the profile, or null. Called last, because it may drop root's permissions. */
   whyRefused: () => Promise<string | null>;
@@ -285,29 +285,29 @@ type Alone = Readonly<{
 }>;
 
 /** Runs the checks that are possible without a running server. */
-export async function examinedAlone(
+export async function examineWithoutServer(
   profile: Profile,
-  { isQuick, whyRefused, home }: Alone,
-): Promise<Examination> {
-  const half = await examinedHere({ profile, running: null, isQuick, user: await userOf(home) });
+  { isQuick, whyRefused, home }: OfflineOptions,
+): Promise<DoctorReport> {
+  const machine = await examineMachine({ profile, running: null, isQuick, user: await userOf(home) });
   const refusal = await whyRefused();
   const refused =
     refusal === null
       ? []
       : [
-          repair(
+          errorFinding(
             'profiles',
             `This server would not start: ${refusal}`,
             'Fix this error, then start the server.',
           ),
         ];
-  const missing = think(
+  const missing = warningFinding(
     'server',
     'No server is running on this machine, so these were not checked: the other server, the lock between the two machines, whether the profiles match, the clocks, and open files.',
     'Start both servers and run lockstep doctor again.',
   );
-  return examination(profile, {
-    half: { ...half, findings: [...refused, ...half.findings, missing] },
+  return buildReport(profile, {
+    machine: { ...machine, findings: [...refused, ...machine.findings, missing] },
     isQuick,
   });
 }

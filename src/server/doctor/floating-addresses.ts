@@ -1,8 +1,8 @@
 /** Checks that this server can take the floating addresses, and reset the dead connections to them. */
-import { fine, repair, sentence, think, type Finding } from '../../core/doctor/index.ts';
+import { okFinding, errorFinding, toSentence, warningFinding, type Finding } from '../../core/doctor/index.ts';
 import { whyNoTickleAcks } from '../../io/net/index.ts';
 import { readFile } from '../../io/side/index.ts';
-import type { AddressStanding } from '../../runtime/services/index.ts';
+import type { FloatingAddressStatus } from '../../runtime/services/index.ts';
 
 const TCP_LOOSE = '/proc/sys/net/netfilter/nf_conntrack_tcp_loose';
 const LOOSEN = 'Run sysctl net.netfilter.nf_conntrack_tcp_loose=1, and make the setting permanent.';
@@ -17,7 +17,7 @@ const SYSTEM = {
 
 /** Must be called in the server's own process, because only that has its capabilities. */
 export async function floatingAddressFindings(
-  states: readonly AddressStanding[],
+  states: readonly FloatingAddressStatus[],
   system = SYSTEM,
 ): Promise<Finding[]> {
   return [...states.flatMap(stateFinding), await resetFinding(system)];
@@ -25,7 +25,7 @@ export async function floatingAddressFindings(
 
 /** Returns null if this server would reset the dead connections after a takeover, otherwise the reason and the remedy. */
 export async function whyNoResets(
-  states: readonly AddressStanding[],
+  states: readonly FloatingAddressStatus[],
   system = SYSTEM,
 ): Promise<string | null> {
   const failed = states.find(({ is }) => is === 'failed');
@@ -35,29 +35,29 @@ export async function whyNoResets(
   return `its firewall may drop the resets as invalid. ${LOOSEN}`;
 }
 
-function stateFinding({ address, is, why }: AddressStanding): Finding[] {
+function stateFinding({ address, is, why }: FloatingAddressStatus): Finding[] {
   if (is === 'failed')
-    return [repair('clients', `This server can't take the floating address ${address}.`, sentence(why))];
+    return [errorFinding('clients', `This server can't take the floating address ${address}.`, toSentence(why))];
   return why === ''
     ? []
-    : [think('clients', `Clients may not reach this server at ${address}.`, sentence(why))];
+    : [warningFinding('clients', `Clients may not reach this server at ${address}.`, toSentence(why))];
 }
 
 async function resetFinding(system: typeof SYSTEM): Promise<Finding> {
   const why = await system.whyNoTickleAcks();
   if (why !== null)
-    return think(
+    return warningFinding(
       'clients',
       `After a power cut, this server can't reset the dead connections, so ${WAITS}.`,
-      sentence(why),
+      toSentence(why),
     );
   if (await system.isConntrackStrict())
-    return think(
+    return warningFinding(
       'clients',
       `If this machine's firewall drops invalid packets, it also drops the resets after a power cut. Then ${WAITS}.`,
       LOOSEN,
     );
-  return fine(
+  return okFinding(
     'clients',
     'After a takeover, this server resets the dead connections to the floating addresses.',
   );

@@ -1,6 +1,6 @@
 /** Checks the forwards from this machine. Otherwise a firewall that knows only one server is noticed at a takeover. */
 import { errorText } from '../../base/index.ts';
-import { fine, repair, think, type Finding } from '../../core/doctor/index.ts';
+import { okFinding, errorFinding, warningFinding, type Finding } from '../../core/doctor/index.ts';
 import { openForwarding } from '../../io/forwarding/index.ts';
 import { readFile } from '../../io/side/index.ts';
 import type { Forwarding } from '../../ports/index.ts';
@@ -9,7 +9,7 @@ import type { Profile } from '../../profile/index.ts';
 type Forwards = Profile['forwards'];
 
 /** Checks whether this server can read the files of its forwards. */
-export async function forwardFiles(forwards: Forwards): Promise<Finding[]> {
+export async function checkForwardFiles(forwards: Forwards): Promise<Finding[]> {
   const files = Object.entries(forwards).flatMap(([name, forward]) => {
     const { passwordFile, certificateFile, keyFile, caFile, http } = forward;
     return [passwordFile, certificateFile, keyFile, caFile, http.headersFile]
@@ -21,7 +21,7 @@ export async function forwardFiles(forwards: Forwards): Promise<Finding[]> {
       readFile(file).then(
         () => [],
         (error: unknown) => [
-          repair(
+          errorFinding(
             'forwards',
             `Forward ${name} can't read ${file}: ${errorText(error)}.`,
             "Create the file, or let this server's user read it.",
@@ -34,19 +34,19 @@ export async function forwardFiles(forwards: Forwards): Promise<Finding[]> {
 }
 
 /** Checks whether this server can reach the other systems. Sends nothing. */
-export async function forwardReach(
+export async function checkForwardReachability(
   forwards: Forwards,
-  forwarding: Pick<Forwarding, 'reach'> = openForwarding({ pairId: () => '' }),
+  forwarding: Pick<Forwarding, 'checkReachable'> = openForwarding({ pairId: () => '' }),
 ): Promise<Finding[]> {
   const targets = Object.entries(forwards).flatMap(([name, forward]) =>
     forward.to.map((address) => ({ name, forward, address })),
   );
   const found = await Promise.all(
     targets.map(async (target) => {
-      const why = await forwarding.reach(target);
+      const why = await forwarding.checkReachable(target);
       if (why === null) return [];
       return [
-        think(
+        warningFinding(
           'forwards',
           `Forward ${target.name}: ${why}. While this server is active, messages for this address stay queued.`,
           'Start the other system, or allow the connection from both servers in its firewall.',
@@ -55,5 +55,5 @@ export async function forwardReach(
     }),
   );
   if (targets.length === 0 || found.flat().length > 0) return found.flat();
-  return [fine('forwards', 'All systems to which messages are forwarded can be reached.')];
+  return [okFinding('forwards', 'All systems to which messages are forwarded can be reached.')];
 }

@@ -8,44 +8,44 @@ import { errorCode, type Log } from '../../base/index.ts';
 import {
   certificateFinding,
   diskFindings,
-  filesFinding,
-  fine,
+  openFilesFinding,
+  okFinding,
   gatewayFinding,
-  kindOf,
+  shareKindOf,
   leaseFindings,
-  lookFindings,
+  healthCheckFindings,
   mountFindings,
-  repair,
-  roomFinding,
-  sentence,
+  errorFinding,
+  diskSpaceFinding,
+  toSentence,
   shareMount,
-  shareSpeedFinding,
-  type CertificateEnd,
+  shareLatencyFinding,
+  type CertificateExpiry,
   type Finding,
   type LeaseFacts,
   type ShareKind,
-  type Speed,
+  type SyncLatency,
 } from '../../core/doctor/index.ts';
-import type { Look } from '../../core/pair/index.ts';
-import { addressesOf, Trial } from '../../io/arbitration/index.ts';
-import { NetFault, tryPort } from '../../io/net/index.ts';
+import type { HealthCheck } from '../../core/pair/index.ts';
+import { addressesOf, DiskProbe } from '../../io/arbitration/index.ts';
+import { NetError, probePort } from '../../io/net/index.ts';
 import { readFile } from '../../io/side/index.ts';
 import { openFiles, SystemClock } from '../../io/system/index.ts';
-import { isLoopback, type Profile } from '../../profile/index.ts';
+import { isLoopbackHost, type Profile } from '../../profile/index.ts';
 import { gatewayAt } from '../clients/client-network.ts';
-import { clientSide } from '../clients/listeners.ts';
-import type { AddressStanding } from '../../runtime/services/index.ts';
+import { createClientListeners } from '../clients/listeners.ts';
+import type { FloatingAddressStatus } from '../../runtime/services/index.ts';
 import { floatingAddressFindings } from './floating-addresses.ts';
-import { forwardFiles, forwardReach } from './forwards.ts';
-import { witnessSeen } from './witness.ts';
+import { checkForwardFiles, checkForwardReachability } from './forwards.ts';
+import { checkWitness } from './witness.ts';
 
-export type HalfRequest = Readonly<{
+export type MachineCheckRequest = Readonly<{
   profile: Profile;
   /** Data of the server that is running here; null if there is none. */
   running: Readonly<{
-    looks: readonly Look[];
-    certificates: readonly CertificateEnd[];
-    addresses: readonly AddressStanding[];
+    healthChecks: readonly HealthCheck[];
+    certificates: readonly CertificateExpiry[];
+    addresses: readonly FloatingAddressStatus[];
   }> | null;
   /** Checks without writing anything, in less than a second. */
   isQuick: boolean;
@@ -53,7 +53,7 @@ export type HalfRequest = Readonly<{
   user?: string | null;
 }>;
 
-export type Half = Readonly<{
+export type MachineReport = Readonly<{
   findings: readonly Finding[];
   share: ShareKind | 'witness';
   /** The id of the witness; null if it has not answered. */
@@ -62,108 +62,108 @@ export type Half = Readonly<{
   shareMs: number | null;
 }>;
 
-const NAMES_MS = 800;
+const DNS_TIMEOUT_MS = 800;
 const SHARE_TIMES = 20;
 const DISK_TIMES = 50;
 
-export async function examinedHere(request: HalfRequest): Promise<Half> {
+export async function examineMachine(request: MachineCheckRequest): Promise<MachineReport> {
   const { profile, running, isQuick, user = null } = request;
   const { lock, store, timing } = profile;
-  const [third, onDisk] = await Promise.all([
-    lock.kind === 'witness' ? examinedWitness(request) : examinedShare(request),
-    isQuick ? null : tried('store', store.path, DISK_TIMES, user),
+  const [arbiter, onDisk] = await Promise.all([
+    lock.kind === 'witness' ? examineWitness(request) : examineShare(request),
+    isQuick ? null : measureDisk('store', store.path, DISK_TIMES, user),
   ]);
-  const looks = (running?.looks ?? []).filter(({ need }) => need !== 'share' || lock.kind === 'share');
+  const healthChecks = (running?.healthChecks ?? []).filter(({ need }) => need !== 'share' || lock.kind === 'share');
   const findings = [
-    ...third.findings,
+    ...arbiter.findings,
     ...diskFindings({
       path: onDisk?.path ?? store.path,
       mountinfo: await textOf('/proc/self/mountinfo'),
-      speed: onDisk?.speed ?? null,
+      latency: onDisk?.latency ?? null,
       diskTimeoutMs: timing.diskTimeout,
     }),
     // If nothing could be stored, another finding reports this.
-    ...(onDisk === null || 'why' in onDisk.speed ? [] : [roomFinding(store.path, onDisk.room)]),
-    ...(running === null ? await withoutServer(profile) : lookFindings(looks)),
+    ...(onDisk === null || 'why' in onDisk.latency ? [] : [diskSpaceFinding(store.path, onDisk.space)]),
+    ...(running === null ? await withoutServer(profile) : healthCheckFindings(healthChecks)),
     ...(running === null
       ? []
-      : [filesFinding((await openFiles())?.max ?? null, profile.mqtt.connectionsMax)]),
+      : [openFilesFinding((await openFiles())?.max ?? null, profile.mqtt.connectionsMax)]),
     ...(running?.certificates ?? []).map((end) => certificateFinding(end, Date.now())),
     ...(running === null || Object.keys(profile.addresses).length === 0
       ? []
       : await floatingAddressFindings(running.addresses)),
-    ...(await forwardFiles(profile.forwards)),
-    ...(isQuick ? [] : await forwardReach(profile.forwards)),
+    ...(await checkForwardFiles(profile.forwards)),
+    ...(isQuick ? [] : await checkForwardReachability(profile.forwards)),
   ];
-  return { ...third, findings };
+  return { ...arbiter, findings };
 }
 
-async function examinedShare({ profile, isQuick, user = null }: HalfRequest): Promise<Half> {
+async function examineShare({ profile, isQuick, user = null }: MachineCheckRequest): Promise<MachineReport> {
   const { lock, timing } = profile;
   const directory = dirname(lock.file);
-  const onShare = isQuick ? null : await tried('speed', directory, SHARE_TIMES, user);
+  const onShare = isQuick ? null : await measureDisk('speed', directory, SHARE_TIMES, user);
   const facts: LeaseFacts = {
     // The path without links, if it was resolved.
     directory: onShare?.path ?? directory,
     mountinfo: await textOf('/proc/self/mountinfo'),
     mountstats: await textOf('/proc/self/mountstats'),
     recoverLostLocks: await textOf('/sys/module/nfs/parameters/recover_lost_locks'),
-    isPeerElsewhere: !isLoopback(profile.peer.host),
+    isPeerElsewhere: !isLoopbackHost(profile.peer.host),
     freeAfterMs: lock.freeAfter,
   };
   const mount = shareMount(facts);
   const findings = [
     ...mountFindings(facts),
     ...leaseFindings(facts),
-    ...(onShare === null ? [] : [shareSpeedFinding(directory, onShare.speed, timing.keeperTimeout)]),
+    ...(onShare === null ? [] : [shareLatencyFinding(directory, onShare.latency, timing.keeperTimeout)]),
     await gatewayOf(profile, facts),
   ];
   return {
     findings: findings.filter((one) => one !== null),
-    share: mount === null ? 'other' : kindOf(mount),
-    shareMs: onShare !== null && 'usualMs' in onShare.speed ? onShare.speed.slowMs : null,
+    share: mount === null ? 'other' : shareKindOf(mount),
+    shareMs: onShare !== null && 'usualMs' in onShare.latency ? onShare.latency.slowMs : null,
   };
 }
 
-async function examinedWitness({ profile, running, isQuick }: HalfRequest): Promise<Half> {
-  const { findings, id, storeMs } = await witnessSeen(profile, isQuick);
-  const lacks = lookFindings(
-    running?.looks.filter(({ need, isMet }) => need === 'share' && isMet === false) ?? [],
+async function examineWitness({ profile, running, isQuick }: MachineCheckRequest): Promise<MachineReport> {
+  const { findings, id, storeMs } = await checkWitness(profile, isQuick);
+  const unmet = healthCheckFindings(
+    running?.healthChecks.filter(({ need, isMet }) => need === 'share' && isMet === false) ?? [],
   );
   // A running server reports an unreachable witness itself, and waits longer than the quick check does.
-  const ifAway = running !== null && isQuick ? lacks : findings;
+  const ifUnreachable = running !== null && isQuick ? unmet : findings;
   return {
-    findings: id === null ? ifAway : [...findings, ...lacks],
+    findings: id === null ? ifUnreachable : [...findings, ...unmet],
     share: 'witness',
     witness: id,
     shareMs: storeMs,
   };
 }
 
-type Tried = Readonly<{
-  speed: Speed;
+type DiskMeasurement = Readonly<{
+  latency: SyncLatency;
   /** The path without links; null if it could not be resolved. */
   path: string | null;
-  room: Readonly<{ free: number; total: number }> | null;
+  space: Readonly<{ free: number; total: number }> | null;
 }>;
 
-async function tried(
+async function measureDisk(
   job: 'speed' | 'store',
   directory: string,
   times: number,
   user: string | null,
-): Promise<Tried> {
-  const trial = new Trial([job, directory, String(times), ...(user === null ? [] : [user])]);
-  const said = await trial.next();
-  trial.kill();
-  if (said === null) return { speed: { why: 'it has not responded for 5 s' }, path: null, room: null };
-  const { usualMs, slowMs, free, total, path, why } = said;
+): Promise<DiskMeasurement> {
+  const probe = new DiskProbe([job, directory, String(times), ...(user === null ? [] : [user])]);
+  const output = await probe.next();
+  probe.kill();
+  if (output === null) return { latency: { why: 'it has not responded for 5 s' }, path: null, space: null };
+  const { usualMs, slowMs, free, total, path, why } = output;
   if (typeof usualMs !== 'number' || typeof slowMs !== 'number')
-    return { speed: { why: String(why) }, path: null, room: null };
+    return { latency: { why: String(why) }, path: null, space: null };
   return {
-    speed: { usualMs, slowMs },
+    latency: { usualMs, slowMs },
     path: String(path),
-    room: { free: Number(free), total: Number(total) },
+    space: { free: Number(free), total: Number(total) },
   };
 }
 
@@ -171,7 +171,7 @@ const textOf = (file: string): Promise<string | null> => readFile(file, 'utf8').
 
 async function gatewayOf({ gateway: { host } }: Profile, facts: LeaseFacts): Promise<Finding | null> {
   let timer: NodeJS.Timeout | undefined;
-  const late = new Promise<string[]>((resolve) => (timer = setTimeout(resolve, NAMES_MS, [])));
+  const late = new Promise<string[]>((resolve) => (timer = setTimeout(resolve, DNS_TIMEOUT_MS, [])));
   const addresses = isIP(host) === 0 ? await Promise.race([addressesOf(host).catch(() => []), late]) : [host];
   clearTimeout(timer);
   return gatewayFinding(facts, host, addresses);
@@ -180,12 +180,12 @@ async function gatewayOf({ gateway: { host } }: Profile, facts: LeaseFacts): Pro
 /** Runs the checks of a starting and a running server. */
 async function withoutServer(profile: Profile): Promise<Finding[]> {
   const { gateway, timing } = profile;
-  const answers = await gatewayAt(gateway, timing).answers();
+  const isReachable = await gatewayAt(gateway, timing).isReachable();
   const at = `${gateway.host}:${gateway.port}`;
   return [
-    answers
-      ? fine('gateway', 'The gateway is responding.')
-      : repair(
+    isReachable
+      ? okFinding('gateway', 'The gateway is responding.')
+      : errorFinding(
           'gateway',
           `The gateway (${at}) is not responding, so this server would assume that it is cut off itself, and would not take over.`,
           'Fix the network to the gateway, or correct gateway.host and gateway.port.',
@@ -203,11 +203,11 @@ const busyPort = (
   { host, port }: Readonly<{ host: string; port: number }>,
   key: string,
 ): Promise<Finding | null> =>
-  tryPort(host, port).then(
+  probePort(host, port).then(
     () => null,
     (error: unknown) =>
       errorCode(error) === 'EADDRINUSE'
-        ? repair(
+        ? errorFinding(
             'ports',
             `The port ${host}:${port} is in use by another program.`,
             `Stop that program, or change ${key}. Otherwise, this server can't start.`,
@@ -215,24 +215,24 @@ const busyPort = (
         : null,
   );
 
-const SILENT: Log = { say: () => undefined };
+const SILENT: Log = { write: () => undefined };
 
 async function portsOf(profile: Profile): Promise<Finding[]> {
   try {
-    const { certificates } = await clientSide({ profile, clock: new SystemClock(), log: SILENT });
+    const { certificates } = await createClientListeners({ profile, clock: new SystemClock(), log: SILENT });
     return [
-      fine('ports', 'The ports for clients are free.'),
+      okFinding('ports', 'The ports for clients are free.'),
       ...certificates
-        .flatMap(({ current }) => current.ends)
+        .flatMap(({ current }) => current.expiries)
         .map((end) => certificateFinding(end, Date.now())),
     ];
   } catch (error) {
-    if (!(error instanceof NetFault)) throw error;
+    if (!(error instanceof NetError)) throw error;
     const isTls = error.code.startsWith('LS_TLS_');
     return [
-      repair(
+      errorFinding(
         isTls ? 'certificates' : 'ports',
-        sentence(error.message),
+        toSentence(error.message),
         'This server can only start once this is fixed.',
       ),
     ];

@@ -4,16 +4,16 @@
  */
 import { randomBytes } from 'node:crypto';
 import type { Clock } from '../../base/index.ts';
-import type { LockTrial } from '../../core/doctor/index.ts';
-import { Trial } from '../../io/arbitration/index.ts';
+import type { LockTestResult } from '../../core/doctor/index.ts';
+import { DiskProbe } from '../../io/arbitration/index.ts';
 
 /** Enough time for the other server to try, even if its machine is busy. */
-const KEPT_MS = 45_000;
+const HOLD_MS = 45_000;
 
-export class Holder {
+export class LockHolder {
   readonly #directory: string;
   readonly #clock: Clock;
-  readonly #held = new Map<string, Trial>();
+  readonly #held = new Map<string, DiskProbe>();
 
   constructor(directory: string, clock: Clock) {
     this.#directory = directory;
@@ -23,17 +23,17 @@ export class Holder {
   /** Locks a new file for a few seconds and returns its name. Rejects with the reason if that fails. */
   async hold(): Promise<string> {
     const name = `.doctor-${randomBytes(8).toString('hex')}`;
-    const trial = new Trial(['hold', this.#directory, name]);
-    this.#held.set(name, trial);
-    const said = await trial.next();
-    this.#clock.after(KEPT_MS, () => {
+    const probe = new DiskProbe(['hold', this.#directory, name]);
+    this.#held.set(name, probe);
+    const output = await probe.next();
+    this.#clock.after(HOLD_MS, () => {
       this.release(name);
-      void new Trial(['remove', this.#directory, name]).next();
+      void new DiskProbe(['remove', this.#directory, name]).next();
     });
-    if (said?.['isHeld'] === true) return name;
-    const why = said?.['why'];
+    if (output?.['isHeld'] === true) return name;
+    const why = output?.['why'];
     throw new Error(
-      said === null
+      output === null
         ? 'the share has not responded for 5 s'
         : `it can't get a lock on the share${typeof why === 'string' ? ` (${why})` : ''}`,
     );
@@ -49,24 +49,24 @@ export class Holder {
 const NAME = /^\.doctor-[0-9a-f]{16}$/;
 
 /** `name`: the file that the other server has locked. `release`: kills the process that holds the lock there. */
-export async function triedLock(
+export async function testLock(
   directory: string,
   name: string,
   release: () => Promise<unknown>,
-): Promise<LockTrial> {
+): Promise<LockTestResult> {
   if (!NAME.test(name)) return { kind: 'untried', why: 'the other server did not name a file' };
-  const trial = new Trial(['take', directory, name]);
+  const probe = new DiskProbe(['take', directory, name]);
   try {
-    const said = await trial.next();
-    if (said === null) return { kind: 'untried', why: 'the share has not responded for 5 s' };
-    if ('why' in said) return { kind: 'untried', why: `${directory}: ${String(said['why'])}` };
-    if (said['sees'] !== true) return { kind: 'unseen' };
-    if (said['isHeld'] === true) return { kind: 'both' };
-    const began = performance.now();
-    const freed = trial.next().then((then) => (then === null ? null : performance.now() - began));
+    const output = await probe.next();
+    if (output === null) return { kind: 'untried', why: 'the share has not responded for 5 s' };
+    if ('why' in output) return { kind: 'untried', why: `${directory}: ${String(output['why'])}` };
+    if (output['sees'] !== true) return { kind: 'unseen' };
+    if (output['isHeld'] === true) return { kind: 'both' };
+    const startedAt = performance.now();
+    const freed = probe.next().then((then) => (then === null ? null : performance.now() - startedAt));
     await release();
     return { kind: 'free', ms: await freed };
   } finally {
-    trial.kill();
+    probe.kill();
   }
 }

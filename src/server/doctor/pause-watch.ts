@@ -13,7 +13,7 @@ import {
 import type { Frame, Hello, StateName } from '../../core/pair/index.ts';
 import type { Channel } from '../../ports/index.ts';
 
-export type PauseWatchParts = Readonly<{
+export type PauseMonitorDeps = Readonly<{
   profile: Readonly<{ timing: Timeouts; lock: Readonly<{ kind: 'share' | 'witness' }> }>;
   clock: Clock;
   state: () => StateName;
@@ -28,28 +28,28 @@ const DAYS = 7;
 const FAILURE_MS = 10_000;
 
 type Longest = Record<PauseKind, number>;
-type Beat = Readonly<{ at: number; sentAt: number | undefined }>;
+type Heartbeat = Readonly<{ at: number; sentAt: number | undefined }>;
 
 const none = (): Longest => ({ process: 0, keeper: 0, heartbeat: 0, disk: 0, lock: 0 });
 
-export class PauseWatch {
-  readonly #parts: PauseWatchParts;
+export class PauseMonitor {
+  readonly #deps: PauseMonitorDeps;
   readonly #tolerated: Longest;
-  readonly #began: number;
+  readonly #startedAt: number;
   #today = none();
   /** The days before, oldest first. */
   #days: Longest[] = [];
   #day = 0;
   #timer: Cancel = () => undefined;
-  #beat: Beat | null = null;
+  #lastHeartbeat: Heartbeat | null = null;
   /** When the last heartbeat of a lost connection arrived; null once the next connection has a hello. */
   #lostAt: number | null = null;
   #peer: Hello['incarnation'] | null = null;
 
-  constructor(parts: PauseWatchParts) {
-    this.#parts = parts;
-    this.#tolerated = toleratedPauses(parts.profile.timing, parts.profile.lock.kind);
-    this.#began = parts.clock.now();
+  constructor(deps: PauseMonitorDeps) {
+    this.#deps = deps;
+    this.#tolerated = toleratedPauses(deps.profile.timing, deps.profile.lock.kind);
+    this.#startedAt = deps.clock.now();
     this.#tick();
   }
 
@@ -58,9 +58,9 @@ export class PauseWatch {
   }
 
   /** Ignores pauses while the server starts or waits, because they can't cause a failover. */
-  note(kind: PauseKind, ms: number): void {
+  record(kind: PauseKind, ms: number): void {
     if (ms <= this.#today[kind]) return;
-    const state = this.#parts.state();
+    const state = this.#deps.state();
     if (state !== 'STOPPED' && state !== 'WAITING') this.#keep(kind, ms);
   }
 
@@ -69,22 +69,22 @@ export class PauseWatch {
     for (const kind of PAUSE_KINDS)
       longestMs[kind] = Math.round(Math.max(...[...this.#days, this.#today].map((day) => day[kind])));
     const forgottenMs = (this.#day - this.#days.length) * DAY_MS;
-    return { watchedMs: Math.round(this.#parts.clock.now() - this.#began - forgottenMs), longestMs };
+    return { watchedMs: Math.round(this.#deps.clock.now() - this.#startedAt - forgottenMs), longestMs };
   }
 
   /** Returns the same channel, with the arrival of its heartbeats measured. */
-  watched(channel: Channel): Channel {
+  instrument(channel: Channel): Channel {
     return {
       open: (events) =>
         channel.open({
           ...events,
           frame: (frame) => {
-            this.#heard(frame);
+            this.#onFrame(frame);
             events.frame(frame);
           },
           lost: (why) => {
-            this.#lostAt ??= this.#beat?.at ?? null;
-            this.#beat = null;
+            this.#lostAt ??= this.#lastHeartbeat?.at ?? null;
+            this.#lastHeartbeat = null;
             events.lost(why);
           },
         }),
@@ -95,9 +95,9 @@ export class PauseWatch {
     };
   }
 
-  #heard(frame: Frame): void {
+  #onFrame(frame: Frame): void {
     if (frame.type !== 'beat' && frame.type !== 'hello') return;
-    const [at, { pingInterval }] = [this.#parts.clock.now(), this.#parts.profile.timing];
+    const [at, { pingInterval }] = [this.#deps.clock.now(), this.#deps.profile.timing];
     if (frame.type === 'hello') {
       // The same process is back, so it had not failed. This server may be waiting because of that pause.
       if (this.#lostAt !== null && frame.hello.incarnation === this.#peer)
@@ -106,12 +106,12 @@ export class PauseWatch {
       this.#peer = frame.hello.incarnation;
       return;
     }
-    const [last, sentAt] = [this.#beat, frame.time?.wall];
-    this.#beat = { at, sentAt };
+    const [last, sentAt] = [this.#lastHeartbeat, frame.time?.wall];
+    this.#lastHeartbeat = { at, sentAt };
     if (last === null) return;
     // The other server has a longer interval while the timeouts are being changed. It measures its own pauses.
     const sentAfter = sentAt === undefined || last.sentAt === undefined ? 0 : sentAt - last.sentAt;
-    this.note('heartbeat', at - last.at - Math.max(pingInterval, sentAfter));
+    this.record('heartbeat', at - last.at - Math.max(pingInterval, sentAfter));
   }
 
   #keep(kind: PauseKind, ms: number): void {
@@ -120,14 +120,14 @@ export class PauseWatch {
   }
 
   #tick(): void {
-    const { clock } = this.#parts;
+    const { clock } = this.#deps;
     const now = clock.now();
-    for (; now - this.#began >= (this.#day + 1) * DAY_MS; this.#day += 1) {
+    for (; now - this.#startedAt >= (this.#day + 1) * DAY_MS; this.#day += 1) {
       this.#days = [...this.#days, this.#today].slice(-DAYS);
       this.#today = none();
     }
     this.#timer = clock.after(TICK_MS, () => {
-      this.note('process', clock.now() - now - TICK_MS);
+      this.record('process', clock.now() - now - TICK_MS);
       this.#tick();
     });
   }

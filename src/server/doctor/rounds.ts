@@ -6,19 +6,19 @@ import type { Cancel, Clock, Log } from '../../base/index.ts';
 import {
   certificateFinding,
   daysLeft,
-  type CertificateEnd,
-  type Check,
+  type CertificateExpiry,
+  type DoctorCheck,
   type Finding,
 } from '../../core/doctor/index.ts';
-import type { Happening, PairEvent } from '../../core/events/index.ts';
+import type { EventPayload, PairEvent } from '../../core/events/index.ts';
 
-export type RoundsParts = Readonly<{
+export type ScheduledChecksDeps = Readonly<{
   /** Runs the quick checks of this machine. */
-  look: () => Promise<readonly Finding[]>;
-  certificates: () => readonly CertificateEnd[];
+  check: () => Promise<readonly Finding[]>;
+  certificates: () => readonly CertificateExpiry[];
   /** Returns earlier events of this server, including those before its start. */
-  kept: () => Promise<readonly PairEvent[]>;
-  tell: (happening: Happening) => void;
+  storedEvents: () => Promise<readonly PairEvent[]>;
+  emit: (event: EventPayload) => void;
   clock: Clock;
   log: Log;
 }>;
@@ -28,69 +28,69 @@ const FIRST_MS = 10_000;
 const HOUR_MS = 3_600_000;
 const HOURS = 24;
 /** Checks that have their own log lines and events. */
-const TOLD_ELSEWHERE: readonly Check[] = ['files', 'certificates'];
+const REPORTED_ELSEWHERE: readonly DoctorCheck[] = ['files', 'certificates'];
 /** Days before the expiry on which a certificate is reported; 0 is the expiry itself. */
 const STAGES = [0, 3, 14, 30] as const;
 
-export class Rounds {
-  readonly #parts: RoundsParts;
-  readonly #told = new Set<string>();
+export class ScheduledChecks {
+  readonly #deps: ScheduledChecksDeps;
+  readonly #reported = new Set<string>();
   #timer: Cancel;
-  #isOver = false;
+  #isStopped = false;
 
-  constructor(parts: RoundsParts) {
-    this.#parts = parts;
-    this.#timer = parts.clock.after(FIRST_MS, () => void this.#begin());
+  constructor(deps: ScheduledChecksDeps) {
+    this.#deps = deps;
+    this.#timer = deps.clock.after(FIRST_MS, () => void this.#start());
   }
 
   close(): void {
-    this.#isOver = true;
+    this.#isStopped = true;
     this.#timer();
   }
 
-  async #begin(): Promise<void> {
-    for (const event of await this.#parts.kept())
-      if (event.type === 'certificate') this.#told.add(endKey(event.fields, event.fields.days));
-    await this.#round(0);
+  async #start(): Promise<void> {
+    for (const event of await this.#deps.storedEvents())
+      if (event.type === 'certificate') this.#reported.add(expiryKey(event.fields, event.fields.days));
+    await this.#run(0);
   }
 
-  async #round(hour: number): Promise<void> {
-    if (hour % HOURS === 0) for (const finding of await this.#parts.look()) this.#found(finding);
-    if (this.#isOver) return;
-    for (const end of this.#parts.certificates()) this.#ends(end);
-    this.#timer = this.#parts.clock.after(HOUR_MS, () => void this.#round(hour + 1));
+  async #run(hour: number): Promise<void> {
+    if (hour % HOURS === 0) for (const finding of await this.#deps.check()) this.#reportFinding(finding);
+    if (this.#isStopped) return;
+    for (const expiry of this.#deps.certificates()) this.#ends(expiry);
+    this.#timer = this.#deps.clock.after(HOUR_MS, () => void this.#run(hour + 1));
   }
 
-  #found({ check, gravity, text, remedy }: Finding): void {
-    if (this.#isOver || gravity === 'fine' || TOLD_ELSEWHERE.includes(check) || this.#told.has(text)) return;
-    this.#told.add(text);
-    this.#parts.tell({ type: 'doctor', fields: { about: check, gravity, text, todo: remedy } });
-    this.#say(gravity, `${text} ${remedy}`);
+  #reportFinding({ check, gravity, text, remedy }: Finding): void {
+    if (this.#isStopped || gravity === 'fine' || REPORTED_ELSEWHERE.includes(check) || this.#reported.has(text)) return;
+    this.#reported.add(text);
+    this.#deps.emit({ type: 'doctor', fields: { about: check, gravity, text, todo: remedy } });
+    this.#writeLog(gravity, `${text} ${remedy}`);
   }
 
-  #ends(end: CertificateEnd): void {
-    const now = this.#parts.clock.wall();
-    const days = daysLeft(end.until, now);
+  #ends(expiry: CertificateExpiry): void {
+    const now = this.#deps.clock.wall();
+    const days = daysLeft(expiry.until, now);
     const fields = {
-      name: end.name,
-      file: end.file,
-      ends: new Date(end.until).toISOString().slice(0, 10),
+      name: expiry.name,
+      file: expiry.file,
+      ends: new Date(expiry.until).toISOString().slice(0, 10),
       days,
     };
-    const key = endKey(fields, days);
-    if (stageOf(days) === null || this.#told.has(key)) return;
-    this.#told.add(key);
-    this.#parts.tell({ type: 'certificate', fields });
-    const { gravity, text, remedy } = certificateFinding(end, now);
-    this.#say(gravity, `${text} ${remedy}`);
+    const key = expiryKey(fields, days);
+    if (stageOf(days) === null || this.#reported.has(key)) return;
+    this.#reported.add(key);
+    this.#deps.emit({ type: 'certificate', fields });
+    const { gravity, text, remedy } = certificateFinding(expiry, now);
+    this.#writeLog(gravity, `${text} ${remedy}`);
   }
 
-  #say(gravity: Finding['gravity'], text: string): void {
-    this.#parts.log.say({ level: gravity === 'repair' ? 'warn' : 'info', code: 'LS_DOCTOR_FOUND', text });
+  #writeLog(gravity: Finding['gravity'], text: string): void {
+    this.#deps.log.write({ level: gravity === 'repair' ? 'warn' : 'info', code: 'LS_DOCTOR_FOUND', text });
   }
 }
 
 const stageOf = (days: number): number | null => STAGES.find((stage) => days <= stage) ?? null;
 
-const endKey = ({ file, ends }: Readonly<{ file: string; ends: string }>, days: number): string =>
+const expiryKey = ({ file, ends }: Readonly<{ file: string; ends: string }>, days: number): string =>
   `${file} ${ends} ${stageOf(days)}`;

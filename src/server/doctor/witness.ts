@@ -1,12 +1,12 @@
 /** Checks the witness by requesting its status, connecting in the same way as this server's lock keeper. */
 import { witnessFindings, type Finding } from '../../core/doctor/index.ts';
-import { askWitness, machineId, witnessKey } from '../../io/witness-client/index.ts';
-import { isLoopback, version, witnessAddress, type Profile } from '../../profile/index.ts';
+import { requestWitnessInfo, machineId, witnessKey } from '../../io/witness-client/index.ts';
+import { isLoopbackHost, version, witnessAddress, type Profile } from '../../profile/index.ts';
 
 const QUICK_MS = 800;
-const PATIENCE_MS = 5_000;
+const TIMEOUT_MS = 5_000;
 
-export type WitnessSeen = Readonly<{
+export type WitnessReport = Readonly<{
   findings: readonly Finding[];
   /** Null if the witness has not answered. */
   id: string | null;
@@ -14,20 +14,20 @@ export type WitnessSeen = Readonly<{
   storeMs: number | null;
 }>;
 
-export async function witnessSeen({ lock, pair, peer }: Profile, isQuick: boolean): Promise<WitnessSeen> {
+export async function checkWitness({ lock, pair, peer }: Profile, isQuick: boolean): Promise<WitnessReport> {
   const address = witnessAddress(lock);
-  const asked = await askWitness(
+  const response = await requestWitnessInfo(
     { ...address, pair: pair.name, key: witnessKey(pair.secret) },
-    { timeoutMs: isQuick ? QUICK_MS : PATIENCE_MS, measures: !isQuick },
+    { timeoutMs: isQuick ? QUICK_MS : TIMEOUT_MS, measures: !isQuick },
   );
   const own = { release: version, machine: machineId() };
   const findings = witnessFindings({
     host: address.host,
-    asked,
+    response,
     own,
-    isPeerElsewhere: !isLoopback(peer.host),
+    isPeerElsewhere: !isLoopbackHost(peer.host),
   });
-  if (asked.kind !== 'answered') return { findings, id: null, storeMs: null };
-  const { id, storeMs, roundTripMs } = asked;
+  if (response.kind !== 'answered') return { findings, id: null, storeMs: null };
+  const { id, storeMs, roundTripMs } = response;
   return { findings, id, storeMs: storeMs === null ? null : storeMs + roundTripMs };
 }

@@ -1,29 +1,29 @@
 /** Records one event for all users and rules of a file, because one for each would push older events out of the log. */
-import type { Batch } from '../../admin/index.ts';
+import type { ChangeBatch } from '../../admin/index.ts';
 import type { Cancel, Clock } from '../../base/index.ts';
-import type { Happening } from '../../core/events/index.ts';
+import type { EventPayload } from '../../core/events/index.ts';
 
 /**
  * Time after which a batch counts as interrupted. Hashing a password takes a second on a slow machine, so the command
  * that sends the changes must have stopped by then.
  */
-const SILENCE_MS = 60_000;
+const IDLE_TIMEOUT_MS = 60_000;
 
-type Open = { users: number; rules: number; readonly by: string; cancel: Cancel };
+type OpenBatch = { users: number; rules: number; readonly by: string; cancel: Cancel };
 
-export type AccessBatchesParts = Readonly<{ clock: Clock; tell: (happening: Happening) => void }>;
+export type AccessBatchesDeps = Readonly<{ clock: Clock; emit: (event: EventPayload) => void }>;
 
 export class AccessBatches {
-  readonly #parts: AccessBatchesParts;
-  readonly #open = new Map<string, Open>();
+  readonly #deps: AccessBatchesDeps;
+  readonly #open = new Map<string, OpenBatch>();
 
-  constructor(parts: AccessBatchesParts) {
-    this.#parts = parts;
+  constructor(deps: AccessBatchesDeps) {
+    this.#deps = deps;
   }
 
   /** Must be called after each change. */
-  changed(
-    { id, isLast }: Batch,
+  recordChange(
+    { id, isLast }: ChangeBatch,
     by: string,
     change: object,
     report: Readonly<{ kind: 'done' } | { kind: string; code: string; why: string }>,
@@ -36,7 +36,7 @@ export class AccessBatches {
     if ('why' in report && report.code !== 'LS_ACCESS_USER_THERE')
       this.#end(id, `${report.kind}: ${report.why}`);
     else if (isLast) this.#end(id, 'done');
-    else open.cancel = this.#parts.clock.after(SILENCE_MS, () => this.#end(id, 'broken off'));
+    else open.cancel = this.#deps.clock.after(IDLE_TIMEOUT_MS, () => this.#end(id, 'broken off'));
   }
 
   /** Records the open batches as interrupted, because the server is stopping. */
@@ -51,6 +51,6 @@ export class AccessBatches {
     this.#open.delete(id);
     const { users, rules, by } = open;
     const why = `${users} users and ${rules} rules from a file`;
-    this.#parts.tell({ type: 'order', fields: { order: 'access', why, by, outcome } });
+    this.#deps.emit({ type: 'order', fields: { order: 'access', why, by, outcome } });
   }
 }

@@ -7,13 +7,13 @@
 import { createHmac, randomBytes } from 'node:crypto';
 
 /** Number of different wrong passwords, and the time after which one more can be tried. */
-const [WRONG_MAX, WRONG_MS] = [5, 60_000] as const;
+const [FAILED_LOGINS_MAX, LOCKOUT_MS] = [5, 60_000] as const;
 /** Maximum number of unknown names to remember, because there can be any number of them. */
 const UNKNOWN_MAX = 1_000;
 /** Maximum number of addresses for each operator. */
-const HOMES_MAX = 10;
+const TRUSTED_ADDRESSES_MAX = 10;
 
-export type Guess<R> = Readonly<{
+export type LoginAttempt<R> = Readonly<{
   name: string;
   password: string;
   address: string;
@@ -25,116 +25,116 @@ export type Guess<R> = Readonly<{
 }>;
 
 /** The addresses from which each operator has logged in, oldest first. */
-export type Homes = Readonly<Record<string, readonly string[]>>;
+export type TrustedAddresses = Readonly<Record<string, readonly string[]>>;
 
-export type GuessesParts<R> = Readonly<{
+export type LoginRateLimiterDeps<R> = Readonly<{
   /** Milliseconds of a monotonic clock. */
   now: () => number;
   /** Called once, when the last allowed password was wrong and further ones have to wait. */
-  exhausted: (guess: Guess<R>) => void;
-  /** The addresses that `keep` received before the last restart. */
-  homes: Homes;
-  keep: (homes: Homes) => void;
+  onLockout: (attempt: LoginAttempt<R>) => void;
+  /** The addresses that `save` received before the last restart. */
+  trustedAddresses: TrustedAddresses;
+  save: (trustedAddresses: TrustedAddresses) => void;
 }>;
 
-type Tried<R> = {
+type AttemptHistory<R> = {
   count: number;
   next: number;
   readonly outcomes: Map<string, 'asked' | { wrongFor: R | null }>;
 };
 
-export class Guesses<R> {
-  readonly #parts: GuessesParts<R>;
+export class LoginRateLimiter<R> {
+  readonly #deps: LoginRateLimiterDeps<R>;
   readonly #key = randomBytes(32);
   /**
    * Attempts by operator, or by operator and known address. Their number is limited, and unknown names never displace
    * them.
    */
-  readonly #known = new Map<string, Tried<R>>();
-  readonly #unknown = new Map<string, Tried<R>>();
-  readonly #homes: Map<string, readonly string[]>;
+  readonly #known = new Map<string, AttemptHistory<R>>();
+  readonly #unknown = new Map<string, AttemptHistory<R>>();
+  readonly #trustedAddresses: Map<string, readonly string[]>;
 
-  constructor(parts: GuessesParts<R>) {
-    this.#parts = parts;
-    this.#homes = new Map(Object.entries(parts.homes));
+  constructor(deps: LoginRateLimiterDeps<R>) {
+    this.#deps = deps;
+    this.#trustedAddresses = new Map(Object.entries(deps.trustedAddresses));
   }
 
   /**
-   * Counts the attempt before its result is known, because otherwise many could be tried at the same time. `wrong`: the
+   * Counts the attempt before its result is known, because otherwise many could be tried at the same time. `recordFailure`: the
    * same password was wrong before, and the stored one has not changed.
    */
-  begin(guess: Guess<R>): 'try' | 'wrong' | 'wait' {
-    const now = this.#parts.now();
-    const who = this.#whoIn(guess);
-    const all = this.#triedOf(guess);
-    const tried: Tried<R> = all.get(who) ?? { count: 0, next: 0, outcomes: new Map() };
-    const tag = this.#tagOf(guess);
-    const outcome = tried.outcomes.get(tag);
+  begin(attempt: LoginAttempt<R>): 'try' | 'wrong' | 'wait' {
+    const now = this.#deps.now();
+    const key = this.#keyOf(attempt);
+    const all = this.#historiesOf(attempt);
+    const history: AttemptHistory<R> = all.get(key) ?? { count: 0, next: 0, outcomes: new Map() };
+    const tag = this.#tagOf(attempt);
+    const outcome = history.outcomes.get(tag);
     if (outcome === 'asked') return 'try';
-    if (outcome?.wrongFor === guess.record) return 'wrong';
-    if (tried.count >= WRONG_MAX && now < tried.next) return 'wait';
-    tried.count += 1;
-    tried.next = now + WRONG_MS;
-    tried.outcomes.set(tag, 'asked');
-    bound(tried.outcomes, WRONG_MAX);
-    all.delete(who);
-    all.set(who, tried);
-    bound(this.#unknown, UNKNOWN_MAX);
+    if (outcome?.wrongFor === attempt.record) return 'wrong';
+    if (history.count >= FAILED_LOGINS_MAX && now < history.next) return 'wait';
+    history.count += 1;
+    history.next = now + LOCKOUT_MS;
+    history.outcomes.set(tag, 'asked');
+    evictOldest(history.outcomes, FAILED_LOGINS_MAX);
+    all.delete(key);
+    all.set(key, history);
+    evictOldest(this.#unknown, UNKNOWN_MAX);
     return 'try';
   }
 
-  right(guess: Guess<R>): void {
-    const { name, address } = guess;
-    this.#triedOf(guess).delete(this.#whoIn(guess));
-    const homes = this.#homes.get(name) ?? [];
-    if (homes.includes(address)) return;
-    this.#homes.set(name, [...homes, address].slice(-HOMES_MAX));
-    for (const left of homes.slice(0, Math.max(0, homes.length + 1 - HOMES_MAX)))
-      this.#known.delete(homeOf(name, left));
-    this.#keep();
+  recordSuccess(attempt: LoginAttempt<R>): void {
+    const { name, address } = attempt;
+    this.#historiesOf(attempt).delete(this.#keyOf(attempt));
+    const trustedAddresses = this.#trustedAddresses.get(name) ?? [];
+    if (trustedAddresses.includes(address)) return;
+    this.#trustedAddresses.set(name, [...trustedAddresses, address].slice(-TRUSTED_ADDRESSES_MAX));
+    for (const evicted of trustedAddresses.slice(0, Math.max(0, trustedAddresses.length + 1 - TRUSTED_ADDRESSES_MAX)))
+      this.#known.delete(trustedKey(name, evicted));
+    this.#save();
   }
 
-  wrong(guess: Guess<R>): void {
-    const tried = this.#triedOf(guess).get(this.#whoIn(guess));
-    const tag = this.#tagOf(guess);
-    if (tried?.outcomes.get(tag) !== 'asked') return;
-    tried.outcomes.set(tag, { wrongFor: guess.record });
-    if (tried.count === WRONG_MAX) this.#parts.exhausted(guess);
+  recordFailure(attempt: LoginAttempt<R>): void {
+    const history = this.#historiesOf(attempt).get(this.#keyOf(attempt));
+    const tag = this.#tagOf(attempt);
+    if (history?.outcomes.get(tag) !== 'asked') return;
+    history.outcomes.set(tag, { wrongFor: attempt.record });
+    if (history.count === FAILED_LOGINS_MAX) this.#deps.onLockout(attempt);
   }
 
   /**
    * Forgets everyone who is no longer an operator, so that a later operator with the same name starts with nothing.
    */
   keepOnly(isOperator: (name: string) => boolean): void {
-    const gone = [...this.#homes.keys()].filter((name) => !isOperator(name));
-    for (const name of gone) this.#homes.delete(name);
-    for (const who of this.#known.keys())
-      if (!isOperator(who.slice(who.indexOf('\n') + 1))) this.#known.delete(who);
-    if (gone.length > 0) this.#keep();
+    const gone = [...this.#trustedAddresses.keys()].filter((name) => !isOperator(name));
+    for (const name of gone) this.#trustedAddresses.delete(name);
+    for (const key of this.#known.keys())
+      if (!isOperator(key.slice(key.indexOf('\n') + 1))) this.#known.delete(key);
+    if (gone.length > 0) this.#save();
   }
 
-  #keep(): void {
-    this.#parts.keep(Object.fromEntries(this.#homes));
+  #save(): void {
+    this.#deps.save(Object.fromEntries(this.#trustedAddresses));
   }
 
-  #triedOf({ record }: Guess<R>): Map<string, Tried<R>> {
+  #historiesOf({ record }: LoginAttempt<R>): Map<string, AttemptHistory<R>> {
     return record === null ? this.#unknown : this.#known;
   }
 
-  #whoIn({ name, address }: Guess<R>): string {
-    return this.#homes.get(name)?.includes(address) === true ? homeOf(name, address) : name;
+  #keyOf({ name, address }: LoginAttempt<R>): string {
+    return this.#trustedAddresses.get(name)?.includes(address) === true ? trustedKey(name, address) : name;
   }
 
   /** Returns a hash, because the password may be used elsewhere too. */
-  #tagOf({ password }: Guess<R>): string {
+  #tagOf({ password }: LoginAttempt<R>): string {
     return createHmac('sha256', this.#key).update(password).digest('base64');
   }
 }
 
 /** Uses a line break as separator, because an address has none. */
-const homeOf = (name: string, address: string): string => `${address}\n${name}`;
+const trustedKey = (name: string, address: string): string => `${address}\n${name}`;
 
-function bound(kept: Map<string, unknown>, max: number): void {
-  const [oldest] = kept.keys();
-  if (kept.size > max && oldest !== undefined) kept.delete(oldest);
+function evictOldest(entries: Map<string, unknown>, max: number): void {
+  const [oldest] = entries.keys();
+  if (entries.size > max && oldest !== undefined) entries.delete(oldest);
 }

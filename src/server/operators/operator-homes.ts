@@ -6,25 +6,25 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
 import { writeDurably } from '../../io/side/index.ts';
-import type { Homes } from './guesses.ts';
+import type { TrustedAddresses } from './guesses.ts';
 
 const schema = z.record(z.string(), z.array(z.string()));
 
-export type KeptHomes = Readonly<{ homes: Homes; keep: (homes: Homes) => void }>;
+export type TrustedAddressStore = Readonly<{ trustedAddresses: TrustedAddresses; save: (trustedAddresses: TrustedAddresses) => void }>;
 
 /** Treats a missing or damaged file as empty. Ignores write errors, because the disk has its own alerts. */
-export function homesIn(directory: string): KeptHomes {
+export function openTrustedAddresses(directory: string): TrustedAddressStore {
   const file = join(directory, 'operators.json');
   let last: Promise<unknown> = Promise.resolve();
   return {
-    homes: read(file),
-    keep: (homes) => {
-      last = last.then(() => writeDurably(file, JSON.stringify(homes))).catch(() => undefined);
+    trustedAddresses: read(file),
+    save: (trustedAddresses) => {
+      last = last.then(() => writeDurably(file, JSON.stringify(trustedAddresses))).catch(() => undefined);
     },
   };
 }
 
-function read(file: string): Homes {
+function read(file: string): TrustedAddresses {
   try {
     return schema.safeParse(JSON.parse(readFileSync(file, 'utf8'))).data ?? {};
   } catch {

@@ -4,23 +4,23 @@
  */
 import * as z from 'zod';
 import {
-  AdminFault,
-  adminFaults,
+  AdminError,
+  adminErrors,
   listOf,
-  removedText,
-  report,
-  typedPassword,
-  type From,
-  type Refusal,
+  userRemovalText,
+  resultSchema,
+  plainPassword,
+  type RequestContext,
+  type ApiRefusal,
 } from '../../admin/index.ts';
 import { unreachable } from '../../base/index.ts';
 import {
   ACCESS_MAX,
-  faultInCredential,
-  faultInName,
-  faultInRule,
+  credentialIssue,
+  userNameIssue,
+  ruleIssue,
   isMosquitto,
-  ruleWords,
+  ruleArguments,
   type AccessOp,
   type AccessState,
   type Credential,
@@ -29,12 +29,12 @@ import {
 import type { Op } from '../../core/broker/index.ts';
 import { serves } from '../../core/pair/index.ts';
 import { credentialFrom } from '../../io/passwords/index.ts';
-import { inTime, unconfirmed } from '../commits.ts';
-import { accessOrderFaults } from '../faults.ts';
-import { addInOrder } from '../first-few.ts';
-import type { ServerParts } from '../parts.ts';
-import { elsewhere, order, refused } from './order.ts';
-import { recordOf } from './typed-password.ts';
+import { withCommitTimeout, unconfirmedResult } from '../commits.ts';
+import { accessApiErrors } from '../faults.ts';
+import { addToTopN } from '../first-few.ts';
+import type { ServerContext } from '../parts.ts';
+import { refuseUnlessActive, endpoint, refusedResult } from './order.ts';
+import { hashIfPlain } from './typed-password.ts';
 
 const rule = z.strictObject({
   effect: z.enum(['allow', 'deny']),
@@ -47,11 +47,11 @@ const rule = z.strictObject({
 /** A pair can have 100,000 users and as many rules, and clients wait while the server lists them all. */
 const FIRST_MAX = 1_000;
 
-export const accessPage = order({
+export const accessEndpoint = endpoint({
   role: 'look',
   meaning: 'Lists users and access rules.',
   query: { first: `only this many users and rules, up to ${FIRST_MAX}` },
-  answers: z.object({
+  responseSchema: z.object({
     isServing: z.boolean(),
     counts: z
       .object({ users: z.number(), rules: z.number() })
@@ -60,11 +60,11 @@ export const accessPage = order({
     users: listOf(z.object({ name: z.string(), hasPassword: z.boolean(), hasScram: z.boolean() })),
     rules: listOf(z.object(rule.shape)),
   }),
-  act: ({ broker: { access }, pair }, _, { query }) => {
+  handle: ({ broker: { access }, pair }, _, { query }) => {
     const first = query.get('first');
     const max = first === null ? null : Number(first);
     if (max !== null && !(max >= 0 && max <= FIRST_MAX))
-      throw new AdminFault('LS_ADMIN_BODY', adminFaults.LS_ADMIN_BODY(`first=, up to ${FIRST_MAX}`));
+      throw new AdminError('LS_ADMIN_BODY', adminErrors.LS_ADMIN_BODY(`first=, up to ${FIRST_MAX}`));
     return {
       isServing: serves(pair.state),
       counts: { users: access.userCount, rules: access.ruleCount },
@@ -84,7 +84,7 @@ const isBefore = (a: User, b: User): boolean => a.name < b.name;
 function byName(users: readonly User[], max: number | null): readonly User[] {
   if (max === null) return [...users].sort((a, b) => (isBefore(a, b) ? -1 : 1));
   const first: User[] = [];
-  for (const user of users) addInOrder(first, user, isBefore, max);
+  for (const user of users) addToTopN(first, user, isBefore, max);
   return first;
 }
 
@@ -103,7 +103,7 @@ const record = z.strictObject({
   ),
   scram: z.nullable(z.strictObject({ iterations: z.int(), salt: bytes, storedKey: bytes, serverKey: bytes })),
 });
-const credential = z.union([record, typedPassword]);
+const credential = z.union([record, plainPassword]);
 /** The active server also checks names, filters and credentials. */
 const change = z.discriminatedUnion('type', [
   z.strictObject({ type: z.literal('addUser'), name: z.string(), credential }),
@@ -112,13 +112,13 @@ const change = z.discriminatedUnion('type', [
   z.strictObject({ type: z.literal('addRule'), rule }),
   z.strictObject({ type: z.literal('removeRule'), rule }),
 ]);
-type Asked = z.infer<typeof change>;
-type WithRecord<A> = A extends { credential: unknown }
+type RequestedChange = z.infer<typeof change>;
+type WithHashedPassword<A> = A extends { credential: unknown }
   ? Omit<A, 'credential'> & Readonly<{ credential: z.infer<typeof record> }>
   : A;
-type Change = WithRecord<Asked>;
+type Change = WithHashedPassword<RequestedChange>;
 
-const changed = report({
+const changed = resultSchema({
   rules: z.number(),
   removed: z
     .object({ rules: z.number(), sessions: z.number(), messages: z.number() })
@@ -127,59 +127,59 @@ const changed = report({
 });
 type Report = z.infer<typeof changed>;
 
-export const accessChange = order({
+export const accessChangeEndpoint = endpoint({
   role: 'decide',
   meaning: 'Adds, changes or removes a user or a rule.',
-  takes: change,
-  wanted: 'a change of users or rules',
-  answers: changed,
+  requestSchema: change,
+  expectedBody: 'a change of users or rules',
+  responseSchema: changed,
   needsActive: () => true,
   // Additions from a file get one event. Each removal gets its own.
-  event: (asked, { batch }) =>
-    batch !== null && isAddition(asked)
+  event: (body, { batch }) =>
+    batch !== null && isAddition(body)
       ? null
       : {
           order: 'access',
-          why: 'name' in asked ? `${asked.type} ${asked.name}` : `${asked.type} for ${asked.rule.who}`,
+          why: 'name' in body ? `${body.type} ${body.name}` : `${body.type} for ${body.rule.who}`,
         },
-  act: async (server, asked, from) => {
-    const { batch, who } = from;
-    const made = await changedBy(server, await withRecord(asked, from));
-    if (batch !== null && isAddition(asked)) server.batches.changed(batch, who.name, asked, made);
+  handle: async (server, body, context) => {
+    const { batch, principal } = context;
+    const made = await applyChange(server, await withHashedPassword(body, context));
+    if (batch !== null && isAddition(body)) server.batches.recordChange(batch, principal.name, body, made);
     return made;
   },
 });
 
-async function withRecord(asked: Asked, from: From): Promise<Change> {
-  if (!('credential' in asked)) return asked;
+async function withHashedPassword(body: RequestedChange, context: RequestContext): Promise<Change> {
+  if (!('credential' in body)) return body;
   const made = (password: string): Promise<Credential> =>
     credentialFrom({ password, isGenerated: false, scramIterations: null });
-  return { ...asked, credential: await recordOf(asked.credential, from, made) };
+  return { ...body, credential: await hashIfPlain(body.credential, context, made) };
 }
 
-const isAddition = ({ type }: Pick<Asked, 'type'>): boolean => type === 'addUser' || type === 'addRule';
+const isAddition = ({ type }: Pick<RequestedChange, 'type'>): boolean => type === 'addUser' || type === 'addRule';
 
 /** Users imported from Mosquitto need these, since older releases don't know their hashes. */
 const FOREIGN_FORMATS = { journal: 2, store: 2 };
 
-async function changedBy(server: ServerParts, asked: Change): Promise<Report> {
-  const { broker, replication, removal, clock, log } = server;
-  const refusal = refusalOf(asked, broker.access);
-  if (asked.type === 'removeUser') return removed(server, asked.name, refusal);
+async function applyChange(server: ServerContext, body: Change): Promise<Report> {
+  const { broker, replication, userRemoval, clock, log } = server;
+  const refusal = refusalOf(body, broker.access);
+  if (body.type === 'removeUser') return removed(server, body.name, refusal);
   if (refusal !== null) return refusal;
-  const isForeign = 'credential' in asked && isMosquitto(asked.credential.password);
+  const isForeign = 'credential' in body && isMosquitto(body.credential.password);
   const why = isForeign ? await replication.formats.raise(FOREIGN_FORMATS) : null;
   if (why !== null) return refusedChange('LS_ACCESS_RELEASES', why);
   // Checks again whether this server is active, because raising the format can take a while.
-  const refusedNow = await elsewhere(server);
-  if (refusedNow !== null) return refusedNow;
-  const op = { type: isForeign ? 'adopt' : 'access', change: opOf(asked) } as const;
+  const notActive = await refuseUnlessActive(server);
+  if (notActive !== null) return notActive;
+  const op = { type: isForeign ? 'adopt' : 'access', change: opOf(body) } as const;
   const work = async (): Promise<void> => {
-    if (asked.type === 'addUser') await removal.endFormerSessions(asked.name);
-    await proposed(server, op);
+    if (body.type === 'addUser') await userRemoval.endOrphanedSessions(body.name);
+    await propose(server, op);
   };
-  if ((await inTime(clock, work())) === 'unconfirmed') return unconfirmed();
-  log.say({ level: 'info', text: `${doneText(asked)}, by an operator` });
+  if ((await withCommitTimeout(clock, work())) === 'unconfirmed') return unconfirmedResult();
+  log.write({ level: 'info', text: `${doneText(body)}, by an operator` });
   return { kind: 'done', rules: broker.access.ruleCount };
 }
 
@@ -187,54 +187,54 @@ async function changedBy(server: ServerParts, asked: Change): Promise<Report> {
  * Removes a user. Ends sessions that an interrupted removal may have left behind. `unknown`: the refusal if the user
  * does not exist.
  */
-async function removed(server: ServerParts, name: string, unknown: Refusal | null): Promise<Report> {
-  const { broker, removal, clock, log } = server;
-  const ops = unknown === null ? removal.opsFor(name) : [];
-  const work = async (): ReturnType<typeof removal.endSessions> => {
-    await Promise.all(ops.map((op) => proposed(server, { type: 'access', change: op })));
-    return removal.endSessions(name);
+async function removed(server: ServerContext, name: string, unknown: ApiRefusal | null): Promise<Report> {
+  const { broker, userRemoval, clock, log } = server;
+  const ops = unknown === null ? userRemoval.opsFor(name) : [];
+  const work = async (): ReturnType<typeof userRemoval.endSessions> => {
+    await Promise.all(ops.map((op) => propose(server, { type: 'access', change: op })));
+    return userRemoval.endSessions(name);
   };
-  const ended = await inTime(clock, work());
-  if (ended === 'unconfirmed') return unconfirmed();
+  const ended = await withCommitTimeout(clock, work());
+  if (ended === 'unconfirmed') return unconfirmedResult();
   if (unknown !== null && ended.sessions === 0) return unknown;
   const gone = { rules: ops.filter(({ type }) => type === 'removeRule').length, ...ended };
-  log.say({ level: 'info', text: `User ${name} was removed (${removedText(gone)}), by an operator` });
+  log.write({ level: 'info', text: `User ${name} was removed (${userRemovalText(gone)}), by an operator` });
   return { kind: 'done', rules: broker.access.ruleCount, removed: gone };
 }
 
 /** If another operator has just removed the same thing, the command has succeeded. */
-const proposed = ({ replication }: ServerParts, op: Extract<Op, { change: AccessOp }>): Promise<void> =>
+const propose = ({ replication }: ServerContext, op: Extract<Op, { change: AccessOp }>): Promise<void> =>
   new Promise((resolve) => replication.pipeline.propose(op, () => resolve()));
 
-function refusalOf(asked: Change, state: AccessState): Refusal | null {
-  switch (asked.type) {
+function refusalOf(body: Change, state: AccessState): ApiRefusal | null {
+  switch (body.type) {
     case 'addUser':
     case 'setPassword':
-      return userRefusal(asked, state);
+      return userRefusal(body, state);
     case 'removeUser':
-      return state.user(asked.name) === null ? refusedChange('LS_ACCESS_NO_USER', asked.name) : null;
+      return state.user(body.name) === null ? refusedChange('LS_ACCESS_NO_USER', body.name) : null;
     case 'addRule': {
-      const fault = faultInRule(asked.rule);
-      if (fault !== null) return refusedChange('LS_ACCESS_CHANGE', fault);
-      const isFull = state.ruleCount >= ACCESS_MAX.rules && !state.hasRule(asked.rule);
+      const issue = ruleIssue(body.rule);
+      if (issue !== null) return refusedChange('LS_ACCESS_CHANGE', issue);
+      const isFull = state.ruleCount >= ACCESS_MAX.rules && !state.hasRule(body.rule);
       return isFull ? refusedChange('LS_ACCESS_FULL', `${ACCESS_MAX.rules} rules`) : null;
     }
     case 'removeRule':
-      return state.hasRule(asked.rule)
+      return state.hasRule(body.rule)
         ? null
-        : refusedChange('LS_ACCESS_NO_RULE', ruleWords(asked.rule).join(' '));
+        : refusedChange('LS_ACCESS_NO_RULE', ruleArguments(body.rule).join(' '));
     default:
-      return unreachable(asked);
+      return unreachable(body);
   }
 }
 
 function userRefusal(
   { type, name, credential: made }: Extract<Change, { type: 'addUser' | 'setPassword' }>,
   state: AccessState,
-): Refusal | null {
-  const inName = faultInName(name);
+): ApiRefusal | null {
+  const inName = userNameIssue(name);
   if (inName !== null) return refusedChange('LS_ACCESS_CHANGE', `the name ${inName}`);
-  const inCredential = faultInCredential(made);
+  const inCredential = credentialIssue(made);
   if (inCredential !== null) return refusedChange('LS_ACCESS_CHANGE', inCredential);
   const isThere = state.user(name) !== null;
   if (type === 'setPassword') return isThere ? null : refusedChange('LS_ACCESS_NO_USER', name);
@@ -244,26 +244,26 @@ function userRefusal(
     : null;
 }
 
-const opOf = (asked: Change): AccessOp =>
-  asked.type === 'addUser' || asked.type === 'setPassword'
-    ? { type: 'setUser', name: asked.name, credential: asked.credential }
-    : asked;
+const opOf = (body: Change): AccessOp =>
+  body.type === 'addUser' || body.type === 'setPassword'
+    ? { type: 'setUser', name: body.name, credential: body.credential }
+    : body;
 
 /** Leaves out the credential. */
-function doneText(asked: Change): string {
-  switch (asked.type) {
+function doneText(body: Change): string {
+  switch (body.type) {
     case 'addUser':
-      return `User ${asked.name} was added`;
+      return `User ${body.name} was added`;
     case 'setPassword':
-      return `The password of user ${asked.name} was changed`;
+      return `The password of user ${body.name} was changed`;
     case 'removeUser':
-      return `User ${asked.name} was removed`;
+      return `User ${body.name} was removed`;
     case 'addRule':
-      return `A rule was added: ${ruleWords(asked.rule).join(' ')}`;
+      return `A rule was added: ${ruleArguments(body.rule).join(' ')}`;
     case 'removeRule':
-      return `A rule was removed: ${ruleWords(asked.rule).join(' ')}`;
+      return `A rule was removed: ${ruleArguments(body.rule).join(' ')}`;
     default:
-      return unreachable(asked);
+      return unreachable(body);
   }
 }
 
@@ -274,4 +274,4 @@ type Code =
   | 'LS_ACCESS_FULL'
   | 'LS_ACCESS_CHANGE'
   | 'LS_ACCESS_RELEASES';
-const refusedChange = (code: Code, what: string): Refusal => refused(code, accessOrderFaults[code](what));
+const refusedChange = (code: Code, what: string): ApiRefusal => refusedResult(code, accessApiErrors[code](what));

@@ -1,16 +1,16 @@
 /** Returns a consistent copy of the store with everything acknowledged so far, without interrupting clients. */
 import { version } from '../../profile/index.ts';
 import { archiveOf } from '../../rescue/index.ts';
-import { order } from './order.ts';
+import { endpoint } from './order.ts';
 
-export const backupOrder = order({
+export const backupEndpoint = endpoint({
   // The copy contains the messages of all clients.
   role: 'decide',
   meaning: 'Returns a copy of the store, for `lockstep restore`.',
-  answers: 'application/octet-stream',
-  act: async ({ profile, replication, clock, log }) => {
+  responseSchema: 'application/octet-stream',
+  handle: async ({ profile, replication, clock, log }) => {
     const { pairId, uses, origin, chunks, close } = await replication.copy();
-    log.say({ level: 'info', text: `Creating a backup as of entry ${origin.last.seq}` });
+    log.write({ level: 'info', text: `Creating a backup as of entry ${origin.last.seq}` });
     const head = {
       at: clock.wall(),
       pair: profile.pair.name,

@@ -3,7 +3,7 @@ import * as z from 'zod';
 import { listOf } from '../../admin/index.ts';
 import { WAIT_CAUSES } from '../../core/doctor/index.ts';
 import { serves } from '../../core/pair/index.ts';
-import { order } from './order.ts';
+import { endpoint } from './order.ts';
 
 export const powerCutWait = z.object({
   cause: z
@@ -28,9 +28,9 @@ export const waitSummary = z.object({
   ).describe('One for each group of clients, as `lockstep doctor` shows them.'),
 });
 
-export const clientWaitsPage = order({
+export const clientWaitsEndpoint = endpoint({
   role: 'look',
   meaning: "Sums up how long the connected clients would wait if the active server's machine lost power.",
-  answers: z.object({ isServing: z.boolean(), ...waitSummary.shape }),
-  act: async ({ clientWaits, pair }) => ({ ...(await clientWaits.summary()), isServing: serves(pair.state) }),
+  responseSchema: z.object({ isServing: z.boolean(), ...waitSummary.shape }),
+  handle: async ({ clientWaits, pair }) => ({ ...(await clientWaits.summary()), isServing: serves(pair.state) }),
 });

@@ -3,36 +3,36 @@
  * each turn of its event loop, and answers with one page.
  */
 import * as z from 'zod';
-import { AdminFault, adminFaults, CLIENT_BYTES_MAX, listOf, report, time } from '../../admin/index.ts';
+import { AdminError, adminErrors, CLIENT_BYTES_MAX, listOf, resultSchema, timestamp } from '../../admin/index.ts';
 import type { Session } from '../../core/broker/index.ts';
 import { waitText, type ClientWait } from '../../core/doctor/index.ts';
 import { serves } from '../../core/pair/index.ts';
-import { whoText } from '../../runtime/access/index.ts';
-import { searchClients, SORTS } from '../clients/client-search.ts';
-import { inTime, unconfirmed } from '../commits.ts';
-import { clientOrderFaults } from '../faults.ts';
-import type { ServerParts } from '../parts.ts';
+import { describeClient } from '../../runtime/access/index.ts';
+import { searchClients, CLIENT_SORTS } from '../clients/client-search.ts';
+import { withCommitTimeout, unconfirmedResult } from '../commits.ts';
+import { clientApiErrors } from '../faults.ts';
+import type { ServerContext } from '../parts.ts';
 import { powerCutWait, waitSummary } from './client-waits.ts';
-import { order, refused } from './order.ts';
+import { endpoint, refusedResult } from './order.ts';
 
 /** Maximum number of sessions in one answer, and of filters for one session. */
 const CLIENTS_MAX = 100;
 /** Number of sessions to check in one turn, and to end in one turn. Ending a session is a separate operation. */
-const [LOOKED_MAX, ENDED_MAX] = [5_000, 200] as const;
+const [SCAN_SLICE, END_BATCH] = [5_000, 200] as const;
 /** Limits the names in one answer, because each client ID or filter can have 64 KiB. */
 const NAMES_BYTES_MAX = 256 * 1024;
 const CLIENT_SHOWN_MAX = 200;
 /** Cuts a long name, which would push other events out of the log. */
-const shown = (clientId: string): string => clientId.slice(0, CLIENT_SHOWN_MAX);
+const truncateId = (clientId: string): string => clientId.slice(0, CLIENT_SHOWN_MAX);
 
-type Server = Pick<ServerParts, 'broker' | 'connections' | 'clock' | 'log'>;
+type Server = Pick<ServerContext, 'broker' | 'connections' | 'clock' | 'log'>;
 
 export const clientRow = z.object({
   clientId: z.string(),
   user: z.string().nullable(),
   address: z.string().nullable(),
-  unusedSince: time.nullable(),
-  endsAt: time.nullable(),
+  unusedSince: timestamp.nullable(),
+  endsAt: timestamp.nullable(),
   subscriptions: z.number(),
   queuedMessages: z.number(),
   queuedBytes: z.number(),
@@ -57,20 +57,20 @@ const details = z.object({
   ),
   connection: z
     .object({
-      since: time,
+      since: timestamp,
       protocol: z.string(),
       keepAliveSeconds: z.number().describe('0: no keep-alive.'),
     })
     .nullable(),
   left: z
-    .object({ at: time, why: z.string() })
+    .object({ at: timestamp, why: z.string() })
     .nullable()
     .describe(
       'When and why the client last disconnected. The active server remembers this for the last 10,000 clients.',
     ),
 });
 
-export const clientsPage = order({
+export const clientsEndpoint = endpoint({
   role: 'look',
   meaning:
     'Lists clients with sessions that outlive their connections, 100 at a time. With `all`, lists every client.',
@@ -84,7 +84,7 @@ export const clientsPage = order({
     slowFailover:
       '`yes`: only connected clients that would notice a power cut late. An older release ignores this, and its answer has no `waits`',
   },
-  answers: z.object({
+  responseSchema: z.object({
     isServing: z.boolean(),
     clients: listOf(clientRow),
     next: z.string().nullable().describe('Value of `after` for the next page; null on the last page.'),
@@ -103,30 +103,30 @@ export const clientsPage = order({
     details: details.optional(),
     waits: waitSummary.optional().describe('With `slowFailover`: as in `GET /client-waits`.'),
   }),
-  act: async (server, _, { query }) => {
+  handle: async (server, _, { query }) => {
     const { broker, connections } = server;
     const after = query.get('after');
     const unusedForMs = Number(query.get('unusedForMs') ?? 0);
     const [search, all] = [query.get('search') ?? '', query.get('all') === 'yes'];
     const slowFailover = query.get('slowFailover');
     const isSlowOnly = slowFailover === 'yes';
-    const order = query.get('sort') ?? (search === '' && !all && !isSlowOnly ? null : 'name');
-    const sort = SORTS.find((each) => each === order) ?? null;
-    const mark = sort === null ? /^\d+\.\d+$/ : /^-?\d+\./;
+    const sortName = query.get('sort') ?? (search === '' && !all && !isSlowOnly ? null : 'name');
+    const sort = CLIENT_SORTS.find((each) => each === sortName) ?? null;
+    const cursor = sort === null ? /^\d+\.\d+$/ : /^-?\d+\./;
     const isFlag = slowFailover === null || isSlowOnly;
-    if (!(unusedForMs >= 0) || sort !== order || !isFlag || (after !== null && !mark.test(after)))
-      throw new AdminFault('LS_ADMIN_BODY', adminFaults.LS_ADMIN_BODY('a valid query for clients'));
+    if (!(unusedForMs >= 0) || sort !== sortName || !isFlag || (after !== null && !cursor.test(after)))
+      throw new AdminError('LS_ADMIN_BODY', adminErrors.LS_ADMIN_BODY('a valid query for clients'));
     const { clients: connected, detachedSessions: away } = connections.stats();
     const common = { isServing: serves(server.pair.state), counts: { connected, away } };
     const waitOfEach = await server.clientWaits.ofEach();
     const waitOf = ({ clientId }: Session): ClientWait | null =>
       waitOfEach(connections.connectionOf(clientId));
-    const proviso = server.pair.peerState === 'PASSIVE' ? '' : ' (no standby is ready now)';
+    const caveat = server.pair.peerState === 'PASSIVE' ? '' : ' (no standby is ready now)';
     const row = (session: Session): Row => {
       const wait = waitOf(session);
       return {
-        ...rowOf(server, session),
-        ...(wait && { powerCut: { ...wait, text: waitText(wait) + proviso } }),
+        ...clientRowOf(server, session),
+        ...(wait && { powerCut: { ...wait, text: waitText(wait) + caveat } }),
       };
     };
     const clientId = query.get('clientId');
@@ -136,7 +136,7 @@ export const clientsPage = order({
       const clients = session === null ? [] : [row(session)];
       return { ...common, clients, next: null, details: detailsOf(server, clientId, session) };
     }
-    if (sort === null) return { ...common, ...(await pageOf(row, unused(server, unusedForMs, after))) };
+    if (sort === null) return { ...common, ...(await pageOf(row, unusedSessions(server, unusedForMs, after))) };
     // The summary comes first, because it reads the addresses without the time limit of a search.
     const waits = isSlowOnly ? { waits: await server.clientWaits.summary() } : {};
     const { found, ...more } = await searchClients(server, {
@@ -156,19 +156,19 @@ export const clientsPage = order({
 });
 
 /** `cursor`: identifies the page that starts after this session. */
-type Marked = Readonly<{ session: Session; mark: string }>;
+type PagedSession = Readonly<{ session: Session; cursor: string }>;
 
 async function pageOf(
   row: (session: Session) => Row,
-  found: AsyncIterable<Marked> | Iterable<Marked>,
+  found: AsyncIterable<PagedSession> | Iterable<PagedSession>,
 ): Promise<{ clients: Row[]; next: string | null }> {
   const clients: Row[] = [];
   let [bytes, last] = [0, ''];
-  for await (const { session, mark } of found) {
+  for await (const { session, cursor } of found) {
     if (clients.length === CLIENTS_MAX || bytes > NAMES_BYTES_MAX) return { clients, next: last };
     clients.push(row(session));
     bytes += session.clientId.length;
-    last = mark;
+    last = cursor;
   }
   return { clients, next: null };
 }
@@ -185,64 +185,64 @@ function detailsOf(
     filters.push({ filter, qos });
     bytes += filter.length;
   }
-  const connection = connections.connectionOf(clientId)?.manner ?? null;
-  return { filters, connection, left: connections.lastEndingOf(clientId) };
+  const connection = connections.connectionOf(clientId)?.info ?? null;
+  return { filters, connection, left: connections.lastDisconnectOf(clientId) };
 }
 
-const takes = z.discriminatedUnion('type', [
+const requestSchema = z.discriminatedUnion('type', [
   z.strictObject({ type: z.literal('end'), clientId: z.string() }),
   z.strictObject({ type: z.literal('disconnect'), clientId: z.string() }),
   z.strictObject({ type: z.literal('purge'), unusedForMs: z.number().min(1), isTrial: z.boolean() }),
 ]);
-const ended = report({ sessions: z.number(), messages: z.number() });
+const ended = resultSchema({ sessions: z.number(), messages: z.number() });
 type Ended = Promise<z.infer<typeof ended>>;
 
-export const endSessions = order({
+export const clientCommandEndpoint = endpoint({
   role: 'decide',
   meaning: 'Ends sessions and deletes their queued messages, or disconnects a client and keeps its session.',
-  takes,
-  wanted: 'a command for clients',
+  requestSchema,
+  expectedBody: 'a command for clients',
   bodyBytesMax: () => CLIENT_BYTES_MAX,
-  answers: ended,
+  responseSchema: ended,
   needsActive: () => true,
-  event: (asked) => {
+  event: (body) => {
     // A trial changes nothing.
-    if (asked.type === 'purge')
-      return asked.isTrial ? null : { order: 'clients', why: `purge unused for ${asked.unusedForMs} ms` };
-    return { order: 'clients', why: `${asked.type} ${shown(asked.clientId)}` };
+    if (body.type === 'purge')
+      return body.isTrial ? null : { order: 'clients', why: `purge unused for ${body.unusedForMs} ms` };
+    return { order: 'clients', why: `${body.type} ${truncateId(body.clientId)}` };
   },
-  act: (server, asked) => {
-    if (asked.type === 'purge') return purge(server, asked);
-    return asked.type === 'end' ? end(server, asked.clientId) : disconnect(server, asked.clientId);
+  handle: (server, body) => {
+    if (body.type === 'purge') return purge(server, body);
+    return body.type === 'end' ? end(server, body.clientId) : disconnect(server, body.clientId);
   },
 });
 
 function disconnect({ connections, log }: Server, clientId: string): Awaited<Ended> {
   const connection = connections.connectionOf(clientId);
   if (connection === null)
-    return refused('LS_CLIENT_AWAY', clientOrderFaults.LS_CLIENT_AWAY(JSON.stringify(shown(clientId))));
-  const who = whoText(connection.identity?.user ?? null, clientId);
+    return refusedResult('LS_CLIENT_AWAY', clientApiErrors.LS_CLIENT_AWAY(JSON.stringify(truncateId(clientId))));
+  const who = describeClient(connection.identity?.user ?? null, clientId);
   connection.close({ type: 'disconnected' });
-  log.say({ level: 'info', text: `An operator has disconnected ${who}` });
+  log.write({ level: 'info', text: `An operator has disconnected ${who}` });
   return { kind: 'done', sessions: 0, messages: 0 };
 }
 
 async function end(server: Server, clientId: string): Ended {
   const session = server.broker.sessionOf(clientId);
   if (session === null)
-    return refused('LS_CLIENT_UNKNOWN', clientOrderFaults.LS_CLIENT_UNKNOWN(JSON.stringify(shown(clientId))));
+    return refusedResult('LS_CLIENT_UNKNOWN', clientApiErrors.LS_CLIENT_UNKNOWN(JSON.stringify(truncateId(clientId))));
   const messages = session.queue.length;
-  if (!(await areEnded(server, [clientId]))) return unconfirmed();
-  server.log.say({
+  if (!(await endAndCommit(server, [clientId]))) return unconfirmedResult();
+  server.log.write({
     level: 'info',
-    text: `An operator has ended the session of ${whoText(session.user, clientId)}`,
+    text: `An operator has ended the session of ${describeClient(session.user, clientId)}`,
   });
   return { kind: 'done', sessions: 1, messages };
 }
 
 async function purge(
   server: Server,
-  { unusedForMs, isTrial }: Extract<z.infer<typeof takes>, { type: 'purge' }>,
+  { unusedForMs, isTrial }: Extract<z.infer<typeof requestSchema>, { type: 'purge' }>,
 ): Ended {
   const { connections, log } = server;
   let [sessions, messages] = [0, 0];
@@ -254,15 +254,15 @@ async function purge(
     sessions += away.length;
     messages += away.reduce((sum, { queue }) => sum + queue.length, 0);
     const clientIds = away.map(({ clientId }) => clientId);
-    return isTrial || away.length === 0 || areEnded(server, clientIds);
+    return isTrial || away.length === 0 || endAndCommit(server, clientIds);
   };
-  for await (const { session } of unused(server, unusedForMs, null)) {
+  for await (const { session } of unusedSessions(server, unusedForMs, null)) {
     found.push(session);
-    if (found.length === ENDED_MAX && !(await endFound())) return unconfirmed();
+    if (found.length === END_BATCH && !(await endFound())) return unconfirmedResult();
   }
-  if (!(await endFound())) return unconfirmed();
+  if (!(await endFound())) return unconfirmedResult();
   if (!isTrial && sessions > 0)
-    log.say({
+    log.write({
       level: 'info',
       text: `An operator has ended ${sessions} unused sessions with ${messages} queued messages`,
     });
@@ -270,31 +270,31 @@ async function purge(
 }
 
 /**
- * Finds unused sessions, even if others start and end in the meantime. `after`: result of `placeOf` for the last
+ * Finds unused sessions, even if others start and end in the meantime. `after`: result of `cursorOf` for the last
  * session on the previous page.
  */
-async function* unused(server: Server, ms: number, after: string | null): AsyncGenerator<Marked> {
+async function* unusedSessions(server: Server, ms: number, after: string | null): AsyncGenerator<PagedSession> {
   const { broker, clock } = server;
-  let looked = 0;
+  let scanned = 0;
   const [seq = 0, index = 0] = (after ?? '').split('.').map(Number);
-  for (const session of after === null ? broker.sessions() : broker.sessionsBehind({ seq, index })) {
-    looked += 1;
-    if (looked % LOOKED_MAX === 0) await new Promise<void>((resolve) => clock.after(0, resolve));
-    if (isUnused(server, session, ms)) yield { session, mark: placeOf(session) };
+  for (const session of after === null ? broker.sessions() : broker.sessionsAfter({ seq, index })) {
+    scanned += 1;
+    if (scanned % SCAN_SLICE === 0) await new Promise<void>((resolve) => clock.after(0, resolve));
+    if (isUnused(server, session, ms)) yield { session, cursor: cursorOf(session) };
   }
 }
 
 const isUnused = ({ connections }: Server, { detachedAt }: Session, ms: number): boolean =>
   ms === 0 || (detachedAt !== null && connections.now() - detachedAt >= ms);
 
-async function areEnded({ clock, connections }: Server, clientIds: readonly string[]): Promise<boolean> {
+async function endAndCommit({ clock, connections }: Server, clientIds: readonly string[]): Promise<boolean> {
   const work = new Promise<void>((done) => connections.endSessions(clientIds, done));
-  return (await inTime(clock, work)) !== 'unconfirmed';
+  return (await withCommitTimeout(clock, work)) !== 'unconfirmed';
 }
 
-export function rowOf(
+export function clientRowOf(
   { connections }: Pick<Server, 'connections'>,
-  { clientId, user, detachedAt, endsAt, subscriptions, queue, isDurable }: Session,
+  { clientId, user, detachedAt, expiresAt, subscriptions, queue, isDurable }: Session,
 ): Row {
   const connection = connections.connectionOf(clientId);
   return {
@@ -302,7 +302,7 @@ export function rowOf(
     user: user ?? connection?.identity?.user ?? null,
     address: connection?.remote ?? null,
     unusedSince: detachedAt,
-    endsAt,
+    endsAt: expiresAt,
     subscriptions: subscriptions.size,
     queuedMessages: queue.length,
     queuedBytes: queue.bytes,
@@ -311,4 +311,4 @@ export function rowOf(
 }
 
 /** Identifies the operation that started the session. Sessions are in the order of these operations. */
-const placeOf = ({ place }: Session): string => `${place?.seq ?? 0}.${place?.index ?? 0}`;
+const cursorOf = ({ opId }: Session): string => `${opId?.seq ?? 0}.${opId?.index ?? 0}`;

@@ -1,20 +1,20 @@
 /** Runs the doctor. */
 import * as z from 'zod';
-import { listOf, serverName } from '../../admin/index.ts';
+import { listOf, serverNameSchema } from '../../admin/index.ts';
 import { PAUSE_KINDS } from '../../core/doctor/index.ts';
-import { order } from './order.ts';
+import { endpoint } from './order.ts';
 
 const pauses = z.object({ watchedMs: z.number(), longestMs: z.record(z.enum(PAUSE_KINDS), z.number()) });
 
-export const doctorOrder = order({
+export const doctorEndpoint = endpoint({
   role: 'run',
   meaning: 'Checks the machines, the share or the witness, and the network between the servers.',
-  takes: z.object({
+  requestSchema: z.object({
     isQuick: z.boolean().default(false).describe('Checks only this machine, without writing anything.'),
   }),
-  answers: z.object({
+  responseSchema: z.object({
     pair: z.string(),
-    server: serverName,
+    server: serverNameSchema,
     isWhole: z.boolean().describe('The other server has checked its machine too.'),
     isQuick: z.boolean(),
     findings: listOf(
@@ -28,9 +28,9 @@ export const doctorOrder = order({
     ),
     waits: listOf(z.object({ what: z.string(), ms: z.number().nullable() })),
     pauses: z
-      .partialRecord(serverName, pauses)
+      .partialRecord(serverNameSchema, pauses)
       .optional()
       .describe('The longest pauses of each server within the last `watchedMs`. Absent in older releases.'),
   }),
-  act: ({ doctor }, { isQuick }) => doctor.examine(isQuick),
+  handle: ({ doctor }, { isQuick }) => doctor.examine(isQuick),
 });

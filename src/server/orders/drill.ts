@@ -1,24 +1,24 @@
 /** Records the result of a drill in the event log. */
 import * as z from 'zod';
-import { done, order } from './order.ts';
+import { doneResult, endpoint } from './order.ts';
 
-const whole = z.int().nonnegative();
+const integer = z.int().nonnegative();
 
-export const drillOrder = order({
+export const drillEndpoint = endpoint({
   role: 'run',
   meaning: 'Records the result of a drill.',
-  takes: z.strictObject({
+  requestSchema: z.strictObject({
     kind: z.string(),
     outcome: z.enum(['passed', 'failed']),
-    acknowledged: whole,
-    delivered: whole,
-    gap: whole,
+    acknowledged: integer,
+    delivered: integer,
+    gap: integer,
     why: z.string(),
   }),
-  wanted: 'the result of a drill',
-  answers: z.object({ kind: z.literal('done') }),
-  act: ({ chronicle }, result, { who }) => {
-    chronicle.tell({ type: 'drill', fields: { ...result, by: who.name } });
-    return done({});
+  expectedBody: 'the result of a drill',
+  responseSchema: z.object({ kind: z.literal('done') }),
+  handle: ({ recorder }, result, { principal }) => {
+    recorder.emit({ type: 'drill', fields: { ...result, by: principal.name } });
+    return doneResult({});
   },
 });

@@ -1,28 +1,28 @@
 /** Returns the event log of this server. */
 import { eventLine, type PairEvent } from '../../core/events/index.ts';
 import { serves } from '../../core/pair/index.ts';
-import { keptEvents } from '../../io/events/index.ts';
-import type { ServerParts } from '../parts.ts';
-import { order } from './order.ts';
+import { readEventFile } from '../../io/events/index.ts';
+import type { ServerContext } from '../parts.ts';
+import { endpoint } from './order.ts';
 
-export const eventsPage = order({
+export const eventsEndpoint = endpoint({
   role: 'look',
   meaning: 'Returns the event log of this server, with a JSON object per line.',
   query: { bytes: 'only this many bytes from the end' },
-  answers: 'application/x-ndjson',
-  act: (server, _, { query }) => {
+  responseSchema: 'application/x-ndjson',
+  handle: (server, _, { query }) => {
     const bytes = Number(query.get('bytes'));
-    return bytes > 0 ? latestEvents(server, bytes) : keptEvents(server.profile.store.path);
+    return bytes > 0 ? latestEvents(server, bytes) : readEventFile(server.profile.store.path);
   },
 });
 
 /** Returns the last events, after those that still apply, because these may be older. */
 export async function latestEvents(
-  { profile, chronicle, pair }: Pick<ServerParts, 'profile' | 'chronicle' | 'pair'>,
+  { profile, recorder, pair }: Pick<ServerContext, 'profile' | 'recorder' | 'pair'>,
   bytes: number,
 ): Promise<Buffer> {
   // The active server reports the verdict for both.
   const isOwn = ({ type }: PairEvent): boolean => type !== 'verdict' || serves(pair.state);
-  const present = chronicle.present.filter(isOwn).map(eventLine).join('');
-  return Buffer.concat([Buffer.from(present), await keptEvents(profile.store.path, bytes)]);
+  const conditions = recorder.conditions.filter(isOwn).map(eventLine).join('');
+  return Buffer.concat([Buffer.from(conditions), await readEventFile(profile.store.path, bytes)]);
 }

@@ -1,29 +1,29 @@
 /** Summarises the history of the pair: totals for a period, its parts for a chart, and its events. */
 import * as z from 'zod';
-import { AdminFault, adminFaults, listOf, serverName, time } from '../../admin/index.ts';
+import { AdminError, adminErrors, listOf, serverNameSchema, timestamp } from '../../admin/index.ts';
 import {
   historyOf,
-  lengthOf,
-  partsOf,
-  sentenceOf,
-  withoutRepeats,
-  WORDS,
+  totalDuration,
+  timelineOf,
+  describeEvent,
+  withoutRepeatedVerdicts,
+  PAIR_CONDITIONS,
   type PairEvent,
-  type Stretch,
+  type TimeRange,
 } from '../../core/events/index.ts';
-import { order } from './order.ts';
+import { endpoint } from './order.ts';
 
 const DAY_MS = 86_400_000;
-const PARTS_MAX = 300;
+const SEGMENTS_MAX = 300;
 const EVENTS_MAX = 100;
 /** Events that are shown only on request, because their consequences are events too. */
 const DETAILS: readonly PairEvent['type'][] = ['state', 'peer', 'lock'];
 
-const word = z.enum([...WORDS, 'NO ANSWER']);
+const word = z.enum([...PAIR_CONDITIONS, 'NO ANSWER']);
 
-const answers = z.object({
-  from: time.describe('Later than `since` if older events are missing.'),
-  to: time,
+const responseSchema = z.object({
+  from: timestamp.describe('Later than `since` if older events are missing.'),
+  to: timestamp,
   totals: z
     .object({
       downMs: z.number().describe('Total time during which no server was active.'),
@@ -34,12 +34,12 @@ const answers = z.object({
     })
     .nullable()
     .describe('Null: no server was active.'),
-  parts: listOf(z.object({ from: time, to: time, word, active: serverName.nullable() })),
+  parts: listOf(z.object({ from: timestamp, to: timestamp, word, active: serverNameSchema.nullable() })),
   events: listOf(
     z.object({
-      at: time,
+      at: timestamp,
       type: z.string().describe('As in ALARMS.md, or `interruption`.'),
-      server: serverName.nullable().describe('The server that reported it.'),
+      server: serverNameSchema.nullable().describe('The server that reported it.'),
       word: word.nullable().describe('The verdict, if the event is one.'),
       text: z.string(),
     }),
@@ -47,7 +47,7 @@ const answers = z.object({
   missing: z.string().nullable().describe('Why the events of the other server are missing.'),
 });
 
-export const historyPage = order({
+export const historyEndpoint = endpoint({
   role: 'look',
   meaning: 'Returns the history of the pair, from the latest events of both servers.',
   query: {
@@ -55,30 +55,30 @@ export const historyPage = order({
     search: 'only events with this text',
     details: 'yes: include state changes and lock events',
   },
-  answers,
-  act: async ({ clock, events: both }, _, { query }) => {
+  responseSchema,
+  handle: async ({ clock, events: both }, _, { query }) => {
     const to = clock.wall();
     const from = Math.min(to, Number(query.get('since') ?? to - DAY_MS));
     if (Number.isNaN(from))
-      throw new AdminFault('LS_ADMIN_BODY', adminFaults.LS_ADMIN_BODY('since=, in milliseconds since 1970'));
+      throw new AdminError('LS_ADMIN_BODY', adminErrors.LS_ADMIN_BODY('since=, in milliseconds since 1970'));
     const { events, missing } = await both.latest();
     const wanted = { search: query.get('search') ?? '', hasDetails: query.get('details') === 'yes' };
-    return { ...summary(events, { from, to }, wanted), missing };
+    return { ...summariseHistory(events, { from, to }, wanted), missing };
   },
 });
 
 /** `events`: sorted by time. */
-export function summary(
+export function summariseHistory(
   events: readonly PairEvent[],
-  period: Stretch,
+  period: TimeRange,
   { search, hasDetails }: Readonly<{ search: string; hasDetails: boolean }>,
-): Omit<z.infer<typeof answers>, 'missing'> {
+): Omit<z.infer<typeof responseSchema>, 'missing'> {
   const history = historyOf(events, period);
   const { from, to } = history ?? period;
   const { interruptions = [], takeovers = [] } = history ?? {};
   const switchovers = takeovers.filter(({ isOrdered }) => isOrdered).length;
   const rows = [
-    ...withoutRepeats(events)
+    ...withoutRepeatedVerdicts(events)
       .filter(({ at, type }) => at >= period.from && (hasDetails || !DETAILS.includes(type)))
       .map(rowOf),
     ...interruptions.map((gap) => ({
@@ -95,13 +95,13 @@ export function summary(
     from,
     to,
     totals: history && {
-      downMs: lengthOf(interruptions),
+      downMs: totalDuration(interruptions),
       protectedMs: history.protectedMs,
-      unknownMs: lengthOf(history.unknown),
+      unknownMs: totalDuration(history.unknown),
       failovers: takeovers.length - switchovers,
       switchovers,
     },
-    parts: partsOf(events, { from, to }).slice(-PARTS_MAX),
+    parts: timelineOf(events, { from, to }).slice(-SEGMENTS_MAX),
     events: rows.sort((a, b) => b.at - a.at).slice(0, EVENTS_MAX),
   };
 }
@@ -109,11 +109,11 @@ export function summary(
 function rowOf(event: PairEvent): Row {
   const { at, type, server } = event;
   if (event.type !== 'verdict')
-    return { at, type, server, word: null, text: `${server}: ${sentenceOf(event)}` };
+    return { at, type, server, word: null, text: `${server}: ${describeEvent(event)}` };
   const { word: found, why } = event.fields;
   return { at, type, server, word: found as Row['word'], text: why }; // The table of events lists the same words.
 }
-type Row = z.infer<typeof answers>['events'][number];
+type Row = z.infer<typeof responseSchema>['events'][number];
 
 const secondsText = (ms: number): string =>
   ms < 60_000 ? `${Math.max(0.1, Math.round(ms / 100) / 10)} s` : `${Math.round(ms / 60_000)} min`;

@@ -2,103 +2,103 @@
 import {
   BODY_BYTES_MAX,
   type AdminClient,
-  type Answer,
-  type Body,
-  type From,
-  type Routes,
+  type ApiResponseBody,
+  type ApiRequestBody,
+  type RequestContext,
+  type ApiRoutes,
 } from '../../admin/index.ts';
-import type { ServerParts } from '../parts.ts';
-import { accessChange, accessPage } from './access.ts';
-import { backupOrder } from './backup.ts';
-import { clientWaitsPage } from './client-waits.ts';
-import { clientsPage, endSessions } from './clients.ts';
-import { declaredQueueOrder, declaredQueuesPage } from './declared-queues.ts';
-import { doctorOrder } from './doctor.ts';
-import { drillOrder } from './drill.ts';
-import { eventsPage } from './events.ts';
-import { forceActive } from './force-active.ts';
-import { forwardOrder, forwardQueueOrder, forwardsPage } from './forwards.ts';
-import { historyPage } from './history.ts';
-import { metricsPage } from './metrics.ts';
-import { operatorOrder, operatorsPage } from './operators.ts';
-import { profileChange, profilePage, profilePart } from './profile.ts';
-import { queuesPage } from './queues.ts';
-import { pairPage, watchPage, webLink } from './pair.ts';
-import { registryOrder } from './registry.ts';
-import { reloadOrder } from './reload.ts';
-import { repositoriesPage, repositoryOrder } from './repositories.ts';
-import { salvageOrder, salvagePage } from './salvage.ts';
-import { serviceOrder, servicesPage } from './services.ts';
-import { statusPage } from './status.ts';
-import { restartOrder, stopOrder } from './stop.ts';
-import { switchoverOrder } from './switchover.ts';
-import { trendsPage } from './trends.ts';
-import { triggerOrder, triggersPage, triggerTest } from './triggers.ts';
+import type { ServerContext } from '../parts.ts';
+import { accessChangeEndpoint, accessEndpoint } from './access.ts';
+import { backupEndpoint } from './backup.ts';
+import { clientWaitsEndpoint } from './client-waits.ts';
+import { clientsEndpoint, clientCommandEndpoint } from './clients.ts';
+import { queueCommandEndpoint, declaredQueuesEndpoint } from './declared-queues.ts';
+import { doctorEndpoint } from './doctor.ts';
+import { drillEndpoint } from './drill.ts';
+import { eventsEndpoint } from './events.ts';
+import { forceActiveEndpoint } from './force-active.ts';
+import { forwardCommandEndpoint, forwardQueueEndpoint, forwardsEndpoint } from './forwards.ts';
+import { historyEndpoint } from './history.ts';
+import { metricsEndpoint } from './metrics.ts';
+import { operatorChangeEndpoint, operatorsEndpoint } from './operators.ts';
+import { profileChangeEndpoint, profileEndpoint, profilePartEndpoint } from './profile.ts';
+import { longestQueuesEndpoint } from './queues.ts';
+import { pairEndpoint, watchEndpoint, webLinkEndpoint } from './pair.ts';
+import { registryEndpoint } from './registry.ts';
+import { reloadEndpoint } from './reload.ts';
+import { repositoriesEndpoint, repositoryCommandEndpoint } from './repositories.ts';
+import { salvageEndpoint, salvageProgressEndpoint } from './salvage.ts';
+import { serviceCommandEndpoint, servicesEndpoint } from './services.ts';
+import { statusEndpoint } from './status.ts';
+import { restartEndpoint, stopEndpoint } from './stop.ts';
+import { switchoverEndpoint } from './switchover.ts';
+import { trendsEndpoint } from './trends.ts';
+import { triggerMuteEndpoint, triggersEndpoint, triggerTestEndpoint } from './triggers.ts';
 
-export const orders = {
-  'GET /status': statusPage,
-  'GET /pair': pairPage,
-  'GET /watch': watchPage,
-  'GET /metrics': metricsPage,
-  'GET /events': eventsPage,
-  'GET /history': historyPage,
-  'GET /trends': trendsPage,
-  'GET /clients': clientsPage,
-  'GET /client-waits': clientWaitsPage,
-  'GET /queues': queuesPage,
-  'GET /declared-queues': declaredQueuesPage,
-  'GET /access': accessPage,
-  'GET /services': servicesPage,
-  'GET /forwards': forwardsPage,
-  'GET /triggers': triggersPage,
-  'GET /repositories': repositoriesPage,
-  'GET /salvage': salvagePage,
-  'GET /operators': operatorsPage,
-  'GET /profile': profilePage,
-  'POST /registry': registryOrder,
-  'POST /switchover': switchoverOrder,
-  'POST /reload': reloadOrder,
-  'POST /restart': restartOrder,
-  'POST /trigger-test': triggerTest,
-  'POST /triggers': triggerOrder,
-  'POST /doctor': doctorOrder,
-  'POST /drill': drillOrder,
-  'POST /stop': stopOrder,
-  'POST /force-active': forceActive,
-  'POST /access': accessChange,
-  'POST /clients': endSessions,
-  'POST /declared-queues': declaredQueueOrder,
-  'POST /services': serviceOrder,
-  'POST /forwards': forwardOrder,
-  'POST /forward-queue': forwardQueueOrder,
-  'POST /repositories': repositoryOrder,
-  'POST /salvage': salvageOrder,
-  'POST /backup': backupOrder,
-  'POST /operators': operatorOrder,
-  'POST /profile': profileChange,
-  'POST /profile-part': profilePart,
-  'POST /web-link': webLink,
+export const endpoints = {
+  'GET /status': statusEndpoint,
+  'GET /pair': pairEndpoint,
+  'GET /watch': watchEndpoint,
+  'GET /metrics': metricsEndpoint,
+  'GET /events': eventsEndpoint,
+  'GET /history': historyEndpoint,
+  'GET /trends': trendsEndpoint,
+  'GET /clients': clientsEndpoint,
+  'GET /client-waits': clientWaitsEndpoint,
+  'GET /queues': longestQueuesEndpoint,
+  'GET /declared-queues': declaredQueuesEndpoint,
+  'GET /access': accessEndpoint,
+  'GET /services': servicesEndpoint,
+  'GET /forwards': forwardsEndpoint,
+  'GET /triggers': triggersEndpoint,
+  'GET /repositories': repositoriesEndpoint,
+  'GET /salvage': salvageProgressEndpoint,
+  'GET /operators': operatorsEndpoint,
+  'GET /profile': profileEndpoint,
+  'POST /registry': registryEndpoint,
+  'POST /switchover': switchoverEndpoint,
+  'POST /reload': reloadEndpoint,
+  'POST /restart': restartEndpoint,
+  'POST /trigger-test': triggerTestEndpoint,
+  'POST /triggers': triggerMuteEndpoint,
+  'POST /doctor': doctorEndpoint,
+  'POST /drill': drillEndpoint,
+  'POST /stop': stopEndpoint,
+  'POST /force-active': forceActiveEndpoint,
+  'POST /access': accessChangeEndpoint,
+  'POST /clients': clientCommandEndpoint,
+  'POST /declared-queues': queueCommandEndpoint,
+  'POST /services': serviceCommandEndpoint,
+  'POST /forwards': forwardCommandEndpoint,
+  'POST /forward-queue': forwardQueueEndpoint,
+  'POST /repositories': repositoryCommandEndpoint,
+  'POST /salvage': salvageEndpoint,
+  'POST /backup': backupEndpoint,
+  'POST /operators': operatorChangeEndpoint,
+  'POST /profile': profileChangeEndpoint,
+  'POST /profile-part': profilePartEndpoint,
+  'POST /web-link': webLinkEndpoint,
 } as const;
 
-export type Orders = typeof orders;
+export type Endpoints = typeof endpoints;
 /** Sends the requests of `lockstep` to a server. */
-export type ServerClient = AdminClient<Orders>;
+export type ServerClient = AdminClient<Endpoints>;
 
-export const routesOf = (server: ServerParts): Routes =>
-  Object.fromEntries(Object.entries(orders).map(([name, order]) => [name, order.route(server)]));
+export const routesOf = (server: ServerContext): ApiRoutes =>
+  Object.fromEntries(Object.entries(endpoints).map(([name, endpoint]) => [name, endpoint.route(server)]));
 
-type Acts = {
-  [K in keyof Orders]?: (
-    body: Body<Orders[K]['takes']>,
-    from: From,
-  ) => Answer<Orders[K]['answers']> | Promise<Answer<Orders[K]['answers']>>;
+type Handlers = {
+  [K in keyof Endpoints]?: (
+    body: ApiRequestBody<Endpoints[K]['requestSchema']>,
+    context: RequestContext,
+  ) => ApiResponseBody<Endpoints[K]['responseSchema']> | Promise<ApiResponseBody<Endpoints[K]['responseSchema']>>;
 };
 
 /** Returns the routes of a server that supports only some endpoints, with its own implementation of each. */
-export const routesWith = (acts: Acts, otherwise: () => never): Routes =>
+export const routesWith = (handlers: Handlers, otherwise: () => never): ApiRoutes =>
   Object.fromEntries(
-    Object.entries(orders).map(([name, order]) => {
-      const act = (acts as Record<string, Routes[string]['act']>)[name]; // It gets the body of its endpoint.
-      return [name, { ...order, bodyBytesMax: BODY_BYTES_MAX, act: act ?? otherwise }];
+    Object.entries(endpoints).map(([name, endpoint]) => {
+      const handle = (handlers as Record<string, ApiRoutes[string]['handle']>)[name]; // It gets the body of its endpoint.
+      return [name, { ...endpoint, bodyBytesMax: BODY_BYTES_MAX, handle: handle ?? otherwise }];
     }),
   );

@@ -1,18 +1,18 @@
 /** Lists the settings of the servers and changes them in their profiles. Changes apply after the next start. */
 import * as z from 'zod';
-import { listOf, QUICK_MS_MAX, refusal, report, serverName, type From } from '../../admin/index.ts';
+import { listOf, QUICK_MS_MAX, refusalSchema, resultSchema, serverNameSchema, type RequestContext } from '../../admin/index.ts';
 import { otherServer, serves } from '../../core/pair/index.ts';
-import type { Change, ProfileFault } from '../../profile/index.ts';
-import { otherServerClient } from '../other-server.ts';
-import type { ServerParts } from '../parts.ts';
-import { Unsaved } from '../settings/unsaved.ts';
-import { refusalOf, savePair, type ProfileSide } from '../settings/save-pair.ts';
-import { done, order, record } from './order.ts';
+import type { ProfileChange, ProfileIssue } from '../../profile/index.ts';
+import { peerAdminClient } from '../other-server.ts';
+import type { ServerContext } from '../parts.ts';
+import { SaveError } from '../settings/unsaved.ts';
+import { refusalFromError, savePair, type ProfileEditor } from '../settings/save-pair.ts';
+import { doneResult, endpoint, recordCommand } from './order.ts';
 
 const key = z.string().describe('As in OPTIONS.md.');
 const hash = z.string().describe('SHA-256 of the file.');
 const value = z.string().describe('As it would be typed into the file, without quotes: `30 d`.');
-const faultOfFile = z.object({
+const profileIssue = z.object({
   where: z.string().describe('File, line and column.'),
   code: z.string().describe('As in ERRORS.md.'),
   text: z.string(),
@@ -40,26 +40,26 @@ const setting = z.object({
   whyFixed: z.string().nullable().describe("Why this setting can't be changed here; null if it can."),
 });
 
-export const profilePage = order({
+export const profileEndpoint = endpoint({
   role: 'look',
   meaning: 'Lists the current settings in the profile of this server.',
-  answers: z.object({
-    server: serverName,
+  responseSchema: z.object({
+    server: serverNameSchema,
     file: z.string().describe('Its path on the machine of this server.'),
     hash,
-    faults: listOf(faultOfFile),
+    faults: listOf(profileIssue),
     settings: listOf(setting),
   }),
-  act: async ({ profile, profileFile }) => ({
+  handle: async ({ profile, profileFile }) => ({
     server: profile.server,
     ...(await profileFile.settings(profile)),
   }),
 });
 
-export const profilePart = order({
+export const profilePartEndpoint = endpoint({
   role: 'decide',
   meaning: "Applies one server's part of a settings change. The other server sends this request.",
-  takes: z.object({
+  requestSchema: z.object({
     step: z
       .enum(['draft', 'save', 'takeBack', 'copy'])
       .describe(
@@ -68,79 +68,79 @@ export const profilePart = order({
     hash: hash.describe('SHA-256 of the file before the change; empty for draft and copy.'),
     changes: listOf(z.object({ key, value, former: z.string().optional() })),
   }),
-  answers: report({
+  responseSchema: resultSchema({
     hash,
-    faults: listOf(faultOfFile),
+    faults: listOf(profileIssue),
     former: listOf(z.object({ key, value })).describe('The values that the changes would replace.'),
     sayings: z.record(z.string(), z.unknown()).describe('All values, to compare the two profiles.'),
     different: listOf(z.string()).describe(
       'Keys that were not changed, because they had a different value in the copy.',
     ),
   }),
-  act: async (server, { step, hash: read, changes }, from) => {
-    const side = ownSide(server, from);
+  handle: async (server, { step, hash: read, changes }, context) => {
+    const side = localProfile(server, context);
     try {
       if (step === 'save') await side.save(read, changes);
       if (step === 'takeBack') await side.takeBack(read);
       const replaced = changes.map((change) => ({ ...change, former: change.former ?? '' }));
       const different = step === 'copy' ? await side.copy(replaced) : [];
       const { hash: now, faults, former, sayings } = await side.draft(step === 'draft' ? changes : []);
-      return done({ hash: now, faults, former, sayings, different });
+      return doneResult({ hash: now, faults, former, sayings, different });
     } catch (error) {
-      return refusalOf(error);
+      return refusalFromError(error);
     }
   },
 });
 
 const change = z.object({
-  on: serverName.describe('The server to change. A value that must match is saved on both.'),
+  on: serverNameSchema.describe('The server to change. A value that must match is saved on both.'),
   key,
   value,
 });
 
-export const profileChange = order({
+export const profileChangeEndpoint = endpoint({
   role: 'decide',
   meaning:
     'Changes settings in the profiles of both servers. The changes apply after each server is restarted.',
-  takes: z.object({
+  requestSchema: z.object({
     changes: listOf(change),
     hashes: z
       .object({ primary: hash.optional(), secondary: hash.optional() })
       .describe('Hashes of the files as they were read. If a file has changed since, nothing is saved.'),
     isTrial: z.boolean().optional().describe('Only checks the changes.'),
   }),
-  answers: z.union([
+  responseSchema: z.union([
     z.object({
       kind: z.literal('done'),
-      faults: listOf(z.object({ on: serverName, fault: faultOfFile })),
+      faults: listOf(z.object({ on: serverNameSchema, fault: profileIssue })),
       notes: listOf(z.string()).describe('Remaining steps for the operator.'),
     }),
-    refusal.extend({
+    refusalSchema.extend({
       present: listOf(change).optional().describe('Values that another operator has saved in the meantime.'),
     }),
   ]),
-  act: (server, { changes, hashes, isTrial = false }, from) => {
+  handle: (server, { changes, hashes, isTrial = false }, context) => {
     const me = server.profile.server;
-    const sides = { [me]: ownSide(server, from), [otherServer(me)]: otherSide(server, from) };
+    const sides = { [me]: localProfile(server, context), [otherServer(me)]: peerProfile(server, context) };
     const active = serves(server.pair.state) ? me : otherServer(me);
     // Both server names are present.
-    return savePair(sides as Record<typeof me, ProfileSide>, active, { changes, hashes, isTrial });
+    return savePair(sides as Record<typeof me, ProfileEditor>, active, { changes, hashes, isTrial });
   },
 });
 
 /** Records each change in the event log. */
-function ownSide(server: ServerParts, { who }: From): ProfileSide {
+function localProfile(server: ServerContext, { principal }: RequestContext): ProfileEditor {
   const { profileFile: file } = server;
-  const tell = (why: string): void => record(server, { order: 'profile', why }, who.name, { kind: 'done' });
+  const audit = (why: string): void => recordCommand(server, { order: 'profile', why }, principal.name, { kind: 'done' });
   return {
     draft: (changes) => file.draft(changes),
     save: async (read, changes) => {
       const { former } = await file.save(read, changes);
-      tell(changes.map((one, n) => `${one.key}: ${former[n]?.value ?? ''} → ${one.value}`).join(', '));
+      audit(changes.map((one, n) => `${one.key}: ${former[n]?.value ?? ''} → ${one.value}`).join(', '));
     },
     takeBack: async (read) => {
       if (await file.takeBack(read))
-        tell("rolled back, because the other server's profile could not be changed");
+        audit("rolled back, because the other server's profile could not be changed");
     },
     copy: (changes) => file.copy(changes),
   };
@@ -149,26 +149,26 @@ function ownSide(server: ServerParts, { who }: From): ProfileSide {
 /** Each step checks a whole profile several times. On a busy machine that takes seconds. */
 const STEP_MS_MAX = 10_000;
 
-function otherSide({ profile, pair }: ServerParts, { who }: From): ProfileSide {
-  const client = otherServerClient<{ 'POST /profile-part': typeof profilePart }>(profile, who.name);
-  const ask = async (
+function peerProfile({ profile, pair }: ServerContext, { principal }: RequestContext): ProfileEditor {
+  const client = peerAdminClient<{ 'POST /profile-part': typeof profilePartEndpoint }>(profile, principal.name);
+  const request = async (
     step: 'draft' | 'save' | 'takeBack' | 'copy',
     read: string,
-    changes: readonly Change[],
+    changes: readonly ProfileChange[],
   ) => {
     const found = await client.post(
       '/profile-part',
       { step, hash: read, changes },
       { timeoutMs: pair.peerState === 'DEAD' ? QUICK_MS_MAX : STEP_MS_MAX },
     );
-    if (found.kind !== 'done') throw new Unsaved(found.code, found.why);
+    if (found.kind !== 'done') throw new SaveError(found.code, found.why);
     // A newer release may have other codes.
-    return { ...found, faults: found.faults as readonly ProfileFault[] };
+    return { ...found, faults: found.faults as readonly ProfileIssue[] };
   };
   return {
-    draft: (changes) => ask('draft', '', changes),
-    save: (read, changes) => ask('save', read, changes),
-    takeBack: (read) => ask('takeBack', read, []),
-    copy: async (changes) => (await ask('copy', '', changes)).different,
+    draft: (changes) => request('draft', '', changes),
+    save: (read, changes) => request('save', read, changes),
+    takeBack: (read) => request('takeBack', read, []),
+    copy: async (changes) => (await request('copy', '', changes)).different,
   };
 }

@@ -1,12 +1,12 @@
 /** Reports what the queues of forwards and those that clients share have in common. */
 import * as z from 'zod';
-import { time } from '../../admin/index.ts';
-import { deadLettersOf, isSameQueue, type QueueSight } from '../../core/broker/index.ts';
-import { queuesOf } from '../../runtime/forwards/index.ts';
+import { timestamp } from '../../admin/index.ts';
+import { deadLetterQueueOf, isSameQueue, type DeclaredQueueView } from '../../core/broker/index.ts';
+import { forwardQueues } from '../../runtime/forwards/index.ts';
 import { queuesFrom } from '../../runtime/queues/index.ts';
-import type { ServerParts } from '../parts.ts';
+import type { ServerContext } from '../parts.ts';
 
-export type QueueParts = Pick<ServerParts, 'broker' | 'profile' | 'drops' | 'declarations'>;
+export type QueueReportDeps = Pick<ServerContext, 'broker' | 'profile' | 'drops' | 'declarations'>;
 
 const dropTotal = z.object({
   full: z.number().describe('The queue had reached its limit.'),
@@ -14,7 +14,7 @@ const dropTotal = z.object({
   expired: z.number().describe('The expiry that the publisher set had passed.'),
   age: z.number().describe('The message was older than `limits.ageMax` of its forward.'),
   disk: z.number().describe('The disk of a server was nearly full.'),
-  at: time.nullable().describe('When the last one was dropped.'),
+  at: timestamp.nullable().describe('When the last one was dropped.'),
 });
 
 export const fillSchema = z
@@ -31,8 +31,8 @@ export const queueFacts = {
 };
 
 /** Returns a function that takes the name of a declared queue. */
-export function queueFactsIn({ broker, profile, drops, declarations: { whyNot } }: QueueParts) {
-  const wanted = whyNot === null ? [] : [...queuesFrom(profile.queues), ...queuesOf(profile.forwards)];
+export function queueFactsIn({ broker, profile, drops, declarations: { whyNot } }: QueueReportDeps) {
+  const wanted = whyNot === null ? [] : [...queuesFrom(profile.queues), ...forwardQueues(profile.forwards)];
   const byName = new Map(wanted.map((queue) => [queue.name, queue]));
   return (name: string) => {
     const [found, meant] = [broker.queues.get(name), byName.get(name)];
@@ -40,11 +40,11 @@ export function queueFactsIn({ broker, profile, drops, declarations: { whyNot } 
     return {
       fill: found === null ? 0 : fillOf(found),
       drops: drops.of(name),
-      deadLetterDrops: drops.of(deadLettersOf(name)),
+      deadLetterDrops: drops.of(deadLetterQueueOf(name)),
       ...(isPending && whyNot !== null ? { whyNot } : {}),
     };
   };
 }
 
-const fillOf = ({ queue, terms: { bounds } }: QueueSight): number =>
+const fillOf = ({ queue, settings: { bounds } }: DeclaredQueueView): number =>
   Math.min(1, Math.max(queue.length / bounds.messages, queue.bytes / bounds.bytes));

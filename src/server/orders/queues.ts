@@ -2,25 +2,25 @@
 import * as z from 'zod';
 import { listOf } from '../../admin/index.ts';
 import { serves } from '../../core/pair/index.ts';
-import { clientRow, rowOf } from './clients.ts';
-import { order } from './order.ts';
+import { clientRow, clientRowOf } from './clients.ts';
+import { endpoint } from './order.ts';
 
-export const queuesPage = order({
+export const longestQueuesEndpoint = endpoint({
   role: 'look',
   meaning: 'Lists the ten clients with the longest queues.',
-  answers: z.object({
+  responseSchema: z.object({
     isServing: z.boolean(),
     queues: listOf(clientRow)
       .nullable()
       .describe('Updated every ten seconds. Null if the server has just started or is not active.'),
   }),
-  act: (server) => ({
+  handle: (server) => ({
     isServing: serves(server.pair.state),
     queues:
-      server.queues.longest
+      server.queueMonitor.longest
         // Clients may have read since then.
         ?.filter(({ queue }) => queue.length > 0)
         .sort((a, b) => b.queue.length - a.queue.length)
-        .map((session) => rowOf(server, session)) ?? null,
+        .map((session) => clientRowOf(server, session)) ?? null,
   }),
 });

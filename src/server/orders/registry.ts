@@ -3,17 +3,17 @@
  * Either server accepts the request.
  */
 import * as z from 'zod';
-import { report, time } from '../../admin/index.ts';
+import { resultSchema, timestamp } from '../../admin/index.ts';
 import { errorText } from '../../base/index.ts';
-import { serviceOrderFaults } from '../faults.ts';
-import { done, failed, order, refused } from './order.ts';
+import { serviceApiErrors } from '../faults.ts';
+import { doneResult, failedResult, endpoint, refusedResult } from './order.ts';
 
-const whole = z.int().nonnegative();
+const integer = z.int().nonnegative();
 
-export const registryOrder = order({
+export const registryEndpoint = endpoint({
   role: 'member',
   meaning: 'Reads the service registry, or takes, keeps or releases a service. Members use this.',
-  takes: z.strictObject({
+  requestSchema: z.strictObject({
     type: z.enum(['join', 'read', 'take', 'keep', 'free']),
     by: z
       .string()
@@ -23,10 +23,10 @@ export const registryOrder = order({
       .string()
       .regex(/^([A-Za-z][\w-]{0,63})?$/)
       .describe('Empty for `join` and `read`.'),
-    token: whole,
-    beats: whole.describe('For `take`: the value that was last read.'),
+    token: integer,
+    beats: integer.describe('For `take`: the value that was last read.'),
   }),
-  answers: report({
+  responseSchema: resultSchema({
     token: z.number().nullable(),
     rows: z.record(
       z.string(),
@@ -35,18 +35,18 @@ export const registryOrder = order({
     hasRival: z.boolean(),
     words: z.record(
       z.string(),
-      z.object({ is: z.enum(['started', 'stopped']), by: z.string(), why: z.string(), at: time }),
+      z.object({ is: z.enum(['started', 'stopped']), by: z.string(), why: z.string(), at: timestamp }),
     ),
   }),
-  act: async ({ profile, services }, question) => {
+  handle: async ({ profile, services }, request) => {
     const registry = services.pairRegistry;
     if (registry === null)
-      return refused('LS_REGISTRY_ELSEWHERE', serviceOrderFaults.LS_REGISTRY_ELSEWHERE(profile.pair.name));
+      return refusedResult('LS_REGISTRY_ELSEWHERE', serviceApiErrors.LS_REGISTRY_ELSEWHERE(profile.pair.name));
     try {
-      const answer = await registry.ask(question);
-      return done({ ...answer, words: question.type === 'read' ? services.words() : {} });
+      const response = await registry.request(request);
+      return doneResult({ ...response, words: request.type === 'read' ? services.overrides() : {} });
     } catch (failure) {
-      return failed('LS_REGISTRY_NOBODY', serviceOrderFaults.LS_REGISTRY_NOBODY(errorText(failure)));
+      return failedResult('LS_REGISTRY_NOBODY', serviceApiErrors.LS_REGISTRY_NOBODY(errorText(failure)));
     }
   },
 });

@@ -1,10 +1,10 @@
 /** Defines the endpoints that list and control repositories, which are directories that both servers keep in sync. */
 import * as z from 'zod';
-import { AdminFault, adminFaults, listOf, report, serverName, time } from '../../admin/index.ts';
+import { AdminError, adminErrors, listOf, resultSchema, serverNameSchema, timestamp } from '../../admin/index.ts';
 import { errorText } from '../../base/index.ts';
-import { done, order, refusedNow } from './order.ts';
+import { doneResult, endpoint, refusedInThisState } from './order.ts';
 
-export const brief = {
+export const repositorySummaryFields = {
   name: z.string(),
   state: z.enum(['alike', 'copying', 'changed', 'waits', 'stopped', 'shared', 'empty']),
   text: z.string(),
@@ -13,21 +13,21 @@ export const brief = {
     .describe('Generation of the list of files that both servers have; 0 if there is none yet.'),
 };
 
-export const repositoriesPage = order({
+export const repositoriesEndpoint = endpoint({
   role: 'look',
   meaning: 'Lists the repositories and their state on this server.',
   query: { aside: 'name of a repository: lists its files that were set aside on this server instead' },
-  answers: z.union([
+  responseSchema: z.union([
     z.object({
-      server: serverName,
+      server: serverNameSchema,
       repositories: listOf(
         z.object({
-          ...brief,
+          ...repositorySummaryFields,
           path: z.string(),
           sync: z.string(),
           files: z.number(),
           bytes: z.number(),
-          checkedAt: time,
+          checkedAt: timestamp,
           different: z.object({ count: z.number(), paths: listOf(z.string()) }),
           coming: z.object({ files: z.number(), bytes: z.number() }),
           leftOut: z.record(z.string(), z.string()).describe('Files that are not copied, with the reason.'),
@@ -35,35 +35,35 @@ export const repositoriesPage = order({
       ),
     }),
     z.object({
-      server: serverName,
+      server: serverNameSchema,
       files: listOf(
         z.object({
           path: z.string(),
           batch: z.string(),
           former: z.string(),
-          at: time,
+          at: timestamp,
           size: z.number(),
           rights: z.string(),
         }),
       ),
     }),
   ]),
-  act: async ({ profile: { server }, repositories }, _, { query }) => {
+  handle: async ({ profile: { server }, repositories }, _, { query }) => {
     const name = query.get('aside');
     if (name === null) return { server, repositories: repositories.views };
     const files = await repositories.get(name)?.aside();
     if (files === undefined)
-      throw new AdminFault('LS_ADMIN_BODY', adminFaults.LS_ADMIN_BODY('the name of a repository'));
+      throw new AdminError('LS_ADMIN_BODY', adminErrors.LS_ADMIN_BODY('the name of a repository'));
     return { server, files };
   },
 });
 
 const from = z.enum(['primary', 'secondary']);
 
-export const repositoryOrder = order({
+export const repositoryCommandEndpoint = endpoint({
   role: 'decide',
   meaning: 'Synchronises a repository now, resumes it, or restores a file that was set aside.',
-  takes: z.discriminatedUnion('type', [
+  requestSchema: z.discriminatedUnion('type', [
     // `isWhole`: reads every byte of both directories first. `from`: the server whose files are used if there is no
     // copy yet.
     z.object({
@@ -88,30 +88,30 @@ export const repositoryOrder = order({
       from,
     }),
   ]),
-  wanted: 'a command for a repository',
+  expectedBody: 'a command for a repository',
   // Time on this server's clock. A check that started later has seen the change.
-  answers: report({ at: time }),
+  responseSchema: resultSchema({ at: timestamp }),
   needsActive: ({ type }) => type === 'take',
-  event: (asked) => {
+  event: (body) => {
     // A path that doesn't exist may be any text.
     const file =
-      asked.type === 'take' ? `: ${JSON.stringify(asked.path)} (set aside on the ${asked.from})` : '';
-    return { order: 'repository', why: `${asked.type} ${asked.name}${file}` };
+      body.type === 'take' ? `: ${JSON.stringify(body.path)} (set aside on the ${body.from})` : '';
+    return { order: 'repository', why: `${body.type} ${body.name}${file}` };
   },
-  act: async ({ profile, repositories, clock }, asked) => {
-    const repository = repositories.get(asked.name);
+  handle: async ({ profile, repositories, clock }, body) => {
+    const repository = repositories.get(body.name);
     const at = clock.wall();
-    if (repository === null) return refusedNow(`the profile of this server has no repository ${asked.name}`);
+    if (repository === null) return refusedInThisState(`the profile of this server has no repository ${body.name}`);
     try {
-      if (asked.type === 'resume') await repository.resume(asked.folder);
-      else if (asked.type === 'take') await repository.takeBack(asked, asked.from === profile.server);
+      if (body.type === 'resume') await repository.resume(body.folder);
+      else if (body.type === 'take') await repository.restore(body, body.from === profile.server);
       else {
-        const why = repository.sync(asked.isWhole, asked.from ?? null);
-        if (why !== null) return refusedNow(why);
+        const why = repository.sync(body.isWhole, body.from ?? null);
+        if (why !== null) return refusedInThisState(why);
       }
-      return done({ at });
+      return doneResult({ at });
     } catch (failure) {
-      return refusedNow(errorText(failure));
+      return refusedInThisState(errorText(failure));
     }
   },
 });

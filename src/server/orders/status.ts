@@ -1,36 +1,36 @@
 /** Returns the status of this server and what it knows about the pair. */
 import { hostname } from 'node:os';
 import * as z from 'zod';
-import { listOf, repositoryBrief, serverName, time, type ServerStatus } from '../../admin/index.ts';
-import { silentPlaces } from '../../io/side/index.ts';
+import { listOf, repositorySummary, serverNameSchema, timestamp, type ServerStatus } from '../../admin/index.ts';
+import { unresponsivePaths } from '../../io/side/index.ts';
 import { version } from '../../profile/index.ts';
-import type { ServerParts } from '../parts.ts';
-import { order } from './order.ts';
-import { declaredQueue, queuesOf } from './declared-queues.ts';
-import { forward, forwardsOf } from './forwards.ts';
-import { brief } from './repositories.ts';
-import { service } from './services.ts';
+import type { ServerContext } from '../parts.ts';
+import { endpoint } from './order.ts';
+import { declaredQueueSchema, queueReportsOf } from './declared-queues.ts';
+import { forwardSchema, forwardReportsOf } from './forwards.ts';
+import { repositorySummaryFields } from './repositories.ts';
+import { serviceSchema } from './services.ts';
 
 const stamp = z.object({ epoch: z.number(), seq: z.number() });
-const lack = z.object({ need: z.string(), why: z.string(), remedy: z.string() });
+const unmetNeed = z.object({ need: z.string(), why: z.string(), remedy: z.string() });
 const state = z
   .string()
   .describe('WAITING, PASSIVE_SYNC, PASSIVE, ACTIVE_SYNC, ACTIVE, STANDALONE or STOPPED.');
 
-export const statusPage = order({
+export const statusEndpoint = endpoint({
   role: 'look',
   meaning: 'Returns the status of this server and what it knows about the pair.',
-  answers: z.object({
-    server: serverName,
+  responseSchema: z.object({
+    server: serverNameSchema,
     state,
-    since: time.describe('When the state last changed.'),
-    activeSince: time.optional().describe('When this server became active, if it is.'),
+    since: timestamp.describe('When the state last changed.'),
+    activeSince: timestamp.optional().describe('When this server became active, if it is.'),
     why: z.string(),
     peer: z.object({
       state: z.string().describe('As above, or DEAD.'),
-      since: time,
+      since: timestamp,
       stamp: stamp.nullable().optional(),
-      heardAt: time.nullable().optional().describe('When this server last heard from the other one.'),
+      heardAt: timestamp.nullable().optional().describe('When this server last heard from the other one.'),
       missedHeartbeats: z
         .number()
         .optional()
@@ -55,7 +55,7 @@ export const statusPage = order({
         .describe("The other server can't be reached, but the share or the witness shows that it is active."),
     }),
     epoch: z.number(),
-    inSync: listOf(serverName),
+    inSync: listOf(serverNameSchema),
     isNamed: z.boolean(),
     stamp,
     floor: stamp.nullable(),
@@ -66,13 +66,13 @@ export const statusPage = order({
     share: z.object({
       isReachable: z.boolean(),
       recordVersion: z.number().nullable(),
-      mark: z.object({ holder: serverName, stamp, at: z.string() }).nullable().optional(),
+      mark: z.object({ holder: serverNameSchema, stamp, at: z.string() }).nullable().optional(),
     }),
     gateway: z.object({ hasEverAnswered: z.boolean(), lastAnswered: z.boolean().nullable() }),
     looks: listOf(
-      z.object({ ...lack.shape, isMet: z.boolean().nullable(), value: z.string(), at: time }),
+      z.object({ ...unmetNeed.shape, isMet: z.boolean().nullable(), value: z.string(), at: timestamp }),
     ).optional(),
-    peerLacks: listOf(lack).nullable().optional(),
+    peerLacks: listOf(unmetNeed).nullable().optional(),
     clients: z.number(),
     queuedMessages: z.number(),
     version: z.string(),
@@ -86,17 +86,17 @@ export const statusPage = order({
       .describe('The disk of the store, in bytes.'),
     lastTakeover: z
       .object({
-        at: time,
+        at: timestamp,
         unservedMs: z.number().describe('Time during which no server was active.'),
         clientsBefore: z.number().nullable().describe('Clients that the other server had.'),
       })
       .optional()
       .describe('How this server, which is active, took over from the other one.'),
-    lastEventAt: time.optional().describe('When this server recorded its last event.'),
-    notResponding: listOf(z.object({ what: z.string(), since: time }))
+    lastEventAt: timestamp.optional().describe('When this server recorded its last event.'),
+    notResponding: listOf(z.object({ what: z.string(), since: timestamp }))
       .optional()
       .describe('Paths and host names that are not responding. The store is not included.'),
-    services: listOf(service).optional(),
+    services: listOf(serviceSchema).optional(),
     addresses: listOf(
       z.object({
         name: z.string(),
@@ -106,29 +106,29 @@ export const statusPage = order({
         why: z.string(),
       }),
     ).optional(),
-    repositories: listOf(z.object(brief)).optional(),
-    forwards: listOf(forward).optional(),
-    queues: listOf(declaredQueue).optional(),
-    pairTime: time
+    repositories: listOf(z.object(repositorySummaryFields)).optional(),
+    forwards: listOf(forwardSchema).optional(),
+    queues: listOf(declaredQueueSchema).optional(),
+    pairTime: timestamp
       .optional()
       .describe('The current time on the clock by which forwards and queues are dated.'),
   }),
-  act: statusOf,
+  handle: serverStatusOf,
 });
 
-export function statusOf(server: ServerParts): ServerStatus {
-  const { profile, standing, services, replication, connections, isStartedAgain } = server;
+export function serverStatusOf(server: ServerContext): ServerStatus {
+  const { profile, status, services, replication, connections, isStartedAgain } = server;
   const { views } = server.repositories;
   const { last } = server.takeovers;
-  const forwards = forwardsOf(server);
-  const queues = queuesOf(server);
-  const pairTime = forwards.length + queues.length === 0 ? null : connections.counted();
-  const { lastAt } = server.chronicle;
-  const notResponding = silentPlaces();
+  const forwards = forwardReportsOf(server);
+  const queues = queueReportsOf(server);
+  const pairTime = forwards.length + queues.length === 0 ? null : connections.knownPairTime();
+  const { lastAt } = server.recorder;
+  const notResponding = unresponsivePaths();
   const { clients, queuedMessages } = connections.stats();
   const { disk } = replication;
   return {
-    ...standing.now(),
+    ...status.current(),
     clients,
     queuedMessages,
     version,
@@ -140,11 +140,11 @@ export function statusOf(server: ServerParts): ServerStatus {
     ...(last === null ? {} : { lastTakeover: last }),
     ...(lastAt === null ? {} : { lastEventAt: lastAt }),
     ...(notResponding.length === 0 ? {} : { notResponding }),
-    ...(views.length === 0 ? {} : { repositories: views.map(repositoryBrief) }),
+    ...(views.length === 0 ? {} : { repositories: views.map(repositorySummary) }),
     ...(forwards.length === 0 ? {} : { forwards }),
     ...(queues.length === 0 ? {} : { queues }),
     ...(pairTime === null ? {} : { pairTime }),
-    ...(services.standings.length === 0 ? {} : { services: services.standings }),
+    ...(services.statuses.length === 0 ? {} : { services: services.statuses }),
     ...(services.addresses.length === 0 ? {} : { addresses: services.addresses }),
   };
 }

@@ -1,16 +1,16 @@
 /** Stops a server, or restarts it. The answer is sent first, because the stop closes the operator's connection. */
 import * as z from 'zod';
-import { AdminFault, adminFaults, type From } from '../../admin/index.ts';
-import type { ServerParts } from '../parts.ts';
-import { wrongIn } from '../settings/unsaved.ts';
-import { order, reason, record } from './order.ts';
+import { AdminError, adminErrors, type RequestContext } from '../../admin/index.ts';
+import type { ServerContext } from '../parts.ts';
+import { saveErrorFor } from '../settings/unsaved.ts';
+import { endpoint, reasonSchema, recordCommand } from './order.ts';
 
-const answers = z.object({ pid: z.number().describe('The process that is about to end.') });
+const responseSchema = z.object({ pid: z.number().describe('The process that is about to end.') });
 
-export const restartOrder = order({
+export const restartEndpoint = endpoint({
   role: 'run',
   meaning: 'Restarts the server. It stops, and its service manager starts it again.',
-  takes: reason.extend({
+  requestSchema: reasonSchema.extend({
     isChecked: z
       .boolean()
       .optional()
@@ -19,32 +19,32 @@ export const restartOrder = order({
       ),
   }),
   status: 202,
-  answers,
-  act: async (server, { why, isChecked = false }, from) => {
-    if (!server.isStartedAgain) throw new AdminFault('LS_ADMIN_RESTART', adminFaults.LS_ADMIN_RESTART());
-    const wrong = isChecked ? null : wrongIn((await server.profileFile.draft([])).faults);
-    if (wrong !== null) throw new AdminFault('LS_ADMIN_PROFILE', adminFaults.LS_ADMIN_PROFILE(wrong.message));
-    return ending(server, { order: 'restart', why }, from);
+  responseSchema,
+  handle: async (server, { why, isChecked = false }, context) => {
+    if (!server.isStartedAgain) throw new AdminError('LS_ADMIN_RESTART', adminErrors.LS_ADMIN_RESTART());
+    const error = isChecked ? null : saveErrorFor((await server.profileFile.draft([])).faults);
+    if (error !== null) throw new AdminError('LS_ADMIN_PROFILE', adminErrors.LS_ADMIN_PROFILE(error.message));
+    return stopAfterResponse(server, { order: 'restart', why }, context);
   },
 });
 
-export const stopOrder = order({
+export const stopEndpoint = endpoint({
   role: 'decide',
   meaning: 'Stops the server.',
-  takes: reason,
+  requestSchema: reasonSchema,
   status: 202,
-  answers,
-  act: (server, { why }, from) => ending(server, { order: 'stop', why }, from),
+  responseSchema,
+  handle: (server, { why }, context) => stopAfterResponse(server, { order: 'stop', why }, context),
 });
 
-function ending(
-  server: ServerParts,
-  told: Readonly<{ order: 'stop' | 'restart'; why: string }>,
-  { who, afterwards }: From,
-): z.infer<typeof answers> {
-  afterwards(() => {
-    record(server, told, who.name, { kind: 'begun' });
-    return server.stop(told.why, told.order === 'restart');
+function stopAfterResponse(
+  server: ServerContext,
+  entry: Readonly<{ order: 'stop' | 'restart'; why: string }>,
+  { principal, afterResponse }: RequestContext,
+): z.infer<typeof responseSchema> {
+  afterResponse(() => {
+    recordCommand(server, entry, principal.name, { kind: 'begun' });
+    return server.stop(entry.why, entry.order === 'restart');
   });
   return { pid: process.pid };
 }

@@ -1,45 +1,45 @@
 /** Switches over to the other server. Services stop first. Source: PROTOCOL.md §3. */
 import * as z from 'zod';
-import { report, serverName } from '../../admin/index.ts';
+import { resultSchema, serverNameSchema } from '../../admin/index.ts';
 import {
-  inOwnWords,
+  withLockLabels,
   NEEDED_TO_CLAIM,
   otherServer,
   type ServerName,
   type StateName,
 } from '../../core/pair/index.ts';
-import type { ServerParts } from '../parts.ts';
-import { done, order, reason, refusedNow } from './order.ts';
+import type { ServerContext } from '../parts.ts';
+import { doneResult, endpoint, reasonSchema, refusedInThisState } from './order.ts';
 
-const answers = report({
+const responseSchema = resultSchema({
   clientsWaitedMs: z.number(),
-  nowServing: serverName,
+  nowServing: serverNameSchema,
   stuckServices: z.array(z.string()).readonly().optional(),
 });
-type Report = z.infer<typeof answers>;
+type Report = z.infer<typeof responseSchema>;
 
-export const switchoverOrder = order({
+export const switchoverEndpoint = endpoint({
   role: 'run',
   meaning: 'Makes the other server active. Either server accepts this.',
-  takes: reason.extend({
-    to: serverName
+  requestSchema: reasonSchema.extend({
+    to: serverNameSchema
       .optional()
       .describe('The server that should be active. If it is already, nothing is done.'),
   }),
-  answers,
+  responseSchema,
   event: ({ why }) => ({ order: 'switchover', why }),
-  act: (server, { why, to }) => {
-    if (to === undefined) return switchover(server, why);
-    if (isActive(server, to)) return done({ clientsWaitedMs: 0, nowServing: to });
+  handle: (server, { why, to }) => {
+    if (to === undefined) return runSwitchover(server, why);
+    if (isActive(server, to)) return doneResult({ clientsWaitedMs: 0, nowServing: to });
     // A second click, just after the first one, must not move the clients back.
     const leadsAway = server.pair.state === (to === server.profile.server ? 'ACTIVE' : 'PASSIVE');
     return leadsAway
-      ? refusedNow(`the ${to} is active, but does not accept clients yet; try again in a moment`)
-      : switchover(server, why);
+      ? refusedInThisState(`the ${to} is active, but does not accept clients yet; try again in a moment`)
+      : runSwitchover(server, why);
   },
 });
 
-const isActive = ({ profile, pair }: Pick<Parts, 'profile' | 'pair'>, server: ServerName): boolean =>
+const isActive = ({ profile, pair }: Pick<SwitchoverDeps, 'profile' | 'pair'>, server: ServerName): boolean =>
   server === profile.server ? pair.takesClients : (pair.peerTakesClients ?? pair.peerServes);
 
 /**
@@ -48,52 +48,52 @@ const isActive = ({ profile, pair }: Pick<Parts, 'profile' | 'pair'>, server: Se
  */
 const SETTLING_MS = 1_000;
 
-type Parts = Pick<ServerParts, 'profile' | 'pair' | 'services' | 'standing' | 'clock'>;
+type SwitchoverDeps = Pick<ServerContext, 'profile' | 'pair' | 'services' | 'status' | 'clock'>;
 
 /** Also runs switchovers that the pair starts automatically. */
-export async function switchover(server: Parts, why: string): Promise<Report> {
-  const { stuck, undo } = await server.services.makeWay();
-  const found = await handedOver(server, why);
+export async function runSwitchover(server: SwitchoverDeps, why: string): Promise<Report> {
+  const { stuck, undo } = await server.services.handOver();
+  const found = await handOver(server, why);
   if (found.kind !== 'done') await undo();
   else if (stuck.length > 0) return { ...found, stuckServices: stuck };
   return found;
 }
 
-async function handedOver({ profile, pair, standing, clock }: Parts, why: string): Promise<Report> {
+async function handOver({ profile, pair, status, clock }: SwitchoverDeps, why: string): Promise<Report> {
   const { handoverTimeout, claimTimeout } = profile.timing;
-  const began = clock.now();
-  const former = pair.state;
-  const isHere = former === 'PASSIVE';
+  const startedAt = clock.now();
+  const previous = pair.state;
+  const isHere = previous === 'PASSIVE';
   const next = isHere ? profile.server : otherServer(profile.server);
-  if (former !== 'ACTIVE' && !isHere) return refusedNow(whyNotYet(former, otherServer(profile.server)));
-  const lack = (isHere ? pair.looks.lacks : (pair.peerLacks ?? [])).find(({ need }) =>
+  if (previous !== 'ACTIVE' && !isHere) return refusedInThisState(whyNotYet(previous, otherServer(profile.server)));
+  const unmet = (isHere ? pair.health.lacks : (pair.peerLacks ?? [])).find(({ need }) =>
     NEEDED_TO_CLAIM.includes(need),
   );
-  if (lack !== undefined) return refusedNow(`the ${next} could not take over: ${lack.why}; ${lack.remedy}`);
-  pair.askSwitchover(why);
+  if (unmet !== undefined) return refusedInThisState(`the ${next} could not take over: ${unmet.why}; ${unmet.remedy}`);
+  pair.requestSwitchover(why);
   const takesClients = (): boolean => isActive({ profile, pair }, next);
   let hasLeft = false;
   let obstacle = '';
   const isBack = (): boolean => {
-    hasLeft ||= pair.state !== former;
+    hasLeft ||= pair.state !== previous;
     // Keeps the reason of the server that could not become active, whatever happened afterwards.
-    const told = isHere ? pair.memory.why : pair.memory.lastReport?.why;
+    const reported = isHere ? pair.context.why : pair.context.lastReport?.why;
     const state = isHere ? pair.state : pair.peerState;
-    if (hasLeft && state === 'WAITING' && obstacle === '') obstacle = told ?? '';
-    return hasLeft && pair.state === former;
+    if (hasLeft && state === 'WAITING' && obstacle === '') obstacle = reported ?? '';
+    return hasLeft && pair.state === previous;
   };
-  await standing.until(() => takesClients() || isBack(), handoverTimeout * 2 + claimTimeout);
-  const clientsWaitedMs = Math.round(clock.now() - began);
+  await status.waitUntil(() => takesClients() || isBack(), handoverTimeout * 2 + claimTimeout);
+  const clientsWaitedMs = Math.round(clock.now() - startedAt);
   // An older server does not report whether it accepts clients. If it can't, it stops immediately and is no longer
   // active a moment later.
   if (takesClients() && !isHere && pair.peerTakesClients === null)
-    await standing.until(() => !pair.peerServes, SETTLING_MS);
+    await status.waitUntil(() => !pair.peerServes, SETTLING_MS);
   if (takesClients()) return { kind: 'done', clientsWaitedMs, nowServing: next };
-  const { lock, why: own } = standing.now();
+  const { lock, why: own } = status.current();
   return {
     kind: 'failed',
     code: 'LS_SWITCHOVER_FAILED',
-    why: `the ${next} is not active after ${Math.round(clock.now() - began)} ms${obstacle === '' ? '' : ` (${inOwnWords(lock, obstacle)})`}; this server is ${pair.state}: ${own}`,
+    why: `the ${next} is not active after ${Math.round(clock.now() - startedAt)} ms${obstacle === '' ? '' : ` (${withLockLabels(lock, obstacle)})`}; this server is ${pair.state}: ${own}`,
   };
 }
 

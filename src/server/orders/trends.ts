@@ -1,18 +1,18 @@
 /** Returns what this server did for its clients in the last ten minutes, for charts. */
 import * as z from 'zod';
-import { listOf, time } from '../../admin/index.ts';
+import { listOf, timestamp } from '../../admin/index.ts';
 import { TREND_MS } from '../watch/trends.ts';
-import { order } from './order.ts';
+import { endpoint } from './order.ts';
 
-export const trendsPage = order({
+export const trendsEndpoint = endpoint({
   role: 'look',
   meaning:
     'Returns the throughput, queues and clients of the last ten minutes, for charts. Times when this server was not active are left out.',
-  answers: z.object({
+  responseSchema: z.object({
     everyMs: z.number(),
     trends: listOf(
       z.object({
-        at: time,
+        at: timestamp,
         received: z.number().describe('Messages from clients, per second.'),
         delivered: z.number().describe('Messages to clients, per second.'),
         queued: z.number().describe('Queued messages.'),
@@ -20,5 +20,5 @@ export const trendsPage = order({
       }),
     ),
   }),
-  act: ({ trends }) => ({ everyMs: TREND_MS, trends: trends.kept }),
+  handle: ({ trends }) => ({ everyMs: TREND_MS, trends: trends.recent }),
 });

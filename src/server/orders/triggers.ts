@@ -1,16 +1,16 @@
 /** Defines the endpoints that list, test and mute triggers. A mute applies to both servers. */
 import * as z from 'zod';
-import { listOf, report, time } from '../../admin/index.ts';
+import { listOf, resultSchema, timestamp } from '../../admin/index.ts';
 import { serves } from '../../core/pair/index.ts';
-import { MUTE_MS_MAX, MUTES_NOTE, mutesText, spanText, type Mutes } from '../../core/triggers/index.ts';
-import { triggerOrderFaults } from '../faults.ts';
+import { MUTE_MS_MAX, MUTES_KEY, mutesText, exactDurationText, type Mutes } from '../../core/triggers/index.ts';
+import { triggerApiErrors } from '../faults.ts';
 import { mutesOf } from '../watch/triggers.ts';
-import { done, order, refused, refusedNow } from './order.ts';
+import { doneResult, endpoint, refusedResult, refusedInThisState } from './order.ts';
 
-export const triggersPage = order({
+export const triggersEndpoint = endpoint({
   role: 'look',
   meaning: 'Lists the triggers of this server and the results of their alerts.',
-  answers: z.object({
+  responseSchema: z.object({
     isServing: z.boolean(),
     triggers: listOf(
       z.object({
@@ -24,40 +24,40 @@ export const triggersPage = order({
             latest: z
               .object({
                 is: z.enum(['sent', 'waits', 'lost']).describe('waits: will be retried. lost: will not.'),
-                at: time,
+                at: timestamp,
                 why: z.string(),
-                sentAt: time.nullable().describe('When an alert was last sent; null if never.'),
+                sentAt: timestamp.nullable().describe('When an alert was last sent; null if never.'),
               })
               .nullable(),
           }),
         ),
-        muted: z.object({ until: time, by: z.string(), why: z.string() }).nullable(),
+        muted: z.object({ until: timestamp, by: z.string(), why: z.string() }).nullable(),
       }),
     ),
   }),
-  act: ({ pair, triggers }) => ({ isServing: serves(pair.state), triggers: triggers.listing() }),
+  handle: ({ pair, triggers }) => ({ isServing: serves(pair.state), triggers: triggers.list() }),
 });
 
-export const triggerTest = order({
+export const triggerTestEndpoint = endpoint({
   role: 'run',
   meaning: 'Sends a test to all recipients of a trigger.',
-  takes: z.object({ name: z.string().min(1) }),
-  answers: report({ ways: listOf(z.object({ way: z.string(), why: z.string().nullable() })) }),
-  act: async ({ triggers }, { name }) => {
-    const found = await triggers.sample(name);
-    if (found === null) return refusedNow(`the profile of this server has no trigger ${name}`);
+  requestSchema: z.object({ name: z.string().min(1) }),
+  responseSchema: resultSchema({ ways: listOf(z.object({ way: z.string(), why: z.string().nullable() })) }),
+  handle: async ({ triggers }, { name }) => {
+    const found = await triggers.sendTest(name);
+    if (found === null) return refusedInThisState(`the profile of this server has no trigger ${name}`);
     const ways = found.map(({ way, delivery }) => ({
       way,
       why: delivery.kind === 'sent' ? null : delivery.why,
     }));
-    return done({ ways });
+    return doneResult({ ways });
   },
 });
 
-export const triggerOrder = order({
+export const triggerMuteEndpoint = endpoint({
   role: 'run',
   meaning: 'Mutes or unmutes a trigger.',
-  takes: z.discriminatedUnion('type', [
+  requestSchema: z.discriminatedUnion('type', [
     z.object({
       type: z.literal('mute'),
       name: z.string(),
@@ -66,30 +66,30 @@ export const triggerOrder = order({
     }),
     z.object({ type: z.literal('unmute'), name: z.string(), why: z.string() }),
   ]),
-  wanted: 'a command for triggers',
-  answers: report({
-    until: time.nullable().describe('End of the mute; null if the trigger is not muted.'),
+  expectedBody: 'a command for triggers',
+  responseSchema: resultSchema({
+    until: timestamp.nullable().describe('End of the mute; null if the trigger is not muted.'),
     wasSo: z.boolean().describe('The trigger was already in this state.'),
   }),
   needsActive: () => true,
-  event: (asked) => {
+  event: (body) => {
     const what =
-      asked.type === 'mute' ? `mute ${asked.name} for ${spanText(asked.forMs)}` : `unmute ${asked.name}`;
-    return { order: 'trigger', why: `${what}: ${asked.why}` };
+      body.type === 'mute' ? `mute ${body.name} for ${exactDurationText(body.forMs)}` : `unmute ${body.name}`;
+    return { order: 'trigger', why: `${what}: ${body.why}` };
   },
-  act: ({ profile, notes, changes, clock }, asked, { who }) =>
-    changes.inTurn(MUTES_NOTE, async () => {
-      const { name, why } = asked;
+  handle: ({ profile, metadata, changes, clock }, body, { principal }) =>
+    changes.serialised(MUTES_KEY, async () => {
+      const { name, why } = body;
       if (!Object.hasOwn(profile.triggers, name))
-        return refused('LS_TRIGGER_UNKNOWN', triggerOrderFaults.LS_TRIGGER_UNKNOWN(name));
+        return refusedResult('LS_TRIGGER_UNKNOWN', triggerApiErrors.LS_TRIGGER_UNKNOWN(name));
       const now = clock.wall();
-      const { [name]: former, ...others } = mutesOf(notes, clock);
-      if (asked.type === 'unmute' && former === undefined) return done({ until: null, wasSo: true });
-      const until = asked.type === 'mute' ? now + asked.forMs : null;
-      const mutes: Mutes = until === null ? others : { ...others, [name]: { until, by: who.name, why } };
+      const { [name]: previous, ...others } = mutesOf(metadata, clock);
+      if (body.type === 'unmute' && previous === undefined) return doneResult({ until: null, wasSo: true });
+      const until = body.type === 'mute' ? now + body.forMs : null;
+      const mutes: Mutes = until === null ? others : { ...others, [name]: { until, by: principal.name, why } };
       // The metadata key expires with the last mute.
       const lastMs = Math.max(0, ...Object.values(mutes).map((mute) => mute.until - now));
-      const fault = await changes.write(MUTES_NOTE, mutesText(mutes), lastMs === 0 ? null : lastMs);
-      return fault ?? done({ until, wasSo: false });
+      const failure = await changes.write(MUTES_KEY, mutesText(mutes), lastMs === 0 ? null : lastMs);
+      return failure ?? doneResult({ until, wasSo: false });
     }),
 });

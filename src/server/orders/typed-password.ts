@@ -1,17 +1,17 @@
 /** Hashes a password that was typed in a browser, because browsers have no scrypt. */
-import { AdminFault, adminFaults, type From } from '../../admin/index.ts';
-import { faultInPassword } from '../../io/passwords/index.ts';
+import { AdminError, adminErrors, type RequestContext } from '../../admin/index.ts';
+import { passwordIssue } from '../../io/passwords/index.ts';
 
 /** Returns an already hashed password unchanged. The password is neither kept nor logged. */
-export async function recordOf<T extends object>(
-  given: T | string,
-  { isPrivate }: Pick<From, 'isPrivate'>,
-  made: (password: string) => Promise<T>,
+export async function hashIfPlain<T extends object>(
+  value: T | string,
+  { isPrivate }: Pick<RequestContext, 'isPrivate'>,
+  hash: (password: string) => Promise<T>,
 ): Promise<T> {
-  if (typeof given !== 'string') return given;
-  if (!isPrivate) throw new AdminFault('LS_ADMIN_TLS', adminFaults.LS_ADMIN_TLS());
-  const fault = faultInPassword(given);
-  if (fault !== null)
-    throw new AdminFault('LS_ADMIN_BODY', adminFaults.LS_ADMIN_BODY(`another password (${fault})`));
-  return made(given);
+  if (typeof value !== 'string') return value;
+  if (!isPrivate) throw new AdminError('LS_ADMIN_TLS', adminErrors.LS_ADMIN_TLS());
+  const issue = passwordIssue(value);
+  if (issue !== null)
+    throw new AdminError('LS_ADMIN_BODY', adminErrors.LS_ADMIN_BODY(`another password (${issue})`));
+  return hash(value);
 }

@@ -1,2 +1,2 @@
 /** Warms up the code of a takeover with temporary stores, before there is a real one. */
-export { rehearse, type RehearsalParts } from './rehearse.ts';
+export { warmUpServer, type WarmUpDeps } from './rehearse.ts';

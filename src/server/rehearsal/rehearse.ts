@@ -14,10 +14,10 @@ import { rm } from '../../io/side/index.ts';
 import type { Profile } from '../../profile/index.ts';
 import { withScratchPair } from './scratch-pair.ts';
 
-export type RehearsalParts = Readonly<{
+export type WarmUpDeps = Readonly<{
   profile: Pick<Profile, 'mqtt' | 'access' | 'timing'> & Readonly<{ store: Pick<Profile['store'], 'path'> }>;
   /** Returns false as soon as this server is active or stops, because the warm-up must not delay it. */
-  goesOn: () => boolean;
+  shouldContinue: () => boolean;
   clock: Clock;
   random: Random;
   log: Log;
@@ -26,7 +26,7 @@ export type RehearsalParts = Readonly<{
 /** Enough rounds for V8 to compile the code and to have seen each lookup twice. */
 const ROUNDS = 10;
 /** Timeout for each part of the warm-up. Nothing depends on a part that is aborted. */
-const PATIENCE_MS = 5_000;
+const TIMEOUT_MS = 5_000;
 
 /**
  * Packets of MQTT 3.1.1 and 5.0: a durable session, its subscription, and a message with each QoS, the last one
@@ -51,35 +51,35 @@ const SCRIPTS: readonly (readonly string[])[] = [
   ],
 ];
 
-const SILENT: Log = { say: () => undefined };
+const SILENT: Log = { write: () => undefined };
 
 /**
  * Fulfils with the number of messages that were received and sent. Never rejects, because code that the warm-up does
  * not reach is compiled when it is needed.
  */
-export async function rehearse(
-  parts: RehearsalParts,
+export async function warmUpServer(
+  deps: WarmUpDeps,
 ): Promise<Readonly<{ messagesIn: number; messagesOut: number }>> {
   // Keeps compiled code in memory. V8 otherwise discards functions that were not called for a while.
   setFlagsFromString('--no-flush-bytecode');
-  const directory = join(parts.profile.store.path, 'rehearsal');
+  const directory = join(deps.profile.store.path, 'rehearsal');
   try {
     await rm(directory, { recursive: true, force: true });
-    return await perform(parts, directory);
+    return await runRounds(deps, directory);
   } catch (failure) {
-    parts.log.say({ level: 'debug', text: `The rehearsal was aborted: ${String(failure)}` });
+    deps.log.write({ level: 'debug', text: `The rehearsal was aborted: ${String(failure)}` });
     return { messagesIn: 0, messagesOut: 0 };
   } finally {
     await rm(directory, { recursive: true, force: true }).catch(() => undefined);
   }
 }
 
-function perform({ profile, goesOn, clock, random }: RehearsalParts, directory: string) {
+function runRounds({ profile, shouldContinue, clock, random }: WarmUpDeps, directory: string) {
   const listener = scratchListener(clock);
-  const parts = { profile, directory, listener, patienceMs: PATIENCE_MS, clock, random, log: SILENT };
-  return withScratchPair(parts, async ({ connections }) => {
+  const deps = { profile, directory, listener, timeoutMs: TIMEOUT_MS, clock, random, log: SILENT };
+  return withScratchPair(deps, async ({ connections }) => {
     for (let round = 0; round < ROUNDS; round += 1)
-      for (const script of SCRIPTS) if (goesOn()) await visit(listener.port ?? 0, script);
+      for (const script of SCRIPTS) if (shouldContinue()) await runClient(listener.port ?? 0, script);
     const { messagesIn, messagesOut } = connections.stats();
     return { messagesIn, messagesOut };
   });
@@ -90,19 +90,19 @@ const scratchListener = (clock: Clock): ClientListener =>
     name: 'mqtt',
     protocol: 'mqtt',
     topicPrefix: '',
-    place: { host: '127.0.0.1', port: 0, proxyProtocol: 'off' },
+    config: { host: '127.0.0.1', port: 0, proxyProtocol: 'off' },
     certificates: null,
     webSocket: null,
-    arrivalMs: PATIENCE_MS,
+    handshakeTimeoutMs: TIMEOUT_MS,
     limits: new AcceptLimits({ connectionsMax: 10, ratePerAddressMax: 0, rushMs: 0, clock }),
     clock,
     log: SILENT,
   });
 
 /** Sends the packets and waits for an answer to each. Fulfils when the connection is closed. */
-async function visit(port: number, packets: readonly string[]): Promise<void> {
+async function runClient(port: number, packets: readonly string[]): Promise<void> {
   const socket = connect({ host: '127.0.0.1', port, noDelay: true });
-  const signal = AbortSignal.timeout(PATIENCE_MS);
+  const signal = AbortSignal.timeout(TIMEOUT_MS);
   try {
     await once(socket, 'connect', { signal });
     for (const packet of packets) {

@@ -8,17 +8,17 @@ import { NodeScrypt } from '../../io/passwords/index.ts';
 import { openStoreRoot } from '../../io/store/index.ts';
 import type { Listener } from '../../ports/index.ts';
 import type { Profile } from '../../profile/index.ts';
-import { AccessGate } from '../../runtime/access/index.ts';
-import { Server, type ServerSettings } from '../../runtime/server/index.ts';
+import { AccessController } from '../../runtime/access/index.ts';
+import { ServerCore, type ServerSettings } from '../../runtime/server/index.ts';
 import { scratchPorts } from './scratch-ports.ts';
 
-export type ScratchPairParts = Readonly<{
+export type ScratchPairDeps = Readonly<{
   profile: Pick<Profile, 'mqtt' | 'access' | 'timing'>;
   directory: string;
   /** The port for the clients of the active server. */
   listener: Listener;
   /** Timeout for opening and for closing. */
-  patienceMs: number;
+  timeoutMs: number;
   clock: Clock;
   random: Random;
   log: Log;
@@ -35,20 +35,20 @@ const PROGRAM = 'rehearsal';
  * pair does not start.
  */
 export async function withScratchPair<T>(
-  parts: ScratchPairParts,
-  work: (active: Server) => Promise<T>,
+  deps: ScratchPairDeps,
+  work: (active: ServerCore) => Promise<T>,
 ): Promise<T> {
-  const { directory, listener, clock, random, log } = parts;
+  const { directory, listener, clock, random, log } = deps;
   const portsOf = scratchPorts();
-  const servers: Server[] = [];
-  const tell: { ready?: (active: Server) => void; trouble?: (why: Error) => void } = {};
-  const started = new Promise<Server>((ready, trouble) => Object.assign(tell, { ready, trouble }));
+  const servers: ServerCore[] = [];
+  const startup: { ready?: (active: ServerCore) => void; fail?: (why: Error) => void } = {};
+  const started = new Promise<ServerCore>((ready, fail) => Object.assign(startup, { ready, fail }));
   started.catch(() => undefined);
-  const stepped = (): void => {
+  const onTransition = (): void => {
     const [primary, secondary] = servers;
-    if (primary?.pair.takesClients === true && secondary?.pair.state === 'PASSIVE') tell.ready?.(primary);
+    if (primary?.pair.takesClients === true && secondary?.pair.state === 'PASSIVE') startup.ready?.(primary);
   };
-  const failed = (why: string): void => tell.trouble?.(new Error(why));
+  const failed = (why: string): void => startup.fail?.(new Error(why));
   try {
     for (const me of ['primary', 'secondary'] as const) {
       const program = { program: PROGRAM, knows: FORMATS.knows };
@@ -56,24 +56,24 @@ export async function withScratchPair<T>(
       const listeners = me === 'primary' ? [listener] : [];
       const ports = { ...portsOf(me), root, listeners, clock, random, log };
       servers.push(
-        await Server.open(settingsOf(me, parts), ports, { stepped, yields: () => undefined, failed }),
+        await ServerCore.open(settingsOf(me, deps), ports, { onTransition, yields: () => undefined, failed }),
       );
     }
     for (const { pair } of servers) await pair.start();
-    return await work(await within(parts, started));
+    return await work(await withinTimeout(deps, started));
   } finally {
     // Neither server tells the other that it stops. The other would write a record while its store is removed.
     const stops = servers.map(async ({ pair, replication }) => {
       await pair.abandon('the rehearsal is over');
-      await replication.rest();
+      await replication.quiesce();
       await replication.close();
     });
     // If a disk fails, closing never finishes.
-    await within(parts, Promise.all(stops));
+    await withinTimeout(deps, Promise.all(stops));
   }
 }
 
-function settingsOf(me: ServerName, { profile, patienceMs, random }: ScratchPairParts): ServerSettings {
+function settingsOf(me: ServerName, { profile, timeoutMs, random }: ScratchPairDeps): ServerSettings {
   const key = (): Buffer => createHmac('sha256', random.id()).digest();
   return {
     me,
@@ -85,17 +85,17 @@ function settingsOf(me: ServerName, { profile, patienceMs, random }: ScratchPair
     // A machine that is starting is busy.
     timing: {
       ...profile.timing,
-      peerTimeout: patienceMs,
-      ackTimeout: patienceMs,
-      claimTimeout: patienceMs,
-      startupWait: patienceMs,
+      peerTimeout: timeoutMs,
+      ackTimeout: timeoutMs,
+      claimTimeout: timeoutMs,
+      startupWait: timeoutMs,
     },
     mqtt: profile.mqtt,
     answers: () => [],
     addresses: { peer: { host: '', isAssumed: true }, own: null },
     mayFoundAlone: false,
     access: (broker) =>
-      new AccessGate({
+      new AccessController({
         state: () => broker.access,
         options: { ...profile.access, anonymous: 'allow' },
         hashing: new NodeScrypt(),
@@ -105,17 +105,17 @@ function settingsOf(me: ServerName, { profile, patienceMs, random }: ScratchPair
       }),
     clients: { peerReference: () => null, self: { version: '', heapBytes: () => 0, pair: () => null } },
     paging: PAGING,
-    checkpoint: { intervalMs: patienceMs, bytesMax: Infinity, freshBytesMax: Infinity },
-    room: { keptBytes: 0, keptPart: 0, comingBytesMax: 0 },
+    checkpoint: { intervalMs: timeoutMs, bytesMax: Infinity, freshBytesMax: Infinity },
+    diskReserve: { reserveBytes: 0, reserveFraction: 0, inFlightBytesMax: 0 },
     queues: [],
     plugins: [],
   };
 }
 
-async function within<T>({ clock, patienceMs }: ScratchPairParts, work: Promise<T>): Promise<T> {
+async function withinTimeout<T>({ clock, timeoutMs }: ScratchPairDeps, work: Promise<T>): Promise<T> {
   let cancel: Cancel = () => undefined;
   const late = new Promise<never>((_, reject) => {
-    cancel = clock.after(patienceMs, () => reject(new Error(`not within ${patienceMs} ms`)));
+    cancel = clock.after(timeoutMs, () => reject(new Error(`not within ${timeoutMs} ms`)));
   });
   try {
     return await Promise.race([work, late]);

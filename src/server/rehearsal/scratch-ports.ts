@@ -19,8 +19,8 @@ export function scratchPorts(): (me: ServerName) => Shared {
   return (me) => ({
     arbiter: () => arbiterOf(me),
     channel: channelOf(me),
-    gateway: { answers: () => Promise.resolve(true) },
-    clientNetwork: { link: () => Promise.resolve(null), answer: () => Promise.resolve(null) },
+    gateway: { isReachable: () => Promise.resolve(true) },
+    clientNetwork: { link: () => Promise.resolve(null), probeHost: () => Promise.resolve(null) },
   });
 }
 
@@ -68,8 +68,8 @@ function channelInMemory(): (me: ServerName) => Channel {
     send: (frame) => {
       const bytes = frameBytes(frame);
       setImmediate(() => {
-        const heard = frameFrom(bytes);
-        if (heard !== null) ends.get(otherServer(me))?.frame(heard);
+        const received = frameFrom(bytes);
+        if (received !== null) ends.get(otherServer(me))?.frame(received);
       });
     },
     backlog: () => 0,

@@ -6,18 +6,18 @@ import { DirectoryInbox } from '../../io/folders/index.ts';
 import { WardenPrograms, wardenProgram } from '../../io/programs/index.ts';
 import { DatabaseRegistry, type DatabaseKind } from '../../io/registry/index.ts';
 import type { Profile } from '../../profile/index.ts';
-import { FolderPrograms, type FolderProgramsParts } from '../../runtime/services/index.ts';
+import { InboxPrograms, type InboxProgramsDeps } from '../../runtime/services/index.ts';
 
 export const servicePrograms = (
   { store, services }: Profile,
   leaseMs: number,
-  parts: Omit<FolderProgramsParts, 'programs' | 'services' | 'inboxOf'>,
-): FolderPrograms =>
-  new FolderPrograms({
-    ...parts,
+  deps: Omit<InboxProgramsDeps, 'programs' | 'services' | 'inboxOf'>,
+): InboxPrograms =>
+  new InboxPrograms({
+    ...deps,
     programs: new WardenPrograms({
       directory: join(store.path, 'services'),
-      silenceMsMax: leaseMs / 2,
+      heartbeatTimeoutMs: leaseMs / 2,
       program: wardenProgram(),
     }),
     services,
@@ -37,7 +37,7 @@ export const databaseRegistry = (
     caFile,
     name,
     run: randomUUID(),
-    place: { host: hostname(), port: admin.port, pair },
+    location: { host: hostname(), port: admin.port, pair },
     heartbeatMs: heartbeat,
     leaseMs: lease,
   });

@@ -1,29 +1,29 @@
 /** Runs the repositories in the profile. */
 import { join } from 'node:path';
-import { present, type Clock, type Log, type Random } from '../../base/index.ts';
+import { required, type Clock, type Log, type Random } from '../../base/index.ts';
 import { otherServer } from '../../core/pair/index.ts';
 import {
   generationFrom,
   generationText,
-  ignoring,
-  isSwappedIn,
-  noteOf,
-  swapping,
+  ignoreMatcher,
+  swapMatcher,
+  generationKey,
+  addressSwapper,
 } from '../../core/repositories/index.ts';
-import { DiskFolder, ReadingThread, type DiskFolderParts } from '../../io/folders/index.ts';
-import type { PeerQuestions } from '../../ports/index.ts';
+import { DiskDirectory, ReadingThread, type DiskDirectoryDeps } from '../../io/folders/index.ts';
+import type { PeerRpc } from '../../ports/index.ts';
 import type { Profile } from '../../profile/index.ts';
-import type { SharedNotes } from '../../runtime/notes/index.ts';
-import { Repositories, Repository, type Role } from '../../runtime/repositories/index.ts';
+import type { ReplicatedMetadata } from '../../runtime/notes/index.ts';
+import { Repositories, RepositoryFileSync, type RepositoryRole } from '../../runtime/repositories/index.ts';
 import type { PairDriver } from '../../runtime/pair/index.ts';
-import type { Chronicle } from '../watch/chronicle.ts';
-import { roleOf } from '../watch/triggers.ts';
+import type { EventRecorder } from '../watch/chronicle.ts';
+import { alertRoleOf } from '../watch/triggers.ts';
 
-export type RepositoriesParts = Readonly<{
+export type RepositoriesDeps = Readonly<{
   profile: Profile;
-  notes: SharedNotes;
-  questions: PeerQuestions;
-  chronicle: Chronicle;
+  metadata: ReplicatedMetadata;
+  rpc: PeerRpc;
+  recorder: EventRecorder;
   clock: Clock;
   random: Random;
   log: Log;
@@ -32,51 +32,51 @@ export type RepositoriesParts = Readonly<{
 }>;
 
 /** Must be called before the pair starts, because it answers requests of the other server. */
-export function openRepositories(parts: RepositoriesParts): Repositories {
-  const { profile, notes, questions, backlog, clock } = parts;
-  const all = new Map(Object.keys(profile.repositories).map((name) => [name, opened(name, parts)]));
-  for (const [name, repository] of all) notes.watch(noteOf(name), () => repository.wake());
-  return new Repositories(all, questions, { backlog, clock });
+export function openRepositories(deps: RepositoriesDeps): Repositories {
+  const { profile, metadata, rpc, backlog, clock } = deps;
+  const all = new Map(Object.keys(profile.repositories).map((name) => [name, openRepository(name, deps)]));
+  for (const [name, repository] of all) metadata.watch(generationKey(name), () => repository.wake());
+  return new Repositories(all, rpc, { backlog, clock });
 }
 
-function opened(
+function openRepository(
   name: string,
-  { profile, notes, questions, chronicle, clock, random, log }: RepositoriesParts,
-): Repository {
-  const settings = present(profile.repositories[name], 'a repository that the profile names');
+  { profile, metadata, rpc, recorder, clock, random, log }: RepositoriesDeps,
+): RepositoryFileSync {
+  const settings = required(profile.repositories[name], 'a repository that the profile names');
   const times = profile.synchronisation;
-  const folder = new DiskFolder({
+  const directory = new DiskDirectory({
     path: settings.path,
-    isIgnored: ignoring(settings.ignore),
+    isIgnored: ignoreMatcher(settings.ignore),
     swap: swapOf(settings, profile),
-    memory: join(profile.store.path, 'repositories', name),
+    knownMarkerFile: join(profile.store.path, 'repositories', name),
     scanIntervalMs: times.scanInterval,
     asideTimeMs: times.asideTime,
     asideSizeMax: times.asideSizeMax,
     clock,
     reader: new ReadingThread(),
-    blind: (code) =>
-      log.say({
+    onWatchFailure: (code) =>
+      log.write({
         level: 'warn',
         text: `Repository ${name}: the system does not report every change in ${settings.path} (${code}), so this server checks the directory every 30 s, or less often if it is large. To copy changes immediately, raise ${code === 'EMFILE' ? 'fs.inotify.max_user_instances' : 'fs.inotify.max_user_watches'} by sysctl`,
       }),
   });
-  return new Repository({
+  return new RepositoryFileSync({
     name,
     me: profile.server,
     other: otherServer(profile.server),
     settings,
     times,
-    folder,
-    questions,
-    note: {
-      read: () => generationFrom(notes.read(noteOf(name))),
-      write: (generation, done) => notes.write(noteOf(name), generationText(generation), null, done),
+    directory,
+    rpc,
+    generationStore: {
+      read: () => generationFrom(metadata.read(generationKey(name))),
+      write: (generation, done) => metadata.write(generationKey(name), generationText(generation), null, done),
     },
     clock,
     log,
     newId: () => random.id(),
-    tell: (happening) => chronicle.tell(happening),
+    emit: (event) => recorder.emit(event),
   });
 }
 
@@ -84,24 +84,24 @@ function opened(
 function swapOf(
   { swap, swapIn }: Profile['repositories'][string],
   { server, swaps }: Profile,
-): DiskFolderParts['swap'] {
+): DiskDirectoryDeps['swap'] {
   if (server === 'primary' || swap.length === 0) return null;
   return {
-    isIn: isSwappedIn(swapIn),
-    swap: swapping(swap.flatMap((name) => swaps[name] ?? [])),
+    isIn: swapMatcher(swapIn),
+    swap: addressSwapper(swap.flatMap((name) => swaps[name] ?? [])),
   };
 }
 
 /** Tells the repositories which role this server has after a step of the pair. */
-export function seeRole(repositories: Repositories, pair: PairDriver): void {
+export function updateRepositoryRole(repositories: Repositories, pair: PairDriver): void {
   const roles = {
     serving: 'serving',
     following: 'following',
     leaderless: 'waiting',
-  } as const satisfies Record<string, Role>;
-  const role = roles[roleOf(pair)];
+  } as const satisfies Record<string, RepositoryRole>;
+  const role = roles[alertRoleOf(pair)];
   // A server that is not in sync yet may have older metadata.
-  repositories.see(
+  repositories.update(
     role === 'following' && pair.state !== 'PASSIVE' ? 'waiting' : role,
     pair.peerHello?.incarnation ?? null,
   );

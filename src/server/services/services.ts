@@ -1,69 +1,69 @@
 /** Runs the services in the profile. */
-import type { Refusal } from '../../admin/index.ts';
+import type { ApiRefusal } from '../../admin/index.ts';
 import type { Clock, Log } from '../../base/index.ts';
 import { otherServer, serves } from '../../core/pair/index.ts';
-import { leaseMsOf, withoutFolders, type Role, type Word } from '../../core/services/index.ts';
-import type { PeerQuestions, Registry } from '../../ports/index.ts';
+import { serviceLeaseMs, withoutRepositories, type ServiceRole, type OperatorOverride } from '../../core/services/index.ts';
+import type { PeerRpc, ServiceRegistry } from '../../ports/index.ts';
 import type { Profile } from '../../profile/index.ts';
-import type { SharedNotes } from '../../runtime/notes/index.ts';
+import type { ReplicatedMetadata } from '../../runtime/notes/index.ts';
 import type { PairDriver } from '../../runtime/pair/index.ts';
 import {
-  type AddressStanding,
-  type HeldService,
+  type FloatingAddressStatus,
+  type ServiceView,
   memberId,
   PairRegistry,
   ServiceRunner,
 } from '../../runtime/services/index.ts';
-import type { Chronicle } from '../watch/chronicle.ts';
-import type { Publish } from '../publishing.ts';
+import type { EventRecorder } from '../watch/chronicle.ts';
+import type { InternalPublish } from '../publishing.ts';
 import type { Repositories } from '../../runtime/repositories/index.ts';
-import { NeededFolders } from './needed-folders.ts';
-import type { NoteChanges } from '../note-changes.ts';
+import { RequiredRepositories } from './needed-folders.ts';
+import type { MetadataUpdates } from '../note-changes.ts';
 import { databaseRegistry, servicePrograms } from './parts.ts';
 
 /** Name of the metadata with operators' commands for services. */
-const NOTE = 'services';
+const METADATA_KEY = 'services';
 /** Size of a packet without its topic and payload. */
-const ROOM_BYTES = 64;
+const PACKET_OVERHEAD_BYTES = 64;
 
-export type ServicesParts = Readonly<{
+export type ServicesDeps = Readonly<{
   profile: Profile;
   pair: PairDriver;
-  questions: PeerQuestions;
-  notes: SharedNotes;
-  changes: NoteChanges;
-  chronicle: Chronicle;
-  publish: Publish;
-  repositories: Pick<Repositories, 'wholeGeneration'>;
+  rpc: PeerRpc;
+  metadata: ReplicatedMetadata;
+  changes: MetadataUpdates;
+  recorder: EventRecorder;
+  publish: InternalPublish;
+  repositories: Pick<Repositories, 'completeGeneration'>;
   clock: Clock;
   log: Log;
 }>;
 
-type Words = Readonly<Record<string, Word>>;
+type Overrides = Readonly<Record<string, OperatorOverride>>;
 
 export class ServerServices {
-  readonly #parts: ServicesParts;
-  readonly #needed: NeededFolders;
+  readonly #deps: ServicesDeps;
+  readonly #required: RequiredRepositories;
   /** Null if the profile has no services and no addresses. */
   readonly #runner: ServiceRunner | null;
-  readonly #registry: Registry;
-  #kept: Readonly<{ text: string | null; words: Words }> = { text: null, words: {} };
+  readonly #registry: ServiceRegistry;
+  #cache: Readonly<{ text: string | null; overrides: Overrides }> = { text: null, overrides: {} };
 
   /** Must be called before the pair starts. */
-  constructor(parts: ServicesParts) {
-    this.#parts = parts;
-    this.#registry = registryOf(parts);
-    const folders = Object.keys(parts.profile.repositories);
-    this.#needed = new NeededFolders(parts.profile.services, folders, parts);
-    const { profile, pair, questions, chronicle, clock, log } = parts;
+  constructor(deps: ServicesDeps) {
+    this.#deps = deps;
+    this.#registry = registryOf(deps);
+    const repositoryNames = Object.keys(deps.profile.repositories);
+    this.#required = new RequiredRepositories(deps.profile.services, repositoryNames, deps);
+    const { profile, pair, rpc, recorder, clock, log } = deps;
     if (Object.keys({ ...profile.services, ...profile.addresses }).length === 0) {
       this.#runner = null;
       return;
     }
-    const leaseMs = leaseMsOf(profile.timing);
+    const leaseMs = serviceLeaseMs(profile.timing);
     this.#runner = new ServiceRunner({
       me: profile.server,
-      services: withoutFolders(profile.services, folders),
+      services: withoutRepositories(profile.services, repositoryNames),
       leaseMs,
       addresses: profile.addresses,
       addressMs: profile.timing.peerTimeout,
@@ -71,10 +71,10 @@ export class ServerServices {
       programs: servicePrograms(profile, leaseMs, {
         clock,
         log,
-        roomIn: (topic) => profile.mqtt.packetSizeMax - topic.length * 3 - ROOM_BYTES,
-        publish: (topic, payload) => new Promise((done) => parts.publish(topic, payload, done)),
+        payloadBytesMax: (topic) => profile.mqtt.packetSizeMax - topic.length * 3 - PACKET_OVERHEAD_BYTES,
+        publish: (topic, payload) => new Promise((done) => deps.publish(topic, payload, done)),
       }),
-      questions,
+      rpc,
       clock,
       log,
       role: () => roleOf(pair),
@@ -84,34 +84,34 @@ export class ServerServices {
         heartbeatMs: profile.registry.heartbeat,
         leaseMs: profile.registry.lease,
       },
-      words: () => this.words(),
-      lackOf: (name) => this.#needed.lackOf(name),
-      filesOf: (name) => this.#needed.heededBy(name),
-      tell: (happening) => chronicle.tell(happening),
-      noted: (sight) => pair.looks.note('services', sight),
+      overrides: () => this.overrides(),
+      unmetNeedOf: (name) => this.#required.unmetNeedOf(name),
+      filesOf: (name) => this.#required.watchedGenerationsOf(name),
+      emit: (event) => recorder.emit(event),
+      reportHealth: (result) => pair.health.record('services', result),
     });
     this.#runner.start();
   }
 
-  stepped(): void {
-    this.#runner?.stepped();
+  onTransition(): void {
+    this.#runner?.onTransition();
   }
 
   /** Stops the services while clients are still connected. */
-  async leave(): Promise<void> {
+  async stopAll(): Promise<void> {
     await this.#runner?.handover.stopServices('all');
   }
 
   async close(): Promise<void> {
-    this.#needed.close();
+    this.#required.close();
     await this.#runner?.close();
   }
 
-  get standings(): readonly HeldService[] {
-    return this.#runner?.standings ?? [];
+  get statuses(): readonly ServiceView[] {
+    return this.#runner?.statuses ?? [];
   }
 
-  get addresses(): readonly AddressStanding[] {
+  get addresses(): readonly FloatingAddressStatus[] {
     return this.#runner?.addresses ?? [];
   }
 
@@ -126,17 +126,17 @@ export class ServerServices {
   }
 
   /** Returns true if the service is in this profile or in that of a member. */
-  knows(service: string): boolean {
-    return Object.hasOwn(this.#parts.profile.services, service) || this.pairRegistry?.knows(service) === true;
+  hasService(service: string): boolean {
+    return Object.hasOwn(this.#deps.profile.services, service) || this.pairRegistry?.hasService(service) === true;
   }
 
   /** Stores an operator's command for a service on both servers. Returns null when this is done. */
-  keepWord(name: string, word: Word): Promise<Refusal | null> {
-    const { changes } = this.#parts;
-    return changes.inTurn(NOTE, () => {
+  saveOverride(name: string, override: OperatorOverride): Promise<ApiRefusal | null> {
+    const { changes } = this.#deps;
+    return changes.serialised(METADATA_KEY, () => {
       // Drops commands for services that are no longer in any profile.
-      const known = Object.entries(this.words()).filter(([one]) => this.knows(one));
-      return changes.write(NOTE, JSON.stringify({ ...Object.fromEntries(known), [name]: word }));
+      const known = Object.entries(this.overrides()).filter(([one]) => this.hasService(one));
+      return changes.write(METADATA_KEY, JSON.stringify({ ...Object.fromEntries(known), [name]: override }));
     });
   }
 
@@ -145,8 +145,8 @@ export class ServerServices {
    * `stuck`: services that could not be stopped. `undo`: must be called if the switchover failed; the services then
    * continue where they were.
    */
-  async makeWay(): Promise<Readonly<{ stuck: readonly string[]; undo: () => Promise<void> }>> {
-    const { state } = this.#parts.pair;
+  async handOver(): Promise<Readonly<{ stuck: readonly string[]; undo: () => Promise<void> }>> {
+    const { state } = this.#deps.pair;
     const handover = this.#runner?.handover;
     if (handover === undefined || (state !== 'ACTIVE' && state !== 'PASSIVE'))
       return { stuck: [], undo: () => Promise.resolve() };
@@ -156,11 +156,11 @@ export class ServerServices {
   }
 
   /** Returns the operators' commands for services. */
-  words(): Words {
-    const text = this.#parts.notes.read(NOTE);
-    if (text !== this.#kept.text)
-      this.#kept = { text, words: text === null || text === '' ? {} : (JSON.parse(text) as Words) }; // Written by `keepWord`.
-    return this.#kept.words;
+  overrides(): Overrides {
+    const text = this.#deps.metadata.read(METADATA_KEY);
+    if (text !== this.#cache.text)
+      this.#cache = { text, overrides: text === null || text === '' ? {} : (JSON.parse(text) as Overrides) }; // Written by `keepWord`.
+    return this.#cache.overrides;
   }
 }
 
@@ -171,22 +171,22 @@ function registryName({ registry: { name, kind }, pair, server }: Profile): stri
   return kind === 'pair' ? memberId(name, server) : name;
 }
 
-function registryOf({ profile, pair, questions, notes, clock }: ServicesParts): Registry {
+function registryOf({ profile, pair, rpc, metadata, clock }: ServicesDeps): ServiceRegistry {
   const { kind, heartbeat } = profile.registry;
   const name = registryName(profile);
   if (kind === 'pair')
     return new PairRegistry({
       me: name,
-      questions,
-      notes,
+      rpc,
+      metadata,
       clock,
-      term: () => (pair.takesClients ? (pair.memory.claim?.epoch ?? null) : null),
-      patienceMs: heartbeat,
+      term: () => (pair.takesClients ? (pair.context.claim?.epoch ?? null) : null),
+      timeoutMs: heartbeat,
     });
   return databaseRegistry(profile, kind, { name, pair: profile.pair.name });
 }
 
-function roleOf({ state, memory: { me, claim, confirmed, attempted } }: PairDriver): Role {
+function roleOf({ state, context: { me, claim, confirmed, attempted } }: PairDriver): ServiceRole {
   const other = otherServer(me);
   return {
     token: serves(state) ? (claim?.epoch ?? null) : null,

@@ -3,23 +3,23 @@
  * the event log and in the log. Source: PROTOCOL.md §2 Yield.
  */
 import { YIELD_PAUSE_MS } from '../../core/pair/index.ts';
-import { record } from '../orders/order.ts';
-import { switchover } from '../orders/switchover.ts';
-import type { ServerParts } from '../parts.ts';
+import { recordCommand } from '../orders/order.ts';
+import { runSwitchover } from '../orders/switchover.ts';
+import type { ServerContext } from '../parts.ts';
 
 /** Appears in events in place of an operator's name. */
 const BY = 'lockstep';
 
-export async function yieldsPlace(server: ServerParts, why: string): Promise<void> {
+export async function autoSwitchover(server: ServerContext, why: string): Promise<void> {
   const { log } = server;
-  log.say({ level: 'warn', code: 'LS_PAIR_YIELDS', text: `Switching over: ${why}` });
-  const report = await switchover(server, why).catch(
+  log.write({ level: 'warn', code: 'LS_PAIR_YIELDS', text: `Switching over: ${why}` });
+  const report = await runSwitchover(server, why).catch(
     (failure: unknown) => ({ kind: 'failed', why: String(failure) }) as const,
   );
-  record(server, { order: 'switchover', why }, BY, report);
+  recordCommand(server, { order: 'switchover', why }, BY, report);
   if (report.kind === 'done') return;
   const minutes = YIELD_PAUSE_MS / 60_000;
-  log.say({
+  log.write({
     level: 'warn',
     code: 'LS_PAIR_YIELDS_NOT',
     text: `The switchover failed: ${report.why}. The server retries it after ${minutes} minutes if it is still necessary. To retry it sooner, run lockstep switchover`,

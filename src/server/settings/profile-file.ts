@@ -4,29 +4,29 @@
  */
 import { mkdir, open, readdir, readFile, realpath, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import { errorText, savedText, whyNotRead } from '../../base/index.ts';
+import { errorText, decodeText, whyUnreadable } from '../../base/index.ts';
 import { otherServer } from '../../core/pair/index.ts';
 import { fileLocks, PRIVATE_DIRECTORY, PRIVATE_FILE } from '../../io/system/index.ts';
 import {
-  drafted,
-  examined,
+  draftProfile,
+  validateProfile,
   hashOf,
-  profileFaults,
+  profileErrors,
   settingsIn,
-  type Change,
-  type Draft,
+  type ProfileChange,
+  type ProfileDraft,
   type Profile,
-  type ProfileFault,
+  type ProfileIssue,
   type ProfileRequest,
-  type Setting,
+  type ProfileSetting,
 } from '../../profile/index.ts';
-import { Unsaved, wrongIn } from './unsaved.ts';
+import { SaveError, saveErrorFor } from './unsaved.ts';
 
 /** `former`: the value that was replaced. */
-export type Replaced = Change & Readonly<{ former: string }>;
+export type ReplacedValue = ProfileChange & Readonly<{ former: string }>;
 
 /** Number of previous versions to keep in the store, so that an operator can go back. */
-const FORMER_MAX = 10;
+const BACKUPS_MAX = 10;
 
 export class ProfileFile {
   readonly #request: ProfileRequest;
@@ -43,48 +43,48 @@ export class ProfileFile {
   async settings(
     running: Profile,
   ): Promise<
-    Readonly<{ file: string; hash: string; faults: readonly ProfileFault[]; settings: readonly Setting[] }>
+    Readonly<{ file: string; hash: string; faults: readonly ProfileIssue[]; settings: readonly ProfileSetting[] }>
   > {
     const bytes = await bytesIn(this.#request.file);
-    const found = await examined({ ...this.#request, text: savedText(bytes) });
+    const found = await validateProfile({ ...this.#request, text: decodeText(bytes) });
     return {
       file: this.#request.file,
       hash: hashOf(bytes),
-      faults: found.faults,
+      faults: found.issues,
       settings: settingsIn(found, running, this.#request.home),
     };
   }
 
-  async draft(changes: readonly Change[]): Promise<Draft> {
-    return drafted(this.#request, await bytesIn(this.#request.file), changes);
+  async draft(changes: readonly ProfileChange[]): Promise<ProfileDraft> {
+    return draftProfile(this.#request, await bytesIn(this.#request.file), changes);
   }
 
-  /** Returns what was written. Rejects with `Unsaved`, and the file is then unchanged. */
-  save(hash: string, changes: readonly Change[]): Promise<Draft> {
-    return this.#inTurn(() => this.#save(hash, changes));
+  /** Returns what was written. Rejects with `SaveError`, and the file is then unchanged. */
+  save(hash: string, changes: readonly ProfileChange[]): Promise<ProfileDraft> {
+    return this.#serialised(() => this.#save(hash, changes));
   }
 
   /** Restores the text with this hash. Returns false if the last change did not replace it. */
   takeBack(hash: string): Promise<boolean> {
-    return this.#inTurn(() => this.#takeBack(hash));
+    return this.#serialised(() => this.#takeBack(hash));
   }
 
   /** Allows the rollback of a change that a slow disk is still writing. */
-  #inTurn<T>(write: () => Promise<T>): Promise<T> {
+  #serialised<T>(write: () => Promise<T>): Promise<T> {
     const written = this.#written.then(write);
     this.#written = written.catch(() => undefined);
     return written;
   }
 
-  async #save(hash: string, changes: readonly Change[]): Promise<Draft> {
+  async #save(hash: string, changes: readonly ProfileChange[]): Promise<ProfileDraft> {
     const { file } = this.#request;
     const former = await bytesIn(file);
-    const draft = await drafted(this.#request, former, changes);
-    if (draft.hash !== hash) throw changedMeanwhile(file);
-    const wrong = wrongIn(draft.faults);
-    if (wrong !== null) throw wrong;
+    const draft = await draftProfile(this.#request, former, changes);
+    if (draft.hash !== hash) throw conflictError(file);
+    const error = saveErrorFor(draft.faults);
+    if (error !== null) throw error;
     await written(file, async () => {
-      await keepFormer(draft.store, former);
+      await backUp(draft.store, former);
       await replace(file, hash, draft.bytes);
     });
     this.#last = { former, hash: hashOf(draft.bytes) };
@@ -103,14 +103,14 @@ export class ProfileFile {
    * Applies changes of the other server's profile to its copy on this machine, because `lockstep init` writes both
    * profiles to both machines. Skips keys that had another value in the copy, and returns them.
    */
-  async copy(changes: readonly Replaced[]): Promise<readonly string[]> {
+  async copy(changes: readonly ReplacedValue[]): Promise<readonly string[]> {
     const { file, server } = this.#request;
     const other = otherServer(server);
-    const beside = join(dirname(dirname(file)), other, basename(file));
-    if (basename(dirname(file)) !== server || (await stat(beside).catch(() => null)) === null) return [];
+    const otherFile = join(dirname(dirname(file)), other, basename(file));
+    if (basename(dirname(file)) !== server || (await stat(otherFile).catch(() => null)) === null) return [];
     const copy = new ProfileFile({
       ...this.#request,
-      file: beside,
+      file: otherFile,
       server: other,
       sets: [],
       purpose: 'look',
@@ -118,7 +118,7 @@ export class ProfileFile {
     const { hash, bytes, former } = await copy.draft(changes);
     // If both servers run on one machine, this is the file itself.
     if (hashOf(bytes) === hash) return [];
-    const isBehind = (change: Replaced, n: number): boolean => former[n]?.value === change.former;
+    const isBehind = (change: ReplacedValue, n: number): boolean => former[n]?.value === change.former;
     if (changes.some(isBehind)) await copy.save(hash, changes.filter(isBehind));
     return changes.filter((change, n) => !isBehind(change, n)).map(({ key }) => key);
   }
@@ -126,11 +126,11 @@ export class ProfileFile {
 
 async function bytesIn(file: string): Promise<Uint8Array> {
   try {
-    const why = whyNotRead(await stat(file));
+    const why = whyUnreadable(await stat(file));
     if (why !== null) throw new Error(why);
     return await readFile(file);
   } catch (error) {
-    throw refused('LS_PROFILE_FILE', profileFaults.LS_PROFILE_FILE(file, errorText(error)));
+    throw refused('LS_PROFILE_FILE', profileErrors.LS_PROFILE_FILE(file, errorText(error)));
   }
 }
 
@@ -138,8 +138,8 @@ async function written(file: string, write: () => Promise<void>): Promise<void> 
   try {
     await write();
   } catch (error) {
-    if (error instanceof Unsaved) throw error;
-    throw refused('LS_PROFILE_WRITE', profileFaults.LS_PROFILE_WRITE(file, errorText(error)));
+    if (error instanceof SaveError) throw error;
+    throw refused('LS_PROFILE_WRITE', profileErrors.LS_PROFILE_WRITE(file, errorText(error)));
   }
 }
 
@@ -153,8 +153,8 @@ async function replace(path: string, hash: string, bytes: Uint8Array): Promise<v
   const directory = await open(dirname(file), 'r');
   try {
     lock(directory.fd, path);
-    if (hashOf(await readFile(file)) !== hash) throw changedMeanwhile(path);
-    await writeBeside(file, bytes);
+    if (hashOf(await readFile(file)) !== hash) throw conflictError(path);
+    await writeAtomically(file, bytes);
     await directory.sync();
   } finally {
     await directory.close();
@@ -165,24 +165,24 @@ function lock(directory: number, path: string): void {
   try {
     fileLocks().flockSync(directory, 'exnb');
   } catch (error) {
-    if (Reflect.get(Object(error), 'code') === 'EAGAIN') throw changedMeanwhile(path);
+    if (Reflect.get(Object(error), 'code') === 'EAGAIN') throw conflictError(path);
     throw error;
   }
 }
 
-async function writeBeside(file: string, bytes: Uint8Array): Promise<void> {
-  const beside = `${file}.tmp`;
+async function writeAtomically(file: string, bytes: Uint8Array): Promise<void> {
+  const temporary = `${file}.tmp`;
   const { uid, gid, mode } = await stat(file);
-  await rm(beside, { force: true });
-  const handle = await open(beside, 'wx', PRIVATE_FILE);
+  await rm(temporary, { force: true });
+  const handle = await open(temporary, 'wx', PRIVATE_FILE);
   try {
     await handle.writeFile(bytes);
     await handle.chown(uid, gid);
     await handle.chmod(mode & 0o777);
     await handle.sync();
-    await rename(beside, file);
+    await rename(temporary, file);
   } catch (error) {
-    await rm(beside, { force: true });
+    await rm(temporary, { force: true });
     throw error;
   } finally {
     await handle.close();
@@ -190,16 +190,16 @@ async function writeBeside(file: string, bytes: Uint8Array): Promise<void> {
 }
 
 /** Does nothing without a store: a new directory would look like the store of a server that has run. */
-async function keepFormer(store: string, bytes: Uint8Array): Promise<void> {
+async function backUp(store: string, bytes: Uint8Array): Promise<void> {
   if ((await stat(store).catch(() => null)) === null) return;
   const directory = join(store, 'profiles');
   await mkdir(directory, { recursive: true, mode: PRIVATE_DIRECTORY });
   const name = `${new Date().toISOString().replaceAll(':', '-')}.yaml`;
   await writeFile(join(directory, name), bytes, { mode: PRIVATE_FILE });
   const names = (await readdir(directory)).sort();
-  for (const old of names.slice(0, -FORMER_MAX)) await rm(join(directory, old), { force: true });
+  for (const old of names.slice(0, -BACKUPS_MAX)) await rm(join(directory, old), { force: true });
 }
 
-const refused = (code: ProfileFault['code'], text: string): Unsaved => new Unsaved(code, text);
-const changedMeanwhile = (file: string): Unsaved =>
-  refused('LS_PROFILE_CHANGED', profileFaults.LS_PROFILE_CHANGED(file));
+const refused = (code: ProfileIssue['code'], text: string): SaveError => new SaveError(code, text);
+const conflictError = (file: string): SaveError =>
+  refused('LS_PROFILE_CHANGED', profileErrors.LS_PROFILE_CHANGED(file));

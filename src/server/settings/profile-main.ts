@@ -1,13 +1,13 @@
 /** The thread that reads and changes the server's profile. */
-import { answerCalls } from '../../io/side/index.ts';
+import { handleCalls } from '../../io/side/index.ts';
 import type { ProfileRequest } from '../../profile/index.ts';
 import { ProfileFile } from './profile-file.ts';
 import type { ProfileCall } from './profile-thread.ts';
 
 let file: ProfileFile | null = null;
-answerCalls((call, [request, ...words]) => {
+handleCalls((call, [request, ...args]) => {
   // The casts are safe, because the type `ProfileThread` has checked the call in the calling thread.
   file ??= new ProfileFile(request as ProfileRequest);
-  const act = file[call as ProfileCall].bind(file) as (...words: readonly unknown[]) => Promise<unknown>;
-  return act(...words);
+  const method = file[call as ProfileCall].bind(file) as (...args: readonly unknown[]) => Promise<unknown>;
+  return method(...args);
 });

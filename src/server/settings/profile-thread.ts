@@ -24,15 +24,15 @@ export class ProfileThread implements Pick<ProfileFile, ProfileCall> {
     );
   }
 
-  settings = this.#passedOn('settings');
-  draft = this.#passedOn('draft');
-  save = this.#passedOn('save');
-  takeBack = this.#passedOn('takeBack');
-  copy = this.#passedOn('copy');
+  settings = this.#delegate('settings');
+  draft = this.#delegate('draft');
+  save = this.#delegate('save');
+  takeBack = this.#delegate('takeBack');
+  copy = this.#delegate('copy');
 
-  #passedOn<N extends ProfileCall>(call: N): ProfileFile[N] {
+  #delegate<N extends ProfileCall>(call: N): ProfileFile[N] {
     // The cast is safe, because the thread has the same functions with the same types.
-    return ((...words: readonly unknown[]) =>
-      this.#calls.ask(call, [this.#request, ...words])) as ProfileFile[N];
+    return ((...args: readonly unknown[]) =>
+      this.#calls.request(call, [this.#request, ...args])) as ProfileFile[N];
   }
 }

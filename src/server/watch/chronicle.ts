@@ -1,14 +1,14 @@
 /**
  * Records changes of the pair as events, as seen by this server. A condition that comes and goes is recorded once.
  */
-import { pairVerdict, type PairVerdict, type Standing } from '../../core/verdict/index.ts';
+import { pairVerdict, type PairVerdict, type ReportedStatus } from '../../core/verdict/index.ts';
 import type { Cancel, Clock } from '../../base/index.ts';
 import {
-  eventTable,
-  isEnd,
+  eventTypes,
+  endsCondition,
   subjectOf,
   type EventType,
-  type Happening,
+  type EventPayload,
   type PairEvent,
 } from '../../core/events/index.ts';
 import { serves } from '../../core/pair/index.ts';
@@ -16,38 +16,38 @@ import { serves } from '../../core/pair/index.ts';
 /** A new verdict must last this long, so that a takeover or a short synchronisation does not count as a change. */
 const VERDICT_MS = 1_000;
 /** A need must be met for this long before it is reported as met: two checks and a margin. */
-const WELL_MS = 12_000;
+const RECOVERY_MS = 12_000;
 
-export type ChronicleParts = Readonly<{
+export type EventRecorderDeps = Readonly<{
   server: PairEvent['server'];
   clock: Clock;
   /** Receives events for the log, in the order in which they are reported. `at` may be a moment ago. */
-  told: (event: PairEvent) => void;
+  onRecorded: (event: PairEvent) => void;
   /** Receives the same events, and those that the other server reports in place of this one. */
-  noticed: (event: PairEvent) => void;
+  onEvent: (event: PairEvent) => void;
 }>;
 
 type Pending = Readonly<{ word: PairVerdict['word']; at: number; cancel: Cancel }>;
 
-export class Chronicle {
-  readonly #parts: ChronicleParts;
-  #former: Standing | null = null;
+export class EventRecorder {
+  readonly #deps: EventRecorderDeps;
+  #previous: ReportedStatus | null = null;
   #word: PairVerdict['word'] = 'NO ANSWER';
   #pending: Pending | null = null;
   /** Needs that were reported as not met, each with the timer that ends it. */
-  readonly #lacks = new Map<string, { ending: Cancel | null }>();
-  readonly #present = new Map<string, PairEvent>();
+  readonly #unmetNeeds = new Map<string, { recoveryTimer: Cancel | null }>();
+  readonly #conditions = new Map<string, PairEvent>();
   #lastAt: number | null = null;
-  #isOver = false;
+  #isStopped = false;
 
-  constructor(parts: ChronicleParts) {
-    this.#parts = parts;
+  constructor(deps: EventRecorderDeps) {
+    this.#deps = deps;
   }
 
-  tell(happening: Happening, at = this.#parts.clock.wall()): PairEvent {
-    const event = this.#keep(happening, at);
-    this.#lastAt = this.#parts.clock.wall();
-    this.#parts.told(event);
+  emit(payload: EventPayload, at = this.#deps.clock.wall()): PairEvent {
+    const event = this.#apply(payload, at);
+    this.#lastAt = this.#deps.clock.wall();
+    this.#deps.onRecorded(event);
     return event;
   }
 
@@ -57,77 +57,77 @@ export class Chronicle {
   }
 
   /** Returns the current conditions: the last event of each lasting type, and of each need. */
-  get present(): readonly PairEvent[] {
-    return [...this.#present.values()];
+  get conditions(): readonly PairEvent[] {
+    return [...this.#conditions.values()];
   }
 
   /** Replaces the current conditions of this type with those that the previously active server has reported. */
   inherit(type: EventType, events: readonly PairEvent[]): void {
-    for (const [subject, event] of this.#present) if (event.type === type) this.#present.delete(subject);
-    for (const event of events) this.#present.set(subjectOf(event), event);
+    for (const [subject, event] of this.#conditions) if (event.type === type) this.#conditions.delete(subject);
+    for (const event of events) this.#conditions.set(subjectOf(event), event);
   }
 
-  #keep(happening: Happening, at: number): PairEvent {
-    const event = { at, server: this.#parts.server, ...happening };
-    if (isEnd(event)) this.#present.delete(subjectOf(event));
-    else if (eventTable[event.type].isLasting) this.#present.set(subjectOf(event), event);
-    this.#parts.noticed(event);
+  #apply(payload: EventPayload, at: number): PairEvent {
+    const event = { at, server: this.#deps.server, ...payload };
+    if (endsCondition(event)) this.#conditions.delete(subjectOf(event));
+    else if (eventTypes[event.type].isLasting) this.#conditions.set(subjectOf(event), event);
+    this.#deps.onEvent(event);
     return event;
   }
 
   /** Stops recording. */
   close(): void {
-    this.#isOver = true;
+    this.#isStopped = true;
     this.#pending?.cancel();
-    for (const { ending } of this.#lacks.values()) ending?.();
+    for (const { recoveryTimer } of this.#unmetNeeds.values()) recoveryTimer?.();
   }
 
-  see(now: Standing): void {
-    if (this.#isOver) return;
-    const former = this.#former;
-    this.#former = now;
-    if (former?.state !== now.state)
-      this.tell({
+  update(now: ReportedStatus): void {
+    if (this.#isStopped) return;
+    const previous = this.#previous;
+    this.#previous = now;
+    if (previous?.state !== now.state)
+      this.emit({
         type: 'state',
-        fields: { present: now.state, previous: former?.state ?? 'STOPPED', why: now.why },
+        fields: { present: now.state, previous: previous?.state ?? 'STOPPED', why: now.why },
       });
-    this.#seePeer(former?.peer.state ?? 'DEAD', now.peer);
-    if ((former?.lock.isHeld ?? false) !== now.lock.isHeld)
-      this.tell({ type: 'lock', fields: { held: now.lock.isHeld ? 'yes' : 'no', file: now.lock.path } });
-    this.#seeNeeds(now);
-    this.#seeVerdict(now);
+    this.#updatePeer(previous?.peer.state ?? 'DEAD', now.peer);
+    if ((previous?.lock.isHeld ?? false) !== now.lock.isHeld)
+      this.emit({ type: 'lock', fields: { held: now.lock.isHeld ? 'yes' : 'no', file: now.lock.path } });
+    this.#updateNeeds(now);
+    this.#updateVerdict(now);
   }
 
-  #seePeer(previous: Standing['peer']['state'], peer: Standing['peer']): void {
+  #updatePeer(previous: ReportedStatus['peer']['state'], peer: ReportedStatus['peer']): void {
     const { state: present, heardAt, isStopped = false } = peer;
     if (present === previous) return;
-    if (present !== 'DEAD') return void this.tell({ type: 'peer', fields: { present, previous } });
+    if (present !== 'DEAD') return void this.emit({ type: 'peer', fields: { present, previous } });
     // A failed server stopped responding before this one noticed.
     const at = heardAt ?? undefined;
     // A standby drops the connection in the same step in which it learns that the active server has stopped.
     if (isStopped && previous !== 'STOPPED')
-      this.tell({ type: 'peer', fields: { present: 'STOPPED', previous } }, at);
-    this.tell({ type: 'peer', fields: { present, previous: isStopped ? 'STOPPED' : previous } }, at);
+      this.emit({ type: 'peer', fields: { present: 'STOPPED', previous } }, at);
+    this.emit({ type: 'peer', fields: { present, previous: isStopped ? 'STOPPED' : previous } }, at);
   }
 
-  #seeNeeds({ looks = [], lock: { kind: lock = 'share' } }: Standing): void {
+  #updateNeeds({ looks = [], lock: { kind: lock = 'share' } }: ReportedStatus): void {
     for (const { need, isMet, why, remedy } of looks) {
-      const told = this.#lacks.get(need);
+      const reported = this.#unmetNeeds.get(need);
       if (isMet === false) {
-        told?.ending?.();
-        this.#lacks.set(need, { ending: null });
-        if (told === undefined)
-          this.tell({ type: 'need', fields: { need, met: 'no', why, todo: remedy, lock } });
-      } else if (told !== undefined)
-        told.ending ??= this.#parts.clock.after(WELL_MS, () => {
-          this.#lacks.delete(need);
-          this.tell({ type: 'need', fields: { need, met: 'yes', why: '', todo: '', lock } });
+        reported?.recoveryTimer?.();
+        this.#unmetNeeds.set(need, { recoveryTimer: null });
+        if (reported === undefined)
+          this.emit({ type: 'need', fields: { need, met: 'no', why, todo: remedy, lock } });
+      } else if (reported !== undefined)
+        reported.recoveryTimer ??= this.#deps.clock.after(RECOVERY_MS, () => {
+          this.#unmetNeeds.delete(need);
+          this.emit({ type: 'need', fields: { need, met: 'yes', why: '', todo: '', lock } });
         });
     }
   }
 
-  #seeVerdict(now: Standing): void {
-    const { clock } = this.#parts;
+  #updateVerdict(now: ReportedStatus): void {
+    const { clock } = this.#deps;
     // A stopped server has left the pair and no longer sees which server is active.
     if (now.state === 'STOPPED') return this.#pending?.cancel();
     const verdict = verdictOf(now);
@@ -136,32 +136,32 @@ export class Chronicle {
     this.#pending?.cancel();
     this.#pending = null;
     if (word === this.#word) return this.#refresh(verdict);
-    const isWell = this.#word === 'AT RISK' && word === 'PROTECTED';
-    const cancel = clock.after(isWell ? WELL_MS : VERDICT_MS, () => this.#settled());
+    const isRecovery = this.#word === 'AT RISK' && word === 'PROTECTED';
+    const cancel = clock.after(isRecovery ? RECOVERY_MS : VERDICT_MS, () => this.#recordVerdict());
     this.#pending = { word, at: clock.wall(), cancel };
   }
 
   /** Updates the reason if the verdict stays the same, so that later readers get the current one. */
   #refresh({ means, why, todo }: PairVerdict): void {
-    for (const [subject, event] of this.#present)
+    for (const [subject, event] of this.#conditions)
       if (event.type === 'verdict' && event.fields.why !== why)
-        this.#present.set(subject, { ...event, fields: { ...event.fields, means, why, todo } });
+        this.#conditions.set(subject, { ...event, fields: { ...event.fields, means, why, todo } });
   }
 
   /** Records the new verdict. If both servers know it, only the active one reports it. */
-  #settled(): void {
-    const [pending, now] = [this.#pending, this.#former];
+  #recordVerdict(): void {
+    const [pending, now] = [this.#pending, this.#previous];
     this.#pending = null;
     if (pending === null || now === null) return;
     const former = this.#word;
     const { word, means, why, todo } = verdictOf(now);
     this.#word = word;
     const isPeers = !serves(now.state) && now.peer.state !== 'DEAD' && serves(now.peer.state);
-    const happening = { type: 'verdict', fields: { word, former, means, why, todo } } as const;
-    if (isPeers) this.#keep(happening, pending.at);
-    else this.tell(happening, pending.at);
+    const payload = { type: 'verdict', fields: { word, former, means, why, todo } } as const;
+    if (isPeers) this.#apply(payload, pending.at);
+    else this.emit(payload, pending.at);
   }
 }
 
-const verdictOf = (now: Standing): PairVerdict =>
+const verdictOf = (now: ReportedStatus): PairVerdict =>
   pairVerdict({ primary: null, secondary: null, [now.server]: now });

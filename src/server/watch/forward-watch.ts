@@ -4,17 +4,17 @@
  */
 import { minuteText, type Cancel, type Clock } from '../../base/index.ts';
 import { totalOf, type Drops } from '../../core/broker/index.ts';
-import { eventFrom, FORWARD_HOURS_MAX, type EventFields, type PairEvent } from '../../core/events/index.ts';
+import { parseEvent, FORWARD_HOURS_MAX, type EventFields, type PairEvent } from '../../core/events/index.ts';
 import type { Triggers } from '../../core/triggers/options.ts';
 import { collectsNothing, dropReasonsText, notCollectedText } from '../../core/verdict/index.ts';
-import type { ForwardDesk, ForwardSight } from '../../runtime/forwards/index.ts';
-import type { SharedNotes } from '../../runtime/notes/index.ts';
-import type { Chronicle } from './chronicle.ts';
-import type { DropWatch } from './drop-watch.ts';
+import type { ForwardAdmin, ForwardStatus } from '../../runtime/forwards/index.ts';
+import type { ReplicatedMetadata } from '../../runtime/notes/index.ts';
+import type { EventRecorder } from './chronicle.ts';
+import type { DropMonitor } from './drop-watch.ts';
 
-const LOOK_MS = 10_000;
+const POLL_MS = 10_000;
 /** Shorter interruptions are not reported. */
-const AWAY_MS = 60_000;
+const OUTAGE_MS_MIN = 60_000;
 const HOUR_MS = 3_600_000;
 /** A forward is too slow if its queue is longer than this and has only grown for an hour. */
 const WAITING_USUAL = 10_000;
@@ -22,110 +22,110 @@ const WAITING_USUAL = 10_000;
 const LEFT_OVER_MS = 24 * HOUR_MS;
 /** Each of these is reported once. */
 const HOURS = [24, 8, 2];
-const NOTE = 'forwards';
-const KEPT_MS = 30 * 86_400_000;
+const METADATA_KEY = 'forwards';
+const RETENTION_MS = 30 * 86_400_000;
 
 type Fields = EventFields<'forward'>;
 
 /** `rank`: number of levels that were passed at the last report. */
-type Told = Readonly<{ event: PairEvent & { type: 'forward' }; rank: number }>;
+type Reported = Readonly<{ event: PairEvent & { type: 'forward' }; rank: number }>;
 
 /** What this server has seen of a forward since it became active. */
-type Seen = {
+type Observation = {
   /** Time since which it has not been running; null if it is. */
-  awayAt: number | null;
+  downSince: number | null;
   /** Time since which it has been connected while the standby could not connect; otherwise null. */
   blockedAt: number | null;
   /** When the queue was last this short, and its length then. */
   shortest: Readonly<{ at: number; waiting: number }>;
 };
 
-export type ForwardWatchParts = Readonly<{
+export type ForwardMonitorDeps = Readonly<{
   triggers: Triggers;
-  forwards: Pick<ForwardDesk, 'list'>;
-  dropWatch: Pick<DropWatch, 'takeOf'>;
-  notes: Pick<SharedNotes, 'read' | 'write'>;
-  chronicle: Pick<Chronicle, 'tell' | 'inherit'>;
+  forwards: Pick<ForwardAdmin, 'list'>;
+  dropMonitor: Pick<DropMonitor, 'takeForwardDrops'>;
+  metadata: Pick<ReplicatedMetadata, 'read' | 'write'>;
+  recorder: Pick<EventRecorder, 'emit' | 'inherit'>;
   clock: Clock;
 }>;
 
-export class ForwardWatch {
-  readonly #parts: ForwardWatchParts;
+export class ForwardMonitor {
+  readonly #deps: ForwardMonitorDeps;
   readonly #levels: Readonly<Record<'hours' | 'waiting' | 'aside', readonly number[]>>;
-  readonly #told = new Map<string, Told>();
-  readonly #seen = new Map<string, Seen>();
+  readonly #reported = new Map<string, Reported>();
+  readonly #observation = new Map<string, Observation>();
   /** Null if this server is not active. */
-  #next: Cancel | null = null;
+  #timer: Cancel | null = null;
 
-  constructor(parts: ForwardWatchParts) {
-    const { triggers } = parts;
-    this.#parts = parts;
+  constructor(deps: ForwardMonitorDeps) {
+    const { triggers } = deps;
+    this.#deps = deps;
     this.#levels = {
-      hours: [...HOURS, ...askedFor(triggers, 'hours', 'below')],
-      waiting: askedFor(triggers, 'waiting', 'above'),
-      aside: askedFor(triggers, 'aside', 'above'),
+      hours: [...HOURS, ...triggerThresholds(triggers, 'hours', 'below')],
+      waiting: triggerThresholds(triggers, 'waiting', 'above'),
+      aside: triggerThresholds(triggers, 'aside', 'above'),
     };
   }
 
   /** Must be called after every step of the pair. */
-  see(isServing: boolean): void {
-    if (isServing === (this.#next !== null)) return;
-    this.#next?.();
-    this.#next = null;
-    this.#told.clear();
-    this.#seen.clear();
-    const { notes, chronicle } = this.#parts;
+  update(isServing: boolean): void {
+    if (isServing === (this.#timer !== null)) return;
+    this.#timer?.();
+    this.#timer = null;
+    this.#reported.clear();
+    this.#observation.clear();
+    const { metadata, recorder } = this.#deps;
     if (isServing) {
-      for (const told of toldIn(notes.read(NOTE))) this.#told.set(told.event.fields.forward, told);
-      this.#lookLater();
+      for (const reported of parseReported(metadata.read(METADATA_KEY))) this.#reported.set(reported.event.fields.forward, reported);
+      this.#schedulePoll();
     }
     // Only the active server knows the state of the forwards.
-    chronicle.inherit(
+    recorder.inherit(
       'forward',
-      Array.from(this.#told.values(), ({ event }) => event),
+      Array.from(this.#reported.values(), ({ event }) => event),
     );
   }
 
-  #lookLater(): void {
-    this.#next = this.#parts.clock.after(LOOK_MS, () => {
-      this.#look();
-      this.#lookLater();
+  #schedulePoll(): void {
+    this.#timer = this.#deps.clock.after(POLL_MS, () => {
+      this.#poll();
+      this.#schedulePoll();
     });
   }
 
-  #look(): void {
-    const { forwards, notes } = this.#parts;
-    const sights = forwards.list();
-    const news = sights.filter((sight) => this.#judge(sight)).length;
-    const ended = [...this.#told].filter(([name]) => !sights.some((sight) => sight.name === name));
+  #poll(): void {
+    const { forwards, metadata } = this.#deps;
+    const statuses = forwards.list();
+    const news = statuses.filter((status) => this.#evaluate(status)).length;
+    const ended = [...this.#reported].filter(([name]) => !statuses.some((status) => status.name === name));
     for (const [name, { event }] of ended) {
-      this.#tell({ ...event.fields, present: 'runs', waiting: 0, aside: 0, dropped: 0, why: '', todo: '' });
-      this.#told.delete(name);
+      this.#emit({ ...event.fields, present: 'runs', waiting: 0, aside: 0, dropped: 0, why: '', todo: '' });
+      this.#reported.delete(name);
     }
     if (news + ended.length > 0)
-      notes.write(NOTE, JSON.stringify([...this.#told.values()]), KEPT_MS, () => undefined);
+      metadata.write(METADATA_KEY, JSON.stringify([...this.#reported.values()]), RETENTION_MS, () => undefined);
   }
 
   /** Returns true if it has reported something. */
-  #judge(sight: ForwardSight): boolean {
-    const { name, waiting, aside, roomMs } = sight;
-    const now = this.#parts.clock.now();
-    const told = this.#told.get(name);
-    const former = told?.event.fields ?? null;
-    const seen = this.#seenOf(sight, now);
-    const isSlow = waiting > WAITING_USUAL && now - seen.shortest.at >= HOUR_MS;
-    const drops = this.#parts.dropWatch.takeOf(name);
+  #evaluate(status: ForwardStatus): boolean {
+    const { name, waiting, aside, roomMs } = status;
+    const now = this.#deps.clock.now();
+    const reported = this.#reported.get(name);
+    const previous = reported?.event.fields ?? null;
+    const observation = this.#observe(status, now);
+    const isSlow = waiting > WAITING_USUAL && now - observation.shortest.at >= HOUR_MS;
+    const drops = this.#deps.dropMonitor.takeForwardDrops(name);
     const dropped = totalOf(drops);
-    const present = withDrops(presentOf(sight, former, now - (seen.awayAt ?? now)), drops);
+    const present = withDrops(conditionOf(status, previous, now - (observation.downSince ?? now)), drops);
     // A server that has just taken over doesn't know yet how fast the queue grows.
     const hours =
       roomMs === null
-        ? (former?.hours ?? FORWARD_HOURS_MAX)
+        ? (previous?.hours ?? FORWARD_HOURS_MAX)
         : Math.min(Math.floor(roomMs / HOUR_MS), FORWARD_HOURS_MAX);
-    const isBlocked = now - (seen.blockedAt ?? now) >= AWAY_MS;
+    const isBlocked = now - (observation.blockedAt ?? now) >= OUTAGE_MS_MIN;
     const notices = [
-      ...(isBlocked ? [`the standby could not take it over: ${sight.blocked ?? ''}`] : []),
-      ...(sight.missing === undefined ? [] : [sight.missing]),
+      ...(isBlocked ? [`the standby could not take it over: ${status.blocked ?? ''}`] : []),
+      ...(status.missing === undefined ? [] : [status.missing]),
     ];
     const isFilling = isSlow || present !== 'runs';
     const size = { waiting, aside, hours: isFilling ? hours : FORWARD_HOURS_MAX };
@@ -133,41 +133,41 @@ export class ForwardWatch {
       (times) => Number(isSlow) + notices.length + this.#rankOf(size, times),
     ) as [number, number];
     const isNew =
-      present !== (former?.present ?? 'runs') || dropped > 0 || isDue(told, this.#parts.clock.wall());
-    if (!isNew && rank <= (told?.rank ?? 0) && left >= (told?.rank ?? 0)) return false;
-    const event = this.#tell({
+      present !== (previous?.present ?? 'runs') || dropped > 0 || isDue(reported, this.#deps.clock.wall());
+    if (!isNew && rank <= (reported?.rank ?? 0) && left >= (reported?.rank ?? 0)) return false;
+    const event = this.#emit({
       forward: name,
       present,
       ...size,
-      since: minuteText(sight.since > 0 ? sight.since : this.#parts.clock.wall()),
+      since: minuteText(status.since > 0 ? status.since : this.#deps.clock.wall()),
       dropped,
       why: [
         dropped > 0 ? dropReasonsText(drops) : '',
-        whyOf(sight, { isSlow, isPassed: rank > notices.length }),
+        whyOf(status, { isSlow, isPassed: rank > notices.length }),
         ...notices,
       ]
         .filter((why) => why !== '')
         .join('; '),
-      todo: sight.todo,
+      todo: status.todo,
     });
-    if (present === 'runs' && rank === 0) this.#told.delete(name);
-    else this.#told.set(name, { event, rank });
+    if (present === 'runs' && rank === 0) this.#reported.delete(name);
+    else this.#reported.set(name, { event, rank });
     return true;
   }
 
-  #seenOf({ name, state, waiting, blocked }: ForwardSight, now: number): Seen {
+  #observe({ name, state, waiting, blocked }: ForwardStatus, now: number): Observation {
     const shortest = { at: now, waiting };
-    const seen = this.#seen.get(name) ?? { awayAt: null, blockedAt: null, shortest };
-    this.#seen.set(name, seen);
-    if (state !== 'runs' || waiting <= seen.shortest.waiting) seen.shortest = shortest;
-    seen.awayAt = state === 'runs' ? null : (seen.awayAt ?? now);
-    seen.blockedAt = state === 'runs' && blocked !== undefined ? (seen.blockedAt ?? now) : null;
-    return seen;
+    const observation = this.#observation.get(name) ?? { downSince: null, blockedAt: null, shortest };
+    this.#observation.set(name, observation);
+    if (state !== 'runs' || waiting <= observation.shortest.waiting) observation.shortest = shortest;
+    observation.downSince = state === 'runs' ? null : (observation.downSince ?? now);
+    observation.blockedAt = state === 'runs' && blocked !== undefined ? (observation.blockedAt ?? now) : null;
+    return observation;
   }
 
-  #tell(fields: Fields): Told['event'] {
-    // `tell` returns the event with these fields.
-    return this.#parts.chronicle.tell({ type: 'forward', fields }) as Told['event'];
+  #emit(fields: Fields): Reported['event'] {
+    // `emit` returns the event with these fields.
+    return this.#deps.recorder.emit({ type: 'forward', fields }) as Reported['event'];
   }
 
   /** Returns how many levels are passed if everything is `times` as bad. */
@@ -182,12 +182,12 @@ export class ForwardWatch {
   }
 }
 
-/** `awayMs`: how long it has not been running. */
-function presentOf({ state }: ForwardSight, former: Fields | null, awayMs: number): string {
+/** `downMs`: how long it has not been running. */
+function conditionOf({ state }: ForwardStatus, previous: Fields | null, downMs: number): string {
   if (state === 'runs') return 'runs';
   // The reported state stays until the forward is running again.
-  if (former?.present === 'full') return 'full';
-  if (state === 'waits') return awayMs >= AWAY_MS ? 'waits' : (former?.present ?? 'runs');
+  if (previous?.present === 'full') return 'full';
+  if (state === 'waits') return downMs >= OUTAGE_MS_MIN ? 'waits' : (previous?.present ?? 'runs');
   return state === 'leftOver' ? 'left over' : state;
 }
 
@@ -199,16 +199,16 @@ function withDrops(present: string, drops: Drops): string {
 }
 
 /** True if a leftover forward must be reported again. */
-const isDue = (told: Told | undefined, now: number): boolean =>
-  told?.event.fields.present === 'left over' && now - told.event.at >= LEFT_OVER_MS;
+const isDue = (reported: Reported | undefined, now: number): boolean =>
+  reported?.event.fields.present === 'left over' && now - reported.event.at >= LEFT_OVER_MS;
 
 /** Empty if nothing needs attention. */
 function whyOf(
-  sight: ForwardSight,
+  status: ForwardStatus,
   { isSlow, isPassed }: Readonly<Record<'isSlow' | 'isPassed', boolean>>,
 ): string {
-  const { state, why, aside } = sight;
-  if (collectsNothing(sight)) return notCollectedText(why);
+  const { state, why, aside } = status;
+  if (collectsNothing(status)) return notCollectedText(why);
   if (state !== 'runs') return why;
   if (isSlow) return 'messages arrive faster than it can send them';
   if (!isPassed) return '';
@@ -218,7 +218,7 @@ function whyOf(
 }
 
 /** Returns the limits in the triggers. Each is a level, because a trigger needs an event when its limit is passed. */
-const askedFor = (triggers: Triggers, field: keyof Fields, side: 'above' | 'below'): number[] =>
+const triggerThresholds = (triggers: Triggers, field: keyof Fields, side: 'above' | 'below'): number[] =>
   Object.values(triggers).flatMap(({ on, when }) => {
     const condition: Readonly<Record<string, unknown>> | undefined =
       on === 'forward' ? when[field] : undefined;
@@ -227,11 +227,11 @@ const askedFor = (triggers: Triggers, field: keyof Fields, side: 'above' | 'belo
   });
 
 /** Empty if another release wrote the metadata in a different form. */
-function toldIn(text: string | null): readonly Told[] {
+function parseReported(text: string | null): readonly Reported[] {
   try {
-    const kept = JSON.parse(text ?? '[]') as readonly Told[]; // Written by `#poll`, perhaps of another release.
-    return kept.flatMap(({ event: written, rank }) => {
-      const event = eventFrom(written);
+    const stored = JSON.parse(text ?? '[]') as readonly Reported[]; // Written by `#poll`, perhaps of another release.
+    return stored.flatMap(({ event: written, rank }) => {
+      const event = parseEvent(written);
       return event?.type === 'forward' ? [{ event, rank }] : [];
     });
   } catch {

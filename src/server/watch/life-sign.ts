@@ -4,55 +4,55 @@
  * outages.
  */
 import type { Cancel, Clock } from '../../base/index.ts';
-import { eventsIn, type PairEvent } from '../../core/events/index.ts';
-import { keptEvents, lastSign, signOfLife } from '../../io/events/index.ts';
-import type { Chronicle } from './chronicle.ts';
+import { parseEvents, type PairEvent } from '../../core/events/index.ts';
+import { readEventFile, lastAliveAt, touchEventFile } from '../../io/events/index.ts';
+import type { EventRecorder } from './chronicle.ts';
 
 const EVERY_MS = 10_000;
 /** Enough for the last few events. */
-const END_BYTES = 16 * 1024;
+const TAIL_BYTES = 16 * 1024;
 
-export type LifeParts = Readonly<{
+export type CrashMarkerDeps = Readonly<{
   /** Directory of the event file. */
   directory: string;
   version: string;
   clock: Clock;
-  chronicle: Pick<Chronicle, 'tell'>;
+  recorder: Pick<EventRecorder, 'emit'>;
 }>;
 
 /**
  * Records the last stop, if it was unexpected, and this start. Fulfils with a function that ends the regular updates.
  */
-export async function beginLife({
+export async function startCrashMarker({
   directory,
   version,
   clock,
-  chronicle,
-}: LifeParts): Promise<() => Promise<void>> {
-  const endedAt = await suddenEnd(directory);
+  recorder,
+}: CrashMarkerDeps): Promise<() => Promise<void>> {
+  const endedAt = await crashTime(directory);
   if (endedAt !== null)
-    chronicle.tell({ type: 'server', fields: { what: 'ended', version, why: 'unexpectedly' } }, endedAt);
-  chronicle.tell({ type: 'server', fields: { what: 'started', version, why: '' } });
+    recorder.emit({ type: 'server', fields: { what: 'ended', version, why: 'unexpectedly' } }, endedAt);
+  recorder.emit({ type: 'server', fields: { what: 'started', version, why: '' } });
   let cancel: Cancel = () => undefined;
-  const show = (): void => {
-    signOfLife(directory);
-    cancel = clock.after(EVERY_MS, show);
+  const touch = (): void => {
+    touchEventFile(directory);
+    cancel = clock.after(EVERY_MS, touch);
   };
-  show();
+  touch();
   return () => Promise.resolve(cancel());
 }
 
 /** Returns null if the last stop was recorded, or if there was none. */
-async function suddenEnd(directory: string): Promise<number | null> {
+async function crashTime(directory: string): Promise<number | null> {
   try {
     const lastIn = async (bytesMax: number): Promise<PairEvent | undefined> =>
-      eventsIn((await keptEvents(directory, bytesMax)).toString('utf8')).findLast(
+      parseEvents((await readEventFile(directory, bytesMax)).toString('utf8')).findLast(
         ({ type }) => type === 'server',
       );
     // Reads the whole file if necessary, because there may be many events since the last start.
-    const last = (await lastIn(END_BYTES)) ?? (await lastIn(Infinity));
-    const isTold = last?.type !== 'server' || last.fields.what === 'stopping';
-    return isTold ? null : await lastSign(directory);
+    const last = (await lastIn(TAIL_BYTES)) ?? (await lastIn(Infinity));
+    const wasClean = last?.type !== 'server' || last.fields.what === 'stopping';
+    return wasClean ? null : await lastAliveAt(directory);
   } catch {
     // The time is unknown.
     return null;

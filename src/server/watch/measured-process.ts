@@ -1,8 +1,8 @@
 /** Reads the resource usage of this process, for `/metrics`. */
-import type { Measured } from '../../admin/index.ts';
+import type { MetricsSnapshot } from '../../admin/index.ts';
 import { openFiles } from '../../io/system/index.ts';
 
-export async function measuredProcess(): Promise<Measured['process']> {
+export async function readProcessMetrics(): Promise<MetricsSnapshot['process']> {
   const { user, system } = process.cpuUsage();
   return {
     cpuSeconds: (user + system) / 1e6,

@@ -3,14 +3,14 @@
  * have recovered. Both servers remember what was reported, so that a failover does not report it again.
  */
 import type { Cancel, Clock } from '../../base/index.ts';
-import { eventLine, eventsIn, isEnd, type EventFields, type PairEvent } from '../../core/events/index.ts';
+import { eventLine, parseEvents, endsCondition, type EventFields, type PairEvent } from '../../core/events/index.ts';
 import { FULL_FROM, type QueueReport } from '../../core/verdict/index.ts';
-import type { SharedNotes } from '../../runtime/notes/index.ts';
-import type { Chronicle } from './chronicle.ts';
+import type { ReplicatedMetadata } from '../../runtime/notes/index.ts';
+import type { EventRecorder } from './chronicle.ts';
 
-const LOOK_MS = 10_000;
-const NOTE = 'named queues';
-const KEPT_MS = 30 * 86_400_000;
+const POLL_MS = 10_000;
+const METADATA_KEY = 'named queues';
+const RETENTION_MS = 30 * 86_400_000;
 /** A level is reached when the queue is filled to `from`, and lasts until it is below `until`. */
 const LEVELS = [
   { present: 'full', from: FULL_FROM, until: 0.75 },
@@ -18,55 +18,55 @@ const LEVELS = [
 ] as const;
 
 type Fields = EventFields<'named-queue'>;
-type Told = PairEvent & Readonly<{ type: 'named-queue' }>;
+type Reported = PairEvent & Readonly<{ type: 'named-queue' }>;
 
-export type NamedQueueWatchParts = Readonly<{
+export type DeclaredQueueMonitorDeps = Readonly<{
   queues: () => readonly QueueReport[];
-  notes: Pick<SharedNotes, 'read' | 'write'>;
-  chronicle: Pick<Chronicle, 'tell' | 'inherit'>;
+  metadata: Pick<ReplicatedMetadata, 'read' | 'write'>;
+  recorder: Pick<EventRecorder, 'emit' | 'inherit'>;
   clock: Clock;
 }>;
 
-export class NamedQueueWatch {
-  readonly #parts: NamedQueueWatchParts;
-  #told: readonly Told[] = [];
+export class DeclaredQueueMonitor {
+  readonly #deps: DeclaredQueueMonitorDeps;
+  #reported: readonly Reported[] = [];
   /** Null if this server is not active. */
-  #next: Cancel | null = null;
+  #timer: Cancel | null = null;
 
-  constructor(parts: NamedQueueWatchParts) {
-    this.#parts = parts;
+  constructor(deps: DeclaredQueueMonitorDeps) {
+    this.#deps = deps;
   }
 
   /** Must be called after every step of the pair. */
-  see(isServing: boolean): void {
-    if (isServing === (this.#next !== null)) return;
-    const { notes, chronicle, clock } = this.#parts;
-    this.#next?.();
-    this.#next = isServing ? clock.after(LOOK_MS, () => this.#look()) : null;
-    this.#told = isServing ? eventsIn(notes.read(NOTE) ?? '').filter(isTold) : [];
-    chronicle.inherit('named-queue', this.#told);
+  update(isServing: boolean): void {
+    if (isServing === (this.#timer !== null)) return;
+    const { metadata, recorder, clock } = this.#deps;
+    this.#timer?.();
+    this.#timer = isServing ? clock.after(POLL_MS, () => this.#poll()) : null;
+    this.#reported = isServing ? parseEvents(metadata.read(METADATA_KEY) ?? '').filter(isQueueEvent) : [];
+    recorder.inherit('named-queue', this.#reported);
   }
 
-  #look(): void {
-    const { queues, notes, chronicle, clock } = this.#parts;
+  #poll(): void {
+    const { queues, metadata, recorder, clock } = this.#deps;
     const rows = new Map(queues().map((row) => [row.name, row]));
-    const formers = new Map(this.#told.map((event) => [event.fields.queue, event]));
-    const told = [...new Set([...rows.keys(), ...formers.keys()])].flatMap((queue) => {
-      const former = formers.get(queue);
-      const was = former?.fields ?? { present: 'well', deadLetters: 0 };
+    const previousEvents = new Map(this.#reported.map((event) => [event.fields.queue, event]));
+    const reported = [...new Set([...rows.keys(), ...previousEvents.keys()])].flatMap((queue) => {
+      const previous = previousEvents.get(queue);
+      const was = previous?.fields ?? { present: 'well', deadLetters: 0 };
       const fields = fieldsOf(queue, rows.get(queue), was.present);
       const isSame = fields.present === was.present && fields.deadLetters > 0 === was.deadLetters > 0;
-      return isSame ? (former ?? []) : chronicle.tell({ type: 'named-queue', fields });
+      return isSame ? (previous ?? []) : recorder.emit({ type: 'named-queue', fields });
     });
-    const before = this.#told.map(eventLine).join('');
-    this.#told = told.filter(isTold).filter((event) => !isEnd(event));
-    const text = this.#told.map(eventLine).join('');
-    if (text !== before) notes.write(NOTE, text, KEPT_MS, () => undefined);
-    this.#next = clock.after(LOOK_MS, () => this.#look());
+    const before = this.#reported.map(eventLine).join('');
+    this.#reported = reported.filter(isQueueEvent).filter((event) => !endsCondition(event));
+    const text = this.#reported.map(eventLine).join('');
+    if (text !== before) metadata.write(METADATA_KEY, text, RETENTION_MS, () => undefined);
+    this.#timer = clock.after(POLL_MS, () => this.#poll());
   }
 }
 
-const isTold = (event: PairEvent): event is Told => event.type === 'named-queue';
+const isQueueEvent = (event: PairEvent): event is Reported => event.type === 'named-queue';
 
 /** `row`: absent if the queue was removed. `was`: the level that was reported last. */
 function fieldsOf(queue: string, row: QueueReport | undefined, was: string): Fields {

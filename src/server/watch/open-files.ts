@@ -3,51 +3,51 @@
  * Checks their number regularly, not for each connection.
  */
 import type { Cancel, Clock, Log } from '../../base/index.ts';
-import type { Sight } from '../../core/pair/index.ts';
+import type { CheckResult } from '../../core/pair/index.ts';
 import type { AcceptLimits } from '../../io/net/index.ts';
 import { openFiles } from '../../io/system/index.ts';
-import { resourceFaults } from '../faults.ts';
+import { resourceErrors } from '../faults.ts';
 
 /** The number of files that the server itself has open changes slowly. */
-const LOOK_MS = 10_000;
+const POLL_MS = 10_000;
 /** Differences up to this number of clients are not reported. */
 const FEW = 200;
 
-export type OpenFilesWatch = Readonly<{
+export type OpenFilesMonitorDeps = Readonly<{
   limits: AcceptLimits;
   clock: Clock;
   log: Log;
-  noted: (sight: Sight) => void;
+  onResult: (result: CheckResult) => void;
 }>;
 
 /** Fulfils after the first check. The checks continue until they are cancelled. */
-export async function watchOpenFiles({ limits, clock, log, noted }: OpenFilesWatch): Promise<Cancel> {
+export async function monitorOpenFiles({ limits, clock, log, onResult }: OpenFilesMonitorDeps): Promise<Cancel> {
   let cancel: Cancel = () => undefined;
-  let isOver = false;
-  const look = async (): Promise<void> => {
+  let isStopped = false;
+  const poll = async (): Promise<void> => {
     const files = await openFiles();
-    if (files === null || isOver) return;
-    limits.sees(files);
+    if (files === null || isStopped) return;
+    limits.updateOpenFiles(files);
     const isMet = limits.connections < limits.filesForClients;
     const remedy = 'raise the limit for open files (ulimit -n), then restart the server';
-    noted({
+    onResult({
       isMet,
       value: `${files.open} of ${files.max} open`,
       why: isMet ? '' : `this server may have only ${files.max} open files and connections`,
       remedy: isMet ? '' : remedy,
     });
-    cancel = clock.after(LOOK_MS, () => void look());
+    cancel = clock.after(POLL_MS, () => void poll());
   };
-  await look();
+  await poll();
   const { filesForClients, connectionsMax } = limits;
   if (filesForClients + FEW < connectionsMax)
-    log.say({
+    log.write({
       level: 'warn',
       code: 'LS_OPEN_FILES_LIMIT',
-      text: resourceFaults.LS_OPEN_FILES_LIMIT(filesForClients, connectionsMax),
+      text: resourceErrors.LS_OPEN_FILES_LIMIT(filesForClients, connectionsMax),
     });
   return () => {
-    isOver = true;
+    isStopped = true;
     cancel();
   };
 }

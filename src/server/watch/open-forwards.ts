@@ -2,8 +2,8 @@
 import { openForwarding } from '../../io/forwarding/index.ts';
 import { isSetIn, type Profile } from '../../profile/index.ts';
 import { ForwardsPlugin } from '../../runtime/forwards/index.ts';
-import { ForwardWatch, type ForwardWatchParts } from './forward-watch.ts';
-import { askStandby, type StandbyForwardsParts } from './standby-forwards.ts';
+import { ForwardMonitor, type ForwardMonitorDeps } from './forward-watch.ts';
+import { pollStandbyForwards, type StandbyPollDeps } from './standby-forwards.ts';
 
 export function forwardsPluginOf(profile: Profile, pairId: () => string): ForwardsPlugin {
   const options = Object.entries(profile.forwards).map(
@@ -15,15 +15,15 @@ export function forwardsPluginOf(profile: Profile, pairId: () => string): Forwar
 
 /** Must be called before the pair starts. */
 export function openForwards(
-  parts: ForwardWatchParts & StandbyForwardsParts,
-): Readonly<{ monitor: ForwardWatch; close: () => void }> {
-  const monitor = new ForwardWatch(parts);
-  const stopRequests = askStandby(parts);
+  deps: ForwardMonitorDeps & StandbyPollDeps,
+): Readonly<{ monitor: ForwardMonitor; close: () => void }> {
+  const monitor = new ForwardMonitor(deps);
+  const stopRequests = pollStandbyForwards(deps);
   return {
     monitor,
     close: () => {
       stopRequests();
-      monitor.see(false);
+      monitor.update(false);
     },
   };
 }

@@ -1,71 +1,71 @@
 /** Collects the status of this server and the pair, for verdicts, and reacts to each step of the pair. */
 import type { Clock, Log } from '../../base/index.ts';
-import { inOwnWords, serves, type ArbitrationRecord } from '../../core/pair/index.ts';
-import { dependsOn, verdict, type Standing } from '../../core/verdict/index.ts';
-import { lockSite, type Profile } from '../../profile/index.ts';
-import type { Server } from '../../runtime/server/index.ts';
-import type { PairSight } from '../../runtime/sys/index.ts';
-import { RiskLines } from './risk-lines.ts';
-import { UnheardPeer } from './unheard-peer.ts';
+import { withLockLabels, serves, type ArbitrationRecord } from '../../core/pair/index.ts';
+import { dependsOn, verdict, type ReportedStatus } from '../../core/verdict/index.ts';
+import { lockLocation, type Profile } from '../../profile/index.ts';
+import type { ServerCore } from '../../runtime/server/index.ts';
+import type { SysPairView } from '../../runtime/sys/index.ts';
+import { RiskLogger } from './risk-lines.ts';
+import { PartitionDetector } from './unheard-peer.ts';
 
-export type OwnStandingParts = Pick<Server, 'pair' | 'replication'> &
+export type StatusCollectorDeps = Pick<ServerCore, 'pair' | 'replication'> &
   Readonly<{
     profile: Profile;
     clock: Clock;
     log: Log;
     /** Called after each step of the pair. */
-    seen: (standing: Standing) => void;
+    onStatus: (status: ReportedStatus) => void;
   }>;
 
 /** A single heartbeat is often a little late. */
 const MISSED_MIN = 2;
 
-export class OwnStanding {
-  readonly #parts: OwnStandingParts;
-  readonly #watchers = new Set<() => void>();
-  readonly #riskLines: RiskLines;
-  readonly #unheard = new UnheardPeer();
+export class StatusCollector {
+  readonly #deps: StatusCollectorDeps;
+  readonly #waiters = new Set<() => void>();
+  readonly #riskLogger: RiskLogger;
+  readonly #partitionDetector = new PartitionDetector();
   #peer: { state: string; since: number };
   #activeSince: number | null = null;
 
-  constructor(parts: OwnStandingParts) {
-    this.#parts = parts;
-    this.#riskLines = new RiskLines(parts);
-    this.#peer = { state: 'DEAD', since: parts.clock.wall() };
+  constructor(deps: StatusCollectorDeps) {
+    this.#deps = deps;
+    this.#riskLogger = new RiskLogger(deps);
+    this.#peer = { state: 'DEAD', since: deps.clock.wall() };
   }
 
   /** Must be called after each step of the pair. */
-  stepped(): void {
-    const { pair, clock, seen } = this.#parts;
+  onTransition(): void {
+    const { pair, clock, onStatus } = this.#deps;
     if (pair.peerState !== this.#peer.state) this.#peer = { state: pair.peerState, since: clock.wall() };
     this.#activeSince = serves(pair.state) ? (this.#activeSince ?? pair.since) : null;
-    const standing = this.now();
-    this.#riskLines.see(verdict(standing, null));
-    seen(standing);
-    for (const watcher of this.#watchers) watcher();
+    const status = this.current();
+    this.#riskLogger.update(verdict(status, null));
+    onStatus(status);
+    for (const waiter of this.#waiters) waiter();
   }
 
   /** Waits until a step of the pair makes the condition true, but at most `ms`. Returns whether it is true then. */
-  until(isSo: () => boolean, ms: number): Promise<boolean> {
+  waitUntil(condition: () => boolean, ms: number): Promise<boolean> {
     return new Promise((resolve) => {
       const end = (): void => {
-        this.#watchers.delete(look);
+        this.#waiters.delete(check);
         cancel();
-        resolve(isSo());
+        resolve(condition());
       };
-      const look = (): void => {
-        if (isSo()) end();
+      const check = (): void => {
+        if (condition()) end();
       };
-      const cancel = this.#parts.clock.after(ms, end);
-      this.#watchers.add(look);
-      look();
+      const cancel = this.#deps.clock.after(ms, end);
+      this.#waiters.add(check);
+      check();
     });
   }
 
-  now(): Standing {
-    const { profile, pair, replication, clock } = this.#parts;
+  current(): ReportedStatus {
+    const { profile, pair, replication, clock } = this.#deps;
     const { server } = profile;
-    const site = lockSite(profile.lock);
+    const site = lockLocation(profile.lock);
     const store = replication.replica.view();
     const share = pair.arbitration.shareView;
     const record = newest(share.kind === 'record' ? share.record : null, store.recordSeen);
@@ -77,10 +77,10 @@ export class OwnStanding {
     const peer = {
       state: pair.peerState,
       since: this.#peer.since,
-      stamp: pair.memory.lastReport?.stamp ?? null,
+      stamp: pair.context.lastReport?.stamp ?? null,
       heardAt,
       ...(missedHeartbeats < MISSED_MIN ? {} : { missedHeartbeats }),
-      ...(pair.memory.lastReport?.present === 'STOPPED' ? { isStopped: true } : {}),
+      ...(pair.context.lastReport?.present === 'STOPPED' ? { isStopped: true } : {}),
     };
     const isNamed = record?.inSync[server] === store.storeId || pair.arbitration.isLetIn;
     const { mark } = pair.arbitration;
@@ -89,17 +89,17 @@ export class OwnStanding {
       state,
       since: pair.since,
       ...(serves(state) ? { activeSince: this.#activeSince ?? pair.since } : {}),
-      why: inOwnWords(site, pair.memory.why),
+      why: withLockLabels(site, pair.context.why),
       peer,
       lock: {
-        isHeld: pair.memory.hold !== null,
+        isHeld: pair.context.hold !== null,
         ...site,
-        reliefFile: pair.arbitration.reliefFileOf(pair.memory.hold),
+        reliefFile: pair.arbitration.reliefFileOf(pair.context.hold),
         isKeeperAlive: share.kind !== 'unreachable',
-        isPeers: this.#unheard.isServing({ server, state, isNamed, peer }, mark, clock.now()),
+        isPeers: this.#partitionDetector.isPeerActive({ server, state, isNamed, peer }, mark, clock.now()),
       },
       isHoldingBack: pair.isHoldingBack,
-      epoch: pair.memory.claim?.epoch ?? record?.epoch ?? 0,
+      epoch: pair.context.claim?.epoch ?? record?.epoch ?? 0,
       inSync: record === null ? [] : NAMES.filter((name) => record.inSync[name] !== undefined),
       isNamed,
       stamp: store.stamp,
@@ -125,23 +125,23 @@ export class OwnStanding {
             ? null
             : pair.arbitration.gatewayView.last === 'answered',
       },
-      looks: pair.looks.all(),
+      looks: pair.health.all(),
       peerLacks: pair.peerLacks,
     };
   }
 
   /** Returns what clients can read about the pair below `$SYS/`. */
-  pairSight(): PairSight {
-    const standing = this.now();
-    const { server, state, epoch, peer, inSync, lag, lock, looks = [] } = standing;
-    const found = verdict(standing, null);
+  sysPairView(): SysPairView {
+    const status = this.current();
+    const { server, state, epoch, peer, inSync, lag, lock, looks = [] } = status;
+    const found = verdict(status, null);
     return {
       server,
       state,
       epoch,
       peerState: peer.state,
       inSync,
-      isAlone: dependsOn(standing, found),
+      isAlone: dependsOn(status, found),
       isAtRisk: found.word === 'atRisk',
       needs: Object.fromEntries(
         looks.flatMap(({ need, isMet }) => (isMet === null ? [] : [[need, isMet] as const])),

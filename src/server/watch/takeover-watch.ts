@@ -4,14 +4,14 @@
  */
 import type { ServerStatus } from '../../admin/index.ts';
 import {
-  kindOf,
-  lastCause,
+  takeoverKind,
+  lastTakeoverCause,
   switchoverReason,
-  type Cause,
-  type Happening,
+  type TakeoverCause,
+  type EventPayload,
   type PairEvent,
 } from '../../core/events/index.ts';
-import { inOwnWords, serves, type LockSite, type ServerName } from '../../core/pair/index.ts';
+import { withLockLabels, serves, type LockLocation, type ServerName } from '../../core/pair/index.ts';
 import type { PairDriver } from '../../runtime/pair/index.ts';
 
 type LastTakeover = NonNullable<ServerStatus['lastTakeover']>;
@@ -20,23 +20,23 @@ type Pair = Pick<
   'state' | 'takesClients' | 'peerState' | 'peerTakesClients' | 'peerHeardAt' | 'peerClients'
 > &
   Readonly<{
-    memory: Pick<PairDriver['memory'], 'lastReport' | 'claim' | 'confirmed'>;
+    context: Pick<PairDriver['context'], 'lastReport' | 'claim' | 'confirmed'>;
     arbitration: Pick<PairDriver['arbitration'], 'shareView' | 'isLetIn'>;
   }>;
-type Reason = Readonly<{ cause: Cause; why: string }>;
+type Reason = Readonly<{ cause: TakeoverCause; why: string }>;
 
-export type TakeoverParts = Readonly<{
+export type TakeoverTimerDeps = Readonly<{
   server: ServerName;
-  site?: LockSite;
+  site?: LockLocation;
   /** Reads the latest events of both servers. */
   events: () => Promise<readonly PairEvent[]>;
-  tell: (happening: Happening, at: number) => void;
+  emit: (event: EventPayload, at: number) => void;
 }>;
 
 const FAILURE: Reason = { cause: 'failure', why: '' };
 
-export class TakeoverWatch {
-  readonly #parts: TakeoverParts;
+export class TakeoverTimer {
+  readonly #deps: TakeoverTimerDeps;
   readonly #counts = { failover: 0, switchover: 0 };
   #wasPeerActive = false;
   /**
@@ -51,8 +51,8 @@ export class TakeoverWatch {
    */
   #reason: Reason | 'active' | 'unseen' | null = null;
 
-  constructor(parts: TakeoverParts) {
-    this.#parts = parts;
+  constructor(deps: TakeoverTimerDeps) {
+    this.#deps = deps;
   }
 
   /** Null if this server is not active, or if it did not take over from the other one. */
@@ -66,32 +66,32 @@ export class TakeoverWatch {
   }
 
   /** Must be called after each step of the pair. */
-  see(pair: Pair, now: number): void {
+  update(pair: Pair, now: number): void {
     this.#measure(pair, now);
-    if (!pair.takesClients) return this.#seePeer(pair);
+    if (!pair.takesClients) return this.#updatePeer(pair);
     const reason = this.#reason;
     this.#reason = null;
     if (reason === null) return;
-    const { claim, confirmed } = pair.memory;
+    const { claim, confirmed } = pair.context;
     const forced = confirmed?.forced.find(({ epoch }) => epoch === claim?.epoch);
     if (forced !== undefined) this.#record({ cause: 'force-active', why: forced.why }, now);
     else if (reason === 'unseen') void this.#recordFromLog(pair, now);
     else this.#record(reason === 'active' ? FAILURE : reason, now);
   }
 
-  #seePeer({ state, peerState, memory: { lastReport }, arbitration }: Pair): void {
+  #updatePeer({ state, peerState, context: { lastReport }, arbitration }: Pair): void {
     const { shareView: share, isLetIn } = arbitration;
     const isStopped = lastReport?.present === 'STOPPED';
     const reason = this.#reason;
     if (peerState !== 'DEAD' && serves(peerState)) this.#reason = 'active';
     else if (reason === 'active') {
-      const why = inOwnWords(this.#parts.site, lastReport?.why ?? '');
+      const why = withLockLabels(this.#deps.site, lastReport?.why ?? '');
       const requested = switchoverReason(why);
       if (isStopped) this.#reason = { cause: 'stop', why };
       else if (peerState === 'DEAD') this.#reason = FAILURE;
       else this.#reason = requested === null ? { ...FAILURE, why } : { cause: 'switchover', why: requested };
     } else if (reason === null) {
-      if (!serves(state) && share.kind === 'record' && share.record.holder !== this.#parts.server)
+      if (!serves(state) && share.kind === 'record' && share.record.holder !== this.#deps.server)
         this.#reason = 'unseen';
     } else if (reason !== 'unseen' && reason.cause === 'switchover' && peerState === 'DEAD' && !isStopped)
       this.#reason = FAILURE;
@@ -101,15 +101,15 @@ export class TakeoverWatch {
   }
 
   async #recordFromLog(pair: Pair, at: number): Promise<void> {
-    const events = await this.#parts.events().catch(() => []);
+    const events = await this.#deps.events().catch(() => []);
     // The event file may be closed by now.
-    if (pair.state !== 'STOPPED') this.#record({ cause: lastCause(events, this.#parts.server), why: '' }, at);
+    if (pair.state !== 'STOPPED') this.#record({ cause: lastTakeoverCause(events, this.#deps.server), why: '' }, at);
   }
 
   #record({ cause, why }: Reason, at: number): void {
-    const kind = kindOf(cause);
+    const kind = takeoverKind(cause);
     this.#counts[kind] += 1;
-    this.#parts.tell({ type: 'takeover', fields: { kind, cause, why } }, at);
+    this.#deps.emit({ type: 'takeover', fields: { kind, cause, why } }, at);
   }
 
   #measure(pair: Pair, now: number): void {

@@ -6,10 +6,10 @@ import type { Cancel, Clock } from '../../base/index.ts';
 import type { ConnectionsStats } from '../../runtime/connections/index.ts';
 
 export const TREND_MS = 10_000;
-const KEPT_MS = 600_000;
+const RETENTION_MS = 600_000;
 
-type Counted = Pick<ConnectionsStats, 'messagesIn' | 'messagesOut' | 'queuedMessages' | 'clients'>;
-type Look = Readonly<{ now: number; counts: Counted }>;
+type TrendCounts = Pick<ConnectionsStats, 'messagesIn' | 'messagesOut' | 'queuedMessages' | 'clients'>;
+type Sample = Readonly<{ now: number; counts: TrendCounts }>;
 
 export type Trend = Readonly<{
   /** Wall-clock time at the end of the ten seconds. */
@@ -21,50 +21,50 @@ export type Trend = Readonly<{
   clients: number;
 }>;
 
-export type TrendsParts = Readonly<{
+export type TrendsDeps = Readonly<{
   /** Null while this server is not active. */
-  counts: () => Counted | null;
+  counts: () => TrendCounts | null;
   clock: Clock;
 }>;
 
 export class Trends {
-  readonly #parts: TrendsParts;
-  #kept: readonly Trend[] = [];
-  #next: Cancel;
+  readonly #deps: TrendsDeps;
+  #recent: readonly Trend[] = [];
+  #timer: Cancel;
 
-  constructor(parts: TrendsParts) {
-    this.#parts = parts;
-    this.#next = this.#after(null);
+  constructor(deps: TrendsDeps) {
+    this.#deps = deps;
+    this.#timer = this.#schedule(null);
   }
 
   /** Oldest first. */
-  get kept(): readonly Trend[] {
-    const since = this.#parts.clock.wall() - KEPT_MS;
-    return this.#kept.filter(({ at }) => at > since);
+  get recent(): readonly Trend[] {
+    const since = this.#deps.clock.wall() - RETENTION_MS;
+    return this.#recent.filter(({ at }) => at > since);
   }
 
   close(): void {
-    this.#next();
+    this.#timer();
   }
 
-  #after(former: Look | null): Cancel {
-    return this.#parts.clock.after(TREND_MS, () => this.#look(former));
+  #schedule(previous: Sample | null): Cancel {
+    return this.#deps.clock.after(TREND_MS, () => this.#sample(previous));
   }
 
-  #look(former: Look | null): void {
-    const { clock } = this.#parts;
-    const counts = this.#parts.counts();
-    const present = counts === null ? null : { now: clock.now(), counts };
+  #sample(previous: Sample | null): void {
+    const { clock } = this.#deps;
+    const counts = this.#deps.counts();
+    const current = counts === null ? null : { now: clock.now(), counts };
     // The message counters run from the start of the process, so a rate needs two samples.
-    if (present !== null && former !== null)
-      this.#kept = [...this.kept, trendBetween(former, present, clock.wall())];
-    this.#next = this.#after(present);
+    if (current !== null && previous !== null)
+      this.#recent = [...this.recent, trendBetween(previous, current, clock.wall())];
+    this.#timer = this.#schedule(current);
   }
 }
 
-function trendBetween(former: Look, { now, counts }: Look, at: number): Trend {
+function trendBetween(previous: Sample, { now, counts }: Sample, at: number): Trend {
   const perSecond = (key: 'messagesIn' | 'messagesOut'): number =>
-    Math.round(((counts[key] - former.counts[key]) * 10_000) / (now - former.now)) / 10;
+    Math.round(((counts[key] - previous.counts[key]) * 10_000) / (now - previous.now)) / 10;
   return {
     at,
     received: perSecond('messagesIn'),

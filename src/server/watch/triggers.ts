@@ -2,77 +2,77 @@
  * Opens the triggers of the profile on this server. If the other server has the first release, it stores which messages
  * are still to be sent, but sends none itself.
  */
-import type { Standing } from '../../core/verdict/index.ts';
+import type { ReportedStatus } from '../../core/verdict/index.ts';
 import type { Clock } from '../../base/index.ts';
 import { serves } from '../../core/pair/index.ts';
-import { MUTES_NOTE, mutesFrom, noteOf, type Mutes } from '../../core/triggers/index.ts';
-import { RealMessenger } from '../../io/messengers/index.ts';
+import { MUTES_KEY, parseMutes, triggerRecordKey, type Mutes } from '../../core/triggers/index.ts';
+import { SystemNotifier } from '../../io/messengers/index.ts';
 import { ownInstance } from '../../io/system/index.ts';
-import type { PeerQuestions } from '../../ports/index.ts';
+import type { PeerRpc } from '../../ports/index.ts';
 import type { Profile } from '../../profile/index.ts';
 import type { PairDriver } from '../../runtime/pair/index.ts';
 import type { Replication } from '../../runtime/replication/index.ts';
-import type { SharedNotes } from '../../runtime/notes/index.ts';
-import { TriggerDesk, type Role } from '../../runtime/triggers/index.ts';
-import type { Chronicle } from './chronicle.ts';
-import { publishing } from '../publishing.ts';
+import type { ReplicatedMetadata } from '../../runtime/notes/index.ts';
+import { AlertCoordinator, type AlertRole } from '../../runtime/triggers/index.ts';
+import type { EventRecorder } from './chronicle.ts';
+import { createInternalPublish } from '../publishing.ts';
 import { COMMIT_MS_MAX } from '../commits.ts';
 
 /** Time after which Lockstep forgets a trigger that is no longer in any profile. */
-const KEPT_MS = 7 * 86_400_000;
+const RETENTION_MS = 7 * 86_400_000;
 
 /** Subject of requests in which the standby asks the active server to publish a trigger's message. */
 const SUBJECT = 'told';
 
 type Message = Readonly<{ topic: string; payload: string }>;
 
-export type TriggersParts = Readonly<{
+export type TriggersDeps = Readonly<{
   profile: Profile;
   pair: PairDriver;
-  questions: PeerQuestions;
+  rpc: PeerRpc;
   replication: Replication;
-  notes: SharedNotes;
-  chronicle: Chronicle;
+  metadata: ReplicatedMetadata;
+  recorder: EventRecorder;
   clock: Clock;
 }>;
 
 /** Must be called before the pair starts. */
-export function openTriggers(parts: TriggersParts): TriggerDesk {
-  const { profile, pair, questions, replication, notes, chronicle, clock } = parts;
-  const publish = publishing(replication);
-  questions.answer(SUBJECT, (question) => {
-    const { topic, payload } = question as Message; // From `publishThere` of the other server.
+export function openTriggers(deps: TriggersDeps): AlertCoordinator {
+  const { profile, pair, rpc, replication, metadata, recorder, clock } = deps;
+  const publish = createInternalPublish(replication);
+  rpc.handle(SUBJECT, (request) => {
+    const { topic, payload } = request as Message; // From `publishThere` of the other server.
     if (!pair.takesClients) throw new Error('only the active server can publish it');
     return new Promise((settle) => publish(topic, Buffer.from(payload), () => settle(null)));
   });
-  const desk = new TriggerDesk({
+  const coordinator = new AlertCoordinator({
     pair: profile.pair.name,
     instance: ownInstance(),
     triggers: profile.triggers,
     mail: profile.mail,
     clock,
-    messenger: new RealMessenger(profile.mail),
-    ledger: {
-      read: (trigger) => notes.read(noteOf(trigger)),
-      write: (trigger, text, done) => notes.write(noteOf(trigger), text, KEPT_MS, done),
+    notifier: new SystemNotifier(profile.mail),
+    records: {
+      read: (trigger) => metadata.read(triggerRecordKey(trigger)),
+      write: (trigger, text, done) => metadata.write(triggerRecordKey(trigger), text, RETENTION_MS, done),
     },
     publish: (topic, payload, done) => publish(topic, Buffer.from(payload), done),
-    publishThere: async (topic, payload) => {
-      const answer = await questions.ask(SUBJECT, { topic, payload } satisfies Message, COMMIT_MS_MAX);
-      return answer.kind === 'answered' ? { kind: 'sent' } : { kind: 'failed', why: answer.why };
+    publishViaPeer: async (topic, payload) => {
+      const response = await rpc.request(SUBJECT, { topic, payload } satisfies Message, COMMIT_MS_MAX);
+      return response.kind === 'answered' ? { kind: 'sent' } : { kind: 'failed', why: response.why };
     },
-    present: () => chronicle.present,
-    tell: (happening) => chronicle.tell(happening),
-    mutes: () => mutesOf(notes, clock),
+    activeEvents: () => recorder.conditions,
+    emit: (event) => recorder.emit(event),
+    mutes: () => mutesOf(metadata, clock),
   });
-  if (Object.keys(profile.triggers).length > 0) notes.watch(MUTES_NOTE, () => desk.mutesChanged());
-  return desk;
+  if (Object.keys(profile.triggers).length > 0) metadata.watch(MUTES_KEY, () => coordinator.mutesChanged());
+  return coordinator;
 }
 
-export const mutesOf = (notes: SharedNotes, clock: Clock): Mutes =>
-  mutesFrom(notes.read(MUTES_NOTE), clock.wall());
+export const mutesOf = (metadata: ReplicatedMetadata, clock: Clock): Mutes =>
+  parseMutes(metadata.read(MUTES_KEY), clock.wall());
 
-export function roleOf({ takesClients, state, peerState }: PairDriver): Role {
+export function alertRoleOf({ takesClients, state, peerState }: PairDriver): AlertRole {
   if (takesClients) return 'serving';
   // A stopped server has left the pair and no longer knows which server is active, although its programs may take a
   // while to stop.
@@ -85,5 +85,5 @@ export function roleOf({ takesClients, state, peerState }: PairDriver): Role {
  * Returns the role of this server for reports. If it is cut off from the active server, it has nothing to report
  * about the pair.
  */
-export const tellingRole = (pair: PairDriver, { lock }: Standing): Role =>
-  lock.isPeers === true ? 'following' : roleOf(pair);
+export const reportingRole = (pair: PairDriver, { lock }: ReportedStatus): AlertRole =>
+  lock.isPeers === true ? 'following' : alertRoleOf(pair);

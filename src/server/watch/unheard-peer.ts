@@ -4,18 +4,18 @@
  * alone. Only texts and alerts use this, not the pair itself.
  */
 import { otherServer, serves, type Mark } from '../../core/pair/index.ts';
-import type { Standing } from '../../core/verdict/index.ts';
+import type { ReportedStatus } from '../../core/verdict/index.ts';
 
 /** A waiting server reads the mark at least every five seconds. */
-const SILENCE_MS_MAX = 15_000;
+const MARK_AGE_MS_MAX = 15_000;
 
-export class UnheardPeer {
+export class PartitionDetector {
   #last: string | null = null;
   #movedAt = -Infinity;
 
   /** `now`: milliseconds of a monotonic clock. */
-  isServing(
-    { server, state, isNamed, peer }: Pick<Standing, 'server' | 'state' | 'isNamed' | 'peer'>,
+  isPeerActive(
+    { server, state, isNamed, peer }: Pick<ReportedStatus, 'server' | 'state' | 'isNamed' | 'peer'>,
     mark: Mark | null,
     now: number,
   ): boolean {
@@ -24,6 +24,6 @@ export class UnheardPeer {
       if (this.#last !== null) this.#movedAt = now;
       this.#last = mark.at;
     }
-    return peer.state === 'DEAD' && !serves(state) && !isNamed && now - this.#movedAt < SILENCE_MS_MAX;
+    return peer.state === 'DEAD' && !serves(state) && !isNamed && now - this.#movedAt < MARK_AGE_MS_MAX;
   }
 }

@@ -3,25 +3,25 @@ import { createHash } from 'node:crypto';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { takesGzip } from '../../admin/index.ts';
+import { acceptsGzip } from '../../admin/index.ts';
 import { readFile } from '../../io/side/index.ts';
 import { ownInstance } from '../../io/system/index.ts';
 import { projectDirectory } from '../../profile/index.ts';
-import type { PairSight } from './pair-watch.ts';
+import type { PairOverview } from './pair-watch.ts';
 
 /** `inline`: the code that the page itself contains. `instance`: the name of a further pair. */
-export type FirstPage = (
-  sight: Pick<PairSight, 'name' | 'verdict' | 'from' | 'primary' | 'secondary'>,
+export type InitialPageRenderer = (
+  overview: Pick<PairOverview, 'name' | 'verdict' | 'from' | 'primary' | 'secondary'>,
   inline: Readonly<{ script: string; styles: string }>,
   instance?: string,
 ) => string;
 
-export type PageFiles = Readonly<{
-  first: (sight: Parameters<FirstPage>[0]) => string;
+export type StaticFiles = Readonly<{
+  initialHtml: (overview: Parameters<InitialPageRenderer>[0]) => string;
   /** The part of a content security policy that allows these scripts and styles, and no others. */
   policy: string;
   /** Returns false if there is no such file. */
-  answer: (path: string, request: IncomingMessage, response: ServerResponse) => boolean;
+  serve: (path: string, request: IncomingMessage, response: ServerResponse) => boolean;
 }>;
 
 const APP = '/app.js';
@@ -33,31 +33,31 @@ const hashOf = (text: string | Buffer, encoding: 'hex' | 'base64'): string =>
 const loaderOf = (address: string): string =>
   `const load=()=>import('${address}');setTimeout(load,200);new PerformanceObserver(load).observe({type:'paint',buffered:true})`;
 
-export async function pageFiles(directory = join(projectDirectory, 'dist/web')): Promise<PageFiles> {
+export async function loadStaticFiles(directory = join(projectDirectory, 'dist/web')): Promise<StaticFiles> {
   const plain = await readFile(join(directory, APP));
-  const packed = await readFile(join(directory, `${APP}.gz`));
+  const compressed = await readFile(join(directory, `${APP}.gz`));
   const script = loaderOf(`${APP}?${hashOf(plain, 'hex').slice(0, 12)}`);
   // A browser shows nothing until it has the styles, so they are part of the page.
   const styles = (await readFile(join(directory, 'app.css'))).toString();
   // Bundled from src/web/first.tsx.
   const { firstPage } = (await import(pathToFileURL(join(directory, 'first.js')).href)) as {
-    firstPage: FirstPage;
+    firstPage: InitialPageRenderer;
   };
   return {
-    first: (sight) => firstPage(sight, { script, styles }, ownInstance()),
+    initialHtml: (overview) => firstPage(overview, { script, styles }, ownInstance()),
     policy: `script-src 'self' 'sha256-${hashOf(script, 'base64')}'; style-src 'sha256-${hashOf(styles, 'base64')}'`,
-    answer: (path, request, response) => {
+    serve: (path, request, response) => {
       if (path !== APP) return false;
-      const isPacked = takesGzip(request);
+      const isCompressed = acceptsGzip(request);
       response.writeHead(200, {
         'content-type': 'text/javascript; charset=utf-8',
         // The page names each version, so a browser never needs to ask again.
         'cache-control': 'public, max-age=31536000, immutable',
         vary: 'accept-encoding',
         'x-content-type-options': 'nosniff',
-        ...(isPacked ? { 'content-encoding': 'gzip' } : {}),
+        ...(isCompressed ? { 'content-encoding': 'gzip' } : {}),
       });
-      response.end(isPacked ? packed : plain);
+      response.end(isCompressed ? compressed : plain);
       return true;
     },
   };

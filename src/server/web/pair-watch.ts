@@ -2,13 +2,13 @@
  * Feeds the status of both servers to the web console. It is collected once for all open pages, and only while a page
  * is open.
  */
-import { QUICK_MS_MAX, type ServerStatus, type Streamed } from '../../admin/index.ts';
+import { QUICK_MS_MAX, type ServerStatus, type StreamedResponse } from '../../admin/index.ts';
 import type { Cancel, Clock } from '../../base/index.ts';
 import type { EventFields, PairEvent } from '../../core/events/index.ts';
 import { otherServer, type ServerName } from '../../core/pair/index.ts';
-import { pairVerdict, type PairVerdict, type Standing } from '../../core/verdict/index.ts';
+import { pairVerdict, type PairVerdict, type ReportedStatus } from '../../core/verdict/index.ts';
 
-const LOOK_MS = 1_000;
+const POLL_MS = 1_000;
 /** Interval between requests to a standby, in seconds. Its heartbeats show a new state immediately. */
 const STANDBY_EACH = 5;
 /** A new verdict is shown only once it has lasted this long, which is longer than a takeover takes. */
@@ -19,9 +19,9 @@ const VIEWERS_MAX = 16;
  * A page that is this many lines behind misses the oldest ones. Its computer may be asleep, so it is disconnected
  * if another page needs its slot.
  */
-const WAITING_MAX = 16;
+const BACKLOG_MAX = 16;
 
-export type PairSight = Readonly<{
+export type PairOverview = Readonly<{
   /** Wall-clock time of the server that answers. */
   at: number;
   from: ServerName;
@@ -33,7 +33,7 @@ export type PairSight = Readonly<{
   otherPage: string | null;
 }>;
 
-export type PairWatchParts = Readonly<{
+export type PairStatusFeedDeps = Readonly<{
   server: ServerName;
   name: string;
   otherPage: string | null;
@@ -41,45 +41,45 @@ export type PairWatchParts = Readonly<{
   /** Resolves with null if the other server is not responding. */
   other: (timeoutMs: number) => Promise<ServerStatus | null>;
   /** The current conditions, each with its start time. */
-  present: () => readonly PairEvent[];
+  conditions: () => readonly PairEvent[];
   clock: Clock;
 }>;
 
-type Viewer = { readonly waiting: Uint8Array[]; wake: () => void; close: () => void };
+type Viewer = { readonly backlog: Uint8Array[]; wake: () => void; close: () => void };
 
-export class PairWatch {
-  readonly #parts: PairWatchParts;
+export class PairStatusFeed {
+  readonly #deps: PairStatusFeedDeps;
   readonly #viewers = new Set<Viewer>();
   #other: ServerStatus | null = null;
   /** The answer that `now` is waiting for. */
-  #asked: Promise<void> | null = null;
-  #shown: PairSight['verdict'] | null = null;
+  #pending: Promise<void> | null = null;
+  #shown: PairOverview['verdict'] | null = null;
   /** When the verdict started to differ from the one shown; null if they are the same. */
   #changed: number | null = null;
-  #next: Cancel | null = null;
+  #timer: Cancel | null = null;
   /** Seconds since the other server was asked, if it is the standby; null if it must be asked each second. */
   #steady: number | null = null;
 
-  constructor(parts: PairWatchParts) {
-    this.#parts = parts;
+  constructor(deps: PairStatusFeedDeps) {
+    this.#deps = deps;
   }
 
   /**
    * Returns the state, with the other server's answer if it comes within `ms`. Concurrent callers share one
    * request, because anyone can open the first page.
    */
-  async now(ms = QUICK_MS_MAX): Promise<PairSight> {
-    const { own, clock } = this.#parts;
+  async current(ms = QUICK_MS_MAX): Promise<PairOverview> {
+    const { own, clock } = this.#deps;
     // A machine that is off would never answer.
     if (own().peer.state !== 'DEAD')
-      await Promise.race([this.#ask(QUICK_MS_MAX), new Promise<void>((resolve) => clock.after(ms, resolve))]);
-    return this.#sight();
+      await Promise.race([this.#fetchOther(QUICK_MS_MAX), new Promise<void>((resolve) => clock.after(ms, resolve))]);
+    return this.#overview();
   }
 
   /** Returns the state as JSON lines: each second, and after each step of the pair. Null if too many pages are open. */
-  watch(): Streamed | null {
+  subscribe(): StreamedResponse | null {
     if (this.#viewers.size >= VIEWERS_MAX)
-      [...this.#viewers].find(({ waiting }) => waiting.length >= WAITING_MAX)?.close();
+      [...this.#viewers].find(({ backlog }) => backlog.length >= BACKLOG_MAX)?.close();
     if (this.#viewers.size >= VIEWERS_MAX) return null;
     let isOpen = true;
     const close = (): void => {
@@ -87,71 +87,71 @@ export class PairWatch {
       this.#viewers.delete(viewer);
       viewer.wake();
     };
-    const viewer: Viewer = { waiting: [], wake: () => undefined, close };
+    const viewer: Viewer = { backlog: [], wake: () => undefined, close };
     this.#viewers.add(viewer);
     async function* bytes(): AsyncGenerator<Uint8Array> {
       while (isOpen) {
-        const line = viewer.waiting.shift();
+        const line = viewer.backlog.shift();
         if (line !== undefined) yield line;
         else await new Promise<void>((resolve) => (viewer.wake = resolve));
       }
     }
     // The first line is sent immediately, with what is known about the other server.
-    if (this.#next === null) void this.#look();
-    else this.#tell();
+    if (this.#timer === null) void this.#poll();
+    else this.#broadcastOverview();
     return { bytes: bytes(), close };
   }
 
   /** Must be called after each step of the pair. */
-  stepped(own: Standing): void {
-    if (this.#viewers.size > 0) this.#tell();
+  onTransition(own: ReportedStatus): void {
+    if (this.#viewers.size > 0) this.#broadcastOverview();
     // A page that is opened after a failover then gets the previous verdict until the new one has settled.
-    else this.#settled(pairVerdict({ primary: null, secondary: null, [own.server]: own }));
+    else this.#debounce(pairVerdict({ primary: null, secondary: null, [own.server]: own }));
   }
 
-  noticed(event: PairEvent): void {
+  onEvent(event: PairEvent): void {
     if (this.#viewers.size > 0) this.#send({ event });
   }
 
   close(): void {
-    this.#next?.();
+    this.#timer?.();
     for (const { wake } of this.#viewers) wake();
     this.#viewers.clear();
   }
 
-  async #look(): Promise<void> {
-    this.#next = this.#parts.clock.after(LOOK_MS, () => {
-      this.#next = null;
-      if (this.#viewers.size > 0) void this.#look();
+  async #poll(): Promise<void> {
+    this.#timer = this.#deps.clock.after(POLL_MS, () => {
+      this.#timer = null;
+      if (this.#viewers.size > 0) void this.#poll();
     });
     if (this.#steady !== null) this.#steady = (this.#steady + 1) % STANDBY_EACH;
-    if ((this.#steady ?? 0) === 0) await this.#ask(LOOK_MS);
-    this.#tell();
+    if ((this.#steady ?? 0) === 0) await this.#fetchOther(POLL_MS);
+    this.#broadcastOverview();
   }
 
-  #ask(ms: number): Promise<void> {
-    this.#asked ??= this.#parts
+  #fetchOther(ms: number): Promise<void> {
+    this.#pending ??= this.#deps
       .other(ms)
       .then((found) => void (this.#other = found))
-      .finally(() => (this.#asked = null));
-    return this.#asked;
+      .finally(() => (this.#pending = null));
+    return this.#pending;
   }
 
-  #tell(): void {
-    this.#send({ pair: this.#sight() });
+  #broadcastOverview(): void {
+    this.#send({ pair: this.#overview() });
   }
 
   #send(line: unknown): void {
     const bytes = Buffer.from(`${JSON.stringify(line)}\n`);
     for (const viewer of this.#viewers) {
-      if (viewer.waiting.length >= WAITING_MAX) viewer.waiting.shift();
-      viewer.waiting.push(bytes);
+      if (viewer.backlog.length >= BACKLOG_MAX) viewer.backlog.shift();
+      viewer.backlog.push(bytes);
       viewer.wake();
     }
   }
 
-  #sight(): PairSight {
-    const { server, name, otherPage, own, clock } = this.#parts;
+  #overview(): PairOverview {
+    const { server, name, otherPage, own, clock } = this.#deps;
     const status = own();
     // Heartbeats show first that the other server has a new state, or is not responding. Otherwise, a server could
     // be PROTECTED beside one that seems to be stopped.
@@ -164,16 +164,16 @@ export class PairWatch {
       at: clock.wall(),
       from: server,
       name,
-      verdict: this.#settled(pairVerdict(both)),
+      verdict: this.#debounce(pairVerdict(both)),
       ...both,
       otherPage,
     };
   }
 
   /** Returns the verdict. A new one is returned only once it has settled. */
-  #settled(verdict: PairVerdict): PairSight['verdict'] {
-    const now = this.#parts.clock.wall();
-    let shown = this.#shown ?? this.#told() ?? { ...verdict, since: now };
+  #debounce(verdict: PairVerdict): PairOverview['verdict'] {
+    const now = this.#deps.clock.wall();
+    let shown = this.#shown ?? this.#recordedVerdict() ?? { ...verdict, since: now };
     // Good news needs no delay.
     if (shown.word === verdict.word || verdict.word === 'PROTECTED') {
       shown = { ...verdict, since: shown.word === verdict.word ? shown.since : now };
@@ -187,10 +187,10 @@ export class PairWatch {
   }
 
   /** Returns the verdict as this server has recorded it. */
-  #told(): PairSight['verdict'] | null {
-    const told = this.#parts.present().find(({ type }) => type === 'verdict');
-    if (told === undefined) return null;
-    const { word, means, why, todo } = told.fields as EventFields<'verdict'>;
-    return { word: word as PairVerdict['word'], means, why, todo, since: told.at }; // Written by the recorder.
+  #recordedVerdict(): PairOverview['verdict'] | null {
+    const event = this.#deps.conditions().find(({ type }) => type === 'verdict');
+    if (event === undefined) return null;
+    const { word, means, why, todo } = event.fields as EventFields<'verdict'>;
+    return { word: word as PairVerdict['word'], means, why, todo, since: event.at }; // Written by the recorder.
   }
 }

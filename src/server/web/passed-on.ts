@@ -2,13 +2,13 @@
  * Proxies the requests of the web console. The page talks to one server, which forwards requests for the other one.
  * `on` in the URL names the server. Requests that only the active server accepts are sent to it automatically.
  */
-import { AdminFault, adminFaults, type From, type Route, type Routes } from '../../admin/index.ts';
+import { AdminError, adminErrors, type RequestContext, type ApiRoute, type ApiRoutes } from '../../admin/index.ts';
 import { otherServer, serves } from '../../core/pair/index.ts';
-import { otherServerClient } from '../other-server.ts';
-import type { ServerParts } from '../parts.ts';
+import { peerAdminClient } from '../other-server.ts';
+import type { ServerContext } from '../parts.ts';
 
 /** These can interrupt service or replace data. The page shows the command for them instead. */
-const NOT_HERE = [
+const BLOCKED_ROUTES = [
   'POST /stop',
   'POST /force-active',
   'POST /backup',
@@ -21,42 +21,42 @@ const NOT_HERE = [
   'POST /web-link',
 ];
 
-export function passedOn(routes: Routes, server: ServerParts): Routes {
+export function proxyRoutes(routes: ApiRoutes, server: ServerContext): ApiRoutes {
   // Open pages ask every few seconds, so their requests share a connection.
-  const reader = otherServerClient(server.profile);
+  const reader = peerAdminClient(server.profile);
   return Object.fromEntries(
     Object.entries(routes)
-      .filter(([name]) => !NOT_HERE.includes(name))
-      .map(([name, route]) => [name, passing(name, route, server, reader)]),
+      .filter(([name]) => !BLOCKED_ROUTES.includes(name))
+      .map(([name, route]) => [name, proxyRoute(name, route, server, reader)]),
   );
 }
 
-type Client = ReturnType<typeof otherServerClient>;
+type Client = ReturnType<typeof peerAdminClient>;
 
-function passing(name: string, route: Route, server: ServerParts, reader: Client): Route {
+function proxyRoute(name: string, route: ApiRoute, server: ServerContext, reader: Client): ApiRoute {
   const [method = '', path = ''] = name.split(' ');
   // This stream never ends, and covers both servers anyway.
   if (path === '/watch') return route;
-  const there = async (body: unknown, { who, query }: From): Promise<unknown> => {
-    const asked = Object.fromEntries([...query].filter(([key]) => key !== 'on'));
-    const isText = typeof route.answers === 'string';
-    const client = method === 'GET' ? reader : otherServerClient(server.profile, who.name);
-    return client.pass({ method, path, query: asked, isText }, body);
+  const sendToOther = async (body: unknown, { principal, query }: RequestContext): Promise<unknown> => {
+    const params = Object.fromEntries([...query].filter(([key]) => key !== 'on'));
+    const isText = typeof route.responseSchema === 'string';
+    const client = method === 'GET' ? reader : peerAdminClient(server.profile, principal.name);
+    return client.proxy({ method, path, query: params, isText }, body);
   };
   return {
     ...route,
-    act: async (body, from) => {
-      const found = isForOther(from.query.get('on'), server) ? null : await route.act(body, from);
-      return found === null || isElsewhere(found) ? there(body, from) : found;
+    handle: async (body, context) => {
+      const found = isForOther(context.query.get('on'), server) ? null : await route.handle(body, context);
+      return found === null || isElsewhere(found) ? sendToOther(body, context) : found;
     },
   };
 }
 
-function isForOther(on: string | null, { profile, pair }: ServerParts): boolean {
+function isForOther(on: string | null, { profile, pair }: ServerContext): boolean {
   if (on === null) return false;
   if (on === 'active') return !serves(pair.state) && pair.peerState !== 'DEAD' && serves(pair.peerState);
   if (on === 'primary' || on === 'secondary') return on === otherServer(profile.server);
-  throw new AdminFault('LS_ADMIN_BODY', adminFaults.LS_ADMIN_BODY('on=primary, on=secondary or on=active'));
+  throw new AdminError('LS_ADMIN_BODY', adminErrors.LS_ADMIN_BODY('on=primary, on=secondary or on=active'));
 }
 
 const isElsewhere = (found: unknown): boolean =>

@@ -5,116 +5,116 @@
  */
 import { createHmac, randomBytes } from 'node:crypto';
 import * as z from 'zod';
-import { ROLES, type Who } from '../../admin/index.ts';
-import { isSameText } from '../../io/tls-port/index.ts';
-import type { SharedNotes } from '../../runtime/notes/index.ts';
-import type { OperatorDesk } from '../operators/operator-desk.ts';
+import { ROLES, type Principal } from '../../admin/index.ts';
+import { isSameSecret } from '../../io/tls-port/index.ts';
+import type { ReplicatedMetadata } from '../../runtime/notes/index.ts';
+import type { OperatorAccounts } from '../operators/operator-desk.ts';
 
-const NOTE = 'web key';
+const METADATA_KEY = 'web key';
 const PREFIX = 'lsp_';
-export const PASS_MS = 12 * 3_600_000;
+export const WEB_SESSION_MS = 12 * 3_600_000;
 /** Short, because a link is meant for the person who has just requested it. */
-export const LINK_MS = 10 * 60_000;
+export const LOGIN_LINK_MS = 10 * 60_000;
 const LINKS_MAX = 100;
 
-const content = z.object({
+const claimsSchema = z.object({
   name: z.string(),
   role: z.enum(ROLES),
   until: z.number(),
-  /** From `OperatorDesk.markOf`; null for a user who knows the pair's secret. */
+  /** From `OperatorAccounts.fingerprintOf`; null for a user who knows the pair's secret. */
   mark: z.string().nullable(),
 });
-type Content = z.infer<typeof content>;
-export type Pass = Readonly<{ pass: string; until: number } & Who>;
+type Claims = z.infer<typeof claimsSchema>;
+export type WebSession = Readonly<{ pass: string; until: number } & Principal>;
 
-export type PassesParts = Readonly<{
+export type WebSessionsDeps = Readonly<{
   /** The pair's secret. */
   secret: string;
-  notes: Pick<SharedNotes, 'read' | 'write'>;
-  operators: Pick<OperatorDesk, 'markOf'>;
+  metadata: Pick<ReplicatedMetadata, 'read' | 'write'>;
+  operators: Pick<OperatorAccounts, 'fingerprintOf'>;
   /** Returns the pair time (ms since 1970), which both servers share. */
   time: () => number;
 }>;
 
-export class Passes {
-  readonly #parts: PassesParts;
-  readonly #links = new Map<string, Readonly<{ who: Who; mark: string | null; until: number }>>();
+export class WebSessions {
+  readonly #deps: WebSessionsDeps;
+  readonly #links = new Map<string, Readonly<{ principal: Principal; mark: string | null; until: number }>>();
 
   /** The key was written, and is not committed yet. */
   #isPreparing = false;
 
-  constructor(parts: PassesParts) {
-    this.#parts = parts;
+  constructor(deps: WebSessionsDeps) {
+    this.#deps = deps;
   }
 
   /**
    * Creates the random part of the key, which only an active server can do. Without it, a session token would help to
    * guess a weak pair.secret.
    */
-  prepare(isActive: boolean): void {
-    const { notes } = this.#parts;
-    const isBegun = this.#isPreparing;
+  ensureSigningKey(isActive: boolean): void {
+    const { metadata } = this.#deps;
+    const wasPreparing = this.#isPreparing;
     // Without a commit, the next active server writes it.
     this.#isPreparing = isActive && !this.isReady;
-    if (isBegun || !this.#isPreparing) return;
-    notes.write(NOTE, randomBytes(32).toString('hex'), null, () => undefined);
+    if (wasPreparing || !this.#isPreparing) return;
+    metadata.write(METADATA_KEY, randomBytes(32).toString('hex'), null, () => undefined);
   }
 
   /** False while this server does not have the data of the pair, and so knows neither sessions nor operators. */
   get isReady(): boolean {
-    return this.#parts.notes.read(NOTE) !== null;
+    return this.#deps.metadata.read(METADATA_KEY) !== null;
   }
 
-  /** Returns a code that signs `who` in once. */
-  linkFor(who: Who): string {
-    const now = this.#parts.time();
+  /** Returns a code that signs `principal` in once. */
+  createLoginLink(principal: Principal): string {
+    const now = this.#deps.time();
     for (const [code, { until }] of this.#links)
       if (until < now || this.#links.size >= LINKS_MAX) this.#links.delete(code);
     const code = randomBytes(16).toString('base64url');
-    this.#links.set(code, { who, mark: this.#markOf(who), until: now + LINK_MS });
+    this.#links.set(code, { principal, mark: this.#fingerprintOf(principal), until: now + LOGIN_LINK_MS });
     return code;
   }
 
   /** Null if the code was used before, is too old, or comes from another server or a former operator. */
-  byLink(code: string): Who | null {
+  redeemLoginLink(code: string): Principal | null {
     const found = this.#links.get(code);
     this.#links.delete(code);
-    if (found === undefined || found.until < this.#parts.time()) return null;
-    return found.mark === this.#markOf(found.who) ? found.who : null;
+    if (found === undefined || found.until < this.#deps.time()) return null;
+    return found.mark === this.#fingerprintOf(found.principal) ? found.principal : null;
   }
 
   /** Null if the pair has no key yet, because no server has been active since the last upgrade. */
-  issue(who: Who): Pass | null {
-    const { name, role } = who;
-    const until = this.#parts.time() + PASS_MS;
-    const written: Content = { name, role, until, mark: this.#markOf(who) };
+  issue(principal: Principal): WebSession | null {
+    const { name, role } = principal;
+    const until = this.#deps.time() + WEB_SESSION_MS;
+    const written: Claims = { name, role, until, mark: this.#fingerprintOf(principal) };
     const text = Buffer.from(JSON.stringify(written)).toString('base64url');
-    const signature = this.#signed(text);
+    const signature = this.#sign(text);
     return signature === null ? null : { pass: `${PREFIX}${text}.${signature}`, until, name, role };
   }
 
   /** Null if the session is not valid. */
-  holderOf(pass: string): Who | null {
-    const [, text = '', given = ''] = /^lsp_([\w-]+)\.([\w-]+)$/.exec(pass) ?? [];
-    const signature = this.#signed(text);
-    if (text === '' || signature === null || !isSameText(given, signature)) return null;
+  verify(token: string): Principal | null {
+    const [, text = '', given = ''] = /^lsp_([\w-]+)\.([\w-]+)$/.exec(token) ?? [];
+    const signature = this.#sign(text);
+    if (text === '' || signature === null || !isSameSecret(given, signature)) return null;
     // It was written by `issue`, perhaps of another release.
-    const read = content.safeParse(JSON.parse(Buffer.from(text, 'base64url').toString('utf8')));
-    if (!read.success || read.data.until < this.#parts.time()) return null;
+    const read = claimsSchema.safeParse(JSON.parse(Buffer.from(text, 'base64url').toString('utf8')));
+    if (!read.success || read.data.until < this.#deps.time()) return null;
     const { name, mark } = read.data;
     if (mark === null) return { name, role: read.data.role };
-    const operator = this.#parts.operators.markOf(name);
+    const operator = this.#deps.operators.fingerprintOf(name);
     return operator?.mark === mark ? { name, role: operator.role } : null;
   }
 
-  #markOf({ name, hasSecret }: Who): string | null {
-    return hasSecret === true ? null : (this.#parts.operators.markOf(name)?.mark ?? '');
+  #fingerprintOf({ name, hasSecret }: Principal): string | null {
+    return hasSecret === true ? null : (this.#deps.operators.fingerprintOf(name)?.mark ?? '');
   }
 
-  #signed(text: string): string | null {
-    const random = this.#parts.notes.read(NOTE);
+  #sign(text: string): string | null {
+    const random = this.#deps.metadata.read(METADATA_KEY);
     if (random === null) return null;
-    const key = createHmac('sha256', this.#parts.secret).update(`lockstep web 1 ${random}`).digest();
+    const key = createHmac('sha256', this.#deps.secret).update(`lockstep web 1 ${random}`).digest();
     return createHmac('sha256', key).update(text).digest('base64url');
   }
 }

@@ -7,56 +7,56 @@ import type { SecureContextOptions } from 'node:tls';
 import { gzipSync } from 'node:zlib';
 import * as z from 'zod';
 import {
-  AdminFault,
-  adminFaults,
-  bodyOf,
+  AdminError,
+  adminErrors,
+  readJsonBody,
   BODY_BYTES_MAX,
   isToken,
-  openOrderPort,
-  reply,
-  takesGzip,
-  type OrderPort,
-  type Routes,
-  type Who,
+  openApiPort,
+  sendJson,
+  acceptsGzip,
+  type ApiPort,
+  type ApiRoutes,
+  type Principal,
 } from '../../admin/index.ts';
 import { errorText } from '../../base/index.ts';
 import { isSecure } from '../../io/tls-port/index.ts';
-import { isLoopback, type Profile } from '../../profile/index.ts';
-import { webFaults } from '../faults.ts';
-import type { ServerParts } from '../parts.ts';
+import { isLoopbackHost, type Profile } from '../../profile/index.ts';
+import { webErrors } from '../faults.ts';
+import type { ServerContext } from '../parts.ts';
 import { otherPageOf } from './addresses.ts';
-import { pageFiles, type PageFiles } from './page-files.ts';
-import { passedOn } from './passed-on.ts';
-import type { Pass } from './passes.ts';
+import { loadStaticFiles, type StaticFiles } from './page-files.ts';
+import { proxyRoutes } from './passed-on.ts';
+import type { WebSession } from './passes.ts';
 
 /** Interval at which the session of a page that is watching the pair is checked again. */
-const PASS_LOOK_MS = 5_000;
+const SESSION_CHECK_MS = 5_000;
 
 /** Null if the profile has no web console, or if its port can't be opened. A server runs without it. */
-export async function openWeb(
-  server: ServerParts,
-  routes: Routes,
+export async function openWebServer(
+  server: ServerContext,
+  routes: ApiRoutes,
   certificate: () => SecureContextOptions,
-): Promise<OrderPort | null> {
+): Promise<ApiPort | null> {
   const { profile, log } = server;
   const { host, port } = profile.web;
   if (port === 0) return null;
   try {
     if (ownPorts(profile).includes(port)) throw new Error('another port of this server has the same number');
-    const front = new Front(server, await pageFiles());
-    return await openOrderPort({
+    const front = new WebServer(server, await loadStaticFiles());
+    return await openApiPort({
       ...profile.web,
       tls: {},
       certificate,
-      routes: passedOn(routes, server),
-      whoAsks: (request) => front.whoAsks(request),
-      front: (path, request, response) => front.answer(path, request, response),
-      takesPasswords: false,
+      routes: proxyRoutes(routes, server),
+      authenticate: (request) => front.authenticate(request),
+      intercept: (path, request, response) => front.handle(path, request, response),
+      acceptsPasswords: false,
       log,
     });
   } catch (error) {
-    const text = webFaults.LS_WEB_PORT(`${host}:${port}`, errorText(error));
-    log.say({ level: 'warn', code: 'LS_WEB_PORT', text });
+    const text = webErrors.LS_WEB_PORT(`${host}:${port}`, errorText(error));
+    log.write({ level: 'warn', code: 'LS_WEB_PORT', text });
     return null;
   }
 }
@@ -74,33 +74,33 @@ const signIn = z.union([
   z.strictObject({ link: z.string() }),
 ]);
 
-type FrontParts = Pick<ServerParts, 'profile' | 'passes' | 'operators' | 'watch'>;
+type WebServerDeps = Pick<ServerContext, 'profile' | 'webSessions' | 'operators' | 'statusFeed'>;
 
-export class Front {
-  readonly #server: FrontParts;
-  readonly #files: PageFiles;
+export class WebServer {
+  readonly #server: WebServerDeps;
+  readonly #files: StaticFiles;
   readonly #otherPage: string | null;
 
-  constructor(server: FrontParts, files: PageFiles) {
+  constructor(server: WebServerDeps, files: StaticFiles) {
     this.#server = server;
     this.#files = files;
     this.#otherPage = otherPageOf(server.profile);
   }
 
   /** Only a session or an operator's token gives access to this port. Pages of other sites have neither. */
-  whoAsks({ headers }: IncomingMessage): Who | null {
-    const [, word = ''] = /^Bearer +(\S+)$/i.exec(headers.authorization ?? '') ?? [];
-    const { passes, operators } = this.#server;
-    const who = isToken(word) ? operators.byToken(word) : passes.holderOf(word);
+  authenticate({ headers }: IncomingMessage): Principal | null {
+    const [, credential = ''] = /^Bearer +(\S+)$/i.exec(headers.authorization ?? '') ?? [];
+    const { webSessions, operators } = this.#server;
+    const principal = isToken(credential) ? operators.byToken(credential) : webSessions.verify(credential);
     // The session may be valid, so the page must not sign the user out.
-    if (who === null && word !== '' && !passes.isReady)
-      throw new AdminFault('LS_ADMIN_EARLY', adminFaults.LS_ADMIN_EARLY());
-    return who;
+    if (principal === null && credential !== '' && !webSessions.isReady)
+      throw new AdminError('LS_ADMIN_EARLY', adminErrors.LS_ADMIN_EARLY());
+    return principal;
   }
 
-  answer(path: string, request: IncomingMessage, response: ServerResponse): boolean | Promise<boolean> {
+  handle(path: string, request: IncomingMessage, response: ServerResponse): boolean | Promise<boolean> {
     const { method, headers, socket } = request;
-    if (!isSecure(socket) && !isLoopback(socket.localAddress?.replace(/^::ffff:/, ''))) {
+    if (!isSecure(socket) && !isLoopbackHost(socket.localAddress?.replace(/^::ffff:/, ''))) {
       response.writeHead(308, { location: `https://${headers.host ?? ''}${request.url ?? '/'}` }).end();
       return true;
     }
@@ -115,31 +115,31 @@ export class Front {
     }
     if (method === 'POST' && path === '/sign-in') return this.#signIn(request, response);
     if (method !== 'GET') return false;
-    if (path === '/watch') this.#endWithPass(request, response);
-    if (this.#files.answer(path, request, response)) return true;
+    if (path === '/watch') this.#endWithSession(request, response);
+    if (this.#files.serve(path, request, response)) return true;
     return path === '/' ? this.#page(request, response) : false;
   }
 
   /** A page can watch for hours. Ends its stream soon after the operator is removed or gets a new password. */
-  #endWithPass(request: IncomingMessage, response: ServerResponse): void {
+  #endWithSession(request: IncomingMessage, response: ServerResponse): void {
     const timer = setInterval(() => {
-      if (this.#server.passes.isReady && this.whoAsks(request) === null) response.destroy();
-    }, PASS_LOOK_MS);
+      if (this.#server.webSessions.isReady && this.authenticate(request) === null) response.destroy();
+    }, SESSION_CHECK_MS);
     response.once('close', () => clearInterval(timer));
   }
 
   async #page(request: IncomingMessage, response: ServerResponse): Promise<boolean> {
-    const text = this.#files.first(await this.#server.watch.now(FIRST_MS_MAX));
-    const isPacked = takesGzip(request);
+    const text = this.#files.initialHtml(await this.#server.statusFeed.current(FIRST_MS_MAX));
+    const isCompressed = acceptsGzip(request);
     response.writeHead(200, {
       'content-type': 'text/html; charset=utf-8',
       'cache-control': 'no-store',
       'content-security-policy': `default-src 'none'; ${this.#files.policy}; img-src 'self' data:; connect-src 'self' ${this.#otherPage ?? ''}; base-uri 'none'; form-action 'none'; frame-ancestors 'none'`,
       'x-content-type-options': 'nosniff',
       'referrer-policy': 'no-referrer',
-      ...(isPacked ? { 'content-encoding': 'gzip' } : {}),
+      ...(isCompressed ? { 'content-encoding': 'gzip' } : {}),
     });
-    response.end(isPacked ? gzipSync(text) : text);
+    response.end(isCompressed ? gzipSync(text) : text);
     return true;
   }
 
@@ -147,42 +147,42 @@ export class Front {
     // Only the server's own page signs people in.
     const { origin, host = '' } = request.headers;
     if (origin !== undefined && origin !== `${isSecure(request.socket) ? 'https' : 'http'}://${host}`)
-      throw new AdminFault('LS_ADMIN_SITE', adminFaults.LS_ADMIN_SITE());
-    const asked = signIn.safeParse(await bodyOf(request, BODY_BYTES_MAX));
-    if (!asked.success)
-      throw new AdminFault('LS_ADMIN_BODY', adminFaults.LS_ADMIN_BODY('name and password, token, or link'));
-    reply(response, 200, await this.#passFor(asked.data, request));
+      throw new AdminError('LS_ADMIN_SITE', adminErrors.LS_ADMIN_SITE());
+    const credentials = signIn.safeParse(await readJsonBody(request, BODY_BYTES_MAX));
+    if (!credentials.success)
+      throw new AdminError('LS_ADMIN_BODY', adminErrors.LS_ADMIN_BODY('name and password, token, or link'));
+    sendJson(response, 200, await this.#createSession(credentials.data, request));
     return true;
   }
 
-  async #passFor(asked: z.infer<typeof signIn>, { socket }: IncomingMessage): Promise<Pass> {
-    const { passes, operators } = this.#server;
-    if ('token' in asked) {
-      const who = known(operators.byToken(asked.token));
+  async #createSession(credentials: z.infer<typeof signIn>, { socket }: IncomingMessage): Promise<WebSession> {
+    const { webSessions, operators } = this.#server;
+    if ('token' in credentials) {
+      const principal = requireLogin(operators.byToken(credentials.token));
       // A wall display stays signed in for as long as its token is valid.
-      return { pass: asked.token, until: Number.MAX_SAFE_INTEGER, ...who };
+      return { pass: credentials.token, until: Number.MAX_SAFE_INTEGER, ...principal };
     }
-    if ('link' in asked) {
-      const who = passes.byLink(asked.link);
-      if (who === null) throw new AdminFault('LS_ADMIN_LINK', adminFaults.LS_ADMIN_LINK());
-      return issued(passes.issue(who));
+    if ('link' in credentials) {
+      const principal = webSessions.redeemLoginLink(credentials.link);
+      if (principal === null) throw new AdminError('LS_ADMIN_LINK', adminErrors.LS_ADMIN_LINK());
+      return requireSession(webSessions.issue(principal));
     }
-    const who = await operators.byPassword({
-      ...asked,
+    const principal = await operators.byPassword({
+      ...credentials,
       address: socket.remoteAddress ?? '',
       isWanted: () => !socket.destroyed,
     });
-    if (who === 'wait') throw new AdminFault('LS_ADMIN_WAIT', adminFaults.LS_ADMIN_WAIT(asked.name));
-    return issued(passes.issue(known(who)));
+    if (principal === 'wait') throw new AdminError('LS_ADMIN_WAIT', adminErrors.LS_ADMIN_WAIT(credentials.name));
+    return requireSession(webSessions.issue(requireLogin(principal)));
   }
 }
 
-function known(who: Who | null): Who {
-  if (who === null) throw new AdminFault('LS_ADMIN_LOGIN', adminFaults.LS_ADMIN_LOGIN());
-  return who;
+function requireLogin(principal: Principal | null): Principal {
+  if (principal === null) throw new AdminError('LS_ADMIN_LOGIN', adminErrors.LS_ADMIN_LOGIN());
+  return principal;
 }
 
-function issued(pass: Pass | null): Pass {
-  if (pass === null) throw new AdminFault('LS_ADMIN_EARLY', adminFaults.LS_ADMIN_EARLY());
-  return pass;
+function requireSession(session: WebSession | null): WebSession {
+  if (session === null) throw new AdminError('LS_ADMIN_EARLY', adminErrors.LS_ADMIN_EARLY());
+  return session;
 }

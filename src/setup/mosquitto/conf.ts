@@ -5,24 +5,24 @@
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { errorText } from '../../base/index.ts';
-import { textIn } from '../../profile/index.ts';
+import { readTextFile } from '../../profile/index.ts';
 
-export type Setting = Readonly<{
+export type MosquittoSetting = Readonly<{
   key: string;
   value: string;
   /** `file:line`. */
   where: string;
 }>;
 
-export type Conf = Readonly<{
+export type MosquittoConf = Readonly<{
   /** Settings of the broker and its listeners, in order. */
-  settings: readonly Setting[];
+  settings: readonly MosquittoSetting[];
   /** Settings before the first listener. */
-  above: readonly Setting[];
+  above: readonly MosquittoSetting[];
   /** The settings of each listener. The first one starts the listener. */
-  listeners: readonly (readonly Setting[])[];
+  listeners: readonly (readonly MosquittoSetting[])[];
   /** The setting that starts each bridge. */
-  bridges: readonly Setting[];
+  bridges: readonly MosquittoSetting[];
 }>;
 
 /**
@@ -39,23 +39,23 @@ const OF_BRIDGE =
   /^(?:address(?:es)?|bridge_\w+|cleansession|clientid|connection|idle_timeout|keepalive_interval|local_\w+|notification\w*|password|remote_\w+|restart_timeout|round_robin|start_type|threshold|topic|try_private|username)$/;
 
 /** Rejects with a sentence if a file can't be read. */
-export async function confIn(file: string): Promise<Conf> {
+export async function readMosquittoConf(file: string): Promise<MosquittoConf> {
   const conf = { settings: [], above: [], listeners: [], bridges: [] };
   await readInto(conf, file, true);
   return conf;
 }
 
-type Growing = { settings: Setting[]; above: Setting[]; listeners: Setting[][]; bridges: Setting[] };
+type MutableConf = { settings: MosquittoSetting[]; above: MosquittoSetting[]; listeners: MosquittoSetting[][]; bridges: MosquittoSetting[] };
 
 /**
  * Reads a file. An included file starts without a current listener or bridge. The file that includes it then
  * continues with its own.
  */
-async function readInto(conf: Growing, file: string, mayInclude: boolean): Promise<void> {
-  const text = await textIn(file).catch((error: unknown) => {
+async function readInto(conf: MutableConf, file: string, mayInclude: boolean): Promise<void> {
+  const text = await readTextFile(file).catch((error: unknown) => {
     throw new Error(`${file} can't be read (${errorText(error)})`);
   });
-  let present = conf.above;
+  let current = conf.above;
   let isBridge = false;
   for (const [number, line] of text.split('\n').entries()) {
     const [, key, rest = ''] = /^\s*([^\s#]\S*)\s*(.*?)\s*$/.exec(line) ?? [];
@@ -68,9 +68,9 @@ async function readInto(conf: Growing, file: string, mayInclude: boolean): Promi
     if (key === 'connection') conf.bridges.push(setting);
     isBridge = key === 'connection' || (isBridge && key !== 'listener');
     if (isBridge && OF_BRIDGE.test(key)) continue;
-    if (key === 'listener') conf.listeners.push((present = []));
+    if (key === 'listener') conf.listeners.push((current = []));
     conf.settings.push(setting);
-    present.push(setting);
+    current.push(setting);
   }
 }
 
@@ -80,7 +80,7 @@ function valueIn(key: string, rest: string): string {
 }
 
 /** In Mosquitto's order: A, a, B, b. */
-async function includedIn({ value, where }: Setting): Promise<string[]> {
+async function includedIn({ value, where }: MosquittoSetting): Promise<string[]> {
   const names = await readdir(value).catch(() => {
     throw new Error(`${where}: the directory ${value} can't be read`);
   });

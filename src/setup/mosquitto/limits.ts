@@ -1,9 +1,9 @@
 /** Converts Mosquitto's limits to the units and ranges of a profile. Source: mosquitto.conf(5). */
-import { yesOrNo } from '../../base/index.ts';
-import { leaves } from '../../profile/index.ts';
-import type { Setting } from './conf.ts';
-import { valueOf, type Listener } from './listeners.ts';
-import type { Note } from './users.ts';
+import { parseYesNo } from '../../base/index.ts';
+import { profileKeys } from '../../profile/index.ts';
+import type { MosquittoSetting } from './conf.ts';
+import { settingValue, type MosquittoListener } from './listeners.ts';
+import type { ImportNote } from './users.ts';
 
 type Limit = Readonly<{
   option: string;
@@ -25,7 +25,7 @@ const PERIODS: Readonly<Record<string, number>> = {
   y: 365 * DAY,
 };
 /** Allowance for topic and properties, because Mosquitto counts only the payload here. */
-const AROUND_PAYLOAD = 8_192;
+const PACKET_OVERHEAD_BYTES = 8_192;
 
 const LIMITS: Readonly<Record<string, Limit>> = {
   max_connections: { option: 'connectionsMax', from: (value) => (value === '-1' ? Infinity : count(value)) },
@@ -34,7 +34,7 @@ const LIMITS: Readonly<Record<string, Limit>> = {
     from: (value) => (value === '-1' ? Infinity : count(value)),
   },
   max_packet_size: { option: 'packetSizeMax', from: orNone },
-  message_size_limit: { option: 'packetSizeMax', from: (value) => (orNone(value) ?? NaN) + AROUND_PAYLOAD },
+  message_size_limit: { option: 'packetSizeMax', from: (value) => (orNone(value) ?? NaN) + PACKET_OVERHEAD_BYTES },
   max_inflight_messages: { option: 'inFlightMax', from: orNone },
   max_queued_messages: { option: 'queueMessagesMax', from: orNone },
   max_queued_bytes: { option: 'queueSizeMax', from: orNone },
@@ -61,44 +61,44 @@ const FLAGS: Readonly<Record<string, Readonly<{ option: string; isOpposite: bool
 const OF_LISTENER = new Set(['max_connections', 'max_qos', 'max_topic_alias']);
 
 /** `known`: settings that were handled and need no further note. */
-export function limitsOf(
-  settings: readonly Setting[],
-  listeners: readonly Listener[],
+export function importLimits(
+  settings: readonly MosquittoSetting[],
+  listeners: readonly MosquittoListener[],
 ): {
   values: Record<string, number | boolean>;
   known: ReadonlySet<string>;
-  notes: Note[];
+  notes: ImportNote[];
 } {
   const values: Record<string, number | boolean> = {};
-  const notes: Note[] = [];
-  const bounds = new Map<string, Readonly<{ option: string; taken: number }>>();
+  const notes: ImportNote[] = [];
+  const bounds = new Map<string, Readonly<{ option: string; clamped: number }>>();
   for (const { key, value, where } of settings) {
-    if (OF_LISTENER.has(key) && listeners.some((listener) => valueOf(listener, key) !== value)) {
+    if (OF_LISTENER.has(key) && listeners.some((listener) => settingValue(listener, key) !== value)) {
       const text = `${key} ${value} did not apply to every listener, but limits in a pair always do, so it was left out`;
       notes.push({ where, text });
       continue;
     }
     const flag = Object.hasOwn(FLAGS, key) ? FLAGS[key] : undefined;
-    const said = yesOrNo(value);
-    if (flag !== undefined && said !== null) values[flag.option] = said !== flag.isOpposite;
+    const isEnabled = parseYesNo(value);
+    if (flag !== undefined && isEnabled !== null) values[flag.option] = isEnabled !== flag.isOpposite;
     const limit = Object.hasOwn(LIMITS, key) ? LIMITS[key] : undefined;
     if (limit === undefined) continue;
-    const option = leaves().find((leaf) => leaf.key === `mqtt.${limit.option}`)?.option;
+    const option = profileKeys().find((leaf) => leaf.key === `mqtt.${limit.option}`)?.option;
     const wanted = limit.from(value);
     if (wanted === null || Number.isNaN(wanted) || option?.kind !== 'number') {
       notes.push({ where, text: `not understood: ${key} ${value}` });
       continue;
     }
-    const taken = Math.min(option.max, Math.max(option.min, wanted));
-    if (taken !== wanted && wanted !== Infinity)
+    const clamped = Math.min(option.max, Math.max(option.min, wanted));
+    if (clamped !== wanted && wanted !== Infinity)
       notes.push({
         where,
-        text: `${key} ${value} became mqtt.${limit.option}: ${taken}, the closest allowed value`,
+        text: `${key} ${value} became mqtt.${limit.option}: ${clamped}, the closest allowed value`,
       });
-    bounds.set(key, { option: limit.option, taken });
+    bounds.set(key, { option: limit.option, clamped });
   }
   // Two settings may limit the same option.
-  for (const { option, taken } of bounds.values())
-    values[option] = Math.min(taken, Number(values[option] ?? Infinity));
+  for (const { option, clamped } of bounds.values())
+    values[option] = Math.min(clamped, Number(values[option] ?? Infinity));
   return { values, known: new Set([...Object.keys(LIMITS), ...Object.keys(FLAGS)]), notes };
 }

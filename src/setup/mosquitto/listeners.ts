@@ -3,13 +3,13 @@
  * listener, and further ones get their own names. Source: mosquitto.conf(5).
  */
 import { resolve } from 'node:path';
-import { yesOrNo } from '../../base/index.ts';
+import { parseYesNo } from '../../base/index.ts';
 import { profileOptions } from '../../profile/index.ts';
-import type { Conf, Setting } from './conf.ts';
-import type { Note } from './users.ts';
+import type { MosquittoConf, MosquittoSetting } from './conf.ts';
+import type { ImportNote } from './users.ts';
 
-export type ListenerKind = 'mqtt' | 'mqtts' | 'ws' | 'wss';
-export type TakenListener = Readonly<{
+export type ImportedListenerKind = 'mqtt' | 'mqtts' | 'ws' | 'wss';
+export type ImportedListener = Readonly<{
   enabled: boolean;
   host?: string;
   port?: number;
@@ -17,24 +17,24 @@ export type TakenListener = Readonly<{
 }>;
 
 /** A further listener. The keys are those of a profile. */
-export type TakenFurther = Readonly<{ kind: ListenerKind; port: number } & Record<string, string | number>>;
+export type ImportedExtraListener = Readonly<{ kind: ImportedListenerKind; port: number } & Record<string, string | number>>;
 
 /** One of Mosquitto's listeners: the setting that starts it, and its own settings. */
-export type Listener = Readonly<{ begin: Setting; settings: readonly Setting[] }>;
+export type MosquittoListener = Readonly<{ begin: MosquittoSetting; settings: readonly MosquittoSetting[] }>;
 
-export const valueOf = ({ settings }: Pick<Listener, 'settings'>, key: string): string =>
+export const settingValue = ({ settings }: Pick<MosquittoListener, 'settings'>, key: string): string =>
   settings.findLast((setting) => setting.key === key)?.value ?? '';
 
 /**
  * If any of these comes before the first listener, Mosquitto also opens port 1883. Tested with Mosquitto 2.0.
  */
-const OPENS =
+const OPENS_DEFAULT_LISTENER =
   /^(?:port|bind_address|bind_interface|protocol|socket_domain|max_connections|max_qos|use_\w+_as_\w+|require_certificate|certfile|keyfile|cafile|psk_hint)$/;
 
 /** Returns the listeners in order. */
-export function listenersIn({ above, listeners }: Conf): Listener[] {
+export function listenersIn({ above, listeners }: MosquittoConf): MosquittoListener[] {
   const port = above.findLast(({ key }) => key === 'port');
-  const opening = port ?? above.find(({ key }) => OPENS.test(key));
+  const opening = port ?? above.find(({ key }) => OPENS_DEFAULT_LISTENER.test(key));
   const begin =
     opening === undefined ? [] : [{ key: 'port', value: port?.value ?? '1883', where: opening.where }];
   return [
@@ -47,7 +47,7 @@ export function listenersIn({ above, listeners }: Conf): Listener[] {
  * Settings that keep clients out or identify them, and have no equivalent in a pair. Without them, a listener
  * would accept more clients.
  */
-const CLOSING: readonly string[] = [
+const ACCESS_RESTRICTIONS: readonly string[] = [
   'psk_hint',
   'crlfile',
   'bind_interface',
@@ -56,54 +56,54 @@ const CLOSING: readonly string[] = [
 ];
 
 /** Returns why a listener is left out; null if it is converted. */
-function whyLeftOut(listener: Listener): string | null {
+function whyLeftOut(listener: MosquittoListener): string | null {
   const { begin } = listener;
   const number = begin.value.split(/\s/, 1)[0] ?? '';
-  const value = (key: string): string => valueOf(listener, key);
+  const value = (key: string): string => settingValue(listener, key);
   if (!/^\d+$/.test(number) || Number(number) === 0) return 'it is not a TCP port';
   if (!['', 'mqtt', 'websockets'].includes(value('protocol')))
     return `Lockstep does not support the protocol ${value('protocol')}`;
   const prefix = value('mount_point');
   if (prefix !== '' && !prefix.endsWith('/')) return `mount_point ${prefix} does not end with /`;
-  const closing = CLOSING.find((key) => value(key) !== '' && yesOrNo(value(key)) !== false);
+  const closing = ACCESS_RESTRICTIONS.find((key) => value(key) !== '' && parseYesNo(value(key)) !== false);
   if (closing !== undefined) return `${closing} restricts access to it, and Lockstep has no equivalent`;
-  return value('certfile') !== '' && yesOrNo(value('require_certificate')) === true && value('cafile') === ''
+  return value('certfile') !== '' && parseYesNo(value('require_certificate')) === true && value('cafile') === ''
     ? 'Lockstep reads the CAs for client certificates from a single file; set cafile'
     : null;
 }
 
-export type TakenListeners = Readonly<{
-  listeners: Readonly<Partial<Record<ListenerKind, TakenListener>>>;
+export type ImportedListeners = Readonly<{
+  listeners: Readonly<Partial<Record<ImportedListenerKind, ImportedListener>>>;
   /** Further listeners of a kind, and those with a prefix. */
-  further: Readonly<Record<string, TakenFurther>>;
+  further: Readonly<Record<string, ImportedExtraListener>>;
   tls: Readonly<Record<string, string>>;
-  notes: readonly Note[];
+  notes: readonly ImportNote[];
 }>;
 
-/** `shut`: listeners that no client can use, with the reason. */
-export function takenListeners(
-  found: readonly Listener[],
-  shut: ReadonlyMap<Listener, string>,
-): TakenListeners {
-  const listeners: Partial<Record<ListenerKind, TakenListener>> = {};
-  const further: Record<string, TakenFurther> = {};
-  const notes: Note[] = [];
+/** `unusable`: listeners that no client can use, with the reason. */
+export function importListeners(
+  found: readonly MosquittoListener[],
+  unusable: ReadonlyMap<MosquittoListener, string>,
+): ImportedListeners {
+  const listeners: Partial<Record<ImportedListenerKind, ImportedListener>> = {};
+  const further: Record<string, ImportedExtraListener> = {};
+  const notes: ImportNote[] = [];
   let tls: Record<string, string> = {};
   for (const listener of found) {
     const { begin } = listener;
-    const [number = '', host = begin.key === 'port' ? valueOf(listener, 'bind_address') : ''] =
+    const [number = '', host = begin.key === 'port' ? settingValue(listener, 'bind_address') : ''] =
       begin.value.split(/\s+/);
-    const why = whyLeftOut(listener) ?? shut.get(listener) ?? null;
+    const why = whyLeftOut(listener) ?? unusable.get(listener) ?? null;
     if (why !== null) {
       notes.push({ where: begin.where, text: `listener ${begin.value} was left out: ${why}` });
       continue;
     }
     const own = tlsOf(listener);
-    const isWeb = valueOf(listener, 'protocol') === 'websockets';
+    const isWeb = settingValue(listener, 'protocol') === 'websockets';
     const kind = isWeb ? (own === null ? 'ws' : 'wss') : own === null ? 'mqtt' : 'mqtts';
-    const prefix = valueOf(listener, 'mount_point');
-    const isBehindProxy = valueOf(listener, 'enable_proxy_protocol') !== '';
-    const place = {
+    const prefix = settingValue(listener, 'mount_point');
+    const isBehindProxy = settingValue(listener, 'enable_proxy_protocol') !== '';
+    const endpoint = {
       host: hostOf(host),
       port: Number(number),
       ...(isBehindProxy ? { proxyProtocol: 'required' as const } : {}),
@@ -111,7 +111,7 @@ export function takenListeners(
     // The section `tls` applies to the standard listeners of both kinds.
     const isShared = own === null || Object.keys(tls).length === 0 || isSame(own, tls);
     if (listeners[kind] === undefined && prefix === '' && isShared) {
-      listeners[kind] = { enabled: true, ...place };
+      listeners[kind] = { enabled: true, ...endpoint };
       tls = own ?? tls;
       continue;
     }
@@ -131,7 +131,7 @@ export function takenListeners(
       });
     further[freeName(`port${number}`, further)] = {
       kind,
-      ...place,
+      ...endpoint,
       ...(prefix === '' ? {} : { topicPrefix: prefix }),
       ...shown,
     };
@@ -156,7 +156,7 @@ export function takenListeners(
 }
 
 /** Finds a free name, because one port on several addresses becomes several listeners. */
-function freeName(name: string, taken: Readonly<Record<string, TakenFurther>>): string {
+function freeName(name: string, taken: Readonly<Record<string, ImportedExtraListener>>): string {
   let number = 2;
   while (`${name}-${number}` in taken) number += 1;
   return name in taken ? `${name}-${number}` : name;
@@ -169,10 +169,10 @@ const isSame = (one: Readonly<Record<string, string>>, other: Readonly<Record<st
 const hostOf = (host: string): string => (host === '' ? '::' : host === 'localhost' ? '127.0.0.1' : host);
 
 /** Returns null if the listener has no TLS. */
-function tlsOf(listener: Listener): Record<string, string> | null {
-  const value = (key: string): string => valueOf(listener, key);
+function tlsOf(listener: MosquittoListener): Record<string, string> | null {
+  const value = (key: string): string => settingValue(listener, key);
   if (value('certfile') === '' || value('keyfile') === '') return null;
-  const isRequired = yesOrNo(value('require_certificate')) === true;
+  const isRequired = parseYesNo(value('require_certificate')) === true;
   return {
     certificateFile: resolve(value('certfile')),
     keyFile: resolve(value('keyfile')),

@@ -2,14 +2,14 @@
  * Adds a Mosquitto broker's listeners, limits and access settings to the profiles of a pair. Everything else
  * stays the same.
  */
-import { isLoopback, shortProfileText } from '../../profile/index.ts';
+import { isLoopbackHost, shortProfileText } from '../../profile/index.ts';
 import type { ServerName } from '../plan.ts';
-import type { Takeover } from './takeover.ts';
+import type { MosquittoImport } from './takeover.ts';
 
 type Values = Readonly<Record<string, unknown>>;
 
 /** For each kind of listener, the key that tells clients of the other server its port. */
-const TOLD_AS = {
+const PEER_PORT_KEYS = {
   mqtt: 'clientPort',
   mqtts: 'clientMqttsPort',
   ws: 'clientWsPort',
@@ -17,19 +17,19 @@ const TOLD_AS = {
 } as const;
 
 /** `values`: from the profile as written. */
-export function takenProfile(
+export function importedProfileText(
   server: ServerName,
   values: Values,
-  { listeners, further, sections }: Takeover,
+  { listeners, further, sections }: MosquittoImport,
 ): string {
   const peer = sectionOf(values, 'peer');
   // Two servers on one machine can't use the same port.
-  const isOneMachine = typeof peer['host'] === 'string' && isLoopback(peer['host']);
+  const isOneMachine = typeof peer['host'] === 'string' && isLoopbackHost(peer['host']);
   const portOf = (whose: ServerName, port: number): number =>
     port + (isOneMachine && whose === 'secondary' ? 100 : 0);
   const other = server === 'primary' ? 'secondary' : 'primary';
   const own: Record<string, unknown> = { ...sectionOf(values, 'listeners') };
-  const told: Record<string, unknown> = { ...peer };
+  const peerSection: Record<string, unknown> = { ...peer };
   for (const [kind, listener] of Object.entries(listeners)) {
     const { port, ...more } = listener;
     own[kind] = {
@@ -38,7 +38,7 @@ export function takenProfile(
       ...(port === undefined ? {} : { port: portOf(server, port) }),
     };
     // `clientPort` and similar keys must match the listeners of the other server.
-    if (port !== undefined) told[TOLD_AS[kind as keyof typeof TOLD_AS]] = portOf(other, port);
+    if (port !== undefined) peerSection[PEER_PORT_KEYS[kind as keyof typeof PEER_PORT_KEYS]] = portOf(other, port);
   }
   for (const [name, listener] of Object.entries(further))
     own['more'] = {
@@ -46,14 +46,14 @@ export function takenProfile(
       [name]: { ...listener, port: portOf(server, listener.port) },
     };
   const merged = Object.fromEntries(
-    Object.entries(sections).map(([name, taken]) => [name, { ...sectionOf(values, name), ...taken }]),
+    Object.entries(sections).map(([name, imported]) => [name, { ...sectionOf(values, name), ...imported }]),
   );
   return shortProfileText(
     `The profile of the ${server}, with listeners and limits imported from Mosquitto.`,
     {
       ...values,
       ...merged,
-      peer: told,
+      peer: peerSection,
       listeners: own,
     },
   );

@@ -3,27 +3,27 @@
  * equivalent by line. Mosquitto's defaults are not converted, except those for access: anonymous clients that were
  * refused must not be accepted now. Source: mosquitto.conf(5).
  */
-import { yesOrNo } from '../../base/index.ts';
+import { parseYesNo } from '../../base/index.ts';
 import type { AccessFile } from '../access-file.ts';
-import { confIn, type Conf } from './conf.ts';
-import { limitsOf } from './limits.ts';
-import { listenersIn, takenListeners, valueOf, type Listener, type TakenListeners } from './listeners.ts';
-import type { Note } from './users.ts';
-import { whoMay } from './who-may.ts';
+import { readMosquittoConf, type MosquittoConf } from './conf.ts';
+import { importLimits } from './limits.ts';
+import { listenersIn, importListeners, settingValue, type MosquittoListener, type ImportedListeners } from './listeners.ts';
+import type { ImportNote } from './users.ts';
+import { importAccess } from './who-may.ts';
 
-export type Takeover = Pick<TakenListeners, 'listeners' | 'further'> &
+export type MosquittoImport = Pick<ImportedListeners, 'listeners' | 'further'> &
   Readonly<{
     /** Other sections of the profile, with the keys that differ from their defaults. */
     sections: Readonly<Record<string, Readonly<Record<string, string | number | boolean>>>>;
     access: AccessFile;
-    notes: readonly Note[];
+    notes: readonly ImportNote[];
   }>;
 
 /**
  * Settings that concern only Mosquitto's own process, have no effect on others, or are read by another part
  * of the import.
  */
-const ITS_OWN = new Set(
+const IGNORED_SETTINGS = new Set(
   `acl_file allow_anonymous allow_duplicate_messages autosave_interval autosave_on_changes bind_address connection_messages listener
   listener_allow_anonymous log_dest log_facility log_timestamp log_timestamp_format log_type memory_limit password_file per_listener_settings persistence
   persistence_file persistence_location pid_file port protocol set_tcp_nodelay upgrade_outgoing_qos user websockets_headers_size websockets_log_level certfile
@@ -39,12 +39,12 @@ const SAME: Readonly<Record<string, string>> = {
 };
 
 /** Rejects with a sentence if a file can't be read. */
-export async function takeOver(file: string): Promise<Takeover> {
-  const conf = await confIn(file);
+export async function importMosquittoConf(file: string): Promise<MosquittoImport> {
+  const conf = await readMosquittoConf(file);
   const found = listenersIn(conf);
-  const { access, options, shut, notes: ofAccess } = await whoMay(conf, found);
-  const { listeners, further, tls, notes: ofListeners } = takenListeners(found, shut);
-  const { values: mqtt, known, notes: ofLimits } = limitsOf(conf.settings, found);
+  const { access, options, unusable, notes: ofAccess } = await importAccess(conf, found);
+  const { listeners, further, tls, notes: ofListeners } = importListeners(found, unusable);
+  const { values: mqtt, known, notes: ofLimits } = importLimits(conf.settings, found);
   const { isNamed, notes: ofNames } = namesIn(found);
   return {
     listeners,
@@ -58,7 +58,7 @@ export async function takeOver(file: string): Promise<Takeover> {
       },
     },
     access,
-    notes: [...ofListeners, ...ofLimits, ...strangersIn(conf, known), ...ofNames, ...ofAccess],
+    notes: [...ofListeners, ...ofLimits, ...unsupportedSettingNotes(conf, known), ...ofNames, ...ofAccess],
   };
 }
 
@@ -66,10 +66,10 @@ export async function takeOver(file: string): Promise<Takeover> {
  * Decides whether the name in a client certificate is the user's name. A pair has one setting for all
  * listeners, so on other listeners such a name would replace a password.
  */
-function namesIn(found: readonly Listener[]): Readonly<{ isNamed: boolean; notes: readonly Note[] }> {
-  const isSo = (listener: Listener, key: string): boolean => yesOrNo(valueOf(listener, key)) === true;
-  const asking = found.filter((listener) => isSo(listener, 'require_certificate'));
-  const named = asking.filter((listener) => isSo(listener, 'use_identity_as_username'));
+function namesIn(found: readonly MosquittoListener[]): Readonly<{ isNamed: boolean; notes: readonly ImportNote[] }> {
+  const isEnabled = (listener: MosquittoListener, key: string): boolean => parseYesNo(settingValue(listener, key)) === true;
+  const asking = found.filter((listener) => isEnabled(listener, 'require_certificate'));
+  const named = asking.filter((listener) => isEnabled(listener, 'use_identity_as_username'));
   const isNamed = named.length > 0 && named.length === asking.length;
   const notes = (isNamed ? [] : named).map(({ begin: { value, where } }) => ({
     where,
@@ -78,9 +78,9 @@ function namesIn(found: readonly Listener[]): Readonly<{ isNamed: boolean; notes
   return { isNamed, notes };
 }
 
-const strangersIn = ({ settings, bridges }: Conf, known: ReadonlySet<string>): Note[] => [
+const unsupportedSettingNotes = ({ settings, bridges }: MosquittoConf, known: ReadonlySet<string>): ImportNote[] => [
   ...settings
-    .filter(({ key, value }) => !ITS_OWN.has(key) && !known.has(key) && SAME[key] !== value)
+    .filter(({ key, value }) => !IGNORED_SETTINGS.has(key) && !known.has(key) && SAME[key] !== value)
     .map(({ key, value, where }) => ({ where, text: `${`${key} ${value}`.trim()} has no equivalent` })),
   ...bridges.map(({ value, where }) => ({
     where,

@@ -1,21 +1,21 @@
 /** Parses Mosquitto's password and ACL files. Source: mosquitto_passwd(1), mosquitto.conf(5) under acl_file. */
-import { typedFault } from '../../base/index.ts';
-import { faultInName, faultInRule, type Rule } from '../../core/access/index.ts';
-import { starFault, type NewUser } from '../access-file.ts';
+import { typedTextIssue } from '../../base/index.ts';
+import { userNameIssue, ruleIssue, type Rule } from '../../core/access/index.ts';
+import { starWildcardIssue, type NewUser } from '../access-file.ts';
 
 /** What could not be converted, and why. */
-export type Note = Readonly<{ where: string; text: string }>;
+export type ImportNote = Readonly<{ where: string; text: string }>;
 
 const HASHED = /^\$(?:6\$[\w+/=]+|7\$\d+\$[\w+/=]+)\$[\w+/=]+$/;
 
-export function usersIn(file: string, content: string): { users: NewUser[]; notes: Note[] } {
+export function parsePasswordFile(file: string, content: string): { users: NewUser[]; notes: ImportNote[] } {
   const users = new Map<string, NewUser>();
-  const notes: Note[] = [];
+  const notes: ImportNote[] = [];
   for (const [number, line] of content.split('\n').entries()) {
     const [, name = '', password = ''] = /^\s*([^:#\s][^:]*?)\s*(?::\s*(.*?))?\s*$/.exec(line) ?? [];
     const where = `${file}:${number + 1}`;
     if (name === '') continue;
-    const odd = typedFault(name) ?? faultInName(name);
+    const odd = typedTextIssue(name) ?? userNameIssue(name);
     if (odd !== null) notes.push({ where, text: `this user was left out: the name ${odd}` });
     else if (HASHED.test(password)) users.set(name, { name, password });
     else if (password === '')
@@ -37,20 +37,20 @@ const ACTIONS = { read: 'subscribe', write: 'publish', readwrite: 'both', deny: 
 const isAccess = (word: string): word is keyof typeof ACTIONS => Object.hasOwn(ACTIONS, word);
 
 /** Returns the users that have their own section. */
-export const namesIn = (content: string): string[] =>
+export const aclUserNames = (content: string): string[] =>
   [...content.matchAll(/^ *user +(.*?)\s*$/gm)].map(([, name = '']) => name);
 
 /**
  * `anonymousName`: the name for rules about clients without a user name; null: such clients are refused. As
  * in Mosquitto, only spaces separate words.
  */
-export function rulesIn(
+export function parseAclFile(
   file: string,
   content: string,
   anonymousName: string | null,
-): { rules: Rule[]; notes: Note[] } {
+): { rules: Rule[]; notes: ImportNote[] } {
   const rules: Rule[] = [];
-  const notes: Note[] = [];
+  const notes: ImportNote[] = [];
   let who: string | null = null;
   for (const [number, line] of content.split('\n').entries()) {
     const where = `${file}:${number + 1}`;
@@ -82,7 +82,7 @@ export function rulesIn(
         ? 'Mosquitto substitutes %u and %c only in `pattern`, not in `topic`'
         : filter.includes('\t')
           ? 'Mosquitto does not treat a tab as a space'
-          : (typedFault(name) ?? typedFault(filter) ?? faultInRule(rule) ?? starFault(filter));
+          : (typedTextIssue(name) ?? typedTextIssue(filter) ?? ruleIssue(rule) ?? starWildcardIssue(filter));
     if (why === null) rules.push(rule);
     else notes.push({ where, text: `this line was left out: ${why}` });
   }

@@ -3,32 +3,32 @@
  * `per_listener_settings`, each listener has its own settings, but a pair has one for all listeners. Then the
  * strictest is used, and a note describes the differences. Source: mosquitto.conf(5).
  */
-import { errorText, shellWord, yesOrNo } from '../../base/index.ts';
-import { ruleWords, type Rule } from '../../core/access/index.ts';
-import { LARGE_FILE_BYTES_MAX, textIn } from '../../profile/index.ts';
+import { errorText, shellQuote, parseYesNo } from '../../base/index.ts';
+import { ruleArguments, type Rule } from '../../core/access/index.ts';
+import { LARGE_FILE_BYTES_MAX, readTextFile } from '../../profile/index.ts';
 import type { AccessFile, NewUser } from '../access-file.ts';
-import type { Conf, Setting } from './conf.ts';
-import { valueOf, type Listener } from './listeners.ts';
-import { DENY_ALL, namesIn, rulesIn, usersIn, type Note } from './users.ts';
+import type { MosquittoConf, MosquittoSetting } from './conf.ts';
+import { settingValue, type MosquittoListener } from './listeners.ts';
+import { DENY_ALL, aclUserNames, parseAclFile, parsePasswordFile, type ImportNote } from './users.ts';
 
-type Door = Readonly<{
+type ListenerAccess = Readonly<{
   /** For example `listener 1883`, or the broker. */
   name: string;
   where: string;
   /** The settings are the listener's own, not the broker's. */
   isOwn: boolean;
-  isOpen: boolean;
-  passwords: Setting | undefined;
-  acl: Setting | undefined;
+  allowsAnonymous: boolean;
+  passwords: MosquittoSetting | undefined;
+  acl: MosquittoSetting | undefined;
 }>;
 
-export type WhoMay = Readonly<{
+export type ImportedAccess = Readonly<{
   access: AccessFile;
   /** For the profile's section `access`. */
   options: Readonly<Record<string, string>>;
   /** Listeners that no client can use, with the reason. */
-  shut: ReadonlyMap<Listener, string>;
-  notes: readonly Note[];
+  unusable: ReadonlyMap<MosquittoListener, string>;
+  notes: readonly ImportNote[];
 }>;
 
 /**
@@ -38,41 +38,41 @@ export type WhoMay = Readonly<{
 const ANONYMOUS_NAMES = ['anonymous', 'nameless', 'without-a-name'];
 
 /** Rejects with a sentence if a file can't be read. */
-export async function whoMay(conf: Conf, listeners: readonly Listener[]): Promise<WhoMay> {
-  const all = doorsOf(conf, listeners);
-  const shut = new Map(
-    listeners.flatMap((listener, at) => (isShut(listener, all[at]) ? [[listener, NOBODY] as const] : [])),
+export async function importAccess(conf: MosquittoConf, listeners: readonly MosquittoListener[]): Promise<ImportedAccess> {
+  const all = listenerAccessOf(conf, listeners);
+  const unusable = new Map(
+    listeners.flatMap((listener, at) => (isUnusable(listener, all[at]) ? [[listener, UNUSABLE_REASON] as const] : [])),
   );
-  const doors = all.filter((_, at) => {
+  const listenerAccesses = all.filter((_, at) => {
     const listener = listeners[at];
-    return listener === undefined || !shut.has(listener);
+    return listener === undefined || !unusable.has(listener);
   });
-  const mayBeAnonymous = doors.length > 0 && doors.every(({ isOpen }) => isOpen);
-  const notes: Note[] = mayBeAnonymous
+  const mayBeAnonymous = listenerAccesses.length > 0 && listenerAccesses.every(({ allowsAnonymous }) => allowsAnonymous);
+  const notes: ImportNote[] = mayBeAnonymous
     ? []
-    : doors
-        .filter(({ isOpen }) => isOpen)
+    : listenerAccesses
+        .filter(({ allowsAnonymous }) => allowsAnonymous)
         .map(({ name, where }) => ({
           where,
           text: `${name} accepted anonymous clients; the pair has one setting for all listeners (access.anonymous), so these clients now need a user`,
         }));
   const files = await Promise.all(
-    [...filesOf(doors, 'acl')].map(async ([file, setting]) => ({
+    [...filesOf(listenerAccesses, 'acl')].map(async ([file, setting]) => ({
       file,
       setting,
       content: await contentOf(setting),
     })),
   );
-  const users = await usersOf(doors, notes);
-  const named = files.flatMap(({ content }) => namesIn(content));
+  const users = await usersOf(listenerAccesses, notes);
+  const named = files.flatMap(({ content }) => aclUserNames(content));
   const taken = [...named, ...users.map(({ name }) => name)];
   const anonymousName = ANONYMOUS_NAMES.find((name) => !taken.includes(name)) ?? null;
-  const rules = asRestricted(
+  const rules = applyRestrictions(
     conf,
-    rulesOf(doors, files, mayBeAnonymous ? anonymousName : null, notes),
+    rulesOf(listenerAccesses, files, mayBeAnonymous ? anonymousName : null, notes),
     notes,
   );
-  const isUnchecked = mayBeAnonymous && doors.every(({ passwords }) => passwords === undefined);
+  const isUnchecked = mayBeAnonymous && listenerAccesses.every(({ passwords }) => passwords === undefined);
   const byName = isUnchecked
     ? [...new Set(named)].filter((name) => rules.some(({ who }) => who === name))
     : [];
@@ -90,7 +90,7 @@ export async function whoMay(conf: Conf, listeners: readonly Listener[]): Promis
       ...(anonymousName !== null && rules.some(({ who }) => who === anonymousName) ? { anonymousName } : {}),
       ...(byName.length > 0 ? { passwordless: 'allow' } : {}),
     },
-    shut,
+    unusable,
     notes,
   };
 }
@@ -106,27 +106,27 @@ function withoutPatterns(names: readonly string[], rules: readonly Rule[]): stri
   const own =
     who === undefined ? null : { ...pattern, who, filter: pattern.filter.replaceAll('%u', () => who) };
   const example =
-    own === null ? '' : `, for example: lockstep rule add ${ruleWords(own).map(shellWord).join(' ')}`;
+    own === null ? '' : `, for example: lockstep rule add ${ruleArguments(own).map(shellQuote).join(' ')}`;
   const listed = left.map((name) => JSON.stringify(name)).join(', ');
   return `a pattern with %u grants nothing to these users, because of a /, +, # or $ in their names: ${listed}. Add rules for them by name${example}`;
 }
 
-const NOBODY = 'no client can connect to it, because it has no password file and refuses anonymous clients';
+const UNUSABLE_REASON = 'no client can connect to it, because it has no password file and refuses anonymous clients';
 
 /** Only a listener with its own settings can have no passwords although the broker has some. */
-const isShut = (listener: Listener, door: Door | undefined): boolean =>
-  door?.isOpen === false &&
-  door.passwords === undefined &&
-  !listener.settings.some(({ key }) => AUTHORITY.test(key) || /^(?:psk|use_\w+_as_username$)/.test(key)) &&
-  door.isOwn;
+const isUnusable = (listener: MosquittoListener, listenerAccess: ListenerAccess | undefined): boolean =>
+  listenerAccess?.allowsAnonymous === false &&
+  listenerAccess.passwords === undefined &&
+  !listener.settings.some(({ key }) => AUTH_PLUGIN.test(key) || /^(?:psk|use_\w+_as_username$)/.test(key)) &&
+  listenerAccess.isOwn;
 
 /** A plugin that controls access. */
-const AUTHORITY = /^(?:auth_plugin|plugin|global_plugin)$/;
+const AUTH_PLUGIN = /^(?:auth_plugin|plugin|global_plugin)$/;
 
 /** Applies Mosquitto's other access settings to the rules. */
-function asRestricted({ settings }: Conf, rules: readonly Rule[], notes: Note[]): readonly Rule[] {
-  const last = (test: RegExp): Setting | undefined => settings.findLast(({ key }) => test.test(key));
-  const plugin = settings.find(({ key, value }) => AUTHORITY.test(key) && !value.includes('persist'));
+function applyRestrictions({ settings }: MosquittoConf, rules: readonly Rule[], notes: ImportNote[]): readonly Rule[] {
+  const last = (test: RegExp): MosquittoSetting | undefined => settings.findLast(({ key }) => test.test(key));
+  const plugin = settings.find(({ key, value }) => AUTH_PLUGIN.test(key) && !value.includes('persist'));
   if (plugin !== undefined) {
     notes.push({
       where: plugin.where,
@@ -136,7 +136,7 @@ function asRestricted({ settings }: Conf, rules: readonly Rule[], notes: Note[])
   }
   let found = rules;
   const named = last(/^use_username_as_clientid$/);
-  if (yesOrNo(named?.value ?? '') === true && named !== undefined) {
+  if (parseYesNo(named?.value ?? '') === true && named !== undefined) {
     notes.push({
       where: named.where,
       text: 'Mosquitto used the user name as the client ID; in the pair, clients choose their own ID, so the rules now use the user name (%u) instead',
@@ -157,47 +157,47 @@ function asRestricted({ settings }: Conf, rules: readonly Rule[], notes: Note[])
   return found;
 }
 
-function doorsOf({ settings }: Conf, listeners: readonly Listener[]): Door[] {
-  const last = (key: string): Setting | undefined => settings.findLast((setting) => setting.key === key);
-  const isOwn = yesOrNo(last('per_listener_settings')?.value ?? '') === true;
+function listenerAccessOf({ settings }: MosquittoConf, listeners: readonly MosquittoListener[]): ListenerAccess[] {
+  const last = (key: string): MosquittoSetting | undefined => settings.findLast((setting) => setting.key === key);
+  const isOwn = parseYesNo(last('per_listener_settings')?.value ?? '') === true;
   const isLocal = listeners.length === 0;
-  const door = (name: string, where: string, find: typeof last): Door => ({
+  const accessOf = (name: string, where: string, find: typeof last): ListenerAccess => ({
     name,
     where,
     isOwn,
-    isOpen: yesOrNo(find('allow_anonymous')?.value ?? '') ?? isLocal,
+    allowsAnonymous: parseYesNo(find('allow_anonymous')?.value ?? '') ?? isLocal,
     passwords: find('password_file'),
     acl: find('acl_file'),
   });
-  const all = door('the broker', settings[0]?.where ?? '', last);
+  const all = accessOf('the broker', settings[0]?.where ?? '', last);
   if (isLocal) return [all];
   return listeners.map((listener) => {
     const { begin } = listener;
     const name = `listener ${begin.value.split(/\s/, 1)[0] ?? ''}`;
     const own = isOwn
-      ? door(name, begin.where, (key) => listener.settings.findLast((setting) => setting.key === key))
+      ? accessOf(name, begin.where, (key) => listener.settings.findLast((setting) => setting.key === key))
       : { ...all, name, where: begin.where };
     // Since version 2.1, this setting can always be set for each listener.
-    const said = yesOrNo(valueOf(listener, 'listener_allow_anonymous'));
-    return said === null ? own : { ...own, isOpen: said };
+    const allowed = parseYesNo(settingValue(listener, 'listener_allow_anonymous'));
+    return allowed === null ? own : { ...own, allowsAnonymous: allowed };
   });
 }
 
 /** Returns the files of all listeners, each once. */
-function filesOf(doors: readonly Door[], kind: 'passwords' | 'acl'): Map<string, Setting> {
-  const files = new Map<string, Setting>();
-  for (const door of doors) {
-    const file = door[kind];
+function filesOf(listenerAccesses: readonly ListenerAccess[], kind: 'passwords' | 'acl'): Map<string, MosquittoSetting> {
+  const files = new Map<string, MosquittoSetting>();
+  for (const listenerAccess of listenerAccesses) {
+    const file = listenerAccess[kind];
     if (file !== undefined && !files.has(file.value)) files.set(file.value, file);
   }
   return files;
 }
 
-async function usersOf(doors: readonly Door[], notes: Note[]): Promise<NewUser[]> {
+async function usersOf(listenerAccesses: readonly ListenerAccess[], notes: ImportNote[]): Promise<NewUser[]> {
   const users = new Map<string, NewUser>();
-  const files = filesOf(doors, 'passwords');
+  const files = filesOf(listenerAccesses, 'passwords');
   for (const [file, setting] of files) {
-    const { users: found, notes: own } = usersIn(file, await contentOf(setting));
+    const { users: found, notes: own } = parsePasswordFile(file, await contentOf(setting));
     notes.push(...own);
     for (const user of found) {
       const before = users.get(user.name);
@@ -217,23 +217,23 @@ async function usersOf(doors: readonly Door[], notes: Note[]): Promise<NewUser[]
   return [...users.values()];
 }
 
-type AclFile = Readonly<{ file: string; setting: Setting; content: string }>;
+type AclFile = Readonly<{ file: string; setting: MosquittoSetting; content: string }>;
 
 /** Returns the `allow` rules that are in every file, and the `deny` rules of all files. */
 function rulesOf(
-  doors: readonly Door[],
+  listenerAccesses: readonly ListenerAccess[],
   contents: readonly AclFile[],
   anonymousName: string | null,
-  notes: Note[],
+  notes: ImportNote[],
 ): Rule[] {
   const files = contents.map(({ file, setting, content }) => {
-    const { rules, notes: own } = rulesIn(file, content, anonymousName);
+    const { rules, notes: own } = parseAclFile(file, content, anonymousName);
     notes.push(...own);
     return { setting, rules };
   });
   const [first, ...others] = files;
   if (first === undefined) return [];
-  if (others.length === 0 && doors.some(({ acl }) => acl === undefined))
+  if (others.length === 0 && listenerAccesses.some(({ acl }) => acl === undefined))
     notes.push({
       where: first.setting.where,
       text: 'these rules applied to only some listeners; in the pair, they apply to all',
@@ -245,7 +245,7 @@ function rulesOf(
     const isKept = (rule: Rule): boolean =>
       rule.effect === 'deny' || known.every((one) => one.has(JSON.stringify(rule)));
     for (const rule of rules.filter(isKept)) kept.set(JSON.stringify(rule), rule);
-    const left = rules.filter((rule) => !isKept(rule)).map((rule) => ruleWords(rule).join(' '));
+    const left = rules.filter((rule) => !isKept(rule)).map((rule) => ruleArguments(rule).join(' '));
     if (left.length > 0)
       notes.push({
         where: setting.where,
@@ -256,8 +256,8 @@ function rulesOf(
   return kept.size === 0 ? [DENY_ALL] : [...kept.values()];
 }
 
-const contentOf = ({ value, where }: Setting): Promise<string> =>
-  textIn(value, undefined, LARGE_FILE_BYTES_MAX).catch((error: unknown) => {
+const contentOf = ({ value, where }: MosquittoSetting): Promise<string> =>
+  readTextFile(value, undefined, LARGE_FILE_BYTES_MAX).catch((error: unknown) => {
     throw new Error(`${where}: ${value} can't be read (${errorText(error)})`);
   });
 

@@ -6,8 +6,8 @@ import type { Checker } from './checker.ts';
 
 export function atMostOnce(): Checker {
   return {
-    promise: 'a message with QoS 0 arrives at most once',
-    received: ({ consumer, message, qos, isRetained, isFirst }) =>
+    guarantee: 'a message with QoS 0 arrives at most once',
+    onReceived: ({ consumer, message, qos, isRetained, isFirst }) =>
       qos === 0 && !isRetained && !isFirst && message !== null
         ? `${consumer.name} received ${message.id} once more, with QoS 0`
         : null,

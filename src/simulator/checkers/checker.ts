@@ -4,42 +4,42 @@
  */
 import type { LogLine } from '../../base/index.ts';
 import type { Stamp } from '../../core/pair/index.ts';
-import type { Mortal } from '../clients/mortal.ts';
-import type { QueueLog, Reading } from '../clients/queue-log.ts';
-import type { Received, SentMessage, Traffic } from '../clients/traffic.ts';
+import type { WillClient } from '../clients/mortal.ts';
+import type { QueueLog, QueueReadEvent } from '../clients/queue-log.ts';
+import type { ReceivedMessage, SentMessage, SimTraffic } from '../clients/traffic.ts';
 import type { SimForward } from '../forwards/sim-forward.ts';
 import type { SimPair } from '../pair/sim-pair.ts';
-import type { Server } from '../../runtime/server/index.ts';
+import type { ServerCore } from '../../runtime/server/index.ts';
 
-export type Sight = Readonly<{
+export type CheckerView = Readonly<{
   pair: SimPair;
-  traffic: Traffic;
-  mortals: readonly Pick<Mortal, 'wills'>[];
+  traffic: SimTraffic;
+  willClients: readonly Pick<WillClient, 'wills'>[];
   /** The queues that the servers must have declared. */
   queues: readonly QueueLog[];
   forwards: readonly SimForward[];
   /** Returns true if a disk has been full or nearly full in this run. */
-  hasLackedSpace: () => boolean;
+  wasDiskFull: () => boolean;
 }>;
 
-export type Fault = string | null;
+export type InvariantViolation = string | null;
 
 export interface Checker {
   /** The guarantee that it checks, as a sentence. */
-  readonly promise: string;
+  readonly guarantee: string;
   /** A server's state machine has taken a step. */
-  stepped?(server: Server): Fault;
+  onTransition?(server: ServerCore): InvariantViolation;
   /** An active server has committed everything through `stamp`. */
-  committed?(server: Server, stamp: Stamp): Fault;
-  received?(received: Received): Fault;
+  onCommit?(server: ServerCore, stamp: Stamp): InvariantViolation;
+  onReceived?(onReceived: ReceivedMessage): InvariantViolation;
   /** A reader of a declared queue has received a message. */
-  read?(reading: Reading): Fault;
+  onRead?(reading: QueueReadEvent): InvariantViolation;
   /** A server has logged a line. */
-  said?(line: LogLine): Fault;
+  onLog?(line: LogLine): InvariantViolation;
   /** This message with QoS 1 was published while all other clients were silent, and there was time to deliver it. */
-  wasSilent?(message: SentMessage): Fault;
+  onQuietPublish?(message: SentMessage): InvariantViolation;
   /** The faults have stopped, the pair has recovered, and another second has passed for the forwards. */
-  waited?(faultsEndedAt: number): Fault;
+  onForwardPoll?(faultsEndedAt: number): InvariantViolation;
   /** The faults have stopped, the pair has recovered and all queues are empty. */
-  ended?(): Fault;
+  onEnd?(): InvariantViolation;
 }

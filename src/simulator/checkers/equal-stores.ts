@@ -2,12 +2,12 @@
  * Checks that both stores are equal at the end: they have the same durable state, and nothing is pending. Source:
  * PROTOCOL.md §1 (state).
  */
-import type { Checker, Sight } from './checker.ts';
+import type { Checker, CheckerView } from './checker.ts';
 
-export function equalStores({ pair }: Sight): Checker {
+export function equalStores({ pair }: CheckerView): Checker {
   return {
-    promise: 'both stores are equal in the end',
-    ended: () => {
+    guarantee: 'both stores are equal in the end',
+    onEnd: () => {
       const [one, other] = [pair.primary.server, pair.secondary.server];
       if (one === null || other === null) return 'a server is gone';
       const [a, b] = [one.replication.replica, other.replication.replica];

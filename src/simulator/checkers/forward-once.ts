@@ -1,10 +1,10 @@
 /** Checks that a database and an MQTT broker with QoS 2 get each message once. Source: docs/FORWARDING.md. */
-import type { Checker, Sight } from './checker.ts';
+import type { Checker, CheckerView } from './checker.ts';
 
-export function forwardOnce({ forwards }: Pick<Sight, 'forwards'>): Checker {
+export function forwardOnce({ forwards }: Pick<CheckerView, 'forwards'>): Checker {
   return {
-    promise: 'a database and a broker with QoS 2 get each message once',
-    ended: () => {
+    guarantee: 'a database and a broker with QoS 2 get each message once',
+    onEnd: () => {
       for (const forward of forwards.filter(({ plan }) => plan.isExact))
         for (const { id, qos, isSentAgain } of forward.messages()) {
           const count = forward.destination.stored.get(id) ?? 0;

@@ -2,8 +2,8 @@
  * Checks that forwards make progress: once the faults have ended, every message that the destination accepts leaves
  * its queue in bounded time, even behind bad messages or a blocked topic. Source: docs/FORWARDING.md.
  */
-import type { Backlog, SimForward } from '../forwards/sim-forward.ts';
-import type { Checker, Fault, Sight } from './checker.ts';
+import type { ForwardBacklog, SimForward } from '../forwards/sim-forward.ts';
+import type { Checker, InvariantViolation, CheckerView } from './checker.ts';
 
 /** This many bad messages in a row may hold up the good ones for this long. */
 const RUN = { messages: 100, ms: 60_000 };
@@ -16,17 +16,17 @@ const ATTEMPTS = 3;
 /** Average time for each good message. The slowest destination needs 40 ms. */
 const MESSAGE_MS = 500;
 
-export function forwardProgress({ pair, forwards }: Pick<Sight, 'pair' | 'forwards'>): Checker {
-  const watches = forwards.map((forward) => new Watch(forward));
+export function forwardProgress({ pair, forwards }: Pick<CheckerView, 'pair' | 'forwards'>): Checker {
+  const monitors = forwards.map((forward) => new ProgressMonitor(forward));
   return {
-    promise: 'a forward delivers every message that the destination accepts, in bounded time',
-    waited: (faultsEndedAt) => {
+    guarantee: 'a forward delivers every message that the destination accepts, in bounded time',
+    onForwardPoll: (faultsEndedAt) => {
       const broker = pair.active?.broker;
       if (broker === undefined) return null;
-      const faults = watches.map((watch) =>
-        watch.fault(watch.forward.backlogIn(broker), pair.clock.now(), faultsEndedAt),
+      const violations = monitors.map((monitor) =>
+        monitor.check(monitor.forward.backlogIn(broker), pair.clock.now(), faultsEndedAt),
       );
-      return faults.find((fault) => fault !== null) ?? null;
+      return violations.find((violation) => violation !== null) ?? null;
     },
   };
 }
@@ -34,7 +34,7 @@ export function forwardProgress({ pair, forwards }: Pick<Sight, 'pair' | 'forwar
 /** The time in which good messages are queued without interruption. The numbers are the highest so far. */
 type Wait = { readonly since: number; movedAt: number; good: number; runs: number; longestRun: number };
 
-class Watch {
+class ProgressMonitor {
   readonly forward: SimForward;
   #wait: Wait | null = null;
   #good: readonly number[] = [];
@@ -43,7 +43,7 @@ class Watch {
     this.forward = forward;
   }
 
-  fault({ good, badRuns }: Backlog, now: number, faultsEndedAt: number): Fault {
+  check({ good, badRuns }: ForwardBacklog, now: number, faultsEndedAt: number): InvariantViolation {
     const { name, plan } = this.forward;
     const queued = new Set(good);
     const hasMoved = this.#good.some((number) => !queued.has(number));
@@ -74,7 +74,7 @@ class Watch {
       longestRun <= RUN.messages ? RUN.ms : Math.ceil(longestRun / RUN.messages) * (RUN.ms + BACKOFF_MS);
     if (destination.blocked !== null)
       return runMs + HALVINGS * ackTimeout + ATTEMPTS * (ackTimeout + BACKOFF_MS);
-    const batchMs = 'msPerMessage' in plan.terms ? plan.terms.msPerMessage * (good + longestRun) : 0;
+    const batchMs = 'msPerMessage' in plan.endpointSettings ? plan.endpointSettings.msPerMessage * (good + longestRun) : 0;
     return runMs + (batchMs > ackTimeout ? HALVINGS * ackTimeout : 0);
   }
 }

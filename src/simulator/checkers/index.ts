@@ -1,5 +1,5 @@
 /** The guarantees of the pair, with one checker for each. */
-import type { Checker, Sight } from './checker.ts';
+import type { Checker, CheckerView } from './checker.ts';
 import { atMostOnce } from './at-most-once.ts';
 import { committedEntries } from './committed-entries.ts';
 import { equalStores } from './equal-stores.ts';
@@ -26,27 +26,27 @@ import { willsPublished } from './wills-published.ts';
 export { type Checker } from './checker.ts';
 export { LATE, LATECOMER } from './retained-last.ts';
 
-export const allCheckers = (sight: Sight): readonly Checker[] => [
-  nothingLost(sight),
-  exactlyOnce(sight),
+export const allCheckers = (view: CheckerView): readonly Checker[] => [
+  nothingLost(view),
+  exactlyOnce(view),
   nothingUnexpected(),
   publisherOrder(),
   atMostOnce(),
-  oneAcknowledges(sight),
-  committedEntries(sight),
-  namedHoldAll(sight),
+  oneAcknowledges(view),
+  committedEntries(view),
+  namedHoldAll(view),
   onlyCommittedApplied(),
-  onlyNamedServe(sight),
+  onlyNamedServe(view),
   noDivergence(),
-  retainedLast(sight),
-  willsPublished(sight),
-  leavesAtOnce(sight),
-  queueKeepsAll(sight),
-  queueOneReader(sight),
-  queueDrains(sight),
-  forwardOnce(sight),
-  forwardDeadLetters(sight),
-  forwardInFlight(sight),
-  forwardProgress(sight),
-  equalStores(sight),
+  retainedLast(view),
+  willsPublished(view),
+  leavesAtOnce(view),
+  queueKeepsAll(view),
+  queueOneReader(view),
+  queueDrains(view),
+  forwardOnce(view),
+  forwardDeadLetters(view),
+  forwardInFlight(view),
+  forwardProgress(view),
+  equalStores(view),
 ];

@@ -3,12 +3,12 @@
  * another event. Traffic hides a message that waits, because the server delivers what is ready whenever a client
  * sends something. So this message is published while all other clients are silent.
  */
-import type { Checker, Sight } from './checker.ts';
+import type { Checker, CheckerView } from './checker.ts';
 
-export function leavesAtOnce({ traffic }: Sight): Checker {
+export function leavesAtOnce({ traffic }: CheckerView): Checker {
   return {
-    promise: 'a committed message is sent without waiting for another event',
-    wasSilent: (message) => {
+    guarantee: 'a committed message is sent without waiting for another event',
+    onQuietPublish: (message) => {
       const { id, isAcknowledged, sentAt } = message;
       if (!isAcknowledged || sentAt === null) return null;
       // A consumer can lose its connection even now.

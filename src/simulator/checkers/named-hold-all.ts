@@ -4,16 +4,16 @@
  * disk. The check reads the share and both disks, and does not rely on the servers' own view. Rules Ack, Shrink,
  * Grow.
  */
-import { present } from '../../base/index.ts';
+import { required } from '../../base/index.ts';
 import { seq, stampText, type Stamp, type StoreId } from '../../core/pair/index.ts';
 import type { SimDisk } from '../disk/sim-disk.ts';
 import { SERVERS } from '../pair/sim-pair.ts';
-import type { Checker, Fault, Sight } from './checker.ts';
+import type { Checker, InvariantViolation, CheckerView } from './checker.ts';
 
 /** The newest committed entry; its running checksum covers all earlier ones. */
 type Newest = Readonly<{ stamp: Stamp; chain: number }>;
 
-export function namedHoldAll({ pair }: Sight): Checker {
+export function namedHoldAll({ pair }: CheckerView): Checker {
   let newest: Newest | null = null;
 
   const chainAt = (disk: SimDisk, store: StoreId, at: number): number | null => {
@@ -25,18 +25,18 @@ export function namedHoldAll({ pair }: Sight): Checker {
   const holds = (disk: SimDisk, store: StoreId, { stamp, chain }: Newest): boolean =>
     disk.contentOf(store).journal.start.last.seq > stamp.seq || chainAt(disk, store, stamp.seq) === chain;
 
-  const look = (): Fault => {
+  const check = (): InvariantViolation => {
     const known = newest;
     if (known === null) return null;
     // Usually both stores have the entry, so there is no need to read the share.
-    const lacking = SERVERS.filter((name) => {
+    const incomplete = SERVERS.filter((name) => {
       const { disk } = pair.machines[name];
       return disk.current === null || !holds(disk, disk.current, known);
     });
-    if (lacking.length === 0) return null;
-    const reading = pair.place.reading();
+    if (incomplete.length === 0) return null;
+    const reading = pair.lockBackend.reading();
     if (reading.kind !== 'record') return null;
-    for (const name of lacking) {
+    for (const name of incomplete) {
       const { disk } = pair.machines[name];
       const store = reading.record.inSync[name];
       // A store that is lost or marked incomplete stays in the record for a while, but no server becomes active
@@ -49,10 +49,10 @@ export function namedHoldAll({ pair }: Sight): Checker {
   };
 
   return {
-    promise: 'every store in the record has all committed entries',
-    committed: (server, stamp) => {
+    guarantee: 'every store in the record has all committed entries',
+    onCommit: (server, stamp) => {
       const { disk } = pair.machines[server.me];
-      const store = present(disk.current, 'the present store');
+      const store = required(disk.current, 'the present store');
       const { journal } = disk.contentOf(store);
       const entry = journal.entryAt(stamp.seq);
       if (
@@ -60,8 +60,8 @@ export function namedHoldAll({ pair }: Sight): Checker {
         (newest === null || stamp.seq > newest.stamp.seq || stamp.epoch > newest.stamp.epoch)
       )
         newest = { stamp, chain: entry.chain };
-      return look();
+      return check();
     },
-    stepped: look,
+    onTransition: check,
   };
 }

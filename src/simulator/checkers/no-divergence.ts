@@ -4,11 +4,11 @@
  */
 import type { Checker } from './checker.ts';
 
-const NEVER_SAID = ['LS_STORE_DIVERGED', 'LS_PAIR_TWO_HISTORIES'];
+const DIVERGENCE_CODES = ['LS_STORE_DIVERGED', 'LS_PAIR_TWO_HISTORIES'];
 
 export function noDivergence(): Checker {
   return {
-    promise: 'the stores never diverge',
-    said: ({ code, text }) => (code !== undefined && NEVER_SAID.includes(code) ? text : null),
+    guarantee: 'the stores never diverge',
+    onLog: ({ code, text }) => (code !== undefined && DIVERGENCE_CODES.includes(code) ? text : null),
   };
 }

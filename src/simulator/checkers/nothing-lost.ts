@@ -1,10 +1,10 @@
 /** Checks that a durable consumer eventually receives every message that was acknowledged after it subscribed. */
-import type { Checker, Sight } from './checker.ts';
+import type { Checker, CheckerView } from './checker.ts';
 
-export function nothingLost({ traffic }: Sight): Checker {
+export function nothingLost({ traffic }: CheckerView): Checker {
   return {
-    promise: 'nothing acknowledged is lost',
-    ended: () => {
+    guarantee: 'nothing acknowledged is lost',
+    onEnd: () => {
       for (const { name, isDurable, subscribedAt, received } of traffic.consumers) {
         if (!isDurable || subscribedAt === null) continue;
         for (const { id, isAcknowledged, sentAt } of traffic.messages.values())

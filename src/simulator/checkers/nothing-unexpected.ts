@@ -3,8 +3,8 @@ import type { Checker } from './checker.ts';
 
 export function nothingUnexpected(): Checker {
   return {
-    promise: 'a consumer receives only what was sent',
-    received: ({ consumer, message, payload, topic }) => {
+    guarantee: 'a consumer receives only what was sent',
+    onReceived: ({ consumer, message, payload, topic }) => {
       if (message?.payload !== payload || message.topic !== topic || message.sentAt === null)
         return `${consumer.name} received a message on ${topic} that was never sent: ${payload.slice(0, 40)}`;
       return null;

@@ -4,22 +4,22 @@
  */
 import { requiredSet, serves, type StoreId } from '../../core/pair/index.ts';
 import { SERVERS } from '../pair/sim-pair.ts';
-import type { Server } from '../../runtime/server/index.ts';
-import type { Checker, Sight } from './checker.ts';
+import type { ServerCore } from '../../runtime/server/index.ts';
+import type { Checker, CheckerView } from './checker.ts';
 
-export function oneAcknowledges({ pair }: Sight): Checker {
+export function oneAcknowledges({ pair }: CheckerView): Checker {
   return {
-    promise: 'at most one server can acknowledge alone',
-    stepped: () => {
-      const alone = SERVERS.filter((name) => needsNobody(pair.machines[name].server));
+    guarantee: 'at most one server can acknowledge alone',
+    onTransition: () => {
+      const alone = SERVERS.filter((name) => acknowledgesAlone(pair.machines[name].server));
       return alone.length < 2 ? null : 'both servers could acknowledge without the other';
     },
   };
 }
 
-function needsNobody(server: Server | null): boolean {
+function acknowledgesAlone(server: ServerCore | null): boolean {
   if (server === null || !serves(server.pair.state)) return false;
-  const { confirmed, attempted } = server.pair.memory;
+  const { confirmed, attempted } = server.pair.context;
   if (confirmed === null) return false;
   const required: ReadonlySet<StoreId> = requiredSet(confirmed.inSync, attempted);
   const own = server.replication.replica.store.identity.storeId;

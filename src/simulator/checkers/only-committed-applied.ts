@@ -7,12 +7,12 @@ import type { Checker } from './checker.ts';
 export function onlyCommittedApplied(): Checker {
   let committed = 0;
   return {
-    promise: 'a state holds only what is committed',
-    committed: (_server, stamp) => {
+    guarantee: 'a state holds only what is committed',
+    onCommit: (_server, stamp) => {
       committed = Math.max(committed, stamp.seq);
       return null;
     },
-    stepped: (server) => {
+    onTransition: (server) => {
       const { appliedSeq } = server.replication.replica;
       // A claim applies the whole journal before it reports the commit. The journal counts as committed from then on.
       if (appliedSeq <= committed || server.pair.step.endsWith('opening')) return null;

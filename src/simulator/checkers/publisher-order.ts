@@ -10,17 +10,17 @@ import type { Checker } from './checker.ts';
 
 export function publisherOrder(): Checker {
   const last = new Map<string, number>();
-  let hasLackedRoom = false;
+  let wasDiskFull = false;
   return {
-    promise: "each publisher's messages arrive in order",
-    said: ({ code }) => {
-      if (code === 'LS_ROOM_SHORT') hasLackedRoom = true;
+    guarantee: "each publisher's messages arrive in order",
+    onLog: ({ code }) => {
+      if (code === 'LS_ROOM_SHORT') wasDiskFull = true;
       return null;
     },
-    received: ({ consumer, message, qos, isRetained, isFirst, session }) => {
+    onReceived: ({ consumer, message, qos, isRetained, isFirst, session }) => {
       if (message === null || qos === 0 || isRetained || !isFirst || consumer.isGroup) return null;
       if (message.isSentAgain && mayHaveMissed(consumer, message)) return null;
-      if (message.isSentAgain && message.canBeRefused && hasLackedRoom) return null;
+      if (message.isSentAgain && message.canBeRefused && wasDiskFull) return null;
       const stream = `${message.publisher} to ${consumer.name}`;
       const key = `${stream} ${session}`;
       const before = last.get(key) ?? 0;

@@ -2,12 +2,12 @@
  * Checks that the queues drain: once the pair has recovered, they are declared, and they are empty while readers
  * are connected.
  */
-import type { Checker, Sight } from './checker.ts';
+import type { Checker, CheckerView } from './checker.ts';
 
-export function queueDrains({ pair, queues }: Pick<Sight, 'pair' | 'queues'>): Checker {
+export function queueDrains({ pair, queues }: Pick<CheckerView, 'pair' | 'queues'>): Checker {
   return {
-    promise: 'nothing waits in a queue while readers are connected',
-    wasSilent: ({ sentAt }) => {
+    guarantee: 'nothing waits in a queue while readers are connected',
+    onQuietPublish: ({ sentAt }) => {
       for (const { name, declaredAt, readers } of queues) {
         if (declaredAt === null) return `the queue ${name} was never declared`;
         const waiting = pair.active?.broker.queues.get(name)?.queue.length ?? 0;

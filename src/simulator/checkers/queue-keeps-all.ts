@@ -4,11 +4,11 @@
  * messages. Only a limit of the queue or a full disk may drop a message. Source: docs/QUEUES.md;
  * docs/FORWARDING.md.
  */
-import { deadLettersOf, DROP_REASONS, totalOf, type DropReason } from '../../core/broker/index.ts';
+import { deadLetterQueueOf, DROP_REASONS, totalOf, type DropReason } from '../../core/broker/index.ts';
 import { epochAt } from '../../core/replication/index.ts';
-import type { Server } from '../../runtime/server/index.ts';
-import { idsIn, type Account } from '../clients/queue-log.ts';
-import type { Checker, Fault, Sight } from './checker.ts';
+import type { ServerCore } from '../../runtime/server/index.ts';
+import { idsIn, type QueueAccount } from '../clients/queue-log.ts';
+import type { Checker, InvariantViolation, CheckerView } from './checker.ts';
 
 /**
  * A server saves its counts after 100 ms, and the commit takes time too. So a server that fails may lose the counts of
@@ -19,47 +19,47 @@ const UNSAVED = { ms: 1_000, commits: 6 };
 /** A queue at one commit. `removed`: the number of messages that have left it in any way. */
 type Sample = Readonly<{ at: number; epoch: number; dropped: number; removed: number }>;
 
-export function queueKeepsAll({ pair, queues, forwards, hasLackedSpace }: Sight): Checker {
-  const audits = [...queues, ...forwards].map((account) => new Audit(account));
+export function queueKeepsAll({ pair, queues, forwards, wasDiskFull }: CheckerView): Checker {
+  const audits = [...queues, ...forwards].map((account) => new QueueAudit(account));
   return {
-    promise: 'each message of a queue or forward is queued, confirmed, a dead letter, or counted as dropped',
-    committed: (server, { epoch }) => {
+    guarantee: 'each message of a queue or forward is queued, confirmed, a dead letter, or counted as dropped',
+    onCommit: (server, { epoch }) => {
       // A server that has just taken over may still be applying the entries of earlier epochs.
       const { appliedSeq, store } = server.replication.replica;
       if (epochAt(store.journal.epochs, appliedSeq) < epoch) return null;
       for (const audit of audits) audit.committed(server, epoch, pair.clock.now());
       return null;
     },
-    ended: () => {
+    onEnd: () => {
       const { active } = pair;
-      const faults = audits.map((audit) => (active === null ? null : audit.fault(active, hasLackedSpace())));
-      return faults.find((fault) => fault !== null) ?? null;
+      const violations = audits.map((audit) => (active === null ? null : audit.check(active, wasDiskFull())));
+      return violations.find((violation) => violation !== null) ?? null;
     },
   };
 }
 
 /** Includes the dead letters of the queue. */
-const droppedFrom = (name: string, drops: Server['drops']): number =>
-  totalOf(drops.of(name)) + totalOf(drops.of(deadLettersOf(name)));
+const droppedFrom = (name: string, drops: ServerCore['drops']): number =>
+  totalOf(drops.of(name)) + totalOf(drops.of(deadLetterQueueOf(name)));
 
-function wrongDrops(name: string, drops: Server['drops'], reasons: readonly DropReason[]): Fault {
+function wrongDrops(name: string, drops: ServerCore['drops'], reasons: readonly DropReason[]): InvariantViolation {
   const counts = drops.of(name);
   const wrong = DROP_REASONS.find((reason) => counts[reason] > 0 && !reasons.includes(reason));
   return wrong === undefined ? null : `${name} has dropped ${counts[wrong]} messages without cause: ${wrong}`;
 }
 
-class Audit {
-  readonly #account: Account;
+class QueueAudit {
+  readonly #account: QueueAccount;
   /** The commits whose counts may not be saved yet, and the one before them. */
   #samples: Sample[] = [];
   /** The number of drops whose counts may have been lost with a server. */
   #uncounted = 0;
 
-  constructor(account: Account) {
+  constructor(account: QueueAccount) {
     this.#account = account;
   }
 
-  committed({ broker, drops }: Server, epoch: number, at: number): void {
+  committed({ broker, drops }: ServerCore, epoch: number, at: number): void {
     const { name, dropReasons } = this.#account;
     const queue = broker.queues.get(name)?.queue;
     if (queue === undefined || dropReasons.length === 0) return;
@@ -72,7 +72,7 @@ class Audit {
     ) {
       const unsaved = Math.max(0, last.dropped - Math.max(saved.dropped, sample.dropped));
       // The next server has applied entries that the last one wrote but never counted.
-      this.#uncounted += unsaved + (sample.removed - last.removed) + this.#turnedAway(queue.length, last.at);
+      this.#uncounted += unsaved + (sample.removed - last.removed) + this.#droppedOnArrival(queue.length, last.at);
       this.#samples = [];
     }
     this.#samples.push(sample);
@@ -80,17 +80,17 @@ class Audit {
       this.#samples.shift();
   }
 
-  fault({ broker, drops }: Server, hasLackedSpace: boolean): Fault {
+  check({ broker, drops }: ServerCore, wasDiskFull: boolean): InvariantViolation {
     const account = this.#account;
     const { name } = account;
-    const reasons = account.dropReasons.filter((reason) => reason !== 'disk' || hasLackedSpace);
+    const reasons = account.dropReasons.filter((reason) => reason !== 'disk' || wasDiskFull);
     const dropped = droppedFrom(name, drops);
     const wrong =
       // A full queue that refuses messages still drops those with QoS 0, which nobody acknowledges.
       wrongDrops(name, drops, account.isRefusing === true ? [...reasons, 'full'] : reasons) ??
-      wrongDrops(deadLettersOf(name), drops, reasons.includes('disk') ? ['disk'] : []);
+      wrongDrops(deadLetterQueueOf(name), drops, reasons.includes('disk') ? ['disk'] : []);
     if (wrong !== null) return wrong;
-    const present = new Set([name, deadLettersOf(name)].flatMap((queue) => idsIn(broker, queue)));
+    const present = new Set([name, deadLetterQueueOf(name)].flatMap((queue) => idsIn(broker, queue)));
     const missing = account
       .messages()
       .filter(({ id, isAcknowledged }) => isAcknowledged && !account.isConfirmed(id) && !present.has(id));
@@ -104,7 +104,7 @@ class Audit {
   }
 
   /** Returns the number of messages that a full queue may have dropped on arrival since the commit at `since`. */
-  #turnedAway(length: number, since: number): number {
+  #droppedOnArrival(length: number, since: number): number {
     if (length < this.#account.dropsNewestAt) return 0;
     return this.#account
       .messages()

@@ -3,20 +3,20 @@
  * connected and has not responded. Only the active server knows who is connected: a reader may learn late that its
  * connection has ended.
  */
-import type { Reader } from '../clients/queue-log.ts';
-import type { Checker, Sight } from './checker.ts';
+import type { QueueReaderView } from '../clients/queue-log.ts';
+import type { Checker, CheckerView } from './checker.ts';
 
-export function queueOneReader({ pair }: Pick<Sight, 'pair'>): Checker {
+export function queueOneReader({ pair }: Pick<CheckerView, 'pair'>): Checker {
   return {
-    promise: 'a message of a queue has one reader at a time',
-    read: ({ queue, reader, message }) => {
+    guarantee: 'a message of a queue has one reader at a time',
+    onRead: ({ queue, reader, message }) => {
       // To the server, a repeat is another message.
       if (!queue.has(message) || message.isSentAgain) return null;
       const connections = pair.machines[reader.server].server?.connections;
-      const isConnected = ({ server, clientId }: Reader): boolean =>
+      const isConnected = ({ server, clientId }: QueueReaderView): boolean =>
         server === reader.server && (connections?.connectionOf(clientId) ?? null) !== null;
       const other = queue.readers.find(
-        (one) => one !== reader && [...one.open.values()].includes(message) && isConnected(one),
+        (one) => one !== reader && [...one.unacked.values()].includes(message) && isConnected(one),
       );
       return other === undefined || !isConnected(reader)
         ? null

@@ -3,17 +3,17 @@
  * MQTT-3.3.1-6.
  */
 import type { SentMessage } from '../clients/traffic.ts';
-import type { Checker, Sight } from './checker.ts';
+import type { Checker, CheckerView } from './checker.ts';
 
 /** The name of the client that subscribes at the end of the run. */
 export const LATE = 'late';
 /** The name prefix of clients that subscribe during the run and stay. */
 export const LATECOMER = 'latecomer';
 
-export function retainedLast({ traffic }: Sight): Checker {
+export function retainedLast({ traffic }: CheckerView): Checker {
   return {
-    promise: 'the last retained message is kept',
-    ended: () => {
+    guarantee: 'the last retained message is kept',
+    onEnd: () => {
       const late = traffic.consumers.filter(({ name }) => name === LATE || name.startsWith(LATECOMER));
       /**
        * For each topic, that message and later ones. A repeat may have been refused although the original was

@@ -6,27 +6,27 @@
  * MQTT-4.3.3-2.
  */
 import type { SimQos } from './mqtt-bytes.ts';
-import { SimClient, type Delivery, type SimClientParts } from './sim-client.ts';
-import type { ConsumerLog, Traffic } from './traffic.ts';
+import { SimClient, type SimDelivery, type SimClientDeps } from './sim-client.ts';
+import type { ConsumerLog, SimTraffic } from './traffic.ts';
 
 const ACK_MS_MAX = 30;
 
-export type ConsumerOptions = Readonly<{
+export type SimConsumerOptions = Readonly<{
   qos: SimQos;
   /** What all members of its group have received; null without a group. */
   group: ConsumerLog | null;
 }>;
 
 /** The consumer's subscription in one session. */
-type Subscribing = { subscribedAt: number | null };
+type SubscriptionState = { subscribedAt: number | null };
 
-export class Consumer {
+export class SimConsumer {
   readonly log: ConsumerLog;
   readonly #client: SimClient;
-  readonly #parts: SimClientParts;
-  readonly #traffic: Traffic;
-  readonly #options: ConsumerOptions;
-  readonly #subscribing: Subscribing;
+  readonly #deps: SimClientDeps;
+  readonly #traffic: SimTraffic;
+  readonly #options: SimConsumerOptions;
+  readonly #subscription: SubscriptionState;
   /** Payloads by packet identifier. */
   readonly #unreleased = new Map<number, string>();
   #session = 0;
@@ -37,24 +37,24 @@ export class Consumer {
    * `twinOf`: another consumer with the same name. This one then has a single connection and does not return.
    */
   constructor(
-    parts: SimClientParts,
-    traffic: Traffic,
-    options: Partial<ConsumerOptions> = {},
-    twinOf: Consumer | null = null,
+    deps: SimClientDeps,
+    traffic: SimTraffic,
+    options: Partial<SimConsumerOptions> = {},
+    twinOf: SimConsumer | null = null,
   ) {
-    this.#parts = parts;
+    this.#deps = deps;
     this.#traffic = traffic;
     const { qos, group } = (this.#options = { qos: 1, group: null, ...options });
-    this.log = twinOf?.log ?? group ?? traffic.consumer(parts.clientId, !parts.isClean, qos);
-    if (twinOf !== null) this.#subscribing = twinOf.#subscribing;
-    else this.#subscribing = group === null ? this.log : { subscribedAt: null };
-    this.#client = new SimClient(parts, {
+    this.log = twinOf?.log ?? group ?? traffic.consumer(deps.clientId, !deps.isClean, qos);
+    if (twinOf !== null) this.#subscription = twinOf.#subscription;
+    else this.#subscription = group === null ? this.log : { subscribedAt: null };
+    this.#client = new SimClient(deps, {
       connected: (isPresent) => this.#connected(isPresent),
-      blamed: (what) => traffic.broken(`${parts.clientId} ${what}`),
+      protocolError: (what) => traffic.reportViolation(`${deps.clientId} ${what}`),
       subscribed: () => {
-        this.#subscribing.subscribedAt ??= parts.clock.now();
-        this.log.subscribedAt ??= parts.clock.now();
-        this.log.listensSince = parts.clock.now();
+        this.#subscription.subscribedAt ??= deps.clock.now();
+        this.log.subscribedAt ??= deps.clock.now();
+        this.log.listensSince = deps.clock.now();
       },
       delivered: (delivery) => this.#delivered(delivery),
       released: (packetId) => this.#released(packetId),
@@ -85,8 +85,8 @@ export class Consumer {
    * Starts another client with the same name. The last one to connect gets the session. Messages to either
    * count as received by this consumer.
    */
-  twin(): Consumer {
-    return new Consumer(this.#parts, this.#traffic, this.#options, this);
+  twin(): SimConsumer {
+    return new SimConsumer(this.#deps, this.#traffic, this.#options, this);
   }
 
   drop(): void {
@@ -101,40 +101,40 @@ export class Consumer {
       this.#unreleased.clear();
       this.#session = this.#traffic.session();
     }
-    if (isDurable && this.#subscribing.subscribedAt !== null) {
-      if (!isPresent) this.#traffic.broken(`the durable session of ${name} is gone`);
-      this.log.listensSince = this.#parts.clock.now();
+    if (isDurable && this.#subscription.subscribedAt !== null) {
+      if (!isPresent) this.#traffic.reportViolation(`the durable session of ${name} is gone`);
+      this.log.listensSince = this.#deps.clock.now();
       return;
     }
     this.#client.subscribe(group === null ? '#' : `$share/${name}/#`, qos);
   }
 
-  #delivered(delivery: Delivery): void {
+  #delivered(delivery: SimDelivery): void {
     const { qos, packetId } = delivery;
     if (qos === 2 && this.#unreleased.has(packetId)) this.#repeated(delivery);
     else this.#traffic.wasReceived(this.log, delivery, this.#session);
     if (qos === 0) return;
     if (qos === 2) this.#unreleased.set(packetId, delivery.payload);
-    this.#answer(() => (qos === 1 ? this.#client.acknowledge(packetId) : this.#client.take(packetId)));
+    this.#acknowledgeLater(() => (qos === 1 ? this.#client.acknowledge(packetId) : this.#client.take(packetId)));
   }
 
   /** Source: MQTT-2.3.1-4, MQTT-3.3.1-1. */
-  #repeated({ packetId, payload, isDup }: Delivery): void {
+  #repeated({ packetId, payload, isDup }: SimDelivery): void {
     if (this.#unreleased.get(packetId) !== payload)
-      this.#traffic.broken(
+      this.#traffic.reportViolation(
         `${this.log.name} got another message under ${packetId}, which it had not released`,
       );
-    if (!isDup) this.#traffic.broken(`${this.log.name} got ${packetId} again, and it was not marked DUP`);
+    if (!isDup) this.#traffic.reportViolation(`${this.log.name} got ${packetId} again, and it was not marked DUP`);
   }
 
   #released(packetId: number): void {
     this.#unreleased.delete(packetId);
-    this.#answer(() => this.#client.complete(packetId));
+    this.#acknowledgeLater(() => this.#client.complete(packetId));
   }
 
   /** Acknowledges after a while on the same connection, or loses the connection. */
-  #answer(send: () => void): void {
-    const { clock, random } = this.#parts;
+  #acknowledgeLater(send: () => void): void {
+    const { clock, random } = this.#deps;
     const connection = this.#connection;
     if (random.chance(0.002)) return this.drop();
     clock.after(random.unit() * ACK_MS_MAX, () => {

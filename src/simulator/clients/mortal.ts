@@ -3,8 +3,8 @@
  * under a new name. Each connection has its own will, so each published will shows which connection it
  * belongs to. Source: MQTT-3.1.2-8, MQTT-3.14.4-3.
  */
-import { SimClient, type SimClientParts } from './sim-client.ts';
-import type { SentMessage, Traffic } from './traffic.ts';
+import { SimClient, type SimClientDeps } from './sim-client.ts';
+import type { SentMessage, SimTraffic } from './traffic.ts';
 
 /** The will of one accepted connection. */
 export type WillLog = Readonly<{
@@ -16,22 +16,22 @@ export type WillLog = Readonly<{
    * Wills of CONNECTs of the same client that got no answer. If such a CONNECT arrives late, it replaces a
    * later connection and leaves its own will.
    */
-  hanging: readonly string[];
+  unackedWills: readonly string[];
 }>;
 
-export class Mortal {
-  readonly #parts: SimClientParts;
-  readonly #traffic: Traffic;
+export class WillClient {
+  readonly #deps: SimClientDeps;
+  readonly #traffic: SimTraffic;
   readonly #wills: WillLog[] = [];
   #client: SimClient | null = null;
   #lives = 0;
   #connections = 0;
   #will: SentMessage | null = null;
   /** Wills of this client's CONNECTs that got no answer. */
-  #unanswered: string[] = [];
+  #unackedWills: string[] = [];
 
-  constructor(parts: SimClientParts, traffic: Traffic) {
-    this.#parts = parts;
+  constructor(deps: SimClientDeps, traffic: SimTraffic) {
+    this.#deps = deps;
     this.#traffic = traffic;
   }
 
@@ -46,13 +46,13 @@ export class Mortal {
 
   start(): void {
     this.#lives += 1;
-    const clientId = `${this.#parts.clientId}-${this.#lives}`;
-    this.#unanswered = [];
+    const clientId = `${this.#deps.clientId}-${this.#lives}`;
+    this.#unackedWills = [];
     this.#client = new SimClient(
-      { ...this.#parts, clientId },
+      { ...this.#deps, clientId },
       {
         will: () => this.#nextWill(),
-        connected: () => this.#unanswered.pop(),
+        connected: () => this.#unackedWills.pop(),
       },
     );
     this.#client.start();
@@ -64,14 +64,14 @@ export class Mortal {
 
   /** Dies without a DISCONNECT, and another starts. */
   die(): void {
-    this.#note('died');
+    this.#recordWill('died');
     this.#client?.die();
     this.start();
   }
 
   /** Leaves with a DISCONNECT that arrives. Only used when there are no faults. */
-  sayFarewell(): void {
-    this.#note('farewell');
+  disconnect(): void {
+    this.#recordWill('farewell');
     this.#client?.stop();
     this.#client = null;
   }
@@ -80,15 +80,15 @@ export class Mortal {
    * If the last connection was never accepted, it is not known whether the server has taken the CONNECT and
    * its will.
    */
-  #note(end: WillLog['end']): void {
+  #recordWill(end: WillLog['end']): void {
     const message = this.#will;
     if (message === null || !this.isConnected) return;
-    this.#wills.push({ message, endedAt: this.#parts.clock.now(), end, hanging: this.#unanswered });
+    this.#wills.push({ message, endedAt: this.#deps.clock.now(), end, unackedWills: this.#unackedWills });
   }
 
   #nextWill(): { topic: string; payload: string } {
     this.#connections += 1;
-    const { clientId, clock } = this.#parts;
+    const { clientId, clock } = this.#deps;
     const id = `${clientId}:${this.#connections}`;
     this.#will = {
       id,
@@ -106,8 +106,8 @@ export class Mortal {
       canBeRefused: false,
       isRefused: false,
     };
-    this.#unanswered.push(id);
-    this.#traffic.made(this.#will);
+    this.#unackedWills.push(id);
+    this.#traffic.add(this.#will);
     return this.#will;
   }
 }

@@ -1,7 +1,7 @@
 /** Writes and reads the MQTT 5 properties that simulated clients use. Source: MQTT 5.0 §2.2.2. */
 
 /** The properties that a client uses. */
-export const PROPERTY = {
+export const SIM_PROPERTY = {
   messageExpiry: 0x02,
   sessionExpiry: 0x11,
   receiveMax: 0x21,
@@ -18,7 +18,7 @@ const SUBSCRIPTION_IDENTIFIER = 0x0b;
 const USER = 0x26;
 
 /** Writes a number of two or four bytes, with its length first. */
-export function properties(...pairs: readonly (readonly [id: number, value: number])[]): Buffer {
+export function encodeSimProperties(...pairs: readonly (readonly [id: number, value: number])[]): Buffer {
   const all = pairs.map(([id, value]) => {
     const bytes = Buffer.alloc(LONG.has(id) ? 5 : 3);
     bytes.writeUInt8(id);
@@ -30,7 +30,7 @@ export function properties(...pairs: readonly (readonly [id: number, value: numb
 }
 
 /** Reads all properties at one position. Throws if a property is repeated, or if servers must not send it. */
-export class Properties {
+export class SimPropertyReader {
   readonly #numbers = new Map<number, number>();
   readonly #bytes: Buffer;
   #at: number;

@@ -5,8 +5,8 @@
  */
 import type { SimRandom } from '../time/sim-random.ts';
 import type { SimQos } from './mqtt-bytes.ts';
-import { SimClient, type SimClientParts } from './sim-client.ts';
-import type { SentMessage, Traffic } from './traffic.ts';
+import { SimClient, type SimClientDeps } from './sim-client.ts';
+import type { SentMessage, SimTraffic } from './traffic.ts';
 
 /** All possible names of publishers. */
 export const PUBLISHERS = ['p1', 'p2', 'p3'] as const;
@@ -17,17 +17,17 @@ export const PUBLISHER_5 = 'p5';
 const UNACKNOWLEDGED_MAX = 20;
 const FILLER_BYTES = { usual: 120, rare: 3_000 };
 
-export type Label = Pick<SentMessage, 'topic' | 'expirySeconds'>;
+export type MessageLabel = Pick<SentMessage, 'topic' | 'expirySeconds'>;
 
-export class Publisher {
+export class SimPublisher {
   readonly #client: SimClient;
-  readonly #parts: SimClientParts;
-  readonly #traffic: Traffic;
+  readonly #deps: SimClientDeps;
+  readonly #traffic: SimTraffic;
   readonly #random: SimRandom;
   readonly #intervalMs: number;
-  readonly #label: ((id: string) => Label) | null;
+  readonly #label: ((id: string) => MessageLabel) | null;
   /** Messages without a PUBACK or PUBREC. */
-  readonly #waiting = new Map<number, SentMessage>();
+  readonly #unacked = new Map<number, SentMessage>();
   /** Messages with a PUBREC but no PUBCOMP. */
   readonly #releasing = new Set<number>();
   #hasSession = false;
@@ -39,31 +39,31 @@ export class Publisher {
   readonly #retainedQos: SimQos;
   #number = 0;
   /** Messages of a burst that are still to be made. */
-  #owed = 0;
-  #isMaking = false;
+  #burstLeft = 0;
+  #isPublishing = false;
 
   /** `label`: returns the topic and the expiry of a new message; null for the usual topics. */
   constructor(
-    parts: SimClientParts,
-    traffic: Traffic,
+    deps: SimClientDeps,
+    traffic: SimTraffic,
     intervalMs: number,
-    label: ((id: string) => Label) | null = null,
+    label: ((id: string) => MessageLabel) | null = null,
   ) {
-    this.#parts = parts;
+    this.#deps = deps;
     this.#traffic = traffic;
-    this.#random = parts.random;
+    this.#random = deps.random;
     this.#intervalMs = intervalMs;
     this.#label = label;
-    this.#retainedQos = this.#drawKeptQos();
-    this.#client = new SimClient(parts, {
+    this.#retainedQos = this.#drawAckedQos();
+    this.#client = new SimClient(deps, {
       connected: (isPresent) => this.#connected(isPresent),
-      blamed: (what) => traffic.broken(`${parts.clientId} ${what}`),
+      protocolError: (what) => traffic.reportViolation(`${deps.clientId} ${what}`),
       acknowledged: (packetId) => {
         this.#acknowledged(packetId, 'PUBACK');
         this.#fill();
       },
       refused: (packetId) => this.#refused(packetId),
-      taken: (packetId) => this.#taken(packetId),
+      onPubrec: (packetId) => this.#onPubrec(packetId),
       completed: (packetId) => {
         this.#releasing.delete(packetId);
         this.#fill();
@@ -72,30 +72,30 @@ export class Publisher {
   }
 
   start(): void {
-    this.#isMaking = true;
+    this.#isPublishing = true;
     this.#client.start();
-    this.#later();
+    this.#scheduleNext();
   }
 
   /** Publishes one more message, with QoS 1: its publisher sends nothing after it. */
   publishOne(): SentMessage {
-    return this.#make(1);
+    return this.#publishNext(1);
   }
 
   /** Publishes this many messages as fast as they are acknowledged. */
   burst(count: number): void {
-    this.#owed += count;
+    this.#burstLeft += count;
     this.#fill();
   }
 
   /** Stops creating messages. Unacknowledged ones are still sent. */
   finish(): void {
-    this.#isMaking = false;
+    this.#isPublishing = false;
   }
 
   /** True if all messages are fully acknowledged. */
   get isDrained(): boolean {
-    return this.#waiting.size + this.#releasing.size === 0;
+    return this.#unacked.size + this.#releasing.size === 0;
   }
 
   stop(): void {
@@ -106,24 +106,24 @@ export class Publisher {
     this.#client.drop();
   }
 
-  get #hasRoom(): boolean {
-    return this.#waiting.size + this.#releasing.size < UNACKNOWLEDGED_MAX;
+  get #hasCapacity(): boolean {
+    return this.#unacked.size + this.#releasing.size < UNACKNOWLEDGED_MAX;
   }
 
   #fill(): void {
-    for (; this.#owed > 0 && this.#hasRoom; this.#owed -= 1) this.#make();
+    for (; this.#burstLeft > 0 && this.#hasCapacity; this.#burstLeft -= 1) this.#publishNext();
   }
 
-  #later(): void {
-    this.#parts.clock.after(this.#random.unit() * 2 * this.#intervalMs, () => {
-      if (!this.#isMaking) return;
-      if (this.#hasRoom) this.#make();
-      this.#later();
+  #scheduleNext(): void {
+    this.#deps.clock.after(this.#random.unit() * 2 * this.#intervalMs, () => {
+      if (!this.#isPublishing) return;
+      if (this.#hasCapacity) this.#publishNext();
+      this.#scheduleNext();
     });
   }
 
   /** If `qos` is undefined, the QoS and the retain flag are chosen at random. */
-  #make(qos?: SimQos): SentMessage {
+  #publishNext(qos?: SimQos): SentMessage {
     this.#number += 1;
     const packetId = (this.#number % 0xffff) + 1;
     const { clientId } = this.#client;
@@ -141,61 +141,61 @@ export class Publisher {
       sentAt: null,
       isSentAgain: false,
       isAcknowledged: false,
-      canBeRefused: this.#parts.mqtt5 != null,
+      canBeRefused: this.#deps.mqtt5 != null,
       isRefused: false,
     };
-    this.#traffic.made(message);
-    if (message.qos !== 0) this.#waiting.set(packetId, message);
+    this.#traffic.add(message);
+    if (message.qos !== 0) this.#unacked.set(packetId, message);
     this.#send(message, packetId);
     return message;
   }
 
   #drawQos(isRetained: boolean): SimQos {
     if (isRetained) return this.#retainedQos;
-    return this.#random.chance(0.1) ? 0 : this.#drawKeptQos();
+    return this.#random.chance(0.1) ? 0 : this.#drawAckedQos();
   }
 
-  #drawKeptQos(): SimQos {
-    return !this.#parts.isClean && this.#random.chance(0.5) ? 2 : 1;
+  #drawAckedQos(): SimQos {
+    return !this.#deps.isClean && this.#random.chance(0.5) ? 2 : 1;
   }
 
   #send(message: SentMessage, packetId: number): void {
     if (!this.#client.isConnected) return;
     const isDup = message.sentAt !== null;
     message.isSentAgain = isDup;
-    message.sentAt ??= this.#parts.clock.now();
+    message.sentAt ??= this.#deps.clock.now();
     const { topic, payload, qos, isRetained, expirySeconds } = message;
     this.#client.publish({ topic, payload, qos, packetId, isRetained, isDup, expirySeconds });
   }
 
   #connected(isPresent: boolean): void {
-    const { clientId, isClean } = this.#parts;
+    const { clientId, isClean } = this.#deps;
     if (this.#hasSession && !isPresent && !isClean)
-      this.#traffic.broken(`the durable session of ${clientId} is gone`);
+      this.#traffic.reportViolation(`the durable session of ${clientId} is gone`);
     this.#hasSession = true;
     for (const packetId of this.#releasing) this.#client.release(packetId);
-    for (const [packetId, message] of this.#waiting) this.#send(message, packetId);
+    for (const [packetId, message] of this.#unacked) this.#send(message, packetId);
   }
 
   #acknowledged(packetId: number, by: 'PUBACK' | 'PUBREC'): void {
-    const message = this.#waiting.get(packetId);
+    const message = this.#unacked.get(packetId);
     if (message === undefined || message.sentAt === null || (message.qos === 2) !== (by === 'PUBREC'))
-      return this.#traffic.broken(
+      return this.#traffic.reportViolation(
         `${this.#client.clientId} got a ${by} for ${packetId}, but did not expect one`,
       );
-    this.#waiting.delete(packetId);
+    this.#unacked.delete(packetId);
     this.#traffic.wasAcknowledged(message);
   }
 
   /** Other clients would send it again later. Here it is given up, so that the order can be checked. */
   #refused(packetId: number): void {
-    const message = this.#waiting.get(packetId);
+    const message = this.#unacked.get(packetId);
     if (message !== undefined) this.#traffic.wasRefused(message);
-    this.#waiting.delete(packetId);
+    this.#unacked.delete(packetId);
     this.#fill();
   }
 
-  #taken(packetId: number): void {
+  #onPubrec(packetId: number): void {
     if (!this.#releasing.has(packetId)) this.#acknowledged(packetId, 'PUBREC');
     this.#releasing.add(packetId);
     this.#client.release(packetId);

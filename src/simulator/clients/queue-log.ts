@@ -1,24 +1,24 @@
 /** The log of one declared queue: what its publishers and readers know. The checkers compare the servers with it. */
 import type { Broker, DeclaredQueue, DropReason } from '../../core/broker/index.ts';
 import type { ServerName } from '../../core/pair/index.ts';
-import type { SentMessage, Traffic } from './traffic.ts';
+import type { SentMessage, SimTraffic } from './traffic.ts';
 
 /** A client that reads the queue. */
-export interface Reader {
+export interface QueueReaderView {
   readonly clientId: string;
   /** The server to which it is or was connected. */
   readonly server: ServerName;
   /** The messages without an answer on this connection, by packet identifier. */
-  readonly open: ReadonlyMap<number, SentMessage>;
+  readonly unacked: ReadonlyMap<number, SentMessage>;
   /** Since when it has been connected and subscribed; null while it is away. */
   readonly listensSince: number | null;
 }
 
 /** A reader has received a message. */
-export type Reading = Readonly<{ queue: QueueLog; reader: Reader; message: SentMessage }>;
+export type QueueReadEvent = Readonly<{ queue: QueueLog; reader: QueueReaderView; message: SentMessage }>;
 
 /** A queue, declared or of a forward, whose messages must all be accounted for. */
-export interface Account {
+export interface QueueAccount {
   readonly name: string;
   /** The reasons for which it may drop messages in this run. */
   readonly dropReasons: readonly DropReason[];
@@ -32,22 +32,22 @@ export interface Account {
   isConfirmed(id: string): boolean;
 }
 
-export class QueueLog implements Account {
+export class QueueLog implements QueueAccount {
   readonly dropReasons: readonly DropReason[];
   readonly dropsNewestAt = Infinity;
   readonly declared: DeclaredQueue;
-  readonly readers: Reader[] = [];
+  readonly readers: QueueReaderView[] = [];
   /** The messages that readers have acknowledged, by ID. */
   readonly acknowledged = new Set<string>();
   /** Since when the servers have the queue; null before that. */
   declaredAt: number | null = null;
-  readonly #traffic: Traffic;
+  readonly #traffic: SimTraffic;
   readonly #isFor: (topic: string) => boolean;
 
   /** `isFor`: whether messages of this topic go to the queue. */
   constructor(
     declared: DeclaredQueue,
-    traffic: Traffic,
+    traffic: SimTraffic,
     isFor: (topic: string) => boolean,
     dropReasons: readonly DropReason[] = [],
   ) {
@@ -62,11 +62,11 @@ export class QueueLog implements Account {
   }
 
   get isRefusing(): boolean {
-    return this.declared.terms.bounds.whenFull === 'refuse';
+    return this.declared.settings.bounds.whenFull === 'refuse';
   }
 
   /** Call this when the active server has committed something. */
-  look({ queues }: Pick<Broker, 'queues'>, now: number): void {
+  update({ queues }: Pick<Broker, 'queues'>, now: number): void {
     if (this.declaredAt === null && queues.get(this.name) !== null) this.declaredAt = now;
   }
 

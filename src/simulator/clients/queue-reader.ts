@@ -2,13 +2,13 @@
  * One of several readers of a declared queue. It acknowledges most messages after a while. With MQTT 5, it refuses
  * some. Some messages always cost it its connection.
  */
-import { addressOf } from '../../core/broker/index.ts';
+import { queueAddress } from '../../core/broker/index.ts';
 import type { ServerName } from '../../core/pair/index.ts';
-import type { QueueLog, Reader, Reading } from './queue-log.ts';
-import { SimClient, type Delivery, type SimClientParts } from './sim-client.ts';
-import type { SentMessage, Traffic } from './traffic.ts';
+import type { QueueLog, QueueReaderView, QueueReadEvent } from './queue-log.ts';
+import { SimClient, type SimDelivery, type SimClientDeps } from './sim-client.ts';
+import type { SentMessage, SimTraffic } from './traffic.ts';
 
-const ANSWER_MS_MAX = 60;
+const ACK_MS_MAX = 60;
 /** Fractions of the messages after which a reader disconnects for a while, with or without a DISCONNECT. */
 const LEAVES_PART = 0.003;
 const DROPS_PART = 0.003;
@@ -17,31 +17,31 @@ const REFUSED_PART = 0.02;
 /** One in this many messages of a publisher can't be read. */
 const POISON = 60;
 
-export class QueueReader implements Reader {
+export class QueueReader implements QueueReaderView {
   readonly clientId: string;
-  readonly open = new Map<number, SentMessage>();
+  readonly unacked = new Map<number, SentMessage>();
   listensSince: number | null = null;
-  readonly #parts: SimClientParts;
+  readonly #deps: SimClientDeps;
   readonly #queue: QueueLog;
-  readonly #traffic: Traffic;
+  readonly #traffic: SimTraffic;
   readonly #client: SimClient;
-  readonly #read: (reading: Reading) => void;
+  readonly #read: (reading: QueueReadEvent) => void;
   #isSubscribed = false;
   #isStopped = false;
 
-  constructor(parts: SimClientParts, queue: QueueLog, traffic: Traffic, read: (reading: Reading) => void) {
-    this.clientId = parts.clientId;
-    this.#parts = parts;
+  constructor(deps: SimClientDeps, queue: QueueLog, traffic: SimTraffic, read: (reading: QueueReadEvent) => void) {
+    this.clientId = deps.clientId;
+    this.#deps = deps;
     this.#queue = queue;
     this.#traffic = traffic;
     this.#read = read;
     queue.readers.push(this);
-    this.#client = new SimClient(parts, {
+    this.#client = new SimClient(deps, {
       connected: (isPresent) => this.#connected(isPresent),
-      blamed: (what) => traffic.broken(`${parts.clientId} ${what}`),
+      protocolError: (what) => traffic.reportViolation(`${deps.clientId} ${what}`),
       subscribed: () => {
         this.#isSubscribed = true;
-        this.listensSince = parts.clock.now();
+        this.listensSince = deps.clock.now();
       },
       delivered: (delivery) => this.#delivered(delivery),
       lost: () => this.#away(),
@@ -66,27 +66,27 @@ export class QueueReader implements Reader {
   }
 
   #connected(isPresent: boolean): void {
-    const { isClean, clientId, clock } = this.#parts;
+    const { isClean, clientId, clock } = this.#deps;
     if (!isClean && this.#isSubscribed) {
-      if (!isPresent) this.#traffic.broken(`the durable session of ${clientId} is gone`);
+      if (!isPresent) this.#traffic.reportViolation(`the durable session of ${clientId} is gone`);
       this.listensSince = clock.now();
       return;
     }
     // A queue delivers its messages with QoS 1 at most. Without the queue, this would be an ordinary subscription.
     const isQueue = this.#queue.declaredAt !== null;
-    this.#client.subscribe(addressOf(this.#queue.name), isQueue && this.#parts.random.chance(0.5) ? 2 : 1);
+    this.#client.subscribe(queueAddress(this.#queue.name), isQueue && this.#deps.random.chance(0.5) ? 2 : 1);
   }
 
-  #delivered({ payload, packetId, qos }: Delivery): void {
-    const { random, clock } = this.#parts;
+  #delivered({ payload, packetId, qos }: SimDelivery): void {
+    const { random, clock } = this.#deps;
     const message = this.#queue.messageOf(payload);
     if (message === null)
-      return this.#traffic.broken(
+      return this.#traffic.reportViolation(
         `${this.clientId} received a message that was never sent: ${payload.slice(0, 40)}`,
       );
     this.#traffic.note(`${this.clientId} received ${message.id}`);
     if (qos === 0) return;
-    this.open.set(packetId, message);
+    this.unacked.set(packetId, message);
     this.#read({ queue: this.#queue, reader: this, message });
     // Without a queue, nothing would ever free the reader from such a message.
     const isPoison = this.#queue.has(message) && message.number % POISON === 0;
@@ -97,15 +97,15 @@ export class QueueReader implements Reader {
         if (!this.#isStopped) this.start();
       });
     }
-    clock.after(random.unit() * ANSWER_MS_MAX, () => {
+    clock.after(random.unit() * ACK_MS_MAX, () => {
       // The identifier may belong to another message on a new connection.
-      if (this.open.get(packetId) === message) this.#answer(packetId, message);
+      if (this.unacked.get(packetId) === message) this.#settle(packetId, message);
     });
   }
 
-  #answer(packetId: number, { id }: SentMessage): void {
-    const { mqtt5, random } = this.#parts;
-    this.open.delete(packetId);
+  #settle(packetId: number, { id }: SentMessage): void {
+    const { mqtt5, random } = this.#deps;
+    this.unacked.delete(packetId);
     if (mqtt5 != null && random.chance(REFUSED_PART)) return this.#client.refuse(packetId);
     this.#queue.acknowledged.add(id);
     this.#client.acknowledge(packetId);
@@ -118,7 +118,7 @@ export class QueueReader implements Reader {
   }
 
   #away(): void {
-    this.open.clear();
+    this.unacked.clear();
     this.listensSince = null;
   }
 }

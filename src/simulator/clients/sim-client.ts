@@ -5,7 +5,7 @@
  */
 import type { Cancel, Clock } from '../../base/index.ts';
 import type { ServerName } from '../../core/pair/index.ts';
-import type { ClientSocket, SimPort } from '../network/sim-listener.ts';
+import type { ClientSocket, SimListener } from '../network/sim-listener.ts';
 import type { SimRandom } from '../time/sim-random.ts';
 import {
   connect,
@@ -16,58 +16,58 @@ import {
   publish,
   pubrec,
   pubrel,
-  ServerPackets,
+  ServerPacketDecoder,
   subscribe,
-  type Alias,
-  type Mqtt5,
-  type Publishing,
-  type ServerPacket,
+  type SimTopicAlias,
+  type Mqtt5Settings,
+  type SimPublish,
+  type SimServerPacket,
   type SimLevel,
   type SimQos,
-  type Will,
+  type SimWill,
 } from './mqtt-bytes.ts';
 
-export type Delivery = Extract<ServerPacket, { type: 'publish' }>;
+export type SimDelivery = Extract<SimServerPacket, { type: 'publish' }>;
 
 export type ClientHandlers = Readonly<{
   /** Returns the will for the next connection. */
-  will?: () => Will;
+  will?: () => SimWill;
   connected?: (isPresent: boolean) => void;
-  delivered?: (delivery: Delivery) => void;
+  delivered?: (delivery: SimDelivery) => void;
   acknowledged?: (packetId: number) => void;
   /** MQTT 5: the servers have no space for the message. The publisher drops it, and no client receives it. */
   refused?: (packetId: number) => void;
   /** PUBREC, PUBREL and PUBCOMP. */
-  taken?: (packetId: number) => void;
+  onPubrec?: (packetId: number) => void;
   released?: (packetId: number) => void;
   completed?: (packetId: number) => void;
   subscribed?: () => void;
   /** The connection has ended, and the client will try a new one. */
   lost?: () => void;
   /** The server reports an error of this client. */
-  blamed?: (what: string) => void;
+  protocolError?: (what: string) => void;
 }>;
 
-export type SimClientParts = Readonly<{
+export type SimClientDeps = Readonly<{
   /** No queue is declared beside an early release, so a message to a queue may be refused. */
-  mayLackQueues?: boolean;
+  mayMissQueues?: boolean;
   /** Null for MQTT 3.1.1. */
-  mqtt5?: Mqtt5 | null;
+  mqtt5?: Mqtt5Settings | null;
   clientId: string;
   isClean: boolean;
   clock: Clock;
   random: SimRandom;
-  ports: Readonly<Record<ServerName, SimPort>>;
+  ports: Readonly<Record<ServerName, SimListener>>;
   /** While true, it sends no pings. */
   isSilent?: () => boolean;
 }>;
 
 /** How long it waits for an answer before it tries the other server. */
-const PATIENCE_MS = 2_500;
+const RESPONSE_TIMEOUT_MS = 2_500;
 const PING_MS = 1_000;
 const KEEP_ALIVE_S = 4;
 /** Pause between the loss of a connection and the next attempt. */
-const AGAIN_MS = { min: 20, max: 300 };
+const RECONNECT_MS = { min: 20, max: 300 };
 /** Reason codes from here on are failures. Source: MQTT 5.0 §2.4. */
 const FAILURE = 0x80;
 const QUOTA_EXCEEDED = 0x97;
@@ -81,35 +81,35 @@ const NOT_FOUND = 0x92;
  * Valid reasons for a server to disconnect: it stops, it has received nothing, the client has connected
  * elsewhere, or another server is better.
  */
-const FAREWELLS = new Set([0x8b, 0x8d, 0x8e, 0x9c]);
+const DISCONNECT_REASONS = new Set([0x8b, 0x8d, 0x8e, 0x9c]);
 
 export class SimClient {
   readonly clientId: string;
-  readonly #parts: SimClientParts;
+  readonly #deps: SimClientDeps;
   readonly #handlers: ClientHandlers;
-  readonly #mqtt5: Mqtt5 | null;
+  readonly #mqtt5: Mqtt5Settings | null;
   readonly #level: SimLevel;
   #server: ServerName;
   #socket: ClientSocket | null = null;
-  #packets: ServerPackets;
+  #packets: ServerPacketDecoder;
   /** MQTT 5: the aliases of topics that the server knows on this connection. */
   readonly #aliases = new Map<string, number>();
   #aliasMax = 0;
   /** MQTT 5: the number of QoS 1 and 2 messages on this connection that are not fully acknowledged. */
-  readonly #open = new Set<number>();
+  readonly #unacked = new Set<number>();
   #isConnected = false;
-  #isWanted = false;
-  #heardAt = 0;
+  #shouldConnect = false;
+  #lastReceivedAt = 0;
   #timer: Cancel | null = null;
 
-  constructor(parts: SimClientParts, handlers: ClientHandlers) {
-    this.clientId = parts.clientId;
-    this.#parts = parts;
+  constructor(deps: SimClientDeps, handlers: ClientHandlers) {
+    this.clientId = deps.clientId;
+    this.#deps = deps;
     this.#handlers = handlers;
-    this.#mqtt5 = parts.mqtt5 ?? null;
+    this.#mqtt5 = deps.mqtt5 ?? null;
     this.#level = this.#mqtt5 === null ? 4 : 5;
-    this.#packets = new ServerPackets(this.#level);
-    this.#server = parts.random.chance(0.5) ? 'primary' : 'secondary';
+    this.#packets = new ServerPacketDecoder(this.#level);
+    this.#server = deps.random.chance(0.5) ? 'primary' : 'secondary';
   }
 
   /** The server that it uses now. */
@@ -123,40 +123,40 @@ export class SimClient {
 
   /** Connects, and reconnects from now on. */
   start(): void {
-    this.#isWanted = true;
+    this.#shouldConnect = true;
     this.#dial();
   }
 
   /** Sends a DISCONNECT. */
   stop(): void {
-    this.#isWanted = false;
+    this.#shouldConnect = false;
     if (this.#isConnected) this.#socket?.send(disconnect());
-    this.#over();
+    this.#close();
   }
 
   /** Disconnects without a DISCONNECT, and returns later. */
   drop(): void {
-    if (this.#socket !== null) this.#lose();
+    if (this.#socket !== null) this.#reconnect();
   }
 
   /** Disconnects permanently without a DISCONNECT. */
   die(): void {
-    this.#isWanted = false;
-    this.#over();
+    this.#shouldConnect = false;
+    this.#close();
   }
 
-  publish(publishing: Publishing): void {
+  publish(publishing: SimPublish): void {
     this.#socket?.send(publish(publishing, this.#level, this.#aliasOf(publishing.topic)));
   }
 
   acknowledge(packetId: number): void {
-    this.#open.delete(packetId);
+    this.#unacked.delete(packetId);
     this.#socket?.send(puback(packetId));
   }
 
   /** Sends a PUBACK that reports an error. Only with MQTT 5. */
   refuse(packetId: number): void {
-    this.#open.delete(packetId);
+    this.#unacked.delete(packetId);
     this.#socket?.send(puback(packetId, FAILURE));
   }
 
@@ -172,7 +172,7 @@ export class SimClient {
 
   /** PUBCOMP. */
   complete(packetId: number): void {
-    this.#open.delete(packetId);
+    this.#unacked.delete(packetId);
     this.#socket?.send(pubcomp(packetId));
   }
 
@@ -181,35 +181,35 @@ export class SimClient {
   }
 
   #dial(): void {
-    const { clock, ports, clientId, isClean } = this.#parts;
-    this.#packets = new ServerPackets(this.#level);
+    const { clock, ports, clientId, isClean } = this.#deps;
+    this.#packets = new ServerPacketDecoder(this.#level);
     this.#aliases.clear();
-    this.#open.clear();
-    this.#heardAt = clock.now();
+    this.#unacked.clear();
+    this.#lastReceivedAt = clock.now();
     const socket = ports[this.#server].connect({
       data: (bytes) => {
         if (this.#socket === socket) this.#data(bytes);
       },
       closed: () => {
-        if (this.#socket === socket) this.#lose();
+        if (this.#socket === socket) this.#reconnect();
       },
     });
     this.#socket = socket;
     const will = this.#handlers.will?.() ?? null;
     socket.send(connect(clientId, isClean, KEEP_ALIVE_S, will, this.#mqtt5));
-    this.#watch();
+    this.#startKeepAlive();
   }
 
   #data(bytes: Buffer): void {
-    this.#heardAt = this.#parts.clock.now();
+    this.#lastReceivedAt = this.#deps.clock.now();
     const socket = this.#socket;
     for (const packet of this.#packets.push(bytes)) if (this.#socket === socket) this.#take(packet);
   }
 
-  #take(packet: ServerPacket): void {
+  #take(packet: SimServerPacket): void {
     switch (packet.type) {
       case 'connack':
-        if (packet.code !== 0) this.#handlers.blamed?.(`is refused with ${packet.code}`);
+        if (packet.code !== 0) this.#handlers.protocolError?.(`is refused with ${packet.code}`);
         this.#isConnected = true;
         this.#aliasMax = packet.aliasMax;
         return this.#handlers.connected?.(packet.isPresent);
@@ -218,48 +218,48 @@ export class SimClient {
         return this.#handlers.delivered?.(packet);
       case 'puback':
         if (this.#isRefusal(packet.reason)) return this.#handlers.refused?.(packet.packetId);
-        this.#hear(packet);
+        this.#checkReason(packet);
         return this.#handlers.acknowledged?.(packet.packetId);
       case 'pubrec':
         if (this.#isRefusal(packet.reason)) return this.#handlers.refused?.(packet.packetId);
-        this.#hear(packet);
-        return this.#handlers.taken?.(packet.packetId);
+        this.#checkReason(packet);
+        return this.#handlers.onPubrec?.(packet.packetId);
       case 'pubrel':
-        this.#hear(packet);
+        this.#checkReason(packet);
         return this.#handlers.released?.(packet.packetId);
       case 'pubcomp':
-        this.#hear(packet);
+        this.#checkReason(packet);
         return this.#handlers.completed?.(packet.packetId);
       case 'suback':
         return this.#handlers.subscribed?.();
       case 'pingresp':
         return;
       case 'disconnect':
-        if (!FAREWELLS.has(packet.reason)) this.#hear(packet);
+        if (!DISCONNECT_REASONS.has(packet.reason)) this.#checkReason(packet);
         return;
     }
   }
 
   /** Source: MQTT5-3.3.4-9. */
-  #count({ qos, packetId }: Delivery): void {
+  #count({ qos, packetId }: SimDelivery): void {
     if (this.#mqtt5 === null || qos === 0) return;
-    this.#open.add(packetId);
+    this.#unacked.add(packetId);
     const { receiveMax } = this.#mqtt5;
-    if (this.#open.size > receiveMax)
-      this.#handlers.blamed?.(`is sent more than ${receiveMax} messages at once`);
+    if (this.#unacked.size > receiveMax)
+      this.#handlers.protocolError?.(`is sent more than ${receiveMax} messages at once`);
   }
 
   #isRefusal(reason: number): boolean {
-    return reason === QUOTA_EXCEEDED || (reason === TOPIC_NAME_INVALID && this.#parts.mayLackQueues === true);
+    return reason === QUOTA_EXCEEDED || (reason === TOPIC_NAME_INVALID && this.#deps.mayMissQueues === true);
   }
 
-  #hear({ type, reason }: Readonly<{ type: string; reason: number }>): void {
+  #checkReason({ type, reason }: Readonly<{ type: string; reason: number }>): void {
     if (reason >= FAILURE && reason !== NOT_FOUND)
-      this.#handlers.blamed?.(`is told ${type} 0x${reason.toString(16)}`);
+      this.#handlers.protocolError?.(`is told ${type} 0x${reason.toString(16)}`);
   }
 
   /** Each connection must send a topic by name once. */
-  #aliasOf(topic: string): Alias | null {
+  #aliasOf(topic: string): SimTopicAlias | null {
     const known = this.#aliases.get(topic);
     if (known !== undefined) return { alias: known, isAliasKnown: true };
     if (this.#mqtt5 === null || !this.#isConnected || this.#aliases.size >= this.#aliasMax) return null;
@@ -268,26 +268,26 @@ export class SimClient {
     return { alias, isAliasKnown: false };
   }
 
-  #watch(): void {
-    const { clock } = this.#parts;
+  #startKeepAlive(): void {
+    const { clock } = this.#deps;
     this.#timer = clock.after(PING_MS, () => {
-      if (clock.now() - this.#heardAt > PATIENCE_MS) return this.#lose();
-      if (this.#isConnected && this.#parts.isSilent?.() !== true) this.#socket?.send(pingreq());
-      this.#watch();
+      if (clock.now() - this.#lastReceivedAt > RESPONSE_TIMEOUT_MS) return this.#reconnect();
+      if (this.#isConnected && this.#deps.isSilent?.() !== true) this.#socket?.send(pingreq());
+      this.#startKeepAlive();
     });
   }
 
-  #lose(): void {
-    const { clock, random } = this.#parts;
-    this.#over();
+  #reconnect(): void {
+    const { clock, random } = this.#deps;
+    this.#close();
     this.#server = this.#server === 'primary' ? 'secondary' : 'primary';
     this.#handlers.lost?.();
-    clock.after(AGAIN_MS.min + random.unit() * (AGAIN_MS.max - AGAIN_MS.min), () => {
-      if (this.#isWanted && this.#socket === null) this.#dial();
+    clock.after(RECONNECT_MS.min + random.unit() * (RECONNECT_MS.max - RECONNECT_MS.min), () => {
+      if (this.#shouldConnect && this.#socket === null) this.#dial();
     });
   }
 
-  #over(): void {
+  #close(): void {
     this.#timer?.();
     this.#socket?.close();
     this.#socket = null;

@@ -46,7 +46,7 @@ export type ConsumerLog = {
 };
 
 /** A delivery, for the checkers. `message`: null if nobody has sent such a message. */
-export type Received = Readonly<{
+export type ReceivedMessage = Readonly<{
   consumer: ConsumerLog;
   message: SentMessage | null;
   payload: string;
@@ -61,11 +61,11 @@ export type Received = Readonly<{
 export type TrafficEvents = Readonly<{
   /** Adds everything to the trace. */
   note: (text: string) => void;
-  received: (received: Received) => void;
-  broken: (what: string) => void;
+  received: (received: ReceivedMessage) => void;
+  reportViolation: (what: string) => void;
 }>;
 
-export class Traffic {
+export class SimTraffic {
   readonly messages = new Map<string, SentMessage>();
   readonly consumers: ConsumerLog[] = [];
   acknowledged = 0;
@@ -82,7 +82,7 @@ export class Traffic {
     this.#events.note(text);
   }
 
-  made(message: SentMessage): void {
+  add(message: SentMessage): void {
     this.messages.set(message.id, message);
   }
 
@@ -127,14 +127,14 @@ export class Traffic {
     this.#events.received({ consumer, message, payload, topic, qos, isRetained, isFirst, session });
   }
 
-  #log(parts: Pick<ConsumerLog, 'name' | 'isDurable' | 'isGroup' | 'qos'>): ConsumerLog {
-    const log = { ...parts, subscribedAt: null, listensSince: null, received: new Set<string>() };
+  #log(fields: Pick<ConsumerLog, 'name' | 'isDurable' | 'isGroup' | 'qos'>): ConsumerLog {
+    const log = { ...fields, subscribedAt: null, listensSince: null, received: new Set<string>() };
     this.consumers.push(log);
     return log;
   }
 
   /** Reports something that clients must never see. */
-  broken(what: string): void {
-    this.#events.broken(what);
+  reportViolation(what: string): void {
+    this.#events.reportViolation(what);
   }
 }

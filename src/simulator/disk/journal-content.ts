@@ -1,7 +1,7 @@
 /** The contents of a journal on a simulated disk: what was written, what was synced, and what is corrupt. */
-import { present } from '../../base/index.ts';
+import { required } from '../../base/index.ts';
 import { type Seq, seq } from '../../core/pair/index.ts';
-import { claimIdIn, type Entry, type Position } from '../../core/replication/index.ts';
+import { claimIdIn, type Entry, type JournalPosition } from '../../core/replication/index.ts';
 import { DISK_FAILURES } from './failures.ts';
 
 type SimSegment = { readonly firstSeq: Seq; bytes: number };
@@ -9,7 +9,7 @@ type SimSegment = { readonly firstSeq: Seq; bytes: number };
 /** The contents of a journal. */
 export class JournalContent {
   /** The position before the first entry. */
-  start: Position;
+  start: JournalPosition;
   /** In the order in which they were written. */
   entries: Entry[] = [];
   /** The last entry whose sync is complete. */
@@ -21,9 +21,9 @@ export class JournalContent {
    */
   #lostFrom: Seq | null = null;
   /** Entries with changed bytes. */
-  readonly #rotten = new Set<Seq>();
+  readonly #corrupt = new Set<Seq>();
 
-  constructor(start: Position) {
+  constructor(start: JournalPosition) {
     this.start = start;
     this.syncedSeq = start.last.seq;
     this.#segments = [{ firstSeq: seq(start.last.seq + 1), bytes: 0 }];
@@ -42,15 +42,15 @@ export class JournalContent {
     const copy = new JournalContent(this.start);
     copy.entries = [...this.entries];
     copy.#segments = this.#segments.map((segment) => ({ ...segment }));
-    for (const at of this.#rotten) copy.#rotten.add(at);
+    for (const at of this.#corrupt) copy.#corrupt.add(at);
     copy.cut(seq(Math.min(this.syncedSeq, (this.#lostFrom ?? Infinity) - 1)));
     return copy;
   }
 
   /** Returns the position after entry `at`, which must exist or be the one before the first. */
-  positionAt(at: Seq): Position {
+  positionAt(at: Seq): JournalPosition {
     if (at === this.start.last.seq) return this.start;
-    const { epoch, chain } = present(this.entryAt(at), `entry ${at}`);
+    const { epoch, chain } = required(this.entryAt(at), `entry ${at}`);
     const opened = this.entries
       .filter((entry) => entry.kind === 'claim' && entry.seq <= at)
       .map((entry) => ({ epoch: entry.epoch, claimId: claimIdIn(entry), firstSeq: entry.seq }));
@@ -63,7 +63,7 @@ export class JournalContent {
 
   write(entry: Entry, segmentSize: number): void {
     const size = entry.bytes.length;
-    const current = present(this.#segments.at(-1), 'the last segment');
+    const current = required(this.#segments.at(-1), 'the last segment');
     if (current.bytes > 0 && current.bytes + size > segmentSize)
       this.#segments.push({ firstSeq: entry.seq, bytes: size });
     else current.bytes += size;
@@ -72,13 +72,13 @@ export class JournalContent {
 
   cut(after: Seq): void {
     this.#segments = this.#segments.filter(({ firstSeq }, index) => index === 0 || firstSeq <= after);
-    const current = present(this.#segments.at(-1), 'the last segment');
+    const current = required(this.#segments.at(-1), 'the last segment');
     for (const entry of this.entries)
       if (entry.seq > after && entry.seq >= current.firstSeq) current.bytes -= entry.bytes.length;
     this.entries = this.entries.filter((entry) => entry.seq <= after);
     this.syncedSeq = after;
     if (this.#lostFrom !== null && this.#lostFrom > after) this.#lostFrom = null;
-    for (const at of this.#rotten) if (at > after) this.#rotten.delete(at);
+    for (const at of this.#corrupt) if (at > after) this.#corrupt.delete(at);
   }
 
   trim(through: Seq, retain: number): void {
@@ -111,7 +111,7 @@ export class JournalContent {
   /**
    * Writes the entries again that a restarted server has found, before it syncs them. Source: REASONS.md E6.
    */
-  writtenAnew(): void {
+  rewrite(): void {
     this.#lostFrom = null;
   }
 
@@ -119,22 +119,22 @@ export class JournalContent {
    * Flips a bit of an entry in a segment that is not the last one. Returns the entry; null if there is no
    * such segment.
    */
-  rot(below: (n: number) => number): Seq | null {
-    const last = present(this.#segments.at(-1), 'the last segment');
+  corruptEntry(below: (n: number) => number): Seq | null {
+    const last = required(this.#segments.at(-1), 'the last segment');
     const old = this.entries.filter((entry) => entry.seq < last.firstSeq);
     const entry = old[below(Math.max(1, old.length))];
     if (entry === undefined) return null;
-    this.#rotten.add(entry.seq);
+    this.#corrupt.add(entry.seq);
     return entry.seq;
   }
 
   /** Returns true if reading the journal would find changed bytes. */
   get isDamaged(): boolean {
-    return this.entries.some(({ seq: at }) => this.#rotten.has(at));
+    return this.entries.some(({ seq: at }) => this.#corrupt.has(at));
   }
 
   /** Throws the error that a reader of that entry gets. */
   check(at: Seq): void {
-    if (this.#rotten.has(at)) throw new Error(`${DISK_FAILURES.damage} in entry ${at}`);
+    if (this.#corrupt.has(at)) throw new Error(`${DISK_FAILURES.damage} in entry ${at}`);
   }
 }

@@ -6,21 +6,21 @@
  */
 import { assert, type Clock, type Random } from '../../base/index.ts';
 import type { StoreFormats, StoreId } from '../../core/pair/index.ts';
-import { type CutTail, type Identity, JournalFailure, type Room } from '../../ports/index.ts';
+import { type CutTail, type StoreIdentity, JournalError, type DiskSpace } from '../../ports/index.ts';
 import { DISK_FAILURES } from './failures.ts';
 import type { JournalContent } from './journal-content.ts';
 import type { StateContent } from './state-content.ts';
 
 /** The contents of a store directory. */
 export type StoreContent = {
-  identity: Identity;
+  identity: StoreIdentity;
   uses: StoreFormats;
   /** Replaced if it is found damaged. */
   journal: JournalContent;
   readonly state: StateContent;
 };
 
-export type SimDiskParts = Readonly<{
+export type SimDiskDeps = Readonly<{
   clock: Clock;
   random: Random;
   /** Returns the duration of an operation. */
@@ -29,10 +29,10 @@ export type SimDiskParts = Readonly<{
   journal: Readonly<{ segmentSize: number; retain: number }>;
 }>;
 
-type Act = {
+type DiskOperation = {
   readonly effect: () => void;
   /** Operations that need no space also work on a full disk. */
-  readonly needsRoom: boolean;
+  readonly needsSpace: boolean;
   readonly done: () => void;
   readonly failed: (why: Error) => void;
 };
@@ -40,11 +40,11 @@ type Act = {
 const ENDLESS = 1e12;
 
 export class SimDisk {
-  readonly parts: SimDiskParts;
+  readonly deps: SimDiskDeps;
   readonly stores = new Map<StoreId, StoreContent>();
   /** The store named by `current`. */
   current: StoreId | null = null;
-  readonly keptAside: { storeId: StoreId; why: string }[] = [];
+  readonly setAside: { storeId: StoreId; why: string }[] = [];
   readonly cutTails: CutTail[] = [];
   /** The number of the process that uses this disk. Ports of earlier processes no longer work. */
   #run = 1;
@@ -56,11 +56,11 @@ export class SimDisk {
   #failsNext = false;
   #failsNextWrite = false;
   /** Operations in progress, in the order of their requests. */
-  #pending: Act[] = [];
-  #ready: Act[] = [];
+  #pending: DiskOperation[] = [];
+  #ready: DiskOperation[] = [];
 
-  constructor(parts: SimDiskParts) {
-    this.parts = parts;
+  constructor(deps: SimDiskDeps) {
+    this.deps = deps;
   }
 
   get run(): number {
@@ -74,7 +74,7 @@ export class SimDisk {
   crash(): void {
     this.#run += 1;
     const happened = this.below(this.#pending.length + 1);
-    for (const act of this.#pending.slice(0, happened)) act.effect();
+    for (const operation of this.#pending.slice(0, happened)) operation.effect();
     this.#pending = [];
     this.#ready = [];
     this.#isHeld = false;
@@ -96,7 +96,7 @@ export class SimDisk {
   }
 
   /** Replaces the disk with an image of another machine's disk, which may be in use. */
-  becomesImageOf(other: SimDisk): void {
+  cloneFrom(other: SimDisk): void {
     this.wipe();
     this.current = other.current;
     for (const [id, { identity, uses, journal, state }] of other.stores)
@@ -118,17 +118,17 @@ export class SimDisk {
     this.#isFull = true;
   }
 
-  makeRoom(): void {
+  restoreSpace(): void {
     this.#isFull = false;
     this.#size = null;
   }
 
   /** Limits the growth of the stores. A server that monitors its space never reaches this limit. */
-  leave(bytes: number): void {
+  limitSpace(bytes: number): void {
     this.#size = this.#used() + bytes;
   }
 
-  get room(): Room {
+  get space(): DiskSpace {
     const total = this.#size ?? ENDLESS;
     const free = this.#isFull ? 0 : total - (this.#size === null ? 0 : this.#used());
     return { place: 'the simulated disk', free, reusable: 0, total };
@@ -140,10 +140,10 @@ export class SimDisk {
   }
 
   /** Ends `failNextSync`, `failNextWrite` and `fill`. */
-  failsNoMore(): void {
+  clearFaults(): void {
     this.#failsNext = false;
     this.#failsNextWrite = false;
-    this.makeRoom();
+    this.restoreSpace();
   }
 
   /** Makes the disk hang: nothing becomes durable until `releaseSyncs`. */
@@ -155,37 +155,37 @@ export class SimDisk {
     this.#isHeld = false;
     const ready = this.#ready;
     this.#ready = [];
-    for (const act of ready) this.#finish(act);
+    for (const operation of ready) this.#finish(operation);
   }
 
   /** Runs `effect` and makes it durable. Never settles if the process has died. */
-  commit(run: number, effect: () => void, { needsRoom } = { needsRoom: true }): Promise<void> {
+  commit(run: number, effect: () => void, { needsSpace } = { needsSpace: true }): Promise<void> {
     return new Promise((resolve, reject) => {
       if (run !== this.#run) return;
-      const act: Act = { effect, needsRoom, done: resolve, failed: reject };
-      this.#pending.push(act);
-      this.#after(run, () => (this.#isHeld ? void this.#ready.push(act) : this.#finish(act)));
+      const operation: DiskOperation = { effect, needsSpace, done: resolve, failed: reject };
+      this.#pending.push(operation);
+      this.#after(run, () => (this.#isHeld ? void this.#ready.push(operation) : this.#finish(operation)));
     });
   }
 
   /** Resolves when the disk has had time to write, but not to sync. Rejects if it can't write. */
   async write(run: number): Promise<void> {
-    await this.pass(run);
-    if (this.#isFull) throw new JournalFailure(DISK_FAILURES.full);
-    if (this.#isUsedUp) throw new JournalFailure(DISK_FAILURES.usedUp);
+    await this.delay(run);
+    if (this.#isFull) throw new JournalError(DISK_FAILURES.full);
+    if (this.#isUsedUp) throw new JournalError(DISK_FAILURES.usedUp);
     if (!this.#failsNextWrite) return;
     this.#failsNextWrite = false;
-    throw new JournalFailure(DISK_FAILURES.write);
+    throw new JournalError(DISK_FAILURES.write);
   }
 
   /** Resolves when the disk has had time for an operation that need not be durable. */
-  pass(run: number): Promise<void> {
+  delay(run: number): Promise<void> {
     return new Promise((resolve) => this.#after(run, resolve));
   }
 
   /** Flips a bit in an old segment of the current journal. Returns false if there is none. */
-  rot(): boolean {
-    return this.current !== null && this.contentOf(this.current).journal.rot((n) => this.below(n)) !== null;
+  corruptJournal(): boolean {
+    return this.current !== null && this.contentOf(this.current).journal.corruptEntry((n) => this.below(n)) !== null;
   }
 
   contentOf(id: StoreId): StoreContent {
@@ -194,18 +194,18 @@ export class SimDisk {
     return content;
   }
 
-  #finish(act: Act): void {
-    this.#pending = this.#pending.filter((other) => other !== act);
-    if (this.#isFull && act.needsRoom) return act.failed(new JournalFailure(DISK_FAILURES.full));
-    if (this.#isUsedUp && act.needsRoom) return act.failed(new JournalFailure(DISK_FAILURES.usedUp));
+  #finish(operation: DiskOperation): void {
+    this.#pending = this.#pending.filter((other) => other !== operation);
+    if (this.#isFull && operation.needsSpace) return operation.failed(new JournalError(DISK_FAILURES.full));
+    if (this.#isUsedUp && operation.needsSpace) return operation.failed(new JournalError(DISK_FAILURES.usedUp));
     if (this.#failsNext) {
       this.#failsNext = false;
       // The system now considers its pages clean. It will never write them, and no later sync reports this.
       for (const { journal } of this.stores.values()) journal.losePages();
-      return act.failed(new JournalFailure(DISK_FAILURES.sync));
+      return operation.failed(new JournalError(DISK_FAILURES.sync));
     }
-    act.effect();
-    act.done();
+    operation.effect();
+    operation.done();
   }
 
   get #isUsedUp(): boolean {
@@ -219,14 +219,14 @@ export class SimDisk {
     );
   }
 
-  #after(run: number, act: () => void): void {
-    this.parts.clock.after(this.parts.latencyMs * this.#slowness, () => {
-      if (run === this.#run) act();
+  #after(run: number, action: () => void): void {
+    this.deps.clock.after(this.deps.latencyMs * this.#slowness, () => {
+      if (run === this.#run) action();
     });
   }
 
   /** Returns an integer from 0 to `n` - 1. */
   below(n: number): number {
-    return Math.floor(this.parts.random.unit() * n);
+    return Math.floor(this.deps.random.unit() * n);
   }
 }

@@ -3,10 +3,10 @@
  * and, as far as trimming needs them, the same segments. The bytes are those of `core/replication/entry.ts`.
  * Source: PROTOCOL.md §1 (journal), §2 Ack, Tail, §5.
  */
-import { assert, AssertionFault } from '../../base/index.ts';
+import { assert, InternalError } from '../../base/index.ts';
 import { seq, type EpochStart, type Seq, type Stamp } from '../../core/pair/index.ts';
-import { epochAt, follow, readEntries, type Entry, type Position } from '../../core/replication/index.ts';
-import { JournalFailure, type CutTail, type Journal } from '../../ports/index.ts';
+import { epochAt, positionAfter, readEntries, type Entry, type JournalPosition } from '../../core/replication/index.ts';
+import { JournalError, type CutTail, type Journal } from '../../ports/index.ts';
 import type { JournalContent } from './journal-content.ts';
 import { type SimDisk } from './sim-disk.ts';
 
@@ -14,9 +14,9 @@ export class SimJournal implements Journal {
   readonly #disk: SimDisk;
   readonly #content: JournalContent;
   readonly #run: number;
-  #position: Position;
-  #stopped: JournalFailure | null = null;
-  #turn: Promise<unknown> = Promise.resolve();
+  #position: JournalPosition;
+  #stopped: JournalError | null = null;
+  #queue: Promise<unknown> = Promise.resolve();
 
   /** Existing entries count as durable, because opening writes and syncs them again. */
   constructor(disk: SimDisk, content: JournalContent) {
@@ -24,7 +24,7 @@ export class SimJournal implements Journal {
     this.#content = content;
     this.#run = disk.run;
     this.#position = content.positionAt(content.lastSeq);
-    content.writtenAnew();
+    content.rewrite();
     content.syncedSeq = content.lastSeq;
   }
 
@@ -45,13 +45,13 @@ export class SimJournal implements Journal {
   }
 
   append(bytes: Uint8Array): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#serialised(async () => {
       // Copies the data, because the contents of a disk don't change with the memory of its writer.
       const entries = readEntries(Buffer.from(bytes));
       assert(entries !== null, 'bytes that are not complete entries');
       let position = this.#position;
       for (const entry of entries) position = followed(position, entry);
-      const { segmentSize } = this.#disk.parts.journal;
+      const { segmentSize } = this.#disk.deps.journal;
       await this.#disk.write(this.#run).catch((failure: unknown) => {
         for (const entry of entries.slice(0, this.#disk.below(entries.length)))
           this.#content.write(entry, segmentSize);
@@ -67,7 +67,7 @@ export class SimJournal implements Journal {
 
   async read(from: Seq, bytesMax: number): Promise<Buffer | null> {
     if (this.#stopped !== null) throw this.#stopped;
-    await this.#disk.pass(this.#run);
+    await this.#disk.delay(this.#run);
     const taken: Buffer[] = [];
     let size = 0;
     for (let at = from; taken.length === 0 || size < bytesMax; at = seq(at + 1)) {
@@ -82,26 +82,26 @@ export class SimJournal implements Journal {
 
   async chainAt(at: Seq): Promise<number | null> {
     if (this.#stopped !== null) throw this.#stopped;
-    await this.#disk.pass(this.#run);
+    await this.#disk.delay(this.#run);
     if (at === this.#content.start.last.seq) return this.#content.start.chain;
     this.#content.check(at);
     return this.#content.entryAt(at)?.chain ?? null;
   }
 
-  rest(): Promise<void> {
-    return this.#inTurn(() =>
+  quiesce(): Promise<void> {
+    return this.#serialised(() =>
       this.#disk.commit(
         this.#run,
         () => {
           this.#content.syncedSeq = this.#content.lastSeq;
         },
-        { needsRoom: false },
+        { needsSpace: false },
       ),
     );
   }
 
   cut(after: Seq): Promise<CutTail | null> {
-    return this.#inTurn(async () => {
+    return this.#serialised(async () => {
       const { last, epochs } = this.#position;
       if (after >= last.seq) return null;
       assert(after + 1 >= this.firstSeq, `a cut after ${after} below the journal's start ${this.firstSeq}`);
@@ -119,40 +119,40 @@ export class SimJournal implements Journal {
 
   /** Small writes always fit on a simulated disk that is not full. */
   reserve(): Promise<void> {
-    return this.#inTurn(() => this.#disk.commit(this.#run, () => undefined));
+    return this.#serialised(() => this.#disk.commit(this.#run, () => undefined));
   }
 
   async trim(through: Seq, how?: 'everything'): Promise<void> {
     if (this.#stopped !== null) throw this.#stopped;
-    await this.#disk.pass(this.#run);
-    this.#content.trim(through, how === 'everything' ? 0 : this.#disk.parts.journal.retain);
+    await this.#disk.delay(this.#run);
+    this.#content.trim(through, how === 'everything' ? 0 : this.#disk.deps.journal.retain);
   }
 
   async close(): Promise<void> {
-    this.#stopped ??= new JournalFailure('the journal is closed');
-    await this.#turn;
+    this.#stopped ??= new JournalError('the journal is closed');
+    await this.#queue;
   }
 
-  #inTurn<T>(act: () => Promise<T>): Promise<T> {
-    const result = this.#turn.then(async () => {
+  #serialised<T>(action: () => Promise<T>): Promise<T> {
+    const result = this.#queue.then(async () => {
       if (this.#stopped !== null) throw this.#stopped;
       try {
-        return await act();
+        return await action();
       } catch (error) {
-        if (!(error instanceof AssertionFault)) this.#stopped = asFailure(error);
+        if (!(error instanceof InternalError)) this.#stopped = asFailure(error);
         throw this.#stopped ?? error;
       }
     });
-    this.#turn = result.catch(() => undefined);
+    this.#queue = result.catch(() => undefined);
     return result;
   }
 }
 
-const asFailure = (error: unknown): JournalFailure =>
-  error instanceof JournalFailure ? error : new JournalFailure(String(error));
+const asFailure = (error: unknown): JournalError =>
+  error instanceof JournalError ? error : new JournalError(String(error));
 
-function followed(position: Position, entry: Entry): Position {
-  const next = follow(position, entry);
+function followed(position: JournalPosition, entry: Entry): JournalPosition {
+  const next = positionAfter(position, entry);
   assert(typeof next !== 'string', typeof next === 'string' ? next : '');
   return next;
 }

@@ -4,10 +4,10 @@
  */
 import { assert, ByteWriter } from '../../base/index.ts';
 import { type Seq } from '../../core/pair/index.ts';
-import { pairsIn, putPair } from '../../core/replication/index.ts';
-import type { Change, Snapshot, StateStore } from '../../ports/index.ts';
+import { keyValuesIn, putKeyValue } from '../../core/replication/index.ts';
+import type { StateChange, Snapshot, StateStore } from '../../ports/index.ts';
 import type { SimDisk } from './sim-disk.ts';
-import type { Pair, StateContent } from './state-content.ts';
+import type { SimKeyValue, StateContent } from './state-content.ts';
 
 export class SimState implements StateStore {
   readonly #disk: SimDisk;
@@ -37,25 +37,25 @@ export class SimState implements StateStore {
 
   get(key: Uint8Array): Buffer | null {
     this.#assertOpen();
-    return this.#seen(this.#content.get(key))?.value ?? null;
+    return this.#countRead(this.#content.get(key))?.value ?? null;
   }
 
-  range(from: Uint8Array, to: Uint8Array | null): Iterable<Pair> {
+  range(from: Uint8Array, to: Uint8Array | null): Iterable<SimKeyValue> {
     this.#assertOpen();
-    const isIn = ({ key }: Pair): boolean => key.compare(from) >= 0 && (to === null || key.compare(to) < 0);
+    const isIn = ({ key }: SimKeyValue): boolean => key.compare(from) >= 0 && (to === null || key.compare(to) < 0);
     return this.#content
       .pairs()
       .filter(isIn)
-      .map((pair) => this.#seen(pair));
+      .map((pair) => this.#countRead(pair));
   }
 
-  last(from: Uint8Array, through: Uint8Array): Pair | null {
+  last(from: Uint8Array, through: Uint8Array): SimKeyValue | null {
     this.#assertOpen();
-    const isIn = ({ key }: Pair): boolean => key.compare(from) >= 0 && key.compare(through) <= 0;
-    return this.#seen(this.#content.pairs().findLast(isIn) ?? null);
+    const isIn = ({ key }: SimKeyValue): boolean => key.compare(from) >= 0 && key.compare(through) <= 0;
+    return this.#countRead(this.#content.pairs().findLast(isIn) ?? null);
   }
 
-  checkpoint(changes: Iterable<Change>, appliedSeq: Seq): Promise<void> {
+  checkpoint(changes: Iterable<StateChange>, appliedSeq: Seq): Promise<void> {
     assert(appliedSeq >= this.appliedSeq, `a checkpoint at ${appliedSeq} after one at ${this.appliedSeq}`);
     // Reads the changes as late as possible. They must not include what was applied meanwhile.
     return this.#write(() => changes, appliedSeq);
@@ -68,7 +68,7 @@ export class SimState implements StateStore {
   }
 
   install(chunk: Uint8Array): Promise<void> {
-    const pairs = pairsIn(Buffer.from(chunk));
+    const pairs = keyValuesIn(Buffer.from(chunk));
     return this.#write(() => pairs, null);
   }
 
@@ -82,7 +82,7 @@ export class SimState implements StateStore {
     for (const snapshot of this.#snapshots) snapshot.close();
   }
 
-  #seen<P extends Pair | null>(pair: P): P {
+  #countRead<P extends SimKeyValue | null>(pair: P): P {
     this.#readBytes += pair?.value.length ?? 0;
     return pair;
   }
@@ -91,7 +91,7 @@ export class SimState implements StateStore {
     if (this.#isClosed) throw new Error('the state is closed');
   }
 
-  #write(changes: () => Iterable<Change>, appliedSeq: Seq | null): Promise<void> {
+  #write(changes: () => Iterable<StateChange>, appliedSeq: Seq | null): Promise<void> {
     if (this.#isClosed) return Promise.reject(new Error('the state is closed'));
     const written = this.#disk.commit(this.#run, () => {
       this.#content.change(changes());
@@ -106,7 +106,7 @@ class SimSnapshot implements Snapshot {
   readonly appliedSeq: Seq;
   readonly bytes: number;
   readonly #chunkBytes: number;
-  readonly #pairs: Pair[];
+  readonly #pairs: SimKeyValue[];
   readonly #closed: (self: SimSnapshot) => void;
   #next = 0;
   #isClosed = false;
@@ -126,10 +126,10 @@ class SimSnapshot implements Snapshot {
     while (chunk.length < this.#chunkBytes) {
       const pair = this.#pairs[this.#next];
       if (pair === undefined) break;
-      putPair(chunk, pair.key, pair.value);
+      putKeyValue(chunk, pair.key, pair.value);
       this.#next += 1;
     }
-    return chunk.length === 0 ? null : chunk.taken();
+    return chunk.length === 0 ? null : chunk.take();
   }
 
   close(): void {

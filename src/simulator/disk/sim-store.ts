@@ -2,7 +2,7 @@
  * The stores of a simulated server. They are created, opened, swapped and set aside as in `io/store`. There
  * is one object for each run of the server process, on the same disk. Source: PROTOCOL.md §1, §5.
  */
-import { assert, present } from '../../base/index.ts';
+import { assert, required } from '../../base/index.ts';
 import {
   covers,
   FIRST_FORMATS,
@@ -11,12 +11,12 @@ import {
   type StoreFormats,
   type StoreId,
 } from '../../core/pair/index.ts';
-import { journalStart, type Position } from '../../core/replication/index.ts';
+import { journalStart, type JournalPosition } from '../../core/replication/index.ts';
 import type {
-  Identity,
+  StoreIdentity,
   Journal,
   JournalOrigin,
-  Room,
+  DiskSpace,
   StateStore,
   Store,
   StoreRoot,
@@ -41,7 +41,7 @@ export class SimStoreRoot implements StoreRoot {
     const { stores } = this.#disk;
     for (const id of stores.keys()) if (id !== this.#disk.current) stores.delete(id);
     if (this.#disk.current !== null) {
-      await this.#disk.pass(this.#run);
+      await this.#disk.delay(this.#run);
       await this.#giveUpDamaged(this.#disk.current);
       return new SimStore(this.#disk, this.#disk.current);
     }
@@ -59,22 +59,22 @@ export class SimStoreRoot implements StoreRoot {
     return new SimStore(this.#disk, id);
   }
 
-  async swap(former: Store, next: Store, keep: string | null): Promise<void> {
+  async swap(previous: Store, next: Store, keep: string | null): Promise<void> {
     assert(next.identity.isComplete, 'an incomplete store never becomes the present one');
-    await next.journal.rest();
-    await former.close();
-    const [old, fresh] = [former.identity.storeId, next.identity.storeId];
+    await next.journal.quiesce();
+    await previous.close();
+    const [old, fresh] = [previous.identity.storeId, next.identity.storeId];
     await this.#disk.commit(this.#run, () => {
       this.#disk.current = fresh;
       this.#disk.stores.delete(old);
-      if (keep !== null) this.#disk.keptAside.push({ storeId: old, why: keep });
+      if (keep !== null) this.#disk.setAside.push({ storeId: old, why: keep });
     });
   }
 
   async abandon(next: Store): Promise<void> {
     await next.close();
     await this.#disk.commit(this.#run, () => void this.#disk.stores.delete(next.identity.storeId), {
-      needsRoom: false,
+      needsSpace: false,
     });
   }
 
@@ -89,10 +89,10 @@ export class SimStoreRoot implements StoreRoot {
   }
 
   #freshId(): StoreId {
-    return storeId(this.#disk.parts.random.id());
+    return storeId(this.#disk.deps.random.id());
   }
 
-  #make(identity: Identity, start: Position): Promise<void> {
+  #make(identity: StoreIdentity, start: JournalPosition): Promise<void> {
     const uses = FIRST_FORMATS;
     const content = { identity, uses, journal: new JournalContent(start), state: new StateContent() };
     return this.#disk.commit(this.#run, () => {
@@ -106,11 +106,11 @@ class SimStore implements Store {
   readonly state: StateStore;
   readonly #disk: SimDisk;
   readonly #run: number;
-  #identity: Identity;
+  #identity: StoreIdentity;
   #uses: StoreFormats;
 
   constructor(disk: SimDisk, id: StoreId) {
-    const { identity, uses, journal, state } = present(disk.stores.get(id), `the store ${id}`);
+    const { identity, uses, journal, state } = required(disk.stores.get(id), `the store ${id}`);
     this.#disk = disk;
     this.#run = disk.run;
     this.#identity = identity;
@@ -119,7 +119,7 @@ class SimStore implements Store {
     this.state = new SimState(disk, state);
   }
 
-  get identity(): Identity {
+  get identity(): StoreIdentity {
     return this.#identity;
   }
 
@@ -136,7 +136,7 @@ class SimStore implements Store {
     this.#uses = uses;
   }
 
-  async saveIdentity(identity: Identity): Promise<void> {
+  async saveIdentity(identity: StoreIdentity): Promise<void> {
     assert(identity.storeId === this.#identity.storeId, 'a storeId never changes');
     const content = this.#disk.contentOf(identity.storeId);
     await this.#disk.commit(this.#run, () => {
@@ -149,9 +149,9 @@ class SimStore implements Store {
     return this.journal.reserve();
   }
 
-  async room(): Promise<Room> {
-    await this.#disk.pass(this.#run);
-    return this.#disk.room;
+  async diskSpace(): Promise<DiskSpace> {
+    await this.#disk.delay(this.#run);
+    return this.#disk.space;
   }
 
   async close(): Promise<void> {

@@ -1,16 +1,16 @@
 /** The contents of a state store on a simulated disk: keys and values. */
 import { type Seq, seq } from '../../core/pair/index.ts';
-import type { Change } from '../../ports/index.ts';
+import type { StateChange } from '../../ports/index.ts';
 
-export type Pair = Readonly<{ key: Buffer; value: Buffer }>;
+export type SimKeyValue = Readonly<{ key: Buffer; value: Buffer }>;
 
 /** The contents of a state store. */
 export class StateContent {
   appliedSeq: Seq = seq(0);
   /** By the key in hexadecimal, which sorts like the bytes. */
-  readonly #pairs = new Map<string, Pair>();
+  readonly #pairs = new Map<string, SimKeyValue>();
   /** Null if it was not needed since the last change. */
-  #sorted: Pair[] | null = null;
+  #sorted: SimKeyValue[] | null = null;
 
   image(): StateContent {
     const copy = new StateContent();
@@ -24,7 +24,7 @@ export class StateContent {
     return [...this.#pairs.values()].reduce((sum, { key, value }) => sum + key.length + value.length, 0);
   }
 
-  change(changes: Iterable<Change>): void {
+  change(changes: Iterable<StateChange>): void {
     const worked = Array.from(changes, ({ key, value }) => ({ key, value }));
     for (const { key, value } of worked) {
       const name = Buffer.from(key).toString('hex');
@@ -34,12 +34,12 @@ export class StateContent {
     this.#sorted = null;
   }
 
-  get(key: Uint8Array): Pair | null {
+  get(key: Uint8Array): SimKeyValue | null {
     return this.#pairs.get(Buffer.from(key).toString('hex')) ?? null;
   }
 
   /** Returns a copy of the list, sorted by key. */
-  pairs(): Pair[] {
+  pairs(): SimKeyValue[] {
     this.#sorted ??= [...this.#pairs.entries()].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, pair]) => pair);
     return [...this.#sorted];
   }

@@ -1,45 +1,45 @@
 /** Faults of a server's disk. Source: PROTOCOL.md §2 Ack; REASONS.md A6, B4. */
-import { ROOM } from '../pair/server-settings.ts';
+import { SIM_DISK_SPACE } from '../pair/server-settings.ts';
 import type { SimRandom } from '../time/sim-random.ts';
-import type { Strike } from './fault.ts';
+import type { FaultAction } from './fault.ts';
 import { isSpare } from './machine.ts';
 
-export const slowDisk: Strike = ({ machine, random, later }) => {
+export const slowDisk: FaultAction = ({ machine, random, later }) => {
   machine.disk.slow(10 ** (1 + random.unit() * 2));
   later(() => machine.disk.slow(1));
 };
 
-export const diskHangs: Strike = ({ machine, later }) => {
+export const diskHangs: FaultAction = ({ machine, later }) => {
   machine.disk.holdSyncs();
   later(() => machine.releaseSyncs());
 };
 
-export const syncFails: Strike = ({ machine }) => machine.disk.failNextSync();
+export const syncFails: FaultAction = ({ machine }) => machine.disk.failNextSync();
 
 /** The next append fails. Part of it may have been written. */
-export const writeFails: Strike = ({ machine }) => machine.disk.failNextWrite();
+export const writeFails: FaultAction = ({ machine }) => machine.disk.failNextWrite();
 
-export const diskFull: Strike = ({ machine, later }) => {
+export const diskFull: FaultAction = ({ machine, later }) => {
   machine.disk.fill();
-  later(() => machine.disk.makeRoom());
+  later(() => machine.disk.restoreSpace());
 };
 
 /**
  * The remaining space, relative to what a server keeps free. It is soon too little for publishers, but always
  * enough to free space.
  */
-const leaves = (random: SimRandom): number => ROOM.keptBytes * (0.9 + random.unit());
+const drawSpaceLeft = (random: SimRandom): number => SIM_DISK_SPACE.reserveBytes * (0.9 + random.unit());
 
 /** The pair's own data fills the disk. After a while, somebody frees space. */
-export const diskRunsOut: Strike = ({ machine, random, later }) => {
-  machine.disk.leave(leaves(random));
-  later(() => machine.disk.makeRoom());
+export const diskRunsOut: FaultAction = ({ machine, random, later }) => {
+  machine.disk.limitSpace(drawSpaceLeft(random));
+  later(() => machine.disk.restoreSpace());
 };
 
-export const bothDisksRunOut: Strike = ({ pair, random, later }) => {
+export const bothDisksRunOut: FaultAction = ({ pair, random, later }) => {
   for (const { disk } of Object.values(pair.machines)) {
-    disk.leave(leaves(random));
-    later(() => disk.makeRoom());
+    disk.limitSpace(drawSpaceLeft(random));
+    later(() => disk.restoreSpace());
   }
 };
 
@@ -48,8 +48,8 @@ export const bothDisksRunOut: Strike = ({ pair, random, later }) => {
  * segment, and must not count as complete. In other cases, only an operator could help. Source: PROTOCOL.md
  * §6.
  */
-export const bitFlips: Strike = ({ pair, machine, server, later }) => {
-  if (!isSpare(pair, server) || !machine.disk.rot()) return;
+export const bitFlips: FaultAction = ({ pair, machine, server, later }) => {
+  if (!isSpare(pair, server) || !machine.disk.corruptJournal()) return;
   machine.crash();
   later(() => machine.start());
 };

@@ -3,31 +3,31 @@
  * own.
  */
 import type { ServerName } from '../../core/pair/index.ts';
-import type { Consumer } from '../clients/consumer.ts';
-import type { Mortal } from '../clients/mortal.ts';
+import type { SimConsumer } from '../clients/consumer.ts';
+import type { WillClient } from '../clients/mortal.ts';
 import type { SimMachine } from '../pair/sim-machine.ts';
 import type { SimPair } from '../pair/sim-pair.ts';
 import type { SimRandom } from '../time/sim-random.ts';
 
 /** A client, as faults see it. */
-export interface Victim {
+export interface FaultTarget {
   /** Breaks its connection. The client reconnects automatically. */
   drop(): void;
 }
 
 /** Everything that faults can affect. */
-export type World = Readonly<{
+export type FaultWorld = Readonly<{
   pair: SimPair;
-  clients: readonly Victim[];
-  consumers: readonly Consumer[];
-  mortals: readonly Mortal[];
+  clients: readonly FaultTarget[];
+  consumers: readonly SimConsumer[];
+  willClients: readonly WillClient[];
   /** Consumers that have disconnected and will return. */
-  away: Set<Consumer>;
+  away: Set<SimConsumer>;
 }>;
 
 /** The parameters of a fault. */
-export type Hand = Readonly<{
-  world: World;
+export type FaultArgs = Readonly<{
+  world: FaultWorld;
   pair: SimPair;
   random: SimRandom;
   /** The affected server and its machine. */
@@ -40,4 +40,4 @@ export type Hand = Readonly<{
   later: (end: () => void) => void;
 }>;
 
-export type Strike = (hand: Hand) => void;
+export type FaultAction = (args: FaultArgs) => void;

@@ -4,17 +4,17 @@
  */
 import { otherServer, serves, type ServerName } from '../../core/pair/index.ts';
 import { SERVERS, type SimPair } from '../pair/sim-pair.ts';
-import type { Strike } from './fault.ts';
+import type { FaultAction } from './fault.ts';
 
 const LEASE_MS_MAX = 10_000;
 const WALL_JUMP_MS_MAX = 5 * 24 * 3_600_000;
 
-export const powerLoss: Strike = ({ machine, random, later }) => {
+export const powerLoss: FaultAction = ({ machine, random, later }) => {
   machine.powerLoss(random.unit() * LEASE_MS_MAX);
   later(() => machine.start());
 };
 
-export const powerLossOfBoth: Strike = ({ pair, random, later }) => {
+export const powerLossOfBoth: FaultAction = ({ pair, random, later }) => {
   for (const name of SERVERS) pair.machines[name].powerLoss(random.unit() * LEASE_MS_MAX);
   for (const name of SERVERS) later(() => pair.machines[name].start());
 };
@@ -23,7 +23,7 @@ export const powerLossOfBoth: Strike = ({ pair, random, later }) => {
  * Pauses a virtual machine. Its own time stops too, and its lease may expire meanwhile. Source: REASONS.md
  * A5.
  */
-export const freezeMachine: Strike = ({ pair, machine, server, random, later }) => {
+export const freezeMachine: FaultAction = ({ pair, machine, server, random, later }) => {
   machine.freeze('machine');
   if (random.chance(0.5)) later(() => pair.share.expire(server));
   later(() => machine.thaw());
@@ -34,21 +34,21 @@ export const freezeMachine: Strike = ({ pair, machine, server, random, later }) 
  * takeover may continue from it. A server that claims without having heard of any other since its start only
  * has its own clock, so it is spared. Source: PROTOCOL.md §1 (stamp), §4 (time).
  */
-export const wallClockJumps: Strike = ({ machine, random }) => {
+export const wallClockJumps: FaultAction = ({ machine, random }) => {
   const state = machine.server?.pair.state;
   if (state === undefined || !(serves(state) || state === 'PASSIVE')) return;
   machine.clock.jumpWall((random.unit() - 0.5) * 2 * WALL_JUMP_MS_MAX);
 };
 
 /** Another program takes the client port of the server that does not have it open. Source: REASONS.md G1. */
-export const portTaken: Strike = ({ pair, machine, server, later }) => {
+export const portTaken: FaultAction = ({ pair, machine, server, later }) => {
   const { port } = machine.port.isBound ? pair.machines[otherServer(server)] : machine;
-  port.take();
-  later(() => port.giveBack());
+  port.occupy();
+  later(() => port.vacate());
 };
 
 /** The machine returns with an empty disk. */
-export const storeLost: Strike = ({ pair, machine, server, random, later }) => {
+export const storeLost: FaultAction = ({ pair, machine, server, random, later }) => {
   if (!isSpare(pair, server)) return;
   machine.powerLoss(random.unit() * LEASE_MS_MAX);
   machine.wipe();
@@ -56,10 +56,10 @@ export const storeLost: Strike = ({ pair, machine, server, random, later }) => {
 };
 
 /** The machine returns from an image of the other one, with that machine's store. Source: REASONS.md A14. */
-export const machineCloned: Strike = ({ pair, machine, server, random, later }) => {
+export const machineCloned: FaultAction = ({ pair, machine, server, random, later }) => {
   if (!isSpare(pair, server)) return;
   machine.powerLoss(random.unit() * LEASE_MS_MAX);
-  machine.becomesCloneOf(pair.machines[otherServer(server)]);
+  machine.cloneFrom(pair.machines[otherServer(server)]);
   later(() => machine.start());
 };
 
@@ -69,7 +69,7 @@ export const machineCloned: Strike = ({ pair, machine, server, random, later }) 
 export function isSpare(pair: SimPair, server: ServerName): boolean {
   const peer = pair.machines[otherServer(server)];
   const own = pair.machines[server].server;
-  const reading = pair.place.reading();
+  const reading = pair.lockBackend.reading();
   // Without a record, the pair needs both stores (rule None).
   if (pair.witness?.hasForgotten === true) return false;
   if (peer.server === null || own?.pair.step !== 'PASSIVE.following' || reading.kind !== 'record')

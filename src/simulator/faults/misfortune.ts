@@ -4,7 +4,7 @@
  */
 import { SERVERS } from '../pair/sim-pair.ts';
 import type { SimRandom } from '../time/sim-random.ts';
-import type { World } from './fault.ts';
+import type { FaultWorld } from './fault.ts';
 import { FAULT_NAMES, FAULTS, lockNeededBy, type FaultName } from './table.ts';
 
 /** Average times between two faults. A run is hectic, busy, or calm enough to recover in between. */
@@ -14,29 +14,29 @@ const MEANS_MS = [400, 1_500, 5_000, 15_000];
  * them together, because they don't cancel each other's effects.
  */
 const SHARES = [0.15, 0.4, 0.7, 1];
-const AMBUSH_MS_MAX = 20;
+const AFTER_TRANSITION_MS_MAX = 20;
 
-export class Misfortune {
+export class FaultInjector {
   readonly counts = new Map<FaultName, number>();
   readonly meanMs: number;
   /** The faults of this run. */
   readonly names: readonly FaultName[];
-  readonly #world: World;
+  readonly #world: FaultWorld;
   readonly #random: SimRandom;
-  readonly #say: (text: string) => void;
-  #isOver = false;
+  readonly #report: (text: string) => void;
+  #isStopped = false;
   /** If set, the next fault happens this soon after the next change of state. */
-  #ambushMs: number | null = null;
+  #afterTransitionMs: number | null = null;
 
   /** `only`: the faults of the run; null to choose them at random. */
   constructor(
-    world: World,
+    world: FaultWorld,
     { random, only }: Readonly<{ random: SimRandom; only: readonly FaultName[] | null }>,
-    say: (text: string) => void,
+    report: (text: string) => void,
   ) {
     this.#world = world;
     this.#random = random;
-    this.#say = say;
+    this.#report = report;
     this.meanMs = random.oneOf(MEANS_MS);
     const share = random.oneOf(SHARES);
     const lock = world.pair.witness === null ? 'share' : 'witness';
@@ -47,58 +47,58 @@ export class Misfortune {
   }
 
   start(): void {
-    this.#say(`faults, one in ${this.meanMs} ms: ${this.names.join(', ')}`);
+    this.#report(`faults, one in ${this.meanMs} ms: ${this.names.join(', ')}`);
     this.#next();
   }
 
   /** Called when a server has changed its step. */
-  stepped(): void {
-    if (this.#isOver || this.#ambushMs === null) return;
-    const wait = this.#ambushMs;
-    this.#ambushMs = null;
+  onTransition(): void {
+    if (this.#isStopped || this.#afterTransitionMs === null) return;
+    const wait = this.#afterTransitionMs;
+    this.#afterTransitionMs = null;
     this.#world.pair.clock.after(wait, () => {
-      if (!this.#isOver) this.#strike();
+      if (!this.#isStopped) this.#inject();
     });
   }
 
   /** Ends all faults, and starts everything that is stopped. */
   stop(): void {
-    this.#isOver = true;
+    this.#isStopped = true;
     const { pair, away } = this.#world;
     for (const consumer of away) consumer.start();
     away.clear();
     pair.network.heal();
     pair.network.slow(1);
-    pair.place.recover();
+    pair.lockBackend.recover();
     for (const name of SERVERS) pair.machines[name].heal();
   }
 
   #next(): void {
     const wait = -Math.log(1 - this.#random.unit()) * this.meanMs;
     this.#world.pair.clock.after(wait, () => {
-      if (this.#isOver) return;
-      if (this.#random.chance(0.5)) this.#ambushMs = this.#random.unit() * AMBUSH_MS_MAX;
-      else this.#strike();
+      if (this.#isStopped) return;
+      if (this.#random.chance(0.5)) this.#afterTransitionMs = this.#random.unit() * AFTER_TRANSITION_MS_MAX;
+      else this.#inject();
       this.#next();
     });
   }
 
-  #strike(): void {
+  #inject(): void {
     const random = this.#random;
     const name = this.#draw();
     const server = random.chance(0.5) ? 'primary' : 'secondary';
     this.counts.set(name, (this.counts.get(name) ?? 0) + 1);
-    this.#say(`fault: ${name} (${server})`);
+    this.#report(`fault: ${name} (${server})`);
     const { pair } = this.#world;
-    FAULTS[name].strike({
+    FAULTS[name].inject({
       world: this.#world,
       pair,
       random,
       server,
       machine: pair.machines[server],
       later: (end) => {
-        pair.clock.after(this.#whileMs(), () => {
-          if (!this.#isOver) end();
+        pair.clock.after(this.#drawDurationMs(), () => {
+          if (!this.#isStopped) end();
         });
       },
     });
@@ -110,7 +110,7 @@ export class Misfortune {
   }
 
   /** Returns a random duration: short, about as long as a timeout, or longer than every timeout. */
-  #whileMs(): number {
+  #drawDurationMs(): number {
     const length = this.#random.unit();
     const most = length < 0.4 ? 300 : length < 0.8 ? 5_000 : 25_000;
     return this.#random.unit() * most;

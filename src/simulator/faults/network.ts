@@ -3,23 +3,23 @@
  * silent, and neither end is notified.
  */
 import { SERVERS } from '../pair/sim-pair.ts';
-import type { Strike } from './fault.ts';
+import type { FaultAction } from './fault.ts';
 
-export const cut: Strike = ({ pair, later }) => {
+export const cut: FaultAction = ({ pair, later }) => {
   pair.network.cut();
   later(() => pair.network.heal());
 };
 
-export const cutOneWay: Strike = ({ pair, server, later }) => {
+export const cutOneWay: FaultAction = ({ pair, server, later }) => {
   pair.network.cutOneWay(server);
   later(() => pair.network.heal());
 };
 
-export const resetChannel: Strike = ({ pair }) => pair.network.reset('the connection was reset');
+export const resetChannel: FaultAction = ({ pair }) => pair.network.reset('the connection was reset');
 
-export const channelLostForOne: Strike = ({ pair, server }) => pair.network.loseFor(server);
+export const channelLostForOne: FaultAction = ({ pair, server }) => pair.network.loseFor(server);
 
-export const slowChannel: Strike = ({ pair, random, later }) => {
+export const slowChannel: FaultAction = ({ pair, random, later }) => {
   pair.network.slow(10 ** (1 + random.unit() * 2));
   later(() => pair.network.slow(1));
 };
@@ -28,20 +28,20 @@ export const slowChannel: Strike = ({ pair, random, later }) => {
  * Cuts one server off from its peer and the gateway, and usually also from the share and the clients. Source:
  * PROTOCOL.md §4.1.
  */
-export const isolate: Strike = ({ pair, machine, server, random, later }) => {
+export const isolate: FaultAction = ({ pair, machine, server, random, later }) => {
   pair.network.cut();
   machine.gateway.isSilent = true;
-  if (random.chance(0.7)) pair.place.hang([server]);
-  if (random.chance(0.7)) machine.port.bar();
+  if (random.chance(0.7)) pair.lockBackend.hang([server]);
+  if (random.chance(0.7)) machine.port.block();
   later(() => {
     pair.network.heal();
     machine.gateway.isSilent = false;
-    pair.place.heal([server]);
-    machine.port.unbar();
+    pair.lockBackend.heal([server]);
+    machine.port.unblock();
   });
 };
 
-export const gatewaySilent: Strike = ({ pair, random, machine, later }) => {
+export const gatewaySilent: FaultAction = ({ pair, random, machine, later }) => {
   const silent = random.chance(0.5) ? [machine] : SERVERS.map((name) => pair.machines[name]);
   for (const one of silent) one.gateway.isSilent = true;
   later(() => {
@@ -53,13 +53,13 @@ export const gatewaySilent: Strike = ({ pair, random, machine, later }) => {
  * Cuts only one server off from the gateway or the share. Nobody else notices: the pair works as before, but
  * would not survive the loss of the other server. Source: PROTOCOL.md §4.
  */
-export const outOfReach: Strike = ({ pair, machine, server, random, later }) => {
+export const outOfReach: FaultAction = ({ pair, machine, server, random, later }) => {
   if (random.chance(0.5)) {
     machine.gateway.isSilent = true;
     later(() => (machine.gateway.isSilent = false));
   } else {
-    pair.place.hang([server]);
-    later(() => pair.place.heal([server]));
+    pair.lockBackend.hang([server]);
+    later(() => pair.lockBackend.heal([server]));
   }
 };
 
@@ -67,22 +67,22 @@ export const outOfReach: Strike = ({ pair, machine, server, random, later }) => 
  * Cuts a random selection of the connections between primary, secondary, gateway and clients, each in one
  * direction or both.
  */
-export const partition: Strike = ({ pair, random, later }) => {
+export const partition: FaultAction = ({ pair, random, later }) => {
   for (const name of SERVERS) {
     const { gateway, port } = pair.machines[name];
     if (random.chance(0.4)) pair.network.cutOneWay(name);
     const toGateway = random.oneOf(['open', 'open', 'cut', 'answersLost'] as const);
     gateway.isSilent = toGateway !== 'open';
-    if (toGateway === 'cut') pair.place.hang([name]);
-    if (toGateway === 'answersLost') pair.place.deafen([name]);
-    port.bar(random.oneOf([[], [], ['toServer'], ['toClient'], ['toServer', 'toClient']] as const));
+    if (toGateway === 'cut') pair.lockBackend.hang([name]);
+    if (toGateway === 'answersLost') pair.lockBackend.dropResponses([name]);
+    port.block(random.oneOf([[], [], ['toServer'], ['toClient'], ['toServer', 'toClient']] as const));
   }
   later(() => {
     pair.network.heal();
-    pair.place.heal();
+    pair.lockBackend.heal();
     for (const name of SERVERS) {
       pair.machines[name].gateway.isSilent = false;
-      pair.machines[name].port.unbar();
+      pair.machines[name].port.unblock();
     }
   });
 };

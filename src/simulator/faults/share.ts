@@ -3,49 +3,49 @@
  * PROTOCOL.md §2 Write, Keeper; REASONS.md A4, A5.
  */
 import { SERVERS } from '../pair/sim-pair.ts';
-import type { Strike } from './fault.ts';
+import type { FaultAction } from './fault.ts';
 
-export const shareHung: Strike = ({ pair, random, server, later }) => {
+export const shareHung: FaultAction = ({ pair, random, server, later }) => {
   const hung = random.chance(0.5) ? [server] : SERVERS;
-  pair.place.hang(hung);
-  later(() => pair.place.heal(hung));
+  pair.lockBackend.hang(hung);
+  later(() => pair.lockBackend.heal(hung));
 };
 
-export const leaseLost: Strike = ({ pair, server }) => pair.place.revoke(server);
+export const leaseLost: FaultAction = ({ pair, server }) => pair.lockBackend.revoke(server);
 
 /** Another server may have the lock long before its previous holder learns that it has lost it. */
-export const leaseLostUnseen: Strike = ({ pair, server, later }) => {
+export const leaseLostUnseen: FaultAction = ({ pair, server, later }) => {
   pair.share.expire(server);
   later(() => pair.share.revoke(server));
 };
 
 /** The next record write has no known result. Either nothing of it was written or everything. */
-export const recordWriteFails: Strike = ({ pair, random, server }) =>
-  pair.place.failNextWrite(server, random.chance(0.5) ? 'before' : 'after');
+export const recordWriteFails: FaultAction = ({ pair, random, server }) =>
+  pair.lockBackend.failNextWrite(server, random.chance(0.5) ? 'before' : 'after');
 
 /**
  * The server finds out with the next write to the locked file, which is the keeper's next probe. NFS behaves
  * like this.
  */
-export const leaseLostAtWrite: Strike = ({ pair, server }) => pair.share.voidLock(server);
+export const leaseLostAtWrite: FaultAction = ({ pair, server }) => pair.share.voidLock(server);
 
 /** Requests are executed, but the answers are lost. */
-export const shareAnswersLost: Strike = ({ pair, random, server, later }) => {
+export const shareAnswersLost: FaultAction = ({ pair, random, server, later }) => {
   const deaf = random.chance(0.5) ? [server] : SERVERS;
-  pair.place.deafen(deaf);
-  later(() => pair.place.heal(deaf));
+  pair.lockBackend.dropResponses(deaf);
+  later(() => pair.lockBackend.heal(deaf));
 };
 
-export const slowShare: Strike = ({ pair, random, server, later }) => {
-  pair.place.slow(server, 10 ** (1 + random.unit() * 2));
-  later(() => pair.place.slow(server, 1));
+export const slowShare: FaultAction = ({ pair, random, server, later }) => {
+  pair.lockBackend.slow(server, 10 ** (1 + random.unit() * 2));
+  later(() => pair.lockBackend.slow(server, 1));
 };
 
 /**
  * The machine with the lock file restarts. The gateway is not responding, the share hangs, and then locks can
  * be reclaimed but not taken.
  */
-export const fileServerRestart: Strike = ({ pair, random, later }) => {
+export const fileServerRestart: FaultAction = ({ pair, random, later }) => {
   pair.share.hang();
   for (const name of SERVERS) pair.machines[name].gateway.isSilent = true;
   later(() => {
@@ -61,7 +61,7 @@ export const fileServerRestart: Strike = ({ pair, random, later }) => {
 const GRACE_MS_MAX = 15_000;
 
 /** If a server reads without holding the lock, it gets old data. */
-export const cachesLie: Strike = ({ pair, server, later }) => {
+export const cachesLie: FaultAction = ({ pair, server, later }) => {
   pair.share.freezeCache(server);
   later(() => pair.share.thawCache(server));
 };
@@ -70,15 +70,15 @@ export const cachesLie: Strike = ({ pair, server, later }) => {
  * Locks are not exclusive, so both servers can hold one at the same time. Source: REASONS.md A5; PROTOCOL.md §2
  * Write, its last sentences.
  */
-export const locksLie: Strike = ({ pair, later }) => {
-  pair.share.lieAboutLocks();
-  later(() => pair.share.tellTruthAboutLocks());
+export const locksLie: FaultAction = ({ pair, later }) => {
+  pair.share.breakLockExclusion();
+  later(() => pair.share.restoreLockExclusion());
 };
 
 /**
  * Corrupts one copy of a block if the other copy is intact. With both corrupt, an operator would have to
  * decide. Source: PROTOCOL.md §1 (on the share).
  */
-export const blockCopyRots: Strike = ({ pair, random, server }) => {
-  if (pair.share.isSound(server)) pair.share.spoil(server, [random.chance(0.5) ? 1 : 2]);
+export const blockCopyRots: FaultAction = ({ pair, random, server }) => {
+  if (pair.share.isIntact(server)) pair.share.corrupt(server, [random.chance(0.5) ? 1 : 2]);
 };

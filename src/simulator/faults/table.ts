@@ -5,7 +5,7 @@
 import type { LockKind } from '../pair/sim-pair.ts';
 import * as clients from './clients.ts';
 import * as disk from './disk.ts';
-import type { Strike } from './fault.ts';
+import type { FaultAction } from './fault.ts';
 import * as machine from './machine.ts';
 import * as network from './network.ts';
 import * as operator from './operator.ts';
@@ -14,74 +14,74 @@ import * as share from './share.ts';
 import * as witness from './witness.ts';
 
 /** `only`: the kind of lock that can have this fault; absent if both can. */
-type Fault = Readonly<{ weight: number; strike: Strike; only?: LockKind }>;
+type FaultDefinition = Readonly<{ weight: number; inject: FaultAction; only?: LockKind }>;
 
 export const FAULTS = {
-  crash: { weight: 10, strike: process.crash },
-  freezeProcess: { weight: 8, strike: process.freezeProcess },
-  longTurn: { weight: 6, strike: process.longTurn },
+  crash: { weight: 10, inject: process.crash },
+  freezeProcess: { weight: 8, inject: process.freezeProcess },
+  longTurn: { weight: 6, inject: process.longTurn },
 
-  powerLoss: { weight: 6, strike: machine.powerLoss },
-  powerLossOfBoth: { weight: 3, strike: machine.powerLossOfBoth },
-  freezeMachine: { weight: 8, strike: machine.freezeMachine },
-  wallClockJumps: { weight: 2, strike: machine.wallClockJumps },
-  portTaken: { weight: 5, strike: machine.portTaken },
-  storeLost: { weight: 2, strike: machine.storeLost },
-  machineCloned: { weight: 2, strike: machine.machineCloned },
+  powerLoss: { weight: 6, inject: machine.powerLoss },
+  powerLossOfBoth: { weight: 3, inject: machine.powerLossOfBoth },
+  freezeMachine: { weight: 8, inject: machine.freezeMachine },
+  wallClockJumps: { weight: 2, inject: machine.wallClockJumps },
+  portTaken: { weight: 5, inject: machine.portTaken },
+  storeLost: { weight: 2, inject: machine.storeLost },
+  machineCloned: { weight: 2, inject: machine.machineCloned },
 
-  cut: { weight: 8, strike: network.cut },
-  cutOneWay: { weight: 6, strike: network.cutOneWay },
-  resetChannel: { weight: 5, strike: network.resetChannel },
-  channelLostForOne: { weight: 5, strike: network.channelLostForOne },
-  slowChannel: { weight: 6, strike: network.slowChannel },
-  isolate: { weight: 6, strike: network.isolate },
-  partition: { weight: 8, strike: network.partition },
-  outOfReach: { weight: 5, strike: network.outOfReach },
-  gatewaySilent: { weight: 4, strike: network.gatewaySilent },
+  cut: { weight: 8, inject: network.cut },
+  cutOneWay: { weight: 6, inject: network.cutOneWay },
+  resetChannel: { weight: 5, inject: network.resetChannel },
+  channelLostForOne: { weight: 5, inject: network.channelLostForOne },
+  slowChannel: { weight: 6, inject: network.slowChannel },
+  isolate: { weight: 6, inject: network.isolate },
+  partition: { weight: 8, inject: network.partition },
+  outOfReach: { weight: 5, inject: network.outOfReach },
+  gatewaySilent: { weight: 4, inject: network.gatewaySilent },
 
-  shareHung: { weight: 6, strike: share.shareHung },
-  leaseLost: { weight: 5, strike: share.leaseLost },
-  leaseLostUnseen: { weight: 5, strike: share.leaseLostUnseen, only: 'share' },
-  leaseLostAtWrite: { weight: 5, strike: share.leaseLostAtWrite, only: 'share' },
-  recordWriteFails: { weight: 5, strike: share.recordWriteFails },
-  shareAnswersLost: { weight: 5, strike: share.shareAnswersLost },
-  slowShare: { weight: 4, strike: share.slowShare },
-  fileServerRestart: { weight: 5, strike: share.fileServerRestart, only: 'share' },
-  cachesLie: { weight: 5, strike: share.cachesLie, only: 'share' },
-  locksLie: { weight: 5, strike: share.locksLie, only: 'share' },
-  blockCopyRots: { weight: 3, strike: share.blockCopyRots, only: 'share' },
+  shareHung: { weight: 6, inject: share.shareHung },
+  leaseLost: { weight: 5, inject: share.leaseLost },
+  leaseLostUnseen: { weight: 5, inject: share.leaseLostUnseen, only: 'share' },
+  leaseLostAtWrite: { weight: 5, inject: share.leaseLostAtWrite, only: 'share' },
+  recordWriteFails: { weight: 5, inject: share.recordWriteFails },
+  shareAnswersLost: { weight: 5, inject: share.shareAnswersLost },
+  slowShare: { weight: 4, inject: share.slowShare },
+  fileServerRestart: { weight: 5, inject: share.fileServerRestart, only: 'share' },
+  cachesLie: { weight: 5, inject: share.cachesLie, only: 'share' },
+  locksLie: { weight: 5, inject: share.locksLie, only: 'share' },
+  blockCopyRots: { weight: 3, inject: share.blockCopyRots, only: 'share' },
 
-  witnessRestarts: { weight: 5, strike: witness.witnessRestarts, only: 'witness' },
-  witnessLosesPower: { weight: 5, strike: witness.witnessLosesPower, only: 'witness' },
-  witnessFreezes: { weight: 4, strike: witness.witnessFreezes, only: 'witness' },
-  witnessDiskSlow: { weight: 4, strike: witness.witnessDiskSlow, only: 'witness' },
-  witnessResets: { weight: 4, strike: witness.witnessResets, only: 'witness' },
-  witnessWriteLate: { weight: 5, strike: witness.witnessWriteLate, only: 'witness' },
-  witnessEmptied: { weight: 6, strike: witness.witnessEmptied, only: 'witness' },
-  witnessPutBack: { weight: 6, strike: witness.witnessPutBack, only: 'witness' },
+  witnessRestarts: { weight: 5, inject: witness.witnessRestarts, only: 'witness' },
+  witnessLosesPower: { weight: 5, inject: witness.witnessLosesPower, only: 'witness' },
+  witnessFreezes: { weight: 4, inject: witness.witnessFreezes, only: 'witness' },
+  witnessDiskSlow: { weight: 4, inject: witness.witnessDiskSlow, only: 'witness' },
+  witnessResets: { weight: 4, inject: witness.witnessResets, only: 'witness' },
+  witnessWriteLate: { weight: 5, inject: witness.witnessWriteLate, only: 'witness' },
+  witnessEmptied: { weight: 6, inject: witness.witnessEmptied, only: 'witness' },
+  witnessPutBack: { weight: 6, inject: witness.witnessPutBack, only: 'witness' },
 
-  slowDisk: { weight: 4, strike: disk.slowDisk },
-  diskHangs: { weight: 3, strike: disk.diskHangs },
-  syncFails: { weight: 4, strike: disk.syncFails },
-  writeFails: { weight: 3, strike: disk.writeFails },
-  diskFull: { weight: 3, strike: disk.diskFull },
-  diskRunsOut: { weight: 4, strike: disk.diskRunsOut },
-  bothDisksRunOut: { weight: 3, strike: disk.bothDisksRunOut },
-  bitFlips: { weight: 3, strike: disk.bitFlips },
+  slowDisk: { weight: 4, inject: disk.slowDisk },
+  diskHangs: { weight: 3, inject: disk.diskHangs },
+  syncFails: { weight: 4, inject: disk.syncFails },
+  writeFails: { weight: 3, inject: disk.writeFails },
+  diskFull: { weight: 3, inject: disk.diskFull },
+  diskRunsOut: { weight: 4, inject: disk.diskRunsOut },
+  bothDisksRunOut: { weight: 3, inject: disk.bothDisksRunOut },
+  bitFlips: { weight: 3, inject: disk.bitFlips },
 
-  clientsCutOff: { weight: 3, strike: clients.clientsCutOff },
-  clientsCutOneWay: { weight: 3, strike: clients.clientsCutOneWay },
-  cablePulled: { weight: 5, strike: clients.cablePulled },
-  cableLoose: { weight: 3, strike: clients.cableLoose },
-  clientStalled: { weight: 4, strike: clients.clientStalled },
-  clientLost: { weight: 4, strike: clients.clientLost },
-  clientDies: { weight: 4, strike: clients.clientDies },
-  consumerLeaves: { weight: 4, strike: clients.consumerLeaves },
-  sessionTakenOver: { weight: 4, strike: clients.sessionTakenOver },
+  clientsCutOff: { weight: 3, inject: clients.clientsCutOff },
+  clientsCutOneWay: { weight: 3, inject: clients.clientsCutOneWay },
+  cablePulled: { weight: 5, inject: clients.cablePulled },
+  cableLoose: { weight: 3, inject: clients.cableLoose },
+  clientStalled: { weight: 4, inject: clients.clientStalled },
+  clientLost: { weight: 4, inject: clients.clientLost },
+  clientDies: { weight: 4, inject: clients.clientDies },
+  consumerLeaves: { weight: 4, inject: clients.consumerLeaves },
+  sessionTakenOver: { weight: 4, inject: clients.sessionTakenOver },
 
-  switchover: { weight: 5, strike: operator.switchover },
-  restart: { weight: 3, strike: operator.restart },
-} as const satisfies Record<string, Fault>;
+  switchover: { weight: 5, inject: operator.switchover },
+  restart: { weight: 3, inject: operator.restart },
+} as const satisfies Record<string, FaultDefinition>;
 
 export type FaultName = keyof typeof FAULTS;
 
@@ -89,6 +89,6 @@ export const FAULT_NAMES = Object.keys(FAULTS) as FaultName[]; // the keys of a 
 
 /** Returns the kind of lock that a fault needs; null if it works with both. */
 export function lockNeededBy(name: FaultName): LockKind | null {
-  const { only }: Fault = FAULTS[name];
+  const { only }: FaultDefinition = FAULTS[name];
   return only ?? null;
 }

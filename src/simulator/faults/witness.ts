@@ -1,38 +1,38 @@
 /** Faults of the witness and of its machine. Source: PROTOCOL.md §2 Witness, Refill, None; REASONS.md N1 to N6. */
-import { present } from '../../base/index.ts';
-import { nothingStored, type Stored } from '../../core/witness/index.ts';
-import type { Identity } from '../../ports/index.ts';
+import { required } from '../../base/index.ts';
+import { nothingStored, type StoredPairState } from '../../core/witness/index.ts';
+import type { StoreIdentity } from '../../ports/index.ts';
 import { SERVERS, type SimPair } from '../pair/sim-pair.ts';
 import type { SimWitness } from '../witness/sim-witness.ts';
-import type { Hand, Strike } from './fault.ts';
+import type { FaultArgs, FaultAction } from './fault.ts';
 
-export const witnessOf = (pair: SimPair): SimWitness => present(pair.witness, 'the witness of this pair');
+export const witnessOf = (pair: SimPair): SimWitness => required(pair.witness, 'the witness of this pair');
 
 /** Its machine refuses connections meanwhile. A refusal counts as a response from the gateway. */
-export const witnessRestarts: Strike = ({ pair, later }) => {
+export const witnessRestarts: FaultAction = ({ pair, later }) => {
   const witness = witnessOf(pair);
   witness.stop(true);
   later(() => witness.start());
 };
 
-export const witnessLosesPower: Strike = (hand) => {
-  const witness = witnessOf(hand.pair);
+export const witnessLosesPower: FaultAction = (args) => {
+  const witness = witnessOf(args.pair);
   witness.hang();
-  witness.stop(hand.random.chance(0.5));
-  silenceGateway(hand, () => {
+  witness.stop(args.random.chance(0.5));
+  silenceGateway(args, () => {
     witness.start();
     witness.heal();
   });
 };
 
-export const witnessFreezes: Strike = (hand) => {
-  const witness = witnessOf(hand.pair);
+export const witnessFreezes: FaultAction = (args) => {
+  const witness = witnessOf(args.pair);
   witness.freeze();
-  silenceGateway(hand, () => witness.thaw());
+  silenceGateway(args, () => witness.thaw());
 };
 
 /** The witness's machine is the gateway. */
-function silenceGateway({ pair, later }: Hand, end: () => void): void {
+function silenceGateway({ pair, later }: FaultArgs, end: () => void): void {
   for (const name of SERVERS) pair.machines[name].gateway.isSilent = true;
   later(() => {
     end();
@@ -40,34 +40,34 @@ function silenceGateway({ pair, later }: Hand, end: () => void): void {
   });
 }
 
-export const witnessDiskSlow: Strike = ({ pair, random, later }) => {
+export const witnessDiskSlow: FaultAction = ({ pair, random, later }) => {
   witnessOf(pair).slowDisk(10 ** (1 + random.unit() * 2.5));
   later(() => witnessOf(pair).slowDisk(1));
 };
 
-export const witnessResets: Strike = ({ pair, server }) => witnessOf(pair).reset(server);
+export const witnessResets: FaultAction = ({ pair, server }) => witnessOf(pair).reset(server);
 
 /** The next record write arrives when its keeper may have given up long ago. */
-export const witnessWriteLate: Strike = ({ pair, server, later }) => {
+export const witnessWriteLate: FaultAction = ({ pair, server, later }) => {
   witnessOf(pair).delayNextWrite(server);
   later(() => witnessOf(pair).heal([server]));
 };
 
 /** Another machine takes the witness's place, or it gets a new disk. */
-export const witnessEmptied: Strike = (hand) => replace(hand, nothingStored);
+export const witnessEmptied: FaultAction = (args) => replace(args, nothingStored);
 
-export const witnessPutBack: Strike = (hand) => {
-  const copies = harmlessCopies(hand.pair);
-  if (copies.length > 0) replace(hand, hand.random.oneOf(copies.slice(-3)));
+export const witnessPutBack: FaultAction = (args) => {
+  const copies = harmlessCopies(args.pair);
+  if (copies.length > 0) replace(args, args.random.oneOf(copies.slice(-3)));
 };
 
-function replace({ pair, later }: Hand, stored: Stored): void {
+function replace({ pair, later }: FaultArgs, stored: StoredPairState): void {
   if (!survivesWithoutRecord(pair)) return;
   witnessOf(pair).replaceDisk(stored);
   later(() => witnessOf(pair).start());
 }
 
-const identitiesOf = (pair: SimPair): readonly (Identity | undefined)[] =>
+const identitiesOf = (pair: SimPair): readonly (StoreIdentity | undefined)[] =>
   SERVERS.map((name) => {
     const { current, stores } = pair.machines[name].disk;
     return current === null ? undefined : stores.get(current)?.identity;
@@ -77,7 +77,7 @@ const identitiesOf = (pair: SimPair): readonly (Identity | undefined)[] =>
  * Returns the backups that both servers recognise as old. A backup with exactly the record that a server saw last
  * can't be detected (PROTOCOL.md §6).
  */
-export function harmlessCopies(pair: SimPair): readonly Stored[] {
+export function harmlessCopies(pair: SimPair): readonly StoredPairState[] {
   const seen = Math.min(...identitiesOf(pair).map((identity) => identity?.recordSeen?.version ?? 0));
   return witnessOf(pair).copies.filter(
     ({ record }) => record !== null && record !== 'damaged' && record.version < seen,

@@ -3,14 +3,14 @@
  * takes time for each message, and continues even if the server has stopped waiting. Source: ports/forwarding.ts.
  */
 import type { Clock } from '../../base/index.ts';
-import { comparePositions, type Position, type Trouble } from '../../core/forwards/index.ts';
-import type { FarPosition, FarSide, Forwarding, Outbound, PutResult, Target } from '../../ports/index.ts';
+import { comparePositions, type ForwardPosition, type ForwardFailure } from '../../core/forwards/index.ts';
+import type { DestinationPosition, BatchDestination, Forwarding, OutboundMessage, PutResult, ForwardTarget } from '../../ports/index.ts';
 import type { LocalClock } from '../time/local-clock.ts';
 import type { SimRandom } from '../time/sim-random.ts';
-import { arrivalOf, type Destination, type Response } from './destination.ts';
-import type { Endpoint } from './endpoint.ts';
+import { arrivalOf, type SimDestination, type DestinationResponse } from './destination.ts';
+import type { SimEndpoint } from './endpoint.ts';
 
-export type BatchTerms = Readonly<{
+export type BatchEndpointSettings = Readonly<{
   /** A database keeps a position. Kafka answers for each message; the others take all messages or none. */
   kind: 'database' | 'http' | 'kafka';
   msPerMessage: number;
@@ -18,27 +18,27 @@ export type BatchTerms = Readonly<{
 
 const ROUND_TRIP_MS = 2;
 
-const trouble = (kind: Trouble['kind'], what: string): Trouble => ({
+const failure = (kind: ForwardFailure['kind'], what: string): ForwardFailure => ({
   kind,
   why: `the destination ${what}`,
   todo: '',
 });
 
-const TIMEOUT = trouble('timeout', 'has not answered in time');
-const CLOSED = trouble('unclear', 'has closed the connection');
-const UNREACHABLE = trouble('later', 'is not responding');
+const TIMEOUT = failure('timeout', 'has not answered in time');
+const CLOSED = failure('unclear', 'has closed the connection');
+const UNREACHABLE = failure('later', 'is not responding');
 
 /** Null: no answer. */
-const TROUBLES: Readonly<Record<Exclude<Response, 'accept'>, Trouble | null>> = {
-  busy: trouble('later', 'asks for a pause'),
-  unavailable: trouble('unavailable', 'is unavailable'),
+const FAILURES: Readonly<Record<Exclude<DestinationResponse, 'accept'>, ForwardFailure | null>> = {
+  busy: failure('later', 'asks for a pause'),
+  unavailable: failure('unavailable', 'is unavailable'),
   silence: null,
-  refuse: trouble('message', 'refuses a message'),
-  unclear: trouble('unclear', 'reports an error'),
+  refuse: failure('message', 'refuses a message'),
+  unclear: failure('unclear', 'reports an error'),
   close: CLOSED,
 };
 
-/** The connection of one `FarSide`. */
+/** The connection of one `BatchDestination`. */
 type Connection = {
   isOpen: boolean;
   inFlight: number;
@@ -48,39 +48,39 @@ type Connection = {
 
 type Request = Readonly<{ expiresAt: number; abort: () => void }>;
 
-export class BatchEndpoint implements Endpoint {
+export class BatchEndpoint implements SimEndpoint {
   inFlight = 0;
   readonly #clock: Clock;
   readonly #random: SimRandom;
-  readonly #destination: Destination;
-  readonly #terms: BatchTerms;
+  readonly #destination: SimDestination;
+  readonly #settings: BatchEndpointSettings;
   readonly #requests = new Set<Request>();
-  #through: Position = { epoch: 0, seq: 0, index: 0 };
-  #refused: readonly Position[] = [];
+  #through: ForwardPosition = { epoch: 0, seq: 0, index: 0 };
+  #refused: readonly ForwardPosition[] = [];
 
-  constructor(clock: Clock, random: SimRandom, destination: Destination, terms: BatchTerms) {
+  constructor(clock: Clock, random: SimRandom, destination: SimDestination, settings: BatchEndpointSettings) {
     this.#clock = clock;
     this.#random = random;
     this.#destination = destination;
-    this.#terms = terms;
+    this.#settings = settings;
   }
 
-  port(process: LocalClock): Pick<Forwarding, 'farSide'> {
-    return { farSide: (target) => this.#farSide(process, target) };
+  port(process: LocalClock): Pick<Forwarding, 'batchDestination'> {
+    return { batchDestination: (target) => this.#farSide(process, target) };
   }
 
-  hangUp(): void {
+  disconnect(): void {
     for (const { abort } of this.#requests) abort();
   }
 
   get #isDatabase(): boolean {
-    return this.#terms.kind === 'database';
+    return this.#settings.kind === 'database';
   }
 
-  #farSide(process: LocalClock, { forward }: Target): FarSide {
+  #farSide(process: LocalClock, { forward }: ForwardTarget): BatchDestination {
     const connection: Connection = { isOpen: false, inFlight: 0, process, timeoutMs: forward.ackTimeout };
-    const dryRun = (message: Outbound): Promise<PutResult> =>
-      this.#request(connection, 1, () => this.#firstTrouble([message]));
+    const dryRun = (message: OutboundMessage): Promise<PutResult> =>
+      this.#request(connection, 1, () => this.#firstFailure([message]));
     return {
       open: () => this.#open(connection),
       put: (batch, after, refused) =>
@@ -96,24 +96,24 @@ export class BatchEndpoint implements Endpoint {
     };
   }
 
-  #open(connection: Connection): Promise<FarPosition | Trouble> {
+  #open(connection: Connection): Promise<DestinationPosition | ForwardFailure> {
     const { process, timeoutMs } = connection;
     const { outage } = this.#destination;
     // The kernel of a silent HTTP service still accepts connections.
     const isSilent = outage === 'silence' && this.#isDatabase;
     return new Promise((settle) => {
       this.#clock.after(isSilent ? timeoutMs : ROUND_TRIP_MS, () => {
-        const answer = isSilent ? UNREACHABLE : this.#opened();
-        connection.isOpen = answer.kind === 'open';
-        process.whenAwake(() => settle(answer));
+        const result = isSilent ? UNREACHABLE : this.#opened();
+        connection.isOpen = result.kind === 'open';
+        process.whenAwake(() => settle(result));
       });
     });
   }
 
-  #opened(): FarPosition | Trouble {
+  #opened(): DestinationPosition | ForwardFailure {
     const { outage } = this.#destination;
     if (outage === 'unreachable') return UNREACHABLE;
-    if (outage === 'unauthorised') return trouble('setUp', 'refuses the password');
+    if (outage === 'unauthorised') return failure('setUp', 'refuses the password');
     if (!this.#isDatabase) return { kind: 'open', through: null, refused: [] };
     // The port ends transactions that have lasted longer than the timeout.
     for (const { expiresAt, abort } of this.#requests) if (expiresAt <= this.#clock.now()) abort();
@@ -133,16 +133,16 @@ export class BatchEndpoint implements Endpoint {
     this.inFlight = Math.max(this.inFlight, connection.inFlight);
     const result = await new Promise<PutResult>((settle) => {
       process.after(timeoutMs, () => settle(TIMEOUT));
-      const answer = (given: PutResult | null): void => {
+      const respond = (response: PutResult | null): void => {
         this.#requests.delete(request);
         cancel();
-        if (given !== null) process.whenAwake(() => settle(given));
+        if (response !== null) process.whenAwake(() => settle(response));
       };
-      const request = { expiresAt: this.#clock.now() + timeoutMs, abort: () => answer(CLOSED) };
-      const cancel = this.#clock.after(ROUND_TRIP_MS + messages * this.#terms.msPerMessage, () => {
-        const given = handle();
-        if (!destination.losesAnswer()) answer(given);
-        else answer(this.#random.chance(0.5) ? CLOSED : null);
+      const request = { expiresAt: this.#clock.now() + timeoutMs, abort: () => respond(CLOSED) };
+      const cancel = this.#clock.after(ROUND_TRIP_MS + messages * this.#settings.msPerMessage, () => {
+        const response = handle();
+        if (!destination.losesResponse()) respond(response);
+        else respond(this.#random.chance(0.5) ? CLOSED : null);
       });
       this.#requests.add(request);
     });
@@ -153,9 +153,9 @@ export class BatchEndpoint implements Endpoint {
 
   /** One transaction, which moves the position only from the expected one. */
   #insert(
-    batch: readonly Outbound[],
-    after: Position | null,
-    refused: readonly Position[],
+    batch: readonly OutboundMessage[],
+    after: ForwardPosition | null,
+    refused: readonly ForwardPosition[],
   ): PutResult | null {
     if (after === null || comparePositions(after, this.#through) !== 0) return { kind: 'moved' };
     const result = this.#allOrNone(batch);
@@ -166,33 +166,33 @@ export class BatchEndpoint implements Endpoint {
     return result;
   }
 
-  #post(batch: readonly Outbound[]): PutResult | null {
-    if (this.#terms.kind !== 'kafka') return this.#allOrNone(batch);
+  #post(batch: readonly OutboundMessage[]): PutResult | null {
+    if (this.#settings.kind !== 'kafka') return this.#allOrNone(batch);
     const stored: number[] = [];
-    let first: Trouble | null = null;
+    let first: ForwardFailure | null = null;
     for (const [index, { mapped, payload }] of batch.entries()) {
       const arrival = arrivalOf(mapped, payload);
       const response = this.#destination.respond(arrival);
-      if (response === 'silence' || response === 'close') return TROUBLES[response];
+      if (response === 'silence' || response === 'close') return FAILURES[response];
       if (response === 'accept') {
         this.#destination.store(arrival);
         stored.push(index);
-      } else first ??= TROUBLES[response];
+      } else first ??= FAILURES[response];
     }
     return first === null ? { kind: 'taken' } : { ...first, stored };
   }
 
-  #allOrNone(batch: readonly Outbound[]): PutResult | null {
-    const result = this.#firstTrouble(batch);
+  #allOrNone(batch: readonly OutboundMessage[]): PutResult | null {
+    const result = this.#firstFailure(batch);
     if (result?.kind === 'taken')
       for (const { mapped, payload } of batch) this.#destination.store(arrivalOf(mapped, payload));
     return result;
   }
 
-  #firstTrouble(batch: readonly Outbound[]): PutResult | null {
+  #firstFailure(batch: readonly OutboundMessage[]): PutResult | null {
     for (const { mapped, payload } of batch) {
       const response = this.#destination.respond(arrivalOf(mapped, payload));
-      if (response !== 'accept') return TROUBLES[response];
+      if (response !== 'accept') return FAILURES[response];
     }
     return { kind: 'taken' };
   }

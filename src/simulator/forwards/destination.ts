@@ -6,42 +6,42 @@ import { idIn } from '../clients/queue-log.ts';
  *     unclear  an error that names no cause, as with 500
  *     close    the connection ends
  */
-export type Refusal = 'refuse' | 'unclear' | 'close';
+export type DestinationRefusal = 'refuse' | 'unclear' | 'close';
 
 /** `busy`: as with 429. `unavailable`: as with 503. */
-export type Response = 'accept' | 'busy' | 'unavailable' | 'silence' | Refusal;
+export type DestinationResponse = 'accept' | 'busy' | 'unavailable' | 'silence' | DestinationRefusal;
 
 /** `unreachable`, `unauthorised`: it accepts no connection. Otherwise, the response to every message. */
-export type Outage = 'unreachable' | 'unauthorised' | Exclude<Response, 'accept'>;
+export type DestinationOutage = 'unreachable' | 'unauthorised' | Exclude<DestinationResponse, 'accept'>;
 
-export type Arrival = Readonly<{ id: string; topic: string }>;
+export type ArrivedMessage = Readonly<{ id: string; topic: string }>;
 
-export const arrivalOf = (topic: string, payload: Uint8Array): Arrival => ({
+export const arrivalOf = (topic: string, payload: Uint8Array): ArrivedMessage => ({
   id: idIn(Buffer.from(payload).toString()),
   topic,
 });
 
-export const isRefusal = (what: Response | Outage): what is Refusal =>
+export const isDestinationRefusal = (what: DestinationResponse | DestinationOutage): what is DestinationRefusal =>
   what === 'refuse' || what === 'unclear' || what === 'close';
 
-export class Destination {
+export class SimDestination {
   /** How often it has stored each message, by ID. */
   readonly stored = new Map<string, number>();
   /** A message with QoS 2 that was stored, and then passed over because its answers were lost, may arrive again. */
   readonly mayRepeat = new Set<string>();
-  outage: Outage | null = null;
+  outage: DestinationOutage | null = null;
   /** A topic whose messages it can't take at the moment. */
   blocked: Readonly<{ topic: string; response: 'unavailable' | 'silence' }> | null = null;
   /** The number of coming answers that get lost. */
-  answersToLose = 0;
+  responsesToLose = 0;
   /** Good messages that it has refused during an outage, and has not stored since. */
-  readonly #wronged = new Set<string>();
+  readonly #wronglyRefused = new Set<string>();
   readonly #bad: ReadonlySet<string>;
-  readonly #refusal: Refusal;
+  readonly #refusal: DestinationRefusal;
   readonly #note: (text: string) => void;
 
   /** `bad`: the IDs of the messages that it never accepts. `refusal`: its response to them. */
-  constructor(bad: ReadonlySet<string>, refusal: Refusal, note: (text: string) => void) {
+  constructor(bad: ReadonlySet<string>, refusal: DestinationRefusal, note: (text: string) => void) {
     this.#bad = bad;
     this.#refusal = refusal;
     this.#note = note;
@@ -52,7 +52,7 @@ export class Destination {
    * others, no forward could tell the message from a bad one.
    */
   get mayRefuseAll(): boolean {
-    return this.#wronged.size === 0;
+    return this.#wronglyRefused.size === 0;
   }
 
   isBad(id: string): boolean {
@@ -60,32 +60,32 @@ export class Destination {
   }
 
   /** True if it accepts the message whenever it has no outage. */
-  accepts({ id, topic }: Arrival): boolean {
+  accepts({ id, topic }: ArrivedMessage): boolean {
     return !this.isBad(id) && topic !== this.blocked?.topic;
   }
 
-  respond(arrival: Arrival): Response {
+  respond(arrival: ArrivedMessage): DestinationResponse {
     const response = this.#responseTo(arrival);
-    if (isRefusal(response) && !this.isBad(arrival.id)) this.#wronged.add(arrival.id);
+    if (isDestinationRefusal(response) && !this.isBad(arrival.id)) this.#wronglyRefused.add(arrival.id);
     if (response !== 'accept') this.#note(`${response} ${arrival.id}`);
     return response;
   }
 
-  store({ id }: Arrival): void {
+  store({ id }: ArrivedMessage): void {
     this.#note(`stores ${id}`);
-    this.#wronged.delete(id);
+    this.#wronglyRefused.delete(id);
     this.stored.set(id, (this.stored.get(id) ?? 0) + 1);
   }
 
   /** Returns true if this answer gets lost. */
-  losesAnswer(): boolean {
-    if (this.answersToLose === 0) return false;
-    this.answersToLose -= 1;
+  losesResponse(): boolean {
+    if (this.responsesToLose === 0) return false;
+    this.responsesToLose -= 1;
     this.#note('loses an answer');
     return true;
   }
 
-  #responseTo({ id, topic }: Arrival): Response {
+  #responseTo({ id, topic }: ArrivedMessage): DestinationResponse {
     if (this.outage === 'unreachable') return 'silence';
     if (this.outage === 'unauthorised') return 'busy';
     if (this.outage !== null) return this.outage;

@@ -2,13 +2,13 @@
 import type { Forwarding } from '../../ports/index.ts';
 import type { LocalClock } from '../time/local-clock.ts';
 
-export interface Endpoint {
+export interface SimEndpoint {
   /** The largest number of unconfirmed messages that a connection has had. */
   readonly inFlight: number;
   /** Returns the connections of one server process. */
-  port(process: LocalClock): Partial<Pick<Forwarding, 'dial' | 'farSide'>>;
+  port(process: LocalClock): Partial<Pick<Forwarding, 'dial' | 'batchDestination'>>;
   /** Closes all connections. */
-  hangUp(): void;
+  disconnect(): void;
   /** Call this when an outage has started or ended. */
   changed?(): void;
 }

@@ -6,7 +6,7 @@ import {
   packetWriter,
   REASON,
   type Connect,
-  type Level,
+  type ProtocolLevel,
   type ConnackProperties,
   type Packet,
   type PacketWriter,
@@ -14,7 +14,7 @@ import {
   type Reason,
 } from '../../core/mqtt/index.ts';
 import type { Forwarding, StreamEvents } from '../../ports/index.ts';
-import { End } from './wire.ts';
+import { MemoryStream } from './wire.ts';
 
 /** A reason code for the acknowledgement, no response, or the end of the connection, without or with a DISCONNECT. */
 export type PublishReaction = Reason | 'silence' | 'close' | 'disconnect';
@@ -40,14 +40,14 @@ class Session {
 
 const isBelow = (filter: string, topic: string): boolean => topic.startsWith(filter.replace('#', ''));
 
-export class FarBroker {
+export class SimRemoteBroker {
   readonly #clock: Clock;
   readonly #sessions = new Map<string, Session>();
   /** By client ID. */
-  readonly #lines = new Map<string, Line>();
-  #latest: End | null = null;
+  readonly #connections = new Map<string, BrokerConnection>();
+  #latest: MemoryStream | null = null;
   /** The messages that were published here: `topic=payload`. */
-  readonly heard: string[] = [];
+  readonly published: string[] = [];
   /** The same as packets, with their time. */
   readonly packets: (Publish & Readonly<{ at: number }>)[] = [];
   readonly retained = new Map<string, string>();
@@ -58,18 +58,18 @@ export class FarBroker {
   inFlight = 0;
   isReachable = true;
   /** How long it takes to answer a message. */
-  answersAfterMs = 0;
+  ackDelayMs = 0;
   /** What the CONNACK says, or why there is none. */
-  welcome: ConnackProperties | Reason | 'close' = {};
+  connack: ConnackProperties | Reason | 'close' = {};
   /** Bytes per millisecond that it reads. */
   speed = Infinity;
   /** The newest version that it knows. */
-  level: Level = 5;
+  level: ProtocolLevel = 5;
   /** False: it takes Mosquitto's bridge flag for an unknown version. */
   knowsBridges = true;
   /** It accepts all data but never responds. */
   isFrozen = false;
-  judge: (message: Publish) => PublishReaction = () => REASON.success;
+  onPublish: (message: Publish) => PublishReaction = () => REASON.success;
   /** Filters whose subscription is not authorised. */
   refusedFilters: readonly string[] = [];
   /** The connection ends instead of a PUBREL. */
@@ -77,7 +77,7 @@ export class FarBroker {
   /** Called for each packet in either direction. If it returns true, the connection ends instead. */
   breaks: () => boolean = () => false;
   /** Called for each PUBACK, PUBREC and PUBCOMP. If it returns true, the connection ends instead. */
-  losesAnswer: () => boolean = () => false;
+  losesResponse: () => boolean = () => false;
   /**
    * The number of messages with QoS 2 that may wait for their PUBREL. Like Mosquitto, it drops further ones. With MQTT
    * 3.1.1, their PUBREC can't show that.
@@ -98,7 +98,7 @@ export class FarBroker {
   readonly dial: Forwarding['dial'] = async (_, events) => {
     this.attempts.push(this.#clock.now());
     if (!this.isReachable) return { kind: 'later', why: 'far does not answer', todo: '' };
-    const stream = End.connect(this.#clock, events, (far) => this.#accept(far));
+    const stream = MemoryStream.connect(this.#clock, events, (remote) => this.#accept(remote));
     stream.speed = this.speed;
     this.#latest = stream;
     return stream;
@@ -113,17 +113,17 @@ export class FarBroker {
   publish(topic: string, payload: string, qos: 1 | 2 = 1, isDup = false): void {
     for (const [clientId, session] of this.#sessions) {
       if (session.filters.some((filter) => isBelow(filter, topic)))
-        this.#lines.get(clientId)?.repeat(session.add(topic, payload, qos), isDup);
+        this.#connections.get(clientId)?.deliver(session.add(topic, payload, qos), isDup);
     }
   }
 
   /** Closes all connections. */
-  hangUp(): void {
-    for (const line of this.#lines.values()) line.stream.destroy();
+  disconnect(): void {
+    for (const connection of this.#connections.values()) connection.stream.destroy();
   }
 
   /** Messages that it has sent and that are not acknowledged. */
-  get unanswered(): number {
+  get unacked(): number {
     return [...this.#sessions.values()].reduce((sum, { sent }) => sum + sent.size, 0);
   }
 
@@ -134,101 +134,101 @@ export class FarBroker {
 
   /** Another client connects with the client ID of each present one. */
   takeOver(): void {
-    for (const line of this.#lines.values()) line.giveWay();
+    for (const connection of this.#connections.values()) connection.evict();
   }
 
   forgetSessions(): void {
     this.#sessions.clear();
-    this.hangUp();
+    this.disconnect();
   }
 
-  #accept(stream: End): StreamEvents {
+  #accept(stream: MemoryStream): StreamEvents {
     const decoder = new Decoder(1e9);
-    let line: Line | null = null;
+    let connection: BrokerConnection | null = null;
     return {
       data: (bytes) => {
-        line?.hears();
+        connection?.markActivity();
         decoder.push(bytes);
         for (let packet = decoder.next(); packet !== null; packet = decoder.next()) {
           if (!stream.isOpen || this.isFrozen) return;
           if (this.breaks()) return stream.destroy();
-          if (packet.type === 'connect') line = this.#connected(stream, packet);
-          else line?.take(packet);
+          if (packet.type === 'connect') connection = this.#connected(stream, packet);
+          else connection?.take(packet);
         }
       },
       drained: () => undefined,
       ended: () => undefined,
       closed: () => {
-        if (line === null || this.#lines.get(line.connect.clientId) !== line) return;
-        this.#lines.delete(line.connect.clientId);
-        if (line.connect.level === 4 && line.connect.isClean) this.#sessions.delete(line.connect.clientId);
-        const { will } = line.connect;
-        if (will !== null && !line.isPolite)
+        if (connection === null || this.#connections.get(connection.connect.clientId) !== connection) return;
+        this.#connections.delete(connection.connect.clientId);
+        if (connection.connect.level === 4 && connection.connect.isClean) this.#sessions.delete(connection.connect.clientId);
+        const { will } = connection.connect;
+        if (will !== null && !connection.hasSentDisconnect)
           this.retained.set(will.address, Buffer.from(will.payload).toString());
       },
     };
   }
 
-  #connected(stream: End, connect: Connect): Line | null {
+  #connected(stream: MemoryStream, connect: Connect): BrokerConnection | null {
     this.connects.push(connect);
     const { clientId, isClean } = connect;
     const isKnown = connect.level <= this.level && (this.knowsBridges || !connect.isBridge);
-    const plain = { isV31: false, packetSizeMax: null, wantsProblemInformation: true, copies: null };
+    const plain = { isV31: false, packetSizeMax: null, wantsProblemInformation: true, publishCache: null };
     const writer = packetWriter({ level: isKnown ? connect.level : this.level, ...plain });
-    const welcome = isKnown ? this.welcome : REASON.unsupportedProtocolVersion;
-    if (typeof welcome !== 'object') {
-      const refusal = welcome === 'close' ? null : writer.refusal(welcome);
+    const connack = isKnown ? this.connack : REASON.unsupportedProtocolVersion;
+    if (typeof connack !== 'object') {
+      const refusal = connack === 'close' ? null : writer.refusal(connack);
       if (refusal !== null) stream.write(refusal);
       stream.end();
       return null;
     }
-    this.#lines.get(clientId)?.giveWay();
+    this.#connections.get(clientId)?.evict();
     const kept = isClean ? undefined : this.#sessions.get(clientId);
     const session = kept ?? new Session();
     this.#sessions.set(clientId, session);
-    const line = new Line(this, this.#clock, { stream, connect, writer, session });
-    this.#lines.set(clientId, line);
-    line.write(writer.connack(kept !== undefined, welcome));
-    for (const id of session.sent.keys()) line.repeat(id, true);
-    return line;
+    const connection = new BrokerConnection(this, this.#clock, { stream, connect, writer, session });
+    this.#connections.set(clientId, connection);
+    connection.write(writer.connack(kept !== undefined, connack));
+    for (const id of session.sent.keys()) connection.deliver(id, true);
+    return connection;
   }
 }
 
-class Line {
-  readonly #far: FarBroker;
+class BrokerConnection {
+  readonly #broker: SimRemoteBroker;
   readonly #clock: Clock;
-  readonly stream: End;
+  readonly stream: MemoryStream;
   readonly connect: Connect;
   readonly #writer: PacketWriter;
   readonly #session: Session;
   /** Packet identifiers of messages from the client that are not fully acknowledged. */
-  readonly #open = new Set<number>();
+  readonly #unacked = new Set<number>();
   #isBroken = false;
-  #heardAt: number;
+  #lastReceivedAt: number;
   /** The client has sent a DISCONNECT. */
-  isPolite = false;
+  hasSentDisconnect = false;
 
   constructor(
-    far: FarBroker,
+    broker: SimRemoteBroker,
     clock: Clock,
-    parts: Readonly<{ stream: End; connect: Connect; writer: PacketWriter; session: Session }>,
+    deps: Readonly<{ stream: MemoryStream; connect: Connect; writer: PacketWriter; session: Session }>,
   ) {
-    this.#far = far;
+    this.#broker = broker;
     this.#clock = clock;
-    this.stream = parts.stream;
-    this.connect = parts.connect;
-    this.#writer = parts.writer;
-    this.#session = parts.session;
-    this.#heardAt = clock.now();
-    this.#watch();
+    this.stream = deps.stream;
+    this.connect = deps.connect;
+    this.#writer = deps.writer;
+    this.#session = deps.session;
+    this.#lastReceivedAt = clock.now();
+    this.#startKeepAlive();
   }
 
-  hears(): void {
-    this.#heardAt = this.#clock.now();
+  markActivity(): void {
+    this.#lastReceivedAt = this.#clock.now();
   }
 
   /** Another connection has the session now. */
-  giveWay(): void {
+  evict(): void {
     this.write(this.#writer.disconnect(REASON.sessionTakenOver) ?? Buffer.alloc(0));
     this.stream.end();
   }
@@ -239,15 +239,15 @@ class Line {
       case 'publish':
         return this.#publish(packet);
       case 'pubrel':
-        if (this.#far.breaksAtRelease) return this.stream.destroy();
+        if (this.#broker.breaksAtRelease) return this.stream.destroy();
         this.#release(packet.packetId);
-        return this.#answer(this.#writer.pubcomp(packet.packetId, REASON.success));
+        return this.#acknowledge(this.#writer.pubcomp(packet.packetId, REASON.success));
       case 'subscribe':
         this.write(
           this.#writer.suback(
             packet.packetId,
             packet.subscriptions.map(({ filter }) =>
-              this.#far.refusedFilters.includes(filter) ? REASON.notAuthorized : REASON.grantedQos2,
+              this.#broker.refusedFilters.includes(filter) ? REASON.notAuthorized : REASON.grantedQos2,
             ),
           ),
         );
@@ -263,7 +263,7 @@ class Line {
       case 'pingreq':
         return this.write(this.#writer.pingresp());
       case 'disconnect':
-        this.isPolite = true;
+        this.hasSentDisconnect = true;
         return this.stream.end();
       default:
         throw new Error(`a forward has sent ${packet.type}`);
@@ -272,26 +272,26 @@ class Line {
 
   write(bytes: Uint8Array): void {
     if (this.#isBroken || !this.stream.isOpen) return;
-    if (this.#far.breaks()) this.#break();
+    if (this.#broker.breaks()) this.#break();
     else this.stream.write(bytes);
   }
 
   /** Sends a message to the client, or the next part of its handshake. */
-  repeat(packetId: number, isDup: boolean): void {
+  deliver(packetId: number, isDup: boolean): void {
     const message = this.#session.sent.get(packetId);
     if (message === undefined) return;
     const { topic, payload, qos } = message;
     const content = { address: topic, payload: Buffer.from(payload), properties: NO_PROPERTIES };
-    const marks = { qos, packetId, isDup, isRetained: false, ids: [], alias: null, expirySeconds: null };
+    const flags = { qos, packetId, isDup, isRetained: false, ids: [], alias: null, expirySeconds: null };
     this.write(
       message.isReceived
         ? this.#writer.pubrel(packetId, REASON.success)
-        : this.#writer.publish(content, marks),
+        : this.#writer.publish(content, flags),
     );
   }
 
-  #answer(bytes: Uint8Array): void {
-    if (this.stream.isOpen && this.#far.losesAnswer()) this.#break();
+  #acknowledge(bytes: Uint8Array): void {
+    if (this.stream.isOpen && this.#broker.losesResponse()) this.#break();
     else this.write(bytes);
   }
 
@@ -302,53 +302,53 @@ class Line {
 
   /** Before MQTT 5, retained messages come with each SUBSCRIBE. */
   #subscribe(filter: string): void {
-    if (this.#far.refusedFilters.includes(filter)) return;
+    if (this.#broker.refusedFilters.includes(filter)) return;
     const { filters } = this.#session;
     const isNew = !filters.includes(filter);
     filters.push(filter);
     if (isNew || this.connect.level === 4)
-      for (const [topic, payload] of this.#far.retained)
-        if (isBelow(filter, topic)) this.repeat(this.#session.add(topic, payload, 1), false);
+      for (const [topic, payload] of this.#broker.retained)
+        if (isBelow(filter, topic)) this.deliver(this.#session.add(topic, payload, 1), false);
   }
 
   /** Ends the connection if the client has been silent for too long. Source: MQTT 5.0 §3.1.2.10. */
-  #watch(): void {
+  #startKeepAlive(): void {
     const ms = this.connect.keepAliveSeconds * 1500;
     this.#clock.after(1_000, () => {
       if (!this.stream.isOpen) return;
-      if (this.#clock.now() - this.#heardAt > ms) this.stream.destroy();
-      else this.#watch();
+      if (this.#clock.now() - this.#lastReceivedAt > ms) this.stream.destroy();
+      else this.#startKeepAlive();
     });
   }
 
   #publish(packet: Publish): void {
     const { packetId, qos } = packet;
     const { received } = this.#session;
-    const isTooMany = qos === 2 && !received.has(packetId) && received.size >= this.#far.receivedMax;
+    const isTooMany = qos === 2 && !received.has(packetId) && received.size >= this.#broker.receivedMax;
     const ifTooMany = this.connect.level === 5 ? REASON.quotaExceeded : REASON.success;
-    const verdict = isTooMany ? ifTooMany : this.#far.judge(packet);
-    if (verdict === REASON.quotaExceeded) this.#session.wasOverQuota = true;
-    if (verdict === 'disconnect')
+    const reaction = isTooMany ? ifTooMany : this.#broker.onPublish(packet);
+    if (reaction === REASON.quotaExceeded) this.#session.wasOverQuota = true;
+    if (reaction === 'disconnect')
       this.write(this.#writer.disconnect(REASON.notAuthorized) ?? Buffer.alloc(0));
-    if (verdict === 'disconnect') return this.stream.end();
-    if (verdict === 'close') return this.stream.end();
-    if (qos > 0) this.#open.add(packetId);
-    this.#far.inFlight = Math.max(this.#far.inFlight, this.#open.size);
-    if (verdict === 'silence') return;
-    if (verdict < 0x80 && !isTooMany) this.#keep(packet);
+    if (reaction === 'disconnect') return this.stream.end();
+    if (reaction === 'close') return this.stream.end();
+    if (qos > 0) this.#unacked.add(packetId);
+    this.#broker.inFlight = Math.max(this.#broker.inFlight, this.#unacked.size);
+    if (reaction === 'silence') return;
+    if (reaction < 0x80 && !isTooMany) this.#keep(packet);
     if (qos === 0) return;
-    const answer = (): void => {
-      if (qos === 1 || verdict >= 0x80) this.#open.delete(packetId);
-      this.#answer(this.#writer[qos === 1 ? 'puback' : 'pubrec'](packetId, verdict));
+    const acknowledge = (): void => {
+      if (qos === 1 || reaction >= 0x80) this.#unacked.delete(packetId);
+      this.#acknowledge(this.#writer[qos === 1 ? 'puback' : 'pubrec'](packetId, reaction));
     };
-    if (this.#far.answersAfterMs === 0) answer();
-    else this.#clock.after(this.#far.answersAfterMs, answer);
+    if (this.#broker.ackDelayMs === 0) acknowledge();
+    else this.#clock.after(this.#broker.ackDelayMs, acknowledge);
   }
 
   #release(packetId: number): void {
     const message = this.#session.received.get(packetId);
     const isExcused = this.connect.level < 5 || this.#session.wasOverQuota;
-    if (!this.#open.delete(packetId) && message !== undefined && isExcused) this.#far.releasedLater(message);
+    if (!this.#unacked.delete(packetId) && message !== undefined && isExcused) this.#broker.releasedLater(message);
     this.#session.received.delete(packetId);
   }
 
@@ -356,12 +356,12 @@ class Line {
     const { topic, qos, packetId, isRetained } = packet;
     if (qos === 2 && this.#session.received.has(packetId)) return;
     if (qos === 2) this.#session.received.set(packetId, packet);
-    this.#far.stored(packet);
+    this.#broker.stored(packet);
     const payload = packet.payload.toString();
-    this.#far.heard.push(`${topic}=${payload}`);
-    this.#far.packets.push({ ...packet, at: this.#clock.now() });
+    this.#broker.published.push(`${topic}=${payload}`);
+    this.#broker.packets.push({ ...packet, at: this.#clock.now() });
     if (!isRetained) return;
-    if (payload === '') this.#far.retained.delete(topic);
-    else this.#far.retained.set(topic, payload);
+    if (payload === '') this.#broker.retained.delete(topic);
+    else this.#broker.retained.set(topic, payload);
   }
 }

@@ -1,24 +1,24 @@
 /** The endpoint of a destination that is an MQTT broker. */
 import { assert, type Clock } from '../../base/index.ts';
-import { REASON, type Level } from '../../core/mqtt/index.ts';
-import type { ByteStream, Forwarding, StreamEvents, Target } from '../../ports/index.ts';
+import { REASON, type ProtocolLevel } from '../../core/mqtt/index.ts';
+import type { ByteStream, Forwarding, StreamEvents, ForwardTarget } from '../../ports/index.ts';
 import type { LocalClock } from '../time/local-clock.ts';
-import { arrivalOf, type Destination, type Response } from './destination.ts';
-import type { Endpoint } from './endpoint.ts';
-import { FarBroker, type PublishReaction } from './far-broker.ts';
-import { End } from './wire.ts';
+import { arrivalOf, type SimDestination, type DestinationResponse } from './destination.ts';
+import type { SimEndpoint } from './endpoint.ts';
+import { SimRemoteBroker, type PublishReaction } from './far-broker.ts';
+import { MemoryStream } from './wire.ts';
 
-export type MqttTerms = Readonly<{
+export type MqttEndpointSettings = Readonly<{
   /** The newest version that it knows. */
-  level: Level;
+  level: ProtocolLevel;
   /** Its limit for messages in flight. Only MQTT 5 can announce it. */
   receiveMax: number;
   answersAfterMs: number;
 }>;
 
-type Verdicts = Readonly<Record<Response, PublishReaction>>;
+type PublishReactions = Readonly<Record<DestinationResponse, PublishReaction>>;
 
-const MQTT5: Verdicts = {
+const MQTT5: PublishReactions = {
   accept: REASON.success,
   busy: REASON.quotaExceeded,
   unavailable: REASON.quotaExceeded,
@@ -29,7 +29,7 @@ const MQTT5: Verdicts = {
 };
 
 /** Its acknowledgements have no reason codes. */
-const MQTT311: Verdicts = {
+const MQTT311: PublishReactions = {
   ...MQTT5,
   busy: 'silence',
   unavailable: 'silence',
@@ -37,24 +37,24 @@ const MQTT311: Verdicts = {
   unclear: 'close',
 };
 
-export class MqttEndpoint implements Endpoint {
-  readonly #broker: FarBroker;
-  readonly #destination: Destination;
-  readonly #terms: MqttTerms;
+export class MqttEndpoint implements SimEndpoint {
+  readonly #broker: SimRemoteBroker;
+  readonly #destination: SimDestination;
+  readonly #settings: MqttEndpointSettings;
 
-  constructor(clock: Clock, destination: Destination, terms: MqttTerms) {
-    const broker = new FarBroker(clock);
-    const verdicts = terms.level === 5 ? MQTT5 : MQTT311;
+  constructor(clock: Clock, destination: SimDestination, settings: MqttEndpointSettings) {
+    const broker = new SimRemoteBroker(clock);
+    const reactions = settings.level === 5 ? MQTT5 : MQTT311;
     this.#broker = broker;
     this.#destination = destination;
-    this.#terms = terms;
-    broker.level = terms.level;
-    broker.answersAfterMs = terms.answersAfterMs;
-    broker.receivedMax = terms.receiveMax;
-    broker.judge = ({ topic, payload }) => verdicts[destination.respond(arrivalOf(topic, payload))];
+    this.#settings = settings;
+    broker.level = settings.level;
+    broker.ackDelayMs = settings.answersAfterMs;
+    broker.receivedMax = settings.receiveMax;
+    broker.onPublish = ({ topic, payload }) => reactions[destination.respond(arrivalOf(topic, payload))];
     broker.stored = ({ topic, payload }) => destination.store(arrivalOf(topic, payload));
     broker.releasedLater = ({ topic, payload }) => destination.mayRepeat.add(arrivalOf(topic, payload).id);
-    broker.losesAnswer = () => destination.losesAnswer();
+    broker.losesResponse = () => destination.losesResponse();
     this.changed();
   }
 
@@ -63,11 +63,11 @@ export class MqttEndpoint implements Endpoint {
   }
 
   port(process: LocalClock): Pick<Forwarding, 'dial'> {
-    return { dial: (target, events) => process.seen(this.#dial(process, target, events)) };
+    return { dial: (target, events) => process.deliver(this.#dial(process, target, events)) };
   }
 
-  hangUp(): void {
-    this.#broker.hangUp();
+  disconnect(): void {
+    this.#broker.disconnect();
   }
 
   changed(): void {
@@ -75,15 +75,15 @@ export class MqttEndpoint implements Endpoint {
     const { outage } = this.#destination;
     const isFrozen = outage === 'silence' || outage === 'unreachable';
     // A connection can't continue after bytes that were not read.
-    if ((broker.isFrozen && !isFrozen) || outage === 'unauthorised') broker.hangUp();
+    if ((broker.isFrozen && !isFrozen) || outage === 'unauthorised') broker.disconnect();
     broker.isFrozen = isFrozen;
     broker.isReachable = outage !== 'unreachable';
-    broker.welcome =
-      outage === 'unauthorised' ? REASON.notAuthorized : { receiveMax: this.#terms.receiveMax };
+    broker.connack =
+      outage === 'unauthorised' ? REASON.notAuthorized : { receiveMax: this.#settings.receiveMax };
   }
 
   /** A frozen process gets its events later, and may write to a connection that has closed meanwhile. */
-  async #dial(process: LocalClock, target: Target, events: StreamEvents): ReturnType<Forwarding['dial']> {
+  async #dial(process: LocalClock, target: ForwardTarget, events: StreamEvents): ReturnType<Forwarding['dial']> {
     let isClosed = false;
     const end = await this.#broker.dial(target, {
       data: (bytes) => process.whenAwake(() => events.data(bytes)),
@@ -95,7 +95,7 @@ export class MqttEndpoint implements Endpoint {
           events.closed();
         }),
     });
-    if (!(end instanceof End)) return end;
+    if (!(end instanceof MemoryStream)) return end;
     const { transport, remote, certificateName } = end;
     return {
       ...{ transport, remote, certificateName },

@@ -4,9 +4,9 @@ import type { Forwards as ForwardOptions } from '../../core/forwards/options.ts'
 import { SENSOR_FILTER } from '../clients/sensor.ts';
 import { defaultsOf } from '../pair/sim-pair.ts';
 import type { SimRandom } from '../time/sim-random.ts';
-import type { BatchTerms } from './batch-endpoint.ts';
-import type { Refusal } from './destination.ts';
-import type { MqttTerms } from './mqtt-endpoint.ts';
+import type { BatchEndpointSettings } from './batch-endpoint.ts';
+import type { DestinationRefusal } from './destination.ts';
+import type { MqttEndpointSettings } from './mqtt-endpoint.ts';
 
 const KINDS = {
   'mqtt5-qos1': { level: 5, qos: '1' },
@@ -19,16 +19,16 @@ const KINDS = {
   kafka: { kind: 'kafka', body: 'kafka' },
 } as const;
 
-export type ForwardKind = keyof typeof KINDS;
-export const FORWARD_KINDS = Object.keys(KINDS) as ForwardKind[]; // the keys of a constant object
+export type SimForwardKind = keyof typeof KINDS;
+export const SIM_FORWARD_KINDS = Object.keys(KINDS) as SimForwardKind[]; // the keys of a constant object
 
 export type ForwardPlan = Readonly<{
   /** Also the name of the forward. */
-  kind: ForwardKind;
+  kind: SimForwardKind;
   settings: ForwardOptions[string];
-  terms: MqttTerms | BatchTerms;
+  endpointSettings: MqttEndpointSettings | BatchEndpointSettings;
   /** The destination's response to bad messages. */
-  refusal: Refusal;
+  refusal: DestinationRefusal;
   /** True if the destination must get each message once. */
   isExact: boolean;
   /** The number of unconfirmed messages that the forward must not exceed. */
@@ -42,7 +42,7 @@ const DEFAULTS = defaultsOf(forwardsOption.of) as Forward;
 const BATCH_MAX = 1_000;
 
 /** `isLimited`: the queue may have a small limit or an `ageMax`. */
-export function drawPlan(random: SimRandom, kind: ForwardKind, isLimited: boolean): ForwardPlan {
+export function drawForwardPlan(random: SimRandom, kind: SimForwardKind, isLimited: boolean): ForwardPlan {
   const protocol = KINDS[kind];
   const setMax = random.chance(0.5) ? null : random.oneOf([1, 7, 50]);
   const refusal = random.oneOf(['refuse', 'refuse', 'unclear', 'close'] as const);
@@ -63,7 +63,7 @@ export function drawPlan(random: SimRandom, kind: ForwardKind, isLimited: boolea
     return {
       ...{ kind, refusal, isExact: kind === 'database' },
       settings: { ...common, to, http: { ...DEFAULTS.http, body } },
-      terms: { kind: protocol.kind, msPerMessage: delayMs },
+      endpointSettings: { kind: protocol.kind, msPerMessage: delayMs },
       inFlightMax: body === 'single' ? 1 : (setMax ?? BATCH_MAX),
     };
   }
@@ -74,7 +74,7 @@ export function drawPlan(random: SimRandom, kind: ForwardKind, isLimited: boolea
   return {
     ...{ kind, refusal, isExact: qos === '2' },
     settings: { ...common, to: ['mqtt://destination'], mqtt: { ...DEFAULTS.mqtt, version, qos } },
-    terms: { level, receiveMax, answersAfterMs: delayMs },
+    endpointSettings: { level, receiveMax, answersAfterMs: delayMs },
     inFlightMax: Math.min(common.inFlightMax, level === 5 ? receiveMax : Infinity),
   };
 }

@@ -2,21 +2,21 @@
  * The simulated forwards of a run, the publisher of their messages, and a declared queue that collects the same
  * messages.
  */
-import { present } from '../../base/index.ts';
-import { deadLettersOf, totalOf, type DeclaredQueue } from '../../core/broker/index.ts';
+import { required } from '../../base/index.ts';
+import { deadLetterQueueOf, totalOf, type DeclaredQueue } from '../../core/broker/index.ts';
 import type { Forwards as ForwardOptions } from '../../core/forwards/options.ts';
-import type { Forwarding, Target } from '../../ports/index.ts';
+import type { Forwarding, ForwardTarget } from '../../ports/index.ts';
 import { queuesFrom } from '../../runtime/queues/index.ts';
-import type { Server } from '../../runtime/server/index.ts';
+import type { ServerCore } from '../../runtime/server/index.ts';
 import { NO_FORWARDING } from '../pair/no-forwarding.ts';
 import { SENSOR_FILTER } from '../clients/sensor.ts';
 import type { LocalClock } from '../time/local-clock.ts';
 import { SimRandom } from '../time/sim-random.ts';
-import { drawPlan, FORWARD_KINDS, type ForwardKind, type ForwardPlan } from './plan.ts';
+import { drawForwardPlan, SIM_FORWARD_KINDS, type SimForwardKind, type ForwardPlan } from './plan.ts';
 import type { SimForward } from './sim-forward.ts';
 
 /** `any`: the seed chooses the kinds. */
-export const FORWARD_CHOICES = ['none', 'any', ...FORWARD_KINDS] as const;
+export const FORWARD_CHOICES = ['none', 'any', ...SIM_FORWARD_KINDS] as const;
 export type ForwardChoice = (typeof FORWARD_CHOICES)[number];
 
 /** Fraction of runs with forwards. The others are fractions of these runs. */
@@ -38,12 +38,12 @@ export type ForwardsPlan = Readonly<{
 export function drawForwards(seed: number, given: ForwardChoice | null): ForwardsPlan | null {
   const random = new SimRandom(seed + 0xf0a4d);
   const isDrawn = random.chance(FORWARDS_PART);
-  const drawn = Array.from({ length: random.chance(TWO_PART) ? 2 : 1 }, () => random.oneOf(FORWARD_KINDS));
+  const drawn = Array.from({ length: random.chance(TWO_PART) ? 2 : 1 }, () => random.oneOf(SIM_FORWARD_KINDS));
   const choice = given ?? (isDrawn ? 'any' : 'none');
   if (choice === 'none') return null;
-  const kinds: readonly ForwardKind[] = choice === 'any' ? [...new Set(drawn)] : [choice];
+  const kinds: readonly SimForwardKind[] = choice === 'any' ? [...new Set(drawn)] : [choice];
   const isLimited = random.chance(LIMITED_PART);
-  const plans = kinds.map((kind) => drawPlan(random, kind, isLimited));
+  const plans = kinds.map((kind) => drawForwardPlan(random, kind, isLimited));
   const limits = { messagesMax: random.oneOf([10, 40]), sizeMax: 1024 ** 2, whenFull: 'dropOldest' } as const;
   return {
     ...{ random, isLimited, plans },
@@ -54,29 +54,29 @@ export function drawForwards(seed: number, given: ForwardChoice | null): Forward
 
 /** Returns the port through which a server process reaches the destinations. */
 export function forwardingTo(forwards: readonly SimForward[], process: LocalClock): Forwarding {
-  const portOf = ({ name }: Target): Forwarding => {
+  const portOf = ({ name }: ForwardTarget): Forwarding => {
     const forward = forwards.find(({ plan }) => plan.kind === name);
-    return { ...NO_FORWARDING, ...present(forward, `the forward ${name}`).endpoint.port(process) };
+    return { ...NO_FORWARDING, ...required(forward, `the forward ${name}`).endpoint.port(process) };
   };
   return {
     dial: (target, events) => portOf(target).dial(target, events),
-    farSide: (target) => portOf(target).farSide(target),
-    credentials: () => Promise.resolve({ user: null, password: null, endsAt: null }),
-    reach: () => Promise.resolve(null),
+    batchDestination: (target) => portOf(target).batchDestination(target),
+    credentials: () => Promise.resolve({ user: null, password: null, expiresAt: null }),
+    checkReachable: () => Promise.resolve(null),
   };
 }
 
 /** Counts the forwards by kind, and what became of their messages. */
 export function forwardCounts(
   forwards: readonly SimForward[],
-  active: Server | null,
+  active: ServerCore | null,
 ): Record<string, number> {
   const counts: Record<string, number> = {};
   const add = (what: string, count: number): void => void (counts[what] = (counts[what] ?? 0) + count);
   for (const { name, plan, destination } of forwards) {
     add(plan.kind, 1);
     add('messages stored', destination.stored.size);
-    add('dead letters', active?.broker.queues.get(deadLettersOf(name))?.queue.length ?? 0);
+    add('dead letters', active?.broker.queues.get(deadLetterQueueOf(name))?.queue.length ?? 0);
     add('dropped', active === null ? 0 : totalOf(active.drops.of(name)));
   }
   return counts;

@@ -9,13 +9,13 @@ const LATENCY_MS = 1;
 /** A slow line delivers this often. */
 const SLOW_MS = 50;
 
-export class End implements ByteStream {
+export class MemoryStream implements ByteStream {
   readonly transport = 'tcp';
   readonly remote = '192.0.2.7:1883';
   readonly certificateName = null;
   readonly #clock: Clock;
   #events: StreamEvents | null = null;
-  #other: End = this;
+  #other: MemoryStream = this;
   #written: Buffer[] = [];
   #isMoving = false;
   #isPaused = false;
@@ -29,13 +29,13 @@ export class End implements ByteStream {
   }
 
   /** Returns the client's end. `accept` gets the other end. */
-  static connect(clock: Clock, events: StreamEvents, accept: (stream: End) => StreamEvents): End {
-    const [near, far] = [new End(clock), new End(clock)];
-    near.#other = far;
-    far.#other = near;
-    near.#events = events;
-    far.#events = accept(far);
-    return near;
+  static connect(clock: Clock, events: StreamEvents, accept: (stream: MemoryStream) => StreamEvents): MemoryStream {
+    const [local, remote] = [new MemoryStream(clock), new MemoryStream(clock)];
+    local.#other = remote;
+    remote.#other = local;
+    local.#events = events;
+    remote.#events = accept(remote);
+    return local;
   }
 
   /** False once this end has ended the connection, or knows that the other one has. */

@@ -4,13 +4,13 @@
  * If a process dies, its connections are closed and the clients learn this. If a machine loses power, they don't.
  */
 import type { Clock } from '../../base/index.ts';
-import { met } from '../../core/pair/index.ts';
+import { checkPassed } from '../../core/pair/index.ts';
 import type { ByteStream, Listener, ListenerEvents, StreamEvents } from '../../ports/index.ts';
 import type { LocalClock } from '../time/local-clock.ts';
 import type { SimRandom } from '../time/sim-random.ts';
 import { SimWire } from './sim-wire.ts';
 
-type Parcel = Readonly<{ kind: 'syn' } | { kind: 'bytes'; bytes: Buffer } | { kind: 'end' }>;
+type TcpSegment = Readonly<{ kind: 'syn' } | { kind: 'bytes'; bytes: Buffer } | { kind: 'end' }>;
 
 /**
  * Events for a client's connection. `closed` comes last and only once, but not after the client's own
@@ -30,8 +30,8 @@ const HIGH_WATER_BYTES = 16 * 1024;
 
 /** A connection, seen from the server's side once it is accepted. */
 type Connection = {
-  toServer: SimWire<Parcel>;
-  toClient: SimWire<Parcel>;
+  toServer: SimWire<TcpSegment>;
+  toClient: SimWire<TcpSegment>;
   /** Null if the connection is not accepted yet, or has ended. */
   server: StreamEvents | null;
   isPaused: boolean;
@@ -39,31 +39,31 @@ type Connection = {
   needsDrain: boolean;
   /** Data from the server is held in transit. */
   isStalled: boolean;
-  isServerOver: boolean;
-  isClientOver: boolean;
+  isServerClosed: boolean;
+  isClientClosed: boolean;
 };
 
 /**
- * `events`: null if the port is only bound. Clients that connect then wait, and are refused when `isPatient`
+ * `events`: null if the port is only bound. Clients that connect then wait, and are refused when `holdsClients`
  * ends.
  */
-type Open = Readonly<{ process: LocalClock; events: ListenerEvents | null; isPatient: boolean }>;
+type Binding = Readonly<{ process: LocalClock; events: ListenerEvents | null; holdsClients: boolean }>;
 
 /** As in io/net. */
 const WAIT_MS_MAX = 1_000;
 /** The same text as in io/net. */
 const BUSY = 'the port for clients is in use by another program';
 
-export class SimPort {
+export class SimListener {
   readonly #clock: Clock;
   readonly #random: SimRandom;
   readonly #connections = new Set<Connection>();
   /** The process that listens, and its event handlers. */
-  #open: Open | null = null;
+  #open: Binding | null = null;
   /** The directions in which nothing gets through. */
-  readonly #barred = { toServer: false, toClient: false };
+  readonly #blocked = { toServer: false, toClient: false };
   #hasLink = true;
-  #isDark = false;
+  #isPoweredOff = false;
   #isTaken = false;
   #clients = 0;
 
@@ -81,12 +81,12 @@ export class SimPort {
     return this.#open !== null;
   }
 
-  /** Another program takes the port, if it is free, until `giveBack`. */
-  take(): void {
+  /** Another program takes the port, if it is free, until `vacate`. */
+  occupy(): void {
     this.#isTaken ||= this.#open === null;
   }
 
-  giveBack(): void {
+  vacate(): void {
     this.#isTaken = false;
   }
 
@@ -95,31 +95,31 @@ export class SimPort {
     const isBoundBy = (): boolean => this.#open?.process === process;
     const bind = (events: ListenerEvents | null): void => {
       if (this.#isTaken) throw Object.assign(new Error(BUSY), { code: 'LS_PORT_BUSY' });
-      this.#open = { process, events, isPatient: true };
+      this.#open = { process, events, holdsClients: true };
     };
     return {
       name: 'mqtt',
       protocol: 'mqtt',
       topicPrefix: '',
-      look: async () =>
-        this.#isTaken ? { isMet: false, value: 'taken', why: BUSY, remedy: 'end that program' } : met('free'),
+      checkPort: async () =>
+        this.#isTaken ? { isMet: false, value: 'taken', why: BUSY, remedy: 'end that program' } : checkPassed('free'),
       bind: async () => {
         if (isBoundBy()) return;
         bind(null);
         const bound = this.#open;
         process.after(WAIT_MS_MAX, () => {
           if (this.#open !== bound || bound === null) return;
-          this.#open = { ...bound, isPatient: false };
-          this.#goOn();
+          this.#open = { ...bound, holdsClients: false };
+          this.#proceed();
         });
       },
       open: async (events) => {
         bind(events);
-        this.#goOn();
+        this.#proceed();
       },
       close: async () => {
         if (isBoundBy()) this.#open = null;
-        for (const connection of this.#connections) this.#endOfServer(connection, true);
+        for (const connection of this.#connections) this.#closeAtServer(connection, true);
       },
     };
   }
@@ -127,31 +127,31 @@ export class SimPort {
   connect(events: ClientEvents): ClientSocket {
     const connection: Connection = {
       toServer: this.#wire(
-        (parcel) => this.#atServer(connection, parcel),
-        () => this.#barred.toServer || connection.isPaused || this.#isWaitedFor,
+        (segment) => this.#atServer(connection, segment),
+        () => this.#blocked.toServer || connection.isPaused || this.#isWaitedFor,
       ),
       toClient: this.#wire(
-        (parcel) => this.#atClient(connection, parcel, events),
-        () => this.#barred.toClient || connection.isStalled,
+        (segment) => this.#atClient(connection, segment, events),
+        () => this.#blocked.toClient || connection.isStalled,
       ),
       server: null,
       isPaused: false,
       needsDrain: false,
       isStalled: false,
-      isServerOver: false,
-      isClientOver: false,
+      isServerClosed: false,
+      isClientClosed: false,
     };
     this.#connections.add(connection);
     connection.toServer.put({ kind: 'syn' });
     return {
       send: (bytes) => {
-        if (!connection.isClientOver) connection.toServer.put({ kind: 'bytes', bytes: Buffer.from(bytes) });
+        if (!connection.isClientClosed) connection.toServer.put({ kind: 'bytes', bytes: Buffer.from(bytes) });
       },
       close: () => {
-        if (connection.isClientOver) return;
-        connection.isClientOver = true;
+        if (connection.isClientClosed) return;
+        connection.isClientClosed = true;
         connection.toServer.put({ kind: 'end' });
-        if (connection.isServerOver) this.#connections.delete(connection);
+        if (connection.isServerClosed) this.#connections.delete(connection);
       },
     };
   }
@@ -159,32 +159,32 @@ export class SimPort {
   /**
    * Blocks the path between this server and all clients, in both directions or only one. Neither side is notified.
    */
-  bar(ways: readonly ('toServer' | 'toClient')[] = ['toServer', 'toClient']): void {
-    for (const way of ways) this.#barred[way] = true;
+  block(directions: readonly ('toServer' | 'toClient')[] = ['toServer', 'toClient']): void {
+    for (const direction of directions) this.#blocked[direction] = true;
   }
 
   /** Pulls the cable to the clients. This does the same, but the machine can detect it. */
   unplug(): void {
     this.#hasLink = false;
-    this.bar();
+    this.block();
   }
 
   get hasLink(): boolean {
     return this.#hasLink;
   }
 
-  /** Blocks one connection from the server to its client until `unbar`. */
+  /** Blocks one connection from the server to its client until `unblock`. */
   stallOne(): void {
-    const standing = [...this.#connections].filter(({ server }) => server !== null);
-    const connection = standing[this.#random.below(Math.max(1, standing.length))];
+    const accepted = [...this.#connections].filter(({ server }) => server !== null);
+    const connection = accepted[this.#random.below(Math.max(1, accepted.length))];
     if (connection !== undefined) connection.isStalled = true;
   }
 
   /** Unblocks everything. Data that has waited arrives. */
-  unbar(): void {
+  unblock(): void {
     this.#hasLink = true;
-    this.#barred.toServer = false;
-    this.#barred.toClient = false;
+    this.#blocked.toServer = false;
+    this.#blocked.toClient = false;
     for (const connection of this.#connections) {
       connection.isStalled = false;
       connection.toServer.resume();
@@ -193,60 +193,60 @@ export class SimPort {
   }
 
   get #isWaitedFor(): boolean {
-    return this.#open !== null && this.#open.events === null && this.#open.isPatient;
+    return this.#open !== null && this.#open.events === null && this.#open.holdsClients;
   }
 
   /** Delivers connections that have waited for the port to open. */
-  #goOn(): void {
+  #proceed(): void {
     for (const connection of this.#connections) connection.toServer.resume();
   }
 
   /** Handles the death of the process. The machine informs the clients. */
   crash(): void {
     this.#open = null;
-    for (const connection of this.#connections) this.#endOfServer(connection, false);
+    for (const connection of this.#connections) this.#closeAtServer(connection, false);
   }
 
   /** Handles the failure of the machine. Data on its way is lost, and new data gets no answer. */
   powerLoss(): void {
     this.#open = null;
-    this.#isDark = true;
+    this.#isPoweredOff = true;
     for (const connection of this.#connections) {
       connection.toClient.cutTo(0);
       connection.server = null;
-      connection.isServerOver = true;
+      connection.isServerClosed = true;
     }
   }
 
   powerOn(): void {
-    this.#isDark = false;
+    this.#isPoweredOff = false;
   }
 
-  #wire(arrived: (parcel: Parcel) => void, isBarred: () => boolean): SimWire<Parcel> {
+  #wire(arrived: (segment: TcpSegment) => void, isBlocked: () => boolean): SimWire<TcpSegment> {
     return new SimWire({
       clock: this.#clock,
       latencyMs: () => LATENCY_MS.min + this.#random.unit() * (LATENCY_MS.max - LATENCY_MS.min),
-      isBarred,
+      isBlocked,
       arrived,
-      bytesOf: (parcel) => (parcel.kind === 'bytes' ? parcel.bytes.length : 0),
+      bytesOf: (segment) => (segment.kind === 'bytes' ? segment.bytes.length : 0),
     });
   }
 
-  #atServer(connection: Connection, parcel: Parcel): void {
-    if (this.#isDark) return;
-    if (connection.isServerOver) {
+  #atServer(connection: Connection, segment: TcpSegment): void {
+    if (this.#isPoweredOff) return;
+    if (connection.isServerClosed) {
       // A running machine answers data that belongs to no connection.
-      if (parcel.kind !== 'end') connection.toClient.put({ kind: 'end' });
+      if (segment.kind !== 'end') connection.toClient.put({ kind: 'end' });
       return;
     }
     const process = this.#open?.process;
     const events = this.#open?.events ?? null;
-    if (process === undefined || events === null) return this.#endOfServer(connection, false);
+    if (process === undefined || events === null) return this.#closeAtServer(connection, false);
     process.whenAwake(() => {
-      if (connection.isServerOver) return;
-      if (parcel.kind === 'syn') this.#accept(connection, process, events);
-      else if (parcel.kind === 'bytes') connection.server?.data(Buffer.from(parcel.bytes));
-      else this.#endOfServer(connection, true);
+      if (connection.isServerClosed) return;
+      if (segment.kind === 'syn') this.#accept(connection, process, events);
+      else if (segment.kind === 'bytes') connection.server?.data(Buffer.from(segment.bytes));
+      else this.#closeAtServer(connection, true);
     });
   }
 
@@ -257,7 +257,7 @@ export class SimPort {
       remote: `client:${this.#clients}`,
       certificateName: null,
       write: (bytes) => {
-        if (connection.isServerOver) return;
+        if (connection.isServerClosed) return;
         connection.toClient.put({ kind: 'bytes', bytes: Buffer.from(bytes) });
         connection.needsDrain ||= connection.toClient.bytes >= HIGH_WATER_BYTES;
       },
@@ -269,35 +269,35 @@ export class SimPort {
         connection.isPaused = false;
         connection.toServer.resume();
       },
-      end: () => process.after(0, () => this.#endOfServer(connection, true)),
-      destroy: () => process.after(0, () => this.#endOfServer(connection, true)),
+      end: () => process.after(0, () => this.#closeAtServer(connection, true)),
+      destroy: () => process.after(0, () => this.#closeAtServer(connection, true)),
     };
     connection.server = events.connected(stream);
   }
 
-  /** `isTold`: the process is alive and is informed. */
-  #endOfServer(connection: Connection, isTold: boolean): void {
-    if (connection.isServerOver) return;
-    connection.isServerOver = true;
+  /** `notifies`: the process is alive and is informed. */
+  #closeAtServer(connection: Connection, notifies: boolean): void {
+    if (connection.isServerClosed) return;
+    connection.isServerClosed = true;
     const { server } = connection;
     connection.server = null;
-    if (!this.#isDark) connection.toClient.put({ kind: 'end' });
-    if (connection.isClientOver) this.#connections.delete(connection);
-    if (isTold) server?.closed();
+    if (!this.#isPoweredOff) connection.toClient.put({ kind: 'end' });
+    if (connection.isClientClosed) this.#connections.delete(connection);
+    if (notifies) server?.closed();
   }
 
-  #atClient(connection: Connection, parcel: Parcel, events: ClientEvents): void {
-    if (connection.isClientOver) return;
-    if (parcel.kind === 'bytes') {
+  #atClient(connection: Connection, segment: TcpSegment, events: ClientEvents): void {
+    if (connection.isClientClosed) return;
+    if (segment.kind === 'bytes') {
       const { server, toClient } = connection;
-      if (toClient.parcels === 0 && connection.needsDrain && server !== null) {
+      if (toClient.messages === 0 && connection.needsDrain && server !== null) {
         connection.needsDrain = false;
         this.#open?.process.whenAwake(() => server.drained());
       }
-      return events.data(parcel.bytes);
+      return events.data(segment.bytes);
     }
-    connection.isClientOver = true;
-    if (connection.isServerOver) this.#connections.delete(connection);
+    connection.isClientClosed = true;
+    if (connection.isServerClosed) this.#connections.delete(connection);
     events.closed();
   }
 }

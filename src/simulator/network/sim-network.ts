@@ -23,7 +23,7 @@ const WELCOME_TIMEOUT_MS = 3_000;
 
 const SERVERS: readonly ServerName[] = ['primary', 'secondary'];
 
-export type Parcel = Readonly<
+export type WireMessage = Readonly<
   | { kind: 'welcome' }
   | { kind: 'frame'; frame: Frame }
   /** True if the sender's side has ended the connection. */
@@ -33,7 +33,7 @@ export type Parcel = Readonly<
 /** One server's side of a connection. `wire` leads to the peer. */
 type End = {
   readonly channel: SimChannel;
-  readonly wire: SimWire<Parcel>;
+  readonly wire: SimWire<WireMessage>;
   stage: 'dialling' | 'up' | 'over';
 };
 
@@ -64,7 +64,7 @@ export class SimNetwork {
     assert(!this.#isOpen(server), `the ${server} has a channel`);
     const channel = new SimChannel(server, {
       opened: () => this.#consider(),
-      hangUp: (end) => this.#hangUp(end),
+      disconnect: (end) => this.#disconnect(end),
     });
     this.#channels.set(server, channel);
     return channel;
@@ -97,7 +97,7 @@ export class SimNetwork {
   /** Ends the connection immediately for both servers. All data on its way is lost. */
   reset(why: string): void {
     const ends = SERVERS.map((server) => this.#endOf(server)).filter((end) => end !== null);
-    for (const end of ends) this.#over(end, why);
+    for (const end of ends) this.#closeWithLoss(end, why);
   }
 
   /**
@@ -108,7 +108,7 @@ export class SimNetwork {
     const end = this.#endOf(server);
     if (end === null) return;
     end.wire.cutTo(0);
-    this.#over(end, 'the connection failed');
+    this.#closeWithLoss(end, 'the connection failed');
   }
 
   /**
@@ -173,24 +173,24 @@ export class SimNetwork {
   }
 
   #connect(dialler: ServerName): void {
-    const former = this.#endOf(otherServer(dialler));
-    if (former !== null) this.#over(former, 'the other server connected again');
+    const previous = this.#endOf(otherServer(dialler));
+    if (previous !== null) this.#closeWithLoss(previous, 'the other server connected again');
     const [from, to] = [this.#channels.get(dialler), this.#channels.get(otherServer(dialler))];
     // A server that was informed of the loss may have closed its channel.
     if (from === undefined || to === undefined || !this.#diallers().includes(dialler)) return;
 
     const dialling: End = {
       channel: from,
-      wire: this.#wire(dialler, (parcel) => this.#arrive(listening, dialling, parcel)),
+      wire: this.#wire(dialler, (message) => this.#arrive(listening, dialling, message)),
       stage: 'dialling',
     };
     const listening: End = {
       channel: to,
-      wire: this.#wire(to.server, (parcel) => this.#arrive(dialling, listening, parcel)),
+      wire: this.#wire(to.server, (message) => this.#arrive(dialling, listening, message)),
       stage: 'up',
     };
     this.#ends = [
-      ...this.#ends.filter((end) => end.stage !== 'over' || end.wire.parcels > 0),
+      ...this.#ends.filter((end) => end.stage !== 'over' || end.wire.messages > 0),
       dialling,
       listening,
     ];
@@ -201,11 +201,11 @@ export class SimNetwork {
     to.events?.up();
   }
 
-  #wire(from: ServerName, arrived: (parcel: Parcel) => void): SimWire<Parcel> {
+  #wire(from: ServerName, arrived: (message: WireMessage) => void): SimWire<WireMessage> {
     return new SimWire({
       clock: this.#clock,
       latencyMs: () => this.#between(this.#options.latencyMs) * this.#slowness,
-      isBarred: () => this.#cutFrom.has(from) || this.#frozen.has(otherServer(from)),
+      isBlocked: () => this.#cutFrom.has(from) || this.#frozen.has(otherServer(from)),
       arrived,
       bytesOf,
     });
@@ -215,17 +215,17 @@ export class SimNetwork {
     this.#clock.after(WELCOME_TIMEOUT_MS, () => {
       if (end.stage !== 'dialling') return;
       if (this.#frozen.has(end.channel.server)) this.#awaitWelcome(end);
-      else this.#hangUp(end);
+      else this.#disconnect(end);
     });
   }
 
-  #arrive(end: End, sender: End, parcel: Parcel): void {
+  #arrive(end: End, sender: End, message: WireMessage): void {
     if (end.stage === 'over') {
       // A running machine answers data that belongs to no connection. One that is off does not.
-      const answers = parcel.kind !== 'end' && sender.stage !== 'over' && this.#isOpen(end.channel.server);
-      if (answers && end.wire.parcels === 0) end.wire.put({ kind: 'end', why: 'the connection was reset' });
-    } else if (parcel.kind === 'end') this.#over(end, parcel.why);
-    else if (parcel.kind === 'frame') end.channel.events?.frame(parcel.frame);
+      const responds = message.kind !== 'end' && sender.stage !== 'over' && this.#isOpen(end.channel.server);
+      if (responds && end.wire.messages === 0) end.wire.put({ kind: 'end', why: 'the connection was reset' });
+    } else if (message.kind === 'end') this.#closeWithLoss(end, message.why);
+    else if (message.kind === 'frame') end.channel.events?.frame(message.frame);
     else {
       end.stage = 'up';
       end.channel.events?.up();
@@ -235,13 +235,13 @@ export class SimNetwork {
   /**
    * Ends the connection from this side. Its last data may or may not arrive. Then the peer learns of the end.
    */
-  #hangUp(end: End): void {
-    end.wire.cutTo(this.#random.below(end.wire.parcels + 1));
+  #disconnect(end: End): void {
+    end.wire.cutTo(this.#random.below(end.wire.messages + 1));
     end.wire.put({ kind: 'end', why: 'the other server closed the connection' });
     this.#leave(end);
   }
 
-  #over(end: End, why: string): void {
+  #closeWithLoss(end: End, why: string): void {
     const wasUp = end.stage === 'up';
     this.#leave(end);
     if (wasUp) end.channel.events?.lost(why);
@@ -268,13 +268,13 @@ export class SimNetwork {
 
 class SimChannel implements Channel {
   readonly server: ServerName;
-  readonly #network: Readonly<{ opened: () => void; hangUp: (end: End) => void }>;
+  readonly #network: Readonly<{ opened: () => void; disconnect: (end: End) => void }>;
   /** Null before `open` and after `close`. */
   events: ChannelEvents | null = null;
   /** The current connection, which may not be open yet. */
   end: End | null = null;
 
-  constructor(server: ServerName, network: Readonly<{ opened: () => void; hangUp: (end: End) => void }>) {
+  constructor(server: ServerName, network: Readonly<{ opened: () => void; disconnect: (end: End) => void }>) {
     this.server = server;
     this.#network = network;
   }
@@ -294,13 +294,13 @@ class SimChannel implements Channel {
 
   drop(why: string): void {
     if (this.end?.stage !== 'up') return;
-    this.#network.hangUp(this.end);
+    this.#network.disconnect(this.end);
     queueMicrotask(() => this.events?.lost(why));
   }
 
   async close(): Promise<void> {
     this.events = null;
-    if (this.end !== null) this.#network.hangUp(this.end);
+    if (this.end !== null) this.#network.disconnect(this.end);
   }
 }
 
@@ -321,5 +321,5 @@ function copyOf<T>(value: T): T {
 /** Approximate overhead of a frame. */
 const ENVELOPE_BYTES = 64;
 
-const bytesOf = (parcel: Parcel): number =>
-  ENVELOPE_BYTES + (parcel.kind === 'frame' && 'body' in parcel.frame ? parcel.frame.body.length : 0);
+const bytesOf = (message: WireMessage): number =>
+  ENVELOPE_BYTES + (message.kind === 'frame' && 'body' in message.frame ? message.frame.body.length : 0);

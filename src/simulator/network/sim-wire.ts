@@ -4,55 +4,55 @@
  */
 import type { Clock } from '../../base/index.ts';
 
-export type WireParts<Parcel> = Readonly<{
+export type WireDeps<Message> = Readonly<{
   clock: Clock;
   /** Random for each message. */
   latencyMs: () => number;
-  isBarred: () => boolean;
-  arrived: (parcel: Parcel) => void;
-  bytesOf: (parcel: Parcel) => number;
+  isBlocked: () => boolean;
+  arrived: (message: Message) => void;
+  bytesOf: (message: Message) => number;
 }>;
 
-export class SimWire<Parcel> {
-  readonly #parts: WireParts<Parcel>;
-  #parcels: { parcel: Parcel; due: number; bytes: number }[] = [];
+export class SimWire<Message> {
+  readonly #deps: WireDeps<Message>;
+  #messages: { message: Message; due: number; bytes: number }[] = [];
 
-  constructor(parts: WireParts<Parcel>) {
-    this.#parts = parts;
+  constructor(deps: WireDeps<Message>) {
+    this.#deps = deps;
   }
 
   /** Number of bytes on their way. */
   get bytes(): number {
-    return this.#parcels.reduce((sum, each) => sum + each.bytes, 0);
+    return this.#messages.reduce((sum, each) => sum + each.bytes, 0);
   }
 
-  get parcels(): number {
-    return this.#parcels.length;
+  get messages(): number {
+    return this.#messages.length;
   }
 
-  put(parcel: Parcel): void {
-    const { clock, latencyMs, bytesOf } = this.#parts;
+  put(message: Message): void {
+    const { clock, latencyMs, bytesOf } = this.#deps;
     const due = clock.now() + latencyMs();
-    this.#parcels.push({ parcel, due, bytes: bytesOf(parcel) });
+    this.#messages.push({ message, due, bytes: bytesOf(message) });
     clock.after(due - clock.now(), this.#pump);
   }
 
   /** Called when the path may be open again. Waiting data arrives after one latency. */
   resume(): void {
-    if (this.#parcels.length > 0) this.#parts.clock.after(this.#parts.latencyMs(), this.#pump);
+    if (this.#messages.length > 0) this.#deps.clock.after(this.#deps.latencyMs(), this.#pump);
   }
 
   /** Removes all messages except for the first `kept`. */
   cutTo(kept: number): void {
-    this.#parcels = this.#parcels.slice(0, kept);
+    this.#messages = this.#messages.slice(0, kept);
   }
 
   readonly #pump = (): void => {
-    while (!this.#parts.isBarred()) {
-      const first = this.#parcels[0];
-      if (first === undefined || first.due > this.#parts.clock.now()) return;
-      this.#parcels.shift();
-      this.#parts.arrived(first.parcel);
+    while (!this.#deps.isBlocked()) {
+      const first = this.#messages[0];
+      if (first === undefined || first.due > this.#deps.clock.now()) return;
+      this.#messages.shift();
+      this.#deps.arrived(first.message);
     }
   };
 }

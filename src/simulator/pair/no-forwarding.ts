@@ -8,6 +8,6 @@ const nothing = (): never => {
 export const NO_FORWARDING: Forwarding = {
   dial: nothing,
   credentials: nothing,
-  farSide: nothing,
-  reach: nothing,
+  batchDestination: nothing,
+  checkReachable: nothing,
 };

@@ -11,9 +11,9 @@ import {
   type PairOptions,
   type ServerName,
 } from '../../core/pair/index.ts';
-import { AccessGate } from '../../runtime/access/index.ts';
+import { AccessController } from '../../runtime/access/index.ts';
 import type { MqttOptions } from '../../runtime/connections/index.ts';
-import type { RoomBounds } from '../../runtime/replication/index.ts';
+import type { DiskReserve } from '../../runtime/replication/index.ts';
 import type { ServerSettings } from '../../runtime/server/index.ts';
 
 /**
@@ -21,21 +21,21 @@ import type { ServerSettings } from '../../runtime/server/index.ts';
  */
 const CHECKPOINT = { intervalMs: 2_000, bytesMax: 32 * 1024, freshBytesMax: 8 * 1024 };
 /** Pages are so small, and have so little memory, that most queued messages are not in memory. */
-const PAGING: PagingSizes = { pageMessages: 3, pageBytes: 512, memoryBytes: 2048, tidyMax: 40 };
+const PAGING: PagingSizes = { pageMessages: 3, pageBytes: 512, memoryBytes: 2048, cleanupCostMax: 40 };
 
 /** Space for the largest segment that a run can have, and the same again. */
-export const ROOM: RoomBounds = { keptBytes: 128 * 1024, keptPart: 1, comingBytesMax: 0 };
+export const SIM_DISK_SPACE: DiskReserve = { reserveBytes: 128 * 1024, reserveFraction: 1, inFlightBytesMax: 0 };
 
 /** Subscribers get retained messages in pieces so small that a server can fail in between. */
-const PIECES = { messages: 2, bytes: 4096, found: 1000 };
+const PIECES = { messages: 2, bytes: 4096, prefetch: 1000 };
 
 const CLIENTS_SIDE = { host: 'simulated', isAssumed: false };
 
 const hashed = (): Promise<never> => Promise.reject(new Error('no simulated client has a password'));
 
 /** The simulated clients are anonymous, so no password is ever hashed. */
-const anonymousOnly = (broker: Broker): AccessGate =>
-  new AccessGate({
+const anonymousOnly = (broker: Broker): AccessController =>
+  new AccessController({
     state: () => broker.access,
     options: { anonymous: 'allow', anonymousName: '', passwordless: 'deny', certificateNames: 'ignore' },
     hashing: { scrypt: hashed, pbkdf2: hashed },
@@ -76,12 +76,12 @@ export const simSettings = (
   access: anonymousOnly,
   clients: {
     peerReference: () => null,
-    pieces: PIECES,
+    replayBatch: PIECES,
     self: { version: 'simulated', heapBytes: () => 0, pair: () => null },
   },
   paging: PAGING,
   checkpoint: CHECKPOINT,
-  room: ROOM,
+  diskReserve: SIM_DISK_SPACE,
   // Earlier releases have no such settings.
   ...(covers(formats.knows, QUEUE_FORMATS) ? { queues, plugins } : { queues: [], plugins: [] }),
   pair: 'simulated',

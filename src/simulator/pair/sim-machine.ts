@@ -7,18 +7,18 @@ import { stepPair, type ServerName, type Stamp } from '../../core/pair/index.ts'
 import type { Forwards as ForwardOptions } from '../../core/forwards/options.ts';
 import { ForwardsPlugin } from '../../runtime/forwards/index.ts';
 import type { Arbiter, ArbiterEvents, Channel, Forwarding } from '../../ports/index.ts';
-import { SimDisk, type SimDiskParts } from '../disk/sim-disk.ts';
+import { SimDisk, type SimDiskDeps } from '../disk/sim-disk.ts';
 import { SimStoreRoot } from '../disk/sim-store.ts';
-import { SimPort } from '../network/sim-listener.ts';
+import { SimListener } from '../network/sim-listener.ts';
 import type { SimNetwork } from '../network/sim-network.ts';
-import { Server } from '../../runtime/server/index.ts';
-import { beginArbiter } from '../share/sim-arbiter.ts';
+import { ServerCore } from '../../runtime/server/index.ts';
+import { createSimArbiter } from '../share/sim-arbiter.ts';
 import { SimGateway } from '../share/sim-gateway.ts';
 import type { SimShare } from '../share/sim-share.ts';
 import { LocalClock } from '../time/local-clock.ts';
 import { SimRandom } from '../time/sim-random.ts';
 import type { SimWitness } from '../witness/sim-witness.ts';
-import { beginWitnessArbiter } from '../witness/witness-arbiter.ts';
+import { createSimWitnessArbiter } from '../witness/witness-arbiter.ts';
 import type { Plant } from './plant.ts';
 import type { SimRelease } from './sim-release.ts';
 import { simSettings, type SimServerRequest } from './server-settings.ts';
@@ -38,9 +38,9 @@ const LONG_TURN_PART = 1 / 50;
 /** As in server.ts. */
 const STOP_MS_MAX = 20_000;
 
-export type MachineParts = Readonly<{
+export type SimMachineDeps = Readonly<{
   request: Omit<SimServerRequest, 'newPair' | 'plugins'> & Readonly<{ forwards: ForwardOptions }>;
-  journal: SimDiskParts['journal'];
+  journal: SimDiskDeps['journal'];
   /** The time of the simulated world. */
   clock: Clock;
   share: SimShare;
@@ -52,21 +52,21 @@ export type MachineParts = Readonly<{
   seed: number;
   plant: Plant;
   release: SimRelease;
-  events: MachineEvents;
+  events: SimMachineEvents;
 }>;
 
-export type MachineEvents = Readonly<{
-  stepped: (server: Server) => void;
-  committed: (server: Server, stamp: Stamp) => void;
+export type SimMachineEvents = Readonly<{
+  onTransition: (server: ServerCore) => void;
+  onCommit: (server: ServerCore, stamp: Stamp) => void;
   /** The process stopped unexpectedly, or could not start. */
-  ended: (machine: SimMachine, why: string) => void;
+  onExit: (machine: SimMachine, why: string) => void;
 }>;
 
 export class SimMachine {
   readonly name: ServerName;
   readonly disk: SimDisk;
   readonly gateway: SimGateway;
-  readonly port: SimPort;
+  readonly port: SimListener;
   /** The clock of the server's keeper. */
   clock: LocalClock;
   /** The witness in its profile; null for the share. Change it only while no process is running. */
@@ -74,22 +74,22 @@ export class SimMachine {
   /** The forwards of the latest process. */
   forwards: ForwardsPlugin | null = null;
   #process: LocalClock | null = null;
-  #server: Server | null = null;
+  #server: ServerCore | null = null;
   /** A repeated request returns the same stop. */
   #stopping: Promise<void> | null = null;
   #channel: Channel | null = null;
   #isFrozen = false;
-  #isDark = false;
-  readonly #parts: MachineParts;
+  #isPoweredOff = false;
+  readonly #deps: SimMachineDeps;
   #release: SimRelease;
   readonly #random: SimRandom;
 
-  constructor(parts: MachineParts) {
-    const { request, clock, seed, journal } = parts;
-    this.#parts = parts;
-    this.#release = parts.release;
+  constructor(deps: SimMachineDeps) {
+    const { request, clock, seed, journal } = deps;
+    this.#deps = deps;
+    this.#release = deps.release;
     this.name = request.me;
-    this.witness = parts.witness;
+    this.witness = deps.witness;
     this.#random = new SimRandom(seed);
     this.clock = new LocalClock(clock);
     const live = (): LocalClock => this.#process ?? this.clock;
@@ -98,17 +98,17 @@ export class SimMachine {
     const diskClock: Clock = {
       now: () => live().now(),
       wall: () => live().wall(),
-      after: (ms, act) => live().after(ms, act),
-      soon: (act) => live().soon(act),
+      after: (ms, action) => live().after(ms, action),
+      soon: (action) => live().soon(action),
     };
     this.disk = new SimDisk({ clock: diskClock, random: this.#random, latencyMs: DISK_MS, journal });
     const { gatewayTimeout } = request.timing;
     this.gateway = new SimGateway({ latencyMs: GATEWAY_MS, timeoutMs: gatewayTimeout });
-    this.port = new SimPort(clock, this.#random);
+    this.port = new SimListener(clock, this.#random);
   }
 
   /** Null if no process is running, or if it is still opening its store. */
-  get server(): Server | null {
+  get server(): ServerCore | null {
     return this.#server;
   }
 
@@ -120,8 +120,8 @@ export class SimMachine {
     return this.#isFrozen;
   }
 
-  get #place(): SimShare | SimWitness {
-    return this.witness ?? this.#parts.share;
+  get #lockBackend(): SimShare | SimWitness {
+    return this.witness ?? this.#deps.share;
   }
 
   #turnMs(): number {
@@ -129,11 +129,11 @@ export class SimMachine {
   }
 
   start(how: Readonly<{ newPair: boolean }> = { newPair: false }): void {
-    const { request, network, log, plant, events, clock } = this.#parts;
+    const { request, network, log, plant, events, clock } = this.#deps;
     const release = this.#release;
     if (this.#process !== null) return;
-    if (this.#isDark) {
-      this.#isDark = false;
+    if (this.#isPoweredOff) {
+      this.#isPoweredOff = false;
       this.clock = new LocalClock(clock);
       this.port.powerOn();
     }
@@ -145,7 +145,7 @@ export class SimMachine {
     const ends = (why: string): void => {
       if (this.#process !== process) return;
       this.crash();
-      events.ended(this, why);
+      events.onExit(this, why);
     };
     const ownRoot = release.root(new SimStoreRoot(this.disk));
     const root = plant.root?.(ownRoot, this) ?? ownRoot;
@@ -153,52 +153,52 @@ export class SimMachine {
     this.#channel = channel;
     const program = { formats: release.formats, step: plant.step?.(stepPair, this) ?? stepPair };
     const forwards = plant.forwards?.(request.forwards) ?? request.forwards;
-    const forwarding = this.#parts.forwarding(process);
+    const forwarding = this.#deps.forwarding(process);
     this.forwards = new ForwardsPlugin(forwards, plant.forwarding?.(forwarding) ?? forwarding);
     const settings = simSettings(
       { ...request, plugins: [this.forwards], newPair: how.newPair },
       program,
       this.#random,
     );
-    const ownLog: Log = { say: (line) => log.say({ ...line, text: `${this.name}: ${line.text}` }) };
-    const late: { server: Server | null } = { server: null };
-    const opened = Server.open(
+    const ownLog: Log = { write: (line) => log.write({ ...line, text: `${this.name}: ${line.text}` }) };
+    const late: { server: ServerCore | null } = { server: null };
+    const opened = ServerCore.open(
       { ...settings, site: this.witness === null ? undefined : { kind: 'witness', path: 'simulated' } },
       {
         clock: process,
         random: this.#random,
         log: ownLog,
         root,
-        arbiter: (told) => {
-          const arbiter = release.arbiter(this.#arbiter(process, told));
-          return plant.arbiter?.(arbiter, this, this.#parts.share) ?? arbiter;
+        arbiter: (arbiterEvents) => {
+          const arbiter = release.arbiter(this.#arbiter(process, arbiterEvents));
+          return plant.arbiter?.(arbiter, this, this.#deps.share) ?? arbiter;
         },
         gateway: this.gateway.port(process),
-        channel: heardBy(process, plant.channel?.(channel, this) ?? channel),
+        channel: deferredWhileFrozen(process, plant.channel?.(channel, this) ?? channel),
         listeners: [this.port.listener(process)],
         clientNetwork: {
           link: () => {
             const isUp = this.port.hasLink;
             return Promise.resolve({
               isUp,
-              sight: `the simulated interface has ${isUp ? 'a' : 'no'} link`,
+              description: `the simulated interface has ${isUp ? 'a' : 'no'} link`,
               each: null,
             });
           },
-          answer: () => Promise.resolve(null),
+          probeHost: () => Promise.resolve(null),
         },
       },
       {
-        stepped: () => {
-          if (late.server !== null) events.stepped(late.server);
+        onTransition: () => {
+          if (late.server !== null) events.onTransition(late.server);
         },
         committed: (stamp) => {
-          if (late.server !== null) events.committed(late.server, stamp);
+          if (late.server !== null) events.onCommit(late.server, stamp);
         },
-        yields: (why) => late.server?.pair.askSwitchover(why),
-        failed: (why, over) => {
-          ownLog.say({ level: 'error', code: 'LS_SERVER_STOPPED', text: why });
-          void over.then(() => ends(why));
+        yields: (why) => late.server?.pair.requestSwitchover(why),
+        failed: (why, stopped) => {
+          ownLog.write({ level: 'error', code: 'LS_SERVER_STOPPED', text: why });
+          void stopped.then(() => ends(why));
         },
       },
     );
@@ -224,7 +224,7 @@ export class SimMachine {
     const end = (): void => {
       if (this.#process !== process) return;
       this.crash();
-      this.#parts.events.ended(this, 'stopped by its operator');
+      this.#deps.events.onExit(this, 'stopped by its operator');
     };
     Promise.race([stopped, tooLong]).then(end, end);
   }
@@ -232,9 +232,9 @@ export class SimMachine {
   /** Kills the process, whatever it is doing. The kernel of the machine closes its files and connections. */
   crash(): void {
     if (this.#process === null) return;
-    this.#processIsGone();
+    this.#clearProcess();
     this.disk.crash();
-    this.#place.crash(this.name);
+    this.#lockBackend.crash(this.name);
     this.port.crash();
     void this.#channel?.close();
   }
@@ -244,14 +244,14 @@ export class SimMachine {
    * lock until the lease expires.
    */
   powerLoss(leaseMs: number): void {
-    if (this.#isDark) return;
-    this.#isDark = true;
-    this.#processIsGone();
+    if (this.#isPoweredOff) return;
+    this.#isPoweredOff = true;
+    this.#clearProcess();
     this.clock.end();
     this.disk.powerLoss();
-    this.#place.powerLoss(this.name, leaseMs);
+    this.#lockBackend.powerLoss(this.name, leaseMs);
     this.port.powerLoss();
-    this.#parts.network.vanish(this.name);
+    this.#deps.network.vanish(this.name);
   }
 
   /**
@@ -262,7 +262,7 @@ export class SimMachine {
     const process = this.#process;
     if (process === null || this.#isFrozen) return;
     this.#isFrozen = true;
-    this.#parts.network.freeze(this.name);
+    this.#deps.network.freeze(this.name);
     process.freeze(false);
     if (what === 'machine') return this.clock.freeze(true);
     this.#missBeats(process);
@@ -275,7 +275,7 @@ export class SimMachine {
     const process = this.#process;
     if (process === null || this.#isFrozen) return;
     this.#isFrozen = true;
-    this.#parts.network.freeze(this.name);
+    this.#deps.network.freeze(this.name);
     process.beginLongTurn();
     this.#missBeats(process);
     this.clock.after(ms, () => {
@@ -284,8 +284,8 @@ export class SimMachine {
   }
 
   #missBeats(process: LocalClock): void {
-    this.clock.after(this.#parts.request.timing.keeperTimeout, () => {
-      if (this.#process === process && process.isFrozen) this.#place.revoke(this.name);
+    this.clock.after(this.#deps.request.timing.keeperTimeout, () => {
+      if (this.#process === process && process.isFrozen) this.#lockBackend.revoke(this.name);
     });
   }
 
@@ -294,7 +294,7 @@ export class SimMachine {
     this.#isFrozen = false;
     this.clock.thaw();
     this.#process?.thaw();
-    this.#parts.network.thaw(this.name);
+    this.#deps.network.thaw(this.name);
   }
 
   /** After a disk has hung, the process that gets its answer may be frozen. */
@@ -307,16 +307,16 @@ export class SimMachine {
   heal(): void {
     this.thaw();
     this.gateway.isSilent = false;
-    this.port.unbar();
-    this.port.giveBack();
+    this.port.unblock();
+    this.port.vacate();
     this.disk.slow(1);
     this.releaseSyncs();
-    this.disk.failsNoMore();
+    this.disk.clearFaults();
     this.start();
   }
 
   /** Installs another release. It applies from the next run of the process. */
-  becomes(release: SimRelease): void {
+  install(release: SimRelease): void {
     this.#release = release;
   }
 
@@ -326,11 +326,11 @@ export class SimMachine {
   }
 
   /** Restores the machine from an image of the other one. The process must be stopped. */
-  becomesCloneOf(other: SimMachine): void {
-    this.disk.becomesImageOf(other.disk);
+  cloneFrom(other: SimMachine): void {
+    this.disk.cloneFrom(other.disk);
   }
 
-  #processIsGone(): void {
+  #clearProcess(): void {
     this.#process?.end();
     this.#process = null;
     this.#server = null;
@@ -341,27 +341,27 @@ export class SimMachine {
   /** Delivers the keeper's answers to a process that may be frozen. */
   #arbiter(process: LocalClock, events: ArbiterEvents): Arbiter {
     const { witness, name } = this;
-    const told: ArbiterEvents = {
+    const arbiterEvents: ArbiterEvents = {
       lockLost: (why) => process.whenAwake(() => events.lockLost(why)),
       lockMoved: () => process.whenAwake(events.lockMoved),
     };
     const inner =
       witness === null
-        ? beginArbiter(this.#parts.share, name, told)
-        : beginWitnessArbiter(witness, name, told);
+        ? createSimArbiter(this.#deps.share, name, arbiterEvents)
+        : createSimWitnessArbiter(witness, name, arbiterEvents);
     return {
-      read: (follows) => process.seen(inner.read(follows)),
-      lock: (patienceMs, relief) => process.seen(inner.lock(patienceMs, relief)),
-      write: (request) => process.seen(inner.write(request)),
-      release: () => process.seen(inner.release()),
+      read: (follows) => process.deliver(inner.read(follows)),
+      lock: (lockTimeoutMs, relief) => process.deliver(inner.lock(lockTimeoutMs, relief)),
+      write: (request) => process.deliver(inner.write(request)),
+      release: () => process.deliver(inner.release()),
       committed: (stamp) => inner.committed(stamp),
-      close: (end) => process.seen(inner.close(end)),
+      close: (end) => process.deliver(inner.close(end)),
     };
   }
 }
 
 /** Data on the channel waits while the process is frozen. */
-function heardBy(process: LocalClock, channel: Channel): Channel {
+function deferredWhileFrozen(process: LocalClock, channel: Channel): Channel {
   return {
     open: (events) =>
       channel.open({

@@ -8,7 +8,7 @@ import type { DeclaredQueue } from '../../core/broker/index.ts';
 import { pairOptions, type PairOptions, type ServerName, type Stamp } from '../../core/pair/index.ts';
 import type { Forwards as ForwardOptions } from '../../core/forwards/options.ts';
 import { mqttOptions, type MqttOptions } from '../../runtime/connections/index.ts';
-import type { Server } from '../../runtime/server/index.ts';
+import type { ServerCore } from '../../runtime/server/index.ts';
 import { NO_FORWARDING } from './no-forwarding.ts';
 import { SimNetwork } from '../network/sim-network.ts';
 import { SimShare } from '../share/sim-share.ts';
@@ -16,8 +16,8 @@ import { SimClock } from '../time/sim-clock.ts';
 import { SimRandom } from '../time/sim-random.ts';
 import { SimWitness } from '../witness/sim-witness.ts';
 import { nothingPlanted, type Plant } from './plant.ts';
-import { SimMachine, type MachineParts } from './sim-machine.ts';
-import { TODAY, type SimRelease } from './sim-release.ts';
+import { SimMachine, type SimMachineDeps } from './sim-machine.ts';
+import { CURRENT_RELEASE, type SimRelease } from './sim-release.ts';
 
 export const SERVERS: readonly ServerName[] = ['primary', 'secondary'];
 
@@ -25,7 +25,7 @@ export const SERVERS: readonly ServerName[] = ['primary', 'secondary'];
 export const LOCK_KINDS = ['share', 'witness'] as const;
 export type LockKind = (typeof LOCK_KINDS)[number];
 
-const BOTH_TODAY = { primary: TODAY, secondary: TODAY };
+const BOTH_TODAY = { primary: CURRENT_RELEASE, secondary: CURRENT_RELEASE };
 
 const SHARE_MS = 1;
 
@@ -39,16 +39,16 @@ export type SimPairOptions = Readonly<{
   mqtt: MqttOptions;
   queues: readonly DeclaredQueue[];
   forwards: ForwardOptions;
-  forwarding: MachineParts['forwarding'];
+  forwarding: SimMachineDeps['forwarding'];
   /** Sizes in bytes, as in the journal options with the same names. */
   journal: Readonly<{ segmentSize: number; retain: number }>;
   plant: Plant;
   releases: Readonly<Record<ServerName, SimRelease>>;
   events: Readonly<{
-    said: (line: LogLine) => void;
-    stepped: (server: Server) => void;
-    committed: (server: Server, stamp: Stamp) => void;
-    ended: (machine: SimMachine, why: string) => void;
+    onLog: (line: LogLine) => void;
+    onTransition: (server: ServerCore) => void;
+    onCommit: (server: ServerCore, stamp: Stamp) => void;
+    onExit: (machine: SimMachine, why: string) => void;
   }>;
 }>;
 
@@ -85,7 +85,7 @@ export class SimPair {
       keeperTimeoutMs: timing.keeperTimeout,
       latencyMs: SHARE_MS,
       probeIntervalMs: timing.activeLockReacquisitionInterval,
-      ...(plant.share === undefined ? {} : { acts: plant.share }),
+      ...(plant.share === undefined ? {} : { hooks: plant.share }),
     });
     this.witness =
       options.lock === 'witness'
@@ -94,7 +94,7 @@ export class SimPair {
             clockOf: (server) => this.machines[server].clock,
             timing,
             latencyMs: SHARE_MS,
-            acts: plant.witness ?? {},
+            hooks: plant.witness ?? {},
           })
         : null;
     this.network = new SimNetwork(this.clock, new SimRandom(subSeed()));
@@ -107,21 +107,21 @@ export class SimPair {
         witness: this.witness,
         network: this.network,
         forwarding,
-        log: { say: (line) => events?.said(line) },
+        log: { write: (line) => events?.onLog(line) },
         seed: subSeed(),
         plant,
         release: releases[me],
         events: {
-          stepped: (server) => events?.stepped(server),
-          committed: (server, stamp) => events?.committed(server, stamp),
-          ended: (ended, why) => events?.ended(ended, why),
+          onTransition: (server) => events?.onTransition(server),
+          onCommit: (server, stamp) => events?.onCommit(server, stamp),
+          onExit: (ended, why) => events?.onExit(ended, why),
         },
       });
     this.machines = { primary: machine('primary'), secondary: machine('secondary') };
   }
 
   /** The share or the witness, for the faults and checks that apply to both. */
-  get place(): SimShare | SimWitness {
+  get lockBackend(): SimShare | SimWitness {
     return this.witness ?? this.share;
   }
 
@@ -139,7 +139,7 @@ export class SimPair {
   }
 
   /** The active server of a whole pair; null if there is none. */
-  get active(): Server | null {
+  get active(): ServerCore | null {
     const { states } = this;
     const isPrimary = states === 'ACTIVE/PASSIVE';
     if (!isPrimary && states !== 'PASSIVE/ACTIVE') return null;
@@ -147,8 +147,8 @@ export class SimPair {
   }
 
   /** Lets up to `ms` pass until the condition is true. Returns whether it is. */
-  until(isSo: () => boolean, ms: number): Promise<boolean> {
-    return this.clock.runUntil(isSo, ms);
+  until(condition: () => boolean, ms: number): Promise<boolean> {
+    return this.clock.runUntil(condition, ms);
   }
 
   run(ms: number): Promise<void> {

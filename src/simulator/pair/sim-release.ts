@@ -18,16 +18,16 @@ import {
 } from '../../core/pair/index.ts';
 import { readEntries } from '../../core/replication/index.ts';
 import type { Arbiter, Channel, StoreRoot } from '../../ports/index.ts';
-import type { Host } from './host.ts';
+import type { SimHost } from './host.ts';
 
 export type SimRelease = Readonly<{
   formats: FormatTable;
-  channel: (inner: Channel, host: Host) => Channel;
+  channel: (inner: Channel, host: SimHost) => Channel;
   root: (inner: StoreRoot) => StoreRoot;
   arbiter: (inner: Arbiter) => Arbiter;
 }>;
 
-export const TODAY: SimRelease = {
+export const CURRENT_RELEASE: SimRelease = {
   formats: FORMATS,
   channel: (inner) => inner,
   root: (inner) => inner,
@@ -50,41 +50,41 @@ const OPERATIONS: readonly string[] = [
  * What a release knows and sends. `hello`, `beat`: the fields of these frames. Other frames have all the fields that
  * they have today, except for the handover.
  */
-type Knowledge = Readonly<{
+type ReleaseFeatures = Readonly<{
   formats: Formats;
   operations: readonly string[];
   hello: readonly string[];
   beat: readonly string[];
   /** Stores records with unknown keys, which it can't read at its next start. */
-  isSpoiltByKeys: boolean;
+  isCorruptedByKeys: boolean;
   /** Knows the note of rule Stop, relief files, and the field `yields` of a handover. */
   hasRelief: boolean;
 }>;
 
-const FIRST: Knowledge = {
+const FIRST: ReleaseFeatures = {
   formats: FIRST_FORMATS,
   operations: OPERATIONS,
   hello: ['protocol', 'server', 'incarnation', 'store', 'share', 'wasPassive', 'following', 'report'],
   beat: ['type', 'number', 'echo'],
-  isSpoiltByKeys: true,
+  isCorruptedByKeys: true,
   hasRelief: false,
 };
 
-const SECOND: Knowledge = {
+const SECOND: ReleaseFeatures = {
   formats: { backchannel: 1, journal: 2, store: 2 },
   operations: [...OPERATIONS, 'adopt'],
   hello: [...FIRST.hello, 'release', 'answers'],
   beat: [...FIRST.beat, 'lacks', 'takesClients', 'uses', 'time'],
-  isSpoiltByKeys: false,
+  isCorruptedByKeys: false,
   hasRelief: false,
 };
 
-const THIRD: Knowledge = {
+const THIRD: ReleaseFeatures = {
   formats: { backchannel: 1, journal: 3, store: 3 },
   operations: [...SECOND.operations, 'declareQueue', 'endQueue', 'send', 'fail'],
   hello: [...SECOND.hello, 'yourAddress'],
   beat: [...SECOND.beat, 'has', 'clients'],
-  isSpoiltByKeys: false,
+  isCorruptedByKeys: false,
   hasRelief: true,
 };
 
@@ -99,18 +99,18 @@ export const secondRelease = (): SimRelease => earlierRelease(SECOND, []);
 /** Creates release 0.3.0, which also knows declared queues and the witness. */
 export const thirdRelease = (): SimRelease => earlierRelease(THIRD, []);
 
-function earlierRelease(knowledge: Knowledge, without: readonly string[]): SimRelease {
-  const { formats, isSpoiltByKeys } = knowledge;
-  const operations = knowledge.operations.filter((type) => !without.includes(type));
+function earlierRelease(features: ReleaseFeatures, without: readonly string[]): SimRelease {
+  const { formats, isCorruptedByKeys } = features;
+  const operations = features.operations.filter((type) => !without.includes(type));
   /** True if it has stored a record with an unknown key, and will refuse its own store. */
-  let isSpoilt = false;
-  const hears = (frame: Frame, host: Host): Frame | null => {
+  let isCorrupt = false;
+  const receive = (frame: Frame, host: SimHost): Frame | null => {
     if (frame.type === 'entries' && !isKnown(frame.body, operations)) {
       host.crash();
       return null;
     }
-    if (frame.type === 'named' && isSpoiltByKeys) isSpoilt ||= readRecord(frame.record) === null;
-    return asSaid(frame, knowledge);
+    if (frame.type === 'named' && isCorruptedByKeys) isCorrupt ||= readRecord(frame.record) === null;
+    return withKnownFields(frame, features);
   };
   return {
     formats: { ...FORMATS, knows: formats },
@@ -121,25 +121,25 @@ function earlierRelease(knowledge: Knowledge, without: readonly string[]): SimRe
           frame: (frame) => {
             if (!FRAMES.includes(frame.type) || without.includes(frame.type))
               return inner.drop('an unreadable frame came');
-            const heard = hears(frame, host);
-            if (heard !== null) events.frame(heard);
+            const received = receive(frame, host);
+            if (received !== null) events.frame(received);
           },
         }),
-      send: (frame) => inner.send(asSaid(frame, knowledge)),
+      send: (frame) => inner.send(withKnownFields(frame, features)),
       backlog: () => inner.backlog(),
       drop: (why) => inner.drop(why),
       close: () => inner.close(),
     }),
     root: (inner) => ({
       open: () =>
-        isSpoilt
+        isCorrupt
           ? Promise.reject(new Error("identity.json can't be trusted: it is of another form"))
           : inner.open(),
       begin: (origin, pairId) => inner.begin(origin, pairId),
-      swap: (former, next, keep) => inner.swap(former, next, keep),
+      swap: (previous, next, keep) => inner.swap(previous, next, keep),
       abandon: (next) => inner.abandon(next),
     }),
-    arbiter: knowledge.hasRelief ? TODAY.arbiter : withoutNotes,
+    arbiter: features.hasRelief ? CURRENT_RELEASE.arbiter : withoutNotes,
   };
 }
 
@@ -149,8 +149,8 @@ const withoutNotes = (inner: Arbiter): Arbiter => ({
     const outcome = await inner.read();
     return outcome.kind === 'read' ? { ...outcome, reading: unnoted(outcome.reading) } : outcome;
   },
-  lock: async (patienceMs) => {
-    const outcome = await inner.lock(patienceMs);
+  lock: async (lockTimeoutMs) => {
+    const outcome = await inner.lock(lockTimeoutMs);
     return outcome.kind === 'held' ? { ...outcome, reading: unnoted(outcome.reading) } : outcome;
   },
   write: (request) => inner.write(request),
@@ -166,7 +166,7 @@ function unnoted(reading: ShareReading): ShareReading {
 }
 
 /** Returns the frame without the fields that the release does not have. */
-function asSaid(frame: Frame, { hello, beat, hasRelief }: Knowledge): Frame {
+function withKnownFields(frame: Frame, { hello, beat, hasRelief }: ReleaseFeatures): Frame {
   if (frame.type === 'hello') return { type: 'hello', hello: only(frame.hello, hello) };
   if (frame.type === 'handover') return only(frame, ['type', 'report', ...(hasRelief ? ['yields'] : [])]);
   return frame.type === 'beat' ? only(frame, beat) : frame;

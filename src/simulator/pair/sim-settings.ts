@@ -17,8 +17,8 @@ const OWN = ['peerTimeout', 'ackTimeout', 'shrinkTimeout', 'handoverTimeout', 'c
 
 export function drawSettings(random: SimRandom): SimSettings {
   const timing = drawTiming(random);
-  const faults = checkPairOptions(timing);
-  assert(faults.length === 0, `a server would refuse these timing settings: ${JSON.stringify(faults)}`);
+  const issues = checkPairOptions(timing);
+  assert(issues.length === 0, `a server would refuse these timing settings: ${JSON.stringify(issues)}`);
   return { timing, mqtt: drawMqtt(random), journal: drawJournal(random) };
 }
 

@@ -1,9 +1,9 @@
 /** Bugs in rule Ack: entries count as committed too early, or the required set is too small. */
-import { seq, serves, stateOf, type InSync, type PairOrder, type Seq } from '../../core/pair/index.ts';
+import { seq, serves, stateOf, type InSync, type PairEffect, type Seq } from '../../core/pair/index.ts';
 import { lastSeqOf } from '../../core/replication/index.ts';
-import type { Host } from '../pair/host.ts';
+import type { SimHost } from '../pair/host.ts';
 import type { Plant } from '../pair/plant.ts';
-import { channelWith, journalWith, rootWith, stepOrdering } from './substitutes.ts';
+import { channelWith, journalWith, rootWith, stepWithEffects } from './substitutes.ts';
 
 export const appendBeforeSync = (): Plant => ({
   root: (root, { disk }) =>
@@ -12,7 +12,7 @@ export const appendBeforeSync = (): Plant => ({
         append: async (entries) => {
           const before = journal.last.seq;
           const appended = journal.append(entries);
-          while (journal.last.seq === before) await Promise.race([appended, disk.pass(disk.run)]);
+          while (journal.last.seq === before) await Promise.race([appended, disk.delay(disk.run)]);
         },
       }),
     })),
@@ -39,15 +39,15 @@ export const aloneBeforeShrink = (): Plant => ({
     const next = step(snapshot, fact);
     const own = host.server?.replication.replica.store.identity.storeId;
     const inSync: InSync = own === undefined ? {} : { [host.name]: own };
-    const needsOnlyItself: PairOrder = { type: 'require', confirmed: inSync, attempted: [] };
-    const losesPeer = next.orders.some(({ type }) => type === 'endSession') && serves(stateOf(next.snapshot));
-    return losesPeer ? { ...next, orders: [...next.orders, needsOnlyItself] } : next;
+    const needsOnlyItself: PairEffect = { type: 'require', confirmed: inSync, attempted: [] };
+    const losesPeer = next.effects.some(({ type }) => type === 'endSession') && serves(stateOf(next.snapshot));
+    return losesPeer ? { ...next, effects: [...next.effects, needsOnlyItself] } : next;
   },
 });
 
 export const requiredAsLastWritten = (): Plant => ({
   step: (step) =>
-    stepOrdering(step, (order) => [order.type === 'require' ? { ...order, attempted: [] } : order]),
+    stepWithEffects(step, (effect) => [effect.type === 'require' ? { ...effect, attempted: [] } : effect]),
 });
 
-const lastSeqAt = (host: Host): Seq | undefined => host.server?.replication.replica.lastSeq;
+const lastSeqAt = (host: SimHost): Seq | undefined => host.server?.replication.replica.lastSeq;

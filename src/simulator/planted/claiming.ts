@@ -4,7 +4,7 @@ import {
   decodeBlock,
   decodeNote,
   encodeCopy,
-  memoryOf,
+  contextOf,
   otherServer,
   serves,
   stateOf,
@@ -16,20 +16,20 @@ import {
   type ShareReading,
   type TimerFact,
 } from '../../core/pair/index.ts';
-import type { Identity, WriteRequest } from '../../ports/index.ts';
-import type { Host } from '../pair/host.ts';
+import type { StoreIdentity, WriteRequest } from '../../ports/index.ts';
+import type { SimHost } from '../pair/host.ts';
 import type { Plant } from '../pair/plant.ts';
 import type { SimShare } from '../share/sim-share.ts';
-import { arbiterSeeing, arbiterWith, rootWith, stepHearing } from './substitutes.ts';
+import { arbiterWithReadings, arbiterWith, rootWith, stepWithFacts } from './substitutes.ts';
 
 // Reading ---------------------------------------------------------------------------------------------------
 
 /** Every record names this server's store. */
 export const inSyncNotLookedAt = (): Plant => ({
-  arbiter: (arbiter, host) => arbiterSeeing(arbiter, (reading) => namedIn(reading, host)),
+  arbiter: (arbiter, host) => arbiterWithReadings(arbiter, (reading) => namedIn(reading, host)),
 });
 
-function namedIn(reading: ShareReading, { name, disk }: Host): ShareReading {
+function namedIn(reading: ShareReading, { name, disk }: SimHost): ShareReading {
   if (reading.kind !== 'record' || disk.current === null) return reading;
   const inSync = { ...reading.record.inSync, [name]: disk.current };
   return { ...reading, record: { ...reading.record, inSync } };
@@ -39,14 +39,14 @@ function namedIn(reading: ShareReading, { name, disk }: Host): ShareReading {
 export const recordReadBeforeLock = (): Plant => ({
   arbiter: (arbiter, _machine, share) =>
     arbiterWith(arbiter, {
-      lock: async (patienceMs, relief) => {
+      lock: async (lockTimeoutMs, relief) => {
         const before = await arbiter.read();
-        const outcome = await arbiter.lock(patienceMs, relief);
+        const outcome = await arbiter.lock(lockTimeoutMs, relief);
         return outcome.kind === 'held' && before.kind === 'read'
           ? { ...outcome, reading: before.reading }
           : outcome;
       },
-      write: (request) => arbiter.write(overAll(request, share)),
+      write: (request) => arbiter.write(replacingAnyVersion(request, share)),
     }),
 });
 
@@ -56,11 +56,11 @@ export const tornCopyReadAsGood = (): Plant => ({ share: { readBlock: readUnchec
 function readUnchecked(bytes: Uint8Array | null): BlockReading {
   if (bytes === null) return decodeBlock(null);
   const copies = [bytes.subarray(0, COPY_BYTES), bytes.subarray(COPY_BYTES)];
-  return decodeBlock(Buffer.concat(copies.map(sealedAnew)));
+  return decodeBlock(Buffer.concat(copies.map(withValidChecksum)));
 }
 
 /** Returns the copy with a checksum that matches its text. A copy that can't be parsed is returned unchanged. */
-function sealedAnew(copy: Uint8Array): Uint8Array {
+function withValidChecksum(copy: Uint8Array): Uint8Array {
   const text = Buffer.from(copy).toString('utf8');
   try {
     // `encodeCopy` refuses anything that is not valid content for a block.
@@ -76,7 +76,7 @@ function sealedAnew(copy: Uint8Array): Uint8Array {
  */
 export const stopNoteOfAnyRecord = (): Plant => ({
   arbiter: (arbiter, { name }, share) =>
-    arbiterSeeing(arbiter, (reading) => {
+    arbiterWithReadings(arbiter, (reading) => {
       const note = decodeNote(share.notes[otherServer(name)]);
       const isNamed = reading.kind !== 'record' || reading.record.inSync[name] !== undefined;
       return note === null || isNamed ? reading : { ...reading, left: note.end, mark: null };
@@ -104,16 +104,16 @@ export const noSecondLook = (): Plant => ({ share: { leavesOut: 'secondLook' } }
 /** The active server treats any record as its own and overwrites it. It ignores reports that its peer is active. */
 export const noFence = (): Plant => ({
   step: (step) =>
-    stepHearing(step, (fact, snapshot) => (serves(stateOf(snapshot)) ? unfenced(fact, snapshot) : fact)),
+    stepWithFacts(step, (fact, snapshot) => (serves(stateOf(snapshot)) ? unfenced(fact, snapshot) : fact)),
   arbiter: (arbiter, host, share) =>
     arbiterWith(arbiter, {
       write: (request) =>
-        arbiter.write(serves(host.server?.pair.state ?? 'WAITING') ? overAll(request, share) : request),
+        arbiter.write(serves(host.server?.pair.state ?? 'WAITING') ? replacingAnyVersion(request, share) : request),
     }),
 });
 
 function unfenced(fact: PairFact | TimerFact, snapshot: PairSnapshot): PairFact | TimerFact {
-  const own = memoryOf(snapshot).confirmed;
+  const own = contextOf(snapshot).confirmed;
   switch (fact.type) {
     case 'lockTaken':
       return own === null
@@ -134,7 +134,7 @@ function unfenced(fact: PairFact | TimerFact, snapshot: PairSnapshot): PairFact 
 }
 
 /** Changes a write so that it replaces the current version, whatever that is. */
-function overAll(request: WriteRequest, share: SimShare): WriteRequest {
+function replacingAnyVersion(request: WriteRequest, share: SimShare): WriteRequest {
   const reading = share.reading();
   return reading.kind === 'record' ? { ...request, replaces: reading.record.version } : request;
 }
@@ -143,22 +143,22 @@ function overAll(request: WriteRequest, share: SimShare): WriteRequest {
 
 /** A lost store comes back with its old ID, and nothing shows how many entries it had. */
 export const wipedStoreMayClaim = (): Plant => {
-  const identities = new Map<ServerName, Identity>();
+  const identities = new Map<ServerName, StoreIdentity>();
   return {
     root: (root, { name }) =>
       rootWith(root, (store) => {
-        const former = identities.get(name);
-        const isNew = store.identity.pairId === null && former !== undefined;
-        const identity = (): Identity => {
+        const previous = identities.get(name);
+        const isNew = store.identity.pairId === null && previous !== undefined;
+        const identity = (): StoreIdentity => {
           const own = store.identity;
           if (isNew)
-            return { ...own, storeId: former.storeId, pairId: former.pairId, recordSeen: former.recordSeen };
+            return { ...own, storeId: previous.storeId, pairId: previous.pairId, recordSeen: previous.recordSeen };
           if (own.pairId !== null) identities.set(name, own);
           return own;
         };
         return { identity };
       }),
-    arbiter: (arbiter) => arbiterSeeing(arbiter, withoutFloors),
+    arbiter: (arbiter) => arbiterWithReadings(arbiter, withoutFloors),
   };
 };
 

@@ -3,7 +3,7 @@
  * (state); MQTT-4.3.3-2.
  */
 import { PUBLISHERS } from '../clients/publisher.ts';
-import type { Host } from '../pair/host.ts';
+import type { SimHost } from '../pair/host.ts';
 import type { Plant } from '../pair/plant.ts';
 import { arbiterWith } from './substitutes.ts';
 
@@ -25,6 +25,6 @@ export const qos2DuplicateLetThrough = (): Plant => ({
   },
 });
 
-function forgetReceived({ server }: Host): void {
-  for (const clientId of PUBLISHERS) server?.broker.sessionOf(clientId)?.handshakes.received.clear();
+function forgetReceived({ server }: SimHost): void {
+  for (const clientId of PUBLISHERS) server?.broker.sessionOf(clientId)?.qos2.received.clear();
 }

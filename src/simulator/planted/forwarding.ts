@@ -1,23 +1,23 @@
 /** Bugs of forwards. Source: docs/FORWARDING.md; core/forwards/trouble.ts. */
-import type { Trouble } from '../../core/forwards/index.ts';
-import type { FarSide, PutResult } from '../../ports/index.ts';
+import type { ForwardFailure } from '../../core/forwards/index.ts';
+import type { BatchDestination, PutResult } from '../../ports/index.ts';
 import type { Forwards as ForwardOptions } from '../../core/forwards/options.ts';
 import type { Plant } from '../pair/plant.ts';
 
 /** Replaces some methods of each connection to a database or an HTTP service. */
-const farSideWith = (acts: (inner: FarSide) => Partial<FarSide>): Plant => ({
+const destinationWith = (overrides: (inner: BatchDestination) => Partial<BatchDestination>): Plant => ({
   forwarding: (forwarding) => ({
     ...forwarding,
-    farSide: (target) => {
-      const inner = forwarding.farSide(target);
-      return { ...inner, ...acts(inner) };
+    batchDestination: (target) => {
+      const inner = forwarding.batchDestination(target);
+      return { ...inner, ...overrides(inner) };
     },
   }),
 });
 
 /** The forward takes these failures for another result. */
-const misreading = (kinds: readonly Trouble['kind'][], as: Trouble['kind'] | 'taken'): Plant =>
-  farSideWith((inner) => ({
+const misreading = (kinds: readonly ForwardFailure['kind'][], as: ForwardFailure['kind'] | 'taken'): Plant =>
+  destinationWith((inner) => ({
     put: async (batch, after, refused): Promise<PutResult> => {
       const result = await inner.put(batch, after, refused);
       return 'why' in result && kinds.includes(result.kind) ? { ...result, kind: as } : result;
@@ -50,13 +50,13 @@ export const dropsUncounted = (): Plant => ({
 
 /** The forward sends everything that is still queued, wherever the database is. */
 export const positionIgnored = (): Plant =>
-  farSideWith((inner) => ({
+  destinationWith((inner) => ({
     open: async () => {
-      const answer = await inner.open();
-      return answer.kind === 'open' ? { ...answer, through: null, refused: [] } : answer;
+      const result = await inner.open();
+      return result.kind === 'open' ? { ...result, through: null, refused: [] } : result;
     },
     put: async (batch, _, refused) => {
-      const answer = await inner.open();
-      return answer.kind === 'open' ? inner.put(batch, answer.through, refused) : answer;
+      const result = await inner.open();
+      return result.kind === 'open' ? inner.put(batch, result.through, refused) : result;
     },
   }));

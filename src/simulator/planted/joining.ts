@@ -4,23 +4,23 @@
  */
 import { seq, type PairFact, type Stamp } from '../../core/pair/index.ts';
 import { lastSeqOf } from '../../core/replication/index.ts';
-import type { Host } from '../pair/host.ts';
+import type { SimHost } from '../pair/host.ts';
 import type { Plant } from '../pair/plant.ts';
-import { channelWith, journalWith, rootWith, stepAnswering, stepOn } from './substitutes.ts';
+import { channelWith, journalWith, rootWith, stepWithResponses, stepOn } from './substitutes.ts';
 
 /** A follower counts as caught up as soon as it has given its proof. */
 export const grownBeforeLevel = (): Plant => ({
   step: (step, host) =>
-    stepAnswering(step, (order) => (order.type === 'awaitLevel' ? levelAt(host, 0) : null)),
+    stepWithResponses(step, (effect) => (effect.type === 'awaitLevel' ? levelAt(host, 0) : null)),
 });
 
 /** A follower counts as caught up once it reaches the commit index that the active server had at its claim. */
 export const levelByCommitIndex = (): Plant => ({
   step: (step, host) => {
     let committed = 0;
-    return stepAnswering(step, (order) => {
-      if (order.type === 'openEpoch') committed = host.server?.replication.replica.committedSeq ?? 0;
-      return order.type === 'awaitLevel' ? levelAt(host, committed) : null;
+    return stepWithResponses(step, (effect) => {
+      if (effect.type === 'openEpoch') committed = host.server?.replication.replica.committedSeq ?? 0;
+      return effect.type === 'awaitLevel' ? levelAt(host, committed) : null;
     });
   },
 });
@@ -29,7 +29,7 @@ export const levelByCommitIndex = (): Plant => ({
  * Reports that the follower has caught up if it has everything through `level`. As usual, its stamp is its last
  * stored entry.
  */
-function levelAt(host: Host, level: number): PairFact | null {
+function levelAt(host: SimHost, level: number): PairFact | null {
   const replication = host.server?.replication;
   if (replication === undefined) return null;
   const mine: Stamp = replication.replica.view().stamp;

@@ -5,18 +5,18 @@
 import type { Session } from '../../core/broker/index.ts';
 import type { Plant } from '../pair/plant.ts';
 
-type Returned = ReturnType<NonNullable<Session['membership']>['end']>;
+type Requeued = ReturnType<NonNullable<Session['groupDeliveries']>['takeUnacked']>;
 
 /** Changes which messages return to the queue when a reader's connection ends. */
-const returning = (change: (returned: Returned, reader: Session) => Returned): Plant => ({
+const withRequeueChanged = (change: (requeued: Requeued, reader: Session) => Requeued): Plant => ({
   opened: ({ broker }) => {
     const detach = broker.detach.bind(broker);
     broker.detach = (session, isLost) => {
-      const { membership } = session;
-      if (membership !== null) {
-        const end = membership.end.bind(membership);
-        membership.end = () => {
-          membership.end = end;
+      const { groupDeliveries } = session;
+      if (groupDeliveries !== null) {
+        const end = groupDeliveries.takeUnacked.bind(groupDeliveries);
+        groupDeliveries.takeUnacked = () => {
+          groupDeliveries.takeUnacked = end;
           return change(end(), session);
         };
       }
@@ -26,23 +26,23 @@ const returning = (change: (returned: Returned, reader: Session) => Returned): P
 });
 
 export const lostReaderAcknowledges = (): Plant =>
-  returning((returned) =>
-    returned.filter(({ lent, wasSent }) => {
-      if (wasSent) lent.lender.settle(lent);
+  withRequeueChanged((requeued) =>
+    requeued.filter(({ unacked, wasSent }) => {
+      if (wasSent) unacked.owner.settle(unacked);
       return !wasSent;
     }),
   );
 
 export const allReadersLose = (): Plant =>
-  returning((returned, reader) => {
-    for (const stock of new Set(returned.map(({ lent }) => lent.stock)))
-      stock.free(
-        stock
-          .lents()
-          .filter(({ taker }) => taker !== reader)
-          .map(({ number }) => ({ number, isDup: true })),
+  withRequeueChanged((requeued, reader) => {
+    for (const source of new Set(requeued.map(({ unacked }) => unacked.source)))
+      source.requeue(
+        source
+          .allUnacked()
+          .filter(({ member }) => member !== reader)
+          .map(({ number }) => ({ number, isRedelivery: true })),
       );
-    return returned;
+    return requeued;
   });
 
-export const lostReaderKeeps = (): Plant => returning(() => []);
+export const lostReaderKeeps = (): Plant => withRequeueChanged(() => []);

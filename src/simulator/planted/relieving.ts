@@ -1,24 +1,24 @@
 /** Bugs in rule Relief, one for each of its clauses. Source: PROTOCOL.md §2 Relief; REASONS.md K2 to K10. */
 import {
-  memoryOf,
+  contextOf,
   serves,
   stateOf,
-  type PairOrder,
+  type PairEffect,
   type PairSnapshot,
   type ShareReading,
 } from '../../core/pair/index.ts';
 import type { Plant } from '../pair/plant.ts';
-import { arbiterSeeing, arbiterWith, stepOrdering } from './substitutes.ts';
+import { arbiterWithReadings, arbiterWith, stepWithEffects } from './substitutes.ts';
 
 /** Every attempt to take the lock may use the relief file of R's epoch, in any state and any run. */
 const anyAttempt =
-  (isMeant: (state: string) => boolean): NonNullable<Plant['arbiter']> =>
+  (applies: (state: string) => boolean): NonNullable<Plant['arbiter']> =>
   (arbiter, host, share) =>
     arbiterWith(arbiter, {
-      lock: (patienceMs, relief) => {
+      lock: (lockTimeoutMs, relief) => {
         const reading = share.reading();
-        const isWrong = reading.kind === 'record' && isMeant(host.server?.pair.state ?? '');
-        return arbiter.lock(patienceMs, isWrong ? reading.record.epoch : relief);
+        const isWrong = reading.kind === 'record' && applies(host.server?.pair.state ?? '');
+        return arbiter.lock(lockTimeoutMs, isWrong ? reading.record.epoch : relief);
       },
     });
 
@@ -31,7 +31,7 @@ export const reliefMarkUnread = (): Plant => ({ share: { leavesOut: 'reliefMarks
 export const reliefLockIgnored = (): Plant => ({ share: { leavesOut: 'reliefLocks' } });
 
 export const announcementUnseen = (): Plant => ({
-  arbiter: (arbiter) => arbiterSeeing(arbiter, unannounced),
+  arbiter: (arbiter) => arbiterWithReadings(arbiter, unannounced),
 });
 
 function unannounced(reading: ShareReading): ShareReading {
@@ -40,18 +40,18 @@ function unannounced(reading: ShareReading): ShareReading {
   return bare;
 }
 
-/** `isMeant`: the steps whose effects lose their relief file. */
-const withoutRelief = (isMeant: (snapshot: PairSnapshot) => boolean): Plant => ({
+/** `applies`: the steps whose effects lose their relief file. */
+const withoutRelief = (applies: (snapshot: PairSnapshot) => boolean): Plant => ({
   step: (step) => (snapshot, fact) =>
-    (isMeant(snapshot) ? stepOrdering(step, (order) => [plain(order)]) : step)(snapshot, fact),
+    (applies(snapshot) ? stepWithEffects(step, (effect) => [plain(effect)]) : step)(snapshot, fact),
 });
 
-const plain = (order: PairOrder): PairOrder =>
-  order.type === 'takeLock' ? { type: 'takeLock', isPatient: order.isPatient } : order;
+const plain = (effect: PairEffect): PairEffect =>
+  effect.type === 'takeLock' ? { type: 'takeLock', isPatient: effect.isPatient } : effect;
 
 export const noRelief = (): Plant => withoutRelief(() => true);
 
 export const reliefOnlyOnce = (): Plant => withoutRelief((snapshot) => serves(stateOf(snapshot)));
 
 export const noReliefAfterHandover = (): Plant =>
-  withoutRelief((snapshot) => memoryOf(snapshot).met !== null);
+  withoutRelief((snapshot) => contextOf(snapshot).met !== null);

@@ -6,5 +6,5 @@ import type { SimRandom } from '../time/sim-random.ts';
  * Adds faults to the random ones. Called before the pair starts. Returns a function that stops them when the
  * random faults end.
  */
-export type Setting = (pair: SimPair, random: SimRandom) => () => void;
-export const plainSetting: Setting = () => () => undefined;
+export type FaultScenario = (pair: SimPair, random: SimRandom) => () => void;
+export const noScenario: FaultScenario = () => () => undefined;

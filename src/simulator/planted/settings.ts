@@ -9,21 +9,21 @@ import { isSpare } from '../faults/machine.ts';
 import { harmlessCopies, survivesWithoutRecord, witnessOf } from '../faults/witness.ts';
 import type { SimPair } from '../pair/sim-pair.ts';
 import type { SimRandom } from '../time/sim-random.ts';
-import type { Setting } from './setting.ts';
+import type { FaultScenario } from './setting.ts';
 
 const someServer = (random: SimRandom): ServerName => (random.chance(0.5) ? 'primary' : 'secondary');
 
 /** Does nothing once the faults have ended, because every machine is healed then. */
-type After = (ms: number, act: () => void) => void;
+type After = (ms: number, action: () => void) => void;
 
 /** Something that happens again and again, about every `meanMs`, until the faults end. */
 const often =
-  (meanMs: number, happens: (pair: SimPair, random: SimRandom, after: After) => void): Setting =>
+  (meanMs: number, happens: (pair: SimPair, random: SimRandom, after: After) => void): FaultScenario =>
   (pair, random) => {
-    let isOver = false;
-    const after: After = (ms, act) =>
+    let isStopped = false;
+    const after: After = (ms, action) =>
       void pair.clock.after(ms, () => {
-        if (!isOver) act();
+        if (!isStopped) action();
       });
     const again = (): void =>
       after(2 * meanMs * random.unit(), () => {
@@ -32,7 +32,7 @@ const often =
       });
     again();
     return () => {
-      isOver = true;
+      isStopped = true;
     };
   };
 
@@ -50,8 +50,8 @@ export const copiesRot = often(2_000, (pair, random) => {
 });
 
 /** Every server gets the lock, the latency of the share keeps changing, and connections break. */
-export const locksLie: Setting = (pair, random) => {
-  pair.share.lieAboutLocks();
+export const locksKeepLying: FaultScenario = (pair, random) => {
+  pair.share.breakLockExclusion();
   return often(10, ({ share, network }) => {
     share.slow(someServer(random), 10 ** (2 * random.unit()));
     if (random.chance(0.005)) network.reset('the connection was reset');
@@ -85,11 +85,11 @@ export const stoppedInTurn = often(4_000, (pair, _, after) => {
   const passive = passiveOf(pair);
   if (passive === null) return;
   const [first, last] = [pair.machines[passive], pair.machines[otherServer(passive)]];
-  for (const { port } of [first, last]) port.bar();
+  for (const { port } of [first, last]) port.block();
   after(500, () => first.crash());
   after(2_500, () => last.stop('an operator'));
   after(3_000, () => {
-    for (const { port } of [first, last]) port.unbar();
+    for (const { port } of [first, last]) port.unblock();
   });
   after(16_000, () => {
     last.crash();
@@ -121,8 +121,8 @@ export const installInterrupted = often(8_000, (pair, random, after) => {
   pair.clock.after(random.unit() * 1_000, () => machine.start());
   const interrupt = (left: number): void =>
     void pair.clock.after(5, () => {
-      const isHalf = [...machine.disk.stores.values()].some(({ identity }) => !identity.isComplete);
-      if (!isHalf) return left > 0 ? interrupt(left - 1) : undefined;
+      const isPartial = [...machine.disk.stores.values()].some(({ identity }) => !identity.isComplete);
+      if (!isPartial) return left > 0 ? interrupt(left - 1) : undefined;
       after(random.unit() * 60, () => {
         machine.crash();
         machine.disk.slow(1);

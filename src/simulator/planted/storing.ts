@@ -40,16 +40,16 @@ export const checkpointToldTooSoon = (): Plant => ({
 export const halfInstallForgotten = (): Plant => ({
   root: (root, { disk }): StoreRoot => ({
     open: () => {
-      finishHalf(disk);
+      completePartialStores(disk);
       return root.open();
     },
     begin: (origin, pairId) => root.begin(origin, pairId),
-    swap: (former, next, keep) => root.swap(former, next, keep),
+    swap: (previous, next, keep) => root.swap(previous, next, keep),
     abandon: (next) => root.abandon(next),
   }),
 });
 
-function finishHalf(disk: SimDisk): void {
+function completePartialStores(disk: SimDisk): void {
   for (const [id, content] of disk.stores) {
     if (content.identity.isComplete) continue;
     content.identity = { ...content.identity, isComplete: true };

@@ -43,12 +43,12 @@ import {
   tailKept,
 } from './joining.ts';
 import { allReadersLose, lostReaderAcknowledges, lostReaderKeeps } from './queues.ts';
-import type { Setting } from './setting.ts';
+import type { FaultScenario } from './setting.ts';
 import {
   clocksApart,
   copiesRot,
   installInterrupted,
-  locksLie,
+  locksKeepLying,
   passiveLosesDisk,
   stoppedInTurn,
   takeoverForgotten,
@@ -65,13 +65,13 @@ import {
 import { ownWallClock } from './time.ts';
 import { answeredBeforeStored, holdOutlivesBackup, refillUnasked, setComparesNothing } from './witnessing.ts';
 
-export type Planted = Readonly<{
+export type PlantedBug = Readonly<{
   /** Describes the bug and names the rule that it breaks. */
-  wrong: string;
+  description: string;
   /** Creates a new plant for each run, because some plants keep state. */
   plant: () => Plant;
   /** Faults that it needs in addition to the random ones. Without the bug, a pair survives them. */
-  setting?: Setting;
+  scenario?: FaultScenario;
   /** True if the bug needs MQTT 5 clients, which not every run has. */
   hasMqtt5?: boolean;
   /** True if the bug needs declared queues. The other bugs are planted without them. */
@@ -84,194 +84,194 @@ export type Planted = Readonly<{
 
 export const PLANTED = {
   appendBeforeSync: {
-    wrong: 'an append counts as durable when it is written, not when its sync has returned (Ack)',
+    description: 'an append counts as durable when it is written, not when its sync has returned (Ack)',
     plant: appendBeforeSync,
   },
   acknowledgedOnReceipt: {
-    wrong: 'the standby acknowledges entries on arrival, before its own sync (Ack)',
+    description: 'the standby acknowledges entries on arrival, before its own sync (Ack)',
     plant: acknowledgedOnReceipt,
   },
   acknowledgementForAll: {
-    wrong: 'one acknowledgement from the standby counts for everything written (Ack)',
+    description: 'one acknowledgement from the standby counts for everything written (Ack)',
     plant: acknowledgementForAll,
   },
   requiredAsLastWritten: {
-    wrong: 'the required set is that of the last written record, without what was attempted since (Ack)',
+    description: 'the required set is that of the last written record, without what was attempted since (Ack)',
     plant: requiredAsLastWritten,
   },
   aloneBeforeShrink: {
-    wrong: 'a server that has lost its peer acknowledges alone before the shrink is written (Shrink)',
+    description: 'a server that has lost its peer acknowledges alone before the shrink is written (Shrink)',
     plant: aloneBeforeShrink,
   },
   inSyncNotLookedAt: {
-    wrong: 'a claim does not check the in-sync set (Claim)',
+    description: 'a claim does not check the in-sync set (Claim)',
     plant: inSyncNotLookedAt,
   },
   wipedStoreMayClaim: {
-    wrong: 'a lost store comes back with its old storeId, and neither floor nor mark is checked (Claim)',
+    description: 'a lost store comes back with its old storeId, and neither floor nor mark is checked (Claim)',
     plant: wipedStoreMayClaim,
-    setting: passiveLosesDisk,
+    scenario: passiveLosesDisk,
   },
   recordReadBeforeLock: {
-    wrong: 'the record is read before the lock is taken, and the write ignores the version (Claim, Write)',
+    description: 'the record is read before the lock is taken, and the write ignores the version (Claim, Write)',
     plant: recordReadBeforeLock,
-    setting: locksLie,
+    scenario: locksKeepLying,
   },
   stopNoteOfAnyRecord: {
-    wrong: 'the note that a server left when it stopped counts for a later record too (Stop)',
+    description: 'the note that a server left when it stopped counts for a later record too (Stop)',
     plant: stopNoteOfAnyRecord,
-    setting: stoppedInTurn,
+    scenario: stoppedInTurn,
   },
   unresolvedTakenForWritten: {
-    wrong: 'a record write without an answer counts as written (Write)',
+    description: 'a record write without an answer counts as written (Write)',
     plant: unresolvedTakenForWritten,
   },
   noSecondLook: {
-    wrong: "a record is written without the second read of the peer's block (Write)",
+    description: "a record is written without the second read of the peer's block (Write)",
     plant: noSecondLook,
-    setting: locksLie,
+    scenario: locksKeepLying,
   },
   tornCopyReadAsGood: {
-    wrong: 'a copy of a block is read without its checksum (§1)',
+    description: 'a copy of a block is read without its checksum (§1)',
     plant: tornCopyReadAsGood,
-    setting: copiesRot,
+    scenario: copiesRot,
   },
   noFence: {
-    wrong: 'the active server ignores a higher epoch and a record that has changed (Fence, Shrink)',
+    description: 'the active server ignores a higher epoch and a record that has changed (Fence, Shrink)',
     plant: noFence,
   },
   grownBeforeLevel: {
-    wrong: 'a follower is added to the record before it has caught up (Grow)',
+    description: 'a follower is added to the record before it has caught up (Grow)',
     plant: grownBeforeLevel,
   },
   levelByCommitIndex: {
-    wrong: 'a follower counts as caught up at the commit index from the start of the claim (Grow)',
+    description: 'a follower counts as caught up at the commit index from the start of the claim (Grow)',
     plant: levelByCommitIndex,
   },
   tailKept: {
-    wrong: 'a follower keeps the tail that it should cut (Tail)',
+    description: 'a follower keeps the tail that it should cut (Tail)',
     plant: tailKept,
   },
   offerKept: {
-    wrong: 'a server accepts an offer from a peer that is no longer active (Fence)',
+    description: 'a server accepts an offer from a peer that is no longer active (Fence)',
     plant: offerKept,
   },
   appliedBeforeCommitted: {
-    wrong: 'a follower applies entries before they are committed (§1 state)',
+    description: 'a follower applies entries before they are committed (§1 state)',
     plant: appliedBeforeCommitted,
   },
   halfInstallForgotten: {
-    wrong: 'a restart treats a half-installed store as complete (§5)',
+    description: 'a restart treats a half-installed store as complete (§5)',
     plant: halfInstallForgotten,
-    setting: installInterrupted,
+    scenario: installInterrupted,
   },
   replaySkipsLastEntry: {
-    wrong: 'opening a journal leaves out the last entry of its last segment (§1 journal)',
+    description: 'opening a journal leaves out the last entry of its last segment (§1 journal)',
     plant: replaySkipsLastEntry,
   },
   checkpointForgets: {
-    wrong: 'a checkpoint leaves out the last change (§1 state)',
+    description: 'a checkpoint leaves out the last change (§1 state)',
     plant: checkpointForgets,
   },
   checkpointToldTooSoon: {
-    wrong: 'a checkpoint counts as durable when it is given to the disk (§1 state)',
+    description: 'a checkpoint counts as durable when it is given to the disk (§1 state)',
     plant: checkpointToldTooSoon,
   },
   qos2DuplicateLetThrough: {
-    wrong: 'a new active server forgets which QoS 2 messages arrived, and treats a repeat as new (§1 state)',
+    description: 'a new active server forgets which QoS 2 messages arrived, and treats a repeat as new (§1 state)',
     plant: qos2DuplicateLetThrough,
   },
   appliedUntold: {
-    wrong: 'a committed message waits until a client sends something (runtime/server/server.ts)',
+    description: 'a committed message waits until a client sends something (runtime/server/server.ts)',
     plant: appliedUntold,
   },
   lostReaderAcknowledges: {
-    wrong: 'the messages that a lost reader had count as acknowledged (core/broker/queues/dealer.ts)',
+    description: 'the messages that a lost reader had count as acknowledged (core/broker/queues/dealer.ts)',
     plant: lostReaderAcknowledges,
     hasQueues: true,
   },
   allReadersLose: {
-    wrong:
+    description:
       'when a reader is lost, the messages of all readers are given out again (core/broker/queues/dealer.ts)',
     plant: allReadersLose,
     hasQueues: true,
   },
   lostReaderKeeps: {
-    wrong: 'the messages that a lost reader had are not given out again (core/broker/queues/dealer.ts)',
+    description: 'the messages that a lost reader had are not given out again (core/broker/queues/dealer.ts)',
     plant: lostReaderKeeps,
     hasQueues: true,
   },
   ownWallClock: {
-    wrong: 'a server that takes over continues with its own wall clock (§4 time)',
+    description: 'a server that takes over continues with its own wall clock (§4 time)',
     plant: ownWallClock,
-    setting: clocksApart,
+    scenario: clocksApart,
     hasMqtt5: true,
   },
   setComparesNothing: {
-    wrong: 'the witness writes a record without comparing the hold or the version (Witness)',
+    description: 'the witness writes a record without comparing the hold or the version (Witness)',
     plant: setComparesNothing,
-    setting: writesOvertaken,
+    scenario: writesOvertaken,
     lock: 'witness',
   },
   answeredBeforeStored: {
-    wrong: 'the witness answers before it has stored the record (Witness)',
+    description: 'the witness answers before it has stored the record (Witness)',
     plant: answeredBeforeStored,
-    setting: witnessCutShort,
+    scenario: witnessCutShort,
     lock: 'witness',
   },
   holdOutlivesBackup: {
-    wrong: 'a hold continues at a witness that was restored from a backup (Witness)',
+    description: 'a hold continues at a witness that was restored from a backup (Witness)',
     plant: holdOutlivesBackup,
-    setting: witnessRestored,
+    scenario: witnessRestored,
     lock: 'witness',
   },
   refillUnasked: {
-    wrong: 'the active server writes a lost record again without asking the standby (Refill)',
+    description: 'the active server writes a lost record again without asking the standby (Refill)',
     plant: refillUnasked,
-    setting: takeoverForgotten,
+    scenario: takeoverForgotten,
     lock: 'witness',
   },
   unclearConfirms: {
-    wrong: 'an error that names no cause counts as a confirmation (core/forwards/trouble.ts)',
+    description: 'an error that names no cause counts as a confirmation (core/forwards/trouble.ts)',
     plant: unclearConfirms,
     forwards: 'http-batch',
   },
   dropsUncounted: {
-    wrong: 'a queue drops messages without counting them (core/broker/queues/drops.ts)',
+    description: 'a queue drops messages without counting them (core/broker/queues/drops.ts)',
     plant: dropsUncounted,
     forwards: 'any',
   },
   qos2WindowAssumed: {
-    wrong: 'a broker with MQTT 3.1.1 gets 100 messages with QoS 2 at a time (docs/FORWARDING.md)',
+    description: 'a broker with MQTT 3.1.1 gets 100 messages with QoS 2 at a time (docs/FORWARDING.md)',
     plant: qos2WindowAssumed,
     forwards: 'mqtt311-qos2',
   },
   positionIgnored: {
-    wrong: 'a forward ignores the position of the database (ports/forwarding.ts)',
+    description: 'a forward ignores the position of the database (ports/forwarding.ts)',
     plant: positionIgnored,
     forwards: 'database',
   },
   refusalIsTemporary: {
-    wrong: 'a refused message is sent again for as long as it is refused (core/forwards/trouble.ts)',
+    description: 'a refused message is sent again for as long as it is refused (core/forwards/trouble.ts)',
     plant: refusalIsTemporary,
     forwards: 'kafka',
   },
   batchNeverShrinks: {
-    wrong: 'a batch keeps its size after a timeout (core/forwards/trouble.ts)',
+    description: 'a batch keeps its size after a timeout (core/forwards/trouble.ts)',
     plant: batchNeverShrinks,
     forwards: 'http-batch',
   },
   unavailableBlames: {
-    wrong: 'a destination that is unavailable counts as refusing the message (core/forwards/trouble.ts)',
+    description: 'a destination that is unavailable counts as refusing the message (core/forwards/trouble.ts)',
     plant: unavailableBlames,
     forwards: 'http-single',
   },
   inFlightMaxIgnored: {
-    wrong: 'batches ignore inFlightMax (docs/FORWARDING.md)',
+    description: 'batches ignore inFlightMax (docs/FORWARDING.md)',
     plant: inFlightMaxIgnored,
     forwards: 'database',
   },
-} as const satisfies Record<string, Planted>;
+} as const satisfies Record<string, PlantedBug>;
 
 export type PlantName = keyof typeof PLANTED;
 

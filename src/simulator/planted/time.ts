@@ -7,7 +7,7 @@ export const ownWallClock = (): Plant => ({
   channel: (channel) =>
     channelWith(channel, (frame) => {
       if (frame.type !== 'beat') return frame;
-      const { time: _unheard, ...rest } = frame;
+      const { time: _removed, ...rest } = frame;
       return rest;
     }),
 });

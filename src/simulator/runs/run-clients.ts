@@ -1,14 +1,14 @@
 /** Draws the clients of a run: publishers, consumers, readers of queues, and the destinations of forwards. */
 import { LATE, LATECOMER } from '../checkers/index.ts';
-import { Consumer } from '../clients/consumer.ts';
-import { Mortal } from '../clients/mortal.ts';
-import { Publisher, PUBLISHER_5, PUBLISHERS } from '../clients/publisher.ts';
-import { QueueLog, type Reading } from '../clients/queue-log.ts';
+import { SimConsumer } from '../clients/consumer.ts';
+import { WillClient } from '../clients/mortal.ts';
+import { SimPublisher, PUBLISHER_5, PUBLISHERS } from '../clients/publisher.ts';
+import { QueueLog, type QueueReadEvent } from '../clients/queue-log.ts';
 import { QueueReader } from '../clients/queue-reader.ts';
-import { queueUsers } from '../clients/queue-users.ts';
+import { queueClients } from '../clients/queue-users.ts';
 import { Sensor } from '../clients/sensor.ts';
-import type { SimClientParts } from '../clients/sim-client.ts';
-import { Traffic, type Received } from '../clients/traffic.ts';
+import type { SimClientDeps } from '../clients/sim-client.ts';
+import { SimTraffic, type ReceivedMessage } from '../clients/traffic.ts';
 import { SimForward } from '../forwards/sim-forward.ts';
 import type { ForwardsPlan } from '../forwards/sim-forwards.ts';
 import type { SimPair } from '../pair/sim-pair.ts';
@@ -48,23 +48,23 @@ type RunClientsDeps = Readonly<{
   /** The run's main random numbers. */
   random: SimRandom;
   trace: Trace;
-  onReceived: (received: Received) => void;
-  onRead: (reading: Reading) => void;
+  onReceived: (received: ReceivedMessage) => void;
+  onRead: (reading: QueueReadEvent) => void;
   onViolation: (promise: string, what: string) => void;
 }>;
 
 export class RunClients {
-  readonly traffic: Traffic;
-  readonly publishers: Publisher[] = [];
-  readonly consumers: Consumer[] = [];
-  readonly mortals: Mortal[] = [];
+  readonly traffic: SimTraffic;
+  readonly publishers: SimPublisher[] = [];
+  readonly consumers: SimConsumer[] = [];
+  readonly willClients: WillClient[] = [];
   readonly readers: QueueReader[] = [];
   readonly queues: QueueLog[] = [];
   readonly forwards: SimForward[] = [];
   /** Null if the run has no forwards. */
   readonly sensor: Sensor | null;
   /** Consumers that subscribe during the run. */
-  readonly latecomers: { consumer: Consumer; afterMs: number }[] = [];
+  readonly latecomers: { consumer: SimConsumer; afterMs: number }[] = [];
   /** While true, no client sends pings. */
   areSilent = false;
   readonly #deps: RunClientsDeps;
@@ -74,10 +74,10 @@ export class RunClients {
     const { queueRandom, forwards } = deps.plan;
     this.#deps = deps;
     this.#random = deps.random;
-    this.traffic = new Traffic({
-      note: (text) => deps.trace.note(text),
+    this.traffic = new SimTraffic({
+      note: (text) => deps.trace.addToHash(text),
       received: deps.onReceived,
-      broken: (what) => deps.onViolation('clients see what MQTT promises', what),
+      reportViolation: (what) => deps.onViolation('clients see what MQTT promises', what),
     });
     this.#addUsualClients();
     if (queueRandom !== null) this.#addQueues(queueRandom);
@@ -85,26 +85,26 @@ export class RunClients {
   }
 
   /** The clients that start with the pair. */
-  get initial(): readonly (Publisher | Consumer | Mortal | QueueReader)[] {
-    return [...this.publishers, ...this.consumers, ...this.mortals, ...this.readers];
+  get initial(): readonly (SimPublisher | SimConsumer | WillClient | QueueReader)[] {
+    return [...this.publishers, ...this.consumers, ...this.willClients, ...this.readers];
   }
 
   /** Creates the consumer that subscribes at the end of the run. */
-  createLateConsumer(): Consumer {
-    return new Consumer(this.#client(LATE, true), this.traffic);
+  createLateConsumer(): SimConsumer {
+    return new SimConsumer(this.#client(LATE, true), this.traffic);
   }
 
   #addUsualClients(): void {
     for (const name of PUBLISHERS.slice(0, 1 + this.#random.below(PUBLISHERS.length))) {
       const intervalMs = FASTEST_MS * 50 ** this.#random.unit();
       const isClean = this.#random.chance(0.5);
-      this.publishers.push(new Publisher(this.#client(name, isClean), this.traffic, intervalMs));
+      this.publishers.push(new SimPublisher(this.#client(name, isClean), this.traffic, intervalMs));
     }
     for (const qos of [1, 2] as const)
-      this.consumers.push(new Consumer(this.#client(`durable${qos}`, false), this.traffic, { qos }));
+      this.consumers.push(new SimConsumer(this.#client(`durable${qos}`, false), this.traffic, { qos }));
     const qos = this.#random.chance(0.5) ? 2 : 1;
-    this.consumers.push(new Consumer(this.#client('clean', true), this.traffic, { qos }));
-    this.mortals.push(new Mortal(this.#client('mortal', true), this.traffic));
+    this.consumers.push(new SimConsumer(this.#client('clean', true), this.traffic, { qos }));
+    this.willClients.push(new WillClient(this.#client('mortal', true), this.traffic));
     const drawn = { groups: this.#random.chance(GROUPS_PART), mqtt5: this.#random.chance(MQTT5_PART) };
     if (this.#deps.options.hasGroups ?? drawn.groups) this.#addGroups();
     if (this.#deps.options.hasMqtt5 ?? drawn.mqtt5) this.#addMqtt5();
@@ -121,29 +121,29 @@ export class RunClients {
 
   /** Uses durable sessions, with few messages in flight. */
   #addMqtt5(): void {
-    const client = (clientId: string): SimClientParts => ({
+    const client = (clientId: string): SimClientDeps => ({
       ...this.#client(clientId, false),
       mqtt5: { receiveMax: 1 + this.#random.below(6), expirySeconds: this.#expirySeconds },
     });
     this.publishers.push(
-      new Publisher(client(PUBLISHER_5), this.traffic, FASTEST_MS * 20 ** this.#random.unit()),
+      new SimPublisher(client(PUBLISHER_5), this.traffic, FASTEST_MS * 20 ** this.#random.unit()),
     );
     for (const qos of [1, 2] as const)
-      this.consumers.push(new Consumer(client(`durable5-${qos}`), this.traffic, { qos }));
+      this.consumers.push(new SimConsumer(client(`durable5-${qos}`), this.traffic, { qos }));
   }
 
   /** Durable sessions get retained messages in pieces, and continue after a failover. */
   #addLatecomers(): void {
     for (const qos of [1, 2] as const) {
-      const consumer = new Consumer(this.#client(`${LATECOMER}${qos}`, false), this.traffic, { qos });
+      const consumer = new SimConsumer(this.#client(`${LATECOMER}${qos}`, false), this.traffic, { qos });
       this.latecomers.push({ consumer, afterMs: this.#random.below(this.#deps.options.safetyMs) });
     }
   }
 
   #addQueues(random: SimRandom): void {
-    const mayLackQueues = !knowsQueuesAndWitness(this.#deps.plan.older);
-    const { queues, publisher, readers } = queueUsers(random, {
-      client: (clientId, isClean) => ({ ...this.#client(clientId, isClean, random), mayLackQueues }),
+    const mayMissQueues = !knowsQueuesAndWitness(this.#deps.plan.older);
+    const { queues, publisher, readers } = queueClients(random, {
+      client: (clientId, isClean) => ({ ...this.#client(clientId, isClean, random), mayMissQueues }),
       expirySeconds: this.#expirySeconds,
       traffic: this.traffic,
       queued: this.#ownTraffic(),
@@ -155,7 +155,7 @@ export class RunClients {
   }
 
   #addForwards({ random, isLimited, plans, queues }: ForwardsPlan): Sensor {
-    const client = (clientId: string, isClean: boolean): SimClientParts => ({
+    const client = (clientId: string, isClean: boolean): SimClientDeps => ({
       ...this.#client(clientId, isClean, random),
       mqtt5: random.chance(0.7) ? { receiveMax: 5, expirySeconds: this.#expirySeconds } : null,
     });
@@ -167,10 +167,10 @@ export class RunClients {
         new SimForward({
           ...{ plan, sensor, clock: this.#deps.pair.clock },
           random: new SimRandom(random.below(2 ** 32)),
-          tell: (text) => this.#deps.trace.tell(text),
+          report: (text) => this.#deps.trace.addToStory(text),
           note: (text) => {
-            this.#deps.trace.note(text);
-            if (this.#deps.options.isVerbose) this.#deps.trace.keep(text);
+            this.#deps.trace.addToHash(text);
+            if (this.#deps.options.isVerbose) this.#deps.trace.addUnhashed(text);
           },
         }),
       );
@@ -196,11 +196,11 @@ export class RunClients {
   }
 
   /** Returns a record for messages that the usual consumers don't get. */
-  #ownTraffic(): Traffic {
-    return new Traffic({
-      note: (text) => this.#deps.trace.note(text),
+  #ownTraffic(): SimTraffic {
+    return new SimTraffic({
+      note: (text) => this.#deps.trace.addToHash(text),
       received: () => undefined,
-      broken: (what) => this.#deps.onViolation('readers see what MQTT promises', what),
+      reportViolation: (what) => this.#deps.onViolation('readers see what MQTT promises', what),
     });
   }
 
@@ -210,12 +210,12 @@ export class RunClients {
       const group = this.traffic.group(`group${qos}`, qos);
       for (const member of ['a', 'b', 'c'])
         this.consumers.push(
-          new Consumer(this.#client(`${group.name}${member}`, false), this.traffic, { qos, group }),
+          new SimConsumer(this.#client(`${group.name}${member}`, false), this.traffic, { qos, group }),
         );
     }
   }
 
-  #client(clientId: string, isClean: boolean, random = this.#random): SimClientParts {
+  #client(clientId: string, isClean: boolean, random = this.#random): SimClientDeps {
     const { clock, primary, secondary } = this.#deps.pair;
     return {
       clientId,

@@ -3,7 +3,7 @@ import type { ServerName } from '../../core/pair/index.ts';
 import { lockNeededBy, type FaultName } from '../faults/index.ts';
 import { drawForwards, type ForwardChoice, type ForwardsPlan } from '../forwards/sim-forwards.ts';
 import { SERVERS, type LockKind } from '../pair/sim-pair.ts';
-import { firstRelease, secondRelease, thirdRelease, TODAY, type SimRelease } from '../pair/sim-release.ts';
+import { firstRelease, secondRelease, thirdRelease, CURRENT_RELEASE, type SimRelease } from '../pair/sim-release.ts';
 import { drawSettings, type SimSettings } from '../pair/sim-settings.ts';
 import { SimRandom } from '../time/sim-random.ts';
 
@@ -31,13 +31,13 @@ export type RunChoices = Readonly<{
 }>;
 
 /** The server with an earlier release, and the journal format that this release knows. */
-type Older = Readonly<{ server: ServerName; journal: 1 | 2 | 3 }>;
+type OlderServer = Readonly<{ server: ServerName; journal: 1 | 2 | 3 }>;
 
 export type RunPlan = Readonly<{
   settings: SimSettings;
   lock: LockKind;
   /** Null if both servers have the current release. */
-  older: Older | null;
+  older: OlderServer | null;
   releases: Readonly<Record<ServerName, SimRelease>>;
   /** The random numbers for the clients of declared queues; null if the run has no such queues. */
   queueRandom: SimRandom | null;
@@ -59,13 +59,13 @@ export function drawRunPlan(seed: number, random: SimRandom, choices: RunChoices
 const RELEASES = { 1: firstRelease, 2: secondRelease, 3: thirdRelease } as const;
 
 /** Chosen with its own random numbers, so that a run has the same faults with and without an older server. */
-function drawOlder(seed: number, given: ServerName | null): Older | null {
+function drawOlder(seed: number, given: ServerName | null): OlderServer | null {
   const random = new SimRandom(seed + 0x5eed);
   const server = given ?? (random.chance(MIXED_PART) ? random.oneOf(SERVERS) : null);
   return server === null ? null : { server, journal: random.oneOf([1, 2, 3]) };
 }
 
-export const knowsQueuesAndWitness = (older: Older | null): boolean => older === null || older.journal >= 3;
+export const knowsQueuesAndWitness = (older: OlderServer | null): boolean => older === null || older.journal >= 3;
 
 /** Chosen with its own random numbers, so that the choice changes nothing in a run with a share. */
 function drawLock(seed: number, { lock, faults, older }: RunChoices): LockKind {
@@ -76,8 +76,8 @@ function drawLock(seed: number, { lock, faults, older }: RunChoices): LockKind {
   return new SimRandom(seed + 0x717e55).chance(WITNESS_PART / (1 - MIXED_PART)) ? 'witness' : 'share';
 }
 
-function releasesWith(older: Older | null): Readonly<Record<ServerName, SimRelease>> {
-  const releases = { primary: TODAY, secondary: TODAY };
+function releasesWith(older: OlderServer | null): Readonly<Record<ServerName, SimRelease>> {
+  const releases = { primary: CURRENT_RELEASE, secondary: CURRENT_RELEASE };
   if (older !== null) releases[older.server] = RELEASES[older.journal]();
   return releases;
 }

@@ -4,16 +4,16 @@
  * seed gives exactly the same run.
  */
 import type { LogLine } from '../../base/index.ts';
-import type { Fault } from '../checkers/checker.ts';
+import type { InvariantViolation } from '../checkers/checker.ts';
 import { allCheckers, type Checker } from '../checkers/index.ts';
 import { SIM_QUEUES } from '../clients/queue-users.ts';
 import type { Sensor } from '../clients/sensor.ts';
 import { DISK_FAILURES } from '../disk/failures.ts';
-import { Misfortune, type FaultName } from '../faults/index.ts';
+import { FaultInjector, type FaultName } from '../faults/index.ts';
 import { forwardCounts, forwardingTo } from '../forwards/sim-forwards.ts';
 import { nothingPlanted, type Plant } from '../pair/plant.ts';
 import { SERVERS, SimPair, type LockKind } from '../pair/sim-pair.ts';
-import { plainSetting, type Setting } from '../planted/index.ts';
+import { noScenario, type FaultScenario } from '../planted/index.ts';
 import { SimRandom } from '../time/sim-random.ts';
 import { RunClients, type RunClientOptions } from './run-clients.ts';
 import { drawRunPlan, knowsQueuesAndWitness, type RunChoices, type RunPlan } from './run-plan.ts';
@@ -33,13 +33,13 @@ export const LIVENESS_MS = 60_000;
  * the single message, and the deadline for its delivery. Their sum plus one ping interval is shorter than the
  * clients' timeout.
  */
-const SILENCE_MS = { before: 200, acknowledged: 800, delivered: 200 };
+const QUIET_MS = { before: 200, acknowledged: 800, delivered: 200 };
 
 /** Time for both servers to apply everything after the clients have left. */
 const REST_MS = 5_000;
 
 /** How often the checkers see the forwards while they work off their queues. */
-const LOOK_MS = 1_000;
+const POLL_MS = 1_000;
 
 /** The faults after which a forward may drop messages to free space. */
 const FULL_DISKS: readonly FaultName[] = ['diskFull', 'diskRunsOut', 'bothDisksRunOut'];
@@ -48,9 +48,9 @@ const FULL_DISKS: readonly FaultName[] = ['diskFull', 'diskRunsOut', 'bothDisksR
  * Valid reasons for a process to stop: a disk that fails, or an operator. A disk that the pair itself has filled
  * is not a valid reason.
  */
-const { usedUp: _, ...FORESEEN_OF_DISKS } = DISK_FAILURES;
-const FORESEEN = [
-  ...Object.values(FORESEEN_OF_DISKS),
+const { usedUp: _, ...EXPECTED_DISK_EXITS } = DISK_FAILURES;
+const EXPECTED_EXITS = [
+  ...Object.values(EXPECTED_DISK_EXITS),
   'the disk has not answered',
   'stopped by its operator',
 ];
@@ -59,10 +59,10 @@ export type SimulateOptions = RunChoices &
   RunClientOptions &
   Readonly<{
     plant: Plant;
-    setting: Setting;
+    scenario: FaultScenario;
   }>;
 
-export type Verdict = Readonly<{
+export type RunResult = Readonly<{
   seed: number;
   lock: LockKind;
   /** Null if every guarantee held. */
@@ -84,12 +84,12 @@ export type Verdict = Readonly<{
   forwards: Readonly<Record<string, number>>;
 }>;
 
-export function simulate(seed: number, options: Partial<SimulateOptions> = {}): Promise<Verdict> {
+export function simulate(seed: number, options: Partial<SimulateOptions> = {}): Promise<RunResult> {
   return new Simulation(seed, {
     safetyMs: 120_000,
     plant: nothingPlanted,
     faults: null,
-    setting: plainSetting,
+    scenario: noScenario,
     hasGroups: null,
     hasMqtt5: null,
     hasQueues: null,
@@ -110,9 +110,9 @@ class Simulation {
   readonly #plan: RunPlan;
   readonly #checkers: readonly Checker[];
   readonly #clients: RunClients;
-  readonly #misfortune: Misfortune;
+  readonly #faultInjector: FaultInjector;
   readonly #states: Record<string, number> = {};
-  #broken: Verdict['broken'] = null;
+  #broken: RunResult['broken'] = null;
   #lastSteps = '';
 
   constructor(seed: number, options: SimulateOptions) {
@@ -132,17 +132,17 @@ class Simulation {
       releases,
       plant: options.plant,
       events: {
-        said: (line) => this.#said(line),
-        stepped: (server) => {
-          this.#look((checker) => checker.stepped?.(server));
+        onLog: (line) => this.#onLog(line),
+        onTransition: (server) => {
+          this.#check((checker) => checker.onTransition?.(server));
           this.#noticeStep();
         },
-        committed: (server, stamp) => {
-          this.#trace.note(`committed ${server.me} ${stamp.epoch}/${stamp.seq}`);
-          for (const queue of this.#clients.queues) queue.look(server.broker, this.#pair.clock.now());
-          this.#look((checker) => checker.committed?.(server, stamp));
+        onCommit: (server, stamp) => {
+          this.#trace.addToHash(`committed ${server.me} ${stamp.epoch}/${stamp.seq}`);
+          for (const queue of this.#clients.queues) queue.update(server.broker, this.#pair.clock.now());
+          this.#check((checker) => checker.onCommit?.(server, stamp));
         },
-        ended: (machine, why) => this.#ended(machine.name, why),
+        onExit: (machine, why) => this.#ended(machine.name, why),
       },
     });
     this.#pair.share.kind = new SimRandom(seed + 0x53b).oneOf(['nfs', 'smb']);
@@ -152,71 +152,71 @@ class Simulation {
       options,
       random: this.#random,
       trace: this.#trace,
-      onReceived: (received) => this.#look((checker) => checker.received?.(received)),
-      onRead: (reading) => this.#look((checker) => checker.read?.(reading)),
-      onViolation: (promise, what) => this.#breaks(promise, what),
+      onReceived: (received) => this.#check((checker) => checker.onReceived?.(received)),
+      onRead: (reading) => this.#check((checker) => checker.onRead?.(reading)),
+      onViolation: (promise, what) => this.#reportViolation(promise, what),
     });
     this.#checkers = allCheckers({
       pair: this.#pair,
       traffic: this.#clients.traffic,
-      mortals: this.#clients.mortals,
+      willClients: this.#clients.willClients,
       // No server declares a queue beside a release before 0.3.0.
       queues: knowsQueuesAndWitness(older) ? this.#clients.queues : [],
       forwards: this.#clients.forwards,
-      hasLackedSpace: () => FULL_DISKS.some((name) => this.#misfortune.counts.has(name)),
+      wasDiskFull: () => FULL_DISKS.some((name) => this.#faultInjector.counts.has(name)),
     });
-    this.#misfortune = new Misfortune(
+    this.#faultInjector = new FaultInjector(
       {
         pair: this.#pair,
         clients: this.#clients.initial,
         consumers: [...this.#clients.consumers],
-        mortals: this.#clients.mortals,
+        willClients: this.#clients.willClients,
         away: new Set(),
       },
       { random: new SimRandom(this.#random.below(2 ** 32)), only: options.faults },
-      (text) => this.#trace.tell(text),
+      (text) => this.#trace.addToStory(text),
     );
   }
 
-  async run(): Promise<Verdict> {
+  async run(): Promise<RunResult> {
     const failed = (failure: unknown): void => this.#failed(failure);
     // In a real process, an unhandled rejection ends the process.
     process.on('unhandledRejection', failed);
     try {
-      return await this.#live();
+      return await this.#runPhases();
     } finally {
       process.off('unhandledRejection', failed);
     }
   }
 
-  async #live(): Promise<Verdict> {
+  async #runPhases(): Promise<RunResult> {
     const pair = this.#pair;
     const { settings, lock, older } = this.#plan;
-    const endOfSetting = this.#options.setting(pair, new SimRandom(this.#seed));
+    const endScenario = this.#options.scenario(pair, new SimRandom(this.#seed));
     for (const name of SERVERS) pair.machines[name].start();
     for (const client of this.#clients.initial) client.start();
     for (const { consumer, afterMs } of this.#clients.latecomers)
       pair.clock.after(afterMs, () => consumer.start());
-    this.#trace.tell(`settings: ${JSON.stringify(settings)}`);
+    this.#trace.addToStory(`settings: ${JSON.stringify(settings)}`);
     if (older !== null)
-      this.#trace.tell(`the ${older.server} has a release with journal format ${older.journal}`);
-    if (lock === 'witness') this.#trace.tell('the pair has a witness');
-    this.#misfortune.start();
+      this.#trace.addToStory(`the ${older.server} has a release with journal format ${older.journal}`);
+    if (lock === 'witness') this.#trace.addToStory('the pair has a witness');
+    this.#faultInjector.start();
     this.#clients.sensor?.startBursts();
     for (const forward of this.#clients.forwards) forward.startFaults();
-    await this.#pass(() => false, this.#options.safetyMs);
+    await this.#runUntil(() => false, this.#options.safetyMs);
 
-    this.#trace.tell('the faults end');
-    this.#misfortune.stop();
-    endOfSetting();
+    this.#trace.addToStory('the faults end');
+    this.#faultInjector.stop();
+    endScenario();
     this.#clients.sensor?.stopBursts();
     for (const forward of this.#clients.forwards) forward.stopFaults();
     for (const publisher of this.#clients.publishers) publisher.finish();
     const since = pair.clock.now();
-    const isHealed = await this.#pass(() => this.#isWhole(), LIVENESS_MS);
+    const isHealed = await this.#runUntil(() => this.#hasRecovered(), LIVENESS_MS);
     const healedMs = pair.clock.now() - since;
     if (!isHealed)
-      this.#breaks('the pair heals', `${LIVENESS_MS} ms after the last fault: ${this.#unhealed()}`);
+      this.#reportViolation('the pair heals', `${LIVENESS_MS} ms after the last fault: ${this.#describeState()}`);
     await this.#finish(since);
     return {
       seed: this.#seed,
@@ -229,7 +229,7 @@ class Simulation {
       healedMs,
       acknowledged: this.#clients.traffic.acknowledged,
       delivered: this.#clients.traffic.delivered,
-      faults: Object.fromEntries(this.#misfortune.counts),
+      faults: Object.fromEntries(this.#faultInjector.counts),
       states: this.#states,
       forwards: forwardCounts(this.#clients.forwards, pair.active),
     };
@@ -239,13 +239,13 @@ class Simulation {
    * A new client gets the retained messages. Then all clients leave, and the checkers examine what remains.
    */
   async #finish(faultsEndedAt: number): Promise<void> {
-    const { publishers, consumers, readers, latecomers, mortals, sensor } = this.#clients;
+    const { publishers, consumers, readers, latecomers, willClients, sensor } = this.#clients;
     const late = this.#clients.createLateConsumer();
     late.start();
-    await this.#pass(() => false, REST_MS);
-    await this.#beSilent();
-    for (const mortal of mortals) mortal.sayFarewell();
-    await this.#pass(() => false, REST_MS);
+    await this.#runUntil(() => false, REST_MS);
+    await this.#publishQuietly();
+    for (const willClient of willClients) willClient.disconnect();
+    await this.#runUntil(() => false, REST_MS);
     const clients = [
       ...publishers,
       ...consumers,
@@ -255,10 +255,10 @@ class Simulation {
     ];
     for (const client of clients) if (client !== sensor?.publisher) client.stop();
     if (sensor !== null) await this.#finishForwards(sensor, faultsEndedAt);
-    await this.#pass(() => false, REST_MS);
+    await this.#runUntil(() => false, REST_MS);
     // A forward keeps retrying the messages that are left, which takes entries.
-    if (sensor !== null) await this.#pass(() => this.#haveAppliedAll(), REST_MS);
-    this.#look((checker) => checker.ended?.());
+    if (sensor !== null) await this.#runUntil(() => this.#haveAppliedAll(), REST_MS);
+    this.#check((checker) => checker.onEnd?.());
   }
 
   /** The forwards deliver their backlogs. Then they get a run of bad messages, with no fault to explain a delay. */
@@ -270,15 +270,15 @@ class Simulation {
     };
     const deliver = async (): Promise<void> => {
       do {
-        if (!(await this.#pass(() => this.#isWhole(), LIVENESS_MS)))
-          this.#breaks('the pair heals', `after it had recovered: ${this.#unhealed()}`);
-        await this.#pass(() => false, LOOK_MS);
-        this.#look((checker) => checker.waited?.(faultsEndedAt));
+        if (!(await this.#runUntil(() => this.#hasRecovered(), LIVENESS_MS)))
+          this.#reportViolation('the pair heals', `after it had recovered: ${this.#describeState()}`);
+        await this.#runUntil(() => false, POLL_MS);
+        this.#check((checker) => checker.onForwardPoll?.(faultsEndedAt));
       } while (this.#broken === null && isWaiting());
     };
     await deliver();
     if (this.#broken !== null) return;
-    this.#trace.tell('the sensor publishes a run of bad messages');
+    this.#trace.addToStory('the sensor publishes a run of bad messages');
     sensor.publishBadRun();
     await deliver();
     sensor.publisher.stop();
@@ -292,13 +292,13 @@ class Simulation {
   }
 
   /** Publishes one message while no client sends anything else. */
-  async #beSilent(): Promise<void> {
+  async #publishQuietly(): Promise<void> {
     this.#clients.areSilent = true;
-    await this.#pass(() => false, SILENCE_MS.before);
+    await this.#runUntil(() => false, QUIET_MS.before);
     const message = this.#clients.publishers[0]?.publishOne();
-    await this.#pass(() => message?.isAcknowledged === true, SILENCE_MS.acknowledged);
-    await this.#pass(() => false, SILENCE_MS.delivered);
-    if (message !== undefined) this.#look((checker) => checker.wasSilent?.(message));
+    await this.#runUntil(() => message?.isAcknowledged === true, QUIET_MS.acknowledged);
+    await this.#runUntil(() => false, QUIET_MS.delivered);
+    if (message !== undefined) this.#check((checker) => checker.onQuietPublish?.(message));
     this.#clients.areSilent = false;
   }
 
@@ -306,10 +306,10 @@ class Simulation {
    * Lets time pass until the condition is true or a guarantee is broken. An exception in a server's code also
    * counts as broken.
    */
-  async #pass(isSo: () => boolean, ms: number): Promise<boolean> {
+  async #runUntil(condition: () => boolean, ms: number): Promise<boolean> {
     if (this.#broken !== null) return false;
     try {
-      return await this.#pair.until(() => this.#broken !== null || isSo(), ms);
+      return await this.#pair.until(() => this.#broken !== null || condition(), ms);
     } catch (failure) {
       this.#failed(failure);
       return false;
@@ -317,10 +317,10 @@ class Simulation {
   }
 
   #failed(failure: unknown): void {
-    this.#breaks('no part fails', failure instanceof Error ? (failure.stack ?? '') : String(failure));
+    this.#reportViolation('no part fails', failure instanceof Error ? (failure.stack ?? '') : String(failure));
   }
 
-  #isWhole(): boolean {
+  #hasRecovered(): boolean {
     const { states } = this.#pair;
     if (states !== 'ACTIVE/PASSIVE' && states !== 'PASSIVE/ACTIVE') return false;
     if (this.#pair.witness?.hasForgotten === true) return false;
@@ -335,23 +335,23 @@ class Simulation {
     return (broker?.stats().queuedMessages ?? 0) - declared;
   }
 
-  #unhealed(): string {
+  #describeState(): string {
     const waiting = this.#clients.publishers.filter(({ isDrained }) => !isDrained).length;
     const steps = SERVERS.map((name) => this.#pair.machines[name].server?.pair.step ?? '-').join(' and ');
     const record = this.#pair.witness?.hasForgotten === true ? 'the witness lacks the record; ' : '';
     return `${steps}; ${record}${waiting} publishers wait, ${this.#queued()} messages are queued`;
   }
 
-  #said(line: LogLine): void {
+  #onLog(line: LogLine): void {
     const { level, text, fields } = line;
     if (level === 'debug') {
-      if (this.#options.isVerbose) this.#trace.keep(text);
+      if (this.#options.isVerbose) this.#trace.addUnhashed(text);
       return;
     }
     const state = fields?.['state'];
-    if (level === 'info' && state === undefined) this.#trace.say(text);
-    else this.#trace.tell(text);
-    this.#look((checker) => checker.said?.(line));
+    if (level === 'info' && state === undefined) this.#trace.addLine(text);
+    else this.#trace.addToStory(text);
+    this.#check((checker) => checker.onLog?.(line));
     if (typeof state === 'string' && text.startsWith(String(fields?.['server'])))
       this.#states[state] = (this.#states[state] ?? 0) + 1;
   }
@@ -360,29 +360,29 @@ class Simulation {
     const steps = SERVERS.map((name) => this.#pair.machines[name].server?.pair.step ?? '-').join(' ');
     if (steps === this.#lastSteps) return;
     this.#lastSteps = steps;
-    this.#misfortune.stepped();
+    this.#faultInjector.onTransition();
   }
 
   /** Starts a process again, as an operator's script would, if it was stopped or its disk has failed. */
   #ended(name: string, why: string): void {
-    this.#trace.tell(`${name}: the process has ended: ${why.split('\n')[0] ?? ''}`);
-    if (!FORESEEN.some((words) => why.includes(words)))
-      return this.#breaks('no part fails', `the ${name} has ended: ${why}`);
+    this.#trace.addToStory(`${name}: the process has ended: ${why.split('\n')[0] ?? ''}`);
+    if (!EXPECTED_EXITS.some((reason) => why.includes(reason)))
+      return this.#reportViolation('no part fails', `the ${name} has ended: ${why}`);
     this.#pair.clock.after(this.#random.unit() * 5_000, () => {
       for (const server of SERVERS) if (server === name) this.#pair.machines[server].start();
     });
   }
 
-  #look(question: (checker: Checker) => Fault | undefined): void {
+  #check(handler: (checker: Checker) => InvariantViolation | undefined): void {
     for (const checker of this.#checkers) {
-      const what = question(checker) ?? null;
-      if (what !== null) this.#breaks(checker.promise, what);
+      const what = handler(checker) ?? null;
+      if (what !== null) this.#reportViolation(checker.guarantee, what);
     }
   }
 
-  #breaks(promise: string, what: string): void {
+  #reportViolation(promise: string, what: string): void {
     if (this.#broken !== null) return;
     this.#broken = { promise, what, atMs: this.#pair.clock.now() };
-    this.#trace.tell(`BROKEN: ${promise}: ${what}`);
+    this.#trace.addToStory(`BROKEN: ${promise}: ${what}`);
   }
 }

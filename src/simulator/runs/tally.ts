@@ -4,23 +4,23 @@
  */
 import type { FaultName } from '../faults/index.ts';
 import type { LockKind } from '../pair/sim-pair.ts';
-import type { Verdict } from './simulate.ts';
+import type { RunResult } from './simulate.ts';
 import { Trace } from './trace.ts';
 
 /** The summary of a run. A failed run also includes its story. Plain JSON. */
-export type Run = Omit<Verdict, 'trace' | 'story'> &
+export type RunSummary = Omit<RunResult, 'trace' | 'story'> &
   Readonly<{
     story: readonly string[] | null;
     /** CPU time. */
     cpuMs: number;
   }>;
 
-export type Totals = Readonly<{
+export type RunTotals = Readonly<{
   runs: number;
   /** Number of runs with each kind of lock. */
   locks: Readonly<Record<LockKind, number>>;
   /** Failed runs, by seed. */
-  broken: readonly Run[];
+  broken: readonly RunSummary[];
   /**
    * A hash of all runs' hashes, in the order of their seeds. It is the same for the same seeds on any
    * machine.
@@ -37,12 +37,12 @@ export type Totals = Readonly<{
   forwards: Readonly<Partial<Record<string, number>>>;
 }>;
 
-export function totalsOf(unordered: readonly Run[]): Totals {
+export function runTotalsOf(unordered: readonly RunSummary[]): RunTotals {
   const runs = [...unordered].sort((a, b) => a.seed - b.seed);
-  const sum = (of: (run: Run) => number): number => runs.reduce((all, run) => all + of(run), 0);
+  const sum = (of: (run: RunSummary) => number): number => runs.reduce((all, run) => all + of(run), 0);
   const runsWith = (kind: LockKind): number => runs.filter(({ lock }) => lock === kind).length;
   const trace = new Trace(() => 0);
-  for (const { seed, hash } of runs) trace.note(`${seed} ${hash}\n`);
+  for (const { seed, hash } of runs) trace.addToHash(`${seed} ${hash}\n`);
   return {
     runs: runs.length,
     locks: { share: runsWith('share'), witness: runsWith('witness') },

@@ -15,26 +15,26 @@ export class Trace {
   }
 
   /** Adds a line of the story. */
-  tell(text: string): void {
-    this.story.push(this.say(text));
+  addToStory(text: string): void {
+    this.story.push(this.addLine(text));
   }
 
   /** Adds a line for people. */
-  say(text: string): string {
-    const line = this.keep(text);
-    this.note(line);
+  addLine(text: string): string {
+    const line = this.addUnhashed(text);
+    this.addToHash(line);
     return line;
   }
 
   /** Adds a line that is not part of the hash, so that a verbose run has the same hash. */
-  keep(text: string): string {
+  addUnhashed(text: string): string {
     const line = `${this.#now().toFixed(1).padStart(10)}  ${text}`;
     this.lines.push(line);
     return line;
   }
 
   /** Adds data only to the hash. */
-  note(text: string): void {
+  addToHash(text: string): void {
     for (let at = 0; at < text.length; at += 1) {
       const code = text.charCodeAt(at);
       this.#low = Math.imul(this.#low ^ code, 0x01000193);
@@ -43,6 +43,6 @@ export class Trace {
   }
 
   get hash(): string {
-    return [this.#high, this.#low].map((word) => (word >>> 0).toString(16).padStart(8, '0')).join('');
+    return [this.#high, this.#low].map((bits) => (bits >>> 0).toString(16).padStart(8, '0')).join('');
   }
 }

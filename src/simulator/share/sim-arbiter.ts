@@ -4,7 +4,7 @@
  * the call in progress, but data that hangs in the share arrives later. Source: PROTOCOL.md §2 Write and Keeper;
  * REASONS.md A4, W5.
  */
-import { present, unreachable } from '../../base/index.ts';
+import { required, unreachable } from '../../base/index.ts';
 import {
   beginWrite,
   type BlockReading,
@@ -23,16 +23,16 @@ import {
   namesBoth,
   nextWrite,
   noStamp,
-  noteOf,
-  noteWanted,
+  stopNoteOf,
+  stopNoteAuthor,
   otherServer,
   type ServerName,
   type ShareReading,
   spentReliefs,
   type Stamp,
-  withNote,
+  withStopNote,
   type WriteInput,
-  type WriteOrder,
+  type WriteEffect,
 } from '../../core/pair/index.ts';
 import type {
   Arbiter,
@@ -43,33 +43,33 @@ import type {
   WriteRequest,
 } from '../../ports/index.ts';
 import { SimLockFile } from './sim-lock-file.ts';
-import type { BlockFile, Keeper, SimShare } from './sim-share.ts';
+import type { SimBlockFile, SimKeeper, SimShare } from './sim-share.ts';
 
 const POLL_MS = 5;
 
 /**
  * A call in progress. When it has ended, nothing more of it happens, except for data that hangs in the share.
  */
-type Run = { isOver: boolean; end: () => void; fail: (why: string) => void };
+type KeeperCall = { isDone: boolean; end: () => void; fail: (why: string) => void };
 
 /** Creates the arbiter for a new server process. */
-export function beginArbiter(share: SimShare, server: ServerName, events: ArbiterEvents): Arbiter {
+export function createSimArbiter(share: SimShare, server: ServerName, events: ArbiterEvents): Arbiter {
   const arbiter = new SimArbiter(share, server, events);
   share.begin(server, arbiter);
   return arbiter;
 }
 
-class SimArbiter implements Arbiter, Keeper {
+class SimArbiter implements Arbiter, SimKeeper {
   readonly #share: SimShare;
   readonly #server: ServerName;
   readonly #events: ArbiterEvents;
-  readonly #runs = new Set<Run>();
-  #file: BlockFile | null = null;
+  readonly #runs = new Set<KeeperCall>();
+  #file: SimBlockFile | null = null;
   #hold: Hold | null = null;
   /** The relief file that gets the mark; null if that is the lock file. */
   #relief: SimLockFile | null = null;
   /** The current call of the keeper and those that wait. */
-  #turn: Promise<void> = Promise.resolve();
+  #queue: Promise<void> = Promise.resolve();
   #committed: Stamp = noStamp;
   #isProbeDue = false;
 
@@ -82,35 +82,35 @@ class SimArbiter implements Arbiter, Keeper {
   read(follows?: Epoch): Promise<ReadOutcome> {
     const { reliefs } = this.#share;
     return this.#call<ReadOutcome>({
-      patienceMs: 0,
+      lockTimeoutMs: 0,
       work: (run) =>
-        this.#touch(run, () => {
+        this.#access(run, () => {
           if (follows !== undefined && !reliefs.has(follows)) reliefs.set(follows, new SimLockFile());
           return { kind: 'read', reading: this.#withNote(this.#share.readingOf(this.#server)) };
         }),
-      silent: (why) => ({ kind: 'unreachable', why }),
+      onTimeout: (why) => ({ kind: 'unreachable', why }),
     });
   }
 
-  lock(patienceMs: number, relief?: Epoch): Promise<LockOutcome> {
+  lock(lockTimeoutMs: number, relief?: Epoch): Promise<LockOutcome> {
     const clock = this.#share.clockOf(this.#server);
-    const until = clock.now() + patienceMs;
+    const until = clock.now() + lockTimeoutMs;
     return this.#call<LockOutcome>({
-      patienceMs,
+      lockTimeoutMs,
       work: async (run) => {
         while (true) {
-          const outcome = await this.#touch(run, () => this.#tryLock(relief));
+          const outcome = await this.#access(run, () => this.#tryLock(relief));
           if (outcome.kind !== 'refused' || clock.now() >= until) return outcome;
           await new Promise<void>((resolve) => clock.after(Math.min(POLL_MS, until - clock.now()), resolve));
         }
       },
-      silent: (why) => ({ kind: 'unreachable', why }),
+      onTimeout: (why) => ({ kind: 'unreachable', why }),
     });
   }
 
   write(request: WriteRequest): Promise<WriteOutcome> {
     return this.#call<WriteOutcome>({
-      patienceMs: 0,
+      lockTimeoutMs: 0,
       work: async (run) => {
         const outcome = await this.#write(run, request);
         if (outcome.kind === 'unresolved') this.lose(outcome.why);
@@ -118,13 +118,13 @@ class SimArbiter implements Arbiter, Keeper {
           this.#atNextProbe(() => this.#sweep(outcome.record.epoch));
         return outcome;
       },
-      silent: (why) => ({ kind: 'unresolved', why }),
+      onTimeout: (why) => ({ kind: 'unresolved', why }),
     });
   }
 
   release(): Promise<void> {
-    this.#turn = this.#turn.then(() => this.#letGo());
-    return this.#turn;
+    this.#queue = this.#queue.then(() => this.#unlock());
+    return this.#queue;
   }
 
   committed(stamp: Stamp): void {
@@ -135,44 +135,44 @@ class SimArbiter implements Arbiter, Keeper {
   async close(end?: JournalEnd): Promise<void> {
     if (end !== undefined && this.#hold !== null)
       await this.#call<unknown>({
-        patienceMs: 0,
-        work: (run) => this.#touch(run, () => this.#leaveEnd(end)),
-        silent: () => null,
+        lockTimeoutMs: 0,
+        work: (run) => this.#access(run, () => this.#leaveEnd(end)),
+        onTimeout: () => null,
       });
     this.crash();
   }
 
   #leaveEnd(end: JournalEnd): null {
-    const note = this.#hold === null ? null : noteOf(this.#server, this.#share.reading(), end);
+    const note = this.#hold === null ? null : stopNoteOf(this.#server, this.#share.reading(), end);
     if (note !== null) this.#share.notes[this.#server] = encodeNote(note);
     return null;
   }
 
   /** Reads the share, including what the other server left when it stopped, if this one needs it. */
   #withNote(reading: ShareReading): ShareReading {
-    const writer = noteWanted(this.#server, reading);
-    return writer === null ? reading : withNote(reading, decodeNote(this.#share.notes[writer]));
+    const writer = stopNoteAuthor(this.#server, reading);
+    return writer === null ? reading : withStopNote(reading, decodeNote(this.#share.notes[writer]));
   }
 
   /** Loses the keeper, its lock and its calls. The next keeper starts with a new block file. */
   lose(why: string): void {
     const runs = [...this.#runs];
-    this.#turn = Promise.resolve();
+    this.#queue = Promise.resolve();
     this.#file = null;
     const wasHeld = this.#hold !== null;
-    this.#letGo();
+    this.#unlock();
     if (wasHeld) this.#events.lockLost(why);
     for (const run of runs) run.fail(why);
   }
 
   crash(): void {
     for (const run of this.#runs) run.end();
-    this.#turn = Promise.resolve();
-    this.#letGo();
+    this.#queue = Promise.resolve();
+    this.#unlock();
     this.#file = null;
   }
 
-  #letGo(): void {
+  #unlock(): void {
     if (this.#hold !== null) this.#share.unlock(this.#server);
     this.#hold = null;
     this.#relief = null;
@@ -201,7 +201,7 @@ class SimArbiter implements Arbiter, Keeper {
   /** Locks `lock.lck` and the earlier relief files. Returns their marks; null if one of them is refused. */
   #takeLockFile(reading: ShareReading): readonly (Mark | null)[] | null {
     const { lockFile, reliefs, settings } = this.#share;
-    const leavesOut = settings.acts?.leavesOut;
+    const leavesOut = settings.hooks?.leavesOut;
     const spent = spentReliefs([...reliefs.keys()], reading).flatMap((epoch) => reliefs.get(epoch) ?? []);
     const needed = [lockFile, ...(leavesOut === 'reliefLocks' ? [] : spent)];
     if (needed.every((file) => this.#share.tryLock(this.#server, file)))
@@ -236,11 +236,11 @@ class SimArbiter implements Arbiter, Keeper {
   }
 
   /** Does nothing if the hold has ended by then. */
-  #atNextProbe(act: () => void): void {
+  #atNextProbe(action: () => void): void {
     const { probeIntervalMs = 0 } = this.#share.settings;
     const hold = this.#hold;
     this.#share.clockOf(this.#server).after(Math.max(probeIntervalMs, POLL_MS), () => {
-      if (hold !== null && this.#hold === hold) act();
+      if (hold !== null && this.#hold === hold) action();
     });
   }
 
@@ -279,22 +279,22 @@ class SimArbiter implements Arbiter, Keeper {
     this.#share.blocks[this.#server] = this.#file;
   }
 
-  async #write(run: Run, request: WriteRequest): Promise<WriteOutcome> {
+  async #write(run: KeeperCall, request: WriteRequest): Promise<WriteOutcome> {
     const mount = this.#share.mount(this.#server);
-    const { leavesOut } = this.#share.settings.acts ?? {};
+    const { leavesOut } = this.#share.settings.hooks ?? {};
     let step = beginWrite({ ...request, server: this.#server });
     let peer: BlockReading = { kind: 'empty' };
     while (step.do.type !== 'end') {
-      const order = step.do;
+      const effect = step.do;
       if (leavesOut === 'secondLook' && step.state.place === 'lookAgain') {
         step = nextWrite(step.state, { type: 'peer', peer });
         continue;
       }
-      const isFailing = order.type === 'put' && mount.nextWriteFails === 'before';
+      const isFailing = effect.type === 'put' && mount.nextWriteFails === 'before';
       if (isFailing) mount.nextWriteFails = null;
       const input: WriteInput = isFailing
         ? { type: 'failed', why: 'the write failed' }
-        : await this.#touch(run, this.#doer(order), order.type === 'put');
+        : await this.#access(run, this.#deferred(effect), effect.type === 'put');
       if (input.type === 'both') peer = input.blocks[otherServer(this.#server)];
       step = nextWrite(step.state, input);
     }
@@ -304,14 +304,14 @@ class SimArbiter implements Arbiter, Keeper {
   }
 
   /** Returns what to do when the request reaches the share. A `put` uses the file that is open now. */
-  #doer(order: Exclude<WriteOrder, { type: 'end' }>): () => WriteInput {
+  #deferred(effect: Exclude<WriteEffect, { type: 'end' }>): () => WriteInput {
     const file = this.#file;
-    return () => this.#obey(order, file);
+    return () => this.#execute(effect, file);
   }
 
-  #obey(order: Exclude<WriteOrder, { type: 'end' }>, file: BlockFile | null): WriteInput {
+  #execute(effect: Exclude<WriteEffect, { type: 'end' }>, file: SimBlockFile | null): WriteInput {
     const { blocks } = this.#share;
-    switch (order.type) {
+    switch (effect.type) {
       case 'readBoth':
         return {
           type: 'both',
@@ -320,16 +320,16 @@ class SimArbiter implements Arbiter, Keeper {
           mark: this.#share.lockFile.mark,
         };
       case 'moveAside':
-        for (const server of order.blocks) blocks[server] = null;
+        for (const server of effect.blocks) blocks[server] = null;
         this.#renewBlock();
         return { type: 'done' };
       case 'put':
-        present(file, 'a block file').bytes.set(encodeCopy(order.content), (order.copy - 1) * COPY_BYTES);
+        required(file, 'a block file').bytes.set(encodeCopy(effect.content), (effect.copy - 1) * COPY_BYTES);
         return { type: 'done' };
       case 'readPeer':
         return { type: 'peer', peer: this.#share.block(otherServer(this.#server)) };
       default:
-        return unreachable(order);
+        return unreachable(effect);
     }
   }
 
@@ -337,14 +337,14 @@ class SimArbiter implements Arbiter, Keeper {
    * Makes one round trip. `landsLate`: a request that hangs is executed when the share recovers, although
    * nobody waits for it any more.
    */
-  #touch<T>(run: Run, act: () => T, landsLate = false): Promise<T> {
+  #access<T>(run: KeeperCall, action: () => T, landsLate = false): Promise<T> {
     return new Promise((resolve) => {
       const mount = this.#share.mount(this.#server);
       const { hang, slowness } = mount;
       const arrive = (didHang: boolean): void => {
-        if (run.isOver && !(didHang && landsLate)) return;
-        const result = act();
-        if (!run.isOver && !mount.isDeaf) resolve(result);
+        if (run.isDone && !(didHang && landsLate)) return;
+        const result = action();
+        if (!run.isDone && !mount.dropsResponses) resolve(result);
       };
       const latencyMs = this.#share.settings.latencyMs * slowness;
       if (hang !== null) void hang.healed.then(() => arrive(true));
@@ -353,35 +353,35 @@ class SimArbiter implements Arbiter, Keeper {
   }
 
   #call<T>(call: {
-    patienceMs: number;
-    work: (run: Run) => Promise<T>;
-    silent: (why: string) => T;
+    lockTimeoutMs: number;
+    work: (run: KeeperCall) => Promise<T>;
+    onTimeout: (why: string) => T;
   }): Promise<T> {
     return new Promise((resolve, reject) => {
       const clock = this.#share.clockOf(this.#server);
       const { keeperTimeoutMs } = this.#share.settings;
       const giveUp = (): void => this.lose('the share has not answered');
-      const cancel = clock.after(keeperTimeoutMs + call.patienceMs, giveUp);
-      const run: Run = {
-        isOver: false,
+      const cancel = clock.after(keeperTimeoutMs + call.lockTimeoutMs, giveUp);
+      const run: KeeperCall = {
+        isDone: false,
         end: () => {
-          run.isOver = true;
+          run.isDone = true;
           cancel();
           this.#runs.delete(run);
         },
         fail: (why) => {
           run.end();
-          resolve(call.silent(why));
+          resolve(call.onTimeout(why));
         },
       };
       this.#runs.add(run);
       const settle = (outcome: T): void => {
-        if (run.isOver) return;
+        if (run.isDone) return;
         run.end();
         resolve(outcome);
       };
-      this.#turn = this.#turn.then(() => (run.isOver ? undefined : call.work(run).then(settle)));
-      this.#turn.catch(reject);
+      this.#queue = this.#queue.then(() => (run.isDone ? undefined : call.work(run).then(settle)));
+      this.#queue.catch(reject);
     });
   }
 }

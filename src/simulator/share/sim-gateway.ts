@@ -16,7 +16,7 @@ export class SimGateway {
   /** Returns the gateway for one run of the server process. */
   port(clock: Clock): Gateway {
     return {
-      answers: () =>
+      isReachable: () =>
         new Promise((resolve) => {
           const answers = !this.isSilent;
           const { latencyMs, timeoutMs } = this.#times;

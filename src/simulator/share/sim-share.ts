@@ -22,7 +22,7 @@ import {
 import { SimLockFile } from './sim-lock-file.ts';
 
 /** The operations of keepers that a planted bug can replace. */
-export type KeeperActs = Readonly<{
+export type KeeperHooks = Readonly<{
   readBlock?: (bytes: Uint8Array | null) => BlockReading;
   /**
    * `secondLook`: step 3 of rule Write uses the result of step 1. `reliefMarks`: a claim reads only the mark
@@ -45,16 +45,16 @@ export type SimShareSettings = Readonly<{
   /** Returns the clock of each server's keeper, if its machine can freeze. */
   clockOf?: (server: ServerName) => Clock;
   /** Faulty operations of keepers, for planted bugs. */
-  acts?: KeeperActs;
+  hooks?: KeeperHooks;
 }>;
 
 const SERVERS: readonly ServerName[] = ['primary', 'secondary'];
 
 /** A file. Writers that have it open continue to write to it, even after another file has taken its name. */
-export type BlockFile = { bytes: Buffer };
+export type SimBlockFile = { bytes: Buffer };
 
 /** The process that holds a server's lock, as the share sees it (see sim-arbiter.ts). */
-export interface Keeper {
+export interface SimKeeper {
   /** The keeper is lost, with its lock. */
   lose(why: string): void;
   /** The server process has died, and the keeper with it. */
@@ -63,11 +63,11 @@ export interface Keeper {
 
 /** One server's access to the share. */
 type Mount = {
-  keeper: Keeper | null;
+  keeper: SimKeeper | null;
   /** Null if the share responds. */
   hang: { healed: Promise<void>; heal: () => void } | null;
   /** Requests are executed, but get no answer. */
-  isDeaf: boolean;
+  dropsResponses: boolean;
   nextWriteFails: 'before' | 'after' | null;
   slowness: number;
   /** What reads without the lock return; null for the current data. */
@@ -79,7 +79,7 @@ type Mount = {
 const freshMount = (): Mount => ({
   keeper: null,
   hang: null,
-  isDeaf: false,
+  dropsResponses: false,
   nextWriteFails: null,
   slowness: 1,
   cached: null,
@@ -88,7 +88,7 @@ const freshMount = (): Mount => ({
 
 export class SimShare {
   readonly settings: SimShareSettings;
-  readonly blocks: Record<ServerName, BlockFile | null> = { primary: null, secondary: null };
+  readonly blocks: Record<ServerName, SimBlockFile | null> = { primary: null, secondary: null };
   readonly lockFile = new SimLockFile();
   readonly reliefs = new Map<Epoch, SimLockFile>();
   /**
@@ -102,7 +102,7 @@ export class SimShare {
     primary: freshMount(),
     secondary: freshMount(),
   };
-  #doLocksLie = false;
+  #isExclusionBroken = false;
   /**
    * The last result, and the data it was read from. A checker reads the share at each commit, but it rarely
    * changes.
@@ -117,7 +117,7 @@ export class SimShare {
   }
 
   /** Called when a server process starts with its keeper. A previous one has crashed. */
-  begin(server: ServerName, keeper: Keeper): void {
+  begin(server: ServerName, keeper: SimKeeper): void {
     this.crash(server);
     this.#mounts[server].isLockVoid = false;
     this.#mounts[server].keeper = keeper;
@@ -141,12 +141,12 @@ export class SimShare {
   }
 
   /** Requests of these servers are executed, but the answers are lost. */
-  deafen(servers: readonly ServerName[]): void {
+  dropResponses(servers: readonly ServerName[]): void {
     for (const server of servers) {
       const mount = this.#mounts[server];
-      mount.isDeaf = true;
+      mount.dropsResponses = true;
       this.clockOf(server).after(this.settings.keeperTimeoutMs, () => {
-        if (mount.isDeaf) mount.keeper?.lose('the share has not answered');
+        if (mount.dropsResponses) mount.keeper?.lose('the share has not answered');
       });
     }
   }
@@ -157,7 +157,7 @@ export class SimShare {
       const mount = this.#mounts[server];
       const { hang } = mount;
       mount.hang = null;
-      mount.isDeaf = false;
+      mount.dropsResponses = false;
       hang?.heal();
     }
   }
@@ -198,7 +198,7 @@ export class SimShare {
   recover(): void {
     this.heal();
     this.#graceUntil = 0;
-    this.#doLocksLie = false;
+    this.#isExclusionBroken = false;
     for (const server of SERVERS) {
       this.slow(server, 1);
       this.thawCache(server);
@@ -245,26 +245,26 @@ export class SimShare {
   }
 
   /** From now on, every server gets the lock. Source: REASONS.md A5. */
-  lieAboutLocks(): void {
-    this.#doLocksLie = true;
+  breakLockExclusion(): void {
+    this.#isExclusionBroken = true;
   }
 
   /**
    * Locks exclude other servers again. The current holders keep theirs, and no other server gets one before
    * they are released.
    */
-  tellTruthAboutLocks(): void {
-    this.#doLocksLie = false;
+  restoreLockExclusion(): void {
+    this.#isExclusionBroken = false;
   }
 
   /** Corrupts copies of a block. */
-  spoil(server: ServerName, copies: readonly (1 | 2)[]): void {
+  corrupt(server: ServerName, copies: readonly (1 | 2)[]): void {
     const file = this.blocks[server];
     for (const copy of copies) file?.bytes.fill('?', (copy - 1) * COPY_BYTES, copy * COPY_BYTES - 1);
   }
 
   /** Returns true if both copies of the server's block are valid and equal. */
-  isSound(server: ServerName): boolean {
+  isIntact(server: ServerName): boolean {
     const bytes = this.blocks[server]?.bytes;
     return bytes?.subarray(0, COPY_BYTES).equals(bytes.subarray(COPY_BYTES)) === true;
   }
@@ -294,7 +294,7 @@ export class SimShare {
   }
 
   block(server: ServerName): BlockReading {
-    const { readBlock = decodeBlock } = this.settings.acts ?? {};
+    const { readBlock = decodeBlock } = this.settings.hooks ?? {};
     return readBlock(this.blocks[server]?.bytes ?? null);
   }
 
@@ -311,7 +311,7 @@ export class SimShare {
     const isTaken =
       file.holders.has(otherServer(server)) ||
       [...file.leases].some((lease) => lease.server !== server || this.kind === 'smb');
-    if (isTaken && !this.#doLocksLie) return false;
+    if (isTaken && !this.#isExclusionBroken) return false;
     if (this.settings.clock.now() < this.#graceUntil) return false;
     file.free(server);
     file.holders.add(server);

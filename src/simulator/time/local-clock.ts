@@ -11,32 +11,32 @@ const TOLERANCE_MS = 1e-6;
 class LocalTimer {
   readonly due: number;
   readonly #clock: LocalClock;
-  #act: (() => void) | null;
+  #action: (() => void) | null;
 
-  constructor(clock: LocalClock, due: number, act: () => void) {
+  constructor(clock: LocalClock, due: number, action: () => void) {
     this.#clock = clock;
     this.due = due;
-    this.#act = act;
+    this.#action = action;
   }
 
   readonly cancel = (): void => {
-    this.#act = null;
+    this.#action = null;
   };
 
   /** Called when the timer of the base clock expires. */
-  readonly ring = (): void => this.#clock.rung(this.#ringAwake);
+  readonly fire = (): void => this.#clock.expired(this.#fireAwake);
 
-  readonly #ringAwake = (): void => {
-    if (this.#act === null) return;
+  readonly #fireAwake = (): void => {
+    if (this.#action === null) return;
     if (this.due - this.#clock.now() > TOLERANCE_MS) this.#clock.set(this);
-    else this.#act();
+    else this.#action();
   };
 }
 
 export class LocalClock implements Clock {
   readonly #base: Clock;
   readonly #turnMs: () => number;
-  #isOver = false;
+  #isStopped = false;
   #isFrozen = false;
   /** Set if the clock's own time has stopped too, as in a paused virtual machine. */
   #stoppedAt: number | null = null;
@@ -44,7 +44,7 @@ export class LocalClock implements Clock {
   #missed = 0;
   #waiting: (() => void)[] = [];
   /** Timers that expired during a long turn; null if there is none. */
-  #rung: (() => void)[] | null = null;
+  #expired: (() => void)[] | null = null;
   #wallOffset = 0;
 
   /** `turnMs`: returns how long the process will be busy with its current work. */
@@ -75,39 +75,39 @@ export class LocalClock implements Clock {
     this.#wallOffset = 0;
   }
 
-  after(ms: number, act: () => void): Cancel {
-    const timer = new LocalTimer(this, this.now() + Math.max(0, ms), act);
+  after(ms: number, action: () => void): Cancel {
+    const timer = new LocalTimer(this, this.now() + Math.max(0, ms), action);
     this.set(timer);
     return timer.cancel;
   }
 
-  soon(act: () => void): void {
-    this.after(this.#turnMs(), act);
+  soon(action: () => void): void {
+    this.after(this.#turnMs(), action);
   }
 
   /** Runs the timer at its time on this clock, or when the clock is awake. Only for this file. */
   set(timer: LocalTimer): void {
-    this.#base.after(timer.due - this.now(), timer.ring);
+    this.#base.after(timer.due - this.now(), timer.fire);
   }
 
   /**
    * Runs something now, or when the clock is awake. If the process dies first, it never runs. For events from
    * outside the process.
    */
-  whenAwake(act: () => void): void {
-    if (this.#isOver) return;
-    if (this.#isFrozen) this.#waiting.push(act);
-    else act();
+  whenAwake(action: () => void): void {
+    if (this.#isStopped) return;
+    if (this.#isFrozen) this.#waiting.push(action);
+    else action();
   }
 
   /** Handles an expired timer. Only for this file. */
-  rung(act: () => void): void {
-    if (this.#isFrozen && this.#rung !== null) this.#rung.push(act);
-    else this.whenAwake(act);
+  expired(action: () => void): void {
+    if (this.#isFrozen && this.#expired !== null) this.#expired.push(action);
+    else this.whenAwake(action);
   }
 
   /** Wraps a promise from outside, as the process sees it. */
-  seen<T>(promise: Promise<T>): Promise<T> {
+  deliver<T>(promise: Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
       promise.then(
         (value) => this.whenAwake(() => resolve(value)),
@@ -129,7 +129,7 @@ export class LocalClock implements Clock {
    */
   beginLongTurn(): void {
     this.#isFrozen = true;
-    this.#rung = [];
+    this.#expired = [];
   }
 
   thaw(): void {
@@ -137,16 +137,16 @@ export class LocalClock implements Clock {
     this.#isFrozen = false;
     if (this.#stoppedAt !== null) this.#missed += this.#base.now() - this.#stoppedAt;
     this.#stoppedAt = null;
-    const waiting = [...(this.#rung ?? []), ...this.#waiting];
+    const waiting = [...(this.#expired ?? []), ...this.#waiting];
     this.#waiting = [];
-    this.#rung = null;
+    this.#expired = null;
     // Runs them one at a time. Everything that follows from one happens before the next.
-    for (const act of waiting) this.#base.after(0, () => this.whenAwake(act));
+    for (const action of waiting) this.#base.after(0, () => this.whenAwake(action));
   }
 
   end(): void {
-    this.#isOver = true;
+    this.#isStopped = true;
     this.#waiting = [];
-    this.#rung = null;
+    this.#expired = null;
   }
 }

@@ -5,12 +5,12 @@
  */
 import { assert, type Cancel, type Clock } from '../../base/index.ts';
 
-/** `act`: null if the timer was cancelled. */
-type Timer = { readonly at: number; readonly order: number; act: (() => void) | null };
+/** `action`: null if the timer was cancelled. */
+type Timer = { readonly at: number; readonly sequence: number; action: (() => void) | null };
 
 export class SimClock implements Clock {
   #now = 0;
-  #order = 0;
+  #sequence = 0;
   #isRunning = false;
   /** Number of timers that have run since the time last moved. */
   #turns = 0;
@@ -29,17 +29,17 @@ export class SimClock implements Clock {
     return this.#wallAtStart + this.#now;
   }
 
-  after(ms: number, act: () => void): Cancel {
+  after(ms: number, action: () => void): Cancel {
     assert(Number.isFinite(ms), `a timer of ${ms} ms`);
-    const timer: Timer = { at: this.#now + Math.max(0, ms), order: this.#order++, act };
+    const timer: Timer = { at: this.#now + Math.max(0, ms), sequence: this.#sequence++, action };
     this.#timers.add(timer);
     return () => {
-      timer.act = null;
+      timer.action = null;
     };
   }
 
-  soon(act: () => void): void {
-    this.after(0, act);
+  soon(action: () => void): void {
+    this.after(0, action);
   }
 
   /** Lets `ms` milliseconds pass. Rejects with the exception of a timer. Later timers are kept. */
@@ -48,16 +48,16 @@ export class SimClock implements Clock {
   }
 
   /**
-   * Lets up to `msMax` pass until `isSo` is true. Checks it at the start and after each timer. Returns
+   * Lets up to `msMax` pass until `condition` is true. Checks it at the start and after each timer. Returns
    * whether it is true.
    */
-  async runUntil(isSo: () => boolean, msMax: number): Promise<boolean> {
+  async runUntil(condition: () => boolean, msMax: number): Promise<boolean> {
     assert(!this.#isRunning, 'the clock is running');
     this.#isRunning = true;
     const end = this.#now + msMax;
     try {
       await inTurns(() => {
-        if (isSo()) return false;
+        if (condition()) return false;
         const timer = this.#timers.takeUpTo(end);
         if (timer === null) {
           this.#now = end;
@@ -66,10 +66,10 @@ export class SimClock implements Clock {
         this.#turns = timer.at === this.#now ? this.#turns + 1 : 0;
         assert(this.#turns < STANDSTILL, 'time stands still: each timer sets another for the same moment');
         this.#now = timer.at;
-        timer.act?.();
+        timer.action?.();
         return true;
       });
-      return isSo();
+      return condition();
     } finally {
       this.#isRunning = false;
     }
@@ -90,26 +90,26 @@ const TURNS = 64;
  */
 function inTurns(turn: () => boolean): Promise<void> {
   return new Promise((resolve, reject) => {
-    let isOver = false;
+    let isDone = false;
     let left = 0;
     const take = (): void => {
       left -= 1;
-      if (!isOver) {
+      if (!isDone) {
         try {
-          isOver = !turn();
-          if (isOver) resolve();
+          isDone = !turn();
+          if (isDone) resolve();
         } catch (failure) {
-          isOver = true;
+          isDone = true;
           reject(failure instanceof Error ? failure : new Error(String(failure)));
         }
       }
-      if (left === 0 && !isOver) ask();
+      if (left === 0 && !isDone) schedule();
     };
-    const ask = (): void => {
+    const schedule = (): void => {
       left = TURNS;
       for (let n = 0; n < TURNS; n += 1) setImmediate(take);
     };
-    ask();
+    schedule();
   });
 }
 
@@ -153,4 +153,4 @@ class TimerHeap {
   }
 }
 
-const isBefore = (a: Timer, b: Timer): boolean => a.at < b.at || (a.at === b.at && a.order < b.order);
+const isBefore = (a: Timer, b: Timer): boolean => a.at < b.at || (a.at === b.at && a.sequence < b.sequence);

@@ -2,7 +2,7 @@
  * Random numbers from a seed. The same seed gives the same sequence. The generator is mulberry32: its 32 bits
  * of state are enough to choose faults.
  */
-import { assert, present, type Random } from '../../base/index.ts';
+import { assert, required, type Random } from '../../base/index.ts';
 
 export class SimRandom implements Random {
   #state: number;
@@ -27,7 +27,7 @@ export class SimRandom implements Random {
 
   /** Returns one of these, each with the same probability. */
   oneOf<T>(these: readonly T[]): T {
-    return present(these[this.below(these.length)], 'one of a list');
+    return required(these[this.below(these.length)], 'one of a list');
   }
 
   /** Returns true with probability `p`. */

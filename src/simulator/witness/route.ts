@@ -4,30 +4,30 @@
  */
 import type { Clock } from '../../base/index.ts';
 import type { ServerName } from '../../core/pair/index.ts';
-import type { Answer, Question } from '../../core/witness/index.ts';
+import type { WitnessResponse, WitnessRequest } from '../../core/witness/index.ts';
 
 /** Null closes the connection. Nothing follows it in that direction. */
-export type Connection = Readonly<{
+export type SimWitnessConnection = Readonly<{
   server: ServerName;
-  ask: (question: Question | null) => void;
-  answer: (response: Answer | null) => void;
+  request: (request: WitnessRequest | null) => void;
+  respond: (response: WitnessResponse | null) => void;
 }>;
 
 type Direction = 'there' | 'back';
 
-type RouteParts = Readonly<{ clock: Clock; keeperClock: () => Clock; latencyMs: number }>;
+type WitnessRouteDeps = Readonly<{ clock: Clock; keeperClock: () => Clock; latencyMs: number }>;
 
-export class Route {
+export class WitnessRoute {
   slowness = 1;
   /** The next connection that carries a `set` is blocked from there on. */
   stallsAtSet = false;
-  readonly #parts: RouteParts;
+  readonly #deps: WitnessRouteDeps;
   readonly #blocked = new Set<Direction>();
   /** Continues each direction of a connection whose next message waits. */
   #waiting: (() => void)[] = [];
 
-  constructor(parts: RouteParts) {
-    this.#parts = parts;
+  constructor(deps: WitnessRouteDeps) {
+    this.#deps = deps;
   }
 
   block(directions: readonly Direction[]): void {
@@ -39,31 +39,31 @@ export class Route {
     this.stallsAtSet = false;
     const waiting = this.#waiting;
     this.#waiting = [];
-    for (const goOn of waiting) goOn();
+    for (const proceed of waiting) proceed();
   }
 
   connect(
     server: ServerName,
-    keeper: (response: Answer | null) => void,
-    witness: (question: Question | null) => void,
-  ): Connection {
-    const { clock, keeperClock } = this.#parts;
-    const ask = this.#pipe('there', clock, witness);
-    return { server, ask, answer: this.#pipe('back', keeperClock(), keeper) };
+    keeper: (response: WitnessResponse | null) => void,
+    witness: (request: WitnessRequest | null) => void,
+  ): SimWitnessConnection {
+    const { clock, keeperClock } = this.#deps;
+    const request = this.#pipe('there', clock, witness);
+    return { server, request, respond: this.#pipe('back', keeperClock(), keeper) };
   }
 
   /**
    * Returns the sending end of one direction. `clock`: the clock of the receiver, which gets nothing while it is
    * frozen.
    */
-  #pipe<T extends Question | Answer>(
+  #pipe<T extends WitnessRequest | WitnessResponse>(
     direction: Direction,
     clock: Clock,
     receive: (message: T | null) => void,
   ): (message: T | null) => void {
     const queue: (T | null)[] = [];
     let isClosed = false;
-    const carry = (): void => void clock.after(this.#parts.latencyMs * this.slowness, arrive);
+    const carry = (): void => void clock.after(this.#deps.latencyMs * this.slowness, arrive);
     const arrive = (): void => {
       const isStalled = this.stallsAtSet && queue.some((message) => message?.type === 'set');
       if (isStalled) this.stallsAtSet = false;

@@ -8,20 +8,20 @@ import {
   damagedStored,
   nothingStored,
   readingOf,
-  startedWith,
+  initialWitnessState,
   stepWitness,
-  type Answer,
-  type Question,
-  type Stored,
+  type WitnessResponse,
+  type WitnessRequest,
+  type StoredPairState,
   type WitnessInput,
   type WitnessState,
   type WitnessStep,
 } from '../../core/witness/index.ts';
-import type { Keeper } from '../share/sim-share.ts';
-import { type Connection, Route } from './route.ts';
+import type { SimKeeper } from '../share/sim-share.ts';
+import { type SimWitnessConnection, WitnessRoute } from './route.ts';
 
 /** The parts of a witness that a planted bug can replace. */
-export type WitnessActs = Readonly<{ step?: typeof stepWitness; answersBeforeStoring?: boolean }>;
+export type WitnessHooks = Readonly<{ step?: typeof stepWitness; respondsBeforeStoring?: boolean }>;
 
 export type SimWitnessSettings = Readonly<{
   clock: Clock;
@@ -30,10 +30,10 @@ export type SimWitnessSettings = Readonly<{
   latencyMs: number;
   /** Returns the clock of each server's keeper, if its machine can freeze. */
   clockOf?: (server: ServerName) => Clock;
-  acts?: WitnessActs;
+  hooks?: WitnessHooks;
 }>;
 
-export interface WitnessKeeper extends Keeper {
+export interface SimWitnessKeeper extends SimKeeper {
   /** Its machine has failed, so nothing closes its connection. */
   vanish(): void;
 }
@@ -41,12 +41,12 @@ export interface WitnessKeeper extends Keeper {
 /** One run of the witness's process. */
 type Process = {
   state: WitnessState;
-  readonly connections: Map<number, Connection>;
+  readonly connections: Map<number, SimWitnessConnection>;
   readonly inputs: WitnessInput[];
   /** The time up to which its holds have aged. */
   countedAt: number;
   /** What it is writing to its disk. */
-  storing: Stored | null;
+  storing: StoredPairState | null;
   isFrozen: boolean;
   cancelWaking: Cancel;
 };
@@ -56,11 +56,11 @@ const SERVERS: readonly ServerName[] = ['primary', 'secondary'];
 export class SimWitness {
   readonly settings: SimWitnessSettings;
   /** Earlier contents of its disk, one for each record, oldest first. Each could be a backup. */
-  readonly copies: Stored[] = [];
-  readonly #routes: Readonly<Record<ServerName, Route>>;
-  readonly #keepers: Record<ServerName, WitnessKeeper | null> = { primary: null, secondary: null };
+  readonly copies: StoredPairState[] = [];
+  readonly #routes: Readonly<Record<ServerName, WitnessRoute>>;
+  readonly #keepers: Record<ServerName, SimWitnessKeeper | null> = { primary: null, secondary: null };
   readonly #failures: Record<ServerName, 'before' | 'after' | null> = { primary: null, secondary: null };
-  #disk: Stored = nothingStored;
+  #disk: StoredPairState = nothingStored;
   #diskSlowness = 1;
   #process: Process | null = null;
   /** The last record that was stored, if the disk has been replaced since. */
@@ -69,8 +69,8 @@ export class SimWitness {
 
   constructor(settings: SimWitnessSettings) {
     this.settings = settings;
-    const route = (server: ServerName): Route =>
-      new Route({ ...settings, keeperClock: () => this.clockOf(server) });
+    const route = (server: ServerName): WitnessRoute =>
+      new WitnessRoute({ ...settings, keeperClock: () => this.clockOf(server) });
     this.#routes = { primary: route('primary'), secondary: route('secondary') };
     this.start();
   }
@@ -84,7 +84,7 @@ export class SimWitness {
     return (this.#numbers += 1);
   }
 
-  get disk(): Stored {
+  get disk(): StoredPairState {
     return this.#disk;
   }
 
@@ -95,13 +95,13 @@ export class SimWitness {
 
   /** Returns the last record that was stored, even if the witness has forgotten it. That one must stay true. */
   reading(): ShareReading {
-    return this.#forgotten ?? readingOf(startedWith(this.#disk), null);
+    return this.#forgotten ?? readingOf(initialWitnessState(this.#disk), null);
   }
 
   // The servers and their routes --------------------------------------------------------------------------------
 
   /** Called when a server process starts with its keeper. */
-  begin(server: ServerName, keeper: WitnessKeeper): void {
+  begin(server: ServerName, keeper: SimWitnessKeeper): void {
     this.crash(server);
     this.#keepers[server] = keeper;
   }
@@ -127,7 +127,7 @@ export class SimWitness {
   }
 
   /** Requests of these servers are executed, but the answers arrive only after `heal`. */
-  deafen(servers: readonly ServerName[]): void {
+  dropResponses(servers: readonly ServerName[]): void {
     for (const server of servers) this.#routes[server].block(['back']);
   }
 
@@ -156,15 +156,15 @@ export class SimWitness {
   }
 
   /** Opens a connection for a keeper. If no process listens when its first message arrives, it is refused. */
-  dial(server: ServerName, keeper: (response: Answer | null) => void): Connection {
+  dial(server: ServerName, keeper: (response: WitnessResponse | null) => void): SimWitnessConnection {
     const number = this.nextNumber();
     let accepted: Process | null | undefined;
-    const connection = this.#routes[server].connect(server, keeper, (question) => {
+    const connection = this.#routes[server].connect(server, keeper, (request) => {
       if (accepted === undefined) (accepted = this.#process)?.connections.set(number, connection);
       const process = this.#process;
-      if (process === null || !process.connections.has(number)) return connection.answer(null);
-      if (question === null) process.connections.delete(number);
-      this.#take(process, inputOf(number, question));
+      if (process === null || !process.connections.has(number)) return connection.respond(null);
+      if (request === null) process.connections.delete(number);
+      this.#take(process, inputOf(number, request));
     });
     return connection;
   }
@@ -174,7 +174,7 @@ export class SimWitness {
   start(isSettled = true): void {
     if (this.#process !== null) return;
     this.#process = {
-      state: startedWith(this.#disk, isSettled),
+      state: initialWitnessState(this.#disk, isSettled),
       connections: new Map(),
       inputs: [],
       countedAt: this.settings.clock.now(),
@@ -192,11 +192,11 @@ export class SimWitness {
     this.#process = null;
     process.cancelWaking();
     if (lands && process.storing !== null) this.#store(process.storing);
-    for (const connection of process.connections.values()) connection.answer(null);
+    for (const connection of process.connections.values()) connection.respond(null);
   }
 
   /** Ends the process, and gives the next one this disk: an empty one, or a backup. */
-  replaceDisk(stored: Stored): void {
+  replaceDisk(stored: StoredPairState): void {
     this.stop(false);
     const reading = this.reading();
     const isSame = reading.kind === 'record' && reading.record === stored.record;
@@ -205,7 +205,7 @@ export class SimWitness {
   }
 
   /** Corrupts copies on the disk, and restarts the witness, because it reads them only at its start. */
-  spoil(copies: readonly (1 | 2)[]): void {
+  corrupt(copies: readonly (1 | 2)[]): void {
     this.stop(true);
     if (copies.length === 2) this.#disk = damagedStored;
     this.start(copies.length === 2);
@@ -243,8 +243,8 @@ export class SimWitness {
   }
 
   #work(process: Process): void {
-    const { clock, acts } = this.settings;
-    const step = acts?.step ?? stepWitness;
+    const { clock, hooks } = this.settings;
+    const step = hooks?.step ?? stepWitness;
     process.cancelWaking();
     if (process.isFrozen || process.storing !== null) return;
     process.inputs.unshift({ type: 'passed', ms: clock.now() - process.countedAt });
@@ -266,19 +266,19 @@ export class SimWitness {
     taken: WitnessStep,
     { stored, otherwise }: NonNullable<WitnessStep['store']>,
   ): void {
-    const { clock, latencyMs, acts } = this.settings;
-    const isSet = input.type === 'asked' && input.question.type === 'set';
+    const { clock, latencyMs, hooks } = this.settings;
+    const isSet = input.type === 'asked' && input.request.type === 'set';
     const writer = isSet ? process.connections.get(input.connection) : undefined;
     const failure = writer === undefined ? null : this.#failures[writer.server];
     if (writer !== undefined) this.#failures[writer.server] = null;
-    const isEarly = acts?.answersBeforeStoring === true && failure === null;
+    const isEarly = hooks?.respondsBeforeStoring === true && failure === null;
     if (isEarly) this.#finish(process, input, taken);
     process.storing = stored;
     clock.after(latencyMs * this.#diskSlowness, () => {
       if (this.#process !== process) return;
       if (failure !== 'before') this.#store(stored);
       if (failure === 'after' && writer !== undefined) this.#drop(writer);
-      const failed = { state: otherwise, answer: { type: 'failed', why: 'the write failed' } } as const;
+      const failed = { state: otherwise, response: { type: 'failed', why: 'the write failed' } } as const;
       if (!isEarly) this.#finish(process, input, failure === 'before' ? { ...taken, ...failed } : taken);
       process.storing = null;
       process.countedAt = clock.now();
@@ -286,7 +286,7 @@ export class SimWitness {
     });
   }
 
-  #store(stored: Stored): void {
+  #store(stored: StoredPairState): void {
     if (stored.record !== this.#disk.record) {
       this.#forgotten = null;
       this.copies.push(stored);
@@ -294,20 +294,20 @@ export class SimWitness {
     this.#disk = stored;
   }
 
-  #finish(process: Process, input: WitnessInput, { state, answer, ends }: WitnessStep): void {
+  #finish(process: Process, input: WitnessInput, { state, response, ends }: WitnessStep): void {
     process.state = state;
-    if (answer !== null && input.type === 'asked') process.connections.get(input.connection)?.answer(answer);
+    if (response !== null && input.type === 'asked') process.connections.get(input.connection)?.respond(response);
     for (const number of ends) {
-      process.connections.get(number)?.answer(null);
+      process.connections.get(number)?.respond(null);
       process.connections.delete(number);
     }
   }
 
-  #drop(connection: Connection): void {
-    connection.answer(null);
-    connection.ask(null);
+  #drop(connection: SimWitnessConnection): void {
+    connection.respond(null);
+    connection.request(null);
   }
 }
 
-const inputOf = (connection: number, question: Question | null): WitnessInput =>
-  question === null ? { type: 'closed', connection } : { type: 'asked', connection, question };
+const inputOf = (connection: number, request: WitnessRequest | null): WitnessInput =>
+  request === null ? { type: 'closed', connection } : { type: 'asked', connection, request };

@@ -14,17 +14,17 @@ import {
   type Stamp,
 } from '../../core/pair/index.ts';
 import {
-  beatOf,
-  holdingAfter,
+  beatRequest,
+  leaseAfter,
   holdTimes,
-  setOf,
-  whyNot,
+  setRequest,
+  describeWitnessFailure,
   WITNESS_KNOWS,
   writeResultOf,
-  type Answer,
-  type Holding,
+  type WitnessResponse,
+  type WitnessLease,
   type HoldTimes,
-  type Question,
+  type WitnessRequest,
 } from '../../core/witness/index.ts';
 import type {
   Arbiter,
@@ -34,14 +34,14 @@ import type {
   WriteOutcome,
   WriteRequest,
 } from '../../ports/index.ts';
-import type { Connection } from './route.ts';
+import type { SimWitnessConnection } from './route.ts';
 import type { SimWitness } from './sim-witness.ts';
 
 const POLL_MS = 5;
-const BROKEN: Answer = { type: 'failed', why: 'the connection to the witness was refused or has broken' };
+const BROKEN: WitnessResponse = { type: 'failed', why: 'the connection to the witness was refused or has broken' };
 
 /** Creates the arbiter for a new server process. */
-export function beginWitnessArbiter(witness: SimWitness, server: ServerName, events: ArbiterEvents): Arbiter {
+export function createSimWitnessArbiter(witness: SimWitness, server: ServerName, events: ArbiterEvents): Arbiter {
   const clock = witness.clockOf(server);
   const committed = { stamp: noStamp };
   /** Ends each call in progress: with a reason, or without a result. */
@@ -59,9 +59,9 @@ export function beginWitnessArbiter(witness: SimWitness, server: ServerName, eve
   function lose(why: string): void {
     end(why, true);
   }
-  const call = <T>(work: (by: KeeperRun) => Promise<T>, failed: (why: string) => T, patienceMs = 0) =>
+  const call = <T>(work: (by: KeeperRun) => Promise<T>, failed: (why: string) => T, lockTimeoutMs = 0) =>
     new Promise<T>((resolve, reject) => {
-      const ms = witness.settings.timing.keeperTimeout + patienceMs;
+      const ms = witness.settings.timing.keeperTimeout + lockTimeoutMs;
       const cancel = clock.after(ms, () => lose('the witness has not answered'));
       const fail = (why: string | null): void => {
         cancel();
@@ -69,7 +69,7 @@ export function beginWitnessArbiter(witness: SimWitness, server: ServerName, eve
         if (why !== null) resolve(failed(why));
       };
       calls.add(fail);
-      keeper.inTurn(work).then((outcome) => {
+      keeper.serialised(work).then((outcome) => {
         if (!calls.has(fail)) return;
         fail(null);
         resolve(outcome);
@@ -81,7 +81,7 @@ export function beginWitnessArbiter(witness: SimWitness, server: ServerName, eve
   witness.begin(server, { lose, crash: () => end(null, true), vanish: () => end(null, false) });
   return {
     read: () => call((by) => by.read(), unreachable),
-    lock: (patienceMs) => call((by) => by.lock(clock.now() + patienceMs), unreachable, patienceMs),
+    lock: (lockTimeoutMs) => call((by) => by.lock(clock.now() + lockTimeoutMs), unreachable, lockTimeoutMs),
     write: (request) =>
       call<WriteOutcome>(
         (by) => by.write(request),
@@ -98,7 +98,7 @@ export function beginWitnessArbiter(witness: SimWitness, server: ServerName, eve
   };
 }
 
-type KeeperParts = Readonly<{
+type KeeperDeps = Readonly<{
   witness: SimWitness;
   server: ServerName;
   clock: Clock;
@@ -108,65 +108,65 @@ type KeeperParts = Readonly<{
 }>;
 
 /** A connection, and the receiver of each answer that is still to come on it. */
-type Line = Readonly<{ connection: Connection; waiting: ((answer: Answer) => void)[] }>;
+type OpenConnection = Readonly<{ connection: SimWitnessConnection; waiting: ((response: WitnessResponse) => void)[] }>;
 
 /** One keeper process. After its end it sends and receives nothing, so its work never continues. */
 class KeeperRun {
-  readonly #parts: KeeperParts;
+  readonly #deps: KeeperDeps;
   readonly #times: HoldTimes;
   readonly #run: string;
-  #line: Line | null = null;
-  #holding: Holding | null = null;
+  #openConnection: OpenConnection | null = null;
+  #lease: WitnessLease | null = null;
   /** The server's number of the hold. A witness that was emptied reuses its own numbers. */
   #hold: Hold = holdNumber(0);
   #timers: Readonly<{ beat: Cancel; end: Cancel }> = { beat: () => undefined, end: () => undefined };
-  #turn: Promise<unknown> = Promise.resolve();
-  #isOver = false;
+  #queue: Promise<unknown> = Promise.resolve();
+  #isStopped = false;
 
-  constructor(parts: KeeperParts) {
-    this.#parts = parts;
-    this.#times = holdTimes(parts.witness.settings.timing);
-    this.#run = `keeper-${parts.witness.nextNumber()}`;
+  constructor(deps: KeeperDeps) {
+    this.#deps = deps;
+    this.#times = holdTimes(deps.witness.settings.timing);
+    this.#run = `keeper-${deps.witness.nextNumber()}`;
   }
 
   get isHolding(): boolean {
-    return this.#holding !== null;
+    return this.#lease !== null;
   }
 
-  inTurn<T>(work: (by: KeeperRun) => Promise<T>): Promise<T> {
-    const done = this.#turn.then(() => work(this));
-    this.#turn = done;
+  serialised<T>(work: (by: KeeperRun) => Promise<T>): Promise<T> {
+    const done = this.#queue.then(() => work(this));
+    this.#queue = done;
     return done;
   }
 
   /** `closes`: false if the machine has failed, so that the witness is not told. */
   end(closes: boolean): void {
-    this.#isOver = true;
-    this.#letGo();
-    if (closes) this.#line?.connection.ask(null);
+    this.#isStopped = true;
+    this.#unlock();
+    if (closes) this.#openConnection?.connection.request(null);
   }
 
   async read(): Promise<ReadOutcome> {
-    const answer = await this.#ask({ type: 'read' });
-    if (answer.type === 'read') return { kind: 'read', reading: answer.reading };
-    return { kind: 'unreachable', why: whyNot(answer) };
+    const response = await this.#request({ type: 'read' });
+    if (response.type === 'read') return { kind: 'read', reading: response.reading };
+    return { kind: 'unreachable', why: describeWitnessFailure(response) };
   }
 
   async lock(until: number): Promise<LockOutcome> {
-    const { clock, witness, committed } = this.#parts;
-    if (this.#holding !== null) {
+    const { clock, witness, committed } = this.#deps;
+    if (this.#lease !== null) {
       const outcome = await this.read();
       return outcome.kind === 'read' ? { kind: 'held', hold: this.#hold, reading: outcome.reading } : outcome;
     }
-    const question = { type: 'hold', forMs: this.#times.forMs } as const;
-    let answer = await this.#ask(question);
-    while (answer.type === 'refused' && clock.now() < until) {
+    const request = { type: 'hold', forMs: this.#times.forMs } as const;
+    let response = await this.#request(request);
+    while (response.type === 'refused' && clock.now() < until) {
       await new Promise<void>((resolve) => clock.after(POLL_MS, resolve));
-      answer = await this.#ask(question);
+      response = await this.#request(request);
     }
-    if (answer.type === 'refused') return { kind: 'refused', holder: answer.holder };
-    if (answer.type !== 'held') return { kind: 'unreachable', why: whyNot(answer) };
-    const { reading } = answer;
+    if (response.type === 'refused') return { kind: 'refused', holder: response.holder };
+    if (response.type !== 'held') return { kind: 'unreachable', why: describeWitnessFailure(response) };
+    const { reading } = response;
     if (reading.mark !== null && isNewer(reading.mark.stamp, committed.stamp))
       committed.stamp = reading.mark.stamp;
     this.#hold = holdNumber(witness.nextNumber());
@@ -175,73 +175,73 @@ class KeeperRun {
   }
 
   async write(request: WriteRequest): Promise<WriteOutcome> {
-    const holding = request.hold === this.#hold ? this.#holding : null;
-    const answer = await this.#ask(holding === null ? { type: 'read' } : setOf(holding, request));
-    if (answer.type === 'read') return { kind: 'movedOn', reading: answer.reading };
-    const result = writeResultOf(answer);
-    if (result.kind === 'unresolved') this.#parts.lose(result.why);
+    const lease = request.hold === this.#hold ? this.#lease : null;
+    const response = await this.#request(lease === null ? { type: 'read' } : setRequest(lease, request));
+    if (response.type === 'read') return { kind: 'movedOn', reading: response.reading };
+    const result = writeResultOf(response);
+    if (result.kind === 'unresolved') this.#deps.lose(result.why);
     return result;
   }
 
   /** `end`: the note of rule Stop. */
   async release(end?: JournalEnd): Promise<void> {
-    if (this.#holding === null) return;
-    const { hold } = this.#holding;
-    this.#letGo();
-    if (end !== undefined) await this.#ask({ type: 'leave', hold, end });
-    await this.#ask({ type: 'release', hold });
+    if (this.#lease === null) return;
+    const { hold } = this.#lease;
+    this.#unlock();
+    if (end !== undefined) await this.#request({ type: 'leave', hold, end });
+    await this.#request({ type: 'release', hold });
   }
 
-  #letGo(): void {
-    this.#holding = null;
+  #unlock(): void {
+    this.#lease = null;
     this.#timers.beat();
     this.#timers.end();
   }
 
   #beatLater(): void {
-    const { clock, server, committed } = this.#parts;
+    const { clock, server, committed } = this.#deps;
     const beat = clock.after(this.#times.beatMs, () => {
-      if (this.#holding === null) return;
+      if (this.#lease === null) return;
       const mark = { holder: server, stamp: committed.stamp, at: new Date(clock.wall()).toISOString() };
-      void this.#ask(beatOf(this.#holding, mark));
+      void this.#request(beatRequest(this.#lease, mark));
       this.#beatLater();
     });
     this.#timers = { ...this.#timers, beat };
   }
 
-  #ask(question: Question): Promise<Answer> {
+  #request(request: WitnessRequest): Promise<WitnessResponse> {
     return new Promise((resolve) => {
-      if (this.#isOver) return;
-      const { clock, lose } = this.#parts;
-      const askedAt = clock.now();
-      const { connection, waiting } = (this.#line ??= this.#dial());
-      connection.ask(question);
-      waiting.push((answer) => {
-        const holding = holdingAfter(this.#holding, { question, askedAt, answer });
-        if (holding === null && this.#holding !== null) return lose(whyNot(answer));
-        this.#holding = holding;
+      if (this.#isStopped) return;
+      const { clock, lose } = this.#deps;
+      const sentAt = clock.now();
+      const { connection, waiting } = (this.#openConnection ??= this.#dial());
+      connection.request(request);
+      waiting.push((response) => {
+        const lease = leaseAfter(this.#lease, { request, sentAt, response });
+        if (lease === null && this.#lease !== null) return lose(describeWitnessFailure(response));
+        this.#lease = lease;
         this.#timers.end();
-        if (holding !== null) {
-          const ms = Math.max(0, holding.until - clock.now());
+        if (lease !== null) {
+          const ms = Math.max(0, lease.until - clock.now());
           const end = clock.after(ms, () => lose('the witness has not confirmed the lock in time'));
           this.#timers = { ...this.#timers, end };
         }
-        resolve(answer);
+        resolve(response);
       });
     });
   }
 
-  #dial(): Line {
-    const { witness, server } = this.#parts;
+  #dial(): OpenConnection {
+    const { witness, server } = this.#deps;
     // The first answer is the welcome.
-    const waiting: ((answer: Answer) => void)[] = [() => undefined];
-    const connection = witness.dial(server, (answer) => {
-      if (this.#isOver) return;
-      if (answer !== null) return waiting.shift()?.(answer);
-      this.#line = null;
-      for (const answered of waiting.splice(0)) answered(BROKEN);
+    const waiting: ((response: WitnessResponse) => void)[] = [() => undefined];
+    const connection = witness.dial(server, (response) => {
+      if (this.#isStopped) return;
+      if (response !== null) return waiting.shift()?.(response);
+      this.#openConnection = null;
+      for (const onResponse of waiting.splice(0)) onResponse(BROKEN);
     });
-    connection.ask({ type: 'hello', pair: 'simulated', server, run: this.#run, knows: WITNESS_KNOWS });
+    connection.request({ type: 'hello', pair: 'simulated', server, run: this.#run, knows: WITNESS_KNOWS });
     return { connection, waiting };
   }
 }

@@ -4,20 +4,20 @@
  */
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
-import type { AnswerTo } from '../answers.ts';
+import type { ResponseTo } from '../answers.ts';
 import { get, post } from '../api.ts';
-import { Field, Order, Select, Sheet, Table, Top, type Column } from '../parts/index.ts';
-import type { Me } from '../session.ts';
-import { useAnswer } from '../use-answer.ts';
-import { countText, dateText } from '../words.ts';
-import { hinted } from '../hinted.ts';
+import { TextField, CommandButton, Select, Card, DataTable, PageTitle, type TableColumn } from '../parts/index.ts';
+import type { CurrentUser } from '../session.ts';
+import { usePolling } from '../use-answer.ts';
+import { countText, localDateText } from '../words.ts';
+import { withInstanceHint } from '../hinted.ts';
 
-type Operator = AnswerTo<'GET /operators'>['operators'][number];
-type Access = AnswerTo<'GET /access'>;
-type User = Access['users'][number];
-type Rule = Access['rules'][number];
+type Operator = ResponseTo<'GET /operators'>['operators'][number];
+type AccessPage = ResponseTo<'GET /access'>;
+type User = AccessPage['users'][number];
+type Rule = AccessPage['rules'][number];
 
-const ROLES: Readonly<Record<Me['role'], string>> = {
+const ROLES: Readonly<Record<CurrentUser['role'], string>> = {
   look: 'see everything',
   member: 'see everything, and run services of the registry',
   run: 'switch over, restart a server, reload certificates and mute alerts',
@@ -26,34 +26,34 @@ const ROLES: Readonly<Record<Me['role'], string>> = {
 /** A long list would make the page slow. The search finds the others. */
 const ROWS_MAX = 100;
 
-export function Access(): JSX.Element {
-  const operators = useAnswer('operators', () => get('/operators', { on: 'active' }));
-  const access = useAnswer('access', () => get('/access', { first: ROWS_MAX, on: 'active' }));
+export function AccessPage(): JSX.Element {
+  const operators = usePolling('operators', () => get('/operators', { on: 'active' }));
+  const access = usePolling('access', () => get('/access', { first: ROWS_MAX, on: 'active' }));
   return (
     <>
-      <Top title="Access" aside="the same on both servers" />
-      <Operators rows={operators.answer?.operators ?? null} isOld={operators.isOld} again={operators.again} />
-      <Users access={access.answer} isOld={access.isOld} again={access.again} />
-      <Rules access={access.answer} isOld={access.isOld} again={access.again} />
+      <PageTitle title="Access" aside="the same on both servers" />
+      <Operators rows={operators.data?.operators ?? null} isStale={operators.isStale} refresh={operators.refresh} />
+      <Users access={access.data} isStale={access.isStale} refresh={access.refresh} />
+      <Rules access={access.data} isStale={access.isStale} refresh={access.refresh} />
     </>
   );
 }
 
-type Listed = Readonly<{ isOld: boolean; again: () => void }>;
+type Listed = Readonly<{ isStale: boolean; refresh: () => void }>;
 
 /* Operators. */
 
 function Operators({
   rows,
-  isOld,
-  again,
+  isStale,
+  refresh,
 }: Listed & Readonly<{ rows: readonly Operator[] | null }>): JSX.Element {
-  const columns: readonly Column<Operator>[] = [
+  const columns: readonly TableColumn<Operator>[] = [
     { name: 'operator', cell: ({ name }) => name },
     { name: 'may', cell: ({ role }) => ROLES[role] },
     {
       name: 'signs in with',
-      cell: ({ until }) => (until === null ? 'a password' : `a token, until ${dateText(until)}`),
+      cell: ({ until }) => (until === null ? 'a password' : `a token, until ${localDateText(until)}`),
     },
     {
       name: 'orders',
@@ -62,39 +62,39 @@ function Operators({
         <div class="bar">
           {/* Somebody else may have changed the role, and a new password must not change it back. */}
           {until === null ? (
-            <PersonOrder key={role} label="Change …" known={{ name, role }} done={again} />
+            <PersonButton key={role} label="Change …" known={{ name, role }} done={refresh} />
           ) : null}
-          <Order
+          <CommandButton
             label="Remove …"
             title={`Remove the operator ${name}?`}
             act={`Remove ${name}`}
             name={name}
             run={() => post('/operators', { type: 'remove', name })}
-            closed={again}
+            closed={refresh}
           >
             <p>The password or token is no longer valid, and {name} is signed out everywhere.</p>
-          </Order>
+          </CommandButton>
         </div>
       ),
     },
   ];
   return (
-    <Sheet
+    <Card
       title="Operators"
-      isOld={isOld}
-      aside={<PersonOrder label="Add an operator …" known={null} others={rows ?? []} done={again} />}
+      isStale={isStale}
+      aside={<PersonButton label="Add an operator …" known={null} others={rows ?? []} done={refresh} />}
     >
       {rows === null ? <p class="soft">Not known yet.</p> : null}
       {rows?.length === 0 ? (
         <p>There are no operators. Commands can be run only on the servers' own machines.</p>
       ) : null}
       {rows === null || rows.length === 0 ? null : (
-        <Table columns={columns} rows={rows} keyOf={({ name }) => name} />
+        <DataTable columns={columns} rows={rows} keyOf={({ name }) => name} />
       )}
       <p class="soft">
-        Programs sign in with a token: <code>{hinted('lockstep operator token')}</code>
+        Programs sign in with a token: <code>{withInstanceHint('lockstep operator token')}</code>
       </p>
-    </Sheet>
+    </Card>
   );
 }
 
@@ -104,7 +104,7 @@ type PersonProps = Readonly<{
   others?: readonly Operator[];
   done: () => void;
 }>;
-type Person = Readonly<{ name: string; role: Me['role']; password: string }>;
+type Person = Readonly<{ name: string; role: CurrentUser['role']; password: string }>;
 
 /** Refuses a name in `others`, because the server would replace that operator. */
 export const savePerson = async (
@@ -116,12 +116,12 @@ export const savePerson = async (
     : post('/operators', { type: 'person', ...person });
 
 /** Adds a person, or replaces the role and the password. */
-function PersonOrder({ label, known, others = [], done }: PersonProps): JSX.Element {
+function PersonButton({ label, known, others = [], done }: PersonProps): JSX.Element {
   const name = useSignal(known?.name ?? '');
   const role = useSignal(known?.role ?? 'run');
   const password = useSignal('');
   return (
-    <Order
+    <CommandButton
       label={label}
       title={known === null ? 'Add an operator' : `Change the operator ${known.name}`}
       act={known === null ? 'Add the operator' : `Change ${known.name}`}
@@ -131,28 +131,28 @@ function PersonOrder({ label, known, others = [], done }: PersonProps): JSX.Elem
         done();
       }}
     >
-      {known === null ? <Field name="Name" value={name.value} set={(text) => (name.value = text)} /> : null}
+      {known === null ? <TextField name="Name" value={name.value} set={(text) => (name.value = text)} /> : null}
       <label class="field">
         <span>May</span>
         <Select name="May" value={role.value} choices={ROLES} set={(next) => (role.value = next)} />
       </label>
-      <Field
+      <TextField
         name={known === null ? 'Password' : 'New password'}
         type="password"
         value={password.value}
         set={(text) => (password.value = text)}
       />
-    </Order>
+    </CommandButton>
   );
 }
 
 /* Users. */
 
-type AccessProps = Listed & Readonly<{ access: Access | null }>;
+type AccessProps = Listed & Readonly<{ access: AccessPage | null }>;
 
-function Users({ access, isOld, again }: AccessProps): JSX.Element {
+function Users({ access, isStale, refresh }: AccessProps): JSX.Element {
   const users = access?.users ?? [];
-  const columns: readonly Column<User>[] = [
+  const columns: readonly TableColumn<User>[] = [
     { name: 'user', cell: ({ name }) => name },
     {
       name: 'signs in with',
@@ -163,48 +163,48 @@ function Users({ access, isOld, again }: AccessProps): JSX.Element {
       kind: 'act',
       cell: ({ name }) => (
         <div class="bar">
-          <UserOrder label="Change …" known={name} done={again} />
-          <Order
+          <UserButton label="Change …" known={name} done={refresh} />
+          <CommandButton
             label="Remove …"
             title={`Remove the user ${name}?`}
             act={`Remove ${name}`}
             name={name}
             run={() => post('/access', { type: 'removeUser', name })}
-            closed={again}
+            closed={refresh}
           >
             <p>
               Its clients are disconnected. Their sessions end, with all queued messages. Its rules are
               removed too.
             </p>
-          </Order>
+          </CommandButton>
         </div>
       ),
     },
   ];
   return (
-    <Sheet
+    <Card
       title="Users, for clients"
-      isOld={isOld}
-      aside={<UserOrder label="Add a user …" known={null} done={again} />}
+      isStale={isStale}
+      aside={<UserButton label="Add a user …" known={null} done={refresh} />}
     >
       {access === null ? <p class="soft">Not known yet.</p> : null}
       {access?.users.length === 0 ? <p>There are no users.</p> : null}
       {users.length === 0 ? null : (
-        <Table columns={columns} rows={users.slice(0, ROWS_MAX)} keyOf={({ name }) => name} />
+        <DataTable columns={columns} rows={users.slice(0, ROWS_MAX)} keyOf={({ name }) => name} />
       )}
       <More count={access?.counts?.users ?? users.length} command="lockstep user list" />
-    </Sheet>
+    </Card>
   );
 }
 
 type UserProps = Readonly<{ label: string; known: string | null; done: () => void }>;
 
-function UserOrder({ label, known, done }: UserProps): JSX.Element {
+function UserButton({ label, known, done }: UserProps): JSX.Element {
   const typed = useSignal('');
   const password = useSignal('');
   const name = known ?? typed.value;
   return (
-    <Order
+    <CommandButton
       label={label}
       title={known === null ? 'Add a user' : `Give ${known} a new password?`}
       act={known === null ? 'Add the user' : 'Set the new password'}
@@ -221,12 +221,12 @@ function UserOrder({ label, known, done }: UserProps): JSX.Element {
       }}
     >
       {known === null ? (
-        <Field name="Name" value={typed.value} set={(text) => (typed.value = text)} />
+        <TextField name="Name" value={typed.value} set={(text) => (typed.value = text)} />
       ) : (
         <p>Clients that used the old password are disconnected.</p>
       )}
-      <Field name="Password" type="password" value={password.value} set={(text) => (password.value = text)} />
-    </Order>
+      <TextField name="Password" type="password" value={password.value} set={(text) => (password.value = text)} />
+    </CommandButton>
   );
 }
 
@@ -238,17 +238,17 @@ const ACTIONS = {
   publish: 'publish to',
   subscribe: 'subscribe to',
 } as const;
-const wordsOf = ({ effect, action }: Rule): string => `${EFFECTS[effect]} ${ACTIONS[action]}`;
+const ruleText = ({ effect, action }: Rule): string => `${EFFECTS[effect]} ${ACTIONS[action]}`;
 
-function Rules({ access, isOld, again }: AccessProps): JSX.Element {
+function Rules({ access, isStale, refresh }: AccessProps): JSX.Element {
   const rules = access?.rules ?? [];
-  const columns: readonly Column<Rule>[] = [
+  const columns: readonly TableColumn<Rule>[] = [
     { name: 'who', cell: ({ who, clientId }) => (clientId === null ? who : `${who}, as client ${clientId}`) },
     {
       name: 'rule',
       cell: (rule) => (
         <>
-          {wordsOf(rule)} <code>{rule.filter}</code>
+          {ruleText(rule)} <code>{rule.filter}</code>
         </>
       ),
     },
@@ -256,28 +256,28 @@ function Rules({ access, isOld, again }: AccessProps): JSX.Element {
       name: 'orders',
       kind: 'act',
       cell: (rule) => (
-        <Order
+        <CommandButton
           label="Remove …"
           title="Remove this rule?"
           act="Remove the rule"
           run={() => post('/access', { type: 'removeRule', rule })}
-          closed={again}
+          closed={refresh}
         >
           <p>
-            {rule.who} {wordsOf(rule)} <code>{rule.filter}</code>
+            {rule.who} {ruleText(rule)} <code>{rule.filter}</code>
           </p>
-        </Order>
+        </CommandButton>
       ),
     },
   ];
   return (
-    <Sheet title="Rules" isOld={isOld} aside={<AddRule done={again} />}>
+    <Card title="Rules" isStale={isStale} aside={<AddRule done={refresh} />}>
       {access?.rules.length === 0 ? <p>There are no rules.</p> : null}
       {rules.length === 0 ? null : (
-        <Table columns={columns} rows={rules.slice(0, ROWS_MAX)} keyOf={(rule) => JSON.stringify(rule)} />
+        <DataTable columns={columns} rows={rules.slice(0, ROWS_MAX)} keyOf={(rule) => JSON.stringify(rule)} />
       )}
       <More count={access?.counts?.rules ?? rules.length} command="lockstep rule list" />
-    </Sheet>
+    </Card>
   );
 }
 
@@ -294,26 +294,26 @@ function AddRule({ done }: Readonly<{ done: () => void }>): JSX.Element {
     clientId: null,
   };
   return (
-    <Order
+    <CommandButton
       label="Add a rule …"
       title="Add a rule"
       act="Add the rule"
       run={() => post('/access', { type: 'addRule', rule })}
       closed={done}
     >
-      <Field name="User, or everybody" value={who.value} set={(text) => (who.value = text)} />
+      <TextField name="User, or everybody" value={who.value} set={(text) => (who.value = text)} />
       <div class="bar">
         <Select name="Effect" value={effect.value} choices={EFFECTS} set={(next) => (effect.value = next)} />
         <Select name="Action" value={action.value} choices={ACTIONS} set={(next) => (action.value = next)} />
       </div>
-      <Field name="Topic filter" value={filter.value} set={(text) => (filter.value = text)} />
-    </Order>
+      <TextField name="Topic filter" value={filter.value} set={(text) => (filter.value = text)} />
+    </CommandButton>
   );
 }
 
 const More = ({ count, command }: Readonly<{ count: number; command: string }>): JSX.Element | null =>
   count <= ROWS_MAX ? null : (
     <p class="soft">
-      These are the first {ROWS_MAX} of {countText(count)}. To see all: <code>{hinted(command)}</code>
+      These are the first {ROWS_MAX} of {countText(count)}. To see all: <code>{withInstanceHint(command)}</code>
     </p>
   );

@@ -1,73 +1,73 @@
 /** One client: how it is connected, why it last disconnected, its session and its subscriptions. */
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
-import type { AnswerTo } from '../answers.ts';
+import type { ResponseTo } from '../answers.ts';
 import { get, post } from '../api.ts';
-import { Button, Dialog, Facts, Sheet, Table, Top, Two, type Column } from '../parts/index.ts';
-import { whyNot } from '../session.ts';
-import { useAnswer } from '../use-answer.ts';
-import { countText, dateText, sentence, shortText, sizeText } from '../words.ts';
+import { Button, Dialog, FactList, Card, DataTable, PageTitle, TwoColumns, type TableColumn } from '../parts/index.ts';
+import { whyForbidden } from '../session.ts';
+import { usePolling } from '../use-answer.ts';
+import { countText, localDateText, asSentence, shortText, sizeText } from '../words.ts';
 
-type Answer = AnswerTo<'GET /clients'>;
-type Row = Answer['clients'][number];
-type Details = NonNullable<Answer['details']>;
+type ClientsResponse = ResponseTo<'GET /clients'>;
+type Row = ClientsResponse['clients'][number];
+type Details = NonNullable<ClientsResponse['details']>;
 type Filter = Details['filters'][number];
 type Fact = readonly [string, string | null];
 
-export function Client({ clientId }: Readonly<{ clientId: string }>): JSX.Element {
-  const { answer, isOld, again } = useAnswer(clientId, () =>
+export function ClientPage({ clientId }: Readonly<{ clientId: string }>): JSX.Element {
+  const { data, isStale, refresh } = usePolling(clientId, () =>
     get('/clients', { clientId, all: 'yes', on: 'active' }),
   );
   // Fixed when the dialog opens, because the client may connect or disconnect while it is open.
-  const asking = useSignal<Readonly<{ order: 'disconnect' | 'end'; row: Row }> | null>(null);
-  const [row = null] = answer?.clients ?? [];
-  const details = answer?.details ?? null;
-  const ask = (order: 'disconnect' | 'end') => (): void => {
-    if (row !== null) asking.value = { order, row };
+  const dialog = useSignal<Readonly<{ command: 'disconnect' | 'end'; row: Row }> | null>(null);
+  const [row = null] = data?.clients ?? [];
+  const details = data?.details ?? null;
+  const openDialog = (command: 'disconnect' | 'end') => (): void => {
+    if (row !== null) dialog.value = { command, row };
   };
-  const silent = isOld ? 'Unavailable while the servers are not responding' : null;
+  const whyUnavailable = isStale ? 'Unavailable while the servers are not responding' : null;
   const close = (): void => {
-    asking.value = null;
-    again();
+    dialog.value = null;
+    refresh();
   };
   return (
     <>
-      <Top
+      <PageTitle
         title={shortText(clientId)}
-        aside={answer === null ? 'Waiting for the first answer …' : presence(row)}
+        aside={data === null ? 'Waiting for the first answer …' : presence(row)}
       >
-        <Button why={silent ?? whyNotDisconnected(row)} press={ask('disconnect')}>
+        <Button why={whyUnavailable ?? whyNotDisconnected(row)} press={openDialog('disconnect')}>
           Disconnect …
         </Button>
-        <Button why={silent ?? whyNotEnded(row)} press={ask('end')}>
+        <Button why={whyUnavailable ?? whyNotEnded(row)} press={openDialog('end')}>
           End the session …
         </Button>
-      </Top>
-      <Two>
-        <Sheet title="Client" aside={<a href="#clients">all clients</a>} isOld={isOld}>
-          <Facts rows={[...connectionFacts(details), ...sessionFacts(row)]} />
-        </Sheet>
-        <Sheet title="Subscriptions" aside={shownOf(row, details)} isOld={isOld}>
+      </PageTitle>
+      <TwoColumns>
+        <Card title="Client" aside={<a href="#clients">all clients</a>} isStale={isStale}>
+          <FactList rows={[...connectionFacts(details), ...sessionFacts(row)]} />
+        </Card>
+        <Card title="Subscriptions" aside={shownOf(row, details)} isStale={isStale}>
           {details?.filters.length === 0 ? (
             <p>None</p>
           ) : (
-            <Table columns={FILTERS} rows={details?.filters ?? []} keyOf={({ filter }) => filter} />
+            <DataTable columns={FILTERS} rows={details?.filters ?? []} keyOf={({ filter }) => filter} />
           )}
-        </Sheet>
-      </Two>
-      {asking.value?.order === 'disconnect' ? <Disconnect row={asking.value.row} close={close} /> : null}
-      {asking.value?.order === 'end' ? <End row={asking.value.row} close={close} /> : null}
+        </Card>
+      </TwoColumns>
+      {dialog.value?.command === 'disconnect' ? <DisconnectDialog row={dialog.value.row} close={close} /> : null}
+      {dialog.value?.command === 'end' ? <EndSessionDialog row={dialog.value.row} close={close} /> : null}
     </>
   );
 }
 
-type Asked = Readonly<{ row: Row; close: () => void }>;
+type CommandDialogProps = Readonly<{ row: Row; close: () => void }>;
 
-const Disconnect = ({ row: { clientId, queuedMessages, isDurable }, close }: Asked): JSX.Element => (
+const DisconnectDialog = ({ row: { clientId, queuedMessages, isDurable }, close }: CommandDialogProps): JSX.Element => (
   <Dialog
     title={`Disconnect ${shortText(clientId)}?`}
     act="Disconnect"
-    run={() => ordered({ type: 'disconnect', clientId })}
+    run={() => sendCommand({ type: 'disconnect', clientId })}
     close={close}
   >
     <p>
@@ -77,11 +77,11 @@ const Disconnect = ({ row: { clientId, queuedMessages, isDurable }, close }: Ask
   </Dialog>
 );
 
-export const End = ({ row: { clientId, queuedMessages, subscriptions }, close }: Asked): JSX.Element => (
+export const EndSessionDialog = ({ row: { clientId, queuedMessages, subscriptions }, close }: CommandDialogProps): JSX.Element => (
   <Dialog
     title={`End the session of ${shortText(clientId)}?`}
     act="End the session"
-    run={() => ordered({ type: 'end', clientId })}
+    run={() => sendCommand({ type: 'end', clientId })}
     close={close}
     name={shortText(clientId)}
   >
@@ -93,19 +93,19 @@ export const End = ({ row: { clientId, queuedMessages, subscriptions }, close }:
 );
 
 /** Returns the reason if it was refused. */
-async function ordered(
-  order: Readonly<{ type: 'disconnect' | 'end'; clientId: string }>,
+async function sendCommand(
+  command: Readonly<{ type: 'disconnect' | 'end'; clientId: string }>,
 ): Promise<string | null> {
-  const report = await post('/clients', order);
-  return report.kind === 'done' ? null : sentence(report.why);
+  const report = await post('/clients', command);
+  return report.kind === 'done' ? null : asSentence(report.why);
 }
 
 function whyNotDisconnected(row: Row | null): string | null {
-  return whyNot('decide') ?? (row?.address == null ? 'It is not connected' : null);
+  return whyForbidden('decide') ?? (row?.address == null ? 'It is not connected' : null);
 }
 
 function whyNotEnded(row: Row | null): string | null {
-  const role = whyNot('decide');
+  const role = whyForbidden('decide');
   if (role !== null) return role;
   if (row === null) return 'It has no session';
   return row.isDurable === false ? 'Its session ends with its connection' : null;
@@ -115,7 +115,7 @@ function presence(row: Row | null): string {
   if (row === null) return 'not connected, no session';
   const { address, unusedSince } = row;
   if (address !== null) return 'connected';
-  return unusedSince === null ? 'not connected' : `away since ${dateText(unusedSince)}`;
+  return unusedSince === null ? 'not connected' : `away since ${localDateText(unusedSince)}`;
 }
 
 function connectionFacts(details: Details | null): readonly Fact[] {
@@ -123,14 +123,14 @@ function connectionFacts(details: Details | null): readonly Fact[] {
   const { connection, left } = details;
   const { since = null, protocol = null, keepAliveSeconds = 0 } = connection ?? {};
   return [
-    ['connected', since === null ? null : `since ${dateText(since)}`],
+    ['connected', since === null ? null : `since ${localDateText(since)}`],
     ['protocol', protocol],
     [
       'keep-alive',
       connection === null ? null : keepAliveSeconds === 0 ? 'none' : `${keepAliveSeconds}\u00a0s`,
     ],
-    [connection === null ? 'disconnected' : 'last disconnected', left === null ? null : dateText(left.at)],
-    ['why', left === null ? null : sentence(left.why)],
+    [connection === null ? 'disconnected' : 'last disconnected', left === null ? null : localDateText(left.at)],
+    ['why', left === null ? null : asSentence(left.why)],
   ];
 }
 
@@ -151,7 +151,7 @@ function sessionFacts(row: Row | null): readonly Fact[] {
 
 function endText({ isDurable, endsAt, unusedSince }: Row): string {
   if (isDurable === false) return 'ends with its connection';
-  if (endsAt !== null) return `ends on ${dateText(endsAt)}, unless the client comes back`;
+  if (endsAt !== null) return `ends on ${localDateText(endsAt)}, unless the client comes back`;
   return unusedSince === null ? 'outlives its connection' : 'kept until the client returns, never expires';
 }
 
@@ -164,7 +164,7 @@ function shownOf(row: Row | null, details: Details | null): string | null {
   return shown < all ? `the first ${shown} of ${countText(all)}` : null;
 }
 
-const FILTERS: readonly Column<Filter>[] = [
+const FILTERS: readonly TableColumn<Filter>[] = [
   { name: 'filter', cell: ({ filter }) => <code>{filter}</code> },
   { name: 'QoS', kind: 'n', cell: ({ qos }) => qos },
 ];

@@ -2,37 +2,37 @@
 import { signal, useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { useEffect } from 'preact/hooks';
-import type { AnswerTo } from '../answers.ts';
+import type { ResponseTo } from '../answers.ts';
 import { get } from '../api.ts';
-import { ClientWaits, SLOW_CLIENTS } from '../client-waits.tsx';
-import { Button, Is, Search, Select, Sheet, Table, Top, type Column } from '../parts/index.ts';
+import { ClientWaitsCard, SLOW_CLIENTS } from '../client-waits.tsx';
+import { Button, StateLabel, SearchField, Select, Card, DataTable, PageTitle, type TableColumn } from '../parts/index.ts';
 import { route } from '../state.ts';
-import { SELDOM_MS, useAnswer } from '../use-answer.ts';
-import { countText, dateText, shortText } from '../words.ts';
-import { Client } from './client.tsx';
+import { SLOW_POLL_MS, usePolling } from '../use-answer.ts';
+import { countText, localDateText, shortText } from '../words.ts';
+import { ClientPage } from './client.tsx';
 import { changesBetween, keptOf } from '../sorted-list.ts';
 
-type Answer = AnswerTo<'GET /clients'> & Readonly<{ from: number; isSlowOnly: boolean }>;
-type Row = Answer['clients'][number];
+type ClientsResponse = ResponseTo<'GET /clients'> & Readonly<{ from: number; isSlowOnly: boolean }>;
+type Row = ClientsResponse['clients'][number];
 
-const ORDERS = { longest: 'longest queue first', away: 'longest away first', name: 'by name' } as const;
+const SORT_ORDERS = { longest: 'longest queue first', away: 'longest away first', name: 'by name' } as const;
 /** By their routes. */
 const FILTERS = { clients: 'all clients', [SLOW_CLIENTS]: 'slow after a power cut' } as const;
 
 /** These are kept while the user views a single client. `from`: number of clients on the previous pages. */
 const search = signal('');
-const sort = signal<keyof typeof ORDERS>('longest');
+const sort = signal<keyof typeof SORT_ORDERS>('longest');
 const FIRST = { after: null, from: 0 } as const;
 const isSlowOnly = signal(false);
-const part = signal<Readonly<{ after: string | null; from: number }>>(FIRST);
+const page = signal<Readonly<{ after: string | null; from: number }>>(FIRST);
 
-export function Clients(): JSX.Element {
+export function ClientsPage(): JSX.Element {
   const [, clientId] = /^clients\/(.+)$/.exec(route.value) ?? [];
   if (clientId !== undefined && route.value !== SLOW_CLIENTS)
-    return <Client key={clientId} clientId={decoded(clientId)} />;
+    return <ClientPage key={clientId} clientId={decoded(clientId)} />;
   if (isSlowOnly.peek() !== (route.value === SLOW_CLIENTS)) {
     isSlowOnly.value = route.value === SLOW_CLIENTS;
-    part.value = FIRST;
+    page.value = FIRST;
   }
   return <List />;
 }
@@ -52,34 +52,34 @@ function List(): JSX.Element {
     slowFailover,
     search: search.value,
     sort: sort.value,
-    after: part.value.after,
+    after: page.value.after,
     all: 'yes',
     on: 'active',
   };
-  const { from } = part.value;
-  const ask = async (): Promise<Answer> => ({
+  const { from } = page.value;
+  const fetchClients = async (): Promise<ClientsResponse> => ({
     ...(await get('/clients', query)),
     from,
     isSlowOnly: slowFailover !== null,
   });
-  const { answer, question, isOld } = useAnswer(JSON.stringify(query), ask, SELDOM_MS);
-  const { counts } = answer ?? {};
+  const { data, requestKey, isStale } = usePolling(JSON.stringify(query), fetchClients, SLOW_POLL_MS);
+  const { counts } = data ?? {};
   return (
     <>
-      <Top
+      <PageTitle
         title="Clients"
         aside={
-          answer === null
+          data === null
             ? 'Waiting for the first answer …'
             : counts && `${countText(counts.connected)} connected, ${countText(counts.away)} away`
         }
       >
-        <Search
+        <SearchField
           name="Search clients"
           value={search.value}
           set={(text) => {
             search.value = text;
-            part.value = FIRST;
+            page.value = FIRST;
           }}
         />
         <Select
@@ -91,49 +91,49 @@ function List(): JSX.Element {
         <Select
           name="Order"
           value={sort.value}
-          choices={ORDERS}
-          set={(order) => {
-            sort.value = order;
-            part.value = FIRST;
+          choices={SORT_ORDERS}
+          set={(sortOrder) => {
+            sort.value = sortOrder;
+            page.value = FIRST;
           }}
         />
-      </Top>
-      <ClientWaits />
-      {answer === null ? null : <Found key={question} answer={answer} isOld={isOld} />}
+      </PageTitle>
+      <ClientWaitsCard />
+      {data === null ? null : <ClientTable key={requestKey} data={data} isStale={isStale} />}
     </>
   );
 }
 
 /** Rows keep their places until the user sorts them again. */
-export function Found({ answer, isOld }: Readonly<{ answer: Answer; isOld: boolean }>): JSX.Element {
-  const { clients, next, from, matches, isPartial = false, counts } = answer;
-  const places = useSignal(clients);
-  useEffect(() => void (places.value = keptOf(places.peek(), clients)), [clients]);
-  const changes = changesBetween(places.value.map(nameOf), clients.map(nameOf));
-  const rows = places.value.map(
+export function ClientTable({ data, isStale }: Readonly<{ data: ClientsResponse; isStale: boolean }>): JSX.Element {
+  const { clients, next, from, matches, isPartial = false, counts } = data;
+  const shownRows = useSignal(clients);
+  useEffect(() => void (shownRows.value = keptOf(shownRows.peek(), clients)), [clients]);
+  const changes = changesBetween(shownRows.value.map(nameOf), clients.map(nameOf));
+  const rows = shownRows.value.map(
     (row) => clients.find(({ clientId }) => clientId === row.clientId) ?? { ...row, isGone: true },
   );
   // An older release ignores the filter.
-  if (answer.isSlowOnly && answer.waits === undefined)
+  if (data.isSlowOnly && data.waits === undefined)
     return (
-      <Sheet isOld={isOld}>
+      <Card isStale={isStale}>
         <p>The active server runs an older release that can't find these clients. Upgrade it.</p>
-      </Sheet>
+      </Card>
     );
-  const isWhole = from === 0 && next === null;
-  const shown = isWhole
+  const isComplete = from === 0 && next === null;
+  const shown = isComplete
     ? countText(clients.length)
     : `${countText(from + 1)} to ${countText(from + clients.length)}`;
   // An older release does not report the total.
-  const all = isWhole ? counts && counts.connected + counts.away : matches;
+  const all = isComplete ? counts && counts.connected + counts.away : matches;
   const title = all === undefined ? shown : `${shown} of ${countText(all)}`;
   return (
-    <Sheet
+    <Card
       title={title}
-      isOld={isOld}
+      isStale={isStale}
       aside={
         changes === 0 ? null : (
-          <Button press={() => (places.value = clients)}>
+          <Button press={() => (shownRows.value = clients)}>
             {changes === 1 ? '1 change' : `${changes} changes`}: sort again
           </Button>
         )
@@ -146,34 +146,34 @@ export function Found({ answer, isOld }: Readonly<{ answer: Answer; isOld: boole
         </p>
       ) : null}
       {rows.length === 0 ? (
-        <p>{search.value === '' && !answer.isSlowOnly ? 'There are no clients.' : 'No client matches.'}</p>
+        <p>{search.value === '' && !data.isSlowOnly ? 'There are no clients.' : 'No client matches.'}</p>
       ) : null}
-      {rows.length === 0 ? null : <Table columns={COLUMNS} rows={rows} keyOf={nameOf} />}
-      {isWhole ? null : (
+      {rows.length === 0 ? null : <DataTable columns={COLUMNS} rows={rows} keyOf={nameOf} />}
+      {isComplete ? null : (
         <div class="bar">
-          {from === 0 ? null : <Button press={() => turnTo(FIRST)}>First page</Button>}
+          {from === 0 ? null : <Button press={() => showPage(FIRST)}>First page</Button>}
           {next === null ? null : (
-            <Button press={() => turnTo({ after: next, from: from + clients.length })}>Next page</Button>
+            <Button press={() => showPage({ after: next, from: from + clients.length })}>Next page</Button>
           )}
         </div>
       )}
-    </Sheet>
+    </Card>
   );
 }
 
-function turnTo(next: typeof part.value): void {
-  part.value = next;
+function showPage(next: typeof page.value): void {
+  page.value = next;
   scrollTo(0, 0);
 }
 
 const nameOf = ({ clientId }: Row): string => clientId;
 
 type Shown = Row & Readonly<{ isGone?: boolean }>;
-const COLUMNS: readonly Column<Shown>[] = [
+const COLUMNS: readonly TableColumn<Shown>[] = [
   { name: 'client', cell: ({ clientId }) => <ClientLink clientId={clientId} /> },
   {
     name: 'user',
-    cell: ({ user }) => (user === null ? <span class="soft">anonymous</span> : <Marked text={user} />),
+    cell: ({ user }) => (user === null ? <span class="soft">anonymous</span> : <Highlighted text={user} />),
   },
   { name: 'connection', cell: (row) => <Connected row={row} /> },
   { name: 'after a power cut', kind: 'named', cell: ({ powerCut }) => powerCut?.text },
@@ -183,25 +183,25 @@ const COLUMNS: readonly Column<Shown>[] = [
 
 export const ClientLink = ({ clientId }: Readonly<{ clientId: string }>): JSX.Element => (
   <a href={`#clients/${encodeURIComponent(clientId)}`}>
-    <Marked text={shortText(clientId)} />
+    <Highlighted text={shortText(clientId)} />
   </a>
 );
 
 function Connected({ row: { address, unusedSince, isGone = false } }: Readonly<{ row: Shown }>): JSX.Element {
-  if (isGone) return <Is shape="off">no longer in this list</Is>;
+  if (isGone) return <StateLabel shape="off">no longer in this list</StateLabel>;
   if (address === null)
     return (
-      <Is shape="off">{unusedSince === null ? 'not connected' : `away since ${dateText(unusedSince)}`}</Is>
+      <StateLabel shape="off">{unusedSince === null ? 'not connected' : `away since ${localDateText(unusedSince)}`}</StateLabel>
     );
   return (
-    <Is shape="on">
-      from <Marked text={address.replace(/:\d+$/, '')} />
-    </Is>
+    <StateLabel shape="on">
+      from <Highlighted text={address.replace(/:\d+$/, '')} />
+    </StateLabel>
   );
 }
 
 /** Highlights the part that matches the search. */
-function Marked({ text }: Readonly<{ text: string }>): JSX.Element {
+function Highlighted({ text }: Readonly<{ text: string }>): JSX.Element {
   const at = search.value === '' ? -1 : text.toLowerCase().indexOf(search.value.toLowerCase());
   if (at < 0) return <>{text}</>;
   const end = at + search.value.length;

@@ -1,55 +1,55 @@
 /** The History page: how long the pair was protected in the last day, and what happened. */
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
-import type { AnswerTo } from '../answers.ts';
+import type { ResponseTo } from '../answers.ts';
 import { get } from '../api.ts';
 import {
-  Day,
-  DayKey,
-  Events,
-  Is,
-  Numbers,
+  TimelineChart,
+  TimelineLegend,
+  EventRows,
+  StateLabel,
+  NumberTiles,
   periodOf,
-  Search,
+  SearchField,
   Select,
-  Sheet,
-  Top,
-  Word,
+  Card,
+  PageTitle,
+  VerdictBadge,
 } from '../parts/index.ts';
-import { HISTORY_MS, news } from '../state.ts';
-import { useAnswer } from '../use-answer.ts';
-import { countText, dateText, eventTimeText, spanText } from '../words.ts';
+import { HISTORY_MS, historyKey } from '../state.ts';
+import { usePolling } from '../use-answer.ts';
+import { countText, localDateText, eventTimeText, shortSpanText } from '../words.ts';
 
-type Answer = AnswerTo<'GET /history'>;
-type Event = Answer['events'][number];
+type HistoryResponse = ResponseTo<'GET /history'>;
+type Event = HistoryResponse['events'][number];
 
 const KINDS = { no: 'important events', yes: 'everything' } as const;
 
-export function History(): JSX.Element {
+export function HistoryPage(): JSX.Element {
   const search = useSignal('');
   const details = useSignal<keyof typeof KINDS>('no');
   const query = { search: search.value, details: details.value };
-  const { answer, isOld } = useAnswer(
-    JSON.stringify([query, news.value]),
+  const { data, isStale } = usePolling(
+    JSON.stringify([query, historyKey.value]),
     () => get('/history', query),
     HISTORY_MS,
   );
   return (
     <>
-      <Top title="History" aside={answer === null ? 'Waiting for the first answer …' : periodText(answer)} />
-      {answer === null ? null : (
-        <Sheet title={periodOf(answer).title} aside={answer.missing} isOld={isOld}>
-          <Totals totals={answer.totals} />
-          <Day to={answer.to} parts={answer.parts} />
-          <DayKey />
-        </Sheet>
+      <PageTitle title="History" aside={data === null ? 'Waiting for the first answer …' : periodText(data)} />
+      {data === null ? null : (
+        <Card title={periodOf(data).title} aside={data.missing} isStale={isStale}>
+          <Totals totals={data.totals} />
+          <TimelineChart to={data.to} parts={data.parts} />
+          <TimelineLegend />
+        </Card>
       )}
-      <Sheet
+      <Card
         title="Events"
-        isOld={isOld}
+        isStale={isStale}
         aside={
           <div class="bar">
-            <Search name="Search events" value={search.value} set={(text) => (search.value = text)} />
+            <SearchField name="Search events" value={search.value} set={(text) => (search.value = text)} />
             <Select
               name="Events"
               value={details.value}
@@ -59,30 +59,30 @@ export function History(): JSX.Element {
           </div>
         }
       >
-        {answer?.events.length === 0 ? (
+        {data?.events.length === 0 ? (
           <p>{search.value === '' ? 'Nothing happened.' : 'No event matches.'}</p>
         ) : null}
-        <EventList events={answer?.events ?? []} />
-      </Sheet>
+        <EventList events={data?.events ?? []} />
+      </Card>
     </>
   );
 }
 
 /** Older events may be missing, or the pair is new. */
-const periodText = ({ from, to }: Answer): string => `${dateText(from)} to ${dateText(to)}`;
+const periodText = ({ from, to }: HistoryResponse): string => `${localDateText(from)} to ${localDateText(to)}`;
 
-function Totals({ totals }: Pick<Answer, 'totals'>): JSX.Element {
+function Totals({ totals }: Pick<HistoryResponse, 'totals'>): JSX.Element {
   if (totals === null) return <p>No server was active.</p>;
   const { downMs, protectedMs, unknownMs, failovers, switchovers } = totals;
-  const down = downMs === 0 ? 'never' : spanText(downMs);
+  const down = downMs === 0 ? 'never' : shortSpanText(downMs);
   return (
-    <Numbers
+    <NumberTiles
       rows={[
         {
           name: 'no server was active',
-          value: unknownMs === 0 ? down : `${down}, ${spanText(unknownMs)} unknown`,
+          value: unknownMs === 0 ? down : `${down}, ${shortSpanText(unknownMs)} unknown`,
         },
-        { name: 'protected for', value: spanText(protectedMs) },
+        { name: 'protected for', value: shortSpanText(protectedMs) },
         { name: 'failovers', value: countText(failovers) },
         { name: 'switchovers', value: countText(switchovers) },
       ]}
@@ -91,7 +91,7 @@ function Totals({ totals }: Pick<Answer, 'totals'>): JSX.Element {
 }
 
 export const EventList = ({ events }: Readonly<{ events: readonly Event[] }>): JSX.Element => (
-  <Events
+  <EventRows
     rows={events.map((event) => ({
       key: `${event.at} ${event.type} ${event.text}`,
       time: eventTimeText(event.at),
@@ -102,6 +102,6 @@ export const EventList = ({ events }: Readonly<{ events: readonly Event[] }>): J
 );
 
 function Kind({ event: { type, word, server } }: Readonly<{ event: Event }>): JSX.Element {
-  if (word !== null) return <Word word={word} active={server ?? 'primary'} />;
-  return type === 'interruption' ? <Is shape="wrong">{type}</Is> : <>{type}</>;
+  if (word !== null) return <VerdictBadge word={word} active={server ?? 'primary'} />;
+  return type === 'interruption' ? <StateLabel shape="wrong">{type}</StateLabel> : <>{type}</>;
 }

@@ -2,66 +2,66 @@
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { adviceFor } from '../../core/verdict/index.ts';
-import { LastDay } from '../last-day.tsx';
-import { Traffic } from '../traffic.tsx';
+import { LastDayCard } from '../last-day.tsx';
+import { TrafficCard } from '../traffic.tsx';
 import { activeIn, isActive, stateIn } from '../active.ts';
 import { post } from '../api.ts';
-import { ClientWaits } from '../client-waits.tsx';
-import { Forwards } from '../forwards.tsx';
-import { LongestQueues } from '../longest-queues.tsx';
-import { NamedQueues } from '../named-queues.tsx';
-import { Button, Dialog, Facts, Sheet, Two, Verdict } from '../parts/index.ts';
-import { whyNot } from '../session.ts';
+import { ClientWaitsCard } from '../client-waits.tsx';
+import { ForwardsCard } from '../forwards.tsx';
+import { LongestQueuesCard } from '../longest-queues.tsx';
+import { NamedQueuesCard } from '../named-queues.tsx';
+import { Button, Dialog, FactList, Card, TwoColumns, VerdictBanner } from '../parts/index.ts';
+import { whyForbidden } from '../session.ts';
 import {
-  heardAt,
-  isOld,
+  receivedAt,
+  isStale,
   now,
   otherOf,
   SERVERS,
-  sight,
+  latestPair,
   type ServerName,
-  type Sight,
-  type Status,
+  type PairResponse,
+  type ServerOverview,
 } from '../state.ts';
-import { clientsText, countText, dateText, sentence, sizeText, spanText, timeText } from '../words.ts';
-import { hinted } from '../hinted.ts';
+import { clientsText, countText, localDateText, asSentence, sizeText, shortSpanText, timeText } from '../words.ts';
+import { withInstanceHint } from '../hinted.ts';
 
 /** After this time, this browser has lost both servers, not only the one that it was talking to. */
 const LOST_MS = 8_000;
 
-export function Now(): JSX.Element {
-  const found = sight.value;
-  if (found === null) return <p>Waiting for the first answer …</p>;
+export function NowPage(): JSX.Element {
+  const pair = latestPair.value;
+  if (pair === null) return <p>Waiting for the first answer …</p>;
   return (
     <>
-      <PairVerdict sight={found} />
-      <Servers sight={found} />
-      <Traffic />
-      {(found[activeIn(found)]?.clients ?? 0) === 0 ? null : <ClientWaits isBrief />}
-      <NamedQueues sight={found} />
-      <Forwards sight={found} />
-      <Two>
-        <LastDay />
-        <LongestQueues />
-      </Two>
+      <PairVerdictCard pair={pair} />
+      <ServersCard pair={pair} />
+      <TrafficCard />
+      {(pair[activeIn(pair)]?.clients ?? 0) === 0 ? null : <ClientWaitsCard isBrief />}
+      <NamedQueuesCard pair={pair} />
+      <ForwardsCard pair={pair} />
+      <TwoColumns>
+        <LastDayCard />
+        <LongestQueuesCard />
+      </TwoColumns>
     </>
   );
 }
 
-export function PairVerdict({ sight: found }: Readonly<{ sight: Sight }>): JSX.Element {
-  const { verdict } = found;
-  const active = activeIn(found);
-  const age = now.value - heardAt.value;
+export function PairVerdictCard({ pair }: Readonly<{ pair: PairResponse }>): JSX.Element {
+  const { verdict } = pair;
+  const active = activeIn(pair);
+  const age = now.value - receivedAt.value;
   if (age > LOST_MS)
     return (
-      <Verdict
+      <VerdictBanner
         verdict={{
           word: 'NO ANSWER',
-          means: `This browser has reached neither server since ${timeText(heardAt.value)}. The cause may be your network.`,
+          means: `This browser has reached neither server since ${timeText(receivedAt.value)}. The cause may be your network.`,
         }}
         active={active}
       >
-        <Facts
+        <FactList
           rows={[
             [
               'Do now',
@@ -69,25 +69,25 @@ export function PairVerdict({ sight: found }: Readonly<{ sight: Sight }>): JSX.E
             ],
           ]}
         />
-      </Verdict>
+      </VerdictBanner>
     );
   const isWell = verdict.word === 'PROTECTED';
-  const { problems, todo } = adviceFor({ ...found, now: found.at });
+  const { problems, todo } = adviceFor({ ...pair, now: pair.at });
   return (
-    <Verdict verdict={verdict} active={active} age={isOld.value ? `${spanText(age)} ago` : undefined}>
-      <Facts
+    <VerdictBanner verdict={verdict} active={active} age={isStale.value ? `${shortSpanText(age)} ago` : undefined}>
+      <FactList
         rows={[
-          ['Result', isWell ? null : takeoverText(found[active], verdict.since)],
-          ['Why', isWell ? null : sentence(verdict.why)],
+          ['Result', isWell ? null : takeoverText(pair[active], verdict.since)],
+          ['Why', isWell ? null : asSentence(verdict.why)],
           [
             'Problems',
-            problems.length === 0 ? null : problems.map((text) => <p key={text}>{hinted(text)}</p>),
+            problems.length === 0 ? null : problems.map((text) => <p key={text}>{withInstanceHint(text)}</p>),
           ],
-          ['Do now', hinted(sentence(todo))],
+          ['Do now', withInstanceHint(asSentence(todo))],
         ]}
       />
-      <span class="soft">since {dateText(verdict.since)}</span>
-    </Verdict>
+      <span class="soft">since {localDateText(verdict.since)}</span>
+    </VerdictBanner>
   );
 }
 
@@ -95,48 +95,48 @@ export function PairVerdict({ sight: found }: Readonly<{ sight: Sight }>): JSX.E
 const TOGETHER_MS = 10_000;
 
 /** Describes the impact of the takeover that led to this verdict. Null if there was no takeover. */
-function takeoverText(status: Status | null, since: number): string | null {
+function takeoverText(status: ServerOverview | null, since: number): string | null {
   if (status?.lastTakeover === undefined || status.lastTakeover.at < since - TOGETHER_MS) return null;
   const { unservedMs, clientsBefore } = status.lastTakeover;
   const before = clientsBefore === null ? '' : `, ${countText(clientsBefore)} before`;
-  return `No server was active for ${spanText(unservedMs)}. ${clientsText(status.clients)}${before}.`;
+  return `No server was active for ${shortSpanText(unservedMs)}. ${clientsText(status.clients)}${before}.`;
 }
 
-export function Servers({ sight: found }: Readonly<{ sight: Sight }>): JSX.Element {
-  const isAsking = useSignal(false);
-  const active = activeIn(found);
+export function ServersCard({ pair }: Readonly<{ pair: PairResponse }>): JSX.Element {
+  const isDialogOpen = useSignal(false);
+  const active = activeIn(pair);
   const next = otherOf(active);
   return (
-    <Sheet isOld={isOld.value}>
+    <Card isStale={isStale.value}>
       <div class="pair">
-        <Server name="primary" sight={found} />
+        <ServerPanel name="primary" pair={pair} />
         <div class="between">
-          <Copies sight={found} active={active} />
+          <ReplicationArrow pair={pair} active={active} />
         </div>
-        <Server name="secondary" sight={found} />
+        <ServerPanel name="secondary" pair={pair} />
       </div>
       <div class="share">
-        <Lock />
-        <span>{shareText(found)}</span>
+        <LockIcon />
+        <span>{shareText(pair)}</span>
         <div class="bar">
-          <Button why={whyNoSwitchover(found, next)} press={() => (isAsking.value = true)}>
+          <Button why={whyNoSwitchover(pair, next)} press={() => (isDialogOpen.value = true)}>
             Switch over to the {next} …
           </Button>
         </div>
       </div>
-      {isAsking.value ? <Switchover sight={found} to={next} close={() => (isAsking.value = false)} /> : null}
-    </Sheet>
+      {isDialogOpen.value ? <SwitchoverDialog pair={pair} to={next} close={() => (isDialogOpen.value = false)} /> : null}
+    </Card>
   );
 }
 
-function Switchover({
-  sight: found,
+function SwitchoverDialog({
+  pair,
   to,
   close,
-}: Readonly<{ sight: Sight; to: ServerName; close: () => void }>): JSX.Element {
+}: Readonly<{ pair: PairResponse; to: ServerName; close: () => void }>): JSX.Element {
   // Fixed when the dialog opens, because the pair may change while it is open.
   const target = useSignal(to).value;
-  const clients = found[otherOf(target)]?.clients ?? 0;
+  const clients = pair[otherOf(target)]?.clients ?? 0;
   const run = async (): Promise<string | null> => {
     const report = await post('/switchover', { why: 'requested in the web console', to: target });
     return report.kind === 'done' ? null : report.why;
@@ -146,7 +146,7 @@ function Switchover({
       title={`Switch over to the ${target}?`}
       act={`Switch over to the ${target}`}
       run={run}
-      isDone={isActive(stateIn(found, target))}
+      isDone={isActive(stateIn(pair, target))}
       close={close}
     >
       <p>
@@ -159,35 +159,35 @@ function Switchover({
 }
 
 /** Null if the other server can take over now. */
-function whyNoSwitchover(found: Sight, to: ServerName): string | null {
-  const role = whyNot('run');
+function whyNoSwitchover(pair: PairResponse, to: ServerName): string | null {
+  const role = whyForbidden('run');
   if (role !== null) return role;
-  const state = stateIn(found, to);
-  if (isOld.value) return 'Unavailable while the servers are not responding';
-  const absent = found[otherOf(to)]?.peer.isStopped === true ? 'stopped' : 'not responding';
+  const state = stateIn(pair, to);
+  if (isStale.value) return 'Unavailable while the servers are not responding';
+  const absent = pair[otherOf(to)]?.peer.isStopped === true ? 'stopped' : 'not responding';
   if (state === null) return `Unavailable while the ${to} is ${absent}`;
   return state === 'PASSIVE' ? null : `Unavailable until the ${to} is ready`;
 }
 
-function Server({ name, sight: found }: Readonly<{ name: ServerName; sight: Sight }>): JSX.Element {
-  const status = found[name];
-  const other = found[otherOf(name)];
-  const state = stateIn(found, name);
+function ServerPanel({ name, pair }: Readonly<{ name: ServerName; pair: PairResponse }>): JSX.Element {
+  const status = pair[name];
+  const other = pair[otherOf(name)];
+  const state = stateIn(pair, name);
   const absent = other?.peer.isStopped === true ? 'Stopped' : 'Not responding';
-  const look = state === null ? 'silent' : isActive(state) ? 'serves' : '';
+  const className = state === null ? 'silent' : isActive(state) ? 'serves' : '';
   return (
-    <section class={`server ${look}`} aria-label={name}>
+    <section class={`server ${className}`} aria-label={name}>
       <h2>
         {name}
         <span class="soft">{status?.host}</span>
       </h2>
-      <p class="does">{state === null ? absent : (DOING[state] ?? state)}</p>
-      <Facts rows={status === null ? silentRows(other) : rowsOf(status)} />
+      <p class="does">{state === null ? absent : (STATE_LABELS[state] ?? state)}</p>
+      <FactList rows={status === null ? silentRows(other) : rowsOf(status)} />
     </section>
   );
 }
 
-const DOING: Readonly<Record<string, string>> = {
+const STATE_LABELS: Readonly<Record<string, string>> = {
   ACTIVE: 'Active',
   ACTIVE_SYNC: 'Active',
   STANDALONE: 'Active alone',
@@ -197,7 +197,7 @@ const DOING: Readonly<Record<string, string>> = {
   STOPPED: 'Stopped',
 };
 
-function rowsOf(status: Status): readonly (readonly [string, string | null])[] {
+function rowsOf(status: ServerOverview): readonly (readonly [string, string | null])[] {
   const { state, activeSince, clients, queuedMessages, lag, sync } = status;
   const disk = [
     'disk',
@@ -205,7 +205,7 @@ function rowsOf(status: Status): readonly (readonly [string, string | null])[] {
   ] as const;
   if (isActive(state))
     return [
-      ['since', activeSince === undefined ? null : dateText(activeSince)],
+      ['since', activeSince === undefined ? null : localDateText(activeSince)],
       ['clients', countText(clients)],
       ['messages', `${countText(queuedMessages)} queued`],
       disk,
@@ -220,18 +220,18 @@ function rowsOf(status: Status): readonly (readonly [string, string | null])[] {
 }
 
 /** For a server whose status is missing. */
-function silentRows(other: Status | null): readonly (readonly [string, string])[] {
+function silentRows(other: ServerOverview | null): readonly (readonly [string, string])[] {
   if (other === null) return [];
   const { state, since, missedHeartbeats, isStopped } = other.peer;
-  if (isStopped === true) return [['since', dateText(since)]];
+  if (isStopped === true) return [['since', localDateText(since)]];
   if (missedHeartbeats !== undefined) return [['heartbeats', `${missedHeartbeats} missed`]];
-  return [state === 'DEAD' ? ['silent', `since ${dateText(since)}`] : ['details', 'not received yet']];
+  return [state === 'DEAD' ? ['silent', `since ${localDateText(since)}`] : ['details', 'not received yet']];
 }
 
 /** The direction in which messages are copied. */
-function Copies({ sight: found, active }: Readonly<{ sight: Sight; active: ServerName }>): JSX.Element {
+function ReplicationArrow({ pair, active }: Readonly<{ pair: PairResponse; active: ServerName }>): JSX.Element {
   const isCut =
-    SERVERS.some((server) => stateIn(found, server) === null) || !isActive(stateIn(found, active));
+    SERVERS.some((server) => stateIn(pair, server) === null) || !isActive(stateIn(pair, active));
   const line = <line x1="0" y1="6" x2="100%" y2="6" {...(isCut ? { 'stroke-dasharray': '6 6' } : {})} />;
   if (isCut) return <svg aria-hidden="true">{line}</svg>;
   return (
@@ -248,23 +248,23 @@ function Copies({ sight: found, active }: Readonly<{ sight: Sight; active: Serve
   );
 }
 
-const Lock = (): JSX.Element => (
+const LockIcon = (): JSX.Element => (
   <svg viewBox="0 0 24 24" fill="none" stroke="currentColor" stroke-width="2" aria-hidden="true">
     <rect x="5" y="11" width="14" height="9" rx="2" />
     <path d="M8 11V8a4 4 0 0 1 8 0v3" />
   </svg>
 );
 
-function shareText(found: Sight): string {
-  const reached = SERVERS.filter((server) => found[server]?.share.isReachable === true);
-  const holder = SERVERS.find((server) => found[server]?.lock.isHeld === true);
+function shareText(pair: PairResponse): string {
+  const reached = SERVERS.filter((server) => pair[server]?.share.isReachable === true);
+  const holder = SERVERS.find((server) => pair[server]?.lock.isHeld === true);
   const who =
     reached.length === 2
       ? 'Both servers reach'
       : reached[0] === undefined
         ? 'No server reaches'
         : `The ${reached[0]} reaches`;
-  const kind = (found.primary ?? found.secondary)?.lock.kind ?? 'share';
-  const none = SERVERS.some((server) => found[server] === null) ? 'No responding server' : 'No server';
+  const kind = (pair.primary ?? pair.secondary)?.lock.kind ?? 'share';
+  const none = SERVERS.some((server) => pair[server] === null) ? 'No responding server' : 'No server';
   return `${who} the ${kind}. ${holder === undefined ? none : `The ${holder}`} holds the lock.`;
 }

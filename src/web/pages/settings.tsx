@@ -2,51 +2,51 @@
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { useEffect } from 'preact/hooks';
-import { Button, Search, Select, Sheet, Top } from '../parts/index.ts';
-import { whyNot } from '../session.ts';
-import { SERVERS, sight, type ServerName } from '../state.ts';
-import { sentence } from '../words.ts';
+import { Button, SearchField, Select, Card, PageTitle } from '../parts/index.ts';
+import { whyForbidden } from '../session.ts';
+import { SERVERS, latestPair, type ServerName } from '../state.ts';
+import { asSentence } from '../words.ts';
 import {
   edits,
-  faults,
+  editIssues,
   keepLoading,
   leftToDo,
   profiles,
   settingAt,
-  unread,
-  type Setting,
+  loadErrors,
+  type WebSetting,
 } from './settings/edits.ts';
-import { Files } from './settings/files.tsx';
+import { ProfileFiles } from './settings/files.tsx';
 import { MismatchNote } from './settings/mismatch-note.tsx';
-import { Option } from './settings/option.tsx';
+import { OptionRow } from './settings/option.tsx';
 import { RestartNote } from './settings/restart-note.tsx';
 import { UnsavedNote } from './settings/unsaved-note.tsx';
 
 const SHOWN = { changed: 'changed from the defaults', all: 'all settings' } as const;
 
-export function Settings(): JSX.Element {
+export function SettingsPage(): JSX.Element {
   const search = useSignal('');
   const shown = useSignal<keyof typeof SHOWN>('changed');
   // A restarted server runs with new values.
-  const processes = SERVERS.map((server) => sight.value?.[server]?.pid ?? '').join(' ');
+  const processes = SERVERS.map((server) => latestPair.value?.[server]?.pid ?? '').join(' ');
   useEffect(keepLoading, [processes]);
 
-  const role = whyNot('decide');
+  const role = whyForbidden('decide');
   const all = settings();
-  const words = search.value.toLowerCase().split(/\s+/);
-  const isShown = (setting: Setting): boolean => {
+  const searchTerms = search.value.toLowerCase().split(/\s+/);
+  const isShown = (setting: WebSetting): boolean => {
     // A setting that is being edited stays in place.
-    if (faults.value.has(setting.key) || edits.value.some(({ key }) => key === setting.key)) return true;
+    if (editIssues.value.has(setting.key) || edits.value.some(({ key }) => key === setting.key)) return true;
     if (search.value.trim() === '') return shown.value === 'all' || !isUsual(setting.key);
     const text = `${setting.key} ${setting.meaning}`.toLowerCase();
-    return words.every((word) => text.includes(word));
+    return searchTerms.every((term) => text.includes(term));
   };
   const found = all.filter(isShown);
   const hidden = search.value.trim() === '' ? all.length - found.length : 0;
   return (
     <>
-      <Top title="Settings" aside="of both servers">
-        <Search
+      <PageTitle title="Settings" aside="of both servers">
+        <SearchField
           name={all.length === 0 ? 'Search settings' : `Search ${all.length} settings`}
           value={search.value}
           set={(value) => (search.value = value)}
@@ -57,17 +57,17 @@ export function Settings(): JSX.Element {
           choices={SHOWN}
           set={(value) => (shown.value = value)}
         />
-      </Top>
+      </PageTitle>
       <MismatchNote />
       {edits.value.length > 0 ? <UnsavedNote /> : <RestartNote />}
       <LeftToDo />
       {SERVERS.map((server) => (
         <FileNote key={server} server={server} />
       ))}
-      <Sheet {...(role === null ? {} : { title: 'Read only', aside: role })}>
-        <Heads />
+      <Card {...(role === null ? {} : { title: 'Read only', aside: role })}>
+        <ColumnHeadings />
         {found.filter(isOpen).map((setting) => (
-          <Option key={setting.key} setting={setting} />
+          <OptionRow key={setting.key} setting={setting} />
         ))}
         {found.some(isOpen) ? null : (
           <p class="soft">
@@ -82,31 +82,31 @@ export function Settings(): JSX.Element {
             <Button press={() => (shown.value = 'all')}>Show all settings</Button>
           </div>
         )}
-      </Sheet>
+      </Card>
       {found.every(isOpen) ? null : (
-        <Sheet title="To change these, edit the files">
-          <Files servers={SERVERS} />
-          <Heads />
+        <Card title="To change these, edit the files">
+          <ProfileFiles servers={SERVERS} />
+          <ColumnHeadings />
           {found
             .filter((setting) => !isOpen(setting))
             .map((setting) => (
-              <Option key={setting.key} setting={setting} />
+              <OptionRow key={setting.key} setting={setting} />
             ))}
-        </Sheet>
+        </Card>
       )}
     </>
   );
 }
 
-const isOpen = ({ whyFixed }: Setting): boolean => whyFixed === null;
+const isOpen = ({ whyFixed }: WebSetting): boolean => whyFixed === null;
 
-const Heads = (): JSX.Element => (
+const ColumnHeadings = (): JSX.Element => (
   <div class="option heads">
     <span>setting</span>
     <div class="values">
       {SERVERS.map((server) => (
         <span key={server}>
-          {server}, {sight.value?.[server]?.host ?? 'not responding'}
+          {server}, {latestPair.value?.[server]?.host ?? 'not responding'}
         </span>
       ))}
     </div>
@@ -129,12 +129,12 @@ function LeftToDo(): JSX.Element | null {
 
 /** The file can't be read, or it was edited by hand and the server would not start with it. */
 function FileNote({ server }: Readonly<{ server: ServerName }>): JSX.Element | null {
-  const why = unread.value[server];
+  const why = loadErrors.value[server];
   if (why !== undefined)
     return (
       <section class="note care">
         <div role="status">
-          <b>The settings of the {server} can't be shown.</b> {sentence(why)}
+          <b>The settings of the {server} can't be shown.</b> {asSentence(why)}
         </div>
       </section>
     );
@@ -151,8 +151,8 @@ function FileNote({ server }: Readonly<{ server: ServerName }>): JSX.Element | n
 }
 
 /** The settings of both servers, in the order of the profile. A named listener may exist on only one of them. */
-function settings(): readonly Setting[] {
-  const found = new Map<string, Setting>();
+function settings(): readonly WebSetting[] {
+  const found = new Map<string, WebSetting>();
   for (const server of SERVERS)
     for (const setting of profiles.value[server]?.settings ?? [])
       if (!found.has(setting.key)) found.set(setting.key, setting);

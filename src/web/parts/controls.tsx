@@ -2,7 +2,7 @@
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren, JSX } from 'preact';
 import { useEffect, useId, useRef } from 'preact/hooks';
-import { Refused, Silent } from '../api.ts';
+import { ApiError, NoResponseError } from '../api.ts';
 
 type Some = ComponentChildren;
 
@@ -32,13 +32,13 @@ export function Button({
 }
 
 /** The outcome of a command: the reason if it was refused, or null if it is done and the result is visible. */
-export type Act = () => Promise<string | null>;
+export type DialogAction = () => Promise<string | null>;
 
 type DialogProps = Readonly<{
   title: string;
   /** Names the action, for example `Disconnect scanner-7`. */
   act: string;
-  run: Act;
+  run: DialogAction;
   close: () => void;
   /** Why the action is not possible yet. */
   why?: string | null;
@@ -67,27 +67,27 @@ export function Dialog({
   const id = useId();
   const typed = useSignal('');
   const stage = useSignal<'asks' | 'runs' | 'refused'>('asks');
-  const isSeen = isDone === true && stage.value === 'runs';
-  const said = useSignal('');
+  const isResultShown = isDone === true && stage.value === 'runs';
+  const message = useSignal('');
   useEffect(() => box.current?.showModal(), []);
   useEffect(() => {
-    if (isSeen) box.current?.close();
-  }, [isSeen]);
+    if (isResultShown) box.current?.close();
+  }, [isResultShown]);
   const go = async (): Promise<void> => {
     stage.value = 'runs';
-    said.value = 'Waiting for the result …';
+    message.value = 'Waiting for the result …';
     try {
       const refused = await run();
       if (refused === null) return isDone === undefined ? close() : undefined;
-      said.value = refused;
+      message.value = refused;
     } catch (error) {
-      if (!(error instanceof Refused || error instanceof Silent)) throw error;
-      if (error instanceof Silent && isDone !== undefined) {
-        said.value = 'Not known yet: the connection broke before the answer came. This page keeps checking.';
+      if (!(error instanceof ApiError || error instanceof NoResponseError)) throw error;
+      if (error instanceof NoResponseError && isDone !== undefined) {
+        message.value = 'Not known yet: the connection broke before the answer came. This page keeps checking.';
         return;
       }
-      said.value =
-        error instanceof Refused
+      message.value =
+        error instanceof ApiError
           ? error.message
           : 'Not known yet: the connection broke before the answer came. Check the result before you try again.';
     }
@@ -99,9 +99,9 @@ export function Dialog({
       <h2 id={id}>{title}</h2>
       {children}
       {name === undefined ? null : (
-        <Field name={`Type ${name} to confirm`} value={typed.value} set={(value) => (typed.value = value)} />
+        <TextField name={`Type ${name} to confirm`} value={typed.value} set={(value) => (typed.value = value)} />
       )}
-      <p role="status">{said}</p>
+      <p role="status">{message}</p>
       <div class="bar">
         {why === null ? null : <span class="soft">{why}</span>}
         <button type="button" class="cancel" autofocus onClick={() => box.current?.close()}>
@@ -122,7 +122,7 @@ type FieldProps = Readonly<{
   type?: 'text' | 'password';
 }>;
 
-export const Field = ({ name, value, set, type = 'text' }: FieldProps): JSX.Element => (
+export const TextField = ({ name, value, set, type = 'text' }: FieldProps): JSX.Element => (
   <label class="field">
     <span>{name}</span>
     <input
@@ -133,7 +133,7 @@ export const Field = ({ name, value, set, type = 'text' }: FieldProps): JSX.Elem
   </label>
 );
 
-export const Search = ({ name, value, set }: FieldProps): JSX.Element => (
+export const SearchField = ({ name, value, set }: FieldProps): JSX.Element => (
   <input
     type="search"
     aria-label={name}

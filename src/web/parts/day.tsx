@@ -1,9 +1,9 @@
 /** A timeline of the last day, with a lane for each server. The chart of a new pair covers less. */
 import type { JSX } from 'preact';
-import type { AnswerTo } from '../answers.ts';
-import { timeOfDay } from '../words.ts';
+import type { ResponseTo } from '../answers.ts';
+import { hourMinuteText } from '../words.ts';
 
-type Part = AnswerTo<'GET /history'>['parts'][number];
+type Segment = ResponseTo<'GET /history'>['parts'][number];
 type Tone = 'well' | 'care' | 'bad' | 'gone';
 
 const [MINUTE, HOUR] = [60_000, 3_600_000] as const;
@@ -15,7 +15,7 @@ const PERIODS = [
   { title: 'Last 24 hours', ms: 24 * HOUR, step: 6 * HOUR },
 ] as const;
 type Period = (typeof PERIODS)[number];
-type Chart = Readonly<{ to: number; parts: readonly Part[] }>;
+type Chart = Readonly<{ to: number; parts: readonly Segment[] }>;
 
 export const periodOf = ({ to, parts: [first] }: Chart): Period =>
   PERIODS.find(({ ms }) => first === undefined || to - first.from <= ms) ?? PERIODS[3];
@@ -23,7 +23,7 @@ export const periodOf = ({ to, parts: [first] }: Chart): Period =>
 const SHORT = 0.4;
 
 /** What each verdict means for the active server and for the other one. Without an active server, both failed. */
-const TONES: Readonly<Record<Part['word'], readonly [active: Tone, other: Tone]>> = {
+const TONES: Readonly<Record<Segment['word'], readonly [active: Tone, other: Tone]>> = {
   PROTECTED: ['well', 'well'],
   'AT RISK': ['care', 'care'],
   'CATCHING UP': ['care', 'gone'],
@@ -31,13 +31,13 @@ const TONES: Readonly<Record<Part['word'], readonly [active: Tone, other: Tone]>
   DOWN: ['bad', 'bad'],
   'NO ANSWER': ['gone', 'gone'],
 };
-const tonesOf = ({ word, active }: Part): readonly Tone[] =>
+const tonesOf = ({ word, active }: Segment): readonly Tone[] =>
   active === 'secondary' ? [...TONES[word]].reverse() : TONES[word];
 
-export function Day({ to, parts }: Chart): JSX.Element {
+export function TimelineChart({ to, parts }: Chart): JSX.Element {
   const period = periodOf({ to, parts });
   const at = (time: number): number => 100 + ((time - to) / period.ms) * 100;
-  const isShort = (part: Part): boolean => at(part.to) - at(part.from) < SHORT;
+  const isShort = (segment: Segment): boolean => at(segment.to) - at(segment.from) < SHORT;
   return (
     <div class="day">
       <span>primary</span>
@@ -51,15 +51,15 @@ export function Day({ to, parts }: Chart): JSX.Element {
         <rect class="lane" width="100%" y="12" height="14" />
         <rect class="lane" width="100%" y="28" height="14" />
         {parts
-          .filter((part) => !isShort(part))
-          .map((part) =>
-            tonesOf(part).map((tone, lane) =>
+          .filter((segment) => !isShort(segment))
+          .map((segment) =>
+            tonesOf(segment).map((tone, lane) =>
               tone === 'gone' ? null : (
                 <rect
-                  key={`${part.from} ${lane}`}
+                  key={`${segment.from} ${lane}`}
                   {...(tone === 'care' ? { fill: 'url(#hatch)' } : { class: tone })}
-                  x={`${at(part.from)}%`}
-                  width={`${at(part.to) - at(part.from)}%`}
+                  x={`${at(segment.from)}%`}
+                  width={`${at(segment.to) - at(segment.from)}%`}
                   y={12 + lane * 16}
                   height="14"
                 />
@@ -67,11 +67,11 @@ export function Day({ to, parts }: Chart): JSX.Element {
             ),
           )}
         {parts
-          .filter((part) => isShort(part) && part.word !== 'PROTECTED')
-          .map((part) => (
-            <svg key={part.from} x={`${at(part.from)}%`} overflow="visible">
+          .filter((segment) => isShort(segment) && segment.word !== 'PROTECTED')
+          .map((segment) => (
+            <svg key={segment.from} x={`${at(segment.from)}%`} overflow="visible">
               <path class="pin" d="M0 9l-5-8h10z" />
-              {tonesOf(part).map((tone, lane) =>
+              {tonesOf(segment).map((tone, lane) =>
                 tone === 'gone' ? null : (
                   <rect key={lane} class={`cut ${tone}`} x="-2" y={12 + lane * 16} width="4" height="14" />
                 ),
@@ -80,7 +80,7 @@ export function Day({ to, parts }: Chart): JSX.Element {
           ))}
         {timesIn(period, to).map((time) => (
           <text key={time} class={at(time) > 80 ? 'late' : ''} text-anchor="middle" x={`${at(time)}%`} y="59">
-            {timeOfDay(time)}
+            {hourMinuteText(time)}
           </text>
         ))}
         <text text-anchor="end" x="100%" y="59">
@@ -109,7 +109,7 @@ const Hatch = (): JSX.Element => (
   </defs>
 );
 
-export const DayKey = (): JSX.Element => (
+export const TimelineLegend = (): JSX.Element => (
   <div class="key">
     <Sample text="either server may fail">
       <rect class="well" width="22" height="14" />

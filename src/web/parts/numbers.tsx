@@ -2,10 +2,10 @@
 import type { JSX } from 'preact';
 
 /** `at`: from 0 to 1, the place in the ten minutes. */
-export type Point = Readonly<{ at: number; value: number }>;
-type Row = Readonly<{ name: string; value: string; line?: readonly Point[] }>;
+export type ChartPoint = Readonly<{ at: number; value: number }>;
+type Row = Readonly<{ name: string; value: string; line?: readonly ChartPoint[] }>;
 
-export const Numbers = ({ rows }: Readonly<{ rows: readonly Row[] }>): JSX.Element => (
+export const NumberTiles = ({ rows }: Readonly<{ rows: readonly Row[] }>): JSX.Element => (
   <div class="numbers">
     {rows.map(({ name, value, line }) => (
       <div key={name} class="number">
@@ -22,21 +22,21 @@ const GAP = 0.03;
 const [WIDTH, HEIGHT] = [300, 36];
 
 /** The axis starts at zero. Missing data is drawn as a gap. */
-function Line({ points }: Readonly<{ points: readonly Point[] }>): JSX.Element {
+function Line({ points }: Readonly<{ points: readonly ChartPoint[] }>): JSX.Element {
   const most = Math.max(1, ...points.map(({ value }) => value)) * 1.2;
-  const runs: Point[][] = [];
+  const runs: ChartPoint[][] = [];
   for (const point of points) {
     const run = runs.at(-1);
     if (run !== undefined && point.at - (run.at(-1)?.at ?? 0) < GAP) run.push(point);
     else runs.push([point]);
   }
-  const place = ({ at, value }: Point): string =>
+  const coordinates = ({ at, value }: ChartPoint): string =>
     `${(at * WIDTH).toFixed(1)} ${(HEIGHT - (value / most) * HEIGHT).toFixed(1)}`;
   return (
     <svg viewBox={`0 0 ${WIDTH} ${HEIGHT}`} preserveAspectRatio="none" aria-hidden="true">
       {runs.map((run) => {
         const [first = 0, last = 0] = [run[0]?.at, run.at(-1)?.at].map((at = 0) => at * WIDTH);
-        const line = run.map(place).join('L');
+        const line = run.map(coordinates).join('L');
         return (
           <g key={first}>
             <path class="area" d={`M${first} ${HEIGHT}L${line}L${last} ${HEIGHT}z`} />

@@ -1,17 +1,17 @@
 /** A button that asks for confirmation before it sends a command. */
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren, JSX } from 'preact';
-import { whyNot, type Me } from '../session.ts';
-import { sentence } from '../words.ts';
-import { Button, Dialog, Field } from './controls.tsx';
+import { whyForbidden, type CurrentUser } from '../session.ts';
+import { asSentence } from '../words.ts';
+import { Button, Dialog, TextField } from './controls.tsx';
 
-type OrderProps = Readonly<{
+type CommandButtonProps = Readonly<{
   label: string;
   /** The question. */
   title: string;
   /** Names the action, for example `Stop archive`. */
   act: string;
-  role?: Me['role'];
+  role?: CurrentUser['role'];
   /** For destructive actions: text that must be typed first. */
   name?: string;
   /** Lets the user enter a reason for the event log. */
@@ -22,7 +22,7 @@ type OrderProps = Readonly<{
   children?: ComponentChildren;
 }>;
 
-export function Order({
+export function CommandButton({
   label,
   title,
   act,
@@ -32,28 +32,28 @@ export function Order({
   run,
   closed,
   children,
-}: OrderProps): JSX.Element {
-  const isAsking = useSignal(false);
+}: CommandButtonProps): JSX.Element {
+  const isDialogOpen = useSignal(false);
   const why = useSignal('');
-  const order = async (): Promise<string | null> => {
+  const sendCommand = async (): Promise<string | null> => {
     const report = await run(why.value === '' ? 'requested in the web console' : why.value);
-    return report.kind === 'done' ? null : sentence(report.why ?? report.kind);
+    return report.kind === 'done' ? null : asSentence(report.why ?? report.kind);
   };
   const close = (): void => {
-    isAsking.value = false;
+    isDialogOpen.value = false;
     why.value = '';
     closed?.();
   };
   return (
     <>
-      <Button why={whyNot(role)} press={() => (isAsking.value = true)}>
+      <Button why={whyForbidden(role)} press={() => (isDialogOpen.value = true)}>
         {label}
       </Button>
-      {isAsking.value ? (
-        <Dialog title={title} act={act} run={order} close={close} {...(name === undefined ? {} : { name })}>
+      {isDialogOpen.value ? (
+        <Dialog title={title} act={act} run={sendCommand} close={close} {...(name === undefined ? {} : { name })}>
           {children}
           {asksWhy ? (
-            <Field name="Reason, for the event log" value={why.value} set={(text) => (why.value = text)} />
+            <TextField name="Reason, for the event log" value={why.value} set={(text) => (why.value = text)} />
           ) : null}
         </Dialog>
       ) : null}

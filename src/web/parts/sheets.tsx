@@ -3,14 +3,14 @@ import type { ComponentChildren, JSX } from 'preact';
 
 type Some = ComponentChildren;
 
-export function Sheet({
+export function Card({
   title,
   aside,
-  isOld = false,
+  isStale = false,
   children,
-}: Readonly<{ title?: string; aside?: Some; isOld?: boolean; children?: Some }>): JSX.Element {
+}: Readonly<{ title?: string; aside?: Some; isStale?: boolean; children?: Some }>): JSX.Element {
   return (
-    <section class={isOld ? 'sheet old' : 'sheet'}>
+    <section class={isStale ? 'sheet old' : 'sheet'}>
       {title === undefined ? null : (
         <div class="title">
           <h2>{title}</h2>
@@ -23,12 +23,12 @@ export function Sheet({
 }
 
 /** Two cards side by side, if there is space. */
-export const Two = ({ children }: Readonly<{ children?: Some }>): JSX.Element => (
+export const TwoColumns = ({ children }: Readonly<{ children?: Some }>): JSX.Element => (
   <div class="two">{children}</div>
 );
 
 /** The title of a page, and the controls that apply to the whole page. */
-export const Top = ({
+export const PageTitle = ({
   title,
   aside,
   children,
@@ -41,7 +41,7 @@ export const Top = ({
 );
 
 /** `rows`: names and values. Those with the value null are left out. */
-export const Facts = ({ rows }: Readonly<{ rows: readonly (readonly [string, Some])[] }>): JSX.Element => (
+export const FactList = ({ rows }: Readonly<{ rows: readonly (readonly [string, Some])[] }>): JSX.Element => (
   <dl class="facts">
     {rows
       .filter(([, value]) => value !== null)
@@ -55,7 +55,7 @@ export const Facts = ({ rows }: Readonly<{ rows: readonly (readonly [string, Som
 );
 
 /** Lists events, newest first, with time, kind and text. */
-export const Events = ({
+export const EventRows = ({
   rows,
 }: Readonly<{
   rows: readonly Readonly<{ key: string; time: string; kind: Some; what: Some }>[];
@@ -72,16 +72,16 @@ export const Events = ({
 );
 
 /** `kind`: numbers and buttons are aligned right; a `named` cell keeps its heading on a phone. */
-export type Column<T> = Readonly<{ name: string; kind?: 'n' | 'act' | 'named'; cell: (row: T) => Some }>;
+export type TableColumn<T> = Readonly<{ name: string; kind?: 'n' | 'act' | 'named'; cell: (row: T) => Some }>;
 
 /** On a phone, each row becomes a paragraph with its first and last column on top. */
-export function Table<T>({
+export function DataTable<T>({
   columns,
   rows,
   keyOf,
   isEven = false,
 }: Readonly<{
-  columns: readonly Column<T>[];
+  columns: readonly TableColumn<T>[];
   rows: readonly T[];
   keyOf: (row: T) => string;
   isEven?: boolean;
@@ -121,7 +121,7 @@ const SHAPES = {
 } as const;
 
 /** A state: a shape and a word. */
-export const Is = ({
+export const StateLabel = ({
   shape,
   children,
 }: Readonly<{ shape: keyof typeof SHAPES; children?: Some }>): JSX.Element => (

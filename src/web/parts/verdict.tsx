@@ -1,12 +1,12 @@
 /** The verdict: the state of the pair in one word, with an icon that shows both servers: the primary on top. */
 import type { ComponentChildren, JSX } from 'preact';
-import type { PairVerdict, PairWord } from '../../core/verdict/index.ts';
+import type { PairVerdict, PairCondition } from '../../core/verdict/index.ts';
 
 type Unit = 'full' | 'half' | 'cracked' | 'gone' | 'asked';
 type ServerName = 'primary' | 'secondary';
 
 /** The colour of each verdict, and what the sign shows for the active server and for the other one. */
-const LOOKS: Readonly<Record<PairWord, readonly [tone: string, active: Unit, other: Unit]>> = {
+const STYLES: Readonly<Record<PairCondition, readonly [tone: string, active: Unit, other: Unit]>> = {
   PROTECTED: ['well', 'full', 'full'],
   'AT RISK': ['care', 'full', 'cracked'],
   'CATCHING UP': ['care', 'full', 'half'],
@@ -48,8 +48,8 @@ const UNITS: Readonly<Record<Unit, JSX.Element>> = {
   ),
 };
 
-export function Sign({ word, active }: Readonly<{ word: PairWord; active: ServerName }>): JSX.Element {
-  const [, own, other] = LOOKS[word];
+export function PairIcon({ word, active }: Readonly<{ word: PairCondition; active: ServerName }>): JSX.Element {
+  const [, own, other] = STYLES[word];
   const [first, second] = active === 'primary' ? [own, other] : [other, own];
   return (
     <svg
@@ -66,7 +66,7 @@ export function Sign({ word, active }: Readonly<{ word: PairWord; active: Server
   );
 }
 
-export type VerdictProps = Readonly<{
+export type VerdictBannerProps = Readonly<{
   verdict: Pick<PairVerdict, 'word' | 'means'>;
   active: ServerName;
   /** Set if this is the last known verdict and may be out of date. */
@@ -75,11 +75,11 @@ export type VerdictProps = Readonly<{
 }>;
 
 /** `children`: the reason, the next step and the time. */
-export function Verdict({ verdict: { word, means }, active, age, children }: VerdictProps): JSX.Element {
+export function VerdictBanner({ verdict: { word, means }, active, age, children }: VerdictBannerProps): JSX.Element {
   return (
-    <section class={`verdict ${age === undefined ? LOOKS[word][0] : 'old'}`}>
+    <section class={`verdict ${age === undefined ? STYLES[word][0] : 'old'}`}>
       <div class="lit">
-        <Sign word={word} active={active} />
+        <PairIcon word={word} active={active} />
         <div role="status">
           <h1>{word}</h1>
           <p>{means}</p>
@@ -92,10 +92,10 @@ export function Verdict({ verdict: { word, means }, active, age, children }: Ver
 }
 
 /** The same on a single line. */
-export function Word({ word, active }: Readonly<{ word: PairWord; active: ServerName }>): JSX.Element {
+export function VerdictBadge({ word, active }: Readonly<{ word: PairCondition; active: ServerName }>): JSX.Element {
   return (
-    <span class={`word ${LOOKS[word][0]}`}>
-      <Sign word={word} active={active} />
+    <span class={`word ${STYLES[word][0]}`}>
+      <PairIcon word={word} active={active} />
       {word}
     </span>
   );

@@ -6,7 +6,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import { openAdmin, type OperatorChange } from '../../../src/admin/index.ts';
-import { byWhoServes, seenByWhoServes } from '../../../src/cli/access/access.ts';
+import { sendToActive, readFromActive } from '../../../src/cli/access/access.ts';
 import type { Profile } from '../../../src/profile/index.ts';
 import { freePort } from '../../ports.ts';
 import { adminOptions, SECRET, type Acts } from '../../admin/admin-rig.ts';
@@ -48,8 +48,8 @@ const profileOf = (own: number, peer: number): Profile =>
 test('the server that stands by may have an earlier release', async () => {
   const [old, serving] = [await earlier(), await present(true)];
   for (const profile of [profileOf(old, serving), profileOf(serving, old)]) {
-    expect(await byWhoServes(profile, (client) => client.changeOperators(remove))).toEqual({ kind: 'done' });
-    expect(await seenByWhoServes(profile, (client) => client.get('/operators'))).toMatchObject({
+    expect(await sendToActive(profile, (client) => client.changeOperators(remove))).toEqual({ kind: 'done' });
+    expect(await readFromActive(profile, (client) => client.get('/operators'))).toMatchObject({
       isServing: true,
     });
   }
@@ -58,10 +58,10 @@ test('the server that stands by may have an earlier release', async () => {
 test('where the one that serves has an earlier release, that is said, and the other shows what it knows', async () => {
   const [old, waiting] = [await earlier(), await present(false)];
   for (const profile of [profileOf(old, waiting), profileOf(waiting, old)]) {
-    await expect(byWhoServes(profile, (client) => client.changeOperators(remove))).rejects.toThrow(
+    await expect(sendToActive(profile, (client) => client.changeOperators(remove))).rejects.toThrow(
       /Upgrade that server/,
     );
-    expect(await seenByWhoServes(profile, (client) => client.get('/operators'))).toMatchObject({
+    expect(await readFromActive(profile, (client) => client.get('/operators'))).toMatchObject({
       isServing: false,
     });
   }
@@ -70,10 +70,10 @@ test('where the one that serves has an earlier release, that is said, and the ot
 test('where the other one does not answer, the refusal says where to ask; where neither does, that is said', async () => {
   const [gone, waiting] = [await freePort(), await present(false)];
   for (const profile of [profileOf(gone, waiting), profileOf(waiting, gone)])
-    expect(await byWhoServes(profile, (client) => client.changeOperators(remove))).toMatchObject({
+    expect(await sendToActive(profile, (client) => client.changeOperators(remove))).toMatchObject({
       code: 'LS_ACCESS_ELSEWHERE',
     });
   await expect(
-    byWhoServes(profileOf(gone, gone), (client) => client.changeOperators(remove)),
+    sendToActive(profileOf(gone, gone), (client) => client.changeOperators(remove)),
   ).rejects.toMatchObject({ code: 'LS_ADMIN_SILENT' });
 });

@@ -1,6 +1,6 @@
 /** What `lockstep forward list` and `aside` show: one line that a shift leader understands. */
 import { expect, test } from 'vitest';
-import { asideLine, forwardLines, type ForwardRow } from '../../../src/cli/forwards/forward-lines.ts';
+import { deadLetterLine, forwardLines, type ForwardRow } from '../../../src/cli/forwards/forward-lines.ts';
 import { CONNECTED, dropped } from '../../forward-sight.ts';
 
 const at = (hour: number, minute: number): number => new Date(2026, 11, 18, hour, minute).getTime();
@@ -80,8 +80,8 @@ test('the standby says what would stop after a takeover', () => {
 
 test('what was set aside has a reason, and moves no cursor', () => {
   const message = { at: at(2, 10), topic: 'plant/3/value', why: 'invalid \u001b[2Jinput', bytes: 9 };
-  expect(asideLine({ ...message, payload: '{"v":"warm"}' })).toBe(
+  expect(deadLetterLine({ ...message, payload: '{"v":"warm"}' })).toBe(
     `2026-12-18 02:10:00  plant/3/value  invalid  [2Jinput  '{"v":"warm"}'`,
   );
-  expect(asideLine({ ...message, payload: '\ufffd\ufffd\u0000' })).toMatch(/9 bytes of binary data$/);
+  expect(deadLetterLine({ ...message, payload: '\ufffd\ufffd\u0000' })).toMatch(/9 bytes of binary data$/);
 });

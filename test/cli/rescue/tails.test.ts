@@ -2,11 +2,11 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { keptIn } from '../../../src/cli/rescue/tails.ts';
-import { scratch } from '../../scratch.ts';
+import { listSalvageItems } from '../../../src/cli/rescue/tails.ts';
+import { scratchDirectory } from '../../scratch.ts';
 
 test('cut tails, stores kept aside and damaged journals are listed with size and reason; the store in use is not', async () => {
-  const root = await scratch('tails');
+  const root = await scratchDirectory('tails');
   await mkdir(join(root, 'aa/cut'), { recursive: true });
   await mkdir(join(root, 'aa/journal'));
   await mkdir(join(root, 'aa/journal.damaged-1'));
@@ -16,7 +16,7 @@ test('cut tails, stores kept aside and damaged journals are listed with size and
   await writeFile(join(root, 'aa/cut/7-100-120.seg'), 'twelve bytes');
   await writeFile(join(root, 'aa/cut/8-1-2.seg.new'), 'half written');
   await writeFile(join(root, 'bb.aside-1/journal/1.seg'), 'x'.repeat(100));
-  const kept = (await keptIn(root)).map(({ kind, path, bytes, why }) => [
+  const kept = (await listSalvageItems(root)).map(({ kind, path, bytes, why }) => [
     kind,
     path.slice(root.length + 1),
     bytes,
@@ -27,5 +27,5 @@ test('cut tails, stores kept aside and damaged journals are listed with size and
     ['store', 'bb.aside-1', 100, ''],
     ['tail', 'aa/cut/7-100-120.seg', 12, 'epoch 7, entries 100 to 120'],
   ]);
-  expect(await keptIn(join(root, 'nowhere'))).toEqual([]);
+  expect(await listSalvageItems(join(root, 'nowhere'))).toEqual([]);
 });

@@ -6,13 +6,13 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { doctorScreen, doctorVerdict } from '../../../src/cli/setup/doctor-screen.ts';
 import {
-  fine,
+  okFinding,
   leaseFindings,
   lockFinding,
-  merged,
+  mergeFindings,
   mountFindings,
-  waitsOf,
-  type Examination,
+  estimateFailovers,
+  type DoctorReport,
 } from '../../../src/core/doctor/index.ts';
 import { pairOptions, type PairOptions } from '../../../src/core/pair/index.ts';
 import { projectDirectory } from '../../../src/profile/index.ts';
@@ -21,7 +21,7 @@ const timing = Object.fromEntries(
   Object.entries(pairOptions).map(([key, option]) => [key, option.default]),
 ) as PairOptions;
 
-function examined(options: string): Examination {
+function examined(options: string): DoctorReport {
   const facts = {
     directory: '/mnt/lockstep',
     mountinfo: `61 22 0:52 / /mnt/lockstep rw - nfs4 nas:/srv/lockstep rw,${options},addr=10.0.0.9`,
@@ -37,15 +37,15 @@ function examined(options: string): Examination {
   const trial = { kind: 'free', ms: 47 } as const;
   const together = [
     lockFinding(trial, facts.directory),
-    fine('clocks', 'The clocks of the two servers agree.'),
+    okFinding('clocks', 'The clocks of the two servers agree.'),
   ];
   return {
     ...{ pair: 'plant-a', server: 'primary', isWhole: true, isQuick: false },
     findings: [
-      ...merged(of('primary', facts), of('secondary', soft)),
+      ...mergeFindings(of('primary', facts), of('secondary', soft)),
       ...together.map((one) => ({ ...one, on: 'pair' as const })),
     ],
-    waits: waitsOf({
+    waits: estimateFailovers({
       timing,
       share: 'nfs',
       shareMs: 12,
@@ -76,8 +76,8 @@ test('every line fits on 80 columns, also with all that is in order, and what is
 
 test('a short wait of the connected clients is shown without --all, unlike their network', () => {
   const findings = [
-    { ...fine('clients', 'The interface has a link.'), on: 'each' },
-    { ...fine('clients', '3 of 3 clients could reconnect.'), on: 'pair' },
+    { ...okFinding('clients', 'The interface has a link.'), on: 'each' },
+    { ...okFinding('clients', '3 of 3 clients could reconnect.'), on: 'pair' },
   ] as const;
   const screen = doctorScreen({ ...examined('vers=4.2'), findings }, false);
   expect(screen).toContain('\n3 of 3 clients could reconnect.\n');

@@ -5,19 +5,19 @@
 import { expect, test } from 'vitest';
 import type { ServerStatus } from '../../../src/admin/index.ts';
 import { pairVerdict } from '../../../src/core/verdict/index.ts';
-import { firstLook } from '../../../src/cli/completed.ts';
+import { withDefaultCommand } from '../../../src/cli/completed.ts';
 import { nagiosLine } from '../../../src/cli/status/nagios-line.ts';
-import { shortScreen, type ShortScreen } from '../../../src/cli/status/short-screen.ts';
+import { summaryScreen, type SummaryScreenInput } from '../../../src/cli/status/short-screen.ts';
 import type { PairEvent } from '../../../src/core/events/index.ts';
 import { epoch, seq } from '../../../src/core/pair/index.ts';
 import type { PairStatus } from '../../../src/cli/status/status-screen.ts';
 import { CONNECTED } from '../../forward-sight.ts';
-import { active, alone, look, passive, since } from '../../core/verdict/standings.ts';
+import { active, alone, healthResult, passive, since } from '../../core/verdict/standings.ts';
 
 const now = new Date(2026, 11, 18, 7, 58).getTime();
 const silent = new Date(2026, 11, 18, 2, 37).getTime();
-const screen = (pair: PairStatus, more: Partial<ShortScreen> = {}): string =>
-  shortScreen({
+const screen = (pair: PairStatus, more: Partial<SummaryScreenInput> = {}): string =>
+  summaryScreen({
     pair,
     pairName: 'plant-a',
     hosts: { primary: '10.0.0.1', secondary: '10.0.0.2', share: 'nas' },
@@ -118,7 +118,7 @@ Do now: This is not urgent. Start the secondary, or check its network. It then
 catches up automatically.`);
 });
 
-const hanging = look('share', { why: 'the share does not answer', remedy: 'repair the file server' });
+const hanging = healthResult('share', { why: 'the share does not answer', remedy: 'repair the file server' });
 const waiting: ServerStatus = {
   ...passive,
   state: 'WAITING',
@@ -204,7 +204,7 @@ test.each([
   ['--help', undefined, '--help'],
   ['status --json', undefined, 'status --json'],
 ])('"lockstep %s", where this machine is %s, is taken as "%s"', (line, own, full) => {
-  expect(firstLook(line === '' ? [] : line.split(' '), own).join(' ')).toBe(full);
+  expect(withDefaultCommand(line === '' ? [] : line.split(' '), own).join(' ')).toBe(full);
 });
 
 test('one server with another pair.secret does not hide the other, and is what there is to do', () => {

@@ -1,13 +1,13 @@
 /** How `status` describes the states of the two servers for operators. Source: PROTOCOL.md §3. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { AdminFault, type AdminClient, type ServerStatus } from '../../../src/admin/index.ts';
+import { AdminError, type AdminClient, type ServerStatus } from '../../../src/admin/index.ts';
 import { bytesText } from '../../../src/base/index.ts';
 import { costOfStop, timeOfDay, verdict } from '../../../src/core/verdict/index.ts';
-import { endingOf, pairStatus, soonPairStatus } from '../../../src/cli/status/status.ts';
+import { exitReasonOf, pairStatus, quickPairStatus } from '../../../src/cli/status/status.ts';
 import { statusScreen } from '../../../src/cli/status/status-screen.ts';
 import { epoch, seq } from '../../../src/core/pair/index.ts';
-import { active, alone, look, passive, since } from '../../core/verdict/standings.ts';
+import { active, alone, healthResult, passive, since } from '../../core/verdict/standings.ts';
 
 test('ACTIVE and PASSIVE are protected, each by its own word', () => {
   const wanted = { kind: 'protected', word: 'protected', text: 'protected', risks: [] };
@@ -70,7 +70,7 @@ test.each([
 });
 
 const noPort = { why: 'another program has port 1884', remedy: 'end it' };
-const lacking: ServerStatus = { ...passive, looks: [look('gateway'), look('ports', noPort)] };
+const lacking: ServerStatus = { ...passive, looks: [healthResult('gateway'), healthResult('ports', noPort)] };
 
 test('a passive that lacks what a takeover needs puts the pair at risk: both say why and what to do (§4)', () => {
   const text =
@@ -86,12 +86,12 @@ test('a passive that lacks what a takeover needs puts the pair at risk: both say
     { primary: told, secondary: null },
     { primary: null, secondary: lacking },
   ])
-    expect(endingOf(pair)).toBe('alone');
+    expect(exitReasonOf(pair)).toBe('alone');
 });
 
 test('an active that lacks what it would need alone puts the pair at risk, and may be stopped all the same (§4)', () => {
   const cutOff = { why: 'the gateway does not answer', remedy: 'repair it' };
-  const risky: ServerStatus = { ...active, looks: [look('gateway', cutOff)] };
+  const risky: ServerStatus = { ...active, looks: [healthResult('gateway', cutOff)] };
   expect(verdict(risky, passive).text).toContain('if secondary failed, because of primary: the gateway');
   expect(costOfStop(risky, passive)).toBeNull();
   expect(costOfStop(active, lacking)).toContain(
@@ -124,12 +124,12 @@ test('before a stop it is said whether anybody serves after it: only a passive t
 
 test('the exit code is that of the pair; a server that does not answer is judged by what the other sees of it', () => {
   // The standby learns this a moment later. A switchover in between fails.
-  expect(endingOf({ primary: active, secondary: { ...passive, state: 'PASSIVE_SYNC' } })).toBe('alone');
-  expect(endingOf({ primary: active, secondary: passive })).toBe('done');
-  expect(endingOf({ primary: alone, secondary: null })).toBe('alone');
-  expect(endingOf({ primary: null, secondary: { ...passive, peer: { state: 'DEAD', since } } })).toBe('down');
-  expect(endingOf({ primary: null, secondary: passive })).toBe('done');
-  expect(endingOf({ primary: null, secondary: null })).toBe('silent');
+  expect(exitReasonOf({ primary: active, secondary: { ...passive, state: 'PASSIVE_SYNC' } })).toBe('alone');
+  expect(exitReasonOf({ primary: active, secondary: passive })).toBe('done');
+  expect(exitReasonOf({ primary: alone, secondary: null })).toBe('alone');
+  expect(exitReasonOf({ primary: null, secondary: { ...passive, peer: { state: 'DEAD', since } } })).toBe('down');
+  expect(exitReasonOf({ primary: null, secondary: passive })).toBe('done');
+  expect(exitReasonOf({ primary: null, secondary: null })).toBe('silent');
 });
 
 test('the screen shows both servers side by side, and no line is wider than 108 characters', () => {
@@ -150,13 +150,13 @@ const asked = (status: () => Promise<unknown>): AdminClient => ({ status }) as u
 const answering = (ms: number): AdminClient => asked(() => sleep(ms, alone));
 /** Accepts requests but never answers. The connections close at the end of the test. */
 const frozen = asked(() => new Promise(() => undefined));
-const stranger = asked(() => Promise.reject(new AdminFault('LS_ADMIN_TOKEN', 'another secret')));
+const stranger = asked(() => Promise.reject(new AdminError('LS_ADMIN_TOKEN', 'another secret')));
 
 test('a busy server that answers late is no silent pair, and one that answers waits for no frozen one', async () => {
   const pairs = await Promise.all([
-    soonPairStatus('primary', answering(1_500), frozen),
-    soonPairStatus('primary', answering(0), frozen),
-    soonPairStatus('primary', answering(1_500), stranger),
+    quickPairStatus('primary', answering(1_500), frozen),
+    quickPairStatus('primary', answering(0), frozen),
+    quickPairStatus('primary', answering(1_500), stranger),
   ]);
   expect(pairs).toEqual([
     { primary: alone, secondary: null },
@@ -172,7 +172,7 @@ test('after the wait for a silent server, the other one is asked again and shows
   const off = { status: async () => null } as unknown as AdminClient;
   const pair = await pairStatus('primary', off, standby);
   expect(statusScreen(pair)).toContain('4 heartbeats missed; last seen as ACTIVE');
-  expect(endingOf(pair)).toBe('done');
+  expect(exitReasonOf(pair)).toBe('done');
 });
 
 test('the row "since" of the active server shows when it became active', () => {

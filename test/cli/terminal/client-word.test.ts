@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { expect, test } from 'vitest';
-import { clientWord } from '../../../src/cli/terminal/client-word.ts';
+import { quoteClientId } from '../../../src/cli/terminal/client-word.ts';
 
 test.each([
   ['pump-7', 'pump-7'],
@@ -11,7 +11,7 @@ test.each([
 ])(
   'what a client calls itself does nothing to a terminal, and a shell reads it back: %j',
   (word, written) => {
-    expect(clientWord(word)).toBe(written);
+    expect(quoteClientId(word)).toBe(written);
     const { stdout } = spawnSync('bash', ['-c', `printf %s ${written}`], { env: { LC_ALL: 'C.UTF-8' } });
     expect(stdout.toString()).toBe(word);
   },

@@ -5,10 +5,10 @@ import { expect, test } from 'vitest';
 import { reportPage } from '../../../src/cli/status/report-page.ts';
 import { reportOf, REPORT_START } from '../../../src/cli/status/report.ts';
 import { writeOutput } from '../../../src/cli/terminal/output-file.ts';
-import { scratch } from '../../scratch.ts';
+import { scratchDirectory } from '../../scratch.ts';
 
 test('a report replaces a former report and an empty file, and nothing else', async () => {
-  const directory = await scratch('output');
+  const directory = await scratchDirectory('output');
   const file = join(directory, 'report.md');
   const from = Date.parse('2026-10-01');
   const began = { at: from, server: 'primary', type: 'state', fields: { from: 'WAITING', to: 'STANDALONE' } };

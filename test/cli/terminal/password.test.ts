@@ -4,9 +4,9 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { passwordIn } from '../../../src/cli/terminal/password.ts';
-import { passwordFile, tokenFile } from '../../../src/io/credentials/index.ts';
-import { scratch } from '../../scratch.ts';
+import { decodePassword } from '../../../src/cli/terminal/password.ts';
+import { readPasswordFile, readTokenFile } from '../../../src/io/credentials/index.ts';
+import { scratchDirectory } from '../../scratch.ts';
 
 test.each([
   ['echo', Buffer.from('geheim2\n')],
@@ -15,7 +15,7 @@ test.each([
   ['PowerShell', Buffer.from('\ufeffgeheim2\r\n', 'utf16le')],
   ['nothing behind it', Buffer.from('geheim2')],
 ])('from %s: the password and nothing else', (_, input) => {
-  expect(passwordIn(input)).toBe('geheim2');
+  expect(decodePassword(input)).toBe('geheim2');
 });
 
 test.each([
@@ -26,22 +26,22 @@ test.each([
   ['two lines', Buffer.from('a\nb\n'), 'a password must be a single line'],
   ['nobody', Buffer.from('\ufeff\n'), 'the password is empty'],
 ])('from %s: refused, since its client would send another one', (_, input, why) => {
-  expect(() => passwordIn(input)).toThrow(why);
+  expect(() => decodePassword(input)).toThrow(why);
 });
 
 test('spaces that are seen are a part of it', () => {
-  expect(passwordIn(Buffer.from(' a b \n'))).toBe(' a b ');
+  expect(decodePassword(Buffer.from(' a b \n'))).toBe(' a b ');
 });
 
 test('a token file may be saved by Windows, and have quotes around the token', async () => {
-  const directory = await scratch('token');
+  const directory = await scratchDirectory('token');
   const file = join(directory, 'token');
   const contents = [`"lst_a"\n`, ` 'lst_a' \r\n`, '\ufefflst_a\r\n'];
   for (const content of [...contents, ...contents.map((text) => Buffer.from(`\ufeff${text}`, 'utf16le'))]) {
     await writeFile(file, content);
-    expect(await tokenFile(file)).toBe('lst_a');
+    expect(await readTokenFile(file)).toBe('lst_a');
   }
   // These characters may be part of a password.
   await writeFile(file, '"geheim"\n');
-  expect(await passwordFile(file)).toBe('"geheim"');
+  expect(await readPasswordFile(file)).toBe('"geheim"');
 });

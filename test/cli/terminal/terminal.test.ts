@@ -1,6 +1,6 @@
 /** What commands print. */
 import { expect, test } from 'vitest';
-import { guardTerminal } from '../../../src/cli/terminal/terminal.ts';
+import { sanitiseOutput } from '../../../src/cli/terminal/terminal.ts';
 
 test('a reason that somebody gave does nothing to the terminal of who reads it', () => {
   const printed: unknown[][] = [];
@@ -8,7 +8,7 @@ test('a reason that somebody gave does nothing to the terminal of who reads it',
     log: (...all: unknown[]) => void printed.push(all),
     error: (...all: unknown[]) => void printed.push(all),
   };
-  guardTerminal(output);
+  sanitiseOutput(output);
   output.log('report  stopped (\u001b]0;title\u0007\u009b2J \u202egnp.exe)\n\tä 🙂');
   output.error('why: \r\u0000gone', 7);
   expect(printed).toEqual([['report  stopped ( ]0;title  2J  gnp.exe)\n\tä 🙂'], ['why:   gone', 7]]);

@@ -7,10 +7,10 @@ import { parser, type Packet as LibraryPacket } from 'mqtt-packet';
 import { CODE_STATEMENTS, CODES, FLAGS } from './allowed.ts';
 import { TYPES, type PacketType, type Properties, type PropertyName, type PropertyValue } from './fields.ts';
 import type { Level } from './packets.ts';
-import { Breach, demand, Reader } from './reader.ts';
+import { SpecViolation, requireRule, Reader } from './reader.ts';
 
 /** Fields that the packet type does not have are null or empty. */
-export type Heard = Readonly<{
+export type ReceivedPacket = Readonly<{
   type: PacketType;
   /** The size of the whole packet in bytes. */
   size: number;
@@ -27,24 +27,24 @@ export type Heard = Readonly<{
 }>;
 
 /** Returns all packets in `bytes`. The last one must be complete. */
-export function judge(level: Level, bytes: Buffer): Heard[] {
-  const heard: Heard[] = [];
+export function checkPackets(level: Level, bytes: Buffer): ReceivedPacket[] {
+  const received: ReceivedPacket[] = [];
   for (let at = 0; at < bytes.length;) {
     const reader = new Reader(bytes, at + 1, bytes.length);
     const size = reader.variable();
     const end = reader.at + size;
-    demand(end <= bytes.length, 'MQTT 2.2.3', 'a packet that is not whole');
-    const one = judgeOne(level, bytes.readUInt8(at), new Reader(bytes, reader.at, end), end - at);
+    requireRule(end <= bytes.length, 'MQTT 2.2.3', 'a packet that is not whole');
+    const one = checkPacket(level, bytes.readUInt8(at), new Reader(bytes, reader.at, end), end - at);
     compare(one, secondOpinion(level, bytes.subarray(at, end)));
-    heard.push(one);
+    received.push(one);
     at = end;
   }
-  return heard;
+  return received;
 }
 
-function judgeOne(level: Level, first: number, reader: Reader, size: number): Heard {
+function checkPacket(level: Level, first: number, reader: Reader, size: number): ReceivedPacket {
   const type = TYPES[first >> 4] ?? 'reserved';
-  const blank: Heard = {
+  const blank: ReceivedPacket = {
     type,
     size,
     id: null,
@@ -57,40 +57,40 @@ function judgeOne(level: Level, first: number, reader: Reader, size: number): He
     isRetained: false,
     properties: [],
   };
-  if (type === 'publish') return judgePublish(level, first & 0x0f, reader, blank);
+  if (type === 'publish') return checkPublish(level, first & 0x0f, reader, blank);
   const flags = FLAGS[type];
-  demand(
+  requireRule(
     flags !== undefined && !(level === 4 && (type === 'disconnect' || type === 'auth')),
     'MQTT 2.2.1',
     type,
   );
-  demand(flags === (first & 0x0f), 'MQTT-2.2.2-1, MQTT5-2.1.3-1', `${type} with flags ${first & 0x0f}`);
-  const heard = level === 4 ? judge3(reader, blank) : judge5(reader, blank);
-  demand(reader.left === 0, 'MQTT 2.2.3', `${type} with ${reader.left} bytes too many`);
+  requireRule(flags === (first & 0x0f), 'MQTT-2.2.2-1, MQTT5-2.1.3-1', `${type} with flags ${first & 0x0f}`);
+  const received = level === 4 ? judge3(reader, blank) : judge5(reader, blank);
+  requireRule(reader.left === 0, 'MQTT 2.2.3', `${type} with ${reader.left} bytes too many`);
   const codes = CODES[level][type];
-  for (const code of heard.codes)
-    demand(
+  for (const code of received.codes)
+    requireRule(
       codes === undefined || codes.includes(code),
       CODE_STATEMENTS[type] ?? 'MQTT 5.0 §2.4',
       `${type} with code ${code}`,
     );
-  if (type === 'connack' && heard.codes[0] !== 0)
-    demand(!heard.isPresent, 'MQTT-3.2.2-4, MQTT5-3.2.2-6', 'a refusal with session present');
-  return heard;
+  if (type === 'connack' && received.codes[0] !== 0)
+    requireRule(!received.isPresent, 'MQTT-3.2.2-4, MQTT5-3.2.2-6', 'a refusal with session present');
+  return received;
 }
 
-function judgePublish(level: Level, flags: number, reader: Reader, blank: Heard): Heard {
+function checkPublish(level: Level, flags: number, reader: Reader, blank: ReceivedPacket): ReceivedPacket {
   const qos = (flags >> 1) & 3;
   const isDup = (flags & 8) !== 0;
-  demand(qos < 3, 'MQTT-3.3.1-4, MQTT5-3.3.1-4', 'QoS 3');
-  demand(qos > 0 || !isDup, 'MQTT-3.3.1-2, MQTT5-3.3.1-2', 'DUP with QoS 0');
+  requireRule(qos < 3, 'MQTT-3.3.1-4, MQTT5-3.3.1-4', 'QoS 3');
+  requireRule(qos > 0 || !isDup, 'MQTT-3.3.1-2, MQTT5-3.3.1-2', 'DUP with QoS 0');
   const topic = reader.text();
-  demand(!/[+#]/.test(topic), 'MQTT-3.3.2-2, MQTT5-3.3.2-2', 'a topic name with a wildcard');
+  requireRule(!/[+#]/.test(topic), 'MQTT-3.3.2-2, MQTT5-3.3.2-2', 'a topic name with a wildcard');
   const id = qos === 0 ? null : reader.id();
   const properties = level === 5 ? reader.properties('publish') : [];
   const alias = properties.find(([name]) => name === 'topicAlias');
-  demand(alias?.[1] !== 0, 'MQTT5-3.3.2-8', 'topic alias 0');
-  demand(topic !== '' || alias !== undefined, 'MQTT-4.7.3-1, MQTT5-4.7.3-1', 'an empty topic name');
+  requireRule(alias?.[1] !== 0, 'MQTT5-3.3.2-8', 'topic alias 0');
+  requireRule(topic !== '' || alias !== undefined, 'MQTT-4.7.3-1, MQTT5-4.7.3-1', 'an empty topic name');
   return {
     ...blank,
     topic,
@@ -103,7 +103,7 @@ function judgePublish(level: Level, flags: number, reader: Reader, blank: Heard)
   };
 }
 
-function judge3(reader: Reader, blank: Heard): Heard {
+function judge3(reader: Reader, blank: ReceivedPacket): ReceivedPacket {
   switch (blank.type) {
     case 'connack':
       return { ...blank, isPresent: reader.connectFlags(), codes: [reader.u8()] };
@@ -116,7 +116,7 @@ function judge3(reader: Reader, blank: Heard): Heard {
   }
 }
 
-function judge5(reader: Reader, blank: Heard): Heard {
+function judge5(reader: Reader, blank: ReceivedPacket): ReceivedPacket {
   const { type } = blank;
   switch (type) {
     case 'connack': {
@@ -145,34 +145,34 @@ function secondOpinion(level: Level, bytes: Buffer): LibraryPacket {
   const other = parser({ protocolVersion: level });
   other.on('packet', (one) => found.push(one));
   other.on('error', (error: Error) => {
-    throw new Breach(`mqtt-packet can't read ${bytes.toString('hex')}: ${error.message}`);
+    throw new SpecViolation(`mqtt-packet can't read ${bytes.toString('hex')}: ${error.message}`);
   });
   other.parse(bytes);
   const [packet] = found;
   if (packet === undefined || found.length > 1)
-    throw new Breach(`mqtt-packet reads ${found.length} packets in ${bytes.toString('hex')}`);
+    throw new SpecViolation(`mqtt-packet reads ${found.length} packets in ${bytes.toString('hex')}`);
   return packet;
 }
 
-function compare(heard: Heard, other: LibraryPacket): void {
+function compare(received: ReceivedPacket, other: LibraryPacket): void {
   const same =
-    other.cmd === heard.type &&
-    (heard.id === null || other.messageId === heard.id) &&
+    other.cmd === received.type &&
+    (received.id === null || other.messageId === received.id) &&
     (other.cmd !== 'publish' ||
-      (other.topic === heard.topic &&
-        Buffer.from(other.payload).equals(heard.payload) &&
-        other.qos === heard.qos &&
-        other.dup === heard.isDup &&
-        other.retain === heard.isRetained));
-  if (!same) throw new Breach(`mqtt-packet reads ${heard.type} otherwise: ${JSON.stringify(other)}`);
+      (other.topic === received.topic &&
+        Buffer.from(other.payload).equals(received.payload) &&
+        other.qos === received.qos &&
+        other.dup === received.isDup &&
+        other.retain === received.isRetained));
+  if (!same) throw new SpecViolation(`mqtt-packet reads ${received.type} otherwise: ${JSON.stringify(other)}`);
 }
 
 /** Returns the first property with this name; null if there is none. */
-export const valueIn = ({ properties }: Heard, name: PropertyName): PropertyValue | null =>
+export const valueIn = ({ properties }: ReceivedPacket, name: PropertyName): PropertyValue | null =>
   properties.find(([found]) => found === name)?.[1] ?? null;
 
 /** Returns all properties with this name, in order. */
-export const valuesIn = ({ properties }: Heard, name: PropertyName): PropertyValue[] =>
+export const valuesIn = ({ properties }: ReceivedPacket, name: PropertyName): PropertyValue[] =>
   properties.filter(([found]) => found === name).map(([, value]) => value);
 
 const code = (value: number): string => `0x${value.toString(16).padStart(2, '0')}`;
@@ -182,19 +182,19 @@ const code = (value: number): string => `0x${value.toString(16).padStart(2, '0')
  * `t=m q1 #2 dup retained`, `pingresp`, `disconnect 0x8e`. The reason code of an MQTT 5 acknowledgement is
  * only included if it is not 0.
  */
-export function words(level: Level, heard: Heard): string {
-  const { type, id, codes } = heard;
+export function describePacket(level: Level, received: ReceivedPacket): string {
+  const { type, id, codes } = received;
   if (type === 'publish') {
     const marks = [
-      heard.qos === 0 ? '' : ` q${heard.qos} #${id ?? 0}`,
-      heard.isDup ? ' dup' : '',
-      heard.isRetained ? ' retained' : '',
+      received.qos === 0 ? '' : ` q${received.qos} #${id ?? 0}`,
+      received.isDup ? ' dup' : '',
+      received.isRetained ? ' retained' : '',
     ];
-    return `${heard.topic}=${heard.payload.toString()}${marks.join('')}`;
+    return `${received.topic}=${received.payload.toString()}${marks.join('')}`;
   }
   const [first = 0] = codes;
   if (type === 'connack')
-    return `connack ${level === 5 && first > 0 ? code(first) : first}${heard.isPresent ? ' present' : ''}`;
+    return `connack ${level === 5 && first > 0 ? code(first) : first}${received.isPresent ? ' present' : ''}`;
   if (type === 'disconnect' || type === 'auth') return `${type} ${code(first)}`;
   const number = id === null ? '' : ` #${id}`;
   if (type === 'suback' || type === 'unsuback')

@@ -6,12 +6,12 @@ import { MANY, MAY } from './allowed.ts';
 import { PROPERTIES, type PacketType, type Properties, type PropertyName } from './fields.ts';
 
 /** A violation by the server. */
-export class Breach extends Error {
+export class SpecViolation extends Error {
   override name = 'Breach';
 }
 
-export const demand = (isSo: boolean, statement: string, what: string): void => {
-  if (!isSo) throw new Breach(`${statement}: the server sent ${what}`);
+export const requireRule = (isSo: boolean, statement: string, what: string): void => {
+  if (!isSo) throw new SpecViolation(`${statement}: the server sent ${what}`);
 };
 
 export class Reader {
@@ -30,7 +30,7 @@ export class Reader {
   }
 
   take(size: number): Buffer {
-    demand(size <= this.left, 'MQTT 2.2.3', 'a field that ends beyond its packet');
+    requireRule(size <= this.left, 'MQTT 2.2.3', 'a field that ends beyond its packet');
     this.at += size;
     return this.#bytes.subarray(this.at - size, this.at);
   }
@@ -43,33 +43,33 @@ export class Reader {
 
   id(): number {
     const id = this.u16();
-    demand(id !== 0, 'MQTT-2.3.1-1, MQTT5-2.2.1-4', 'packet identifier 0');
+    requireRule(id !== 0, 'MQTT-2.3.1-1, MQTT5-2.2.1-4', 'packet identifier 0');
     return id;
   }
 
   text(): string {
     const bytes = this.binary();
     const value = bytes.toString();
-    demand(Buffer.from(value).equals(bytes), 'MQTT-1.5.3-1, MQTT5-1.5.4-1', 'ill-formed UTF-8');
-    demand(!value.includes('\0'), 'MQTT-1.5.3-2, MQTT5-1.5.4-2', 'a null character');
+    requireRule(Buffer.from(value).equals(bytes), 'MQTT-1.5.3-1, MQTT5-1.5.4-1', 'ill-formed UTF-8');
+    requireRule(!value.includes('\0'), 'MQTT-1.5.3-2, MQTT5-1.5.4-2', 'a null character');
     return value;
   }
 
   variable(): number {
     let value = 0;
     for (let shift = 0; ; shift += 7) {
-      demand(shift <= 21, 'MQTT5-1.5.5-1', 'a number of more than four bytes');
+      requireRule(shift <= 21, 'MQTT5-1.5.5-1', 'a number of more than four bytes');
       const byte = this.u8();
       value += (byte & 0x7f) << shift;
       if (byte >= 0x80) continue;
-      demand(byte > 0 || shift === 0, 'MQTT5-1.5.5-1', 'a number in more bytes than it needs');
+      requireRule(byte > 0 || shift === 0, 'MQTT5-1.5.5-1', 'a number in more bytes than it needs');
       return value;
     }
   }
 
   connectFlags(): boolean {
     const flags = this.u8();
-    demand((flags & 0xfe) === 0, 'MQTT5-3.2.2-1', `connect acknowledge flags ${flags}`);
+    requireRule((flags & 0xfe) === 0, 'MQTT5-3.2.2-1', `connect acknowledge flags ${flags}`);
     return flags === 1;
   }
 
@@ -83,16 +83,16 @@ export class Reader {
   properties(type: PacketType): Properties {
     const size = this.variable();
     const end = this.at + size;
-    demand(end <= this.#end, 'MQTT5-2.2.2-1', 'properties that end beyond their packet');
+    requireRule(end <= this.#end, 'MQTT5-2.2.2-1', 'properties that end beyond their packet');
     const found: [PropertyName, Properties[number][1]][] = [];
     while (this.at < end) {
       const [name, value] = this.#property();
-      demand(MAY[type]?.includes(name) === true, 'MQTT5-3.14.2-2, MQTT 5.0 table 2-4', `${name} in ${type}`);
+      requireRule(MAY[type]?.includes(name) === true, 'MQTT5-3.14.2-2, MQTT 5.0 table 2-4', `${name} in ${type}`);
       const isAgain = found.some(([former]) => former === name);
-      demand(!isAgain || MANY.includes(name), 'MQTT 5.0 §2.2.2.2', `${name} twice in ${type}`);
+      requireRule(!isAgain || MANY.includes(name), 'MQTT 5.0 §2.2.2.2', `${name} twice in ${type}`);
       found.push([name, value]);
     }
-    demand(this.at === end, 'MQTT5-2.2.2-1', 'a property length that cuts a property');
+    requireRule(this.at === end, 'MQTT5-2.2.2-1', 'a property length that cuts a property');
     return found;
   }
 
@@ -103,6 +103,6 @@ export class Reader {
       const value = form === 'pair' ? ([this.text(), this.text()] as const) : this[form]();
       return [name as PropertyName, value]; // a key of the table
     }
-    throw new Breach(`MQTT 5.0 table 2-4: the server sent property ${identifier}`);
+    throw new SpecViolation(`MQTT 5.0 table 2-4: the server sent property ${identifier}`);
   }
 }

@@ -37,31 +37,31 @@ test.each([
     for (const digits of [...ILL_FORMED, '00', '6100', '610062']) {
       const wrong = withString(hex(digits))[place] ?? hex('');
       const isConnect = wrong.readUInt8() === 0x10;
-      const client = isConnect ? server.dials(v3) : await server.connects(v3);
-      expect([digits, await client.says(wrong)]).toEqual([digits, ['closed']]);
+      const client = isConnect ? server.dial(v3) : await server.connect(v3);
+      expect([digits, await client.exchange(wrong)]).toEqual([digits, ['closed']]);
     }
     // The same packet with a valid string is accepted.
     const good = withString(Buffer.from('ü/漢/😀'))[place] ?? hex('');
-    const client = good.readUInt8() === 0x10 ? server.dials(v3) : await server.connects(v3);
-    expect(await client.says(good)).not.toContain('closed');
+    const client = good.readUInt8() === 0x10 ? server.dial(v3) : await server.connect(v3);
+    expect(await client.exchange(good)).not.toContain('closed');
   },
 );
 
 test('U+FEFF stays where it is, in topic names and filters [MQTT-1.5.3-3]', async () => {
   const server = await serve();
   const marked = '\ufefft\ufeff';
-  const reader = await server.subscribes(v3, { clientId: 'reader' }, [marked, 0]);
-  const plain = await server.subscribes(v3, { clientId: 'plain' }, ['t', 0]);
-  const writer = await server.connects(v3, { clientId: 'writer' });
-  await writer.says(v3.publish({ topic: marked }));
-  expect(await reader.hears()).toEqual([`${marked}=m`]);
-  expect(await plain.hears()).toEqual([]);
+  const reader = await server.subscribe(v3, { clientId: 'reader' }, [marked, 0]);
+  const plain = await server.subscribe(v3, { clientId: 'plain' }, ['t', 0]);
+  const writer = await server.connect(v3, { clientId: 'writer' });
+  await writer.exchange(v3.publish({ topic: marked }));
+  expect(await reader.receive()).toEqual([`${marked}=m`]);
+  expect(await plain.receive()).toEqual([]);
 });
 
 test('U+FEFF stays where it is, in client identifiers [MQTT-1.5.3-3]', async () => {
   const server = await serve();
-  const marked = await server.connects(v3, { clientId: '\ufeffc' });
-  await server.connects(v3, { clientId: 'c' });
+  const marked = await server.connect(v3, { clientId: '\ufeffc' });
+  await server.connect(v3, { clientId: 'c' });
   expect(marked.isOpen).toBe(true);
 });
 
@@ -81,8 +81,8 @@ test.each([
     const server = await serve();
     for (let flags = 0; flags < 16; flags += 1) {
       if (flags === own) continue;
-      const client = first === 0x10 ? server.dials(v3) : await server.connects(v3);
-      expect([flags, await client.says(u8(first | flags), right.subarray(1))]).toEqual([flags, ['closed']]);
+      const client = first === 0x10 ? server.dial(v3) : await server.connect(v3);
+      expect([flags, await client.exchange(u8(first | flags), right.subarray(1))]).toEqual([flags, ['closed']]);
     }
   },
 );
@@ -90,8 +90,8 @@ test.each([
 test('reserved packet types, and those that only a server sends, close the connection [MQTT-4.8.0-1]', async () => {
   const server = await serve();
   for (const wrong of ['00 00', 'f0 00', '20 02 0000', '90 03 0001 00', 'b0 02 0001', 'd0 00']) {
-    const client = await server.connects(v3);
-    expect([wrong, await client.says(wrong)]).toEqual([wrong, ['closed']]);
+    const client = await server.connect(v3);
+    expect([wrong, await client.exchange(wrong)]).toEqual([wrong, ['closed']]);
   }
 });
 
@@ -102,57 +102,57 @@ test.each([
   ['PUBLISH with QoS 2', v3.publish({ qos: 2, id: 0 })],
 ])('%s under packet identifier 0 closes the connection [MQTT-2.3.1-1]', async (_, wrong) => {
   const server = await serve();
-  const client = await server.connects(v3);
-  expect(await client.says(wrong)).toEqual(['closed']);
+  const client = await server.connect(v3);
+  expect(await client.exchange(wrong)).toEqual(['closed']);
 });
 
 test('what follows the topic of a PUBLISH with QoS 0 is its message, both ways [MQTT-2.3.1-5]', async () => {
   const server = await serve();
-  const client = await server.subscribes(v3, {}, ['t', 2]);
-  await client.says(packet(0x30, text('t'), u16(258)));
-  expect(client.heard.map(({ id, payload }) => [id, [...payload]])).toEqual([[null, [1, 2]]]);
+  const client = await server.subscribe(v3, {}, ['t', 2]);
+  await client.exchange(packet(0x30, text('t'), u16(258)));
+  expect(client.received.map(({ id, payload }) => [id, [...payload]])).toEqual([[null, [1, 2]]]);
 });
 
 test('PUBACK, PUBREC and PUBCOMP have the identifier of their packets, whatever it is [MQTT-2.3.1-6]', async () => {
   const server = await serve();
-  const client = await server.connects(v3);
+  const client = await server.connect(v3);
   for (const id of [1, 255, 256, 65_535]) {
-    expect(await client.says(v3.publish({ qos: 1, id }))).toEqual([`puback #${id}`]);
-    expect(await client.says(v3.publish({ qos: 2, id }))).toEqual([`pubrec #${id}`]);
-    expect(await client.says(v3.pubrel(id))).toEqual([`pubcomp #${id}`]);
+    expect(await client.exchange(v3.publish({ qos: 1, id }))).toEqual([`puback #${id}`]);
+    expect(await client.exchange(v3.publish({ qos: 2, id }))).toEqual([`pubrec #${id}`]);
+    expect(await client.exchange(v3.pubrel(id))).toEqual([`pubcomp #${id}`]);
   }
 });
 
 test('PUBREL has the identifier of its PUBLISH [MQTT-2.3.1-6]', async () => {
   const server = await serve();
-  const client = await server.subscribes(v3, {}, ['t', 2]);
-  await client.says(v3.publish({ payload: 'a', qos: 2, id: 7 }), v3.publish({ payload: 'b', qos: 2, id: 8 }));
-  const [a, b] = client.heard.filter(({ type }) => type === 'publish').map(({ id }) => id ?? 0);
-  expect(await client.says(v3.pubrec(b ?? 0))).toEqual([`pubrel #${b ?? 0}`]);
-  expect(await client.says(v3.pubrec(a ?? 0))).toEqual([`pubrel #${a ?? 0}`]);
+  const client = await server.subscribe(v3, {}, ['t', 2]);
+  await client.exchange(v3.publish({ payload: 'a', qos: 2, id: 7 }), v3.publish({ payload: 'b', qos: 2, id: 8 }));
+  const [a, b] = client.received.filter(({ type }) => type === 'publish').map(({ id }) => id ?? 0);
+  expect(await client.exchange(v3.pubrec(b ?? 0))).toEqual([`pubrel #${b ?? 0}`]);
+  expect(await client.exchange(v3.pubrec(a ?? 0))).toEqual([`pubrel #${a ?? 0}`]);
   expect(a).not.toBe(b);
 });
 
 test('SUBACK and UNSUBACK have the identifier of their packets, whatever it is [MQTT-2.3.1-7, MQTT-3.8.4-2]', async () => {
   const server = await serve();
-  const client = await server.connects(v3);
+  const client = await server.connect(v3);
   for (const id of [1, 255, 256, 65_535]) {
-    expect(await client.says(v3.subscribe(id, [['t', 0]]))).toEqual([`suback #${id} 0`]);
-    expect(await client.says(v3.unsubscribe(id, ['t']))).toEqual([`unsuback #${id}`]);
+    expect(await client.exchange(v3.subscribe(id, [['t', 0]]))).toEqual([`suback #${id} 0`]);
+    expect(await client.exchange(v3.unsubscribe(id, ['t']))).toEqual([`unsuback #${id}`]);
   }
 });
 
 test('the server gives each message that waits an identifier of its own, and keeps it for what it sends again [MQTT-2.3.1-4]', async () => {
   const server = await serve();
-  const reader = await server.subscribes(v3, { clientId: 'reader', clean: false }, ['t', 2]);
-  const writer = await server.connects(v3, { clientId: 'writer' });
+  const reader = await server.subscribe(v3, { clientId: 'reader', clean: false }, ['t', 2]);
+  const writer = await server.connect(v3, { clientId: 'writer' });
   for (let n = 0; n < 40; n += 1)
-    await writer.says(v3.publish({ payload: `${n}`, qos: 1 + (n % 2), id: n + 1 }));
-  await reader.hears();
-  const first = reader.heard.map(({ payload, id }) => `${payload.toString()} #${id ?? 0}`);
-  expect(new Set(reader.heard.map(({ id }) => id)).size).toBe(40);
-  await reader.vanishes();
-  const again = await server.connects(v3, { clientId: 'reader', clean: false });
-  const resent = again.heard.filter(({ type }) => type === 'publish');
+    await writer.exchange(v3.publish({ payload: `${n}`, qos: 1 + (n % 2), id: n + 1 }));
+  await reader.receive();
+  const first = reader.received.map(({ payload, id }) => `${payload.toString()} #${id ?? 0}`);
+  expect(new Set(reader.received.map(({ id }) => id)).size).toBe(40);
+  await reader.dropConnection();
+  const again = await server.connect(v3, { clientId: 'reader', clean: false });
+  const resent = again.received.filter(({ type }) => type === 'publish');
   expect(resent.map(({ payload, id }) => `${payload.toString()} #${id ?? 0}`)).toEqual(first);
 });

@@ -12,11 +12,11 @@ async function matching(
   options: Parameters<typeof serve>[0] = {},
 ): Promise<string[]> {
   const server = await serve(options);
-  const reader = await server.subscribes(v3, { clientId: 'reader' }, [filter, 0]);
-  const writer = await server.connects(v3, { clientId: 'writer' });
-  for (const topic of topics) await writer.says(v3.publish({ topic }));
-  await reader.hears();
-  return reader.heard.map(({ topic }) => topic);
+  const reader = await server.subscribe(v3, { clientId: 'reader' }, [filter, 0]);
+  const writer = await server.connect(v3, { clientId: 'writer' });
+  for (const topic of topics) await writer.exchange(v3.publish({ topic }));
+  await reader.receive();
+  return reader.received.map(({ topic }) => topic);
 }
 
 test('# stands for what is above it and for all below, + for exactly one level, also an empty one [MQTT-4.7.1-2, MQTT-4.7.1-3]', async () => {
@@ -53,8 +53,8 @@ test.each([
     ]),
     v3.unsubscribe(1, ['t', filter]),
   ]) {
-    const client = await server.connects(v3);
-    expect(await client.says(wrong)).toEqual(['closed']);
+    const client = await server.connect(v3);
+    expect(await client.exchange(wrong)).toEqual(['closed']);
   }
 });
 
@@ -69,10 +69,10 @@ test.each([
   async (topic) => {
     const server = await serve();
     for (const qos of [0, 1, 2]) {
-      const client = await server.connects(v3);
-      expect(await client.says(v3.publish({ topic, qos }))).toEqual(['closed']);
+      const client = await server.connect(v3);
+      expect(await client.exchange(v3.publish({ topic, qos }))).toEqual(['closed']);
     }
-    expect(await server.dials(v3).says(v3.connect({ will: { topic } }))).toEqual(['closed']);
+    expect(await server.dial(v3).exchange(v3.connect({ will: { topic } }))).toEqual(['closed']);
   },
 );
 
@@ -88,18 +88,18 @@ test('a filter that begins with a wildcard does not match a topic that begins wi
 
 test('retained messages of topics that begin with $ come to nobody who subscribes with a wildcard first [MQTT-4.7.2-1]', async () => {
   const server = await serve();
-  const client = await server.connects(v3);
-  await client.says(v3.publish({ topic: '$plant/a', retain: true, qos: 1 }));
+  const client = await server.connect(v3);
+  await client.exchange(v3.publish({ topic: '$plant/a', retain: true, qos: 1 }));
   expect(
-    await client.says(
+    await client.exchange(
       v3.subscribe(1, [
         ['#', 0],
         ['+/a', 0],
       ]),
     ),
   ).toEqual(['suback #1 0,0']);
-  await server.passes(1);
-  expect(await client.says(v3.subscribe(2, [['$plant/#', 0]]))).toEqual([
+  await server.advance(1);
+  expect(await client.exchange(v3.subscribe(2, [['$plant/#', 0]]))).toEqual([
     'suback #2 0',
     '$plant/a=m retained',
   ]);
@@ -114,14 +114,14 @@ test('topic names and filters may be as long as their length field allows [MQTT-
 test('a topic of as many levels as its length allows is served, or costs its own connection and nothing else', async () => {
   for (const topic of ['/'.repeat(65_535), 'a/'.repeat(32_767)]) {
     const server = await serve(ANY_TOPIC);
-    const reader = await server.connects(v3, { clientId: 'reader' });
-    await reader.says(v3.subscribe(1, [[topic, 1]]));
-    const writer = await server.connects(v3, { clientId: 'writer' });
-    await writer.says(v3.publish({ topic, qos: 1, retain: true }));
-    await reader.hears();
-    if (reader.isOpen && writer.isOpen) expect(reader.heard.map((one) => one.topic)).toEqual([topic]);
-    const bystander = await server.subscribes(v3, { clientId: 'bystander' }, ['#', 0]);
-    expect(await bystander.says(v3.publish())).toContain('t=m');
+    const reader = await server.connect(v3, { clientId: 'reader' });
+    await reader.exchange(v3.subscribe(1, [[topic, 1]]));
+    const writer = await server.connect(v3, { clientId: 'writer' });
+    await writer.exchange(v3.publish({ topic, qos: 1, retain: true }));
+    await reader.receive();
+    if (reader.isOpen && writer.isOpen) expect(reader.received.map((one) => one.topic)).toEqual([topic]);
+    const bystander = await server.subscribe(v3, { clientId: 'bystander' }, ['#', 0]);
+    expect(await bystander.exchange(v3.publish())).toContain('t=m');
   }
 });
 

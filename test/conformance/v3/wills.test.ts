@@ -20,75 +20,75 @@ const connect = (flags: number, ...payload: Buffer[]): Buffer =>
 /** Returns a server, and a client that receives wills with any QoS. */
 async function watched(): Promise<[TestServer, TestClient]> {
   const server = await serve();
-  return [server, await server.subscribes(v3, { clientId: 'watcher', clean: false }, ['wills', 2])];
+  return [server, await server.subscribe(v3, { clientId: 'watcher', clean: false }, ['wills', 2])];
 }
 
 const ENDS: readonly [string, (client: TestClient, server: TestServer) => Promise<unknown>][] = [
-  ['the network fails', (client) => client.vanishes()],
-  ['the client breaks the protocol', (client) => client.says('00 00')],
-  ['the client is silent too long', (_, server) => server.passes(15_000)],
-  ['another connection takes its name', (_, server) => server.connects(v3, { clientId: 'mortal' })],
+  ['the network fails', (client) => client.dropConnection()],
+  ['the client breaks the protocol', (client) => client.exchange('00 00')],
+  ['the client is silent too long', (_, server) => server.advance(15_000)],
+  ['another connection takes its name', (_, server) => server.connect(v3, { clientId: 'mortal' })],
 ];
 
 test.each(ENDS)('a will is published once when %s [MQTT-3.1.2-8, MQTT-3.1.2-10]', async (_, ends) => {
   const [server, watcher] = await watched();
   for (const clean of [true, false]) {
-    const client = await server.connects(v3, {
+    const client = await server.connect(v3, {
       clientId: 'mortal',
       clean,
       keepAlive: 10,
       will: { payload: 'gone' },
     });
-    expect(await watcher.hears()).toEqual([]);
+    expect(await watcher.receive()).toEqual([]);
     await ends(client, server);
-    expect(await watcher.hears()).toEqual(['wills=gone']);
-    await server.passes(1_000_000);
-    expect(await watcher.hears()).toEqual([]);
+    expect(await watcher.receive()).toEqual(['wills=gone']);
+    await server.advance(1_000_000);
+    expect(await watcher.receive()).toEqual([]);
     // The name can be used again in the next round.
-    const last = await server.connects(v3, { clientId: 'mortal' });
-    await last.says(v3.disconnect());
-    expect(await watcher.hears()).toEqual([]);
+    const last = await server.connect(v3, { clientId: 'mortal' });
+    await last.exchange(v3.disconnect());
+    expect(await watcher.receive()).toEqual([]);
   }
 });
 
 test('a will is gone after DISCONNECT, and does not come with a later end [MQTT-3.1.2-8, MQTT-3.1.2-10, MQTT-3.14.4-3]', async () => {
   const [server, watcher] = await watched();
-  const client = await server.connects(v3, { clientId: 'mortal', clean: false, keepAlive: 10, will: {} });
-  expect(await client.says(v3.disconnect())).toEqual(['closed']);
-  const again = await server.connects(v3, { clientId: 'mortal', clean: false });
-  await again.vanishes();
-  await server.passes(1_000_000);
-  expect(await watcher.hears()).toEqual([]);
+  const client = await server.connect(v3, { clientId: 'mortal', clean: false, keepAlive: 10, will: {} });
+  expect(await client.exchange(v3.disconnect())).toEqual(['closed']);
+  const again = await server.connect(v3, { clientId: 'mortal', clean: false });
+  await again.dropConnection();
+  await server.advance(1_000_000);
+  expect(await watcher.receive()).toEqual([]);
 });
 
 test('each connection has its own will, or none [MQTT-3.1.2-8, MQTT-3.1.2-12]', async () => {
   const [server, watcher] = await watched();
-  await server.connects(v3, { clientId: 'mortal', clean: false, will: { payload: 'first' } });
-  const second = await server.connects(v3, { clientId: 'mortal', clean: false, will: { payload: 'second' } });
-  expect(await watcher.hears()).toEqual(['wills=first']);
-  await second.vanishes();
-  expect(await watcher.hears()).toEqual(['wills=second']);
-  const without = await server.connects(v3, { clientId: 'mortal', clean: false });
-  await without.vanishes();
-  expect(await watcher.hears()).toEqual([]);
+  await server.connect(v3, { clientId: 'mortal', clean: false, will: { payload: 'first' } });
+  const second = await server.connect(v3, { clientId: 'mortal', clean: false, will: { payload: 'second' } });
+  expect(await watcher.receive()).toEqual(['wills=first']);
+  await second.dropConnection();
+  expect(await watcher.receive()).toEqual(['wills=second']);
+  const without = await server.connect(v3, { clientId: 'mortal', clean: false });
+  await without.dropConnection();
+  expect(await watcher.receive()).toEqual([]);
 });
 
 test('a client without a will ends without one, however it ends [MQTT-3.1.2-12]', async () => {
   for (const [, ends] of ENDS) {
     const server = await serve();
-    const watcher = await server.subscribes(v3, { clientId: 'watcher' }, ['#', 2]);
-    const client = await server.connects(v3, { clientId: 'mortal', keepAlive: 10 });
+    const watcher = await server.subscribe(v3, { clientId: 'watcher' }, ['#', 2]);
+    const client = await server.connect(v3, { clientId: 'mortal', keepAlive: 10 });
     await ends(client, server);
-    expect(await watcher.hears()).toEqual([]);
+    expect(await watcher.receive()).toEqual([]);
   }
 });
 
 test('a refused CONNECT leaves no will [MQTT-3.1.2-8]', async () => {
   const [server, watcher] = await watched();
-  await server.dials(v3).says(v3.connect({ clientId: '', clean: false, will: {} }));
-  await server.dials(v3).says(connect(0x07, text('c'), text('wills'), text('gone')));
-  await server.passes(1_000_000);
-  expect(await watcher.hears()).toEqual([]);
+  await server.dial(v3).exchange(v3.connect({ clientId: '', clean: false, will: {} }));
+  await server.dial(v3).exchange(connect(0x07, text('c'), text('wills'), text('gone')));
+  await server.advance(1_000_000);
+  expect(await watcher.receive()).toEqual([]);
 });
 
 test.each([
@@ -107,46 +107,46 @@ test.each([
   ['an empty will topic', 'MQTT-4.7.3-1', connect(0x06, text('c'), text(''), text('gone'))],
 ])('%s closes the connection without CONNACK [%s]', async (_, __, wrong) => {
   const server = await serve();
-  expect(await server.dials(v3).says(wrong)).toEqual(['closed']);
+  expect(await server.dial(v3).exchange(wrong)).toEqual(['closed']);
 });
 
 test('a will comes at the QoS that it was given, as far as the subscription allows [MQTT-3.1.2-9, MQTT-3.1.2-14]', async () => {
   const [server, watcher] = await watched();
-  const modest = await server.subscribes(v3, { clientId: 'modest' }, ['wills', 1]);
+  const modest = await server.subscribe(v3, { clientId: 'modest' }, ['wills', 1]);
   for (const qos of [0, 1, 2]) {
-    await (await server.connects(v3, { clientId: 'mortal', will: { qos } })).vanishes();
-    await watcher.hears();
-    await modest.hears();
-    expect(watcher.heard.map((one) => one.qos)).toEqual([qos]);
-    expect(modest.heard.map((one) => one.qos)).toEqual([Math.min(qos, 1)]);
+    await (await server.connect(v3, { clientId: 'mortal', will: { qos } })).dropConnection();
+    await watcher.receive();
+    await modest.receive();
+    expect(watcher.received.map((one) => one.qos)).toEqual([qos]);
+    expect(modest.received.map((one) => one.qos)).toEqual([Math.min(qos, 1)]);
   }
 });
 
 test('a will may be empty, and as long as its length field allows [MQTT-3.1.2-9]', async () => {
   const [server, watcher] = await watched();
   for (const payload of ['', 'x'.repeat(65_535)]) {
-    await (await server.connects(v3, { clientId: 'mortal', will: { payload } })).vanishes();
-    expect(await watcher.hears()).toEqual([`wills=${payload}`]);
+    await (await server.connect(v3, { clientId: 'mortal', will: { payload } })).dropConnection();
+    expect(await watcher.receive()).toEqual([`wills=${payload}`]);
   }
 });
 
 test('a will without will retain is not retained, and leaves what is retained alone [MQTT-3.1.2-16]', async () => {
   const [server, watcher] = await watched();
-  await watcher.says(v3.publish({ topic: 'wills', payload: 'kept', retain: true }));
-  await (await server.connects(v3, { clientId: 'mortal', will: { qos: 1 } })).vanishes();
-  await watcher.hears();
-  const late = await server.connects(v3, { clientId: 'late' });
-  expect(await late.says(v3.subscribe(1, [['wills', 0]]))).toEqual(['suback #1 0', 'wills=kept retained']);
+  await watcher.exchange(v3.publish({ topic: 'wills', payload: 'kept', retain: true }));
+  await (await server.connect(v3, { clientId: 'mortal', will: { qos: 1 } })).dropConnection();
+  await watcher.receive();
+  const late = await server.connect(v3, { clientId: 'late' });
+  expect(await late.exchange(v3.subscribe(1, [['wills', 0]]))).toEqual(['suback #1 0', 'wills=kept retained']);
 });
 
 test('a will with will retain is retained [MQTT-3.1.2-17]', async () => {
   const [server, watcher] = await watched();
   const fields: ConnectFields = { clientId: 'mortal', will: { qos: 1, retain: true, payload: 'kept' } };
-  await (await server.connects(v3, fields)).vanishes();
-  await watcher.hears();
-  expect(watcher.heard.map(({ isRetained }) => isRetained)).toEqual([false]);
-  const late = await server.connects(v3, { clientId: 'late' });
-  expect(await late.says(v3.subscribe(1, [['wills', 1]]))).toEqual([
+  await (await server.connect(v3, fields)).dropConnection();
+  await watcher.receive();
+  expect(watcher.received.map(({ isRetained }) => isRetained)).toEqual([false]);
+  const late = await server.connect(v3, { clientId: 'late' });
+  expect(await late.exchange(v3.subscribe(1, [['wills', 1]]))).toEqual([
     'suback #1 1',
     'wills=kept q1 #1 retained',
   ]);
@@ -154,10 +154,10 @@ test('a will with will retain is retained [MQTT-3.1.2-17]', async () => {
 
 test('a will reaches durable subscribers that are away [MQTT-3.1.2-8, MQTT-4.5.0-1]', async () => {
   const [server, watcher] = await watched();
-  await watcher.vanishes();
-  await (await server.connects(v3, { clientId: 'mortal', will: { qos: 1 } })).vanishes();
-  const back = server.dials(v3);
-  expect(await back.says(v3.connect({ clientId: 'watcher', clean: false }))).toEqual([
+  await watcher.dropConnection();
+  await (await server.connect(v3, { clientId: 'mortal', will: { qos: 1 } })).dropConnection();
+  const back = server.dial(v3);
+  expect(await back.exchange(v3.connect({ clientId: 'watcher', clean: false }))).toEqual([
     'connack 0 present',
     'wills=gone q1 #1',
   ]);

@@ -4,8 +4,8 @@
 import { createHash, createHmac, pbkdf2Sync } from 'node:crypto';
 import { expect, test } from 'vitest';
 import {
-  leftWith,
-  refusedWith,
+  expectDisconnect,
+  expectRefusal,
   serve,
   v5,
   type Properties,
@@ -58,25 +58,25 @@ class Scram {
   }
 }
 
-const dataOf = (client: TestClient): string => String(client.told('authenticationData') ?? '');
+const dataOf = (client: TestClient): string => String(client.property('authenticationData') ?? '');
 
 /** Runs the exchange until the server's decision. Returns that and the client. */
 async function authenticates(server: TestServer, scram: Scram): Promise<[string[], TestClient]> {
   const fields = { clientId: 'user', properties: named(`n,,${scram.first}`) };
-  const client = server.dials(v5, fields);
-  client.posts(v5.connect(fields));
-  const challenged = await client.awaits();
+  const client = server.dial(v5, fields);
+  client.send(v5.connect(fields));
+  const challenged = await client.waitForPackets();
   if (challenged[0] !== 'auth 0x18') return [challenged, client];
-  expect(client.told('authenticationMethod')).toBe(METHOD);
-  client.posts(v5.auth(0x18, named(scram.final(dataOf(client)))));
-  return [await client.awaits(), client];
+  expect(client.property('authenticationMethod')).toBe(METHOD);
+  client.send(v5.auth(0x18, named(scram.final(dataOf(client)))));
+  return [await client.waitForPackets(), client];
 }
 
 test('a method that is not supported is refused as such, then closed [MQTT5-4.12.0-1]', async () => {
   for (const server of [await serve(), await serveUsers()])
     for (const method of ['none such', 'scram-sha-256', 'PLAIN', '']) {
-      const heard = await server.dials(v5).says(v5.connect({ properties: named('x', method) }));
-      refusedWith(heard, 0x8c, 0x87);
+      const heard = await server.dial(v5).exchange(v5.connect({ properties: named('x', method) }));
+      expectRefusal(heard, 0x8c, 0x87);
     }
 });
 
@@ -85,9 +85,9 @@ test('a server that needs more says AUTH with continue, and the method of the CO
   const scram = new Scram('alice', 'correct horse', 'abcdef');
   const [heard, client] = await authenticates(server, scram);
   expect(heard).toEqual(['connack 0']);
-  expect(client.told('authenticationMethod')).toBe(METHOD);
+  expect(client.property('authenticationMethod')).toBe(METHOD);
   expect(scram.isProven(dataOf(client))).toBe(true);
-  expect(await client.says(v5.pingreq())).toEqual(['pingresp']);
+  expect(await client.exchange(v5.pingreq())).toEqual(['pingresp']);
 });
 
 test('a wrong password and an unknown user are refused alike, and closed [MQTT5-4.12.0-4]', async () => {
@@ -97,7 +97,7 @@ test('a wrong password and an unknown user are refused alike, and closed [MQTT5-
     ['nobody', 'correct horse'],
   ] as const) {
     const [heard] = await authenticates(server, new Scram(name, password, 'abcdef'));
-    refusedWith(heard, 0x86, 0x87);
+    expectRefusal(heard, 0x86, 0x87);
   }
 });
 
@@ -110,69 +110,69 @@ test('AUTH with another reason, or another method, in the midst of it closes the
     v5.auth(0x18),
     v5.auth(),
   ]) {
-    const client = server.dials(v5);
-    client.posts(v5.connect({ properties: named('n,,n=alice,r=abcdef') }));
-    expect(await client.awaits()).toEqual(['auth 0x18']);
-    refusedWith(await client.says(wrong), 0x81, 0x82, 0x86, 0x87, 0x8c);
+    const client = server.dial(v5);
+    client.send(v5.connect({ properties: named('n,,n=alice,r=abcdef') }));
+    expect(await client.waitForPackets()).toEqual(['auth 0x18']);
+    expectRefusal(await client.exchange(wrong), 0x81, 0x82, 0x86, 0x87, 0x8c);
   }
 });
 
 test('before CONNACK a client with a method says nothing but AUTH and DISCONNECT [MQTT5-3.1.2-30]', async () => {
   const server = await serveUsers();
   for (const wrong of [v5.pingreq(), v5.publish(), v5.subscribe(1, [['t', 0]]), v5.connect()]) {
-    const client = server.dials(v5);
-    client.posts(v5.connect({ properties: named('n,,n=alice,r=abcdef') }));
-    expect(await client.awaits()).toEqual(['auth 0x18']);
-    refusedWith(await client.says(wrong), 0x82);
+    const client = server.dial(v5);
+    client.send(v5.connect({ properties: named('n,,n=alice,r=abcdef') }));
+    expect(await client.waitForPackets()).toEqual(['auth 0x18']);
+    expectRefusal(await client.exchange(wrong), 0x82);
   }
-  const client = server.dials(v5);
-  client.posts(v5.connect({ properties: named('n,,n=alice,r=abcdef') }));
-  await client.awaits();
-  expect(await client.says(v5.disconnect())).toEqual(['closed']);
+  const client = server.dial(v5);
+  client.send(v5.connect({ properties: named('n,,n=alice,r=abcdef') }));
+  await client.waitForPackets();
+  expect(await client.exchange(v5.disconnect())).toEqual(['closed']);
 });
 
 test('without a method in CONNECT neither side says AUTH, nor the server a method [MQTT5-4.12.0-6, MQTT5-4.12.0-7]', async () => {
   const server = await serveUsers();
-  const client = server.dials(v5);
-  client.posts(v5.connect({ username: 'alice', password: 'correct horse' }));
-  expect(await client.awaits()).toEqual(['connack 0']);
-  expect(client.told('authenticationMethod')).toBe(null);
-  leftWith(await client.says(v5.auth(0x19, named('n,,n=alice,r=abcdef'))), 0x82);
+  const client = server.dial(v5);
+  client.send(v5.connect({ username: 'alice', password: 'correct horse' }));
+  expect(await client.waitForPackets()).toEqual(['connack 0']);
+  expect(client.property('authenticationMethod')).toBe(null);
+  expectDisconnect(await client.exchange(v5.auth(0x19, named('n,,n=alice,r=abcdef'))), 0x82);
 });
 
 test('a client may authenticate again with its method, while it goes on [MQTT5-4.12.1-1]', async () => {
   const server = await serveUsers();
   const [, client] = await authenticates(server, new Scram('alice', 'correct horse', 'abcdef'));
   const again = new Scram('alice', 'correct horse', 'ghijkl');
-  client.posts(v5.auth(0x19, named(`n,,${again.first}`)));
-  expect(await client.awaits()).toEqual(['auth 0x18']);
+  client.send(v5.auth(0x19, named(`n,,${again.first}`)));
+  expect(await client.waitForPackets()).toEqual(['auth 0x18']);
   const answer = v5.auth(0x18, named(again.final(dataOf(client))));
-  expect(await client.says(v5.pingreq())).toEqual(['pingresp']);
-  client.posts(answer);
-  expect(await client.awaits()).toEqual(['auth 0x00']);
+  expect(await client.exchange(v5.pingreq())).toEqual(['pingresp']);
+  client.send(answer);
+  expect(await client.waitForPackets()).toEqual(['auth 0x00']);
   expect(again.isProven(dataOf(client))).toBe(true);
-  expect(await client.says(v5.pingreq())).toEqual(['pingresp']);
+  expect(await client.exchange(v5.pingreq())).toEqual(['pingresp']);
 });
 
 test('another method then is a protocol error, and one that fails ends the connection with its reason [MQTT5-4.12.1-1, MQTT5-4.12.1-2]', async () => {
   const server = await serveUsers();
   const [, other] = await authenticates(server, new Scram('alice', 'correct horse', 'abcdef'));
-  leftWith(await other.says(v5.auth(0x19, named('x', 'PLAIN'))), 0x82, 0x8c);
+  expectDisconnect(await other.exchange(v5.auth(0x19, named('x', 'PLAIN'))), 0x82, 0x8c);
   const [, client] = await authenticates(server, new Scram('alice', 'correct horse', 'abcdef'));
   const wrong = new Scram('alice', 'wrong', 'ghijkl');
-  client.posts(v5.auth(0x19, named(`n,,${wrong.first}`)));
-  await client.awaits();
-  client.posts(v5.auth(0x18, named(wrong.final(dataOf(client)))));
-  leftWith(await client.awaits(), 0x87);
+  client.send(v5.auth(0x19, named(`n,,${wrong.first}`)));
+  await client.waitForPackets();
+  client.send(v5.auth(0x18, named(wrong.final(dataOf(client)))));
+  expectDisconnect(await client.waitForPackets(), 0x87);
 });
 
 test('AUTH is not longer than the client takes [MQTT5-3.15.2-2, MQTT5-3.15.2-3]', async () => {
   const server = await serveUsers();
   for (const size of [16, 64, 100, 128, 160, 256]) {
     const fields = { properties: [...named('n,,n=alice,r=abcdef'), ['maximumPacketSize', size] as const] };
-    const client = server.dials(v5, fields);
-    client.posts(v5.connect(fields));
+    const client = server.dial(v5, fields);
+    client.send(v5.connect(fields));
     // The harness checks the sizes. If a necessary packet is too large, the connection is closed.
-    await client.awaits();
+    await client.waitForPackets();
   }
 });

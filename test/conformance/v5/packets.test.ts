@@ -3,10 +3,10 @@ import { expect, test } from 'vitest';
 import {
   binary,
   hex,
-  leftWith,
+  expectDisconnect,
   packet,
   propertiesBytes,
-  refusedWith,
+  expectRefusal,
   serve,
   text,
   u16,
@@ -60,8 +60,8 @@ const isConnect = (bytes: Buffer): boolean => bytes.readUInt8() >> 4 === 1;
 
 /** Returns the answer to a client that sends this on its own connection, connected if necessary. */
 async function says(server: TestServer, bytes: Buffer): Promise<string[]> {
-  const client = isConnect(bytes) ? server.dials(v5) : await server.connects(v5);
-  return client.says(bytes);
+  const client = isConnect(bytes) ? server.dial(v5) : await server.connect(v5);
+  return client.exchange(bytes);
 }
 
 test.each([
@@ -86,8 +86,8 @@ test.each([
     for (const digits of [...ILL_FORMED, '00', '6100', '610062']) {
       const wrong = withString(binary(hex(digits)))[place] ?? hex('');
       const heard = await says(server, wrong);
-      if (isConnect(wrong)) refusedWith(heard, MALFORMED);
-      else leftWith(heard, MALFORMED);
+      if (isConnect(wrong)) expectRefusal(heard, MALFORMED);
+      else expectDisconnect(heard, MALFORMED);
     }
   },
 );
@@ -95,17 +95,17 @@ test.each([
 test('U+FEFF stays where it is, in topics, filters and properties [MQTT5-1.5.4-3]', async () => {
   const server = await serve();
   const marked = '\ufefft\ufeff';
-  const reader = await server.subscribes(v5, { clientId: 'reader' }, [marked, 0]);
-  const plain = await server.subscribes(v5, { clientId: 'plain' }, ['t', 0]);
-  const writer = await server.connects(v5, { clientId: 'writer' });
+  const reader = await server.subscribe(v5, { clientId: 'reader' }, [marked, 0]);
+  const plain = await server.subscribe(v5, { clientId: 'plain' }, ['t', 0]);
+  const writer = await server.connect(v5, { clientId: 'writer' });
   const sent = [
     ['contentType', marked],
     ['userProperty', [marked, marked]],
   ] as const;
-  await writer.says(v5.publish({ topic: marked, properties: sent }));
-  expect(await reader.hears()).toEqual([`${marked}=m`]);
+  await writer.exchange(v5.publish({ topic: marked, properties: sent }));
+  expect(await reader.receive()).toEqual([`${marked}=m`]);
   expect(reader.messages[0]?.properties).toEqual(sent);
-  expect(await plain.hears()).toEqual([]);
+  expect(await plain.receive()).toEqual([]);
 });
 
 test.each([
@@ -115,7 +115,7 @@ test.each([
   ['a subscription identifier', packet(0x82, u16(1), hex('04 0b 81 80 00'), text('t'), u8(0))],
 ])('%s in more bytes than it needs is malformed [MQTT5-1.5.5-1]', async (_, wrong) => {
   const server = await serve();
-  leftWith(await says(server, wrong), MALFORMED);
+  expectDisconnect(await says(server, wrong), MALFORMED);
 });
 
 test.each([
@@ -135,15 +135,15 @@ test.each([
     if (flags === own) continue;
     const wrong = Buffer.concat([u8(first | flags), right.subarray(1)]);
     const heard = await says(server, wrong);
-    if (isConnect(wrong)) refusedWith(heard, MALFORMED);
-    else leftWith(heard, MALFORMED);
+    if (isConnect(wrong)) expectRefusal(heard, MALFORMED);
+    else expectDisconnect(heard, MALFORMED);
   }
 });
 
 test('packet types that a client must not send end the connection [MQTT5-4.13.1-1]', async () => {
   const server = await serve();
   for (const wrong of ['00 00', '20 03 00 00 00', '90 04 0001 00 00', 'b0 04 0001 00 00', 'd0 00'])
-    leftWith(await says(server, hex(wrong)), MALFORMED, PROTOCOL_ERROR);
+    expectDisconnect(await says(server, hex(wrong)), MALFORMED, PROTOCOL_ERROR);
 });
 
 test.each([
@@ -153,52 +153,52 @@ test.each([
   ['PUBLISH with QoS 2', v5.publish({ qos: 2, id: 0 })],
 ])('%s under packet identifier 0 ends the connection [MQTT5-2.2.1-3]', async (_, wrong) => {
   const server = await serve();
-  leftWith(await says(server, wrong), MALFORMED, PROTOCOL_ERROR);
+  expectDisconnect(await says(server, wrong), MALFORMED, PROTOCOL_ERROR);
 });
 
 test('what follows the topic of a PUBLISH with QoS 0 are its properties, both ways [MQTT5-2.2.1-2]', async () => {
   const server = await serve();
-  const client = await server.subscribes(v5, {}, ['t', 2]);
-  await client.says(packet(0x30, text('t'), u8(0), u16(258)));
-  expect(client.heard.map(({ id, payload }) => [id, [...payload]])).toEqual([[null, [1, 2]]]);
+  const client = await server.subscribe(v5, {}, ['t', 2]);
+  await client.exchange(packet(0x30, text('t'), u8(0), u16(258)));
+  expect(client.received.map(({ id, payload }) => [id, [...payload]])).toEqual([[null, [1, 2]]]);
 });
 
 test('the server gives each message that waits an identifier of its own [MQTT5-2.2.1-4, MQTT5-4.3.2-1, MQTT5-4.3.3-1]', async () => {
   const server = await serve();
-  const reader = await server.subscribes(v5, { clientId: 'reader' }, ['t', 2]);
-  const writer = await server.connects(v5, { clientId: 'writer' });
-  for (let n = 0; n < 40; n += 1) await writer.says(v5.publish({ qos: 1 + (n % 2), id: n + 1 }));
-  await reader.hears();
+  const reader = await server.subscribe(v5, { clientId: 'reader' }, ['t', 2]);
+  const writer = await server.connect(v5, { clientId: 'writer' });
+  for (let n = 0; n < 40; n += 1) await writer.exchange(v5.publish({ qos: 1 + (n % 2), id: n + 1 }));
+  await reader.receive();
   expect(new Set(reader.messages.map(({ id }) => id)).size).toBe(40);
 });
 
 test('PUBACK, PUBREC, PUBREL and PUBCOMP have the identifier of their packets [MQTT5-2.2.1-5, MQTT5-4.3.2-4, MQTT5-4.3.3-8, MQTT5-4.3.3-11]', async () => {
   const server = await serve();
-  await server.subscribes(v5, { clientId: 'somebody' }, ['t', 0]);
-  const client = await server.connects(v5);
+  await server.subscribe(v5, { clientId: 'somebody' }, ['t', 0]);
+  const client = await server.connect(v5);
   for (const id of [1, 255, 256, 65_535]) {
-    expect(await client.says(v5.publish({ qos: 1, id }))).toEqual([`puback #${id}`]);
-    expect(await client.says(v5.publish({ qos: 2, id }))).toEqual([`pubrec #${id}`]);
-    expect(await client.says(v5.pubrel(id))).toEqual([`pubcomp #${id}`]);
+    expect(await client.exchange(v5.publish({ qos: 1, id }))).toEqual([`puback #${id}`]);
+    expect(await client.exchange(v5.publish({ qos: 2, id }))).toEqual([`pubrec #${id}`]);
+    expect(await client.exchange(v5.pubrel(id))).toEqual([`pubcomp #${id}`]);
   }
 });
 
 test('SUBACK and UNSUBACK have the identifier of their packets [MQTT5-2.2.1-6, MQTT5-3.8.4-2, MQTT5-3.10.4-5]', async () => {
   const server = await serve();
-  const client = await server.connects(v5);
+  const client = await server.connect(v5);
   for (const id of [1, 255, 256, 65_535]) {
-    expect(await client.says(v5.subscribe(id, [['t', 0]]))).toEqual([`suback #${id} 0`]);
-    expect(await client.says(v5.unsubscribe(id, ['t']))).toEqual([`unsuback #${id} 0`]);
+    expect(await client.exchange(v5.subscribe(id, [['t', 0]]))).toEqual([`suback #${id} 0`]);
+    expect(await client.exchange(v5.unsubscribe(id, ['t']))).toEqual([`unsuback #${id} 0`]);
   }
 });
 
 test('a packet without properties has a property length of zero, both ways [MQTT5-2.2.2-1]', async () => {
   const server = await serve();
   // Without the length, the server would read the will topic, the payload or the filter as the length.
-  leftWith(await says(server, packet(0x30, text('t'))), MALFORMED);
-  leftWith(await says(server, packet(0x82, u16(1))), MALFORMED, PROTOCOL_ERROR);
-  const client = await server.subscribes(v5, {}, ['t', 1]);
-  await client.says(packet(0x30, text('t'), u8(0)));
+  expectDisconnect(await says(server, packet(0x30, text('t'))), MALFORMED);
+  expectDisconnect(await says(server, packet(0x82, u16(1))), MALFORMED, PROTOCOL_ERROR);
+  const client = await server.subscribe(v5, {}, ['t', 1]);
+  await client.exchange(packet(0x30, text('t'), u8(0)));
   expect(client.messages.map((one) => [one.size, one.properties])).toEqual([[6, []]]);
 });
 
@@ -225,8 +225,8 @@ test.each([
     SUBSCRIBE: v5.subscribe(1, [['t', 0]], field),
   }[type];
   const heard = await says(server, wrong ?? hex(''));
-  if (type === 'CONNECT') refusedWith(heard, PROTOCOL_ERROR, MALFORMED);
-  else leftWith(heard, PROTOCOL_ERROR, MALFORMED);
+  if (type === 'CONNECT') expectRefusal(heard, PROTOCOL_ERROR, MALFORMED);
+  else expectDisconnect(heard, PROTOCOL_ERROR, MALFORMED);
 });
 
 test.each<[string, Buffer]>([
@@ -242,7 +242,7 @@ test.each<[string, Buffer]>([
   ['a payload format that there is not', v5.publish({ properties: [['payloadFormat', 2]] })],
 ])('%s is malformed, or a protocol error [MQTT5-4.13.1-1]', async (_, wrong) => {
   const server = await serve();
-  leftWith(await says(server, wrong), MALFORMED, PROTOCOL_ERROR);
+  expectDisconnect(await says(server, wrong), MALFORMED, PROTOCOL_ERROR);
 });
 
 test.each<[string, Buffer]>([
@@ -256,5 +256,5 @@ test.each<[string, Buffer]>([
   ['a topic alias of the will', v5.connect({ will: { properties: [['topicAlias', 1]] } })],
 ])('CONNECT with %s is refused [MQTT5-3.1.4-1]', async (_, wrong) => {
   const server = await serve();
-  refusedWith(await server.dials(v5).says(wrong), PROTOCOL_ERROR, MALFORMED);
+  expectRefusal(await server.dial(v5).exchange(wrong), PROTOCOL_ERROR, MALFORMED);
 });

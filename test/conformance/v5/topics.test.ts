@@ -1,6 +1,6 @@
 /** Topic names, filters and matching. Source: MQTT 5.0 §4.7. */
 import { expect, test } from 'vitest';
-import { leftWith, refusedWith, serve, v5 } from '../harness/index.ts';
+import { expectDisconnect, expectRefusal, serve, v5 } from '../harness/index.ts';
 
 /** Returns those topics that a subscriber to the filter gets. */
 /** The protocol's maximum. */
@@ -12,10 +12,10 @@ async function matching(
   options: Parameters<typeof serve>[0] = {},
 ): Promise<string[]> {
   const server = await serve(options);
-  const reader = await server.subscribes(v5, { clientId: 'reader' }, [filter, 0]);
-  const writer = await server.connects(v5, { clientId: 'writer' });
-  for (const topic of topics) await writer.says(v5.publish({ topic }));
-  await reader.hears();
+  const reader = await server.subscribe(v5, { clientId: 'reader' }, [filter, 0]);
+  const writer = await server.connect(v5, { clientId: 'writer' });
+  for (const topic of topics) await writer.exchange(v5.publish({ topic }));
+  await reader.receive();
   return reader.messages.map(({ topic }) => topic);
 }
 
@@ -48,9 +48,9 @@ test.each([
     ]),
     v5.unsubscribe(1, ['t', filter]),
   ]) {
-    const client = await server.connects(v5);
-    const heard = await client.says(wrong);
-    if (heard.at(-1) === 'closed') leftWith(heard, 0x81, 0x82, 0x8f);
+    const client = await server.connect(v5);
+    const heard = await client.exchange(wrong);
+    if (heard.at(-1) === 'closed') expectDisconnect(heard, 0x81, 0x82, 0x8f);
     else expect(['suback #1 0,0x8f', 'unsuback #1 17,0x8f']).toContainEqual(heard[0]);
   }
 });
@@ -64,8 +64,8 @@ test.each([
 ])('the topic name %j ends the connection that publishes to it or names it in a will [%s]', async (topic) => {
   const server = await serve();
   for (const qos of [0, 1, 2])
-    leftWith(await (await server.connects(v5)).says(v5.publish({ topic, qos })), 0x81, 0x82, 0x90);
-  refusedWith(await server.dials(v5).says(v5.connect({ will: { topic } })), 0x81, 0x82, 0x90);
+    expectDisconnect(await (await server.connect(v5)).exchange(v5.publish({ topic, qos })), 0x81, 0x82, 0x90);
+  expectRefusal(await server.dial(v5).exchange(v5.connect({ will: { topic } })), 0x81, 0x82, 0x90);
 });
 
 test('a filter that begins with a wildcard does not match a topic that begins with $ [MQTT5-4.7.2-1]', async () => {

@@ -14,6 +14,6 @@ export async function serveUsers(): Promise<TestServer> {
   });
   const change = { type: 'setUser', name: 'alice', credential } as const;
   server.serving.proposals.propose({ type: 'access', change }, null);
-  await server.settles();
+  await server.settle();
   return server;
 }

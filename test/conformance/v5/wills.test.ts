@@ -5,7 +5,7 @@
 import { expect, test } from 'vitest';
 import {
   packet,
-  refusedWith,
+  expectRefusal,
   serve,
   text,
   u16,
@@ -26,29 +26,29 @@ async function watched(): Promise<[TestServer, TestClient]> {
   const server = await serve();
   return [
     server,
-    await server.subscribes(v5, { clientId: 'watcher', clean: false, properties: lasting }, ['wills', 2]),
+    await server.subscribe(v5, { clientId: 'watcher', clean: false, properties: lasting }, ['wills', 2]),
   ];
 }
 
 const ENDS: readonly [string, (client: TestClient, server: TestServer) => Promise<unknown>][] = [
-  ['the network fails', (client) => client.vanishes()],
-  ['the client breaks the protocol', (client) => client.says('00 00')],
-  ['the client is silent too long', (_, server) => server.passes(15_000)],
-  ['another connection takes its name', (_, server) => server.connects(v5, { clientId: 'mortal' })],
-  ['the client says DISCONNECT with will message', (client) => client.says(v5.disconnect(0x04))],
-  ['the client says DISCONNECT with an error', (client) => client.says(v5.disconnect(0x80))],
+  ['the network fails', (client) => client.dropConnection()],
+  ['the client breaks the protocol', (client) => client.exchange('00 00')],
+  ['the client is silent too long', (_, server) => server.advance(15_000)],
+  ['another connection takes its name', (_, server) => server.connect(v5, { clientId: 'mortal' })],
+  ['the client says DISCONNECT with will message', (client) => client.exchange(v5.disconnect(0x04))],
+  ['the client says DISCONNECT with an error', (client) => client.exchange(v5.disconnect(0x80))],
 ];
 
 test.each(ENDS)(
   'a will is published once when %s [MQTT5-3.1.2-7, MQTT5-3.1.2-8, MQTT5-3.1.2-10]',
   async (_, ends) => {
     const [server, watcher] = await watched();
-    const client = await server.connects(v5, { clientId: 'mortal', keepAlive: 10, will: {} });
-    expect(await watcher.hears()).toEqual([]);
+    const client = await server.connect(v5, { clientId: 'mortal', keepAlive: 10, will: {} });
+    expect(await watcher.receive()).toEqual([]);
     await ends(client, server);
-    expect(await watcher.hears()).toEqual(['wills=gone']);
-    await server.passes(1_000_000);
-    expect(await watcher.hears()).toEqual([]);
+    expect(await watcher.receive()).toEqual(['wills=gone']);
+    await server.advance(1_000_000);
+    expect(await watcher.receive()).toEqual([]);
   },
 );
 
@@ -56,53 +56,53 @@ test('a will is gone after DISCONNECT 0, also one with a delay [MQTT5-3.1.2-8, M
   const [server, watcher] = await watched();
   for (const farewell of [v5.disconnect(), v5.disconnect(0), v5.disconnect(0, [['sessionExpiry', 10]])])
     for (const will of [{}, delayed]) {
-      const client = await server.connects(v5, { clientId: 'mortal', will, properties: lasting });
-      expect(await client.says(farewell)).toEqual(['closed']);
-      await server.passes(1_000_000);
-      expect(await watcher.hears()).toEqual([]);
+      const client = await server.connect(v5, { clientId: 'mortal', will, properties: lasting });
+      expect(await client.exchange(farewell)).toEqual(['closed']);
+      await server.advance(1_000_000);
+      expect(await watcher.receive()).toEqual([]);
     }
 });
 
 test('a delayed will waits for its time [MQTT5-3.1.2-8]', async () => {
   const [server, watcher] = await watched();
-  await (await server.connects(v5, { clientId: 'mortal', will: delayed, properties: lasting })).vanishes();
-  await server.passes(29_999);
-  expect(await watcher.hears()).toEqual([]);
-  await server.passes(1);
-  expect(await watcher.hears()).toEqual(['wills=gone']);
+  await (await server.connect(v5, { clientId: 'mortal', will: delayed, properties: lasting })).dropConnection();
+  await server.advance(29_999);
+  expect(await watcher.receive()).toEqual([]);
+  await server.advance(1);
+  expect(await watcher.receive()).toEqual(['wills=gone']);
 });
 
 test('a delayed will comes with the end of its session, if that is sooner [MQTT5-3.1.2-8]', async () => {
   const [server, watcher] = await watched();
   const fields = { clientId: 'mortal', will: delayed };
-  await (await server.connects(v5, { ...fields, properties: [['sessionExpiry', 20]] })).vanishes();
-  await server.passes(19_999);
-  expect(await watcher.hears()).toEqual([]);
-  await server.passes(1);
-  expect(await watcher.hears()).toEqual(['wills=gone']);
+  await (await server.connect(v5, { ...fields, properties: [['sessionExpiry', 20]] })).dropConnection();
+  await server.advance(19_999);
+  expect(await watcher.receive()).toEqual([]);
+  await server.advance(1);
+  expect(await watcher.receive()).toEqual(['wills=gone']);
   // If the session ends with the connection, the will is published without delay.
-  await (await server.connects(v5, fields)).vanishes();
-  expect(await watcher.hears()).toEqual(['wills=gone']);
+  await (await server.connect(v5, fields)).dropConnection();
+  expect(await watcher.receive()).toEqual(['wills=gone']);
   // The same applies to a clean start, which ends the session.
-  await (await server.connects(v5, { ...fields, properties: lasting })).vanishes();
-  await server.connects(v5, { clientId: 'mortal' });
-  expect(await watcher.hears()).toEqual(['wills=gone']);
+  await (await server.connect(v5, { ...fields, properties: lasting })).dropConnection();
+  await server.connect(v5, { clientId: 'mortal' });
+  expect(await watcher.receive()).toEqual(['wills=gone']);
 });
 
 test('a new connection to the session within the delay keeps the will from being sent [MQTT5-3.1.3-9, MQTT5-3.1.2-8]', async () => {
   const [server, watcher] = await watched();
   const fields = { clientId: 'mortal', will: delayed, properties: lasting };
-  await (await server.connects(v5, fields)).vanishes();
-  await server.passes(29_000);
-  const back = await server.connects(v5, { clientId: 'mortal', clean: false, properties: lasting });
-  await server.passes(1_000_000);
-  expect(await watcher.hears()).toEqual([]);
+  await (await server.connect(v5, fields)).dropConnection();
+  await server.advance(29_000);
+  const back = await server.connect(v5, { clientId: 'mortal', clean: false, properties: lasting });
+  await server.advance(1_000_000);
+  expect(await watcher.receive()).toEqual([]);
   // This includes a client that replaces an open connection.
-  await back.says(v5.disconnect());
-  await server.connects(v5, fields);
-  await server.connects(v5, { clientId: 'mortal', clean: false, properties: lasting });
-  await server.passes(1_000_000);
-  expect(await watcher.hears()).toEqual([]);
+  await back.exchange(v5.disconnect());
+  await server.connect(v5, fields);
+  await server.connect(v5, { clientId: 'mortal', clean: false, properties: lasting });
+  await server.advance(1_000_000);
+  expect(await watcher.receive()).toEqual([]);
 });
 
 test.each([
@@ -121,14 +121,14 @@ test.each([
   ['an empty will topic', 'MQTT5-4.7.3-1', connect(0x06, text('c'), u8(0), text(''), text('gone'))],
 ])('%s is refused, or closes without a word [%s]', async (_, __, wrong) => {
   const server = await serve();
-  refusedWith(await server.dials(v5).says(wrong), 0x81, 0x82, 0x90);
+  expectRefusal(await server.dial(v5).exchange(wrong), 0x81, 0x82, 0x90);
 });
 
 test('a will comes at the QoS that it was given [MQTT5-3.1.2-12]', async () => {
   const [server, watcher] = await watched();
   for (const qos of [0, 1, 2]) {
-    await (await server.connects(v5, { clientId: 'mortal', will: { qos } })).vanishes();
-    await watcher.hears();
+    await (await server.connect(v5, { clientId: 'mortal', will: { qos } })).dropConnection();
+    await watcher.receive();
     expect(watcher.messages.map((one) => one.qos)).toEqual([qos]);
   }
 });
@@ -136,10 +136,10 @@ test('a will comes at the QoS that it was given [MQTT5-3.1.2-12]', async () => {
 test('a will without will retain is not retained; one with it is [MQTT5-3.1.2-14, MQTT5-3.1.2-15]', async () => {
   const [server, watcher] = await watched();
   for (const retain of [false, true]) {
-    await (await server.connects(v5, { clientId: 'mortal', will: { retain } })).vanishes();
-    expect(await watcher.hears()).toEqual(['wills=gone']);
-    const late = await server.connects(v5, { clientId: 'late' });
-    const [, ...heard] = await late.says(v5.subscribe(1, [['wills', 0]]));
+    await (await server.connect(v5, { clientId: 'mortal', will: { retain } })).dropConnection();
+    expect(await watcher.receive()).toEqual(['wills=gone']);
+    const late = await server.connect(v5, { clientId: 'late' });
+    const [, ...heard] = await late.exchange(v5.subscribe(1, [['wills', 0]]));
     expect(heard).toEqual(retain ? ['wills=gone retained'] : []);
   }
 });
@@ -155,8 +155,8 @@ test('a will has its properties, user properties in their order [MQTT5-3.1.3-10]
     ['userProperty', ['a', '2']],
     ['userProperty', ['b', '3']],
   ] as const;
-  await (await server.connects(v5, { clientId: 'mortal', will: { properties: sent } })).vanishes();
-  await watcher.hears();
+  await (await server.connect(v5, { clientId: 'mortal', will: { properties: sent } })).dropConnection();
+  await watcher.receive();
   expect(new Set(watcher.messages[0]?.properties)).toEqual(new Set(sent));
   expect(watcher.messages[0]?.properties.filter(([name]) => name === 'userProperty')).toEqual(sent.slice(4));
 });
@@ -168,9 +168,9 @@ test('the time of a will begins when it is published [MQTT5-3.3.2-5, MQTT5-3.3.2
     ['messageExpiry', 10],
   ] as const;
   await (
-    await server.connects(v5, { clientId: 'mortal', will: { qos: 1, properties }, properties: lasting })
-  ).vanishes();
-  await server.passes(30_000);
-  await watcher.hears();
-  expect(watcher.told('messageExpiry')).toBe(10);
+    await server.connect(v5, { clientId: 'mortal', will: { qos: 1, properties }, properties: lasting })
+  ).dropConnection();
+  await server.advance(30_000);
+  await watcher.receive();
+  expect(watcher.property('messageExpiry')).toBe(10);
 });

@@ -5,9 +5,9 @@ import {
   AccessState,
   decodeAccessOp,
   encodeAccessOp,
-  faultInCredential,
-  faultInName,
-  USUAL_COST,
+  credentialIssue,
+  userNameIssue,
+  DEFAULT_SCRYPT_COST,
   type AccessOp,
   type Credential,
   type Rule,
@@ -27,7 +27,7 @@ class Store {
 }
 
 const partsOf = (state: AccessState): string[] =>
-  [...state.parts()].map(({ key, value }) => `${key.toString('hex')} ${value.toString('hex')}`).sort();
+  [...state.entries()].map(({ key, value }) => `${key.toString('hex')} ${value.toString('hex')}`).sort();
 
 function loadedFrom(store: Store): AccessState {
   const state = new AccessState(store);
@@ -42,8 +42,8 @@ function loadedFrom(store: Store): AccessState {
 
 test('operations come out of their bytes as they went in', () => {
   fc.assert(
-    fc.property(op, (it) => {
-      expect(decodeAccessOp(encodeAccessOp(it))).toEqual(it);
+    fc.property(op, (input) => {
+      expect(decodeAccessOp(encodeAccessOp(input))).toEqual(input);
     }),
   );
 });
@@ -54,9 +54,9 @@ test('two servers that apply the same operations have the same state and say the
       const store = new Store();
       const stored = new AccessState(store);
       const other = new AccessState(new Store());
-      ops.forEach((it, n) => {
+      ops.forEach((input, n) => {
         const place = { seq: n + 1, index: n % 3 };
-        expect(stored.apply(it, place)).toBe(other.apply(it, place));
+        expect(stored.apply(input, place)).toBe(other.apply(input, place));
         if (moments[n] === true) stored.collect();
       });
       stored.collect();
@@ -64,9 +64,9 @@ test('two servers that apply the same operations have the same state and say the
       expect(store.values.size).toBe(stored.userCount + stored.ruleCount);
       const loaded = loadedFrom(store);
       expect(partsOf(loaded)).toEqual(partsOf(other));
-      for (const [n, it] of ops.entries()) {
+      for (const [n, input] of ops.entries()) {
         const place = { seq: 1000 + n, index: 0 };
-        expect(loaded.apply(it, place)).toBe(other.apply(it, place));
+        expect(loaded.apply(input, place)).toBe(other.apply(input, place));
         if (moments[n] === true) loaded.collect();
       }
       expect(partsOf(loaded)).toEqual(partsOf(other));
@@ -86,9 +86,9 @@ test('two operators who change different things do not undo each other, and a re
     { type: 'addRule', rule: { ...RULE } },
     { type: 'removeRule', rule: { ...RULE } },
   ];
-  all.forEach((it, n) => expect(state.apply(it, { seq: n + 1, index: 0 })).toBe(true));
+  all.forEach((input, n) => expect(state.apply(input, { seq: n + 1, index: 0 })).toBe(true));
   expect(state.rules()).toEqual([other]);
-  const seen = (): object[] => [state.rulesEdition, state.rightsLost, state.usersLost];
+  const seen = (): object[] => [state.rulesVersion, state.permissionRevocation, state.userRevocation];
   const before = seen();
   expect(state.apply({ type: 'removeRule', rule: RULE }, { seq: 9, index: 0 })).toBe(false);
   expect(state.apply({ type: 'removeUser', name: 'ann' }, { seq: 10, index: 0 })).toBe(false);
@@ -100,19 +100,19 @@ test('a new password makes another user, so that clients with the old one can be
   const state = new AccessState(new Store());
   state.apply({ type: 'setUser', name: 'ann', credential: SOME }, { seq: 1, index: 0 });
   const first = state.user('ann');
-  const { usersLost } = state;
+  const { userRevocation } = state;
   state.apply({ type: 'setUser', name: 'ann', credential: SOME }, { seq: 2, index: 0 });
   expect(state.user('ann')).not.toBe(first);
-  expect(state.usersLost).not.toBe(usersLost);
+  expect(state.userRevocation).not.toBe(userRevocation);
 });
 
 test("rights are made of the rules for the user and for everybody, and of no other's", () => {
   const state = new AccessState(new Store());
-  expect(state.rightsOf({ user: 'bob', clientId: 'c' }).maySubscribe('#')).toBe(true);
+  expect(state.aclOf({ user: 'bob', clientId: 'c' }).maySubscribe('#')).toBe(true);
   state.apply({ type: 'addRule', rule: RULE }, { seq: 1, index: 0 });
   state.apply({ type: 'addRule', rule: { ...RULE, who: '*', filter: 'open' } }, { seq: 2, index: 0 });
   const may = (user: string | null, topic: string): boolean =>
-    state.rightsOf({ user, clientId: 'c' }).mayPublish(topic);
+    state.aclOf({ user, clientId: 'c' }).mayPublish(topic);
   expect([
     may('ann', 'a/x'),
     may('ann', 'open'),
@@ -122,19 +122,19 @@ test("rights are made of the rules for the user and for everybody, and of no oth
   ]).toEqual([true, true, false, true, true]);
 });
 
-test.each(['', '*', 'a\nb', 'a\u0000', 'a\u009b', 'x'.repeat(257)])('%j is no name for a user', (it) => {
-  expect(faultInName(it)).not.toBeNull();
+test.each(['', '*', 'a\nb', 'a\u0000', 'a\u009b', 'x'.repeat(257)])('%j is no name for a user', (input) => {
+  expect(userNameIssue(input)).not.toBeNull();
 });
 
 test('records that would cost a server too much, or are none, are refused', () => {
-  const password = { cost: USUAL_COST, salt: Buffer.alloc(16), hash: Buffer.alloc(32) };
+  const password = { cost: DEFAULT_SCRYPT_COST, salt: Buffer.alloc(16), hash: Buffer.alloc(32) };
   const scram = {
     iterations: 4096,
     salt: Buffer.alloc(16),
     storedKey: Buffer.alloc(32),
     serverKey: Buffer.alloc(32),
   };
-  expect(faultInCredential({ password, scram })).toBeNull();
+  expect(credentialIssue({ password, scram })).toBeNull();
   const wrong: Credential[] = [
     { password: { ...password, cost: { logN: 20, r: 8, p: 1 } }, scram },
     { password: { ...password, cost: { logN: 0, r: 8, p: 1 } }, scram },
@@ -145,6 +145,6 @@ test('records that would cost a server too much, or are none, are refused', () =
     { password, scram: { ...scram, iterations: 1e9 } },
     { password, scram: { ...scram, storedKey: Buffer.alloc(0) } },
   ];
-  for (const it of wrong) expect(faultInCredential(it)).not.toBeNull();
+  for (const input of wrong) expect(credentialIssue(input)).not.toBeNull();
   expect(Object.values(ACCESS_KINDS)).toEqual([16, 17]);
 });

@@ -4,19 +4,19 @@
  */
 import fc from 'fast-check';
 import {
-  GENERATED_COST,
-  USUAL_COST,
+  GENERATED_SCRYPT_COST,
+  DEFAULT_SCRYPT_COST,
   type AccessOp,
   type Credential,
   type Rule,
 } from '../../../src/core/access/index.ts';
 
 const bytes = (length: number) =>
-  fc.uint8Array({ minLength: length, maxLength: length }).map((it) => Buffer.from(it));
+  fc.uint8Array({ minLength: length, maxLength: length }).map((array) => Buffer.from(array));
 const credential: fc.Arbitrary<Credential> = fc.record({
   password: fc.option(
     fc.oneof(
-      fc.record({ cost: fc.constantFrom(USUAL_COST, GENERATED_COST), salt: bytes(16), hash: bytes(32) }),
+      fc.record({ cost: fc.constantFrom(DEFAULT_SCRYPT_COST, GENERATED_SCRYPT_COST), salt: bytes(16), hash: bytes(32) }),
       fc.record({ iterations: fc.constantFrom(0, 101), salt: bytes(12), hash: bytes(64) }),
     ),
   ),

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { isCovered, isMatched, isOverlap, levelsOf } from '../../../src/core/access/filters.ts';
-import { matches } from '../../../src/core/broker/index.ts';
+import { topicMatches } from '../../../src/core/broker/index.ts';
 import { forms } from '../../forms.ts';
 
 /**
@@ -23,12 +23,12 @@ const filter = fc
   .map(([levels, isOpen]) =>
     (isOpen || levels.length === 0 ? [...levels.slice(0, 2), '#'] : levels).join('/'),
   );
-const matched = (by: string): string[] => TOPICS.filter((topic) => matches(by, topic));
+const matched = (by: string): string[] => TOPICS.filter((topic) => topicMatches(by, topic));
 
 test('a topic is matched by a filter as the broker matches it', () => {
   fc.assert(
     fc.property(fc.constantFrom(...TOPICS), filter, (topic, by) => {
-      expect(isMatched(levelsOf(topic), levelsOf(by))).toBe(matches(by, topic));
+      expect(isMatched(levelsOf(topic), levelsOf(by))).toBe(topicMatches(by, topic));
     }),
     { numRuns: 2000 },
   );
@@ -41,7 +41,7 @@ for (const { count, tags } of forms(1000, 5000))
     () => {
       fc.assert(
         fc.property(filter, fc.array(filter, { maxLength: 5 }), (one, others) => {
-          const isAll = matched(one).every((topic) => others.some((other) => matches(other, topic)));
+          const isAll = matched(one).every((topic) => others.some((other) => topicMatches(other, topic)));
           expect(isCovered(levelsOf(one), others.map(levelsOf))).toBe(isAll);
         }),
         { numRuns: count },
@@ -56,7 +56,7 @@ for (const { count, tags } of forms(1000, 5000))
     () => {
       fc.assert(
         fc.property(filter, filter, (one, other) => {
-          const isCommon = matched(one).some((topic) => matches(other, topic));
+          const isCommon = matched(one).some((topic) => topicMatches(other, topic));
           expect(isOverlap(levelsOf(one), levelsOf(other))).toBe(isCommon);
           expect(isOverlap(levelsOf(other), levelsOf(one))).toBe(isCommon);
         }),

@@ -1,26 +1,26 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { faultInRule, type Rule } from '../../../src/core/access/index.ts';
-import { Rights, type Subject } from '../../../src/core/access/rights.ts';
+import { ruleIssue, type Rule } from '../../../src/core/access/index.ts';
+import { AclChecker, type AclSubject } from '../../../src/core/access/rights.ts';
 import { RuleSet } from '../../../src/core/access/rule-set.ts';
-import { matches } from '../../../src/core/broker/index.ts';
+import { topicMatches } from '../../../src/core/broker/index.ts';
 
 /** `allow ann publish a/#`, optionally with a pattern for the client ID. */
 function rule(words: string): Rule {
   const [effect = '', who = '', action = '', filter = '', clientId = null] = words.split(' ');
   const made = { effect, who, action, filter, clientId } as Rule; // The kinds of names in the tests below.
-  expect(faultInRule(made), words).toBeNull();
+  expect(ruleIssue(made), words).toBeNull();
   return made;
 }
 
 /** Uses only rules for this subject. */
-function rightsBy(rules: readonly Rule[], subject: Subject): Rights {
+function rightsBy(rules: readonly Rule[], subject: AclSubject): AclChecker {
   const set = new RuleSet();
   for (const one of rules) if (one.who === '*' || one.who === subject.user) set.add(one);
-  return new Rights(subject, [set], rules.length === 0, { rules: 0 });
+  return new AclChecker(subject, [set], rules.length === 0, { rules: 0 });
 }
 
-function rightsOf(words: readonly string[], user: string | null, clientId = 'c1'): Rights {
+function rightsOf(words: readonly string[], user: string | null, clientId = 'c1'): AclChecker {
   return rightsBy(words.map(rule), { user, clientId });
 }
 
@@ -219,7 +219,7 @@ test('a subscription is allowed when, and only when, each topic that it matches 
       (rules, user, clientId, asked) => {
         fc.pre(!asked.includes('%'));
         const rights = rightsBy(rules, { user, clientId });
-        const each = TOPICS.filter((topic) => matches(asked, topic)).every((topic) =>
+        const each = TOPICS.filter((topic) => topicMatches(asked, topic)).every((topic) =>
           rights.maySubscribe(topic),
         );
         expect(rights.maySubscribe(asked)).toBe(each);
@@ -262,6 +262,6 @@ test.each([
   ['an empty pattern', { clientId: '' }],
 ])('%s is no rule', (_what, wrong) => {
   const good: Rule = { effect: 'allow', who: '*', action: 'both', filter: 'a/%u/+/x%c/#', clientId: null };
-  expect(faultInRule(good)).toBeNull();
-  expect(faultInRule({ ...good, ...wrong })).not.toBeNull();
+  expect(ruleIssue(good)).toBeNull();
+  expect(ruleIssue({ ...good, ...wrong })).not.toBeNull();
 });

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Rule } from '../../../src/core/access/index.ts';
-import { Rights, type Subject } from '../../../src/core/access/rights.ts';
+import { AclChecker, type AclSubject } from '../../../src/core/access/rights.ts';
 import { RuleSet } from '../../../src/core/access/rule-set.ts';
 
 const setOf = (rules: readonly Rule[]): RuleSet => {
@@ -29,15 +29,15 @@ test('many rules in one tree mean what they mean one by one, whatever came and w
     fc.property(
       fc.array(anyRule, { maxLength: 60 }),
       fc.array(anyRule, { maxLength: 60 }),
-      fc.record<Subject>({ user: fc.option(name), clientId: name }),
+      fc.record<AclSubject>({ user: fc.option(name), clientId: name }),
       fc.array(filter, { minLength: 1, maxLength: 5 }),
       (rules, gone, subject, asked) => {
         const set = setOf([...gone.slice(0, 30), ...rules, ...gone.slice(30)]);
         for (const rule of gone) set.delete(rule);
-        const together = new Rights(subject, [set], false, { rules: 0 });
+        const together = new AclChecker(subject, [set], false, { rules: 0 });
         // A single rule is at the root, which every search checks.
         const alone = rules.map((rule) => setOf([rule]));
-        const oneByOne = new Rights(subject, alone, false, { rules: 0 });
+        const oneByOne = new AclChecker(subject, alone, false, { rules: 0 });
         for (const text of asked.map((one) => one.replaceAll('%', ''))) {
           expect(together.maySubscribe(text), text).toBe(oneByOne.maySubscribe(text));
           const topic = text.replaceAll(/[+#]/g, 'a');
@@ -60,7 +60,7 @@ test('a question looks at the rules that have to do with it, and not at ten thou
     clientId: null,
   }));
   const tally = { rules: 0 };
-  const rights = new Rights({ user: null, clientId: 'c' }, [setOf(rules)], false, tally);
+  const rights = new AclChecker({ user: null, clientId: 'c' }, [setOf(rules)], false, tally);
   expect([rights.mayPublish('site/9/x'), rights.mayPublish('site/9/c/secret')]).toEqual([true, false]);
   expect([rights.maySubscribe('site/7/#'), rights.maySubscribe('site/8/#')]).toEqual([true, false]);
   expect([rights.maySubscribe('site/4/c/#'), rights.maySubscribe('site/4/#')]).toEqual([true, false]);

@@ -30,18 +30,18 @@ const server = (users: Readonly<Record<string, ScramRecord>> = { user: PENCIL })
     },
   });
 
-const say = (to: ScramServer, text: string): [ScramStep['type'], string, ScramStep] => {
+const exchange = (to: ScramServer, text: string): [ScramStep['type'], string, ScramStep] => {
   const step = to.step(Buffer.from(text));
   return [step.type, step.data.toString(), step];
 };
 
 test('the example of RFC 7677 §3, to the letter', () => {
-  const it = server();
-  expect(say(it, FIRST).slice(0, 2)).toEqual([
+  const scram = server();
+  expect(exchange(scram, FIRST).slice(0, 2)).toEqual([
     'challenge',
     'r=rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0,s=W22ZaJ0SNY7soEsUEjb6gQ==,i=4096',
   ]);
-  const [type, data, step] = say(it, FINAL);
+  const [type, data, step] = exchange(scram, FINAL);
   expect([type, data]).toEqual(['accepted', 'v=6rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4=']);
   expect(step).toMatchObject({ user: 'user' });
 });
@@ -67,10 +67,10 @@ test('only a client that knows the password is accepted, with any name and salt'
       fc.uint8Array({ minLength: 8, maxLength: 20 }),
       (name, password, tried, salt) => {
         fc.pre(!name.includes('\0'));
-        const it = server({ [name]: recordOf(password, Buffer.from(salt), 4096) });
+        const scram = server({ [name]: recordOf(password, Buffer.from(salt), 4096) });
         const bare = `n=${name.replaceAll('=', '=3D').replaceAll(',', '=2C')},r=abc`;
-        const [, challenge] = say(it, `n,,${bare}`);
-        const [type, , step] = say(it, finalOf(bare, challenge, tried));
+        const [, challenge] = exchange(scram, `n,,${bare}`);
+        const [type, , step] = exchange(scram, finalOf(bare, challenge, tried));
         expect(type).toBe(tried === password ? 'accepted' : 'refused');
         if (step.type === 'accepted') expect(step.user).toBe(name);
       },
@@ -81,10 +81,10 @@ test('only a client that knows the password is accepted, with any name and salt'
 
 test('a name that nobody has is challenged like any other, always with the same salt, and refused like a wrong password', () => {
   const challenges = ['nobody', 'nobody', 'no one'].map((name) => {
-    const it = server();
-    const [type, challenge] = say(it, `n,,n=${name},r=abc`);
+    const scram = server();
+    const [type, challenge] = exchange(scram, `n,,n=${name},r=abc`);
     expect(type).toBe('challenge');
-    expect(say(it, finalOf(`n=${name},r=abc`, challenge, 'x')).slice(0, 2)).toEqual([
+    expect(exchange(scram, finalOf(`n=${name},r=abc`, challenge, 'x')).slice(0, 2)).toEqual([
       'refused',
       'e=invalid-proof',
     ]);
@@ -93,30 +93,30 @@ test('a name that nobody has is challenged like any other, always with the same 
   expect(challenges[0]).toBe(challenges[1]);
   expect(challenges[0]).not.toBe(challenges[2]);
   const known = server();
-  const [, challenge] = say(known, 'n,,n=user,r=abc');
-  expect(say(known, finalOf('n=user,r=abc', challenge, 'x')).slice(0, 2)).toEqual([
+  const [, challenge] = exchange(known, 'n,,n=user,r=abc');
+  expect(exchange(known, finalOf('n=user,r=abc', challenge, 'x')).slice(0, 2)).toEqual([
     'refused',
     'e=invalid-proof',
   ]);
 });
 
 test('a client that could bind to the channel and sees that the server does not offer it is let in (RFC 5802 §6: y)', () => {
-  const it = server();
-  const [, challenge] = say(it, 'y,,n=user,r=abc');
-  expect(say(it, finalOf('n=user,r=abc', challenge, 'pencil', 'y,,'))[0]).toBe('accepted');
+  const scram = server();
+  const [, challenge] = exchange(scram, 'y,,n=user,r=abc');
+  expect(exchange(scram, finalOf('n=user,r=abc', challenge, 'pencil', 'y,,'))[0]).toBe('accepted');
   const other = server();
-  const [, again] = say(other, 'y,,n=user,r=abc');
-  expect(say(other, finalOf('n=user,r=abc', again, 'pencil', 'n,,')).slice(0, 2)).toEqual([
+  const [, again] = exchange(other, 'y,,n=user,r=abc');
+  expect(exchange(other, finalOf('n=user,r=abc', again, 'pencil', 'n,,')).slice(0, 2)).toEqual([
     'refused',
     'e=channel-bindings-dont-match',
   ]);
 });
 
 test('to act for oneself may be said, to act for another is refused', () => {
-  const it = server();
-  const [, challenge] = say(it, 'n,a=user,n=user,r=abc');
-  expect(say(it, finalOf('n=user,r=abc', challenge, 'pencil', 'n,a=user,'))[0]).toBe('accepted');
-  expect(say(server(), 'n,a=root,n=user,r=abc')[0]).toBe('refused');
+  const scram = server();
+  const [, challenge] = exchange(scram, 'n,a=user,n=user,r=abc');
+  expect(exchange(scram, finalOf('n=user,r=abc', challenge, 'pencil', 'n,a=user,'))[0]).toBe('accepted');
+  expect(exchange(server(), 'n,a=root,n=user,r=abc')[0]).toBe('refused');
 });
 
 test.each([
@@ -131,7 +131,7 @@ test.each([
   ['n,,m=x,n=user,r=abc', 'e=extensions-not-supported'],
   ['p=tls-unique,,n=user,r=abc', 'e=channel-binding-not-supported'],
 ])('a first message %j is refused with %s', (message, error) => {
-  expect(say(server(), message).slice(0, 2)).toEqual(['refused', error]);
+  expect(exchange(server(), message).slice(0, 2)).toEqual(['refused', error]);
 });
 
 test.each([
@@ -144,10 +144,10 @@ test.each([
   `${FINAL},`,
   FINAL.replace('biws', 'eSws'),
 ])('a final message %j is refused, and the conversation is over', (message) => {
-  const it = server();
-  say(it, FIRST);
-  expect(say(it, message)[0]).toBe('refused');
-  expect(say(it, FINAL)[0]).toBe('refused');
+  const scram = server();
+  exchange(scram, FIRST);
+  expect(exchange(scram, message)[0]).toBe('refused');
+  expect(exchange(scram, FINAL)[0]).toBe('refused');
 });
 
 test('whatever comes, nothing is thrown', () => {
@@ -161,8 +161,8 @@ test('whatever comes, nothing is thrown', () => {
         { maxLength: 4 },
       ),
       (messages) => {
-        const it = server();
-        for (const message of messages) it.step(message);
+        const scram = server();
+        for (const message of messages) scram.step(message);
       },
     ),
     { numRuns: 500 },

@@ -4,7 +4,7 @@ import {
   fromDeadLetter,
   plainSubscription,
   type Op,
-  type QueueTerms,
+  type QueueSettings,
 } from '../../../src/core/broker/index.ts';
 import {
   Committer,
@@ -16,9 +16,9 @@ import {
   subscribe,
   TINY_PAGES,
 } from './entries.ts';
-import { Sharing } from './sharing.ts';
+import { GroupHarness } from './sharing.ts';
 
-const TERMS: QueueTerms = {
+const TERMS: QueueSettings = {
   readers: 'clients',
   filters: [],
   qos: 2,
@@ -26,10 +26,10 @@ const TERMS: QueueTerms = {
   failuresMax: 3,
 };
 
-const declare = (name: string, more: Partial<QueueTerms> = {}): Op => ({
+const declare = (name: string, more: Partial<QueueSettings> = {}): Op => ({
   type: 'declareQueue',
   name,
-  terms: { ...TERMS, ...more },
+  settings: { ...TERMS, ...more },
 });
 
 const FORWARD = {
@@ -51,174 +51,174 @@ const reopened = (store: MemoryStore): Broker => {
   return broker;
 };
 
-const join = (it: Sharing, clientId: string, filter = '$queue/q'): void => {
-  it.commit({
+const join = (harness: GroupHarness, clientId: string, filter = '$queue/q'): void => {
+  harness.commit({
     type: 'subscribe',
     clientId,
     subscriptions: [{ ...plainSubscription(filter, 1) }],
   });
-  it.deliver();
+  harness.deliver();
 };
 
 test('a queue keeps messages without readers, and each goes to one reader', () => {
-  const it = new Sharing();
-  it.commit(declare('q', { filters: ['plant/+'] }));
-  it.publish('1', 0, '$queue/q');
-  it.publish('2', 1, 'plant/a');
-  it.publish('3', 2, '$queue/q');
-  expect(waitingIn(it.broker, 'q')).toEqual(['1 q2', '2 q2', '3 q2']);
+  const harness = new GroupHarness();
+  harness.commit(declare('q', { filters: ['plant/+'] }));
+  harness.publish('1', 0, '$queue/q');
+  harness.publish('2', 1, 'plant/a');
+  harness.publish('3', 2, '$queue/q');
+  expect(waitingIn(harness.broker, 'q')).toEqual(['1 q2', '2 q2', '3 q2']);
   for (const reader of ['a', 'b']) {
-    it.connect(reader, { capacity: 2 });
-    join(it, reader);
+    harness.connect(reader, { capacity: 2 });
+    join(harness, reader);
   }
-  it.commit();
-  const got = [...it.sent('a'), ...it.sent('b')];
+  harness.commit();
+  const got = [...harness.sent('a'), ...harness.sent('b')];
   expect(got.map((text) => text.slice(0, 1)).sort()).toEqual(['1', '2', '3']);
-  for (const reader of ['a', 'b']) it.acknowledgeAll(reader);
-  it.commit();
-  expect(waitingIn(it.broker, 'q')).toEqual([]);
-  expect(it.digests[0]).toBe(it.digests[1]);
+  for (const reader of ['a', 'b']) harness.acknowledgeAll(reader);
+  harness.commit();
+  expect(waitingIn(harness.broker, 'q')).toEqual([]);
+  expect(harness.digests[0]).toBe(harness.digests[1]);
 });
 
 test('who subscribed before the queue was declared reads it, and has an ordinary subscription when it is gone', () => {
-  const it = new Sharing();
-  it.connect('a');
-  it.connect('b');
-  join(it, 'a');
-  join(it, 'b');
-  it.publish('to all', 1, '$queue/q');
-  expect([it.acknowledgeAll('a'), it.acknowledgeAll('b')]).toEqual([['to all'], ['to all']]);
-  it.commit(declare('q'));
-  it.publish('to one', 1, '$queue/q');
-  it.commit();
-  expect([...it.acknowledgeAll('a'), ...it.acknowledgeAll('b')]).toEqual(['to one']);
-  it.commit({ type: 'endQueue', name: 'q' });
-  it.publish('to all again', 1, '$queue/q');
-  expect([it.acknowledgeAll('a'), it.acknowledgeAll('b')]).toEqual([['to all again'], ['to all again']]);
-  expect(it.digests[0]).toBe(it.digests[1]);
+  const harness = new GroupHarness();
+  harness.connect('a');
+  harness.connect('b');
+  join(harness, 'a');
+  join(harness, 'b');
+  harness.publish('to all', 1, '$queue/q');
+  expect([harness.acknowledgeAll('a'), harness.acknowledgeAll('b')]).toEqual([['to all'], ['to all']]);
+  harness.commit(declare('q'));
+  harness.publish('to one', 1, '$queue/q');
+  harness.commit();
+  expect([...harness.acknowledgeAll('a'), ...harness.acknowledgeAll('b')]).toEqual(['to one']);
+  harness.commit({ type: 'endQueue', name: 'q' });
+  harness.publish('to all again', 1, '$queue/q');
+  expect([harness.acknowledgeAll('a'), harness.acknowledgeAll('b')]).toEqual([['to all again'], ['to all again']]);
+  expect(harness.digests[0]).toBe(harness.digests[1]);
 });
 
 test.each([true, false])(
   'a reader gets no message that was retained before the queue was declared (durable: %s)',
   (isDurable) => {
-    const it = new Sharing();
+    const harness = new GroupHarness();
     const subscribes = (clientId: string): readonly string[] => {
-      it.connect(clientId, { isDurable });
+      harness.connect(clientId, { isDurable });
       const subscriptions = [plainSubscription('$queue/q', 1)];
-      if (isDurable) it.commit({ type: 'subscribe', clientId, subscriptions });
+      if (isDurable) harness.commit({ type: 'subscribe', clientId, subscriptions });
       else {
-        const session = it.sessionOf(clientId);
-        it.broker.bringRetained(session, it.broker.subscribeLocal(session, subscriptions), Infinity);
+        const session = harness.sessionOf(clientId);
+        harness.broker.replayRetained(session, harness.broker.subscribeLocal(session, subscriptions), Infinity);
       }
-      it.commit();
-      it.deliver();
-      return it.acknowledgeAll(clientId);
+      harness.commit();
+      harness.deliver();
+      return harness.acknowledgeAll(clientId);
     };
-    it.commit(publish('$queue/q', 'an old order', { qos: 2, isRetained: true }));
+    harness.commit(publish('$queue/q', 'an old order', { qos: 2, isRetained: true }));
     expect(subscribes('early')).toEqual(['an old order']);
-    it.commit(declare('q'));
+    harness.commit(declare('q'));
     expect(subscribes('late')).toEqual([]);
   },
 );
 
 test('a message that a reader refuses is a dead letter, which tells why', () => {
-  const it = new Sharing();
-  it.commit(declare('q'));
-  it.connect('a');
-  join(it, 'a');
-  for (const text of ['1', '2', '3']) it.publish(text, 1, '$queue/q');
-  it.commit();
-  const [first, second, third] = it.taken('a');
-  it.acknowledge('a', first?.packetId ?? 0);
-  it.refuse('a', second?.packetId ?? 0);
-  it.acknowledge('a', third?.packetId ?? 0);
-  it.commit();
-  expect(waitingIn(it.broker, 'q')).toEqual([]);
-  expect(waitingIn(it.broker, 'DLQ.q')).toEqual(['2 q2']);
-  const letter = it.broker.queues.get('DLQ.q')?.queue.from(0)?.message;
+  const harness = new GroupHarness();
+  harness.commit(declare('q'));
+  harness.connect('a');
+  join(harness, 'a');
+  for (const text of ['1', '2', '3']) harness.publish(text, 1, '$queue/q');
+  harness.commit();
+  const [first, second, third] = harness.taken('a');
+  harness.acknowledge('a', first?.packetId ?? 0);
+  harness.refuse('a', second?.packetId ?? 0);
+  harness.acknowledge('a', third?.packetId ?? 0);
+  harness.commit();
+  expect(waitingIn(harness.broker, 'q')).toEqual([]);
+  expect(waitingIn(harness.broker, 'DLQ.q')).toEqual(['2 q2']);
+  const letter = harness.broker.queues.get('DLQ.q')?.queue.from(0)?.message;
   if (letter === undefined) return expect.unreachable('it is there');
   const { content, letter: told } = fromDeadLetter(letter.content);
   expect(told).toMatchObject({ queue: 'q', why: 'it makes no sense' });
   expect(content.properties.length).toBe(0);
   // A dead letter that is refused again stays.
-  it.connect('mender');
-  join(it, 'mender', '$queue/DLQ.q');
-  it.commit();
-  it.refuse('mender', it.taken('mender')[0]?.packetId ?? 0);
-  it.commit();
-  expect(it.broker.queues.all().map(({ name, queue }) => [name, queue.length])).toEqual([
+  harness.connect('mender');
+  join(harness, 'mender', '$queue/DLQ.q');
+  harness.commit();
+  harness.refuse('mender', harness.taken('mender')[0]?.packetId ?? 0);
+  harness.commit();
+  expect(harness.broker.queues.all().map(({ name, queue }) => [name, queue.length])).toEqual([
     ['DLQ.q', 1],
     ['q', 0],
   ]);
-  expect(it.digests[0]).toBe(it.digests[1]);
+  expect(harness.digests[0]).toBe(harness.digests[1]);
 });
 
 test('a message that costs three readers their connection is a dead letter, also across a failover; those behind it are not', () => {
-  const it = new Sharing();
-  it.commit(declare('q'));
-  for (const text of ['poison', 'good']) it.publish(text, 1, '$queue/q');
+  const harness = new GroupHarness();
+  harness.commit(declare('q'));
+  for (const text of ['poison', 'good']) harness.publish(text, 1, '$queue/q');
   for (const round of [1, 2, 3]) {
-    it.connect('a');
-    if (round === 1) join(it, 'a');
-    it.commit();
-    expect(it.sent('a').map((text) => text.split(' ')[0])).toEqual(['poison', 'good']);
-    if (round === 2) it.checkpoint();
-    it.lose('a', true);
-    it.commit();
-    if (round === 1) it.failOver();
+    harness.connect('a');
+    if (round === 1) join(harness, 'a');
+    harness.commit();
+    expect(harness.sent('a').map((text) => text.split(' ')[0])).toEqual(['poison', 'good']);
+    if (round === 2) harness.checkpoint();
+    harness.lose('a', true);
+    harness.commit();
+    if (round === 1) harness.failOver();
   }
-  expect(waitingIn(it.broker, 'q')).toEqual(['good q2']);
-  expect(waitingIn(it.broker, 'DLQ.q')).toEqual(['poison q2']);
-  expect(it.digests[0]).toBe(it.digests[1]);
+  expect(waitingIn(harness.broker, 'q')).toEqual(['good q2']);
+  expect(waitingIn(harness.broker, 'DLQ.q')).toEqual(['poison q2']);
+  expect(harness.digests[0]).toBe(harness.digests[1]);
 });
 
 test('a full queue refuses, and drops what nobody can be told about', () => {
-  const it = new Committer();
-  it.commit(declare('q', { bounds: { messages: 1, bytes: 1e9, whenFull: 'refuse' } }));
+  const harness = new Committer();
+  harness.commit(declare('q', { bounds: { messages: 1, bytes: 1e9, whenFull: 'refuse' } }));
   const to = (text: string, qos: 0 | 1): Op => publish('$queue/q', text, { qos });
-  expect(it.commit(to('1', 1), to('2', 1), to('3', 0))).toEqual([
+  expect(harness.commit(to('1', 1), to('2', 1), to('3', 0))).toEqual([
     { type: 'published', isMatched: true },
     { type: 'refused' },
     { type: 'published', isMatched: true },
   ]);
-  expect(waitingIn(it.broker, 'q')).toEqual(['1 q2']);
+  expect(waitingIn(harness.broker, 'q')).toEqual(['1 q2']);
 });
 
 test('a queue for this server takes everything with its own QoS, keeps the newest, and nothing that came from it', () => {
-  const it = new Committer();
-  it.commit(open('a'), subscribe('a', 'plant/#', 1), declare('f', FORWARD));
-  it.commit(
+  const harness = new Committer();
+  harness.commit(open('a'), subscribe('a', 'plant/#', 1), declare('f', FORWARD));
+  harness.commit(
     publish('plant/1', 'q0', { qos: 0 }),
     publish('plant/2', 'q2', { qos: 2 }),
     publish('other', 'x'),
   );
-  expect(waitingIn(it.broker, 'f')).toEqual(['q0 q1', 'q2 q1']);
-  it.commit(
+  expect(waitingIn(harness.broker, 'f')).toEqual(['q0 q1', 'q2 q1']);
+  harness.commit(
     receive('\u0000f', 1, 'plant/3', 'from there'),
     publish('plant/4', 'more'),
     publish('plant/5', 'last'),
   );
-  expect(waitingIn(it.broker, 'f')).toEqual(['q2 q1', 'more q1', 'last q1']);
-  expect(it.broker.drops.take().get('f')).toMatchObject({ full: 1 });
-  expect([it.broker.isCollected('plant/x'), it.broker.isCollected('other')]).toEqual([true, false]);
+  expect(waitingIn(harness.broker, 'f')).toEqual(['q2 q1', 'more q1', 'last q1']);
+  expect(harness.broker.drops.take().get('f')).toMatchObject({ full: 1 });
+  expect([harness.broker.isRoutedToQueue('plant/x'), harness.broker.isRoutedToQueue('other')]).toEqual([true, false]);
   // The queue's session is not listed as a client, and an operator can't end it.
-  expect([...it.broker.sessions()].map(({ clientId }) => clientId)).toEqual(['a']);
-  expect(it.broker.stats()).toMatchObject({ durableSessions: 1, detachedSessions: 0 });
-  it.commit({ type: 'closeSession', clientId: '\u0000f', at: 1, expirySeconds: 0 });
-  it.commit({ type: 'settle', clientId: '\u0000f', numbers: [1] });
-  expect(waitingIn(it.broker, 'f')).toEqual(['more q1', 'last q1']);
-  it.commit({ type: 'fail', name: 'f', numbers: [2, 3], why: 'refused there', isFinal: true, at: 5 });
-  expect([waitingIn(it.broker, 'f'), waitingIn(it.broker, 'DLQ.f')]).toEqual([[], ['more q2', 'last q2']]);
+  expect([...harness.broker.sessions()].map(({ clientId }) => clientId)).toEqual(['a']);
+  expect(harness.broker.stats()).toMatchObject({ durableSessions: 1, detachedSessions: 0 });
+  harness.commit({ type: 'closeSession', clientId: '\u0000f', at: 1, expirySeconds: 0 });
+  harness.commit({ type: 'settle', clientId: '\u0000f', numbers: [1] });
+  expect(waitingIn(harness.broker, 'f')).toEqual(['more q1', 'last q1']);
+  harness.commit({ type: 'fail', name: 'f', numbers: [2, 3], why: 'refused there', isFinal: true, at: 5 });
+  expect([waitingIn(harness.broker, 'f'), waitingIn(harness.broker, 'DLQ.f')]).toEqual([[], ['more q2', 'last q2']]);
 });
 
 test('queues, their terms, failures and times of arrival outlive a restart', () => {
   const { broker, store } = pagedBroker();
-  const it = new Committer(broker);
-  it.commit(declare('q', { filters: ['x'] }), declare('f', FORWARD));
-  it.commit(publish('plant/1', 'm', { arrivedAt: 77 }), publish('x', 'n'));
-  it.commit({ type: 'fail', name: 'q', numbers: [0], why: '', isFinal: false, at: 1 });
+  const harness = new Committer(broker);
+  harness.commit(declare('q', { filters: ['x'] }), declare('f', FORWARD));
+  harness.commit(publish('plant/1', 'm', { arrivedAt: 77 }), publish('x', 'n'));
+  harness.commit({ type: 'fail', name: 'q', numbers: [0], why: '', isFinal: false, at: 1 });
   store.checkpoint(broker);
-  const later = new Committer(reopened(store), it.seq);
+  const later = new Committer(reopened(store), harness.seq);
   expect(later.broker.digest()).toBe(broker.digest());
   expect(later.broker.queues.get('f')?.queue.from(0)?.message.arrivedAt).toBe(77);
   const fail: Op = { type: 'fail', name: 'q', numbers: [0], why: '', isFinal: false, at: 2 };
@@ -237,6 +237,6 @@ test('queues, their terms, failures and times of arrival outlive a restart', () 
     { type: 'endQueue', name: 'DLQ.q' },
   );
   expect(later.broker.stats()).toMatchObject({ durableSessions: 0, queuedMessages: 0, subscriptions: 0 });
-  expect(later.broker.isCollected('else')).toBe(false);
+  expect(later.broker.isRoutedToQueue('else')).toBe(false);
   store.checkpoint(later.broker);
 });

@@ -6,10 +6,10 @@ import {
   NEVER_EXPIRES,
   NO_PROPERTIES,
   plainSubscription,
-  type Change,
-  type Content,
+  type KeyChange,
+  type MessageContent,
   type Op,
-  type Outcome,
+  type OpOutcome,
   type PagingSizes,
   type Qos,
   type QueueBounds,
@@ -21,7 +21,7 @@ import {
 export function bodyOf(...ops: readonly Op[]): Buffer {
   const writer = new ByteWriter();
   for (const op of ops) encodeOp(writer, op);
-  return writer.taken();
+  return writer.take();
 }
 
 /** Commits operations to a broker. Each call is one entry. */
@@ -34,7 +34,7 @@ export class Committer {
     this.seq = seq;
   }
 
-  commit(...ops: readonly Op[]): readonly Outcome[] {
+  commit(...ops: readonly Op[]): readonly OpOutcome[] {
     this.seq += 1;
     return this.broker.apply(bodyOf(...ops), this.seq);
   }
@@ -48,7 +48,7 @@ export const open = (clientId: string, more: Partial<Extract<Op, { type: 'openSe
   user: null,
   isClean: false,
   expirySeconds: NEVER_EXPIRES,
-  queue: roomFor(1000),
+  queue: capacityFor(1000),
   will: null,
   ...more,
 });
@@ -56,7 +56,7 @@ export const open = (clientId: string, more: Partial<Extract<Op, { type: 'openSe
 /** A clean session that is not durable. */
 export const openLocally = (clientId: string): Op => open(clientId, { isClean: true, expirySeconds: 0 });
 
-export const roomFor = (messages: number): QueueBounds => ({ messages, bytes: 1e9, whenFull: 'dropOldest' });
+export const capacityFor = (messages: number): QueueBounds => ({ messages, bytes: 1e9, whenFull: 'dropOldest' });
 
 export const subscribe = (clientId: string, filter: string, qos: Qos = 1): Op => ({
   type: 'subscribe',
@@ -73,7 +73,7 @@ export const unsubscribe = (clientId: string, ...filters: readonly string[]): Op
 export const publish = (
   address: string,
   text: string,
-  more: Partial<Content & { from: string }> = {},
+  more: Partial<MessageContent & { from: string }> = {},
 ): Op => ({
   type: 'publish',
   ...contentOf(address, text),
@@ -81,7 +81,7 @@ export const publish = (
   ...more,
 });
 
-export const contentOf = (address: string, text: string): Content => ({
+export const contentOf = (address: string, text: string): MessageContent => ({
   address,
   payload: bytes(text),
   qos: 1,
@@ -99,8 +99,8 @@ export const receive = (clientId: string, packetId: number, address: string, tex
 });
 
 /** Brings all remaining retained messages of a session's subscriptions, with one piece per recall. */
-export const recalls = (broker: Broker, session: Session): Op[] =>
-  [...session.recalls.all()].map((recall) => {
+export const retainedReplays = (broker: Broker, session: Session): Op[] =>
+  [...session.replays.all()].map((recall) => {
     const { filter, through } = recall;
     const addresses = broker.retainedAddresses(recall, session.subscriptions.get(filter)?.qos ?? 0);
     return { type: 'recall', clientId: session.clientId, filter, through, addresses, after: null };
@@ -118,7 +118,7 @@ export function queueOf(session: Session): string[] {
 
 export const passingOf = (session: Session): string[] =>
   session
-    .takePassing()
+    .takeTransient()
     .map(({ message, isRetained }) => `${Buffer.from(message.payload).toString()}${isRetained ? ':r' : ''}`);
 
 /** A state store in memory. */
@@ -130,7 +130,7 @@ export class MemoryStore implements StateReader {
   readonly #reads = new Map<number, number>();
   #asked = 0;
 
-  take(changes: Iterable<Change>): void {
+  take(changes: Iterable<KeyChange>): void {
     for (const { key, value } of changes) {
       const name = Buffer.from(key).toString('hex');
       const at = this.#indexOf(name);
@@ -146,7 +146,7 @@ export class MemoryStore implements StateReader {
   /** Runs a complete checkpoint of a broker that reads from this store or from none. */
   checkpoint(broker: Broker): void {
     this.take(broker.changes());
-    broker.stored();
+    broker.markStored();
   }
 
   get size(): number {
@@ -215,7 +215,7 @@ export class MemoryStore implements StateReader {
 }
 
 /** Pages are so small, and have so little memory, that every backlog is paged. */
-export const TINY_PAGES: PagingSizes = { pageMessages: 3, pageBytes: 200, memoryBytes: 0, tidyMax: 20 };
+export const TINY_PAGES: PagingSizes = { pageMessages: 3, pageBytes: 200, memoryBytes: 0, cleanupCostMax: 20 };
 
 /** Returns a broker that reads its data from a store, and the store. */
 export function pagedBroker(

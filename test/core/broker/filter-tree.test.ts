@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { FilterTree, matches } from '../../../src/core/broker/topics/filter-tree.ts';
+import { FilterTree, topicMatches } from '../../../src/core/broker/topics/filter-tree.ts';
 import { address, filter, isMatch } from './addresses.ts';
 
 const found = <S, V>(tree: FilterTree<S, V>, to: string): [S, V][] => {
@@ -14,8 +14,8 @@ const step = fc.record({ filter, who: fc.nat(3), value: fc.nat(9), isSet: fc.boo
 test('the rule for one filter is the one of the specification [§4.7.1, MQTT-4.7.2-1]', () => {
   fc.assert(
     fc.property(filter, address, (one, other) => {
-      expect(matches(one, other)).toBe(isMatch(one, other));
-      expect(matches(other, other)).toBe(true);
+      expect(topicMatches(one, other)).toBe(isMatch(one, other));
+      expect(topicMatches(other, other)).toBe(true);
     }),
     { numRuns: 1000 },
   );

@@ -19,7 +19,7 @@ test.each<[string, readonly Op[]]>([
 ])('a server that does not serve keeps nothing of a group whose last member has gone, %s', async (_, ops) => {
   const passive = new Committer();
   const groupOf = (clientId: string): WeakRef<object> => {
-    const [found] = passive.broker.sessionOf(clientId)?.membership?.lenders ?? [];
+    const [found] = passive.broker.sessionOf(clientId)?.groupDeliveries?.owners ?? [];
     if (found === undefined) throw new Error(`${clientId} is no member`);
     return new WeakRef(found);
   };

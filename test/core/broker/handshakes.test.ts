@@ -13,7 +13,7 @@ import {
   receive,
   subscribe,
   openLocally,
-  roomFor,
+  capacityFor,
 } from './entries.ts';
 
 const release = (clientId: string, packetId: number): Op => ({ type: 'release', clientId, packetId });
@@ -24,12 +24,12 @@ const complete = (clientId: string, ...numbers: number[]): Op => ({ type: 'compl
 /** Returns a publisher `p`, and a subscriber `r` to everything with QoS 2. */
 function publisherAndReader(messagesMax = 1000): Committer {
   const committer = new Committer();
-  committer.commit(open('p'), open('r', { queue: roomFor(messagesMax) }), subscribe('r', '#', 2));
+  committer.commit(open('p'), open('r', { queue: capacityFor(messagesMax) }), subscribe('r', '#', 2));
   return committer;
 }
 
 function shaken(committer: Committer, clientId: string): unknown {
-  const { assignedThrough, received, releasing } = committer.broker.attach(clientId).handshakes;
+  const { assignedThrough, received, releasing } = committer.broker.attach(clientId).qos2;
   return { assignedThrough, received: [...received], releasing: [...releasing] };
 }
 

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { Broker, PAGING, plainSubscription, type Session } from '../../../src/core/broker/index.ts';
 import { LocalQueue, LocalQueues } from '../../../src/core/broker/queues/local-queues.ts';
 import { Message } from '../../../src/core/broker/operations/message.ts';
-import { contentOf, Committer, publish, queueOf, roomFor } from './entries.ts';
+import { contentOf, Committer, publish, queueOf, capacityFor } from './entries.ts';
 
 const KIB = 1024;
 const message = (bytes: number): Message =>
@@ -12,7 +12,7 @@ const marks = { qos: 1, isRetained: false, ids: [] } as const;
 
 /** Returns a client that reads nothing, and whose session ends with its connection. */
 function subscribed(broker: Broker, clientId: string, filter: string): Session {
-  const session = broker.openLocal(clientId, roomFor(1_000_000));
+  const session = broker.openLocal(clientId, capacityFor(1_000_000));
   broker.subscribeLocal(session, [plainSubscription(filter, 1)]);
   return session;
 }
@@ -33,7 +33,7 @@ test('what waits for all of them together is bounded: the longest lets its oldes
 test('a message that waits for many is in memory once, and counts so', () => {
   const all = new LocalQueues(1_000 * KIB);
   const queues = Array.from({ length: 100 }, () => {
-    const queue = all.begin((number) => void queue.remove(number));
+    const queue = all.create((number) => void queue.remove(number));
     return queue;
   });
   const one = message(64 * KIB);
@@ -84,7 +84,7 @@ test('what is settled, and what waited for a client that goes, counts no more', 
 
 test('a group that only such clients have is bounded with them, and the messages that it drops are gone', () => {
   const committer = new Committer(new Broker(PAGING, 100 * KIB));
-  const session = committer.broker.openLocal('member', roomFor(1_000_000));
+  const session = committer.broker.openLocal('member', capacityFor(1_000_000));
   committer.broker.subscribeLocal(session, [{ ...plainSubscription('x', 1), group: 'g' }]);
   for (let n = 0; n < 500; n += 1) committer.commit(publish('x', 'm'.repeat(KIB)));
   expect(committer.broker.stats().queuedMessages).toBeLessThan(100);
@@ -97,18 +97,18 @@ test('what is retained and comes to who subscribes is bounded with the rest, tho
   for (let n = 0; n < 100; n += 1) committer.commit(publish(`r/${n}`, 'm', { isRetained: true }));
   const through = broker.appliedSeq;
   for (const filter of ['r/#', 'r/7']) {
-    const sessions = Array.from({ length: 100 }, (_, n) => broker.openLocal(`c${n}`, roomFor(1_000_000)));
+    const sessions = Array.from({ length: 100 }, (_, n) => broker.openLocal(`c${n}`, capacityFor(1_000_000)));
     for (const session of sessions) {
       // The same again several times.
       for (let round = 0; round < 20; round += 1) {
-        broker.bringRetained(
+        broker.replayRetained(
           session,
           broker.subscribeLocal(session, [plainSubscription(filter, 1)]),
           through,
         );
-        const [recall] = session.recalls.all();
+        const [recall] = session.replays.all();
         if (recall !== undefined)
-          broker.recallLocal(session, {
+          broker.replayLocal(session, {
             ...recall,
             addresses: broker.retainedAddresses(recall, 1),
             after: null,

@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   Broker,
-  type Change,
+  type KeyChange,
   type Op,
   type PagingSizes,
   type Session,
@@ -17,7 +17,7 @@ import {
   pagedBroker,
   publish,
   queueOf,
-  roomFor,
+  capacityFor,
   subscribe,
   TINY_PAGES,
 } from './entries.ts';
@@ -46,7 +46,7 @@ const numbersOf = (committer: Committer, clientId: string): string[] => {
 function reader(sizes: PagingSizes = TINY_PAGES): Readonly<{ committer: Committer; store: MemoryStore }> {
   const { broker, store } = pagedBroker(sizes);
   const committer = new Committer(broker);
-  committer.commit(open('a', { queue: roomFor(1e6) }), subscribe('a', '#', 2));
+  committer.commit(open('a', { queue: capacityFor(1e6) }), subscribe('a', '#', 2));
   store.checkpoint(broker);
   return { committer, store };
 }
@@ -55,7 +55,7 @@ const sizes = fc.record({
   pageMessages: fc.integer({ min: 1, max: 5 }),
   pageBytes: fc.constantFrom(1, 120, 400, 600, 1e6),
   memoryBytes: fc.constantFrom(0, 700, 3000),
-  tidyMax: fc.constantFrom(1, 20, 1000),
+  cleanupCostMax: fc.constantFrom(1, 20, 1000),
 });
 
 /** Events other than operations, which affect only the paged broker. */
@@ -96,7 +96,7 @@ class PagedServer {
   readonly #sizes: PagingSizes;
   committer: Committer;
   #journal: Readonly<{ seq: number; ops: readonly Op[] }>[] = [];
-  #underWay: Readonly<{ changes: readonly Change[]; seq: number }> | null = null;
+  #underWay: Readonly<{ changes: readonly KeyChange[]; seq: number }> | null = null;
 
   constructor(of: PagingSizes) {
     this.#sizes = of;
@@ -125,7 +125,7 @@ class PagedServer {
     const { changes, seq } = this.#underWay;
     this.#underWay = null;
     this.store.take(changes);
-    this.committer.broker.stored();
+    this.committer.broker.markStored();
     this.#journal = this.#journal.filter((entry) => entry.seq > seq);
   }
 
@@ -143,7 +143,7 @@ class PagedServer {
 
   /** Continues until nothing of the removed queues is left in the store. */
   tidy(): void {
-    for (let left = 1000; this.committer.broker.hasLeftovers; left -= 1) {
+    for (let left = 1000; this.committer.broker.hasOrphanedPages; left -= 1) {
       expect(left).toBeGreaterThan(0);
       this.checkpoint();
     }
@@ -163,7 +163,7 @@ test('a broker that pages is the broker that does not, whenever its checkpoints 
       const paged = new PagedServer(of);
       const opened = [
         open('a'),
-        open('b', { queue: roomFor(20) }),
+        open('b', { queue: capacityFor(20) }),
         subscribe('a', '#', 2),
         subscribe('b', 'x'),
       ];
@@ -190,7 +190,7 @@ test('nothing stays stored when everything is settled, cleared and ended, howeve
       const paged = new PagedServer(of);
       paged.commit([
         open('a'),
-        open('b', { queue: roomFor(20) }),
+        open('b', { queue: capacityFor(20) }),
         subscribe('a', '#', 2),
         subscribe('b', 'x'),
       ]);
@@ -260,7 +260,7 @@ test('messages stay in memory until the checkpoint that has them is durable, and
   store.take(changes);
   expect(numbersOf(committer, 'a')).toHaveLength(60);
   expect(store.takeReads(PAGE)).toBe(0);
-  broker.stored();
+  broker.markStored();
   expect(broker.stats().queuedMemoryBytes).toBeLessThan(fresh / 10);
   // One page of three stays in memory, whichever is read last.
   for (let walk = 0; walk < 2; walk += 1) {
@@ -302,7 +302,7 @@ test('packed pages of a long queue count as unsaved until they are settled, and 
 test('the end of a backlog asks for an early checkpoint, and leaves memory with it, also if its messages are shared', () => {
   const { committer, store } = reader({ ...TINY_PAGES, memoryBytes: 1e6 });
   const { broker } = committer;
-  committer.commit(open('b', { queue: roomFor(1e6) }), subscribe('b', '#', 2), ...published(190));
+  committer.commit(open('b', { queue: capacityFor(1e6) }), subscribe('b', '#', 2), ...published(190));
   expect(broker.isMostlyBacklog).toBe(false);
   committer.commit(...published(10, 190));
   store.checkpoint(broker);
@@ -357,7 +357,7 @@ test('a small page does not grow over a later one that has left memory', () => {
 
 test('two long queues store the messages that they share once', () => {
   const { committer, store } = reader();
-  committer.commit(open('b', { queue: roomFor(1e6) }), subscribe('b', '#', 2));
+  committer.commit(open('b', { queue: capacityFor(1e6) }), subscribe('b', '#', 2));
   committer.commit(...published(60));
   store.checkpoint(committer.broker);
   expect(store.entries().filter(({ key }) => key[0] === KINDS.message)).toHaveLength(60);
@@ -399,7 +399,7 @@ test('where nothing is left, nothing is looked for again and again', () => {
 
 test('settling what is not in memory fetches no body that several share', () => {
   const { committer, store } = reader();
-  committer.commit(open('b', { queue: roomFor(1e6) }), subscribe('b', '#'));
+  committer.commit(open('b', { queue: capacityFor(1e6) }), subscribe('b', '#'));
   committer.commit(...published(30));
   store.checkpoint(committer.broker);
   const count = (kind: number) => store.entries().filter(({ key }) => key[0] === kind).length;
@@ -415,7 +415,7 @@ test('settling what is not in memory fetches no body that several share', () => 
 
 test('a session with a long queue ends at once, and what is stored of it goes in bounded pieces, also after a restart', () => {
   const { committer, store } = reader();
-  committer.commit(open('b', { queue: roomFor(1e6) }), subscribe('b', 'x'));
+  committer.commit(open('b', { queue: capacityFor(1e6) }), subscribe('b', 'x'));
   committer.commit(...published(1000));
   store.checkpoint(committer.broker);
   committer.commit(openLocally('a'), open('a'));
@@ -423,7 +423,7 @@ test('a session with a long queue ends at once, and what is stored of it goes in
   store.checkpoint(committer.broker);
   let { broker } = committer;
   let rounds = 0;
-  for (; broker.hasLeftovers; rounds += 1) {
+  for (; broker.hasOrphanedPages; rounds += 1) {
     if (rounds === 5) {
       broker = new Broker(TINY_PAGES);
       broker.load(store);
@@ -431,7 +431,7 @@ test('a session with a long queue ends at once, and what is stored of it goes in
     const changes = broker.changes();
     expect(changes.length).toBeLessThan(30);
     store.take(changes);
-    broker.stored();
+    broker.markStored();
   }
   expect(rounds).toBeGreaterThan(50);
   expect(broker.stats().queuedMessages).toBe(1000);
@@ -440,7 +440,7 @@ test('a session with a long queue ends at once, and what is stored of it goes in
 });
 
 test('a queue that ends while another one is being deleted leaves nothing stored after a crash', () => {
-  const paged = new PagedServer({ pageMessages: 1, pageBytes: 1, memoryBytes: 0, tidyMax: 1 });
+  const paged = new PagedServer({ pageMessages: 1, pageBytes: 1, memoryBytes: 0, cleanupCostMax: 1 });
   paged.commit(['a', 'b'].flatMap((clientId) => [open(clientId), subscribe(clientId, '#')]));
   paged.commit(published(10));
   paged.checkpoint();
@@ -458,11 +458,11 @@ test('what a group had for its last durable member stays stored, and is read pag
   const committer = new Committer(broker);
   const subscriptions = [sharedSubscription('g', 'x')];
   const joining: Op = { type: 'subscribe', clientId: 'a', subscriptions };
-  committer.commit(open('a', { queue: roomFor(1e6) }), joining);
-  const local = broker.openLocal('local', roomFor(10));
+  committer.commit(open('a', { queue: capacityFor(1e6) }), joining);
+  const local = broker.openLocal('local', capacityFor(10));
   broker.subscribeLocal(local, subscriptions);
-  const hasRoom = (): boolean => (local.membership?.waiting ?? 0) < 3;
-  broker.lending.consume(local, { hasRoom, fits: () => true });
+  const hasCapacity = (): boolean => (local.groupDeliveries?.waiting ?? 0) < 3;
+  broker.groupDispatch.consume(local, { hasCapacity, fits: () => true });
   committer.commit(...published(300));
   store.checkpoint(broker);
   const { queuedMemoryBytes } = broker.stats();
@@ -470,13 +470,13 @@ test('what a group had for its last durable member stays stored, and is read pag
   committer.commit(openLocally('a'));
   expect([store.takeReads(PAGE), broker.stats().queuedMemoryBytes]).toEqual([0, queuedMemoryBytes]);
   for (let taken = 0; taken < 30; taken += 1) {
-    broker.lending.offer(local);
-    broker.lending.deal(0);
-    const lent = local.membership?.take();
+    broker.groupDispatch.offer(local);
+    broker.groupDispatch.dispatch(0);
+    const lent = local.groupDeliveries?.take();
     if (lent === undefined || lent === null) return expect.unreachable(`${taken} were given`);
     expect(textOf(lent.delivery)).toBe(`m${taken}`);
-    broker.lending.settle(lent);
-    committer.commit(...broker.lending.takeOps());
+    broker.groupDispatch.settle(lent);
+    committer.commit(...broker.groupDispatch.takeOps());
   }
   // A page has three messages, and three are given out at a time.
   expect(store.takeReads(PAGE)).toBeLessThanOrEqual(30 / 3 + 1);
@@ -488,7 +488,7 @@ test('what a group had for its last durable member stays stored, and is read pag
 test('a full queue lets its oldest messages go, wherever they are', () => {
   const { broker, store } = pagedBroker();
   const committer = new Committer(broker);
-  committer.commit(open('a', { queue: roomFor(50) }), subscribe('a', '#'));
+  committer.commit(open('a', { queue: capacityFor(50) }), subscribe('a', '#'));
   committer.commit(...published(50));
   store.checkpoint(broker);
   committer.commit(...published(20, 50));

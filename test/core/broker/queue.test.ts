@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Message } from '../../../src/core/broker/index.ts';
-import { Queue } from '../../../src/core/broker/queues/queue.ts';
+import { MemoryQueue } from '../../../src/core/broker/queues/queue.ts';
 import { contentOf } from './entries.ts';
 
 const marks = { qos: 1, isRetained: false, ids: [] } as const;
@@ -11,7 +11,7 @@ test('a queue is a list from which any place may be taken, in whatever order', (
   const step = fc.oneof(fc.constant('add' as const), fc.nat(60));
   fc.assert(
     fc.property(fc.array(step, { maxLength: 200 }), fc.nat(5), (steps, from) => {
-      const queue = new Queue(from);
+      const queue = new MemoryQueue(from);
       let next = from;
       let model: number[] = [];
       for (const each of steps) {
@@ -35,7 +35,7 @@ test('a queue is a list from which any place may be taken, in whatever order', (
 });
 
 test('a long life leaves no room behind: what is settled in order is let go', () => {
-  const queue = new Queue();
+  const queue = new MemoryQueue();
   for (let number = 0; number < 100_000; number += 1) {
     queue.add(message, marks);
     if (number >= 10) queue.remove(number - 10);

@@ -39,7 +39,7 @@ const will = fc.option(
     qos,
     isRetained: fc.boolean(),
     properties,
-    patienceMs: fc.nat(90_000_000),
+    failoverDelayMs: fc.nat(90_000_000),
     delaySeconds: seconds,
     expirySeconds: fc.option(seconds),
   }),
@@ -61,7 +61,7 @@ const place = fc.record({ seq: fc.nat(12), index: fc.nat(2) });
 const numbers = fc.array(fc.nat(6), { maxLength: 4 });
 
 const name = fc.constantFrom('q', 'f', 'DLQ.q');
-const terms = fc.record({
+const settings = fc.record({
   readers: fc.constantFrom('clients', 'server'),
   filters: fc.constantFrom([], ['x/#'], ['x', '#']),
   qos: fc.constantFrom(1, 2),
@@ -160,7 +160,7 @@ export const op: fc.Arbitrary<Op> = fc.oneof(
   fc.record({ type: as('dropWill'), clientId }),
   { weight: 3, arbitrary: fc.record({ type: as('access'), change: accessOp }) },
   fc.record({ type: as('barrier') }),
-  { weight: 3, arbitrary: fc.record({ type: as('declareQueue'), name, terms }) },
+  { weight: 3, arbitrary: fc.record({ type: as('declareQueue'), name, settings }) },
   fc.record({ type: as('endQueue'), name }),
   { weight: 3, arbitrary: fc.record({ type: as('send'), name, ...content }) },
   {

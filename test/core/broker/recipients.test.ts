@@ -3,8 +3,8 @@
  * src/core/broker/recipients.ts; MQTT5-3.8.3-3 (No Local).
  */
 import { expect, test } from 'vitest';
-import { matches, plainSubscription, type Op } from '../../../src/core/broker/index.ts';
-import { KnownRecipients } from '../../../src/core/broker/recipients.ts';
+import { topicMatches, plainSubscription, type Op } from '../../../src/core/broker/index.ts';
+import { RouteCache } from '../../../src/core/broker/recipients.ts';
 import { SimRandom } from '../../../src/simulator/time/sim-random.ts';
 import { Committer, contentOf, open, queueOf, unsubscribe } from './entries.ts';
 
@@ -37,7 +37,7 @@ test('a message goes to those whose subscriptions match when it is applied, what
       const from = pick([...CLIENTS, null]);
       committer.commit({ type: 'publish', ...contentOf(address, `${step}`), from } satisfies Op);
       for (const [name, filters] of wanted)
-        if ([...filters].some(([each, own]) => matches(each, address) && (own || name !== from)))
+        if ([...filters].some(([each, own]) => topicMatches(each, address) && (own || name !== from)))
           expected.get(name)?.push(`${step}`);
     }
   }
@@ -49,22 +49,22 @@ test('a message goes to those whose subscriptions match when it is applied, what
 });
 
 test('a change clears the results, and none is kept for a long address', () => {
-  const known = new KnownRecipients();
+  const known = new RouteCache();
   const some = { sessions: [], groups: [] };
-  known.keep('a', some);
+  known.set('a', some);
   expect(known.get('a')).toBe(some);
-  known.forget();
+  known.clear();
   expect(known.get('a')).toBeUndefined();
-  known.keep('x'.repeat(10_000), some);
+  known.set('x'.repeat(10_000), some);
   expect(known.get('x'.repeat(10_000))).toBeUndefined();
 });
 
 test('a crowd that publishes in turn finds results, and a later crowd replaces them', () => {
-  const known = new KnownRecipients();
+  const known = new RouteCache();
   const foundIn = (crowd: string): number => {
     let found = 0;
     for (let n = 0; n < 5_000; n += 1)
-      if (known.get(`${crowd}/${n}`) === undefined) known.keep(`${crowd}/${n}`, { sessions: [], groups: [] });
+      if (known.get(`${crowd}/${n}`) === undefined) known.set(`${crowd}/${n}`, { sessions: [], groups: [] });
       else found += 1;
     return found;
   };

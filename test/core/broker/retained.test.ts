@@ -4,7 +4,7 @@ import {
   plainSubscription,
   NO_PROPERTIES,
   type Op,
-  type Place,
+  type OpId,
 } from '../../../src/core/broker/index.ts';
 import {
   bytes,
@@ -14,8 +14,8 @@ import {
   passingOf,
   publish,
   queueOf,
-  recalls,
-  roomFor,
+  retainedReplays,
+  capacityFor,
   subscribe,
   unsubscribe,
 } from './entries.ts';
@@ -30,9 +30,9 @@ test('the last retained message of each matching address goes to a new subscribe
   committer.commit(open('c'), subscribe('c', 'a/+'));
   const session = committer.broker.attach('c');
   expect(queueOf(session)).toEqual([]);
-  committer.commit(...recalls(committer.broker, session));
+  committer.commit(...retainedReplays(committer.broker, session));
   expect(queueOf(session)).toEqual(['0:two:r', '1:new:r']);
-  expect(session.recalls.isEmpty).toBe(true);
+  expect(session.replays.isEmpty).toBe(true);
 });
 
 test('a piece of a recall brings what was published between where the recall has come to and the subscription, and once [MQTT-3.3.1-6]', () => {
@@ -40,8 +40,8 @@ test('a piece of a recall brings what was published between where the recall has
   committer.commit(retain('a/1', 'one'), retain('a/2', 'two'), retain('a/3', 'three'), retain('a/4', 'four'));
   committer.commit(open('c'), subscribe('c', 'a/+'));
   const session = committer.broker.attach('c');
-  const through = session.recalls.first?.through ?? { seq: 0, index: 0 };
-  const piece = (addresses: readonly string[], after: Place | null): Op => ({
+  const through = session.replays.first?.through ?? { seq: 0, index: 0 };
+  const piece = (addresses: readonly string[], after: OpId | null): Op => ({
     type: 'recall',
     clientId: 'c',
     filter: 'a/+',
@@ -59,14 +59,14 @@ test('a piece of a recall brings what was published between where the recall has
   store.take(committer.broker.changes());
   const other = new Broker();
   other.load(store);
-  expect(other.sessionOf('c')?.recalls.first).toEqual({
+  expect(other.sessionOf('c')?.replays.first).toEqual({
     filter: 'a/+',
     through,
     after: { seq: 1, index: 2 },
-    passingThrough: through,
+    qos0Through: through,
   });
   committer.commit(piece(['a/4'], null));
-  expect(session.recalls.isEmpty).toBe(true);
+  expect(session.replays.isEmpty).toBe(true);
   expect(committer.commit(piece(['a/1'], null))).toEqual([{ type: 'absent' }]);
 });
 
@@ -74,10 +74,10 @@ test('subscribing again during a recall starts it again; pieces of the former on
   const committer = new Committer();
   committer.commit(retain('a/1', 'one'), retain('a/2', 'two'), open('c'), subscribe('c', 'a/#'));
   const session = committer.broker.attach('c');
-  const former = recalls(committer.broker, session);
+  const former = retainedReplays(committer.broker, session);
   committer.commit(subscribe('c', 'a/#'));
   expect(committer.commit(...former)).toEqual([{ type: 'absent' }]);
-  committer.commit(...recalls(committer.broker, session));
+  committer.commit(...retainedReplays(committer.broker, session));
   expect(queueOf(session)).toEqual(['0:one:r', '1:two:r']);
 });
 
@@ -93,18 +93,18 @@ test('what took the place of a retained message with QoS 0 while its client was 
   // This one is delivered directly.
   committer.commit(retain('a/2', 'live', 0));
   expect(passingOf(session)).toEqual(['live']);
-  committer.commit(...recalls(committer.broker, session));
+  committer.commit(...retainedReplays(committer.broker, session));
   expect(queueOf(session)).toEqual([]);
-  expect(session.owed.map(({ message }) => Buffer.from(message.payload).toString())).toEqual(['newer']);
+  expect(session.pendingQos0.map(({ message }) => Buffer.from(message.payload).toString())).toEqual(['newer']);
 });
 
 test('with its subscription a recall ends', () => {
   const committer = new Committer();
   committer.commit(retain('a/1', 'one'), open('c'), subscribe('c', 'a/#'));
   const session = committer.broker.attach('c');
-  const pieces = recalls(committer.broker, session);
+  const pieces = retainedReplays(committer.broker, session);
   committer.commit(unsubscribe('c', 'a/#'));
-  expect(session.recalls.isEmpty).toBe(true);
+  expect(session.replays.isEmpty).toBe(true);
   expect(committer.commit(...pieces)).toEqual([{ type: 'absent' }]);
   expect(queueOf(session)).toEqual([]);
 });
@@ -116,7 +116,7 @@ test('however often one SUBSCRIBE names a filter with wildcards, what is retaine
   committer.commit({ type: 'subscribe', clientId: 'c', subscriptions });
   const session = committer.broker.attach('c');
   expect(queueOf(session)).toEqual([]);
-  committer.commit(...recalls(committer.broker, session));
+  committer.commit(...retainedReplays(committer.broker, session));
   expect(queueOf(session)).toEqual(['0:m:r', '1:m:r']);
 });
 
@@ -138,7 +138,7 @@ test('an empty retained message clears its address and is delivered as usual [MQ
   committer.commit(open('d'), subscribe('d', '#'));
   expect(queueOf(committer.broker.attach('c'))).toEqual(['0:m:r', '1:']);
   const other = committer.broker.attach('d');
-  committer.commit(...recalls(committer.broker, other));
+  committer.commit(...retainedReplays(committer.broker, other));
   expect(queueOf(other)).toEqual([]);
   expect(committer.broker.stats().retainedMessages).toBe(0);
 });
@@ -154,20 +154,20 @@ test('a retained message with QoS 0 goes to who is connected', () => {
   committer.commit(retain('a', 'm', 0), open('c'));
   const session = committer.broker.attach('c');
   committer.commit(subscribe('c', 'a'));
-  expect(session.owed).toMatchObject([{ isRetained: true }]);
+  expect(session.pendingQos0).toMatchObject([{ isRetained: true }]);
 });
 
 test('a session that is not durable gets as retained only what was published before it subscribed', () => {
   const committer = new Committer();
   committer.commit(retain('a', 'before'), retain('b', 'before'));
-  const session = committer.broker.openLocal('e', roomFor(10));
+  const session = committer.broker.openLocal('e', capacityFor(10));
   const subscriptions = [plainSubscription('#', 1)];
   const through = committer.broker.appliedSeq;
   committer.broker.subscribeLocal(session, subscriptions);
   committer.commit(retain('a', 'after'));
-  committer.broker.bringRetained(session, subscriptions, through);
-  for (const each of session.recalls.all())
-    committer.broker.recallLocal(session, { ...each, addresses: ['a', 'b'], after: null });
+  committer.broker.replayRetained(session, subscriptions, through);
+  for (const each of session.replays.all())
+    committer.broker.replayLocal(session, { ...each, addresses: ['a', 'b'], after: null });
   expect(queueOf(session)).toEqual(['0:after', '1:before:r']);
 });
 
@@ -179,7 +179,7 @@ const will = {
   properties: NO_PROPERTIES,
   expirySeconds: null,
   delaySeconds: 0,
-  patienceMs: 1500,
+  failoverDelayMs: 1500,
 } as const;
 
 test('a fired will is published as its client asked, retained too, and once [MQTT-3.1.2-8, MQTT-3.1.2-17]', () => {
@@ -212,7 +212,7 @@ test('a dropped will is not published [MQTT-3.1.2-10]; a new connection replaces
 
 test('a will goes to everybody who has room; those whose full queues refuse go without, which counts as dropped', () => {
   const committer = new Committer();
-  const refusing = { queue: { ...roomFor(1), whenFull: 'refuse' } } as const;
+  const refusing = { queue: { ...capacityFor(1), whenFull: 'refuse' } } as const;
   const join = (clientId: string, group: string): Op => ({
     type: 'subscribe',
     clientId,

@@ -1,16 +1,16 @@
 import { expect, test } from 'vitest';
-import { matches, plainSubscription } from '../../../src/core/broker/index.ts';
+import { topicMatches, plainSubscription } from '../../../src/core/broker/index.ts';
 import {
   Committer,
   open,
   passingOf,
   publish,
   queueOf,
-  recalls,
+  retainedReplays,
   subscribe,
   unsubscribe,
   openLocally,
-  roomFor,
+  capacityFor,
   contentOf,
 } from './entries.ts';
 
@@ -30,14 +30,14 @@ test('+ stands for exactly one level and # for all that follow, also none [MQTT-
     ['a//b', 'a/b', false],
   ];
   for (const [filter, address, wanted] of pairs)
-    expect([filter, address, matches(filter, address)]).toEqual([filter, address, wanted]);
+    expect([filter, address, topicMatches(filter, address)]).toEqual([filter, address, wanted]);
 });
 
 test('a wildcard in first place does not match an address that begins with $ [MQTT-4.7.2-1]', () => {
-  expect(matches('#', '$SYS/load')).toBe(false);
-  expect(matches('+/load', '$SYS/load')).toBe(false);
-  expect(matches('$SYS/#', '$SYS/load')).toBe(true);
-  expect(matches('$SYS/+', '$SYS/load')).toBe(true);
+  expect(topicMatches('#', '$SYS/load')).toBe(false);
+  expect(topicMatches('+/load', '$SYS/load')).toBe(false);
+  expect(topicMatches('$SYS/#', '$SYS/load')).toBe(true);
+  expect(topicMatches('$SYS/+', '$SYS/load')).toBe(true);
 });
 
 test('a committed message enters the queue of every durable session that subscribed, connected or not', () => {
@@ -73,9 +73,9 @@ test('a message goes at the lower of its own QoS and the granted one [MQTT-3.8.4
 test('QoS 0 reaches only who is connected and never stands in a queue', () => {
   const committer = new Committer();
   committer.commit(open('a'), subscribe('a', '#'));
-  committer.broker.pass({ ...contentOf('x', 'lost'), qos: 0 }, null);
+  committer.broker.publishTransient({ ...contentOf('x', 'lost'), qos: 0 }, null);
   const session = committer.broker.attach('a');
-  committer.broker.pass({ ...contentOf('x', 'seen'), qos: 0 }, null);
+  committer.broker.publishTransient({ ...contentOf('x', 'seen'), qos: 0 }, null);
   expect(passingOf(session)).toEqual(['seen']);
   expect(queueOf(session)).toEqual([]);
 });
@@ -103,17 +103,17 @@ test('messages settle in any order, twice does no harm, and numbers are never gi
 test('a full queue that refuses keeps what was acknowledged: what was retained before does not push it out', () => {
   const committer = new Committer();
   committer.commit(publish('r/1', 'r', { isRetained: true }), publish('r/2', 'r', { isRetained: true }));
-  committer.commit(open('a', { queue: { ...roomFor(2), whenFull: 'refuse' } }), subscribe('a', 'x'));
+  committer.commit(open('a', { queue: { ...capacityFor(2), whenFull: 'refuse' } }), subscribe('a', 'x'));
   committer.commit(publish('x', 'm0'), publish('x', 'm1'), subscribe('a', 'r/#'));
   const session = committer.broker.attach('a');
-  committer.commit(...recalls(committer.broker, session));
+  committer.commit(...retainedReplays(committer.broker, session));
   expect(queueOf(session)).toEqual(['0:m0', '1:m1']);
   expect(committer.broker.droppedMessages).toBe(2);
 });
 
 test('a full queue lets its oldest message go and counts it', () => {
   const committer = new Committer();
-  committer.commit(open('a', { queue: roomFor(2) }), subscribe('a', '#'));
+  committer.commit(open('a', { queue: capacityFor(2) }), subscribe('a', '#'));
   committer.commit(publish('x', 'm0'), publish('x', 'm1'), publish('x', 'm2'));
   expect(queueOf(committer.broker.attach('a'))).toEqual(['1:m1', '2:m2']);
   expect(committer.broker.droppedMessages).toBe(1);
@@ -150,7 +150,7 @@ test('an operation for a session that is not there changes nothing', () => {
 test('a session that is not durable gets what is committed and leaves no trace', () => {
   const committer = new Committer();
   const before = committer.broker.digest();
-  const session = committer.broker.openLocal('e', roomFor(2));
+  const session = committer.broker.openLocal('e', capacityFor(2));
   committer.broker.subscribeLocal(session, [plainSubscription('#', 1)]);
   committer.commit(publish('x', 'm0'), publish('x', 'm1'), publish('x', 'm2'));
   expect(queueOf(session)).toEqual(['1:m1', '2:m2']);

@@ -12,9 +12,9 @@ test('a walk goes on behind any place, whatever sessions end and begin meanwhile
       for (let n = 0; n < 40; n += 1) committer.commit(open(`c${n}`));
       for (const n of ended) committer.commit(openLocally(`c${n * 4}`));
       for (const n of ended.slice(0, 5)) committer.commit(open(`c${n * 4}`));
-      const behind = [...broker.sessionsBehind({ seq: from, index: 0 })];
+      const behind = [...broker.sessionsAfter({ seq: from, index: 0 })];
       expect(behind.map(({ clientId }) => clientId)).toEqual(
-        ids().filter((id) => (broker.sessionOf(id)?.place?.seq ?? 0) > from),
+        ids().filter((id) => (broker.sessionOf(id)?.opId?.seq ?? 0) > from),
       );
     }),
   );
@@ -24,7 +24,7 @@ test('many that end during a walk leave the rest of it as it is', () => {
   const committer = new Committer();
   const { broker } = committer;
   for (let n = 0; n < 4_000; n += 1) committer.commit(open(`c${n}`));
-  const walk = broker.sessionsBehind({ seq: 0, index: 0 })[Symbol.iterator]();
+  const walk = broker.sessionsAfter({ seq: 0, index: 0 })[Symbol.iterator]();
   for (let n = 0; n < 100; n += 1) walk.next();
   for (let n = 0; n < 3_000; n += 1) committer.commit(openLocally(`c${n}`));
   const next: unknown = walk.next().value;

@@ -7,7 +7,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Qos } from '../../../src/core/broker/index.ts';
 import { publish } from './entries.ts';
-import { Sharing, type Packet } from './sharing.ts';
+import { GroupHarness, type Packet } from './sharing.ts';
 
 type Kind = Readonly<{ clientId: string; isDurable: boolean; granted: Qos }>;
 
@@ -15,13 +15,13 @@ type Kind = Readonly<{ clientId: string; isDurable: boolean; granted: Qos }>;
 class Client {
   readonly kind: Kind;
   readonly taken: string[] = [];
-  readonly #sharing: Sharing;
+  readonly #sharing: GroupHarness;
   /** Packet identifiers of QoS 2 messages without a PUBREL. */
   #received = new Set<number>();
   #owed: { send: () => void; qos: Qos }[] = [];
   #connections = 0;
 
-  constructor(kind: Kind, sharing: Sharing) {
+  constructor(kind: Kind, sharing: GroupHarness) {
     this.kind = kind;
     this.#sharing = sharing;
   }
@@ -88,7 +88,7 @@ class Client {
 type Act = Readonly<{ do: string; who: number; much: number }>;
 
 class Run {
-  readonly sharing = new Sharing();
+  readonly sharing = new GroupHarness();
   readonly clients: readonly Client[];
   #published = 0;
 
@@ -132,7 +132,7 @@ class Run {
         return much === 0 ? this.sharing.synchronise() : this.sharing.checkpoint();
       case 'failOver':
         // The proposed operations are committed without an answer, or lost.
-        if (much % 2 === 0) this.sharing.commitUntold();
+        if (much % 2 === 0) this.sharing.commitSilently();
         return this.sharing.failOver();
       case 'leave':
         if (!client.isConnected) return;

@@ -3,13 +3,13 @@
  * MQTT 5.0 §4.8.2.
  */
 import { expect, test } from 'vitest';
-import type { Op, Outcome } from '../../../src/core/broker/index.ts';
-import { open, publish, queueOf, roomFor, subscribe } from './entries.ts';
-import { sharedSubscription, Sharing } from './sharing.ts';
+import type { Op, OpOutcome } from '../../../src/core/broker/index.ts';
+import { open, publish, queueOf, capacityFor, subscribe } from './entries.ts';
+import { sharedSubscription, GroupHarness } from './sharing.ts';
 
 /** Returns connected members `a`, `b`, … of the group `g` on `t`. */
-function members(...terms: readonly Parameters<Sharing['connect']>[1][]): Sharing {
-  const sharing = new Sharing();
+function members(...terms: readonly Parameters<GroupHarness['connect']>[1][]): GroupHarness {
+  const sharing = new GroupHarness();
   terms.forEach((each, n) => {
     const clientId = 'abcdef'.charAt(n);
     sharing.connect(clientId, each);
@@ -21,7 +21,7 @@ function members(...terms: readonly Parameters<Sharing['connect']>[1][]): Sharin
 const durable = { isDurable: true };
 const local = { isDurable: false };
 
-const publishAll = (sharing: Sharing, ...texts: readonly string[]): void =>
+const publishAll = (sharing: GroupHarness, ...texts: readonly string[]): void =>
   sharing.commit(...texts.map((text) => publish('t', text)));
 
 const typesOf = (ops: readonly Op[]): string[] => ops.map(({ type }) => type);
@@ -88,7 +88,7 @@ test.each([durable, local])(
   'a message is as cheap to a member of a thousand groups as to a member of one: durable: $isDurable',
   (terms) => {
     const topics = Array.from({ length: 1000 }, (_, n) => `t/${n}`);
-    const sharing = new Sharing();
+    const sharing = new GroupHarness();
     sharing.connect('a', { ...terms, capacity: 2 });
     sharing.subscribe('a', ...topics.map((filter) => ({ filter })));
     sharing.takeAsked();
@@ -111,7 +111,7 @@ test.each([durable, local])(
 );
 
 test('what goes along is the member’s own: granted QoS, retain as published, identifier [MQTT5-4.8.2-3]', () => {
-  const sharing = new Sharing();
+  const sharing = new GroupHarness();
   for (const clientId of ['a', 'b', 'c']) sharing.connect(clientId);
   sharing.subscribe('a', { qos: 0, id: 5 });
   sharing.subscribe('b', { qos: 1, isRetainAsPublished: true });
@@ -125,7 +125,7 @@ test('what goes along is the member’s own: granted QoS, retain as published, i
 });
 
 test('no retained messages come with a shared subscription (MQTT 5.0 §4.8.2)', () => {
-  const sharing = new Sharing();
+  const sharing = new GroupHarness();
   sharing.commit(publish('t', 'kept', { isRetained: true }));
   for (const [clientId, isDurable] of [
     ['a', true],
@@ -343,7 +343,7 @@ test('what a local member had when the first durable one came, and did not ackno
 });
 
 /** The client's connection and session have ended. */
-function end(sharing: Sharing, clientId: string): void {
+function end(sharing: GroupHarness, clientId: string): void {
   sharing.lose(clientId);
   sharing.commit({ type: 'closeSession', clientId, at: sharing.now, expirySeconds: 0 });
 }
@@ -352,7 +352,7 @@ function end(sharing: Sharing, clientId: string): void {
  * Returns a group without its last durable member. It has unsettled messages from before, and `a` is
  * connected.
  */
-function retired(capacity: number, ...texts: readonly string[]): Sharing {
+function retired(capacity: number, ...texts: readonly string[]): GroupHarness {
   const sharing = members({ ...local, capacity }, { ...durable, capacity: 1 });
   publishAll(sharing, ...texts);
   end(sharing, 'b');
@@ -360,7 +360,7 @@ function retired(capacity: number, ...texts: readonly string[]): Sharing {
 }
 
 /** Returns the messages of a member with one free place that acknowledges each. */
-const inTurn = (sharing: Sharing, clientId: string, count: number): unknown[] =>
+const inTurn = (sharing: GroupHarness, clientId: string, count: number): unknown[] =>
   Array.from({ length: count }, () => {
     const [text] = sharing.acknowledgeAll(clientId);
     sharing.commit();
@@ -392,9 +392,9 @@ test('messages of a retired group, even if a member has them, do not delay later
 });
 
 test.each([
-  ['nobody is connected any more', (sharing: Sharing) => sharing.lose('a')],
-  ['the last member leaves', (sharing: Sharing) => sharing.unsubscribe('a')],
-  ['another server serves', (sharing: Sharing) => sharing.failOver()],
+  ['nobody is connected any more', (sharing: GroupHarness) => sharing.lose('a')],
+  ['the last member leaves', (sharing: GroupHarness) => sharing.unsubscribe('a')],
+  ['another server serves', (sharing: GroupHarness) => sharing.failOver()],
 ])('what a retired group has goes to nobody once %s, on both servers', (_, happens) => {
   const sharing = retired(1, '1', '2', '3');
   sharing.checkpoint();
@@ -465,7 +465,7 @@ test('what was on its way to a durable queue comes there also where that is reti
 });
 
 test('however much has expired, a bounded piece of it is settled with one operation', () => {
-  const sharing = members({ ...durable, more: { queue: roomFor(1e6) } });
+  const sharing = members({ ...durable, more: { queue: capacityFor(1e6) } });
   sharing.reads('a', false);
   sharing.commit(
     ...Array.from({ length: 3000 }, () => publish('t', 'x', { expiresAt: 2000 })),
@@ -483,13 +483,13 @@ test('however much has expired, a bounded piece of it is settled with one operat
 });
 
 test('a full queue lets its oldest message go, or refuses, as the members’ options say', () => {
-  const sharing = members({ ...durable, more: { queue: roomFor(2) } });
+  const sharing = members({ ...durable, more: { queue: capacityFor(2) } });
   sharing.lose('a');
   publishAll(sharing, '1', '2', '3');
   expect(sharing.broker.droppedMessages).toBe(1);
-  sharing.connect('a', { more: { queue: { ...roomFor(2), whenFull: 'refuse' } } });
+  sharing.connect('a', { more: { queue: { ...capacityFor(2), whenFull: 'refuse' } } });
   expect(sharing.sent('a')).toEqual(['2', '3']);
-  const outcomes: Outcome[] = [];
+  const outcomes: OpOutcome[] = [];
   sharing.propose(publish('t', '4'), (outcome) => void outcomes.push(outcome));
   sharing.commit();
   expect(outcomes).toEqual([{ type: 'refused' }]);
@@ -589,10 +589,10 @@ test('an acknowledgement of a former connection settles nothing at the same serv
 test('what a group gives is proposed, also where its operations were asked for since it had something to give', () => {
   const sharing = members(durable);
   sharing.subscribe('a', { qos: 2 });
-  const { lending } = sharing.broker;
+  const { groupDispatch } = sharing.broker;
   sharing.propose(publish('t', '1', { qos: 2 }));
-  sharing.commitUntold();
-  expect(lending.takeOps()).toEqual([]);
-  lending.deal(sharing.now);
-  expect(typesOf(lending.takeOps())).toEqual(['hand']);
+  sharing.commitSilently();
+  expect(groupDispatch.takeOps()).toEqual([]);
+  groupDispatch.dispatch(sharing.now);
+  expect(typesOf(groupDispatch.takeOps())).toEqual(['hand']);
 });

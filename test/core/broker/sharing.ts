@@ -5,16 +5,16 @@
 import { expect } from 'vitest';
 import {
   Broker,
-  Lent,
+  UnackedDelivery,
   plainSubscription,
   type Delivery,
   type Op,
-  type Outcome,
+  type OpOutcome,
   type Qos,
   type Session,
   type Subscription,
 } from '../../../src/core/broker/index.ts';
-import { Window, type WindowTerms } from '../../../src/core/mqtt/index.ts';
+import { InflightWindow, type WindowSettings } from '../../../src/core/mqtt/index.ts';
 import { bodyOf, MemoryStore, open, openLocally, publish, TINY_PAGES } from './entries.ts';
 
 export const sharedSubscription = (
@@ -35,20 +35,20 @@ export type Packet = Readonly<{
   delivery: Delivery;
 }>;
 
-export type MemberTerms = Readonly<{
+export type MemberSettings = Readonly<{
   isDurable: boolean;
   capacity: number;
   sizeMax: number;
   more: Partial<Extract<Op, { type: 'openSession' }>>;
 }>;
 
-const TERMS: MemberTerms = { isDurable: true, capacity: 100, sizeMax: 1e6, more: {} };
+const SETTINGS: MemberSettings = { isDurable: true, capacity: 100, sizeMax: 1e6, more: {} };
 
 /** A connection. */
 class Line {
   readonly session: Session;
-  readonly window: Window;
-  readonly terms: MemberTerms;
+  readonly window: InflightWindow;
+  readonly settings: MemberSettings;
   readonly inbox: Packet[] = [];
   /** Messages that were sent on this connection and are not fully acknowledged. */
   readonly open = new Map<number, Packet>();
@@ -56,19 +56,19 @@ class Line {
   isReading = true;
   isAssigning = false;
 
-  constructor(session: Session, window: Window, terms: MemberTerms) {
+  constructor(session: Session, window: InflightWindow, settings: MemberSettings) {
     this.session = session;
     this.window = window;
-    this.terms = terms;
+    this.settings = settings;
   }
 }
 
-export class Sharing {
+export class GroupHarness {
   #brokers: readonly [serving: Broker, other: Broker];
   readonly #stores = new WeakMap<Broker, MemoryStore>();
   readonly #lines = new Map<string, Line>();
-  #windows = new WeakMap<Session, Window>();
-  #pending: { op: Op; done: (outcome: Outcome) => void }[] = [];
+  #windows = new WeakMap<Session, InflightWindow>();
+  #pending: { op: Op; done: (outcome: OpOutcome) => void }[] = [];
   #seq = 0;
   now = 1000;
   #asked = 0;
@@ -105,7 +105,7 @@ export class Sharing {
     return this.#lines.has(clientId);
   }
 
-  propose(op: Op, done: (outcome: Outcome) => void = () => undefined): void {
+  propose(op: Op, done: (outcome: OpOutcome) => void = () => undefined): void {
     this.#pending.push({ op, done });
   }
 
@@ -117,7 +117,7 @@ export class Sharing {
   /** Commits all proposed operations in one entry, with their consequences. */
   commitOnce(): void {
     const batch = this.#pending;
-    const outcomes = this.commitUntold();
+    const outcomes = this.commitSilently();
     batch.forEach(({ done }, n) => {
       const outcome = outcomes[n];
       if (outcome !== undefined) done(outcome);
@@ -132,7 +132,7 @@ export class Sharing {
   }
 
   /** The same, but the proposers get no answer because the server fails first. */
-  commitUntold(): readonly Outcome[] {
+  commitSilently(): readonly OpOutcome[] {
     const body = bodyOf(...this.proposed);
     for (const op of this.proposed)
       if (op.type === 'publish')
@@ -148,34 +148,34 @@ export class Sharing {
   }
 
   /** Connects a client. A durable client continues its session. */
-  connect(clientId: string, more: Partial<MemberTerms> = {}): void {
-    const terms = { ...TERMS, ...more };
+  connect(clientId: string, more: Partial<MemberSettings> = {}): void {
+    const settings = { ...SETTINGS, ...more };
     this.lose(clientId);
-    const op = terms.isDurable ? open(clientId, terms.more) : openLocally(clientId);
+    const op = settings.isDurable ? open(clientId, settings.more) : openLocally(clientId);
     if (op.type !== 'openSession') throw new Error('a CONNECT opens a session');
-    this.propose(op, () => this.#attach(clientId, op, terms));
+    this.propose(op, () => this.#attach(clientId, op, settings));
     this.commit();
   }
 
-  #attach(clientId: string, op: Extract<Op, { type: 'openSession' }>, terms: MemberTerms): void {
+  #attach(clientId: string, op: Extract<Op, { type: 'openSession' }>, settings: MemberSettings): void {
     const { broker } = this;
-    const session = terms.isDurable ? broker.attach(clientId) : broker.openLocal(clientId, op.queue);
-    const windowTerms: WindowTerms = {
+    const session = settings.isDurable ? broker.attach(clientId) : broker.openLocal(clientId, op.queue);
+    const windowSettings: WindowSettings = {
       level: 5,
-      inFlightMax: terms.capacity,
-      fits: (delivery) => fits(delivery, terms),
+      inFlightMax: settings.capacity,
+      fits: (delivery) => fits(delivery, settings),
     };
     const former = this.#windows.get(session);
-    former?.begin(windowTerms);
-    const window = former ?? new Window(session, windowTerms);
+    former?.begin(windowSettings);
+    const window = former ?? new InflightWindow(session, windowSettings);
     this.#windows.set(session, window);
-    const line = new Line(session, window, terms);
+    const line = new Line(session, window, settings);
     this.#lines.set(clientId, line);
-    broker.lending.consume(session, {
-      hasRoom: (granted) =>
+    broker.groupDispatch.consume(session, {
+      hasCapacity: (granted) =>
         line.isReading &&
-        (granted === 0 ? (session.membership?.pending ?? 0) < terms.capacity : window.hasRoom()),
-      fits: (delivery) => fits(delivery, terms),
+        (granted === 0 ? (session.groupDeliveries?.pending ?? 0) < settings.capacity : window.hasCapacity()),
+      fits: (delivery) => fits(delivery, settings),
     });
     this.#send(line);
   }
@@ -215,7 +215,7 @@ export class Sharing {
       this.#lines.delete(clientId);
       this.broker.detach(line.session);
     }
-    this.broker.lending.cease();
+    this.broker.groupDispatch.reset();
     this.#pending = [];
     this.#windows = new WeakMap();
     const [serving, other] = this.#brokers;
@@ -255,7 +255,7 @@ export class Sharing {
     this.deliver();
   }
 
-  windowOf(clientId: string): Window {
+  windowOf(clientId: string): InflightWindow {
     return this.#line(clientId).window;
   }
 
@@ -282,7 +282,7 @@ export class Sharing {
     open.delete(packetId);
     const taken = window.settle(packetId);
     if (typeof taken === 'number') this.#settle(session, taken);
-    else if (taken !== null) this.broker.lending.settle(taken);
+    else if (taken !== null) this.broker.groupDispatch.settle(taken);
     this.#afterPackets(clientId);
   }
 
@@ -291,7 +291,7 @@ export class Sharing {
     const { window, open } = this.#line(clientId);
     open.delete(packetId);
     const taken = window.settle(packetId);
-    if (taken instanceof Lent) this.broker.lending.refuse(taken, 'it makes no sense');
+    if (taken instanceof UnackedDelivery) this.broker.groupDispatch.refuse(taken, 'it makes no sense');
     this.#afterPackets(clientId);
   }
 
@@ -328,8 +328,8 @@ export class Sharing {
   /** As in `Connections` after each packet and each entry. */
   deliver(): void {
     for (;;) {
-      this.#asked += this.broker.lending.deal(this.now);
-      for (const op of this.broker.lending.takeOps()) this.propose(op);
+      this.#asked += this.broker.groupDispatch.dispatch(this.now);
+      for (const op of this.broker.groupDispatch.takeOps()) this.propose(op);
       const ready = this.broker.takeReady();
       if (ready.length === 0) return;
       for (const session of ready) {
@@ -341,7 +341,7 @@ export class Sharing {
 
   #send(line: Line): void {
     const { session, window } = line;
-    for (const passing of [...session.owed.splice(0), ...session.takePassing()])
+    for (const passing of [...session.pendingQos0.splice(0), ...session.takeTransient()])
       line.inbox.push(packetOf({ delivery: { ...passing, qos: 0 }, packetId: 0, isDup: false }));
     while (line.isReading) {
       const next = window.next(this.now);
@@ -354,7 +354,7 @@ export class Sharing {
       line.inbox.push(packet);
       if (line.open.has(packet.packetId)) throw new Error(`${packet.packetId} is under way already`);
       line.open.set(packet.packetId, packet);
-      if (line.open.size > line.terms.capacity) throw new Error('more is under way than the client takes');
+      if (line.open.size > line.settings.capacity) throw new Error('more is under way than the client takes');
     }
     const dropped = window.takeDropped();
     const { clientId } = session;
@@ -364,9 +364,9 @@ export class Sharing {
       this.propose({ type: 'reserve', clientId, count }, (outcome) => {
         if (outcome.type !== 'reserved') return;
         window.reserved(outcome.from, count);
-        this.broker.lending.offer(session);
+        this.broker.groupDispatch.offer(session);
       });
-    this.broker.lending.offer(session);
+    this.broker.groupDispatch.offer(session);
   }
 
   #assign(line: Line, through: number): void {
@@ -395,7 +395,7 @@ export class Sharing {
   }
 }
 
-const fits = ({ message }: Delivery, { sizeMax }: MemberTerms): boolean => message.payload.length <= sizeMax;
+const fits = ({ message }: Delivery, { sizeMax }: MemberSettings): boolean => message.payload.length <= sizeMax;
 
 const packetOf = ({
   delivery,

@@ -5,7 +5,7 @@ import {
   decodeOps,
   plainSubscription,
   type Op,
-  type Outcome,
+  type OpOutcome,
   type Subscription,
   type Will,
 } from '../../../src/core/broker/index.ts';
@@ -19,7 +19,7 @@ import {
   publish,
   queueOf,
   receive,
-  roomFor,
+  capacityFor,
   subscribe,
 } from './entries.ts';
 import { op } from './random-ops.ts';
@@ -39,14 +39,14 @@ test('two servers that apply the same entries have the same state and report the
     fc.property(batches, fc.array(fc.nat(4)), (all, moments) => {
       const active = new Committer();
       const passive = new Committer();
-      const local = active.broker.openLocal('local', roomFor(3));
+      const local = active.broker.openLocal('local', capacityFor(3));
       const plain = plainSubscription('#', 1);
       active.broker.subscribeLocal(local, [
         plain,
         { ...plain, group: 'g' },
         { ...plain, qos: 2, group: 'h' },
       ]);
-      active.broker.lending.consume(local, { hasRoom: () => true, fits: () => true });
+      active.broker.groupDispatch.consume(local, { hasCapacity: () => true, fits: () => true });
       all.forEach((ops, n) => {
         expect(active.commit(...ops).map(shared)).toEqual(passive.commit(...ops).map(shared));
         // The two make checkpoints at different times.
@@ -56,8 +56,8 @@ test('two servers that apply the same entries have the same state and report the
         // Operations that the broker wants to propose are lost, as when a server fails. Those that were
         // proposed are in the list.
         if (moments[n] === 3) {
-          active.broker.lending.deal(1);
-          active.broker.lending.takeOps();
+          active.broker.groupDispatch.dispatch(1);
+          active.broker.groupDispatch.takeOps();
         }
       });
       expect(active.broker.digest()).toBe(passive.broker.digest());
@@ -70,7 +70,7 @@ test('two servers that apply the same entries have the same state and report the
 // only one server has.
 test('subscriptions have the same order on both servers, whatever other subscriptions there were (PROTOCOL.md §1)', () => {
   const [active, passive] = [new Committer(), new Committer()];
-  const local = active.broker.openLocal('local', roomFor(3));
+  const local = active.broker.openLocal('local', capacityFor(3));
   active.broker.subscribeLocal(
     local,
     ['x/#', '+/y', '#', 'x/y'].map((each) => plainSubscription(each, 1)),
@@ -81,8 +81,8 @@ test('subscriptions have the same order on both servers, whatever other subscrip
     ['x/#', '+/y', 'x/y', '#'],
   ]) {
     const subscriptions = filters.map((name, n) => numbered(name, n + 1));
-    for (const it of [active, passive])
-      it.commit(
+    for (const committer of [active, passive])
+      committer.commit(
         open('a', { isClean: true }),
         { type: 'subscribe', clientId: 'a', subscriptions },
         publish('x/y', 'm'),
@@ -97,7 +97,7 @@ test('subscriptions have the same order on both servers, whatever other subscrip
 });
 
 /** A server knows only about its own subscribers. */
-const shared = (outcome: Outcome): unknown => (outcome.type === 'published' ? outcome.type : outcome);
+const shared = (outcome: OpOutcome): unknown => (outcome.type === 'published' ? outcome.type : outcome);
 
 test('a state loaded from what checkpoints stored is the state, and goes on as the other does (PROTOCOL.md §1)', () => {
   fc.assert(
@@ -181,7 +181,7 @@ test('nothing stays stored when everything is settled, cleared and ended', () =>
   const store = new MemoryStore();
   const will: Will = {
     ...contentOf('w', 'w'),
-    patienceMs: 1,
+    failoverDelayMs: 1,
     delaySeconds: 0,
     expirySeconds: null,
   };
@@ -207,7 +207,7 @@ test('a small message that a checkpoint finds alive lets go of the big entry it 
   const committer = new Committer();
   committer.commit(open('a'), subscribe('a', '#'));
   const session = committer.broker.attach('a');
-  const local = committer.broker.openLocal('e', roomFor(10));
+  const local = committer.broker.openLocal('e', capacityFor(10));
   committer.broker.subscribeLocal(local, [plainSubscription('small', 1)]);
   const body = bodyOf(publish('big', 'b'.repeat(100_000)), publish('small', 'm'));
   committer.broker.apply(body, ++committer.seq);
@@ -227,49 +227,49 @@ test('unknown kinds of operations and of stored keys are faults, not guesses', (
 });
 
 test('users and rules are part of the state that two servers compare, and of what a store gives back (PROTOCOL.md §1)', () => {
-  const it = new Committer();
-  const without = it.broker.digest();
+  const committer = new Committer();
+  const without = committer.broker.digest();
   const rule = { effect: 'allow', who: 'ann', action: 'both', filter: 'a/#', clientId: null } as const;
   const credential = { password: null, scram: null };
   expect(
-    it.commit(
+    committer.commit(
       { type: 'access', change: { type: 'setUser', name: 'ann', credential } },
       { type: 'access', change: { type: 'addRule', rule } },
       { type: 'access', change: { type: 'removeUser', name: 'bob' } },
     ),
   ).toEqual([{ type: 'applied' }, { type: 'applied' }, { type: 'absent' }]);
-  expect(it.broker.digest()).not.toBe(without);
+  expect(committer.broker.digest()).not.toBe(without);
   const store = new MemoryStore();
-  store.take(it.broker.changes());
+  store.take(committer.broker.changes());
   const loaded = new Broker();
   loaded.load(store);
   expect(loaded.access.user('ann')).toEqual({ name: 'ann', credential });
   expect(loaded.access.rules()).toEqual([rule]);
-  expect(loaded.digest()).toBe(it.broker.digest());
+  expect(loaded.digest()).toBe(committer.broker.digest());
 });
 
 test('a session belongs to the user who opened it last, also in a store', () => {
-  const it = new Committer();
-  it.commit(open('c', { user: 'ann' }), open('d'));
+  const committer = new Committer();
+  committer.commit(open('c', { user: 'ann' }), open('d'));
   const store = new MemoryStore();
-  store.take(it.broker.changes());
+  store.take(committer.broker.changes());
   const loaded = new Broker();
   loaded.load(store);
   expect([loaded.sessionOf('c')?.user, loaded.sessionOf('d')?.user]).toEqual(['ann', null]);
-  const second = new Committer(loaded, it.seq);
+  const second = new Committer(loaded, committer.seq);
   second.commit(open('d', { user: 'bob' }));
   expect(loaded.sessionOf('d')?.user).toBe('bob');
 });
 
 test('the latest time is in the state: the next active server continues from there (PROTOCOL.md §1)', () => {
-  const it = new Committer();
-  it.commit({ type: 'claimed', at: 5_000 });
-  it.commit({ type: 'closeSession', clientId: 'nobody', at: 4_000, expirySeconds: null });
+  const committer = new Committer();
+  committer.commit({ type: 'claimed', at: 5_000 });
+  committer.commit({ type: 'closeSession', clientId: 'nobody', at: 4_000, expirySeconds: null });
   const store = new MemoryStore();
-  store.take(it.broker.changes());
-  expect(it.broker.changes()).toEqual([]);
+  store.take(committer.broker.changes());
+  expect(committer.broker.changes()).toEqual([]);
   const loaded = new Broker();
   loaded.load(store);
-  expect([it.broker.latestTime, loaded.latestTime]).toEqual([5_000, 5_000]);
-  expect(loaded.digest()).toBe(it.broker.digest());
+  expect([committer.broker.latestTime, loaded.latestTime]).toEqual([5_000, 5_000]);
+  expect(loaded.digest()).toBe(committer.broker.digest());
 });

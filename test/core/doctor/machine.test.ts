@@ -4,14 +4,14 @@ import {
   certificateFinding,
   clockFinding,
   diskFindings,
-  filesFinding,
+  openFilesFinding,
   gatewayFinding,
   lockFinding,
-  lookFindings,
-  merged,
-  roomFinding,
-  shareSpeedFinding,
-  waitsOf,
+  healthCheckFindings,
+  mergeFindings,
+  diskSpaceFinding,
+  shareLatencyFinding,
+  estimateFailovers,
 } from '../../../src/core/doctor/index.ts';
 import { pairOptions } from '../../../src/core/pair/index.ts';
 
@@ -20,11 +20,11 @@ const DAY = 86_400_000;
 const timing = Object.fromEntries(
   Object.entries(pairOptions).map(([key, option]) => [key, option.default]),
 ) as never;
-const store = (mount: string, speed = { usualMs: 0.15, slowMs: 3 }) =>
+const store = (mount: string, latency = { usualMs: 0.15, slowMs: 3 }) =>
   diskFindings({
     path: '/var/lib/lockstep',
     mountinfo: `40 1 8:2 / /var rw,relatime - ${mount}`,
-    speed,
+    latency,
     diskTimeoutMs: 10_000,
   }).map(({ gravity }) => gravity);
 
@@ -45,27 +45,27 @@ test('a full disk is to repair, and is called full', () => {
   const [, found] = diskFindings({
     path: '/var/lib/lockstep',
     mountinfo: '40 1 0:9 / /var rw - tmpfs tmpfs rw',
-    speed: { why: 'ENOSPC' },
+    latency: { why: 'ENOSPC' },
     diskTimeoutMs: 10_000,
   });
   expect(found).toMatchObject({ check: 'room', gravity: 'repair', text: expect.stringContaining('is full') });
 });
 
 test('a share that can not be written is to repair; one that could not be measured is not fine', () => {
-  expect(shareSpeedFinding('/mnt', { why: 'EACCES' }, 2_000)).toMatchObject({ gravity: 'repair' });
-  expect(shareSpeedFinding('/mnt', { usualMs: 4, slowMs: 600 }, 2_000)).toMatchObject({ gravity: 'repair' });
-  expect(shareSpeedFinding('/mnt', { usualMs: 4, slowMs: 20 }, 2_000)).toMatchObject({ gravity: 'fine' });
+  expect(shareLatencyFinding('/mnt', { why: 'EACCES' }, 2_000)).toMatchObject({ gravity: 'repair' });
+  expect(shareLatencyFinding('/mnt', { usualMs: 4, slowMs: 600 }, 2_000)).toMatchObject({ gravity: 'repair' });
+  expect(shareLatencyFinding('/mnt', { usualMs: 4, slowMs: 20 }, 2_000)).toMatchObject({ gravity: 'fine' });
 });
 
 test('room, open files and clocks', () => {
-  expect(roomFinding('/s', { free: 4 * GIB, total: 100 * GIB }).gravity).toBe('think');
-  expect(roomFinding('/s', { free: 40 * GIB, total: 1_000 * GIB }).gravity).toBe('fine');
-  expect(roomFinding('/s', null).gravity).toBe('think');
-  expect(filesFinding(1_024, 20_000)).toMatchObject({
+  expect(diskSpaceFinding('/s', { free: 4 * GIB, total: 100 * GIB }).gravity).toBe('think');
+  expect(diskSpaceFinding('/s', { free: 40 * GIB, total: 1_000 * GIB }).gravity).toBe('fine');
+  expect(diskSpaceFinding('/s', null).gravity).toBe('think');
+  expect(openFilesFinding(1_024, 20_000)).toMatchObject({
     gravity: 'think',
     text: expect.stringContaining('824 clients'),
   });
-  expect(filesFinding(65_536, 20_000).gravity).toBe('fine');
+  expect(openFilesFinding(65_536, 20_000).gravity).toBe('fine');
   expect(clockFinding(-2_500)).toMatchObject({
     gravity: 'think',
     text: expect.stringContaining('differ by 2.5 s'),
@@ -110,7 +110,7 @@ describe('what both servers find out together', () => {
       text,
       on,
     });
-    const all = merged(
+    const all = mergeFindings(
       [said('a', 'primary'), said('b', 'primary')],
       [said('a', 'secondary'), said('c', 'secondary')],
     );
@@ -126,15 +126,15 @@ test('a need that is not met is to repair, and one that nobody could look at is 
     why: 'it does not answer',
     remedy: 'repair it',
   } as const;
-  expect(lookFindings([{ ...look, isMet: false }])).toMatchObject([
+  expect(healthCheckFindings([{ ...look, isMet: false }])).toMatchObject([
     { gravity: 'repair', text: 'It does not answer.', remedy: 'Repair it.' },
   ]);
-  expect(lookFindings([{ ...look, isMet: null }])).toMatchObject([{ gravity: 'think' }]);
+  expect(healthCheckFindings([{ ...look, isMet: null }])).toMatchObject([{ gravity: 'think' }]);
 });
 
 test('a power cut costs clients less than six seconds on any share, and a pair on one machine goes with it', () => {
   const lost = (share: 'nfs' | 'smb' | 'local'): number | null | undefined =>
-    waitsOf({ timing, share, shareMs: null, freeMs: null }).find(({ what }) => what.includes('power'))?.ms;
+    estimateFailovers({ timing, share, shareMs: null, freeMs: null }).find(({ what }) => what.includes('power'))?.ms;
   expect([lost('nfs'), lost('smb')]).toEqual([5_550, 5_550]);
   expect(lost('local')).toBeUndefined();
 });

@@ -1,7 +1,7 @@
 /** What `doctor` says about the timeouts after pauses of each kind. Source: docs/DOCTOR.md, "Timeouts". */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { pausesIn, timeoutsFinding, type PauseKind, type Pauses } from '../../../src/core/doctor/index.ts';
+import { parsePauses, timeoutsFinding, type PauseKind, type Pauses } from '../../../src/core/doctor/index.ts';
 import { pairOptions, SHORT_TIMEOUTS } from '../../../src/core/pair/index.ts';
 
 const SETS = {
@@ -65,7 +65,7 @@ test('a short observation and a server without measurements are named', () => {
     pauses: { primary: pausesOf({}, 300_000) },
   });
   expect(text).toMatch(/last 5 minutes.*secondary are not included.*Check again/);
-  expect([undefined, { watchedMs: 1, longestMs: {} }, pausesOf({})].map(pausesIn)).toEqual([
+  expect([undefined, { watchedMs: 1, longestMs: {} }, pausesOf({})].map(parsePauses)).toEqual([
     null,
     null,
     pausesOf({}),

@@ -1,10 +1,10 @@
 /** What `lockstep doctor` says about a witness. Source: docs/DOCTOR.md. */
 import { expect, test } from 'vitest';
-import { sameWitnessFinding, waitsOf, witnessFindings } from '../../../src/core/doctor/index.ts';
-import type { WitnessAnswer, WitnessFacts } from '../../../src/core/doctor/witness.ts';
+import { sameWitnessFinding, estimateFailovers, witnessFindings } from '../../../src/core/doctor/index.ts';
+import type { WitnessProbeResult, WitnessFacts } from '../../../src/core/doctor/witness.ts';
 import { pairOptions, type PairOptions } from '../../../src/core/pair/options.ts';
 
-const WELL: WitnessAnswer = {
+const WELL: WitnessProbeResult = {
   kind: 'answered',
   roundTripMs: 2,
   release: '0.10.0',
@@ -14,8 +14,8 @@ const WELL: WitnessAnswer = {
   pair: {},
 };
 
-const problems = (asked: WitnessFacts['asked'], isPeerElsewhere = true): string[] =>
-  witnessFindings({ host: '10.0.0.9', asked, own: { release: '0.10.0', machine: 'srv' }, isPeerElsewhere })
+const problems = (response: WitnessFacts['response'], isPeerElsewhere = true): string[] =>
+  witnessFindings({ host: '10.0.0.9', response, own: { release: '0.10.0', machine: 'srv' }, isPeerElsewhere })
     .filter(({ gravity }) => gravity !== 'fine')
     .map(({ gravity, text, remedy }) => `${gravity}: ${text} ${remedy}`);
 
@@ -24,7 +24,7 @@ test('a witness on a third machine is in order, even with a newer release', () =
   expect(problems({ ...WELL, release: '1.0.0' })).toEqual([]);
 });
 
-test.each<[Partial<WitnessAnswer>, RegExp]>([
+test.each<[Partial<WitnessProbeResult>, RegExp]>([
   [{ machine: 'srv' }, /^repair: The witness runs on this server's machine/],
   [{ storeMs: 101 }, /^think: The witness takes more than 100 ms/],
   [{ freeBytes: 0, storeMs: null }, /^think: .*no free space/],
@@ -53,7 +53,7 @@ test('two witnesses must be repaired', () => {
 test('after a power cut, clients wait for the peer timeout and no lease', () => {
   const usual = Object.entries(pairOptions).map(([key, option]) => [key, option.default]);
   const timing = Object.fromEntries(usual) as PairOptions;
-  const waits = waitsOf({ timing, share: 'witness', shareMs: 5, freeMs: null });
+  const waits = estimateFailovers({ timing, share: 'witness', shareMs: 5, freeMs: null });
   expect(waits.filter(({ what }) => what.includes('power'))).toEqual([
     { what: 'a machine loses power', ms: 3_550 },
   ]);

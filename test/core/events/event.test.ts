@@ -2,9 +2,9 @@
 import { expect, test } from 'vitest';
 import {
   eventLine,
-  eventsIn,
-  eventTable,
-  sentenceOf,
+  parseEvents,
+  eventTypes,
+  describeEvent,
   type PairEvent,
 } from '../../../src/core/events/index.ts';
 
@@ -18,7 +18,7 @@ const order: PairEvent = {
 test('a line is one event, whatever its texts have in them', () => {
   expect(eventLine(order).split('\n')).toHaveLength(2);
   const next = { ...order, at: order.at + 1 };
-  expect(eventsIn(eventLine(order) + eventLine(next))).toEqual([order, next]);
+  expect(parseEvents(eventLine(order) + eventLine(next))).toEqual([order, next]);
 });
 
 test('lines that were cut short, of other programs, of unknown types or without a field are left out', () => {
@@ -34,20 +34,20 @@ test('lines that were cut short, of other programs, of unknown types or without 
     '',
     eventLine(order),
   ].join('\n');
-  expect(eventsIn(text)).toEqual([order]);
+  expect(parseEvents(text)).toEqual([order]);
 });
 
 test('an order that a release before has kept, without a name, is read', () => {
   const { by: _, ...fields } = order.fields as Record<string, string>;
-  const [found] = eventsIn(JSON.stringify({ ...order, fields }));
+  const [found] = parseEvents(JSON.stringify({ ...order, fields }));
   expect(found).toEqual({ ...order, fields: { ...fields, by: '' } });
-  expect(found && sentenceOf(found)).toMatch(/done$/);
+  expect(found && describeEvent(found)).toMatch(/done$/);
 });
 
 test('every event of the table has a sentence made of its own examples', () => {
-  for (const [type, { fields }] of Object.entries(eventTable)) {
+  for (const [type, { fields }] of Object.entries(eventTypes)) {
     const examples = Object.fromEntries(Object.entries(fields).map(([name, { example }]) => [name, example]));
-    const [event] = eventsIn(JSON.stringify({ at: 1, server: 'primary', type, fields: examples }));
-    expect(event && sentenceOf(event), type).toMatch(/\w/);
+    const [event] = parseEvents(JSON.stringify({ at: 1, server: 'primary', type, fields: examples }));
+    expect(event && describeEvent(event), type).toMatch(/\w/);
   }
 });

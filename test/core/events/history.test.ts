@@ -1,6 +1,6 @@
 /** Reports from the event log contain only what the servers have recorded. */
 import { expect, test } from 'vitest';
-import { historyOf, lengthOf, type PairEvent } from '../../../src/core/events/index.ts';
+import { historyOf, totalDuration, type PairEvent } from '../../../src/core/events/index.ts';
 
 const HOUR = 3_600_000;
 const state = (at: number, server: PairEvent['server'], present: string, why = ''): PairEvent => ({
@@ -93,7 +93,7 @@ test('where both have ended without a word, the time since the last sign of life
   ];
   const signed = historyOf(events([server(HOUR / 2, 'primary', 'ended')]), { from: 0, to: 2 * HOUR });
   expect(signed?.unknown).toEqual([{ from: HOUR / 2, to: HOUR / 2 + 10_000 }]);
-  expect(lengthOf(signed?.interruptions ?? [])).toBe(HOUR / 2 + 1_000 - 10_000);
+  expect(totalDuration(signed?.interruptions ?? [])).toBe(HOUR / 2 + 1_000 - 10_000);
   const unsigned = historyOf(events([]), { from: 0, to: 2 * HOUR });
   expect(unsigned?.unknown).toEqual([{ from: 1_000, to: HOUR }]);
   expect(unsigned?.servedMs).toBe(HOUR - 1_000);

@@ -1,6 +1,6 @@
 /** What a chart of the pair's history shows. Source: src/core/events/parts.ts. */
 import { expect, test } from 'vitest';
-import { partsOf, type PairEvent } from '../../../src/core/events/index.ts';
+import { timelineOf, type PairEvent } from '../../../src/core/events/index.ts';
 
 const HOUR = 3_600_000;
 const state = (at: number, server: PairEvent['server'], present: string): PairEvent => ({
@@ -32,18 +32,18 @@ test('a failover has a part without an active server, and then the verdict of th
     started(2 * HOUR, 'primary'),
     verdict(3 * HOUR, 'secondary', 'PROTECTED'),
   ];
-  expect(partsOf(events, { from: 0, to: 4 * HOUR })).toEqual([
+  expect(timelineOf(events, { from: 0, to: 4 * HOUR })).toEqual([
     { from: 0, to: HOUR, word: 'PROTECTED', active: 'primary' },
     { from: HOUR, to: HOUR + 3_100, word: 'DOWN', active: null },
     { from: HOUR + 3_100, to: 3 * HOUR, word: 'ALONE', active: 'secondary' },
     { from: 3 * HOUR, to: 4 * HOUR, word: 'PROTECTED', active: 'secondary' },
   ]);
-  expect(partsOf(events, { from: 3.5 * HOUR, to: 4 * HOUR })).toHaveLength(1);
+  expect(timelineOf(events, { from: 3.5 * HOUR, to: 4 * HOUR })).toHaveLength(1);
 });
 
 test('a time that nobody can know is shown as such', () => {
   const events = [...began, started(2 * HOUR, 'primary'), state(2 * HOUR + 10, 'primary', 'ACTIVE')];
-  expect(partsOf(events, { from: 0, to: 3 * HOUR }).map(({ word }) => word)).toEqual([
+  expect(timelineOf(events, { from: 0, to: 3 * HOUR }).map(({ word }) => word)).toEqual([
     'PROTECTED',
     'NO ANSWER',
     'DOWN',

@@ -1,7 +1,7 @@
 /** The limits of cloud services. Source: docs/FORWARDING.md. */
 import { expect, test } from 'vitest';
-import { DIALECTS, topicFor, whyNotTaken } from '../../../src/core/forwards/index.ts';
-import { Subscriptions } from '../../../src/runtime/forwards/mqtt/subscriptions.ts';
+import { CLOUD_LIMITS, remoteTopicFor, whyOverCloudLimits } from '../../../src/core/forwards/index.ts';
+import { RemoteSubscriptions } from '../../../src/runtime/forwards/mqtt/subscriptions.ts';
 import { forwardWith, targetAt } from '../../forwards.ts';
 
 test.each([
@@ -9,27 +9,27 @@ test.each([
   ['devices/a/messages/events/a=1&t={{rest.2}}', 'devices/a/messages/events/a=1&t=R%26D%3D100%25%2Fvalue'],
   ['devices/{{level.3}}/messages/events/{{level.2}}', 'devices/value/messages/events/R&D=100%'],
 ])('for Azure IoT Hub, the values of properties are encoded: %s', (topic, expected) => {
-  expect(topicFor(forwardWith({ topic, mqtt: { dialect: 'azure-iot-hub' } }), 'plant/R&D=100%/value')).toBe(
+  expect(remoteTopicFor(forwardWith({ topic, mqtt: { dialect: 'azure-iot-hub' } }), 'plant/R&D=100%/value')).toBe(
     expected,
   );
 });
 
 test('AWS does not count the name of a rule, and Event Grid has a lower limit for retained messages', () => {
-  const { 'aws-iot': aws, 'azure-event-grid': grid } = DIALECTS;
-  expect(whyNotTaken(aws, '$aws/rules/r/1/2/3/4/5/6/7/8', 1)).toBeNull();
-  expect(whyNotTaken(aws, '$aws/rules/r/1/2/3/4/5/6/7/8/9', 1)).toContain('7 slashes');
-  expect(whyNotTaken(grid, 'a', 70_000, false)).toBeNull();
-  expect(whyNotTaken(grid, 'a', 70_000, true)).toContain('64 KiB');
+  const { 'aws-iot': aws, 'azure-event-grid': grid } = CLOUD_LIMITS;
+  expect(whyOverCloudLimits(aws, '$aws/rules/r/1/2/3/4/5/6/7/8', 1)).toBeNull();
+  expect(whyOverCloudLimits(aws, '$aws/rules/r/1/2/3/4/5/6/7/8/9', 1)).toContain('7 slashes');
+  expect(whyOverCloudLimits(grid, 'a', 70_000, false)).toBeNull();
+  expect(whyOverCloudLimits(grid, 'a', 70_000, true)).toContain('64 KiB');
 });
 
 test('AWS gets eight filters at a time, and each must be granted', () => {
   const from = Array.from({ length: 10 }, (_, n) => `cmd/${n}`);
-  const subscriptions = new Subscriptions(
+  const subscriptions = new RemoteSubscriptions(
     targetAt('mqtts://aws', { mqtt: { dialect: 'aws-iot' }, back: { from } }),
     5,
   );
   const filters = (): number | undefined =>
     subscriptions.packet(1)?.toString('latin1').match(/cmd\//g)?.length;
-  expect([filters(), subscriptions.answered(Array<number>(8).fill(1)), filters()]).toEqual([8, null, 2]);
-  expect(subscriptions.answered([1])?.why).toBe('aws refuses the subscription to cmd/9');
+  expect([filters(), subscriptions.onSuback(Array<number>(8).fill(1)), filters()]).toEqual([8, null, 2]);
+  expect(subscriptions.onSuback([1])?.why).toBe('aws refuses the subscription to cmd/9');
 });

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { mappedTopic, strangeField } from '../../../src/core/forwards/index.ts';
+import { mappedTopic, unknownTopicField } from '../../../src/core/forwards/index.ts';
 
 test.each([
   ['{{topic}}', 'plant/a/temp', 'plant/a/temp'],
@@ -14,8 +14,8 @@ test.each([
 });
 
 test('a field that is misspelt is named', () => {
-  expect(strangeField('a/{{topic}}/{{level.2}}')).toBe(null);
-  expect(strangeField('a/{{levle.2}}/{{topic}}')).toBe('{{levle.2}}');
-  expect(strangeField('{{level.0}}')).toBe('{{level.0}}');
-  expect(strangeField('{{topic')).toBe('{{topic');
+  expect(unknownTopicField('a/{{topic}}/{{level.2}}')).toBe(null);
+  expect(unknownTopicField('a/{{levle.2}}/{{topic}}')).toBe('{{levle.2}}');
+  expect(unknownTopicField('{{level.0}}')).toBe('{{level.0}}');
+  expect(unknownTopicField('{{topic')).toBe('{{topic');
 });

@@ -9,11 +9,11 @@ import {
   REASON,
   ServerDecoder,
   subscribePacket,
-  type ConnectTerms,
-  type Level,
+  type ConnectPacketFields,
+  type ProtocolLevel,
 } from '../../../src/core/mqtt/index.ts';
 
-const TERMS: ConnectTerms = {
+const TERMS: ConnectPacketFields = {
   level: 5,
   clientId: 'lockstep-site7-cloud',
   isClean: false,
@@ -32,7 +32,7 @@ const asRead = (...packets: readonly Buffer[]): unknown[] => {
   return packets.map(() => decoder.next());
 };
 
-test.each<Level>([4, 5])('a client of level %i connects, subscribes and pings', (level) => {
+test.each<ProtocolLevel>([4, 5])('a client of level %i connects, subscribes and pings', (level) => {
   const [connect, subscribe, ping] = asRead(
     connectPacket({ ...TERMS, level }),
     subscribePacket(level, 7, ['cmd/#', 'ß'], 2),
@@ -57,13 +57,13 @@ test.each<Level>([4, 5])('a client of level %i connects, subscribes and pings', 
   expect(ping).toEqual({ type: 'pingreq' });
 });
 
-test.each<Level>([4, 5])('the answers of a server of level %i are understood', (level) => {
+test.each<ProtocolLevel>([4, 5])('the answers of a server of level %i are understood', (level) => {
   const writer = packetWriter({
     level,
     isV31: false,
     packetSizeMax: null,
     wantsProblemInformation: true,
-    copies: null,
+    publishCache: null,
   });
   const decoder = new ServerDecoder(10_000, level);
   const sent = [

@@ -7,13 +7,13 @@ import {
   MqttViolation,
   REASON,
   reasonName,
-  saysText,
-  type Level,
+  isMarkedUtf8,
+  type ProtocolLevel,
 } from '../../../src/core/mqtt/index.ts';
 import { bytesOf, conversation, cut, decodeAll } from './library.ts';
 import { violationOf } from './violations.ts';
 
-const versions: readonly (readonly [string, Level])[] = [
+const versions: readonly (readonly [string, ProtocolLevel])[] = [
   ['MQTT 3.1.1', 4],
   ['MQTT 5', 5],
 ];
@@ -56,7 +56,7 @@ test('a packet that announces more than packetSizeMax is refused before its body
 });
 
 test('a CONNECT that is too long is refused as its version has it, as soon as its first bytes say which', () => {
-  const refused = (hex: string, packetSizeMax = 1024): Level | null => {
+  const refused = (hex: string, packetSizeMax = 1024): ProtocolLevel | null => {
     const decoder = new Decoder(packetSizeMax);
     const bytes = Buffer.from(hex, 'hex');
     for (const [n, byte] of bytes.entries())
@@ -104,16 +104,16 @@ test('only the first chunks of a packet that arrives in single bytes are kept, b
     const chunk = Buffer.from(whole.subarray(at, at + 1));
     decoder.push(chunk);
     decoder.push(Buffer.alloc(0));
-    expect(decoder.held).toBe(at + 1);
+    expect(decoder.bufferedBytes).toBe(at + 1);
     if (at >= 10) chunk.fill(0xff);
   }
   const packet = decoder.next();
   expect(packet?.type === 'publish' && packet.payload.equals(Buffer.alloc(size, 7))).toBe(true);
-  expect(decoder.held).toBe(0);
+  expect(decoder.bufferedBytes).toBe(0);
 });
 
 test('what goes along with a message tells whether its payload is text', () => {
-  const saying = (hex: string): boolean => saysText(Buffer.from(hex.replaceAll(' ', ''), 'hex'));
+  const saying = (hex: string): boolean => isMarkedUtf8(Buffer.from(hex.replaceAll(' ', ''), 'hex'));
   expect(saying('')).toBe(false);
   expect(saying('01 01')).toBe(true);
   expect(saying('01 00')).toBe(false);

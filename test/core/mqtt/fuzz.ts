@@ -9,7 +9,7 @@ import {
   Decoder,
   MqttViolation,
   packetWriter,
-  type Level,
+  type ProtocolLevel,
   type Packet,
 } from '../../../src/core/mqtt/index.ts';
 import { SimRandom } from '../../../src/simulator/time/sim-random.ts';
@@ -92,23 +92,23 @@ function decode(chunks: readonly Buffer[]): Outcome {
   const decoder = new Decoder(PACKET_SIZE_MAX);
   const said: string[] = [];
   const faults: string[] = [];
-  let level: Level = 4;
+  let level: ProtocolLevel = 4;
   let pushed = 0;
   try {
     for (const chunk of chunks) {
       decoder.push(chunk);
       pushed += chunk.length;
       while (true) {
-        const start = pushed - decoder.held;
+        const start = pushed - decoder.bufferedBytes;
         const packet = decoder.next();
         if (packet === null) break;
         if (packet.type === 'connect') level = packet.level;
         // If everything arrives in one chunk, views can be distinguished from copies and located.
-        if (chunks.length === 1) faults.push(...outsiders(packet, chunk, start, pushed - decoder.held));
+        if (chunks.length === 1) faults.push(...outsiders(packet, chunk, start, pushed - decoder.bufferedBytes));
         said.push(textOf(packet));
         if (packet.type === 'publish' && packet.topic !== '') faults.push(...rewritten(packet, level));
       }
-      if (decoder.held > PACKET_SIZE_MAX) faults.push(`${decoder.held} bytes are kept`);
+      if (decoder.bufferedBytes > PACKET_SIZE_MAX) faults.push(`${decoder.bufferedBytes} bytes are kept`);
     }
   } catch (failure) {
     if (!(failure instanceof MqttViolation)) throw failure;
@@ -138,13 +138,13 @@ function outsiders(packet: Packet, chunk: Buffer, start: number, end: number): s
 }
 
 /** The PUBLISH for a subscriber with the same version must be as well-formed as the original. */
-function rewritten(packet: Extract<Packet, { type: 'publish' }>, level: Level): string[] {
+function rewritten(packet: Extract<Packet, { type: 'publish' }>, level: ProtocolLevel): string[] {
   const writer = packetWriter({
     level,
     packetSizeMax: null,
     wantsProblemInformation: true,
     isV31: false,
-    copies: null,
+    publishCache: null,
   });
   const { topic, payload, properties, qos, packetId, isRetained, isDup, expirySeconds } = packet;
   const decoder = new Decoder(2 * PACKET_SIZE_MAX);

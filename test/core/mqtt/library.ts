@@ -9,7 +9,7 @@ import {
   Decoder,
   REASON,
   type Ack,
-  type Level,
+  type ProtocolLevel,
   type Packet,
   type Reason,
 } from '../../../src/core/mqtt/index.ts';
@@ -110,7 +110,7 @@ const written = ({ filter, group }: SharedFilter): string =>
 
 const filters = fc.array(topicFilter, { minLength: 1, maxLength: 4 });
 
-const published = (level: Level): fc.Arbitrary<Pair> =>
+const published = (level: ProtocolLevel): fc.Arbitrary<Pair> =>
   fc
     .record({
       topic: word,
@@ -155,7 +155,7 @@ const published = (level: Level): fc.Arbitrary<Pair> =>
       ];
     });
 
-const subscribed = (level: Level): fc.Arbitrary<Pair> =>
+const subscribed = (level: ProtocolLevel): fc.Arbitrary<Pair> =>
   fc
     .record({
       packetId,
@@ -201,7 +201,7 @@ const subscribed = (level: Level): fc.Arbitrary<Pair> =>
       ];
     });
 
-const unsubscribed = (level: Level): fc.Arbitrary<Pair> =>
+const unsubscribed = (level: ProtocolLevel): fc.Arbitrary<Pair> =>
   fc
     .record({ packetId, filters, properties: level === 5 ? someOf({ userProperties }) : fc.constant({}) })
     .map(({ packetId: id, filters: asked, properties }): Pair => [
@@ -209,7 +209,7 @@ const unsubscribed = (level: Level): fc.Arbitrary<Pair> =>
       { type: 'unsubscribe', packetId: id, filters: asked },
     ]);
 
-const acknowledged = (level: Level): fc.Arbitrary<Pair> =>
+const acknowledged = (level: ProtocolLevel): fc.Arbitrary<Pair> =>
   fc
     .constantFrom(...acks)
     .chain((type) =>
@@ -258,7 +258,7 @@ const proof: fc.Arbitrary<Pair> = fc
     { type: 'auth', reason, authentication: { method, data } },
   ]);
 
-const willOf = (level: Level) =>
+const willOf = (level: ProtocolLevel) =>
   fc.record({
     topic: word,
     payload: bytes,
@@ -269,7 +269,7 @@ const willOf = (level: Level) =>
 
 type LibraryWill = ReturnType<typeof willOf> extends fc.Arbitrary<infer Value> ? Value : never;
 
-export const connected = (level: Level): fc.Arbitrary<Pair> =>
+export const connected = (level: ProtocolLevel): fc.Arbitrary<Pair> =>
   fc
     .record({
       clientId: word,
@@ -328,7 +328,7 @@ export const connected = (level: Level): fc.Arbitrary<Pair> =>
     });
 
 function connectedAs(
-  level: Level,
+  level: ProtocolLevel,
   more: Parameters<typeof connect>[0] & { isClean: boolean },
   properties: {
     sessionExpiryInterval?: number;
@@ -370,18 +370,18 @@ function willAs({ topic, payload, qos, retain, properties }: LibraryWill) {
 }
 
 /** Any packet but CONNECT. */
-export const afterConnect = (level: Level): fc.Arbitrary<Pair> =>
+export const afterConnect = (level: ProtocolLevel): fc.Arbitrary<Pair> =>
   level === 5
     ? fc.oneof(published(5), subscribed(5), unsubscribed(5), acknowledged(5), plain, farewell, proof)
     : fc.oneof(published(4), subscribed(4), unsubscribed(4), acknowledged(4), plain);
 
 /** The packets of a client: a CONNECT, then others. */
-export const conversation = (level: Level): fc.Arbitrary<Pair[]> =>
+export const conversation = (level: ProtocolLevel): fc.Arbitrary<Pair[]> =>
   fc
     .tuple(connected(level), fc.array(afterConnect(level), { maxLength: 8 }))
     .map(([first, more]) => [first, ...more]);
 
-export const bytesOf = (pairs: readonly Pair[], level: Level): Buffer =>
+export const bytesOf = (pairs: readonly Pair[], level: ProtocolLevel): Buffer =>
   Buffer.concat(pairs.map(([packet]) => generate(packet, { protocolVersion: level })));
 
 /** `sizes`: the sizes of the pieces. The last piece contains the rest. */

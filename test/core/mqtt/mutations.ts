@@ -1,12 +1,12 @@
 /** Packets of another implementation, and random changes that make them invalid, for all fuzzing tests. */
 import fc from 'fast-check';
 import { generate } from 'mqtt-packet';
-import type { Level } from '../../../src/core/mqtt/index.ts';
+import type { ProtocolLevel } from '../../../src/core/mqtt/index.ts';
 import type { SimRandom } from '../../../src/simulator/time/sim-random.ts';
 import { afterConnect, connected, type Pair } from './library.ts';
 
 export type Corpus = readonly Readonly<{
-  level: Level;
+  level: ProtocolLevel;
   hello: readonly Buffer[];
   others: readonly Buffer[];
 }>[];

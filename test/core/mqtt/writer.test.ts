@@ -4,30 +4,30 @@ import { expect, test } from 'vitest';
 import { NO_PROPERTIES } from '../../../src/core/broker/index.ts';
 import {
   packetWriter,
-  PublishCopies,
+  PublishCache,
   REASON,
   REASONS,
   type ConnackProperties,
-  type Level,
+  type ProtocolLevel,
   type PacketWriter,
-  type PublishMarks,
+  type PublishHeader,
   type Reason,
-  type WriterParts,
+  type PacketWriterDeps,
 } from '../../../src/core/mqtt/index.ts';
 import { encodePublish, publishSize } from '../../../src/core/mqtt/publish.ts';
 import { bytes, packetId, qosLevel, word } from './library.ts';
 
-const writer = (level: Level, more: Partial<WriterParts> = {}): PacketWriter =>
+const writer = (level: ProtocolLevel, more: Partial<PacketWriterDeps> = {}): PacketWriter =>
   packetWriter({
     level,
     packetSizeMax: null,
     wantsProblemInformation: true,
     isV31: false,
-    copies: null,
+    publishCache: null,
     ...more,
   });
 
-const marks = (more: Partial<PublishMarks> = {}): PublishMarks => ({
+const marks = (more: Partial<PublishHeader> = {}): PublishHeader => ({
   qos: 0,
   packetId: 0,
   isRetained: false,
@@ -45,7 +45,7 @@ const content = (address: string, payload: string, properties = '') => ({
 });
 
 /** Returns the packet as another implementation reads it. */
-function asLibrary(packet: Buffer, level: Level): LibraryPacket {
+function asLibrary(packet: Buffer, level: ProtocolLevel): LibraryPacket {
   const packets: LibraryPacket[] = [];
   const reading = parser({ protocolVersion: level });
   reading.on('packet', (one) => packets.push(one));
@@ -164,7 +164,7 @@ for (const level of [4, 5] as const) {
 }
 
 test('packets for many clients are those that each would have been given alone', () => {
-  const copies = new PublishCopies();
+  const publishCache = new PublishCache();
   const messages = Array.from({ length: 40 }, (_, n) => content(`a/${n % 7}`, 'm'.repeat(n * 110), '01 01'));
   fc.assert(
     fc.property(
@@ -177,7 +177,7 @@ test('packets for many clients are those that each would have been given alone',
           isDup: fc.boolean(),
           expirySeconds: fc.constantFrom(null, 1, 2),
           ids: fc.constantFrom<(readonly number[])[]>([], [], [5]),
-          level: fc.constantFrom<Level[]>(4, 5),
+          level: fc.constantFrom<ProtocolLevel[]>(4, 5),
         }),
       ),
       (drawn) => {
@@ -185,23 +185,23 @@ test('packets for many clients are those that each would have been given alone',
           const message = messages[place] ?? content('', '');
           const how = { ...marks(more), packetId: more.qos === 0 ? 0 : more.packetId };
           const alone = writer(of).publish(message, how);
-          expect(hex(writer(of, { copies }).publish(message, how))).toBe(hex(alone));
+          expect(hex(writer(of, { publishCache }).publish(message, how))).toBe(hex(alone));
         }
-        copies.clear();
+        publishCache.clear();
       },
     ),
     { numRuns: 200 },
   );
 });
 test('with QoS 0 all clients get the same bytes, until the messages are let go of', () => {
-  const copies = new PublishCopies();
-  const many = writer(5, { copies });
+  const publishCache = new PublishCache();
+  const many = writer(5, { publishCache });
   const message = content('a', 'm');
   const first = many.publish(message, marks());
   expect(many.publish(message, marks())).toBe(first);
   expect(many.publish(message, marks({ ids: [1] }))).not.toBe(first);
   expect(many.publish(content('a', 'm'), marks())).not.toBe(first);
-  copies.clear();
+  publishCache.clear();
   expect(many.publish(message, marks())).not.toBe(first);
 });
 

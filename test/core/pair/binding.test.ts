@@ -6,7 +6,7 @@ import {
   claimId,
   hold,
   lockId,
-  memoryOf,
+  contextOf,
   pairId,
   stepOf,
   type PairFact,
@@ -36,18 +36,18 @@ const takesOver: readonly PairFact[] = [
 
 test('the ports are bound under the lock and before the record is written (Claim)', () => {
   const locked = machineAfter('secondary', takesOver);
-  expect(locked.orders).toEqual([{ type: 'bindPorts' }]);
+  expect(locked.effects).toEqual([{ type: 'bindPorts' }]);
 
   const bound = machineAfter('secondary', [...takesOver, { type: 'portsBound' }]);
-  expect(bound.orders.map(({ type }) => type)).toEqual(['writeRecord']);
+  expect(bound.effects.map(({ type }) => type)).toEqual(['writeRecord']);
 });
 
 test('a passive that does not get its ports writes nothing, gives the lock back and tries again later (Claim; REASONS.md G1)', () => {
   const step = machineAfter('secondary', [...takesOver, refused]);
 
   expect(stepOf(step.snapshot)).toBe('PASSIVE.pausing');
-  expect(step.orders).toEqual([{ type: 'releaseLock' }]);
-  expect(memoryOf(step.snapshot).why).toBe('another program has port 1884');
+  expect(step.effects).toEqual([{ type: 'releaseLock' }]);
+  expect(contextOf(step.snapshot).why).toBe('another program has port 1884');
   expect(step.timers.some((timer) => timer.type === 'startTimer')).toBe(true);
 });
 
@@ -60,7 +60,7 @@ test('with the peer there it is the turn of that one (Claim, Turn)', () => {
   ]);
 
   expect(stepOf(step.snapshot)).toBe('WAITING.yielding');
-  expect(step.orders).toEqual([
+  expect(step.effects).toEqual([
     { type: 'releaseLock' },
     { type: 'tellCannotClaim', why: 'another program has port 1884' },
   ]);

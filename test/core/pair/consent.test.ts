@@ -17,7 +17,7 @@ import {
   version,
   type Hello,
   type PairFact,
-  type PairOrder,
+  type PairEffect,
   type PairStep,
   type RecordDraft,
 } from '../../../src/core/pair/index.ts';
@@ -95,8 +95,8 @@ const locks = (inSync = record().inSync): readonly PairFact[] => [
   { type: 'portsBound' },
 ];
 
-const draftIn = ({ orders }: PairStep): RecordDraft | undefined =>
-  orders.find((order): order is Extract<PairOrder, { type: 'writeRecord' }> => order.type === 'writeRecord')
+const draftIn = ({ effects }: PairStep): RecordDraft | undefined =>
+  effects.find((order): order is Extract<PairEffect, { type: 'writeRecord' }> => order.type === 'writeRecord')
     ?.draft;
 
 const opened = (draft: RecordDraft): readonly PairFact[] => [
@@ -107,24 +107,24 @@ const opened = (draft: RecordDraft): readonly PairFact[] => [
 
 test('nothing goes to the peer before the claim is written; then both are required from the first entry on (Consent)', () => {
   const claiming = primaryAfter([...meets, ...locks()]);
-  expect(claiming.orders.map(({ type }) => type)).toEqual(['writeRecord']);
+  expect(claiming.effects.map(({ type }) => type)).toEqual(['writeRecord']);
   const draft = draftIn(claiming);
   expect(draft?.inSync).toEqual({ primary: P, secondary: S });
   if (draft === undefined) return;
 
   const written = opened(draft);
   const saved = primaryAfter([...meets, ...locks(), ...written.slice(0, 2)]);
-  expect(saved.orders).toEqual([
+  expect(saved.effects).toEqual([
     { type: 'openEpoch', epoch: 5, claimId: 'fresh', inSync: { primary: P, secondary: S } },
   ]);
   const serving = primaryAfter([...meets, ...locks(), ...written]);
   expect(stepOf(serving.snapshot)).toBe('ACTIVE.catchingUp');
-  expect(serving.orders).toContainEqual({
+  expect(serving.effects).toContainEqual({
     type: 'require',
     confirmed: { primary: P, secondary: S },
     attempted: [],
   });
-  expect(serving.orders.map(({ type }) => type)).toEqual(['require', 'serve', 'beginSession']);
+  expect(serving.effects.map(({ type }) => type)).toEqual(['require', 'serve', 'beginSession']);
 });
 
 test('a record read under the lock that names this server alone is claimed alone, whatever the hellos said (Consent; REASONS.md F3)', () => {
@@ -145,5 +145,5 @@ test('an offer that came while this server tried to claim is taken when its clai
   const movedOn: PairFact = { type: 'recordMovedOn', reading: reading(record({ version: version(10) })) };
   const step = primaryAfter([...meets, ...locks(), offered, movedOn]);
   expect(stateOf(step.snapshot)).toBe('PASSIVE_SYNC');
-  expect(step.orders).toContainEqual({ type: 'join', session, record: record({ epoch: epoch(6) }) });
+  expect(step.effects).toContainEqual({ type: 'join', session, record: record({ epoch: epoch(6) }) });
 });

@@ -14,7 +14,7 @@ import {
   stateOf,
   version,
   type PairFact,
-  type PairOrder,
+  type PairEffect,
   type PairStep,
   type StateReport,
 } from '../../../src/core/pair/index.ts';
@@ -58,7 +58,7 @@ const secondary = hello('secondary');
  */
 const claims: readonly PairFact[] = [
   { type: 'started' },
-  { type: 'forceAsked', word: { by: 'test', why: 'the claim is what the test is not about', at: '' } },
+  { type: 'forceAsked', request: { by: 'test', why: 'the claim is what the test is not about', at: '' } },
   {
     type: 'journalRested',
     ids: { claimId: claimId('claim-5'), pairId: pairId('pair'), lockId: lockId('lock') },
@@ -71,23 +71,23 @@ const claims: readonly PairFact[] = [
   { type: 'epochOpened', store: store('secondary') },
 ];
 
-const offers = (orders: readonly PairOrder[]): number[] =>
+const offers = (orders: readonly PairEffect[]): number[] =>
   orders.flatMap((order) => (order.type === 'beginSession' ? [order.session.number] : []));
 
 test('an ACTIVE_SYNC server offers its session again to a peer that comes to WAITING after the offer (Fence, §3)', () => {
   const first = after(claims);
   expect(stateOf(first.snapshot)).toBe('ACTIVE_SYNC');
-  expect(offers(first.orders)).toEqual([1]);
+  expect(offers(first.effects)).toEqual([1]);
 
   const second = after([...claims, report({ present: 'WAITING' })]);
   expect(stateOf(second.snapshot)).toBe('ACTIVE_SYNC');
-  expect(offers(second.orders)).toEqual([2]);
+  expect(offers(second.effects)).toEqual([2]);
 });
 
 test('a peer that has taken the offer is not offered another: when it comes to WAITING it has left its role (§3)', () => {
   const left = after([...claims, report({ present: 'PASSIVE_SYNC' }), report({ present: 'WAITING' })]);
-  expect(offers(left.orders)).toEqual([2]);
-  expect(left.orders.map(({ type }) => type)).toContain('endSession');
+  expect(offers(left.effects)).toEqual([2]);
+  expect(left.effects.map(({ type }) => type)).toContain('endSession');
 });
 
 /** The primary offers a session while the secondary is writing its own claim, so the offer waits. */
@@ -103,7 +103,7 @@ test('an offer that came during a claim is accepted when the claim has failed (F
 });
 
 test('an offer is forgotten when its maker reports that it serves nothing (Fence; REASONS.md E13)', () => {
-  const { snapshot, orders } = after([...offered, report({ present: 'WAITING' }), moved]);
+  const { snapshot, effects } = after([...offered, report({ present: 'WAITING' }), moved]);
   expect(stateOf(snapshot)).toBe('WAITING');
-  expect(orders.map(({ type }) => type)).not.toContain('join');
+  expect(effects.map(({ type }) => type)).not.toContain('join');
 });

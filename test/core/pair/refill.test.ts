@@ -4,14 +4,14 @@ import {
   claimId,
   hold,
   lockId,
-  memoryOf,
+  contextOf,
   pairId,
   stepOf,
   version,
   type ArbitrationRecord,
   type Hello,
   type PairFact,
-  type ShareSight,
+  type ShareView,
 } from '../../../src/core/pair/index.ts';
 import {
   active,
@@ -28,8 +28,8 @@ import {
   store,
 } from './samples.ts';
 
-const NONE: ShareSight = { kind: 'none' };
-const sight = (of: ArbitrationRecord): ShareSight => ({
+const NONE: ShareView = { kind: 'none' };
+const sight = (of: ArbitrationRecord): ShareView => ({
   kind: 'record',
   lockId: of.lockId,
   version: of.version,
@@ -40,7 +40,7 @@ const OLD = { ...claimed, version: version(7) };
 const own = store('primary', { recordSeen: claimed });
 
 /** The primary connects to the secondary, and it is the primary's turn. */
-const meets = (share: ShareSight, theirs: Partial<Hello> = {}): PairFact[] => [
+const meets = (share: ShareView, theirs: Partial<Hello> = {}): PairFact[] => [
   { type: 'started' },
   {
     type: 'channelUp',
@@ -64,7 +64,7 @@ const finds = (found: ArbitrationRecord | null, mine = own): PairFact[] => [
   { type: 'lockTaken', hold: hold(2), reading: reading(found), store: mine },
 ];
 
-const proves = (share: ShareSight): PairFact => ({
+const proves = (share: ShareView): PairFact => ({
   type: 'joinerProved',
   proof: { storeId: S, isComplete: true, durable: stamp(5, 105), share },
   store: own,
@@ -78,42 +78,42 @@ test.each([
 ])(
   'an active server that finds %s asks its passive, and then writes the same record above all it has seen',
   (_, found, theirs, replaces) => {
-    expect(atWitness(finds(found)).orders).toEqual([{ type: 'proveJoiner' }]);
+    expect(atWitness(finds(found)).effects).toEqual([{ type: 'proveJoiner' }]);
 
     const { version: above, ...draft } = claimed;
-    expect(atWitness([...finds(found), proves(theirs)]).orders).toMatchObject([
+    expect(atWitness([...finds(found), proves(theirs)]).effects).toMatchObject([
       { type: 'writeRecord', hold: 2, replaces, above, draft },
     ]);
 
     const written = { ...claimed, version: version(11) };
-    const { snapshot, orders } = atWitness([
+    const { snapshot, effects } = atWitness([
       ...finds(found),
       proves(theirs),
       { type: 'recordWritten', record: written },
     ]);
     expect(stepOf(snapshot)).toBe('ACTIVE.together');
-    expect(orders).toContainEqual({ type: 'tellNamed', record: written });
+    expect(effects).toContainEqual({ type: 'tellNamed', record: written });
   },
 );
 
-test.each<[string, ShareSight]>([
+test.each<[string, ShareView]>([
   ['still finds the record', sight(claimed)],
   ["can't reach its witness", { kind: 'unreachable' }],
 ])('if the passive %s, nothing is written, and the active goes on without the lock (N3)', (_, theirs) => {
-  const { snapshot, orders, timers } = atWitness([...finds(null), proves(theirs)]);
+  const { snapshot, effects, timers } = atWitness([...finds(null), proves(theirs)]);
 
-  expect(orders).toMatchObject([{ type: 'warn', code: 'LS_PAIR_REFILL_WAITS' }]);
-  expect([stepOf(snapshot), memoryOf(snapshot).hold]).toEqual(['ACTIVE.together', null]);
+  expect(effects).toMatchObject([{ type: 'warn', code: 'LS_PAIR_REFILL_WAITS' }]);
+  expect([stepOf(snapshot), contextOf(snapshot).hold]).toEqual(['ACTIVE.together', null]);
   expect(timers).toMatchObject([{ type: 'startTimer', fact: { type: 'lockRetryDue' } }]);
 });
 
 test('the passive saves the record that was written again (N3)', () => {
   const written = { ...claimed, version: version(11) };
-  const { orders } = machineAfter('secondary', [
+  const { effects } = machineAfter('secondary', [
     ...becomesPassive(active),
     { type: 'named', record: written },
   ]);
-  expect(orders).toContainEqual({ type: 'saveRecordSeen', record: written });
+  expect(effects).toContainEqual({ type: 'saveRecordSeen', record: written });
 });
 
 test("an active server stops if the record is another pair's, or if it has seen a later claim", () => {
@@ -134,14 +134,14 @@ test('on a share, an active server stops if the record is missing, or an old one
 test('a server that loses the lock during its claim asks for it again when it becomes active (N11)', () => {
   const claims = finds(null);
   const saved = claims.findIndex(({ type }) => type === 'recordSaved');
-  const { snapshot, orders } = atWitness([
+  const { snapshot, effects } = atWitness([
     ...claims.slice(0, saved),
     { type: 'lockLost', why: 'the witness was replaced' },
     ...claims.slice(saved, saved + 2),
   ]);
 
   expect(stepOf(snapshot)).toBe('ACTIVE.catchingUp');
-  expect(orders).toContainEqual({ type: 'takeLock', isPatient: false });
+  expect(effects).toContainEqual({ type: 'takeLock', isPatient: false });
 });
 
 const AHEAD = stamp(4, 105);
@@ -168,7 +168,7 @@ test.each<[string, Partial<Hello>, string]>([
     reading: reading(null),
     store: store('primary'),
   };
-  expect(atWitness([...meets(NONE, theirs), locked]).orders[0]?.type).toBe(next);
+  expect(atWitness([...meets(NONE, theirs), locked]).effects[0]?.type).toBe(next);
 });
 
 test('a peer with a newer store prevents no claim if the newest record does not name it (N6)', () => {
@@ -179,5 +179,5 @@ test('a peer with a newer store prevents no claim if the newest record does not 
     report: { ...report, stamp: AHEAD },
   };
   const locked: PairFact = { type: 'lockTaken', hold: hold(1), reading: reading(null), store: mine };
-  expect(atWitness([...meets(NONE, theirs), locked]).orders[0]?.type).toBe('bindPorts');
+  expect(atWitness([...meets(NONE, theirs), locked]).effects[0]?.type).toBe('bindPorts');
 });

@@ -77,7 +77,7 @@ test('the same run of the passive is taken back in a new session, and no record 
   expect(stepOf(machineAfter('primary', flapped).snapshot)).toBe('ACTIVE.shrinking.hoping');
   const back = machineAfter('primary', [...flapped, up(hello('primary'), passive)]);
   expect(stepOf(back.snapshot)).toBe('ACTIVE.resuming');
-  expect(back.orders).toEqual([{ type: 'beginSession', session: { ...claim, number: 2 }, record: claimed }]);
+  expect(back.effects).toEqual([{ type: 'beginSession', session: { ...claim, number: 2 }, record: claimed }]);
 });
 
 test('a run whose machine says that it is gone is waited for no longer (Resume)', () => {
@@ -99,7 +99,7 @@ test('a lock that was lost while the peer was is asked for again (Resume, §3)',
     { type: 'lockLost', why: '' },
     up(hello('primary'), passive),
   ]);
-  expect(back.orders).toContainEqual({ type: 'takeLock', isPatient: false });
+  expect(back.effects).toContainEqual({ type: 'takeLock', isPatient: false });
 });
 
 test.each<[string, readonly PairFact[], Hello]>([
@@ -132,7 +132,7 @@ test.each<[string, readonly PairFact[], Hello]>([
 ])('a passive that %s is not taken back (Resume)', (_, before, theirs) => {
   const step = machineAfter('primary', [...before, up(hello('primary'), theirs)]);
   expect(stepOf(step.snapshot)).toMatch(/^ACTIVE\.shrinking/);
-  expect(step.orders).toEqual([]);
+  expect(step.effects).toEqual([]);
 });
 
 test('a passive that resumes and then leaves its role is lost (Resume, Shrink)', () => {
@@ -199,7 +199,7 @@ test.each([
       { type: 'sessionOffered', session, record: claimed },
     ]);
     expect(stepOf(joins.snapshot)).toBe('PASSIVE.following');
-    expect(joins.orders).toEqual([{ type: 'join', session, record: claimed }]);
+    expect(joins.effects).toEqual([{ type: 'join', session, record: claimed }]);
   },
 );
 
@@ -210,7 +210,7 @@ test('a lock that comes after the active is back is given back at once (Resume, 
     { type: 'lockTaken', hold: hold(3), reading: reading(claimed), store: store('secondary') },
   ]);
   expect(stepOf(late.snapshot)).toBe('PASSIVE.returning');
-  expect(late.orders).toEqual([{ type: 'releaseLock' }]);
+  expect(late.effects).toEqual([{ type: 'releaseLock' }]);
 });
 
 test('a passive whose own claim is under way finishes that, whatever is offered (Resume)', () => {
@@ -221,7 +221,7 @@ test('a passive whose own claim is under way finishes that, whatever is offered 
     { type: 'sessionOffered', session, record: claimed },
   ]);
   expect(stepOf(step.snapshot)).toBe('PASSIVE.writing');
-  expect(step.orders).toEqual([]);
+  expect(step.effects).toEqual([]);
 });
 
 test.each<[string, PairFact]>([

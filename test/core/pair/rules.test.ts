@@ -2,10 +2,10 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { committedSeq, requiredSet } from '../../../src/core/pair/ack.ts';
 import { claimDraft, mayClaim } from '../../../src/core/pair/claim.ts';
-import { meetServing } from '../../../src/core/pair/fence.ts';
+import { fenceDecision } from '../../../src/core/pair/fence.ts';
 import { forceClaim, mayForce } from '../../../src/core/pair/force.ts';
-import { growDraft, unproved } from '../../../src/core/pair/grow.ts';
-import { grounds } from '../../../src/core/pair/none.ts';
+import { growDraft, whyProofFails } from '../../../src/core/pair/grow.ts';
+import { claimBasis } from '../../../src/core/pair/none.ts';
 import { shrinkDraft } from '../../../src/core/pair/shrink.ts';
 import { turnOrder } from '../../../src/core/pair/turn.ts';
 import { claimId, epoch, lockId, pairId, seq, storeId, version } from '../../../src/core/pair/index.ts';
@@ -84,19 +84,19 @@ describe('rule Claim', () => {
 
 describe('rule None', () => {
   test('two virgin servers: the primary founds, the secondary does not', () => {
-    expect(grounds(virgin('primary'), reading(null), virgin('secondary'), primary).kind).toBe('found');
-    expect(grounds(virgin('secondary'), reading(null), virgin('primary'), secondary).kind).toBe('nothing');
+    expect(claimBasis(virgin('primary'), reading(null), virgin('secondary'), primary).kind).toBe('found');
+    expect(claimBasis(virgin('secondary'), reading(null), virgin('primary'), secondary).kind).toBe('nothing');
   });
 
   test('one virgin server alone founds only when told --new-pair (REASONS.md A10)', () => {
-    expect(grounds(virgin('primary'), reading(null), null, primary).kind).toBe('nothing');
-    expect(grounds(virgin('primary'), reading(null), null, { ...primary, mayFoundAlone: true }).kind).toBe(
+    expect(claimBasis(virgin('primary'), reading(null), null, primary).kind).toBe('nothing');
+    expect(claimBasis(virgin('primary'), reading(null), null, { ...primary, mayFoundAlone: true }).kind).toBe(
       'found',
     );
   });
 
   test('a virgin server never claims on a share that has a record of some pair', () => {
-    const base = grounds(virgin('primary'), reading(record()), virgin('secondary'), primary);
+    const base = claimBasis(virgin('primary'), reading(record()), virgin('secondary'), primary);
     const stranger = { ...virgin('primary'), storeId: storeId('stranger') };
     expect(base.kind === 'record' && mayClaim('primary', stranger, base.record, null)).toMatch(
       /does not name/,
@@ -104,12 +104,12 @@ describe('rule None', () => {
   });
 
   test('a missing record: nobody claims alone', () => {
-    expect(grounds(store('primary'), reading(null), null, primary).kind).toBe('nothing');
+    expect(claimBasis(store('primary'), reading(null), null, primary).kind).toBe('nothing');
   });
 
   test('a missing record, both connected: the newest record seen stands in for it, under a new lock file', () => {
     const newest = record({ version: version(11), inSync: { secondary: S } });
-    const base = grounds(
+    const base = claimBasis(
       store('secondary', { recordSeen: newest }),
       reading(null),
       store('primary'),
@@ -120,7 +120,7 @@ describe('rule None', () => {
 
   test('it does not stand in while a store that it names is missing (REASONS.md A10)', () => {
     const newest = record({ inSync: { primary: storeId('gone') } });
-    const base = grounds(
+    const base = claimBasis(
       store('primary', { recordSeen: newest }),
       reading(null),
       store('secondary'),
@@ -133,7 +133,7 @@ describe('rule None', () => {
     const other = store('secondary', {
       epochs: [{ epoch: epoch(4), claimId: claimId('other'), firstSeq: seq(90) }],
     });
-    expect(grounds(store('primary'), reading(null), other, primary).kind).toBe('nothing');
+    expect(claimBasis(store('primary'), reading(null), other, primary).kind).toBe('nothing');
   });
 
   test('what a store of another pair has seen does not keep the own one from claiming by its record (REASONS.md A10)', () => {
@@ -141,17 +141,17 @@ describe('rule None', () => {
       pairId: pairId('other'),
       recordSeen: record({ pairId: pairId('other'), version: version(99) }),
     });
-    expect(grounds(store('primary'), reading(record()), stranger, primary).kind).toBe('record');
-    const base = grounds(stranger, reading(record()), store('primary'), secondary);
+    expect(claimBasis(store('primary'), reading(record()), stranger, primary).kind).toBe('record');
+    const base = claimBasis(stranger, reading(record()), store('primary'), secondary);
     expect(base.kind).toBe('nothing');
   });
 
   test('a record that names one store for both, as the first release left it after a clone: alone only its holder goes on (REASONS.md A14)', () => {
     const twice = record({ inSync: { primary: P, secondary: P } });
     const clone = store('secondary', { storeId: P });
-    expect(grounds(clone, reading(twice), null, secondary).kind).toBe('nothing');
-    expect(grounds(store('primary'), reading(twice), null, primary).kind).toBe('record');
-    expect(grounds(clone, reading(twice), store('primary'), secondary).kind).toBe('record');
+    expect(claimBasis(clone, reading(twice), null, secondary).kind).toBe('nothing');
+    expect(claimBasis(store('primary'), reading(twice), null, primary).kind).toBe('record');
+    expect(claimBasis(clone, reading(twice), store('primary'), secondary).kind).toBe('record');
   });
 
   test('after a substitute, a hello from before it does not make the new record look old', () => {
@@ -159,14 +159,14 @@ describe('rule None', () => {
     const now = record({ lockId: lockId('new'), version: version(before.version + 2) });
     const own = store('secondary', { recordSeen: now });
     const read = { ...now };
-    const base = grounds(own, reading(read), store('primary', { recordSeen: before }), secondary);
+    const base = claimBasis(own, reading(read), store('primary', { recordSeen: before }), secondary);
     // The same object that was read. A store's copy would be a substitute, which that hello can't confirm.
     expect(base.kind === 'record' && base.record).toBe(read);
   });
 
   test('a damaged block: nobody claims', () => {
     const damaged = { kind: 'damaged', blocks: ['primary'], mark: null } as const;
-    expect(grounds(store('primary'), damaged, store('secondary'), primary).kind).toBe('nothing');
+    expect(claimBasis(store('primary'), damaged, store('secondary'), primary).kind).toBe('nothing');
   });
 });
 
@@ -252,31 +252,31 @@ describe('rules (Shrink, Grow)', () => {
       isSettled: true,
     } as const;
     const proof = { storeId: S, isComplete: true, durable: stamp(4, 104), share: sight };
-    expect(unproved(r, proof)).toBeNull();
-    expect(unproved(r, { ...proof, isComplete: false })).not.toBeNull();
-    expect(unproved(r, { ...proof, share: { ...sight, lockId: lockId('other') } })).not.toBeNull();
-    expect(unproved(r, { ...proof, share: { ...sight, version: version(7) } })).not.toBeNull();
-    expect(unproved(r, { ...proof, share: { kind: 'unreachable' } })).not.toBeNull();
+    expect(whyProofFails(r, proof)).toBeNull();
+    expect(whyProofFails(r, { ...proof, isComplete: false })).not.toBeNull();
+    expect(whyProofFails(r, { ...proof, share: { ...sight, lockId: lockId('other') } })).not.toBeNull();
+    expect(whyProofFails(r, { ...proof, share: { ...sight, version: version(7) } })).not.toBeNull();
+    expect(whyProofFails(r, { ...proof, share: { kind: 'unreachable' } })).not.toBeNull();
   });
 });
 
 test('rule Fence: of two that serve the lower epoch stops; one number under two claims stops both (REASONS.md B7)', () => {
   const at = (e: number, claim: string) => ({ epoch: epoch(e), claimId: claimId(claim), number: 1 });
-  expect(meetServing(at(5, 'a'), at(4, 'b'))).toBe('goOn');
-  expect(meetServing(at(4, 'b'), at(5, 'a'))).toBe('stop');
-  expect(meetServing(at(4, 'a'), at(4, 'b'))).toBe('bothStop');
+  expect(fenceDecision(at(5, 'a'), at(4, 'b'))).toBe('goOn');
+  expect(fenceDecision(at(4, 'b'), at(5, 'a'))).toBe('stop');
+  expect(fenceDecision(at(4, 'a'), at(4, 'b'))).toBe('bothStop');
 });
 
 describe('rule Force', () => {
-  const word = { by: 'operator', why: 'the primary burnt', at: '2030-01-01' };
+  const request = { by: 'operator', why: 'the primary burnt', at: '2030-01-01' };
 
   test('epoch and version go 1000 above everything seen, and the record keeps who and why (REASONS.md C9)', () => {
-    const base = { reading: reading(record()), seen: epoch(6), ids, word };
+    const base = { reading: reading(record()), seen: epoch(6), ids, request };
     const { draft, above, replaces } = forceClaim('secondary', store('secondary'), base);
     expect(draft.epoch).toBe(1007);
     expect(above).toBe(1008);
     expect(replaces).toBe(8);
-    expect(draft.forced).toEqual([{ ...word, epoch: 1007 }]);
+    expect(draft.forced).toEqual([{ ...request, epoch: 1007 }]);
   });
 
   test('it is refused while a serving peer is connected, and for half a store', () => {

@@ -24,13 +24,13 @@ test('who may not claim by its hello, and hears that the only other one cannot, 
   expect(stepOf(machineAfter('secondary', stuck).snapshot)).toBe('WAITING.stuck');
   const again = machineAfter('secondary', [...stuck, later('passiveInterval.pair.WAITING.stuck')]);
   expect(stepOf(again.snapshot)).toBe('WAITING.greeting');
-  expect(again.orders).toEqual([{ type: 'sayHello' }]);
+  expect(again.effects).toEqual([{ type: 'sayHello' }]);
 });
 
 test('the last turn that is not used in its time ends the round: both hellos are said anew (Turn)', () => {
   const again = machineAfter('secondary', [...yielding, later('claimTimeout.pair.WAITING.yielding')]);
   expect(stepOf(again.snapshot)).toBe('WAITING.greeting');
-  expect(again.orders).toEqual([{ type: 'sayHello' }]);
+  expect(again.effects).toEqual([{ type: 'sayHello' }]);
 });
 
 test('while another turn is left in the round, it is taken first (Turn)', () => {

@@ -89,7 +89,7 @@ type Move = Readonly<{ next: World; end: string | null }>;
 function moves(world: World, server: ServerName, rules: Rules): Move[] {
   const writer = world.writers[server];
   if (writer.step === null) return writer.attemptsLeft === 0 ? [] : [begin(world, server)];
-  return [giveUp(world, server), obey(world, server, writer.step, rules)];
+  return [giveUp(world, server), execute(world, server, writer.step, rules)];
 }
 
 /** Reads R and starts to replace it. */
@@ -119,7 +119,7 @@ function giveUp(world: World, server: ServerName): Move {
   return put({ ...world, blocks }, server, { ...writer, step: null, isTearing: false }, 'givenUp');
 }
 
-function obey(world: World, server: ServerName, step: WriteStep, rules: Rules): Move {
+function execute(world: World, server: ServerName, step: WriteStep, rules: Rules): Move {
   const writer = world.writers[server];
   const order = step.do;
   switch (order.type) {

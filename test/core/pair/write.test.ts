@@ -11,7 +11,7 @@ import {
   nextWrite,
   numberAbove,
   type WriteInput,
-  type WriteOrder,
+  type WriteEffect,
   type WriteStart,
 } from '../../../src/core/pair/write.ts';
 import { explore, soundRules } from './write-explorer.ts';
@@ -43,7 +43,7 @@ const done: WriteInput = { type: 'done' };
 const peer = (block: BlockReading): WriteInput => ({ type: 'peer', peer: block });
 
 /** Returns the requests of a write that gets these answers. */
-function orders(begun: WriteStart, answers: readonly WriteInput[]): WriteOrder[] {
+function orders(begun: WriteStart, answers: readonly WriteInput[]): WriteEffect[] {
   let step = beginWrite(begun);
   const given = [step.do];
   for (const answer of answers) {

@@ -4,11 +4,11 @@ import { expect, test } from 'vitest';
 import { ByteWriter } from '../../../src/base/index.ts';
 import {
   ENTRY_HEAD_BYTES,
-  follow,
+  positionAfter,
   journalStart,
   lastSeqOf,
-  pairsIn,
-  putPair,
+  keyValuesIn,
+  putKeyValue,
   readEntries,
   readEntry,
 } from '../../../src/core/replication/index.ts';
@@ -69,16 +69,16 @@ test('an entry follows only densely, on its own predecessor, and its epoch rises
     chain: batch.chain,
     epochs: [{ epoch: 4, claimId: 'claim-4', firstSeq: 1 }],
   });
-  expect(follow(journalStart, batch)).toBe('entry 2 after entry 0');
-  expect(follow(after, claim)).toBe('entry 1 after entry 2');
+  expect(positionAfter(journalStart, batch)).toBe('entry 2 after entry 0');
+  expect(positionAfter(after, claim)).toBe('entry 1 after entry 2');
   const other = new SampleEntries();
   other.claim(5);
   other.batch();
-  expect(follow(after, other.batch())).toBe('entry 3 follows another entry 2');
+  expect(positionAfter(after, other.batch())).toBe('entry 3 follows another entry 2');
   // The chain is the same, but the position belongs to another epoch.
   const risen = { ...after, last: { ...after.last, epoch: other.position.last.epoch } };
-  expect(follow(risen, sample.batch())).toBe('entry 3 of epoch 4 in epoch 5, without a claim');
-  expect(follow(risen, new SampleEntries(after).claim(5))).toBe('a claim of epoch 5 after epoch 5');
+  expect(positionAfter(risen, sample.batch())).toBe('entry 3 of epoch 4 in epoch 5, without a claim');
+  expect(positionAfter(risen, new SampleEntries(after).claim(5))).toBe('a claim of epoch 5 after epoch 5');
 });
 
 test('the pairs of a chunk read back as they were put (property)', () => {
@@ -86,8 +86,8 @@ test('the pairs of a chunk read back as they were put (property)', () => {
   fc.assert(
     fc.property(fc.array(pair), (pairs) => {
       const chunk = new ByteWriter();
-      for (const [key, value] of pairs) putPair(chunk, key, value);
-      expect([...pairsIn(chunk.view())].map(({ key, value }) => [[...key], [...value]])).toEqual(
+      for (const [key, value] of pairs) putKeyValue(chunk, key, value);
+      expect([...keyValuesIn(chunk.view())].map(({ key, value }) => [[...key], [...value]])).toEqual(
         pairs.map(([key, value]) => [[...key], [...value]]),
       );
     }),

@@ -3,19 +3,19 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   differences,
-  done,
-  ignoring,
-  isOfList,
-  movesFor,
-  nextList,
-  pathOf,
-  rowLine,
-  rowsFrom,
-  Settling,
-  swapping,
-  whyNoLink,
-  whyNoPath,
-  type FileList,
+  runToCompletion,
+  ignoreMatcher,
+  concernsManifest,
+  planMoves,
+  nextManifest,
+  pathOfMove,
+  manifestLine,
+  parseManifestLine,
+  ChangeDebouncer,
+  addressSwapper,
+  whyInvalidLink,
+  whyInvalidPath,
+  type Manifest,
 } from '../../../src/core/repositories/index.ts';
 import { checkRepositories, checkSwaps } from '../../../src/core/repositories/options.ts';
 
@@ -25,71 +25,71 @@ const listOf = (...rows: ReturnType<typeof row>[]) => new Map(rows.map((one) => 
 /** The fingerprint of each file is its hash. */
 const sightOf = (files: Record<string, string>) => ({
   files: new Map(Object.entries(files).map(([path, print]) => [path, { print, size: 1, rights: '644' }])),
-  folders: new Map<string, string>(),
-  plainRights: '755',
+  directories: new Map<string, string>(),
+  defaultPermissions: '755',
   unread: [] as string[],
   leftOut: new Map<string, string>(),
   links: new Map<string, string>(),
 });
-const changesOf = (list: FileList, files: Record<string, string>) =>
-  done(differences(list, sightOf(files), (print) => print));
+const changesOf = (list: Manifest, files: Record<string, string>) =>
+  runToCompletion(differences(list, sightOf(files), (print) => print));
 
 test('who may read a folder is in the list behind its first file, where an earlier release does not look', () => {
   const file = row('etc/secrets/key');
-  const line = rowLine(file, ['755', '750', '700']);
+  const line = manifestLine(file, ['755', '750', '700']);
   expect((JSON.parse(line) as unknown[]).slice(0, 4)).toEqual([file.path, file.hash, 1, '644']);
-  expect(rowsFrom(line).map(({ path, rights }) => `${path} ${rights}`)).toEqual([
+  expect(parseManifestLine(line).map(({ path, rights }) => `${path} ${rights}`)).toEqual([
     '/ 755',
     'etc/ 750',
     'etc/secrets/ 700',
     'etc/secrets/key 644',
   ]);
-  expect(rowsFrom(rowLine(file))).toEqual([file]);
-  expect(rowLine(file, ['', '', ''])).toBe(rowLine(file));
+  expect(parseManifestLine(manifestLine(file))).toEqual([file]);
+  expect(manifestLine(file, ['', '', ''])).toBe(manifestLine(file));
   // Only one of them was ever reported.
-  expect(rowsFrom(rowLine(file, ['', '', '700']))).toMatchObject([
+  expect(parseManifestLine(manifestLine(file, ['', '', '700']))).toMatchObject([
     { path: 'etc/secrets/', rights: '700' },
     file,
   ]);
-  expect(rowsFrom(line.replace('755/750', '4755/x'))).toMatchObject([{ path: 'etc/secrets/' }, file]);
+  expect(parseManifestLine(line.replace('755/750', '4755/x'))).toMatchObject([{ path: 'etc/secrets/' }, file]);
 });
 
 test('a folder is told with its files, and gets its rights before they come', () => {
   const sight = {
     ...sightOf({ 'a/b': hashes.one }),
-    folders: new Map(Object.entries({ '/': '755', 'a/': '700' })),
+    directories: new Map(Object.entries({ '/': '755', 'a/': '700' })),
   };
-  const changes = done(differences(listOf(), sight, (print) => print));
-  const next = done(nextList('full', listOf(), changes)) ?? listOf();
+  const changes = runToCompletion(differences(listOf(), sight, (print) => print));
+  const next = runToCompletion(nextManifest('full', listOf(), changes)) ?? listOf();
   expect([...next.keys()].sort()).toEqual(['/', 'a/', 'a/b']);
   // A directory whose only file is still changing waits for it.
   expect(
-    done(
-      nextList(
+    runToCompletion(
+      nextManifest(
         'full',
         listOf(),
         changes.filter(({ path }) => path !== 'a/b'),
       ),
     ),
   ).toBeNull();
-  const moves = done(
-    movesFor({ sync: 'full', list: next, bases: [], changes: changesOf(next, {}), begun: [] }),
+  const moves = runToCompletion(
+    planMoves({ sync: 'full', list: next, bases: [], changes: changesOf(next, {}), begun: [] }),
   );
-  expect(moves.map(pathOf)).toEqual(['/', 'a/', 'a/b']);
+  expect(moves.map(pathOfMove)).toEqual(['/', 'a/', 'a/b']);
   // The list of an older release contains no directories, so none is removed. Only permissions that somebody
   // has set are reported, because its copies had the default ones.
-  const former = done(differences(listOf(row('a/b')), sight, (print) => print));
-  expect([former.map(({ path }) => path), former.filter(isOfList)]).toEqual([['a/'], []]);
+  const former = runToCompletion(differences(listOf(row('a/b')), sight, (print) => print));
+  expect([former.map(({ path }) => path), former.filter(concernsManifest)]).toEqual([['a/'], []]);
 });
 
 test('a folder that can not be read counts as unchanged', () => {
   const list = listOf(row('app/one'), row('other'));
   const sight = { ...sightOf({}), unread: ['app'] };
-  expect(done(differences(list, sight, () => undefined)).map(({ path }) => path)).toEqual(['other']);
+  expect(runToCompletion(differences(list, sight, () => undefined)).map(({ path }) => path)).toEqual(['other']);
 });
 
 test('what editors make for a moment is ignored, and what the profile names', () => {
-  const isIgnored = ignoring(['*.log', 'cache/', 'app/data', '/top.txt']);
+  const isIgnored = ignoreMatcher(['*.log', 'cache/', 'app/data', '/top.txt']);
   const paths = [
     '.start.sh.swp',
     '4913',
@@ -109,12 +109,12 @@ test.each(['*.log, *.bak', '*.log,*.bak', '*.log\n*.bak\n'])(
   'several patterns in one text, as %j, count one by one',
   (text) => {
     const paths = ['a.log', 'x/b.bak', 'c.txt'];
-    expect(paths.filter(ignoring([text]))).toEqual(['a.log', 'x/b.bak']);
+    expect(paths.filter(ignoreMatcher([text]))).toEqual(['a.log', 'x/b.bak']);
   },
 );
 
 test('a pattern with many stars takes no time', () => {
-  expect(ignoring([`${'*a'.repeat(30)}b`])('a'.repeat(1_000))).toBe(false);
+  expect(ignoreMatcher([`${'*a'.repeat(30)}b`])('a'.repeat(1_000))).toBe(false);
 });
 
 test('no list can make a server write outside of the folder, or into what is its own', () => {
@@ -129,11 +129,11 @@ test('no list can make a server write outside of the folder, or into what is its
     'a\u0000b',
     'ü'.repeat(600),
   ])
-    expect(() => rowsFrom(JSON.stringify([path, hashes.one, 1, '644'])), path).toThrow();
-  expect(whyNoPath('a/.lockstep/b')).toBeNull();
-  expect(() => rowsFrom(JSON.stringify(['a', hashes.one, 1, '4755']))).toThrow();
-  expect([whyNoLink('a/b', '../c'), whyNoLink('a', 'b/../c')]).toEqual([null, null]);
-  expect([whyNoLink('a/b', '../../c'), whyNoLink('a', '/etc')].every((why) => why !== null)).toBe(true);
+    expect(() => parseManifestLine(JSON.stringify([path, hashes.one, 1, '644'])), path).toThrow();
+  expect(whyInvalidPath('a/.lockstep/b')).toBeNull();
+  expect(() => parseManifestLine(JSON.stringify(['a', hashes.one, 1, '4755']))).toThrow();
+  expect([whyInvalidLink('a/b', '../c'), whyInvalidLink('a', 'b/../c')]).toEqual([null, null]);
+  expect([whyInvalidLink('a/b', '../../c'), whyInvalidLink('a', '/etc')].every((why) => why !== null)).toBe(true);
 });
 
 test('a link that leaves the folder through another one is not copied, nor one that goes round in circles', () => {
@@ -146,29 +146,29 @@ test('a link that leaves the folder through another one is not copied, nor one t
     one: 'two',
     two: 'one',
   };
-  const why = (path: string) => whyNoLink(path, links[path] ?? '', (other) => links[other]);
+  const why = (path: string) => whyInvalidLink(path, links[path] ?? '', (other) => links[other]);
   expect(Object.keys(links).filter((path) => why(path) === null)).toEqual(['a/b/top', 'a/in']);
 });
 
 test('what is saved together is taken together, once it rests; something that never rests holds up nothing for good', () => {
-  const settling = new Settling(100);
+  const settling = new ChangeDebouncer(100);
   const at = (now: number, files: Record<string, string>) =>
-    done(settling.finished(changesOf(listOf(), files), now)).map(({ path }) => path);
+    runToCompletion(settling.stableChanges(changesOf(listOf(), files), now)).map(({ path }) => path);
   expect(at(0, { a: '1' })).toEqual([]);
   expect(at(90, { a: '1', b: '1' })).toEqual([]);
   expect(at(120, { a: '1', b: '1' })).toEqual([]);
   expect(at(190, { a: '1', b: '1' })).toEqual(['a', 'b']);
-  settling.taken();
+  settling.reset();
   for (let now = 200; now < 1_200; now += 50) expect(at(now, { a: '1', log: String(now) })).toEqual([]);
   expect(at(1_200, { a: '1', log: 'x' })).toEqual(['a']);
 });
 
 test('a removal counts only once it rests: an editor removes a file before it saves it anew', () => {
-  const settling = new Settling(100);
+  const settling = new ChangeDebouncer(100);
   const list = listOf(row('a'));
-  expect(done(settling.finished(changesOf(list, {}), 0))).toEqual([]);
-  expect(done(settling.finished(changesOf(list, { a: hashes.two }), 50))).toEqual([]);
-  expect(done(settling.finished(changesOf(list, { a: hashes.two }), 150))).toMatchObject([
+  expect(runToCompletion(settling.stableChanges(changesOf(list, {}), 0))).toEqual([]);
+  expect(runToCompletion(settling.stableChanges(changesOf(list, { a: hashes.two }), 50))).toEqual([]);
+  expect(runToCompletion(settling.stableChanges(changesOf(list, { a: hashes.two }), 150))).toMatchObject([
     { hash: hashes.two },
   ]);
 });
@@ -176,10 +176,10 @@ test('a removal counts only once it rests: an editor removes a file before it sa
 test('partial: a new application is told, what changes or goes is not, and what was there once never comes back', () => {
   const list = listOf(row('old/a'), row('old/b'), row('gone/a'));
   const files = { 'old/a': hashes.two, 'new/a': hashes.one, 'new/b': hashes.one };
-  const next = done(nextList('partial', list, changesOf(list, files)));
+  const next = runToCompletion(nextManifest('partial', list, changesOf(list, files)));
   expect([...(next?.keys() ?? [])]).toEqual(['old/a', 'old/b', 'gone/a', 'new/a', 'new/b']);
   expect(next?.get('old/a')?.hash).toBe(hashes.one);
-  expect(done(nextList('none', list, changesOf(list, files)))).toBeNull();
+  expect(runToCompletion(nextManifest('none', list, changesOf(list, files)))).toBeNull();
 });
 
 test('partial: only an entry that the other server never had is put there, and one that was begun is finished', () => {
@@ -187,7 +187,7 @@ test('partial: only an entry that the other server never had is put there, and o
   const list = listOf(...base.values(), row('new/a'), row('new/b'), row('mine/a'));
   const files = { 'old/a': hashes.two, 'mine/b': hashes.three };
   const moves = (begun: string[], found: Record<string, string>) =>
-    done(movesFor({ sync: 'partial', list, bases: [base], changes: changesOf(list, found), begun })).map(
+    runToCompletion(planMoves({ sync: 'partial', list, bases: [base], changes: changesOf(list, found), begun })).map(
       (move) => (move.type === 'place' ? move.row.path : `- ${move.path}`),
     );
   expect(moves([], files)).toEqual(['new/a', 'new/b']);
@@ -199,7 +199,7 @@ test('full: what is in the way goes first, and what somebody made here is known 
   const base = listOf(row('a'), row('b'));
   const list = listOf(row('a/x'), row('b', hashes.two));
   const changes = changesOf(list, { a: hashes.one, b: hashes.three });
-  expect(done(movesFor({ sync: 'full', list, bases: [base], changes, begun: [] }))).toEqual([
+  expect(runToCompletion(planMoves({ sync: 'full', list, bases: [base], changes, begun: [] }))).toEqual([
     { type: 'remove', path: 'a', former: 'known' },
     { type: 'place', row: row('b', hashes.two), former: 'foreign' },
     { type: 'place', row: row('a/x'), former: null },
@@ -248,7 +248,7 @@ test('patterns with signs that mean nothing here, and several in one text, are w
 });
 
 test('addresses change places, whole ones only, and swapping twice changes nothing', () => {
-  const swap = swapping([
+  const swap = addressSwapper([
     { primary: '10.0.0.1', secondary: '10.0.0.2' },
     { primary: 'a.example.org', secondary: 'b' },
     { primary: 'fe80::1', secondary: 'fe80::2' },

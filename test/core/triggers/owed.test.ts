@@ -1,6 +1,6 @@
 /** The stored data of a trigger can still be used after an upgrade. Source: docs/VERSIONS.md. */
 import { expect, test } from 'vitest';
-import { recordFrom } from '../../../src/core/triggers/index.ts';
+import { parseTriggerRecord } from '../../../src/core/triggers/index.ts';
 
 const order = {
   at: 1_766_200_000_000,
@@ -13,7 +13,7 @@ const memory = { last: order };
 
 test('what a release before has owed and remembered is still owed, with the fields that are new', () => {
   const whole = { ...order, fields: { ...order.fields, by: '' } };
-  const record = recordFrom(JSON.stringify({ memory, owed: [owed] }));
+  const record = parseTriggerRecord(JSON.stringify({ memory, owed: [owed] }));
   expect(record?.owed).toEqual([{ ...owed, event: whole }]);
   expect(record?.memory.last).toEqual(whole);
 });
@@ -25,5 +25,5 @@ test('what is none is not half read', () => {
     { memory: { last: 5 }, owed: [] },
     {},
   ])
-    expect(recordFrom(JSON.stringify(wrong))).toBeNull();
+    expect(parseTriggerRecord(JSON.stringify(wrong))).toBeNull();
 });

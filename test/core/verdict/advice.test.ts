@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import type { ServerStatus } from '../../../src/admin/index.ts';
 import { nagiosLine } from '../../../src/cli/status/nagios-line.ts';
-import { endingOf } from '../../../src/cli/status/status.ts';
+import { exitReasonOf } from '../../../src/cli/status/status.ts';
 import {
   adviceFor,
   pairVerdict,
@@ -63,7 +63,7 @@ test.each<readonly [string, Partial<ServerStatus>, number, RegExp | null]>([
   expect(nagios.code).toBe(code);
   expect(nagios.line).toContain(`${code === 0 ? 'OK' : 'WARNING'} - PROTECTED`);
   expect(nagios.line).toContain(problems.join(''));
-  expect(endingOf(pair)).toBe('done');
+  expect(exitReasonOf(pair)).toBe('done');
 });
 
 test('a missing server is urgent if a queue collects nothing', () => {

@@ -5,17 +5,17 @@
 import { expect, test } from 'vitest';
 import type { ServerStatus } from '../../../src/admin/index.ts';
 import { pairVerdict, verdict } from '../../../src/core/verdict/index.ts';
-import { endingOf } from '../../../src/cli/status/status.ts';
-import { active, alone, look, passive } from './standings.ts';
+import { exitReasonOf } from '../../../src/cli/status/status.ts';
+import { active, alone, healthResult, passive } from './standings.ts';
 
 const NO_CABLE = { why: 'eth1 has no link', remedy: 'check the cable' };
 const FULL = { why: 'the disk of /store has 3 MB left', remedy: 'make room on that disk' };
 
 test('an active that has lost its cable to the clients is down for them, whichever server is asked (Yield)', () => {
-  const unplugged: ServerStatus = { ...active, looks: [look('cable', NO_CABLE)] };
+  const unplugged: ServerStatus = { ...active, looks: [healthResult('cable', NO_CABLE)] };
   const other: ServerStatus = {
     ...passive,
-    looks: [look('cable')],
+    looks: [healthResult('cable')],
     peerLacks: [{ need: 'cable', ...NO_CABLE }],
   };
   for (const pair of [
@@ -24,7 +24,7 @@ test('an active that has lost its cable to the clients is down for them, whichev
     { primary: null, secondary: other },
   ]) {
     expect(pairVerdict(pair)).toMatchObject({ word: 'DOWN', why: expect.stringContaining('eth1') as string });
-    expect(endingOf(pair)).toBe('down');
+    expect(exitReasonOf(pair)).toBe('down');
   }
   expect(verdict(unplugged, other)).toMatchObject({
     kind: 'down',
@@ -35,20 +35,20 @@ test('an active that has lost its cable to the clients is down for them, whichev
 
 test('an active that has lost one of several networks is at risk, and not down (Yield)', () => {
   const pair = {
-    primary: { ...active, looks: [look('cable'), look('networks', NO_CABLE)] },
+    primary: { ...active, looks: [healthResult('cable'), healthResult('networks', NO_CABLE)] },
     secondary: passive,
   };
   expect(pairVerdict(pair)).toMatchObject({
     word: 'AT RISK',
     why: expect.stringContaining('eth1') as string,
   });
-  expect(endingOf(pair)).not.toBe('down');
+  expect(exitReasonOf(pair)).not.toBe('down');
 });
 
 test('a passive without its cable puts the pair at risk, and clients are served (Yield)', () => {
-  const pair = { primary: active, secondary: { ...passive, looks: [look('cable', NO_CABLE)] } };
+  const pair = { primary: active, secondary: { ...passive, looks: [healthResult('cable', NO_CABLE)] } };
   expect(pairVerdict(pair)).toMatchObject({ word: 'AT RISK' });
-  expect(endingOf(pair)).toBe('alone');
+  expect(exitReasonOf(pair)).toBe('alone');
 });
 
 test('an active that holds everything back is not called protected, and the share is named where it is the reason (Shrink)', () => {
@@ -56,22 +56,22 @@ test('an active that holds everything back is not called protected, and the shar
     ...active,
     isHoldingBack: true,
     peer: { ...active.peer, state: 'DEAD' },
-    looks: [look('share', { why: 'the share hangs', remedy: 'repair it' })],
+    looks: [healthResult('share', { why: 'the share hangs', remedy: 'repair it' })],
   };
   expect(verdict(held, null)).toMatchObject({ kind: 'down' });
   expect(verdict(held, null).text).toContain('the share hangs');
   expect(pairVerdict({ primary: held, secondary: null }).word).toBe('DOWN');
-  expect(endingOf({ primary: held, secondary: null })).toBe('down');
+  expect(exitReasonOf({ primary: held, secondary: null })).toBe('down');
 });
 
 test.each<[string, ServerStatus, ServerStatus | null]>([
-  ['the active', { ...active, looks: [look('room', FULL)] }, passive],
+  ['the active', { ...active, looks: [healthResult('room', FULL)] }, passive],
   [
     'the passive',
     { ...active, peerLacks: [{ need: 'room', ...FULL }] },
-    { ...passive, looks: [look('room', FULL)] },
+    { ...passive, looks: [healthResult('room', FULL)] },
   ],
-  ['a server that serves alone', { ...alone, looks: [look('room', FULL)] }, null],
+  ['a server that serves alone', { ...alone, looks: [healthResult('room', FULL)] }, null],
 ])(
   'where the disk of %s is full, both screens say that publishers wait (Shrink)',
   (_, primary, secondary) => {

@@ -1,6 +1,6 @@
 /** The status of a healthy pair. Tests change only what they are about. */
 import type { ServerStatus } from '../../../src/admin/index.ts';
-import { epoch, seq, type Look } from '../../../src/core/pair/index.ts';
+import { epoch, seq, type HealthCheck } from '../../../src/core/pair/index.ts';
 
 export const since = new Date(2026, 11, 14, 3, 12).getTime();
 
@@ -44,7 +44,7 @@ export const alone: ServerStatus = {
   peer: { state: 'DEAD', since },
 };
 
-export const look = (need: Look['need'], lack?: Pick<Look, 'why' | 'remedy'>): Look => ({
+export const healthResult = (need: HealthCheck['need'], lack?: Pick<HealthCheck, 'why' | 'remedy'>): HealthCheck => ({
   need,
   isMet: lack === undefined,
   value: lack === undefined ? 'in order' : 'missing',

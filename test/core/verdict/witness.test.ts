@@ -7,20 +7,20 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import type { ServerStatus } from '../../../src/admin/index.ts';
 import { statusScreen } from '../../../src/cli/status/status-screen.ts';
-import { eventFrom, sentenceOf } from '../../../src/core/events/index.ts';
-import { inOwnWords, lockWords } from '../../../src/core/pair/index.ts';
+import { parseEvent, describeEvent } from '../../../src/core/events/index.ts';
+import { withLockLabels, lockLabels } from '../../../src/core/pair/index.ts';
 import { pairVerdict } from '../../../src/core/verdict/index.ts';
 import { projectDirectory } from '../../../src/profile/index.ts';
-import { active, alone, look, passive } from './standings.ts';
+import { active, alone, healthResult, passive } from './standings.ts';
 
 const SITE = { kind: 'witness', path: '10.0.0.9:8303' } as const;
 const OF_A_SHARE = /\bshare\b|lock file|\bblock\b|file server|mount/;
-const SILENT = { why: 'the witness is not responding', remedy: lockWords(SITE).ifSilent };
+const SILENT = { why: 'the witness is not responding', remedy: lockLabels(SITE).ifSilent };
 
 const withWitness = (one: ServerStatus): ServerStatus => ({ ...one, lock: { ...one.lock, ...SITE } });
 const cutOff = (one: ServerStatus): ServerStatus => ({
   ...withWitness(one),
-  looks: [look('gateway', { why: 'the gateway is silent', remedy: 'fix it' }), look('share', SILENT)],
+  looks: [healthResult('gateway', { why: 'the gateway is silent', remedy: 'fix it' }), healthResult('share', SILENT)],
 });
 
 test('while the witness is away, the verdict says once what a failure would mean and what to do', () => {
@@ -63,15 +63,15 @@ test('each reason of a rule that names the share has words for a witness', () =>
     .flatMap((line) => line.match(/'[^']* [^']*'|"[^"]*"|`[^`]*`/g) ?? [])
     .filter((text) => /\bshare\b|lock file/.test(text));
   expect(reasons.length).toBeGreaterThan(10);
-  expect(reasons.map((text) => inOwnWords(SITE, text)).filter((text) => OF_A_SHARE.test(text))).toEqual([]);
-  expect(reasons.map((text) => inOwnWords({ path: '/mnt/a.lck' }, text))).toEqual(reasons);
+  expect(reasons.map((text) => withLockLabels(SITE, text)).filter((text) => OF_A_SHARE.test(text))).toEqual([]);
+  expect(reasons.map((text) => withLockLabels({ path: '/mnt/a.lck' }, text))).toEqual(reasons);
 });
 
 test('an event keeps the need share, and its sentence has the word of its pair', () => {
   const sentence = (more: object): string => {
     const fields = { need: 'share', met: 'yes', why: '', todo: '', ...more };
-    const event = eventFrom({ type: 'need', at: 0, server: 'primary', fields });
-    return event === null ? '' : sentenceOf(event);
+    const event = parseEvent({ type: 'need', at: 0, server: 'primary', fields });
+    return event === null ? '' : describeEvent(event);
   };
   expect(sentence({ lock: 'witness' })).toBe('has the witness again');
   expect(sentence({})).toBe('has the share again');

@@ -4,33 +4,33 @@ import { epoch, seq, version, type ServerName } from '../../../src/core/pair/ind
 import {
   decodeWitnessCopy,
   encodeWitnessCopy,
-  holdingAfter,
+  leaseAfter,
   holdTimes,
   newestCopy,
   nothingStored,
-  readQuestion,
-  startedWith,
+  parseWitnessRequest,
+  initialWitnessState,
   stepWitness,
-  type Answer,
-  type Question,
-  type Stored,
+  type WitnessResponse,
+  type WitnessRequest,
+  type StoredPairState,
   type WitnessInput,
 } from '../../../src/core/witness/index.ts';
 import { END_STORED_MS, MARK_STORED_MS } from '../../../src/core/witness/witness.ts';
 import { draftNamed, recordOf } from '../pair/records.ts';
 
 const [P, S] = [1, 2];
-const HOLD: Question = { type: 'hold', forMs: 2_500 };
+const HOLD: WitnessRequest = { type: 'hold', forMs: 2_500 };
 const OVER = { type: 'lost', why: 'over' };
 const mark = (number: number) =>
   ({ holder: 'primary', stamp: { epoch: epoch(4), seq: seq(number) }, at: 'now' }) as const;
-const beat = (hold: number, seen = 0, number = 1): Question => ({
+const beat = (hold: number, seen = 0, number = 1): WitnessRequest => ({
   type: 'beat',
   hold,
   version: version(seen),
   mark: mark(number),
 });
-const set = (hold: number, replaces: number): Question => ({
+const set = (hold: number, replaces: number): WitnessRequest => ({
   type: 'set',
   hold,
   replaces: version(replaces),
@@ -42,25 +42,25 @@ const set = (hold: number, replaces: number): Question => ({
 /** A witness with both keepers connected. */
 class Bench {
   state;
-  disk: Stored;
+  disk: StoredPairState;
   stores = 0;
   ends: readonly number[] = [];
 
   constructor(disk = nothingStored) {
     this.disk = disk;
-    this.state = startedWith(disk);
+    this.state = initialWitnessState(disk);
     this.hello(P, 'primary');
     this.hello(S, 'secondary');
   }
 
-  step(input: WitnessInput): Answer | null {
-    const { state, store, answer, ends } = stepWitness(this.state, input);
+  step(input: WitnessInput): WitnessResponse | null {
+    const { state, store, response, ends } = stepWitness(this.state, input);
     [this.state, this.ends] = [state, ends];
     if (store !== null) [this.disk, this.stores] = [store.stored, this.stores + 1];
-    return answer;
+    return response;
   }
 
-  ask = (connection: number, question: Question) => this.step({ type: 'asked', connection, question });
+  ask = (connection: number, request: WitnessRequest) => this.step({ type: 'asked', connection, request });
   pass = (ms: number) => this.step({ type: 'passed', ms });
   hello = (connection: number, server: ServerName, run = 'run') =>
     this.ask(connection, { type: 'hello', pair: 'a', server, run, knows: 1 });
@@ -159,13 +159,13 @@ test.for([beat(1, 3), set(1, 3)])(
 
 test('a keeper counts its hold from the question, and only answers under that hold prolong it', () => {
   const reading = { kind: 'none', mark: null } as const;
-  const holding = holdingAfter(null, {
-    question: HOLD,
-    askedAt: 100,
-    answer: { type: 'held', hold: 5, reading },
+  const holding = leaseAfter(null, {
+    request: HOLD,
+    sentAt: 100,
+    response: { type: 'held', hold: 5, reading },
   });
-  const after = (question: Question, answer: Answer) =>
-    holdingAfter(holding, { question, askedAt: 900, answer });
+  const after = (request: WitnessRequest, response: WitnessResponse) =>
+    leaseAfter(holding, { request, sentAt: 900, response });
 
   expect(holding).toMatchObject({ until: 2_600, version: 0 });
   expect(after(set(5, 0), { type: 'written', record: recordOf(1) })).toMatchObject({
@@ -199,9 +199,9 @@ test('the newer good copy counts, and the other one is written first', () => {
 
 test('a question with a field of the wrong form is none', () => {
   for (const question of [HOLD, beat(1), set(1, 0), { type: 'release', hold: 1 }]) {
-    expect(readQuestion(question)).toEqual(question);
+    expect(parseWitnessRequest(question)).toEqual(question);
     for (const field of Object.keys(question))
       for (const wrong of [undefined, null, -1, 0.5, 2 ** 53, [], {}])
-        expect(readQuestion({ ...question, [field]: wrong }), `${question.type}.${field}`).toBeNull();
+        expect(parseWitnessRequest({ ...question, [field]: wrong }), `${question.type}.${field}`).toBeNull();
   }
 });

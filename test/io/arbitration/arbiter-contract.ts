@@ -20,7 +20,7 @@ import {
 } from '../../../src/core/pair/index.ts';
 import type { Arbiter, LockOutcome, WriteOutcome, WriteRequest } from '../../../src/ports/index.ts';
 import { draftNamed } from '../../core/pair/records.ts';
-import { paced } from '../../pace.ts';
+import { scaledTimeout } from '../../pace.ts';
 
 export type ArbiterPair = Readonly<{
   primary: Arbiter;
@@ -45,13 +45,13 @@ export type Held = Extract<LockOutcome, { kind: 'held' }>;
  * Takes the lock, which must be free. On a busy machine, a new keeper can exceed a short `keeperTimeout`, and
  * the share then counts as unreachable. So this retries, as the server does.
  */
-export async function held(arbiter: Arbiter, patienceMs = 0): Promise<Held> {
+export async function held(arbiter: Arbiter, timeoutMs = 0): Promise<Held> {
   const asked = performance.now();
   for (;;) {
-    const outcome = await arbiter.lock(patienceMs);
+    const outcome = await arbiter.lock(timeoutMs);
     if (outcome.kind === 'held') return outcome;
-    const isOver = performance.now() - asked > paced(10_000);
-    if (outcome.kind !== 'unreachable' || isOver) throw new Error(`not held: ${JSON.stringify(outcome)}`);
+    const isStopped = performance.now() - asked > scaledTimeout(10_000);
+    if (outcome.kind !== 'unreachable' || isStopped) throw new Error(`not held: ${JSON.stringify(outcome)}`);
   }
 }
 
@@ -294,7 +294,7 @@ export function arbiterContract(
       mark: { holder: server, stamp: { epoch: 4, seq: number } },
     });
     const comes = (server: ServerName, number: number): Promise<void> =>
-      expect.poll(() => reading(primary), { timeout: paced(5_000) }).toMatchObject(marked(server, number));
+      expect.poll(() => reading(primary), { timeout: scaledTimeout(5_000) }).toMatchObject(marked(server, number));
 
     await held(primary);
     primary.committed({ epoch: epoch(4), seq: seq(104) });
@@ -370,7 +370,7 @@ export function arbiterContract(
 }
 
 function holdContract(name: string, setUp: (holdMs?: number) => Promise<ArbiterPair>): void {
-  const holdMs = paced(1_000);
+  const holdMs = scaledTimeout(1_000);
 
   test(`${name}: a hold outlives its holder by its time and no longer, and the holder knows that it is lost (§2 Keeper)`, async () => {
     const { primary, secondary, lost, cable } = await setUp(holdMs);

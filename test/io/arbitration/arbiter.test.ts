@@ -1,5 +1,5 @@
 /** Runs the same tests for the simulated share and for keeper processes on real files. */
-import { beginArbiter } from '../../../src/simulator/share/sim-arbiter.ts';
+import { createSimArbiter } from '../../../src/simulator/share/sim-arbiter.ts';
 import { SimShare } from '../../../src/simulator/share/sim-share.ts';
 import { arbiterContract } from './arbiter-contract.ts';
 import { realClock as clock, ShareFixture } from './share-fixture.ts';
@@ -7,11 +7,11 @@ import { realClock as clock, ShareFixture } from './share-fixture.ts';
 arbiterContract('simulated share', async () => {
   const share = new SimShare({ clock, keeperTimeoutMs: 1_000, latencyMs: 1 });
   const lost: { primary: string[]; secondary: string[] } = { primary: [], secondary: [] };
-  const primary = beginArbiter(share, 'primary', {
+  const primary = createSimArbiter(share, 'primary', {
     lockLost: (why) => void lost.primary.push(why),
     lockMoved: () => undefined,
   });
-  const secondary = beginArbiter(share, 'secondary', {
+  const secondary = createSimArbiter(share, 'secondary', {
     lockLost: (why) => void lost.secondary.push(why),
     lockMoved: () => undefined,
   });
@@ -19,7 +19,7 @@ arbiterContract('simulated share', async () => {
     primary,
     secondary,
     lost,
-    spoil: async (server, copies) => share.spoil(server, copies),
+    spoil: async (server, copies) => share.corrupt(server, copies),
     backUp: async () => {
       const copies = Object.values(share.blocks).map((block) =>
         block === null ? null : Buffer.from(block.bytes),
@@ -39,7 +39,7 @@ arbiterContract('keeper on real files', async () => {
     primary: fixture.arbiter('primary'),
     secondary: fixture.arbiter('secondary'),
     lost: fixture.lost,
-    spoil: (server, copies) => fixture.spoil(server, copies),
+    spoil: (server, copies) => fixture.corrupt(server, copies),
     backUp: () => fixture.backUp(),
     close: () => fixture.close(),
   };

@@ -17,6 +17,6 @@ const arbiter = new KeeperArbiter({
   server: 'primary',
   program: builtKeeper(),
   events: { lockLost: () => say('lost'), lockMoved: () => undefined },
-  log: { say: () => undefined },
+  log: { write: () => undefined },
 });
 say((await arbiter.lock(10_000)).kind);

@@ -46,7 +46,7 @@ test('a gateway that accepts answers (§4.1)', async () => {
   onTestFinished(() => void server.close());
   const port = await listening(server);
 
-  expect(await gateway({ port, timeoutMs: 2_000 }).answers()).toBe(true);
+  expect(await gateway({ port, timeoutMs: 2_000 }).isReachable()).toBe(true);
 });
 
 test('a refused connection is an answer: the host is there (§4.1)', async () => {
@@ -55,14 +55,14 @@ test('a refused connection is an answer: the host is there (§4.1)', async () =>
   server.close();
   await once(server, 'close');
 
-  expect(await gateway({ port, probes: 1, timeoutMs: 2_000 }).answers()).toBe(true);
+  expect(await gateway({ port, probes: 1, timeoutMs: 2_000 }).isReachable()).toBe(true);
 });
 
 test('no answer to any probe within gatewayTimeout is silence, and takes no longer (§4.1)', async () => {
   const { port } = await silentHost();
 
   const asked = performance.now();
-  expect(await gateway({ port, timeoutMs: 400 }).answers()).toBe(false);
+  expect(await gateway({ port, timeoutMs: 400 }).isReachable()).toBe(false);
   expect(performance.now() - asked).toBeGreaterThan(390);
   expect(performance.now() - asked).toBeLessThan(2_000);
 });
@@ -72,7 +72,7 @@ test('an error that no host causes is silence, told when the last probe has fail
   const broadcast = gateway({ host: '255.255.255.255', port: 9, timeoutMs: 1_500 });
 
   const asked = performance.now();
-  expect(await broadcast.answers()).toBe(false);
+  expect(await broadcast.isReachable()).toBe(false);
   expect(performance.now() - asked).toBeLessThan(1_450);
 });
 
@@ -80,7 +80,7 @@ test('one answer of several probes is enough, also a late one (REASONS B10)', as
   const frozen = await silentHost();
   // The kernel retries one second after the first attempt, so only a later probe can get an answer in this
   // time.
-  const asking = gateway({ port: frozen.port, probes: 20, timeoutMs: 950 }).answers();
+  const asking = gateway({ port: frozen.port, probes: 20, timeoutMs: 950 }).isReachable();
   const asked = performance.now();
   setTimeout(() => void frozen.process.kill('SIGCONT'), 300);
 
@@ -113,10 +113,10 @@ test.each(['down', 'hangs'] as const)(
     const server = createServer((socket) => socket.destroy());
     onTestFinished(() => void server.close());
     const { service, asked } = named(await listening(server));
-    expect(await asked.answers()).toBe(true);
+    expect(await asked.isReachable()).toBe(true);
 
     service.addresses = state;
-    expect(await asked.answers()).toBe(true);
+    expect(await asked.isReachable()).toBe(true);
     expect(service.questions).toBe(1);
   },
 );
@@ -124,12 +124,12 @@ test.each(['down', 'hangs'] as const)(
 test('a name that nobody can resolve is silence, and one look-up at a time is under way', async () => {
   const { service, asked } = named(9);
   service.addresses = 'down';
-  expect(await asked.answers()).toBe(false);
+  expect(await asked.isReachable()).toBe(false);
 
   service.addresses = 'hangs';
   service.questions = 0;
-  expect(await asked.answers()).toBe(false);
-  expect(await asked.answers()).toBe(false);
+  expect(await asked.isReachable()).toBe(false);
+  expect(await asked.isReachable()).toBe(false);
   expect(service.questions).toBe(1);
 });
 
@@ -139,8 +139,8 @@ test('a gateway that has moved is found at its new address', async () => {
   const { service, asked } = named(await listening(server));
   // The kernel itself refuses to connect a socket to a broadcast address.
   service.addresses = ['255.255.255.255'];
-  expect(await asked.answers()).toBe(false);
+  expect(await asked.isReachable()).toBe(false);
 
   service.addresses = ['255.255.255.255', host];
-  expect(await asked.answers()).toBe(true);
+  expect(await asked.isReachable()).toBe(true);
 });

@@ -9,7 +9,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { epoch, seq } from '../../../src/core/pair/index.ts';
 import { mountIn } from '../../../src/io/arbitration/mount.ts';
 import { held, lockAndWrite } from './arbiter-contract.ts';
-import { paced } from '../../pace.ts';
+import { scaledTimeout } from '../../pace.ts';
 import { ShareFixture } from './share-fixture.ts';
 
 async function setUp(): Promise<ShareFixture> {
@@ -19,7 +19,7 @@ async function setUp(): Promise<ShareFixture> {
 }
 
 /** No probe happens in between. */
-const still = { keeperTimeout: paced(4_000), activeLockReacquisitionInterval: 600_000 };
+const still = { keeperTimeout: scaledTimeout(4_000), activeLockReacquisitionInterval: 600_000 };
 
 test('who holds the lock reads the mark through the file that it has locked (§1, REASONS M1)', async () => {
   const fixture = await setUp();
@@ -27,7 +27,7 @@ test('who holds the lock reads the mark through the file that it has locked (§1
   marker.committed({ epoch: epoch(5), seq: seq(1000) });
   await held(marker);
   const mark = { stamp: { epoch: 5, seq: 1000 } };
-  await expect.poll(() => marker.read(), { timeout: paced(5_000) }).toMatchObject({ reading: { mark } });
+  await expect.poll(() => marker.read(), { timeout: scaledTimeout(5_000) }).toMatchObject({ reading: { mark } });
   await marker.close();
 
   const holder = fixture.arbiter('secondary', still);

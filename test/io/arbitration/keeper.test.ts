@@ -17,7 +17,7 @@ import { tryFlock } from '../../../src/io/arbitration/flock.ts';
 import { held, lockAndWrite, presentVersion, request } from './arbiter-contract.ts';
 import { draftNamed } from '../../core/pair/records.ts';
 import type { BrokerSettings } from './broker-process.ts';
-import { paced } from '../../pace.ts';
+import { scaledTimeout } from '../../pace.ts';
 import { defaultTiming, ShareFixture } from './share-fixture.ts';
 
 async function setUp(): Promise<ShareFixture> {
@@ -27,11 +27,11 @@ async function setUp(): Promise<ShareFixture> {
 }
 
 /** Long enough for a busy machine to start a keeper, and short enough to wait for. */
-const quick = { keeperTimeout: paced(1_000), activeLockReacquisitionInterval: 40 };
+const quick = { keeperTimeout: scaledTimeout(1_000), activeLockReacquisitionInterval: 40 };
 
 /** Returns an arbiter with a running keeper. From now on, only `keeperTimeout` applies. */
 async function started(arbiter: KeeperArbiter): Promise<KeeperArbiter> {
-  await expect.poll(() => arbiter.read(), { timeout: paced(10_000) }).toMatchObject({ kind: 'read' });
+  await expect.poll(() => arbiter.read(), { timeout: scaledTimeout(10_000) }).toMatchObject({ kind: 'read' });
   return arbiter;
 }
 
@@ -70,13 +70,13 @@ test('kill -9 of the broker: its keeper releases the lock at once (§2 Keeper)',
   const secondary = fixture.arbiter('secondary');
   expect((await secondary.lock(0)).kind).toBe('refused');
 
-  const waiting = secondary.lock(paced(10_000));
+  const waiting = secondary.lock(scaledTimeout(10_000));
   const killed = performance.now();
   broker.process.kill('SIGKILL');
 
   expect((await waiting).kind).toBe('held');
   // Much less than keeperTimeout (a quarter), because the closed pipe counts, not the missing heartbeats.
-  expect(performance.now() - killed).toBeLessThan(paced(1_000));
+  expect(performance.now() - killed).toBeLessThan(scaledTimeout(1_000));
 });
 
 test('a frozen broker loses the lock when its beats have been missing for keeperTimeout, and is told when it wakes (§2 Keeper)', async () => {
@@ -88,7 +88,7 @@ test('a frozen broker loses the lock when its beats have been missing for keeper
   const frozen = performance.now();
   broker.process.kill('SIGSTOP');
   expect((await secondary.lock(quick.keeperTimeout / 4)).kind).toBe('refused');
-  expect((await secondary.lock(paced(10_000))).kind).toBe('held');
+  expect((await secondary.lock(scaledTimeout(10_000))).kind).toBe('held');
   expect(performance.now() - frozen).toBeLessThan(4 * quick.keeperTimeout);
 
   broker.process.kill('SIGCONT');
@@ -103,7 +103,7 @@ test("kill -9 of the holder's keeper frees the lock; the broker is told once, an
   await secondary.read();
 
   process.kill(await fixture.keeperPid('primary'), 'SIGKILL');
-  await held(secondary, paced(10_000));
+  await held(secondary, scaledTimeout(10_000));
   expect(await fixture.lockLost('primary')).toContain('SIGKILL');
 
   await secondary.release();
@@ -151,7 +151,7 @@ test('a keeper waits until the former one of its store is gone, and names it (RE
   onTestFinished(() => former.close());
 
   const why = expect.stringContaining('the previous lock keeper (process 4711) still holds') as string;
-  await expect.poll(() => primary.lock(0), { timeout: paced(10_000) }).toEqual({ kind: 'unreachable', why });
+  await expect.poll(() => primary.lock(0), { timeout: scaledTimeout(10_000) }).toEqual({ kind: 'unreachable', why });
   expect((await primary.read()).kind).toBe('unreachable');
   expect(await readdir(dirname(fixture.lockFile))).toEqual([]);
 
@@ -240,7 +240,7 @@ test('a damaged block stays damaged through every new keeper (§1)', async () =>
   const fixture = await setUp();
   const first = fixture.arbiter('primary');
   await lockAndWrite(first);
-  await fixture.spoil('primary', [1, 2]);
+  await fixture.corrupt('primary', [1, 2]);
   await first.close();
   const damaged = await readFile(fixture.blockFile('primary'));
 
@@ -342,7 +342,7 @@ test('a keeper that cannot be started is a sentence, and its lock unreachable (�
     timing: defaultTiming,
     program: [join(fixture.directory, 'no-such-program')],
     events: { lockLost: () => undefined, lockMoved: () => undefined },
-    log: { say: () => undefined },
+    log: { write: () => undefined },
   });
   onTestFinished(() => arbiter.close());
 
@@ -392,7 +392,7 @@ test('a frozen server is ended by its keeper once the record names the other one
   const early = await startBroker(fixture, quick, restarted);
   const secondary = fixture.arbiter('secondary');
   early.process.kill('SIGSTOP');
-  const lock = await held(secondary, paced(10_000));
+  const lock = await held(secondary, scaledTimeout(10_000));
   early.process.kill('SIGCONT');
   await early.says('lost');
   await secondary.release();
@@ -401,7 +401,7 @@ test('a frozen server is ended by its keeper once the record names the other one
   const late = await startBroker(fixture, quick, restarted);
   const ended = once(late.process, 'exit');
   late.process.kill('SIGSTOP');
-  const second = await held(secondary, paced(10_000));
+  const second = await held(secondary, scaledTimeout(10_000));
   expect(second.hold).not.toBe(lock.hold);
   const draft = { ...draftNamed('claim-1'), holder: 'secondary' } as const;
   await secondary.write(request(second.hold, version(0), { draft }));

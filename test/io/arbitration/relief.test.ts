@@ -10,7 +10,7 @@ import { ShareFiles } from '../../../src/io/arbitration/share-files.ts';
 import { ShareLock } from '../../../src/io/arbitration/share-lock.ts';
 import type { Arbiter, LockOutcome } from '../../../src/ports/index.ts';
 import { draftNamed } from '../../core/pair/records.ts';
-import { paced } from '../../pace.ts';
+import { scaledTimeout } from '../../pace.ts';
 import { presentVersion, request } from './arbiter-contract.ts';
 import { ShareFixture } from './share-fixture.ts';
 
@@ -39,7 +39,7 @@ async function setUp(): Promise<{ fixture: ShareFixture; primary: Arbiter; secon
   onTestFinished(() => fixture.close());
   const [primary, secondary] = [fixture.arbiter('primary'), fixture.arbiter('secondary')];
   for (const arbiter of [primary, secondary])
-    await expect.poll(() => arbiter.read(), { timeout: paced(10_000) }).toMatchObject({ kind: 'read' });
+    await expect.poll(() => arbiter.read(), { timeout: scaledTimeout(10_000) }).toMatchObject({ kind: 'read' });
   await writes(primary, draft(1, BOTH));
   await secondary.read(epoch(1));
   return { fixture, primary, secondary };
@@ -85,7 +85,7 @@ async function relieved(fixture: ShareFixture): Promise<{ lock: ShareLock; files
   const files = new ShareFiles('secondary', fixture.lockFile);
   const reading = () => Promise.resolve({ kind: 'none', mark: null } as const);
   const lock = new ShareLock({ files, reading, moved: () => undefined });
-  onTestFinished(() => lock.letGo());
+  onTestFinished(() => lock.unlock());
   expect(await lock.take(epoch(1))).toMatchObject({ kind: 'held' });
   return { lock, files };
 }
@@ -97,7 +97,7 @@ test('K9: lock.lck is refused while the claim in the record has a relief file, a
   await primary.release();
   expect(await primary.lock(0)).toMatchObject({ kind: 'refused' });
 
-  await lock.letGo();
+  await lock.unlock();
   expect(await primary.lock(0)).toMatchObject({ kind: 'held' });
   expect(await files.reliefs()).toEqual([1]);
   expect(await lock.take(epoch(1))).toMatchObject({ kind: 'refused' });

@@ -6,10 +6,10 @@ import type { Clock, Log, LogLine } from '../../../src/base/index.ts';
 import type { ServerName } from '../../../src/core/pair/index.ts';
 import { COPY_BYTES } from '../../../src/core/pair/record.ts';
 import { KeeperArbiter } from '../../../src/io/arbitration/index.ts';
-import { paced } from '../../pace.ts';
-import { built } from '../../built.ts';
+import { scaledTimeout } from '../../pace.ts';
+import { builtFile } from '../../built.ts';
 
-export const builtKeeper = (): string[] => [process.execPath, built('keeper-main')];
+export const builtKeeper = (): string[] => [process.execPath, builtFile('keeper-main')];
 
 export const realClock: Clock = {
   now: () => performance.now(),
@@ -22,7 +22,7 @@ export const realClock: Clock = {
 };
 
 export type Timing = Readonly<{ keeperTimeout: number; activeLockReacquisitionInterval: number }>;
-export const defaultTiming: Timing = { keeperTimeout: paced(4_000), activeLockReacquisitionInterval: 40 };
+export const defaultTiming: Timing = { keeperTimeout: scaledTimeout(4_000), activeLockReacquisitionInterval: 40 };
 
 export class ShareFixture {
   readonly directory: string;
@@ -55,7 +55,7 @@ export class ShareFixture {
 
   /** `prefix`: a command that starts the keeper, for example `['nice']`. */
   arbiter(server: ServerName, timing: Timing = defaultTiming, prefix: readonly string[] = []): KeeperArbiter {
-    const log: Log = { say: (line) => void this.lines.push(line) };
+    const log: Log = { write: (line) => void this.lines.push(line) };
     const arbiter = new KeeperArbiter({
       server,
       lock: { kind: 'share', file: this.lockFile },
@@ -84,7 +84,7 @@ export class ShareFixture {
     return Number(await readFile(join(this.storeDirectory(server), 'keeper.lock'), 'utf8'));
   }
 
-  async spoil(server: ServerName, copies: readonly (1 | 2)[]): Promise<void> {
+  async corrupt(server: ServerName, copies: readonly (1 | 2)[]): Promise<void> {
     const file = await open(this.blockFile(server), 'r+');
     for (const copy of copies) await file.write('not a copy of anything', (copy - 1) * COPY_BYTES + 100);
     await file.close();

@@ -6,7 +6,7 @@ import { expect, test } from 'vitest';
 import { version, type ServerName } from '../../../src/core/pair/index.ts';
 import type { Arbiter } from '../../../src/ports/index.ts';
 import { SimClock } from '../../../src/simulator/time/sim-clock.ts';
-import { beginArbiter } from '../../../src/simulator/share/sim-arbiter.ts';
+import { createSimArbiter } from '../../../src/simulator/share/sim-arbiter.ts';
 import { SimShare } from '../../../src/simulator/share/sim-share.ts';
 import { held, lockAndWrite, presentVersion, request } from './arbiter-contract.ts';
 
@@ -25,7 +25,7 @@ function setUp(keeperTimeoutMs = 100): Told {
   const share = new SimShare({ clock, keeperTimeoutMs, latencyMs: 1 });
   const lost: ServerName[] = [];
   const arbiter = (server: ServerName): Arbiter =>
-    beginArbiter(share, server, { lockLost: () => void lost.push(server), lockMoved: () => undefined });
+    createSimArbiter(share, server, { lockLost: () => void lost.push(server), lockMoved: () => undefined });
   const passes = async <T>(work: Promise<T>): Promise<T> => {
     let isSettled = false;
     const settle = (): void => void (isSettled = true);
@@ -93,7 +93,7 @@ test('a server that crashes frees the lock and is told nothing; its next process
   expect((await passes(held(secondary))).reading).toMatchObject({ record: { version: 1 } });
   expect(lost).toEqual([]);
   await passes(secondary.release());
-  const again = beginArbiter(share, 'primary', { lockLost: () => undefined, lockMoved: () => undefined });
+  const again = createSimArbiter(share, 'primary', { lockLost: () => undefined, lockMoved: () => undefined });
   expect(await passes(lockAndWrite(again))).toMatchObject({ kind: 'written', record: { version: 3 } });
 });
 
@@ -117,7 +117,7 @@ test('where the locks lie, rule Write still lets only one be written over a vers
   // The primary pauses somewhere in its write, long enough for a whole write of the secondary.
   for (let touches = 0; touches < 10; touches += 1) {
     const { clock, share, primary, secondary, passes } = setUp(10_000);
-    share.lieAboutLocks();
+    share.breakLockExclusion();
     const locks = [await passes(held(primary)), await passes(held(secondary))] as const;
 
     const stalling = primary.write(request(locks[0].hold, version(0)));

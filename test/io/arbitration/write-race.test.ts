@@ -58,7 +58,7 @@ test('two writers that race on real files without any lock never both get writte
       start,
       files: hesitant(files[server]),
       hold: () => hold(1),
-      isOver: () => false,
+      isStopped: () => false,
     });
     ends[outcome.kind] += 1;
     if (outcome.kind === 'written') written.push({ replaced: replaces, became: outcome.record.version });

@@ -5,11 +5,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import { newAuthority } from '../../../src/io/certificates/index.ts';
-import { extension, newKey, sequence, signed, subjectNames } from '../../../src/io/certificates/x509.ts';
+import { extension, newKey, sequence, signCertificate, subjectNames } from '../../../src/io/certificates/x509.ts';
 
-export type Issued = Readonly<{ certificateFile: string; keyFile: string; cert: Buffer; key: Buffer }>;
+export type IssuedCertificate = Readonly<{ certificateFile: string; keyFile: string; cert: Buffer; key: Buffer }>;
 
-export type Wish = Readonly<{
+export type CertificateOptions = Readonly<{
   /** The host names and addresses of the certificate, for example `DNS:localhost` or `IP:::1`. */
   names?: readonly string[];
   /** Negative for an expired certificate. */
@@ -63,24 +63,24 @@ export class TestAuthority {
   }
 
   /** Creates a certificate with `commonName`, in `<file>.crt` and `<file>.key`. */
-  issue(commonName: string, wish: Wish = {}, file = commonName): Issued {
-    return this.#written(file, commonName, wish, false);
+  issue(commonName: string, certificateOptions: CertificateOptions = {}, file = commonName): IssuedCertificate {
+    return this.#written(file, commonName, certificateOptions, false);
   }
 
-  selfSigned(commonName: string): Issued {
+  selfSigned(commonName: string): IssuedCertificate {
     return this.#written('self-signed', commonName, {}, true);
   }
 
   /** For servers on loopback. */
-  issueLocal(commonName = 'localhost', more: Wish = {}): Issued {
+  issueLocal(commonName = 'localhost', more: CertificateOptions = {}): IssuedCertificate {
     return this.issue(commonName, { names: ['DNS:localhost', 'IP:127.0.0.1', 'IP:::1'], ...more });
   }
 
-  #written(file: string, commonName: string, wish: Wish, isSelfSigned: boolean): Issued {
-    const { names = [], days = 30, passphrase, moreNames = [] } = wish;
+  #written(file: string, commonName: string, certificateOptions: CertificateOptions, isSelfSigned: boolean): IssuedCertificate {
+    const { names = [], days = 30, passphrase, moreNames = [] } = certificateOptions;
     const { key: plain, publicKey } = newKey();
     const hosts = names.map((name) => name.replace(/^(DNS|IP):/, ''));
-    const cert = signed({
+    const cert = signCertificate({
       ...(isSelfSigned ? { issuer: commonName, signer: plain } : this.#issuer),
       subject: [commonName, ...moreNames],
       extensions: [

@@ -2,29 +2,29 @@
 import { expect, test } from 'vitest';
 import { incarnation } from '../../../src/core/pair/index.ts';
 import {
-  answerTo,
+  respondToChallenge,
   challengeText,
-  judge,
-  refusalOf,
+  verifyResponse,
+  refusalOfCloseCode,
   REFUSALS,
-  type Credentials,
+  type PairCredentials,
 } from '../../../src/io/channel/proof.ts';
 
-const primary: Credentials = {
+const primary: PairCredentials = {
   server: 'primary',
   incarnation: incarnation('a'),
   pairName: 'plant 7',
   secret: 'x y z',
 };
-const secondary: Credentials = { ...primary, server: 'secondary', incarnation: incarnation('b') };
+const secondary: PairCredentials = { ...primary, server: 'secondary', incarnation: incarnation('b') };
 
-const answered = (self: Credentials, listenerNonce: string, dialerNonce: string) => {
-  const answering = answerTo(challengeText(listenerNonce), self, dialerNonce);
+const answered = (self: PairCredentials, listenerNonce: string, dialerNonce: string) => {
+  const answering = respondToChallenge(challengeText(listenerNonce), self, dialerNonce);
   if (answering.kind === 'refused') throw new Error(`refused: ${answering.refusal}`);
   return answering;
 };
-const welcomed = (answer: string, self: Credentials, nonce: string): string => {
-  const judgement = judge(answer, self, nonce);
+const welcomed = (answer: string, self: PairCredentials, nonce: string): string => {
+  const judgement = verifyResponse(answer, self, nonce);
   return judgement.kind === 'proven' ? judgement.welcome : `refused: ${judgement.refusal}`;
 };
 
@@ -63,24 +63,24 @@ test("a primary's answer brought back to the primary's own port is refused, what
 
 test('each part of an answer is covered by its proof', () => {
   const { text } = answered(primary, 'n1', 'n2');
-  const parts = JSON.parse(text) as Record<string, unknown>;
+  const deps = JSON.parse(text) as Record<string, unknown>;
   for (const [name, value] of Object.entries({ incarnation: 'd', nonce: 'n9', proof: '00' }))
-    expect(welcomed(JSON.stringify({ ...parts, [name]: value }), secondary, 'n1')).toBe('refused: secret');
+    expect(welcomed(JSON.stringify({ ...deps, [name]: value }), secondary, 'n1')).toBe('refused: secret');
   expect(
-    welcomed(JSON.stringify({ ...parts, pair: 'plant 8' }), { ...secondary, pairName: 'plant 8' }, 'n1'),
+    welcomed(JSON.stringify({ ...deps, pair: 'plant 8' }), { ...secondary, pairName: 'plant 8' }, 'n1'),
   ).toBe('refused: secret');
 });
 
 test('another version is told from nonsense, whatever else it says', () => {
   expect(welcomed('{"lockstep":2}', secondary, 'n1')).toBe('refused: version');
-  expect(answerTo('{"lockstep":2,"hello":1}', primary, 'n')).toEqual({ kind: 'refused', refusal: 'version' });
+  expect(respondToChallenge('{"lockstep":2,"hello":1}', primary, 'n')).toEqual({ kind: 'refused', refusal: 'version' });
   for (const nonsense of ['', 'null', '[]', '7', '{}', '{"lockstep":1}', '{"lockstep":1,"nonce":[]}']) {
     expect(welcomed(nonsense, secondary, 'n1')).toBe('refused: nonsense');
-    expect(answerTo(nonsense, primary, 'n')).toEqual({ kind: 'refused', refusal: 'nonsense' });
+    expect(respondToChallenge(nonsense, primary, 'n')).toEqual({ kind: 'refused', refusal: 'nonsense' });
   }
 });
 
 test('every refusal has a close code of its own', () => {
-  for (const [refusal, code] of Object.entries(REFUSALS)) expect(refusalOf(code)).toBe(refusal);
-  expect(refusalOf(1006)).toBe(null);
+  for (const [refusal, code] of Object.entries(REFUSALS)) expect(refusalOfCloseCode(code)).toBe(refusal);
+  expect(refusalOfCloseCode(1006)).toBe(null);
 });

@@ -5,9 +5,9 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { WebSocket } from 'ws';
 import { incarnation, type ServerName } from '../../../src/core/pair/index.ts';
-import type { WsChannelParts } from '../../../src/io/channel/index.ts';
-import { answerTo, challengeText, judge, type Credentials } from '../../../src/io/channel/proof.ts';
-import { nonceWith, wayBetween, type TlsMode } from '../../../src/io/channel/way.ts';
+import type { WsChannelDeps } from '../../../src/io/channel/index.ts';
+import { respondToChallenge, challengeText, verifyResponse, type PairCredentials } from '../../../src/io/channel/proof.ts';
+import { nonceWith, negotiateEncryption, type TlsMode } from '../../../src/io/channel/way.ts';
 import { SystemRandom } from '../../../src/io/system/index.ts';
 import { entriesFrame } from './sample-frames.ts';
 import { TcpRelay } from '../net/tcp-relay.ts';
@@ -23,7 +23,7 @@ type Modes = Readonly<Record<ServerName, TlsMode>>;
  * Returns two servers. The primary connects through a relay that records the data, and the secondary never
  * connects itself.
  */
-async function sidesOf(modes: Modes, differs: Partial<WsChannelParts> = {}) {
+async function sidesOf(modes: Modes, differs: Partial<WsChannelDeps> = {}) {
   const pair = await WsPair.fresh();
   onTestFinished(pair.close);
   const relay = await TcpRelay.open(await freePort(), pair.ports.secondary, pair.changed);
@@ -95,7 +95,7 @@ async function firstReleaseDials(port: number): Promise<number> {
         pairName: 'plant 7',
         secret,
       } as const;
-      const answering = answerTo(challenge.toString(), self, 'its nonce');
+      const answering = respondToChallenge(challenge.toString(), self, 'its nonce');
       socket.once('message', () => resolve(0));
       if (answering.kind === 'answer') socket.send(answering.text);
     });
@@ -118,7 +118,7 @@ test('a server of the first release is let in where TLS is offered, and refused 
 });
 
 test('who takes the offer of TLS out of what the servers say connects nobody', () => {
-  const self = (server: ServerName): Credentials => ({
+  const self = (server: ServerName): PairCredentials => ({
     server,
     incarnation: incarnation(server),
     pairName: 'p',
@@ -127,8 +127,8 @@ test('who takes the offer of TLS out of what the servers say connects nobody', (
   const random = new SystemRandom();
   const said = nonceWith(random.id(), 'offered');
   const heard = said.replace('offered', 'off');
-  const answering = answerTo(challengeText(heard), self('primary'), nonceWith(random.id(), 'offered'));
-  expect(judge(answering.kind === 'answer' ? answering.text : '', self('secondary'), said)).toEqual({
+  const answering = respondToChallenge(challengeText(heard), self('primary'), nonceWith(random.id(), 'offered'));
+  expect(verifyResponse(answering.kind === 'answer' ? answering.text : '', self('secondary'), said)).toEqual({
     kind: 'refused',
     refusal: 'secret',
   });
@@ -136,7 +136,7 @@ test('who takes the offer of TLS out of what the servers say connects nobody', (
 
 test('two servers on two machines encrypt wherever both can', () => {
   const modes = ['offered', 'required', 'off'] as const;
-  const table = modes.map((own) => modes.map((peers) => wayBetween(own, peers, false)));
+  const table = modes.map((own) => modes.map((peers) => negotiateEncryption(own, peers, false)));
   expect(table).toEqual([
     ['tls', 'tls', 'plain'],
     ['tls', 'tls', 'none'],

@@ -7,9 +7,9 @@ import { createServer } from 'node:net';
 import { Readable } from 'node:stream';
 import { expect, onTestFinished, test } from 'vitest';
 import { incarnation, otherServer, type ServerName } from '../../../src/core/pair/index.ts';
-import { HttpQuestions, WsChannel } from '../../../src/io/channel/index.ts';
-import type { Bytes, PeerQuestions } from '../../../src/ports/index.ts';
-import { BentClock, secret } from './ws-pair.ts';
+import { HttpPeerRpc, WsChannel } from '../../../src/io/channel/index.ts';
+import type { Bytes, PeerRpc } from '../../../src/ports/index.ts';
+import { SkewedClock, secret } from './ws-pair.ts';
 import { freePort } from '../../ports.ts';
 import { TcpRelay } from '../net/tcp-relay.ts';
 import { SystemRandom } from '../../../src/io/system/index.ts';
@@ -17,7 +17,7 @@ import { SystemRandom } from '../../../src/io/system/index.ts';
 const random = new SystemRandom();
 const OF = { primary: incarnation('run-p'), secondary: incarnation('run-s') };
 
-type Side = { questions: PeerQuestions; port: number; said: string[] };
+type Side = { questions: PeerRpc; port: number; said: string[] };
 
 /** Returns two connected servers. `through`: a port that replaces that of the secondary. */
 async function met(
@@ -31,14 +31,14 @@ async function met(
   const side = async (server: ServerName): Promise<Side> => {
     const other = otherServer(server);
     const said: string[] = [];
-    const questions = new HttpQuestions({
+    const rpc = new HttpPeerRpc({
       incarnation: OF[server],
       pairName: 'plant',
       secret: secrets[server],
       peer: { host: '127.0.0.1', port: (server === 'primary' ? through : undefined) ?? ports[other] },
-      known: () => ({ incarnation: OF[other], answers: ['sum', 'bytes', 'fails', 'large', 'never'] }),
+      peerInfo: () => ({ incarnation: OF[other], answers: ['sum', 'bytes', 'fails', 'large', 'never'] }),
     });
-    for (const [subject, answerer] of Object.entries(answers)) questions.answer(subject, answerer);
+    for (const [subject, answerer] of Object.entries(answers)) rpc.handle(subject, answerer);
     const channel = new WsChannel({
       server,
       incarnation: OF[server],
@@ -47,10 +47,10 @@ async function met(
       listen: { host: '127.0.0.1', port: ports[server] },
       peer: { host: '127.0.0.1', port: ports[other] },
       options: { dialInterval: 50, tls },
-      clock: new BentClock(),
+      clock: new SkewedClock(),
       random,
-      log: { say: ({ text }) => void said.push(text) },
-      questions,
+      log: { write: ({ text }) => void said.push(text) },
+      rpc,
     });
     await channel.open({
       up: () => void up.push(server),
@@ -59,7 +59,7 @@ async function met(
       refused: () => undefined,
     });
     onTestFinished(() => channel.close());
-    return { questions, port: ports[server], said };
+    return { questions: rpc, port: ports[server], said };
   };
   const sides = { primary: await side('primary'), secondary: await side('secondary') };
   await expect.poll(() => [...up].sort()).toEqual(['primary', 'secondary']);
@@ -77,19 +77,19 @@ test('a question is answered by what JSON can say, by bytes, or by the reason wh
     large: (text) => Promise.resolve((text as string).length),
   });
 
-  expect(await primary.questions.ask('sum', [1, 2, 3])).toEqual({ kind: 'answered', value: 6 });
-  expect(await primary.questions.ask('large', 'x'.repeat(2_000_000))).toEqual({
+  expect(await primary.questions.request('sum', [1, 2, 3])).toEqual({ kind: 'answered', value: 6 });
+  expect(await primary.questions.request('large', 'x'.repeat(2_000_000))).toEqual({
     kind: 'answered',
     value: 2_000_000,
   });
   const bytes = await primary.questions.fetch('bytes', null);
   expect(bytes.kind === 'answered' && (await all(bytes.value)).equals(megabytes)).toBe(true);
-  expect(await primary.questions.ask('fails', null)).toEqual({
+  expect(await primary.questions.request('fails', null)).toEqual({
     kind: 'refused',
     why: 'there is no such file',
   });
-  expect(await primary.questions.ask('weather', null)).toMatchObject({ kind: 'unknown' });
-  const many = await Promise.all(Array.from({ length: 50 }, (_, i) => primary.questions.ask('sum', [i, 1])));
+  expect(await primary.questions.request('weather', null)).toMatchObject({ kind: 'unknown' });
+  const many = await Promise.all(Array.from({ length: 50 }, (_, i) => primary.questions.request('sum', [i, 1])));
   expect(many).toEqual(many.map((_, i) => ({ kind: 'answered', value: i + 1 })));
 });
 
@@ -106,15 +106,15 @@ test('no answer in time is silence, and so is an answer that breaks off', async 
         ),
       ),
   });
-  expect(await primary.questions.ask('never', null, 100)).toMatchObject({ kind: 'silent' });
-  expect(await primary.questions.ask('bytes', null)).toMatchObject({ kind: 'silent' });
+  expect(await primary.questions.request('never', null, 100)).toMatchObject({ kind: 'silent' });
+  expect(await primary.questions.request('bytes', null)).toMatchObject({ kind: 'silent' });
 });
 
 test('without the secret there is no answer, and nobody asks a question again that was overheard', async () => {
   let asked = 0;
   const count = { sum: () => Promise.resolve((asked += 1)) };
   const strangers = await met(count, { primary: 'another secret of a stranger', secondary: secret });
-  expect(await strangers.primary.questions.ask('sum', [])).toMatchObject({ kind: 'refused' });
+  expect(await strangers.primary.questions.request('sum', [])).toMatchObject({ kind: 'refused' });
   expect(asked).toBe(0);
 
   const heard: Buffer[] = [];
@@ -123,7 +123,7 @@ test('without the secret there is no answer, and nobody asks a question again th
   onTestFinished(() => void ear.close());
   const { port } = ear.address() as { port: number };
   const { primary, secondary } = await met(count, undefined, port);
-  expect(await primary.questions.ask('sum', [], 200)).toMatchObject({ kind: 'silent' });
+  expect(await primary.questions.request('sum', [], 200)).toMatchObject({ kind: 'silent' });
 
   const [head = '', body = ''] = Buffer.concat(heard).toString().split('\r\n\r\n');
   const authorization = /authorization: (.*)/i.exec(head)?.[1] ?? '';
@@ -153,6 +153,6 @@ test('questions and answers are encrypted where the frames are', async () => {
     'required',
   );
   relay.target = secondary.port;
-  expect(await primary.questions.ask('sum', ['nobody else reads this'])).toMatchObject({ kind: 'answered' });
+  expect(await primary.questions.request('sum', ['nobody else reads this'])).toMatchObject({ kind: 'answered' });
   expect(Buffer.concat(relay.dialled).toString('latin1')).not.toMatch(/nobody else|requests/);
 });

@@ -13,7 +13,7 @@ import {
   type ArbitrationRecord,
   type Frame,
   type ReplicationSession,
-  type ShareSight,
+  type ShareView,
   type StateReport,
   type StoreView,
 } from '../../../src/core/pair/index.ts';
@@ -39,7 +39,7 @@ const store: StoreView = {
   stamp,
   epochs: [{ epoch: epoch(7), claimId: claimId('c7'), firstSeq: seq(1) }],
 };
-const share: ShareSight = {
+const share: ShareView = {
   kind: 'record',
   lockId: lockId('lock'),
   version: version(11),

@@ -7,12 +7,12 @@ import { connect, type Socket } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import { WebSocket } from 'ws';
 import { otherServer, incarnation, type ServerName } from '../../../src/core/pair/index.ts';
-import { ChannelFault, type WsChannelParts } from '../../../src/io/channel/index.ts';
-import { answerTo } from '../../../src/io/channel/proof.ts';
+import { ChannelError, type WsChannelDeps } from '../../../src/io/channel/index.ts';
+import { respondToChallenge } from '../../../src/io/channel/proof.ts';
 import { SystemClock, SystemRandom } from '../../../src/io/system/index.ts';
 import { beat, entriesFrame } from './sample-frames.ts';
 import { TcpRelay } from '../net/tcp-relay.ts';
-import { BentClock, secret, WsPair, type WsSide } from './ws-pair.ts';
+import { SkewedClock, secret, WsPair, type WsSide } from './ws-pair.ts';
 import { freePort } from '../../ports.ts';
 
 const random = new SystemRandom();
@@ -23,7 +23,7 @@ async function freshPair(): Promise<WsPair> {
   return pair;
 }
 
-async function standingPair(differs: Partial<Record<ServerName, Partial<WsChannelParts>>> = {}) {
+async function standingPair(differs: Partial<Record<ServerName, Partial<WsChannelDeps>>> = {}) {
   const pair = await freshPair();
   const primary = await pair.start('primary', differs.primary);
   const secondary = await pair.start('secondary', differs.secondary);
@@ -38,7 +38,7 @@ async function relayTo(pair: WsPair, server: ServerName, changed = pair.changed)
   return relay;
 }
 
-const dials = (relay: TcpRelay): Partial<WsChannelParts> => ({
+const dials = (relay: TcpRelay): Partial<WsChannelDeps> => ({
   peer: { host: '127.0.0.1', port: relay.port },
 });
 
@@ -56,7 +56,7 @@ const codes = ({ lines }: WsSide): (string | undefined)[] => lines.map((line) =>
 
 test('another secret is refused, said once a minute by both however often they try, and never shown', async () => {
   const pair = await freshPair();
-  const clock = new BentClock();
+  const clock = new SkewedClock();
   const relay = await relayTo(pair, 'secondary');
   const primary = await pair.start('primary', { ...dials(relay), clock, secret: 'not the same' });
   const secondary = await pair.start('secondary', { clock });
@@ -114,7 +114,7 @@ test('a recorded handshake opens nothing, and leaves the pair alone', async () =
 test('a port that is in use is a coded error, and nothing runs', async () => {
   const { pair } = await standingPair();
   const late = pair.start('primary');
-  await expect(late).rejects.toBeInstanceOf(ChannelFault);
+  await expect(late).rejects.toBeInstanceOf(ChannelError);
   await expect(late).rejects.toMatchObject({ code: 'LS_CHANNEL_PORT' });
   await expect(late).rejects.toThrow(`127.0.0.1:${pair.ports.primary}: the port is already in use`);
 });
@@ -128,7 +128,7 @@ test('the port is free when `close` fulfils, connection or not', async () => {
 
 test('nothing is dialled and no timer runs after `close`', async () => {
   const pair = await freshPair();
-  const clock = new BentClock((ms) => ms * 1_000);
+  const clock = new SkewedClock((ms) => ms * 1_000);
   const secondary = await pair.start('secondary', { clock });
   expect(clock.pending).toBe(1);
   await secondary.channel.close();
@@ -210,7 +210,7 @@ const strangers: Record<string, { sends: (string | Buffer)[]; said: string }> = 
 for (const [what, { sends, said }] of Object.entries(strangers))
   test(`a stranger who sends ${what} is cut off, said, and costs the pair nothing`, async () => {
     // A shorter timeout for the proof.
-    const clock = new BentClock((ms) => (ms === 3_000 ? 300 : ms));
+    const clock = new SkewedClock((ms) => (ms === 3_000 ? 300 : ms));
     const { pair, primary, secondary } = await standingPair({ primary: { clock } });
     const socket = await stranger(pair.ports.primary);
     for (const piece of sends) socket.write(piece);
@@ -244,7 +244,7 @@ test('a connection that breaks off on its way is no stranger: so does that of a 
 test('a crowd of silent strangers does not keep the peer out', async () => {
   const pair = await freshPair();
   // Timeouts alone would not remove them.
-  const clock = new BentClock((ms) => (ms === 3_000 ? 600_000 : ms));
+  const clock = new SkewedClock((ms) => (ms === 3_000 ? 600_000 : ms));
   const primary = await pair.start('primary', { clock, peer: { host: '127.0.0.1', port: await freePort() } });
   await Promise.all(Array.from({ length: 200 }, () => stranger(pair.ports.primary)));
   const secondary = await pair.start('secondary');
@@ -261,7 +261,7 @@ async function rogue(port: number, server: ServerName): Promise<WebSocket & { en
   const self = { server, incarnation: incarnation(random.id()), pairName: 'plant 7', secret };
   await new Promise<void>((resolve) => {
     socket.once('message', (challenge: Buffer) => {
-      const answering = answerTo(challenge.toString(), self, random.id());
+      const answering = respondToChallenge(challenge.toString(), self, random.id());
       socket.once('message', () => resolve());
       if (answering.kind === 'answer') socket.send(answering.text);
     });
@@ -310,7 +310,7 @@ test('one connection results from dialling at once, and it stays: 100 rounds ove
   // Without the secondary's pause, both connect at the same time.
   const hasty = {
     options: { dialInterval: 20, tls: 'offered' as const },
-    clock: new BentClock((ms) => (ms === 150 ? 0 : ms)),
+    clock: new SkewedClock((ms) => (ms === 150 ? 0 : ms)),
   };
   const primary = await pair.start('primary', { ...hasty, ...dials(toSecondary) });
   const secondary = await pair.start('secondary', { ...hasty, ...dials(toPrimary) });
@@ -352,7 +352,7 @@ for (const server of ['primary', 'secondary'] as const) {
     const hole = await relayTo(pair, server);
     hole.passes = false;
     const differs = { [otherServer(server)]: dials(hole) } as Partial<
-      Record<ServerName, Partial<WsChannelParts>>
+      Record<ServerName, Partial<WsChannelDeps>>
     >;
     const primary = await pair.start('primary', differs.primary);
     const secondary = await pair.start('secondary', differs.secondary);

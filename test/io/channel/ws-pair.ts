@@ -1,7 +1,7 @@
 /** Real channels on loopback for tests: free ports, a recorded log, and waiting for any event or log line. */
 import type { Cancel, Clock, LogLine } from '../../../src/base/index.ts';
 import { incarnation, otherServer, type ServerName } from '../../../src/core/pair/index.ts';
-import { WsChannel, type WsChannelParts } from '../../../src/io/channel/index.ts';
+import { WsChannel, type WsChannelDeps } from '../../../src/io/channel/index.ts';
 import { SystemClock, SystemRandom } from '../../../src/io/system/index.ts';
 import { freePort } from '../../ports.ts';
 import { Observer, type Side } from './channel-contract.ts';
@@ -10,7 +10,7 @@ export const secret = 'correct horse battery staple';
 const random = new SystemRandom();
 
 /** Real time, but tests can change its timers and its `now`. */
-export class BentClock implements Clock {
+export class SkewedClock implements Clock {
   readonly #clock = new SystemClock();
   readonly #bend: (ms: number) => number;
   ahead = 0;
@@ -67,7 +67,7 @@ export class WsPair {
   }
 
   /** Starts a new run of that server. `differs`: settings to change. */
-  async start(server: ServerName, differs: Partial<WsChannelParts> = {}): Promise<WsSide> {
+  async start(server: ServerName, differs: Partial<WsChannelDeps> = {}): Promise<WsSide> {
     const lines: LogLine[] = [];
     const channel = new WsChannel({
       server,

@@ -3,12 +3,12 @@ import { once } from 'node:events';
 import { createServer, type AddressInfo, type Socket } from 'node:net';
 import { generate, parser, type Packet } from 'mqtt-packet';
 import { expect, onTestFinished, test } from 'vitest';
-import { FailoverClient, type ClientEvents, type Endpoint } from '../../../src/client/index.ts';
+import { FailoverClient, type FailoverClientEvents, type ServerEndpoint } from '../../../src/client/index.ts';
 
 const V5 = { protocolVersion: 5 };
 type Answer = (packet: Packet, send: (packet: Packet) => void, socket: Socket) => void;
 
-async function server(answer: Answer): Promise<Endpoint> {
+async function server(answer: Answer): Promise<ServerEndpoint> {
   const listener = createServer((socket) => {
     onTestFinished(() => void socket.destroy());
     const packets = parser(V5).on('packet', (packet) =>
@@ -40,9 +40,9 @@ const working =
   };
 
 function clientOf(
-  endpoints: readonly Endpoint[],
+  endpoints: readonly ServerEndpoint[],
   timeoutMs = Infinity,
-  events: ClientEvents = {},
+  events: FailoverClientEvents = {},
 ): FailoverClient {
   const login = { clientId: 'c', user: null, keepsSession: false };
   const client = new FailoverClient(

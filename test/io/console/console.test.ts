@@ -7,10 +7,10 @@ import { readdir, readFile, rename, rm, stat, symlink, writeFile } from 'node:fs
 import { dirname, join } from 'node:path';
 import { Writable } from 'node:stream';
 import { expect, test, vi } from 'vitest';
-import { sentenceOf } from '../../../src/core/events/index.ts';
-import { openConsole, type ConsoleOptions } from '../../../src/io/console/index.ts';
+import { describeEvent } from '../../../src/core/events/index.ts';
+import { openServerLog, type ServerLogOptions } from '../../../src/io/console/index.ts';
 import { jsonLine, textLine } from '../../../src/io/console/line.ts';
-import { scratch } from '../../scratch.ts';
+import { scratchDirectory } from '../../scratch.ts';
 
 const style = { server: 'primary', secrets: ['hush'] };
 const at = new Date(2026, 0, 5, 10, 4, 5, 60);
@@ -26,7 +26,7 @@ function sink(): { output: Writable; written: () => string } {
   return { output, written: () => text };
 }
 
-const options = (more: Partial<ConsoleOptions>): ConsoleOptions => ({
+const options = (more: Partial<ServerLogOptions>): ServerLogOptions => ({
   server: 'primary',
   level: 'info',
   format: 'text',
@@ -53,7 +53,7 @@ test('what somebody typed does nothing to the terminal that shows it', () => {
     '2026-01-05 10:04:05.060 ordered: memory [2J 2J  ü',
   );
   const fields = { order: 'reload', why: typed, by: 'ann', outcome: 'done' };
-  expect(sentenceOf({ type: 'order', fields })).toBe(
+  expect(describeEvent({ type: 'order', fields })).toBe(
     'got the command reload from ann (memory [2J 2J ); done',
   );
 });
@@ -76,24 +76,24 @@ test('a secret never reaches a line', () => {
 });
 
 test('lines go to console and file; those below the level go to neither', async () => {
-  const file = join(await scratch('console'), 'log', 'lockstep.log');
+  const file = join(await scratchDirectory('console'), 'log', 'lockstep.log');
   const { output, written } = sink();
-  const opened = openConsole(options({ file, output }));
-  opened.say({ level: 'debug', text: 'too fine' });
-  opened.say({ level: 'info', text: 'all is well' });
+  const opened = openServerLog(options({ file, output }));
+  opened.write({ level: 'debug', text: 'too fine' });
+  opened.write({ level: 'info', text: 'all is well' });
   await opened.close();
   expect(written()).toMatch(/^\S+ \S+ all is well\n$/);
   expect(await readFile(file, 'utf8')).toBe(written());
 });
 
 test('the file is followed by a new one when it is full; no line is lost, however many come at once', async () => {
-  const path = await scratch('console');
+  const path = await scratchDirectory('console');
   const count = 3_000;
-  const opened = openConsole(
+  const opened = openServerLog(
     options({ file: join(path, 'lockstep.log'), fileSizeMax: 20_000, filesMax: 100 }),
   );
   for (let line = 0; line < count; line += 1)
-    opened.say({ level: 'info', text: `line ${line} ${'x'.repeat(80)}` });
+    opened.write({ level: 'info', text: `line ${line} ${'x'.repeat(80)}` });
   await opened.close();
   const files = (await readdir(path)).sort(
     (a, b) => Number(b.split('.')[2] ?? 0) - Number(a.split('.')[2] ?? 0),
@@ -109,11 +109,11 @@ test.each([
   [1, ['lockstep.log']],
   [3, ['lockstep.log', 'lockstep.log.1', 'lockstep.log.2']],
 ])('no more than %i files are kept, and a file of a former run is gone on with', async (filesMax, names) => {
-  const path = await scratch('console');
+  const path = await scratchDirectory('console');
   for (let run = 0; run < 3; run += 1) {
-    const opened = openConsole(options({ file: join(path, 'lockstep.log'), fileSizeMax: 1_000, filesMax }));
+    const opened = openServerLog(options({ file: join(path, 'lockstep.log'), fileSizeMax: 1_000, filesMax }));
     for (let line = 0; line < 20; line += 1)
-      opened.say({ level: 'info', text: `run ${run} line ${line} ${'x'.repeat(80)}` });
+      opened.write({ level: 'info', text: `run ${run} line ${line} ${'x'.repeat(80)}` });
     await opened.close();
   }
   expect((await readdir(path)).sort()).toEqual(names);
@@ -122,11 +122,11 @@ test.each([
 });
 
 test("a log file that can't be opened does not stop the console", async () => {
-  const path = await scratch('console');
+  const path = await scratchDirectory('console');
   await writeFile(join(path, 'taken'), '');
   const { output, written } = sink();
-  const opened = openConsole(options({ file: join(path, 'taken', 'lockstep.log'), output }));
-  opened.say({ level: 'info', text: 'still here' });
+  const opened = openServerLog(options({ file: join(path, 'taken', 'lockstep.log'), output }));
+  opened.write({ level: 'info', text: 'still here' });
   await opened.close();
   expect(written()).toContain('still here');
 });
@@ -134,33 +134,33 @@ test("a log file that can't be opened does not stop the console", async () => {
 test.each(['/proc/lockstep/lockstep.log', '/proc/lockstep.log', '/', 'PIPE'])(
   'no line waits for a log file that can never be opened: %s',
   async (name) => {
-    const pipe = join(await scratch('console'), 'pipe');
+    const pipe = join(await scratchDirectory('console'), 'pipe');
     execFileSync('mkfifo', [pipe]);
     const { output, written } = sink();
-    const opened = openConsole(options({ file: name === 'PIPE' ? pipe : name, output }));
-    for (let line = 0; line < 100; line += 1) opened.say({ level: 'info', text: `line ${line}` });
+    const opened = openServerLog(options({ file: name === 'PIPE' ? pipe : name, output }));
+    for (let line = 0; line < 100; line += 1) opened.write({ level: 'info', text: `line ${line}` });
     await opened.close();
     expect(written()).toContain('line 99');
   },
 );
 
 test('what is no file is written to and never renamed', async () => {
-  const path = join(await scratch('console'), 'null');
+  const path = join(await scratchDirectory('console'), 'null');
   await symlink('/dev/null', path);
-  const opened = openConsole(options({ file: path, fileSizeMax: 100, filesMax: 3 }));
+  const opened = openServerLog(options({ file: path, fileSizeMax: 100, filesMax: 3 }));
   for (let line = 0; line < 20; line += 1)
-    opened.say({ level: 'info', text: `line ${line} ${'x'.repeat(80)}` });
+    opened.write({ level: 'info', text: `line ${line} ${'x'.repeat(80)}` });
   await opened.close();
   expect(await readdir(dirname(path))).toEqual(['null']);
 });
 
 test('a file that was moved away or removed is followed by a new one of its name', async () => {
-  const path = await scratch('console');
+  const path = await scratchDirectory('console');
   const file = join(path, 'lockstep.log');
   const { output, written } = sink();
-  const opened = openConsole(options({ file, output }));
+  const opened = openServerLog(options({ file, output }));
   const said = async (text: string): Promise<void> => {
-    opened.say({ level: 'info', text });
+    opened.write({ level: 'info', text });
     await vi.waitFor(async () => expect(await readFile(file, 'utf8')).toContain(text));
   };
   await said('first');
@@ -187,15 +187,15 @@ test('a reader that hangs holds up nobody; later it is told how many lines are m
       else setImmediate(done);
     },
   });
-  const opened = openConsole(options({ output }));
+  const opened = openServerLog(options({ output }));
   const count = 3_000;
   for (let line = 0; line < count; line += 1)
-    opened.say({ level: 'info', text: `line ${line} ${'x'.repeat(1_000)}` });
+    opened.write({ level: 'info', text: `line ${line} ${'x'.repeat(1_000)}` });
   await vi.waitFor(() => expect(output.writableLength).toBeGreaterThan(1024 * 1024));
   expect(output.writableLength).toBeLessThan(1.1 * 1024 * 1024);
   isHeld = false;
   (next as (() => void) | null)?.();
-  opened.say({ level: 'info', text: 'the last line' });
+  opened.write({ level: 'info', text: 'the last line' });
   await opened.close();
   const text = taken.join('');
   const missing = Number(/(\d+) lines are missing here.*\[LS_CONSOLE_HELD\]/.exec(text)?.[1]);
@@ -205,7 +205,7 @@ test('a reader that hangs holds up nobody; later it is told how many lines are m
 });
 
 test('the end does not wait for ever for a reader that hangs', async () => {
-  const opened = openConsole(options({ output: new Writable({ write: () => undefined }) }));
-  opened.say({ level: 'info', text: 'nobody reads this' });
+  const opened = openServerLog(options({ output: new Writable({ write: () => undefined }) }));
+  opened.write({ level: 'info', text: 'nobody reads this' });
   await opened.close();
 });

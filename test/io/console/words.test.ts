@@ -1,12 +1,12 @@
 /** The words on the console that people and scripts look for. They must stay as they are. */
 import { expect, onTestFinished, test } from 'vitest';
-import { TwoServers } from '../../runtime/two-servers.ts';
+import { TestPair } from '../../runtime/two-servers.ts';
 import { held } from '../arbitration/arbiter-contract.ts';
 import { ShareFixture } from '../arbitration/share-fixture.ts';
 
 test('the console shows the words that people and scripts look for', async () => {
-  const pair = await TwoServers.together();
-  pair.secondary.port.take();
+  const pair = await TestPair.startProtected();
+  pair.secondary.port.occupy();
   pair.primary.crash();
   await pair.run(20_000);
 

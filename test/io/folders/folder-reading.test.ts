@@ -4,15 +4,15 @@ import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { ReadingThread, Reads } from '../../../src/io/folders/index.ts';
-import type { Entries } from '../../../src/io/folders/reads.ts';
-import { built } from '../../built.ts';
+import { ReadingThread, BlockingReader } from '../../../src/io/folders/index.ts';
+import type { DirectoryEntries } from '../../../src/io/folders/reads.ts';
+import { builtFile } from '../../built.ts';
 
-const SCRIPT = built('reading-main');
+const SCRIPT = builtFile('reading-main');
 const MANY = 450;
 
 const readers = {
-  'by a call': () => new Reads(),
+  'by a call': () => new BlockingReader(),
   'in a thread': () => new ReadingThread(SCRIPT),
 };
 
@@ -24,7 +24,7 @@ test.each(Object.entries(readers))('a folder is read %s', async (_, open) => {
 
   const found = [];
   for (let isAll = false; !isAll;) {
-    const entries: Entries = await reader.entries(folder, found.length);
+    const entries: DirectoryEntries = await reader.entries(folder, found.length);
     found.push(...entries.some);
     isAll = entries.isAll;
   }

@@ -14,37 +14,37 @@ import {
 } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { ignoring, LINK, swapping, type FileList } from '../../../src/core/repositories/index.ts';
-import { DiskFolder, Reads } from '../../../src/io/folders/index.ts';
+import { ignoreMatcher, LINK, addressSwapper, type Manifest } from '../../../src/core/repositories/index.ts';
+import { DiskDirectory, BlockingReader } from '../../../src/io/folders/index.ts';
 import { SystemClock } from '../../../src/io/system/index.ts';
-import { sentFiles } from '../../../src/runtime/repositories/file-stream.ts';
+import { encodeFiles } from '../../../src/runtime/repositories/file-stream.ts';
 import { Installer } from '../../../src/runtime/repositories/installer.ts';
 import { Inventory } from '../../../src/runtime/repositories/inventory.ts';
-import { scratch } from '../../scratch.ts';
+import { scratchDirectory } from '../../scratch.ts';
 
 async function freshFolder(more = {}) {
-  const home = await scratch('folder');
+  const home = await scratchDirectory('folder');
   const path = join(home, 'folder');
-  const parts = {
+  const deps = {
     path,
-    isIgnored: ignoring([]),
+    isIgnored: ignoreMatcher([]),
     swap: null,
-    memory: join(home, 'memory'),
+    knownMarkerFile: join(home, 'memory'),
     scanIntervalMs: 600_000,
     asideTimeMs: 1e9,
     asideSizeMax: 1e9,
     clock: new SystemClock(),
-    reader: new Reads(),
-    blind: () => undefined,
+    reader: new BlockingReader(),
+    onWatchFailure: () => undefined,
     ...more,
   };
-  const folder = new DiskFolder(parts);
-  await folder.mark();
+  const folder = new DiskDirectory(deps);
+  await folder.marker();
   const save = async (file: string, text: string) => {
     await mkdir(dirname(join(path, file)), { recursive: true });
     await writeFile(join(path, file), text);
   };
-  return { folder, path, save, again: () => new DiskFolder(parts) };
+  return { folder, path, save, again: () => new DiskDirectory(deps) };
 }
 
 const NEVER = { print: '', size: 0, rights: '644' };
@@ -53,14 +53,14 @@ async function* bytesOf(text: string) {
   yield Buffer.from(text);
 }
 /** Writes a text there, as an installation does. */
-async function placed(folder: DiskFolder, path: string, text: string, rights = '644') {
-  const hash = (await folder.hold(null, bytesOf(text))) ?? '';
-  await folder.place(
+async function placed(folder: DiskDirectory, path: string, text: string, rights = '644') {
+  const hash = (await folder.stage(null, bytesOf(text))) ?? '';
+  await folder.install(
     { path, hash, size: text.length, rights },
     { batch: '20300101T000000000Z', former: 'foreign' },
     true,
   );
-  await folder.settle();
+  await folder.flush();
 }
 
 test('after a change anywhere the next look finds it, though it looks only where the system told of one', async () => {
@@ -71,14 +71,14 @@ test('after a change anywhere the next look finds it, though it looks only where
   let told: () => void = () => undefined;
   onTestFinished(folder.watch(() => ((changes += 1), told())));
   const next = () => new Promise<void>((settle) => (told = settle));
-  const names = async () => [...(await folder.look(false)).files.keys()].sort();
+  const names = async () => [...(await folder.scan(false)).files.keys()].sort();
   expect(await names()).toEqual(['a/b/one', 'c/two']);
-  const first = (await folder.look(false)).files.get('a/b/one')?.print;
+  const first = (await folder.scan(false)).files.get('a/b/one')?.print;
 
   const changed = next();
   await save('a/b/one', 'one');
   await changed;
-  expect((await folder.look(false)).files.get('a/b/one')?.print).not.toBe(first);
+  expect((await folder.scan(false)).files.get('a/b/one')?.print).not.toBe(first);
 
   // A directory that replaces another needs its own watch.
   const gone = next();
@@ -86,7 +86,7 @@ test('after a change anywhere the next look finds it, though it looks only where
   await gone;
   await save('a/b/three', '3');
   expect(await names()).toEqual(['a/b/three', 'c/two']);
-  await folder.look(false);
+  await folder.scan(false);
   const late = next();
   await save('a/b/four', '4');
   await late;
@@ -99,20 +99,20 @@ test('what is replaced is kept, and what is put in place needs no second reading
   await save('x/file', 'old');
   await placed(folder, 'x/file', 'new', '750');
   expect(await readFile(join(path, 'x/file'), 'utf8')).toBe('new');
-  expect((await folder.look(true)).files.get('x/file')).toMatchObject({ rights: '750', size: 3 });
-  const [kept] = await folder.aside();
+  expect((await folder.scan(true)).files.get('x/file')).toMatchObject({ rights: '750', size: 3 });
+  const [kept] = await folder.listAside();
   expect(kept).toMatchObject({ path: 'x/file', former: 'foreign', size: 3 });
   await folder.remove('x/file', { batch: '20300101T000000001Z', former: 'known' });
-  expect([...(await folder.look(true)).files]).toEqual([]);
-  expect((await folder.aside()).map(({ former }) => former)).toEqual(['known', 'foreign']);
+  expect([...(await folder.scan(true)).files]).toEqual([]);
+  expect((await folder.listAside()).map(({ former }) => former)).toEqual(['known', 'foreign']);
 });
 
 test('a link on the way leads nothing outside of the folder', async () => {
   const { folder, path } = await freshFolder();
-  const outside = await scratch('outside');
+  const outside = await scratchDirectory('outside');
   await symlink(outside, join(path, 'x'));
   await expect(placed(folder, 'x/file', 'new')).rejects.toThrow(/is not a directory on this server/);
-  expect([...(await folder.look(true)).leftOut]).toEqual([
+  expect([...(await folder.scan(true)).leftOut]).toEqual([
     ['x', expect.stringMatching(/^it points outside the directory/)],
   ]);
 });
@@ -122,12 +122,12 @@ test('a link that leads outside through another one is not seen as a file to cop
   await save('a/b/file', 'x');
   await symlink('../..', join(path, 'a/b/top'));
   await symlink('b/top/../outside', join(path, 'a/out'));
-  const { files, leftOut } = await folder.look(true);
+  const { files, leftOut } = await folder.scan(true);
   expect([[...files.keys()].sort(), [...leftOut.keys()]]).toEqual([['a/b/file', 'a/b/top'], ['a/out']]);
 });
 
 test('links that lead out of the folder are not made, whatever the other server sends', async () => {
-  const { folder, path } = await freshFolder();
+  const { folder: directory, path } = await freshFolder();
   const links = {
     absolute: '/etc',
     above: '../outside',
@@ -137,7 +137,7 @@ test('links that lead out of the folder are not made, whatever the other server 
   };
   const hashOf = (text: string): string => createHash('sha256').update(text).digest('hex');
   const contents = new Map(Object.values(links).map((target) => [hashOf(target), target]));
-  const list: FileList = new Map(
+  const list: Manifest = new Map(
     Object.entries(links).map(([link, target]) => [
       link,
       { path: link, hash: hashOf(target), size: target.length, rights: LINK },
@@ -150,17 +150,17 @@ test('links that lead out of the folder are not made, whatever the other server 
     }
   }
   const clock = new SystemClock();
-  const inventory = new Inventory(folder, clock);
+  const inventory = new Inventory(directory, clock);
   const installer = new Installer({
-    folder,
+    directory,
     inventory,
     sync: () => 'full',
     clock,
-    fetchList: () => Promise.reject(new Error('the list is here')),
-    fetchFiles: async (hashes) => sentFiles(sent(hashes)),
-    goOn: () => undefined,
+    fetchManifest: () => Promise.reject(new Error('the list is here')),
+    fetchFiles: async (hashes) => encodeFiles(sent(hashes)),
+    throwIfEnded: () => undefined,
   });
-  await installer.install(await inventory.keep(list), list, await inventory.differences(list));
+  await installer.install(await inventory.storeManifest(list), list, await inventory.differences(list));
   expect((await readdir(path)).filter((name) => !name.startsWith('.')).sort()).toEqual(['in', 'within']);
   expect([await readlink(join(path, 'in/top')), await readlink(join(path, 'within'))]).toEqual([
     '..',
@@ -176,11 +176,11 @@ test('who may look into a folder is seen, given, and holds for what is set aside
   await mkdir(join(path, 'empty'));
   await chmod(join(path, 'secrets'), 0o2710);
   await chmod(path, 0o755);
-  const rights = async () => Object.fromEntries((await folder.look(false)).folders);
+  const rights = async () => Object.fromEntries((await folder.scan(false)).directories);
   expect(await rights()).toEqual({ '/': '755', 'secrets/': '710' });
   const row = { path: 'secrets/', hash: '', size: 0, rights: '700' };
-  expect(await folder.placeFolder(row)).toBeNull();
-  expect(await folder.placeFolder({ ...row, path: 'new/below/', rights: '750' })).toBeNull();
+  expect(await folder.installDirectory(row)).toBeNull();
+  expect(await folder.installDirectory({ ...row, path: 'new/below/', rights: '750' })).toBeNull();
   expect(await rights()).toEqual({ '/': '755', 'secrets/': '700' });
   expect((await stat(join(path, 'secrets'))).mode & 0o7777).toBe(0o2700);
   expect((await stat(join(path, 'new/below'))).mode & 0o7777).toBe(0o750);
@@ -194,7 +194,7 @@ test('a file that gets other contents of the same size and with the same time is
   const seen = async (text: string) => {
     await save('version', text);
     await utimes(join(path, 'version'), released, released);
-    return (await folder.look(true)).files.get('version')?.print;
+    return (await folder.scan(true)).files.get('version')?.print;
   };
   expect(await seen('1.0.1')).not.toBe(await seen('1.0.2'));
 });
@@ -202,7 +202,7 @@ test('a file that gets other contents of the same size and with the same time is
 test('addresses change places in texts of any encoding, and nothing else does', async () => {
   const swap = {
     isIn: () => true,
-    swap: swapping([{ primary: '10.0.0.1', secondary: '10.0.0.2' }]),
+    swap: addressSwapper([{ primary: '10.0.0.1', secondary: '10.0.0.2' }]),
   };
   const { folder, path } = await freshFolder({ swap });
   const told = async (bytes: Buffer) => {
@@ -225,23 +225,23 @@ test('a folder that had a mark and has none is a missing disk, and a new one onl
   await rm(path, { recursive: true });
   await mkdir(path);
   const folder = again();
-  await expect(folder.mark()).rejects.toThrow(/Check that its disk is mounted\./);
+  await expect(folder.marker()).rejects.toThrow(/Check that its disk is mounted\./);
   await folder.renew();
-  expect(await folder.mark()).toEqual({ whole: [], begun: [] });
+  expect(await folder.marker()).toEqual({ whole: [], begun: [] });
 });
 
 test('a file that changes while it is read, or can not be read, has no hash', async () => {
   const { folder, save, path } = await freshFolder();
   await save('file', 'one');
-  const seen = (await folder.look(true)).files.get('file');
+  const seen = (await folder.scan(true)).files.get('file');
   await save('file', 'two!');
   expect(await folder.digest('file', seen ?? NEVER)).toBeNull();
   // Root can read everything.
   if (process.getuid?.() === 0) return;
   await chmod(join(path, 'file'), 0);
-  const now = (await folder.look(true)).files.get('file');
+  const now = (await folder.scan(true)).files.get('file');
   expect(await folder.digest('file', now ?? NEVER)).toBeNull();
-  expect((await folder.look(false)).leftOut.get('file')).toMatch(/it can't be read/);
+  expect((await folder.scan(false)).leftOut.get('file')).toMatch(/it can't be read/);
 });
 
 test('what came from the other server is kept up to a size, what somebody made here until it is old', async () => {
@@ -254,6 +254,6 @@ test('what came from the other server is kept up to a size, what somebody made h
       await save(`${former}${at}`, 'four');
       await folder.remove(`${former}${at}`, { batch, former });
     }
-  await folder.tidy([]);
-  expect((await folder.aside()).map(({ path }) => path).sort()).toEqual(['foreign1', 'foreign2', 'known2']);
+  await folder.cleanUp([]);
+  expect((await folder.listAside()).map(({ path }) => path).sort()).toEqual(['foreign1', 'foreign2', 'known2']);
 });

@@ -6,11 +6,11 @@ import fc from 'fast-check';
 import pg from 'pg';
 import { expect, test } from 'vitest';
 import { Broker } from '../../../src/core/broker/index.ts';
-import { mappedTopic, placeIn } from '../../../src/core/forwards/index.ts';
-import { placeOf } from '../../../src/io/forwarding/connecting.ts';
+import { mappedTopic, addressOrigin } from '../../../src/core/forwards/index.ts';
+import { hostPortOf } from '../../../src/io/forwarding/connecting.ts';
 import { openForwarding } from '../../../src/io/forwarding/index.ts';
-import type { Outbound, Target } from '../../../src/ports/index.ts';
-import { isRefused, profileIn } from '../../../src/profile/index.ts';
+import type { OutboundMessage, ForwardTarget } from '../../../src/ports/index.ts';
+import { isFatalIssue, profileIn } from '../../../src/profile/index.ts';
 import { queuesFrom } from '../../../src/runtime/queues/index.ts';
 import { forms } from '../../forms.ts';
 import {
@@ -22,15 +22,15 @@ import {
   oddQueue,
   TOKEN,
 } from '../../profile/odd-input.ts';
-import { HeldProposals } from '../../runtime/serving.ts';
+import { ManualProposals } from '../../runtime/serving.ts';
 import { messageWith } from './outbound.ts';
 
 const SEED = 44;
 
 /** Returns everything that the port has answered. It promises never to reject. */
-async function used(target: Target, batch: readonly Outbound[]): Promise<unknown[]> {
+async function used(target: ForwardTarget, batch: readonly OutboundMessage[]): Promise<unknown[]> {
   const forwarding = openForwarding({ pairId: () => 'pair' });
-  const answers: unknown[] = [await forwarding.reach(target)];
+  const answers: unknown[] = [await forwarding.checkReachable(target)];
   if (target.address.startsWith('mqtt')) {
     const ignored = (): undefined => undefined;
     const stream = await forwarding.dial(target, {
@@ -43,7 +43,7 @@ async function used(target: Target, batch: readonly Outbound[]): Promise<unknown
     else stream.destroy();
     return [...answers, await forwarding.credentials(target)];
   }
-  const side = forwarding.farSide(target);
+  const side = forwarding.batchDestination(target);
   answers.push(await side.open(), await side.put(batch, null, []));
   await side.close();
   return answers;
@@ -55,11 +55,11 @@ for (const { count, tags } of forms(200, 5_000)) {
     const seen = { refused: 0, read: 0, used: 0 };
     const holds = fc.asyncProperty(oddForward(port), oddMessage, async (given, { topic, payload }) => {
       const found = await checked({ forwards: { odd: given } });
-      expect(JSON.stringify(found.faults)).not.toContain(TOKEN);
-      if (found.faults.some(isRefused)) return void (seen.refused += 1);
+      expect(JSON.stringify(found.issues)).not.toContain(TOKEN);
+      if (found.issues.some(isFatalIssue)) return void (seen.refused += 1);
       const forward = profileIn(found, '/').forwards['odd'];
       const address = forward?.to[0] ?? '';
-      expect(placeOf(address).name + placeIn(address)).not.toContain(TOKEN);
+      expect(hostPortOf(address).name + addressOrigin(address)).not.toContain(TOKEN);
       // Reads the address without connecting. A wrong value of a parameter only stops the forward.
       if (address.startsWith('postgres') && !address.includes('sslnegotiation'))
         new pg.Client({ connectionString: new URL(address).href });
@@ -79,16 +79,16 @@ for (const { count, tags } of forms(200, 5_000)) {
     async () => {
       const holds = fc.asyncProperty(oddQueue, async ([name, given]) => {
         const found = await checked({ queues: Object.fromEntries([[name, given]]) });
-        if (found.faults.some(isRefused)) return;
+        if (found.issues.some(isFatalIssue)) return;
         const queues = queuesFrom(profileIn(found, '/').queues);
         const broker = new Broker();
-        const proposals = new HeldProposals(broker);
+        const proposals = new ManualProposals(broker);
         for (const queue of queues) proposals.propose({ type: 'declareQueue', ...queue }, null);
         proposals.commit();
-        const declared = broker.queues.all().map((queue) => ({ name: queue.name, terms: queue.terms }));
+        const declared = broker.queues.all().map((queue) => ({ name: queue.name, settings: queue.settings }));
         expect(declared).toEqual(queues);
         // Another name needs a warning.
-        if (found.faults.length === 0) expect(declared).toMatchObject([{ name }]);
+        if (found.issues.length === 0) expect(declared).toMatchObject([{ name }]);
       });
       await fc.assert(holds, { seed: SEED, numRuns: count });
     },

@@ -36,7 +36,7 @@ async function putAt(
   payload: Buffer,
   ackTimeout = 30_000,
 ) {
-  const far = forwarding().farSide(
+  const far = forwarding().batchDestination(
     targetAt(`http://${place}/in?code=${SECRET}`, { ackTimeout, http: { body } }),
   );
   await far.open();
@@ -109,7 +109,7 @@ test('PostgreSQL: an answer that is not one, or has no end, fails the connection
   const place = await answering((socket) => answer(socket));
   const open = async (): Promise<unknown> => {
     const sql = { table: 't', columns: { v: 'text' } };
-    const far = forwarding().farSide(targetAt(`postgres://ann@${place}/site`, { sql }));
+    const far = forwarding().batchDestination(targetAt(`postgres://ann@${place}/site`, { sql }));
     return far.open().finally(() => far.close());
   };
   expect(await open()).toMatchObject({ kind: 'later', why: expect.stringContaining('too long') as string });
@@ -139,7 +139,7 @@ test('PostgreSQL: an error that repeats the password is shown without it', async
     socket.end(Buffer.from([0x45, 0, 0, 0, fields.length + 4, ...fields])),
   );
   const sql = { table: 't', columns: { v: 'text' } };
-  const far = forwarding().farSide(targetAt(`postgres://ann:${SECRET}@${place}/site`, { sql }));
+  const far = forwarding().batchDestination(targetAt(`postgres://ann:${SECRET}@${place}/site`, { sql }));
   expect(await far.test()).toMatchObject({ kind: 'setUp', why: `${place}: wrong password …` });
 });
 
@@ -147,7 +147,7 @@ test('an address that is no URL is a trouble of every call, and is not shown', a
   const ports = forwarding();
   for (const start of ['http://127.0.0.1.8080', 'https://<host>', 'postgres://[', 'mqtt://<broker>']) {
     const target = targetAt(`${start}/?code=${SECRET}`);
-    const far = ports.farSide(target);
+    const far = ports.batchDestination(target);
     const trouble = {
       kind: 'setUp',
       why: 'the address is not a valid URL',
@@ -158,7 +158,7 @@ test('an address that is no URL is a trouble of every call, and is not shown', a
       ...[ports.dial(target, {} as StreamEvents), ports.credentials(target)],
     ])
       expect(await call).toEqual(trouble);
-    expect(await ports.reach(target)).toBe(trouble.why);
+    expect(await ports.checkReachable(target)).toBe(trouble.why);
     await far.close();
   }
 });

@@ -105,7 +105,7 @@ test(
       ...['-cert', server.certificateFile, '-key', server.keyFile, '-CAfile', authority.certificateFile],
     ]);
     onTestFinished(() => void broker.kill());
-    await expect.poll(() => forwarding.reach(targetAt(`mqtts://127.0.0.1:${port}`))).toBe(null);
+    await expect.poll(() => forwarding.checkReachable(targetAt(`mqtts://127.0.0.1:${port}`))).toBe(null);
     const { certificateFile, keyFile } = TestAuthority.create('unknown').issue('pair');
     const dial = async (): Promise<unknown> =>
       (
@@ -153,7 +153,7 @@ test('a file is missing, nothing listens, or nobody answers', async () => {
     why: `127.0.0.1:${port} refuses connections`,
     todo: 'Check that the service is running there',
   });
-  expect(await forwarding.reach(targetAt(address))).toBe(`127.0.0.1:${port} refuses connections`);
+  expect(await forwarding.checkReachable(targetAt(address))).toBe(`127.0.0.1:${port} refuses connections`);
   // It accepts connections, but never starts TLS.
   const silent = await listening(createServer(() => undefined));
   expect((await dialled(`mqtts://127.0.0.1:${silent}`, { ackTimeout: 1_000 })).result).toMatchObject({

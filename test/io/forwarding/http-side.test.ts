@@ -5,13 +5,13 @@ import { createServer as createSecureServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { pauseIn } from '../../../src/io/forwarding/http-status.ts';
-import { requestMs } from '../../../src/io/forwarding/in-time.ts';
+import { retryAfterMs } from '../../../src/io/forwarding/http-status.ts';
+import { requestTimeoutMs } from '../../../src/io/forwarding/in-time.ts';
 import { NESTING_MAX } from '../../../src/io/forwarding/json-scan.ts';
 import { openForwarding } from '../../../src/io/forwarding/index.ts';
-import type { FarSide } from '../../../src/ports/index.ts';
+import type { BatchDestination } from '../../../src/ports/index.ts';
 import { targetAt } from '../../forwards.ts';
-import { scratch } from '../../scratch.ts';
+import { scratchDirectory } from '../../scratch.ts';
 import { TestAuthority } from '../certificates/test-authority.ts';
 import { messageWith } from './outbound.ts';
 
@@ -46,8 +46,8 @@ const farAt = (
   url: string,
   more: Settings = {},
   forwarding = openForwarding({ pairId: () => 'pair' }),
-): FarSide => {
-  const far = forwarding.farSide(targetAt(url, { ackTimeout: 2_000, ...more }));
+): BatchDestination => {
+  const far = forwarding.batchDestination(targetAt(url, { ackTimeout: 2_000, ...more }));
   onTestFinished(() => far.close());
   return far;
 };
@@ -94,7 +94,7 @@ test('a batch is a list with the form of each payload, and all requests share on
 
 test('a single message is the whole body; its ID, time and topic are headers, and so are those of the file', async () => {
   const { asked, url } = await serverWith(ended(200, {}, 'thanks'));
-  const files = await scratch('http');
+  const files = await scratchDirectory('http');
   const [headersFile, passwordFile] = [join(files, 'headers'), join(files, 'password')];
   writeFileSync(headersFile, 'X-Plant: Ulm\r\n\r\ncontent-type: text/csv\r\n');
   writeFileSync(passwordFile, 'secret\n');
@@ -157,12 +157,12 @@ test('all three forms of a date in Retry-After are GMT, in any time zone', () =>
     'Sunday, 06-Jan-30 08:49:37 GMT',
     'Sun Jan  6 08:49:37 2030',
   ])
-    expect(pauseIn(date, now), date).toBe(30_000);
-  for (const other of ['', 'soon', '-1']) expect(pauseIn(other, now)).toBe(null);
+    expect(retryAfterMs(date, now), date).toBe(30_000);
+  for (const other of ['', 'soon', '-1']) expect(retryAfterMs(other, now)).toBe(null);
 });
 
 test('a reason has no secret of the forward, even if the service repeats it in another form', async () => {
-  const files = await scratch('http');
+  const files = await scratchDirectory('http');
   const [headersFile, passwordFile] = [join(files, 'headers'), join(files, 'password')];
   writeFileSync(headersFile, 'X-Key: Kx81\nCookie: a=Cq77Zr; b=1\n');
   writeFileSync(passwordFile, 'Pw<4&Yt>9\n');
@@ -253,7 +253,7 @@ test('Kafka: only an offset confirms a record, and each bridge has its own way t
 test('a test posts an empty list with the headers of the forward, and warns of what it could not check', async () => {
   let status = 204;
   const { asked, url } = await serverWith((response) => ended(status)(response));
-  const passwordFile = join(await scratch('http'), 'token');
+  const passwordFile = join(await scratchDirectory('http'), 'token');
   writeFileSync(passwordFile, 'abc\n');
   const tried = (more: Settings = {}): Promise<unknown> => farAt(url, { passwordFile, ...more }).test();
   const warning = (text: string): unknown => ({ kind: 'works', warnings: [containing(text)] });
@@ -303,7 +303,7 @@ test('a service that confirms before it has read a large message still gets all 
 });
 
 test('only a request with one message gets more time for its size', () => {
-  expect([requestMs(1_000, 1, 50_000), requestMs(1_000, 2, 50_000)]).toEqual([6_000, 1_000]);
+  expect([requestTimeoutMs(1_000, 1, 50_000), requestTimeoutMs(1_000, 2, 50_000)]).toEqual([6_000, 1_000]);
 });
 
 test('a server that asks for a pause is left alone for so long, also by the next connection', async () => {

@@ -4,9 +4,9 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { JsonPaths } from '../../../src/io/forwarding/json-paths.ts';
 import { scanJson } from '../../../src/io/forwarding/json-scan.ts';
-import { Payloads } from '../../../src/io/forwarding/payload.ts';
-import { timeIn } from '../../../src/io/forwarding/sql-time.ts';
-import { SLICE } from '../../../src/io/forwarding/turns.ts';
+import { PayloadEncoder } from '../../../src/io/forwarding/payload.ts';
+import { unixTimeIn } from '../../../src/io/forwarding/sql-time.ts';
+import { SLICE_BYTES } from '../../../src/io/forwarding/turns.ts';
 import { messageWith, oddPayloads } from './outbound.ts';
 
 function formatByParse(bytes: Buffer): string {
@@ -21,8 +21,8 @@ function formatByParse(bytes: Buffer): string {
 
 test('a payload is JSON exactly if JSON.parse says so, wherever a slice ends', async () => {
   const check = async (payload: Buffer, cut: number | null): Promise<void> => {
-    const bytes = cut === null ? payload : Buffer.concat([Buffer.alloc(SLICE - cut, ' '), payload]);
-    expect(await new Payloads().formatOf(messageWith(1, bytes))).toBe(formatByParse(bytes));
+    const bytes = cut === null ? payload : Buffer.concat([Buffer.alloc(SLICE_BYTES - cut, ' '), payload]);
+    expect(await new PayloadEncoder().formatOf(messageWith(1, bytes))).toBe(formatByParse(bytes));
   };
   await fc.assert(fc.asyncProperty(oddPayloads, fc.constant(null), check), { seed: 1, numRuns: 6_000 });
   await fc.assert(fc.asyncProperty(oddPayloads, fc.nat(12), check), { seed: 2, numRuns: 300 });
@@ -62,9 +62,9 @@ test('the scan of nested JSON ends at the limit', async () => {
 
 test('many forwards share the work on a large payload, and the event loop turns meanwhile', async () => {
   const turnsFor = async (forwards: number): Promise<number> => {
-    const payloads = new Payloads();
+    const payloads = new PayloadEncoder();
     const work = async (): Promise<unknown> => {
-      const message = messageWith(1, `[${'1,'.repeat(10 * SLICE)}`);
+      const message = messageWith(1, `[${'1,'.repeat(10 * SLICE_BYTES)}`);
       return [await payloads.formatOf(message), await payloads.encoded(message, 'text')];
     };
     let [turns, isDone] = [0, false];
@@ -78,7 +78,7 @@ test('many forwards share the work on a large payload, and the event loop turns 
 });
 
 test('a number is a Unix time in one of four units, a date as PostgreSQL reads it, or refused', () => {
-  const read = (text: string): unknown => timeIn(text, Date.UTC(2026, 11, 27));
+  const read = (text: string): unknown => unixTimeIn(text, Date.UTC(2026, 11, 27));
   for (const [text, rest] of Object.entries({
     ...{ '1798360101': '', ' +1798360101 ': '', '1.798360101e9': '', '1798360101.25': '.25' },
     ...{ '1798360101250': '.250', '1798360101250.5': '.2505', '1798360101000001': '.000001' },

@@ -9,14 +9,14 @@ import { chmodSync, copyFileSync } from 'node:fs';
 import { join } from 'node:path';
 import pg from 'pg';
 import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
-import type { Position, Trouble } from '../../../src/core/forwards/index.ts';
+import type { ForwardPosition, ForwardFailure } from '../../../src/core/forwards/index.ts';
 import { MARKS_TABLE, openForwarding } from '../../../src/io/forwarding/index.ts';
-import type { FarSide, Outbound } from '../../../src/ports/index.ts';
+import type { BatchDestination, OutboundMessage } from '../../../src/ports/index.ts';
 import { targetAt } from '../../forwards.ts';
 import { freePort } from '../../ports.ts';
-import { TestAuthority, type Issued } from '../certificates/test-authority.ts';
+import { TestAuthority, type IssuedCertificate } from '../certificates/test-authority.ts';
 import { TcpRelay } from '../net/tcp-relay.ts';
-import { ownDatabase, type Database } from '../registry/database.ts';
+import { startDatabase, type Database } from '../registry/database.ts';
 import { messageWith } from './outbound.ts';
 
 type Settings = Parameters<typeof targetAt>[1];
@@ -24,18 +24,18 @@ type Settings = Parameters<typeof targetAt>[1];
 const COLUMNS = { time: 'time', machine: 'level.2', value: 'json.value' };
 const TABLE = 'create table readings (time timestamptz not null, machine text, value float8 not null)';
 
-const value = (n: number, text = `{"value": ${n}}`): Outbound => messageWith(n, text);
-const values = (count: number): Outbound[] => Array.from({ length: count }, (_, n) => value(n + 1));
+const value = (n: number, text = `{"value": ${n}}`): OutboundMessage => messageWith(n, text);
+const values = (count: number): OutboundMessage[] => Array.from({ length: count }, (_, n) => value(n + 1));
 
-const farAt = (url: string, more: Settings = {}): FarSide => {
+const farAt = (url: string, more: Settings = {}): BatchDestination => {
   const sql = { table: 'readings', columns: COLUMNS, ...more.sql };
-  const far = openForwarding({ pairId: () => 'pair' }).farSide(targetAt(url, { ...more, sql }));
+  const far = openForwarding({ pairId: () => 'pair' }).batchDestination(targetAt(url, { ...more, sql }));
   onTestFinished(() => far.close());
   return far;
 };
 
 /** Returns its position, and fails if it can't be opened. */
-const opened = async (far: FarSide): Promise<Position | null> => {
+const opened = async (far: BatchDestination): Promise<ForwardPosition | null> => {
   const answer = await far.open();
   if (answer.kind !== 'open') throw new Error(answer.why);
   return answer.through;
@@ -47,7 +47,7 @@ const countIn = async (database: Database): Promise<number> =>
 const containing = (text: string): string => expect.stringContaining(text) as string;
 
 test('a message that was refused follows a later one: the position stays', async () => {
-  const database = await ownDatabase();
+  const database = await startDatabase();
   await database.run(TABLE);
   const [far, refused, later] = [farAt(database.url), value(1), value(2)];
   await far.put([later], await opened(far), [refused.position]);
@@ -57,10 +57,10 @@ test('a message that was refused follows a later one: the position stays', async
 });
 
 test('two servers write at the same time, and their connections are killed: each message is one row', async () => {
-  const database = await ownDatabase();
+  const database = await startDatabase();
   await database.run(TABLE);
   const all = values(4_000);
-  let isOver = false;
+  let isStopped = false;
   const write = async (size: number): Promise<void> => {
     const far = farAt(database.url);
     while (true) {
@@ -75,7 +75,7 @@ test('two servers write at the same time, and their connections are killed: each
     }
   };
   const kill = async (): Promise<void> => {
-    while (!isOver) {
+    while (!isStopped) {
       await database.run(
         "select pg_terminate_backend(pid) from pg_stat_activity where application_name = 'lockstep f'",
       );
@@ -84,7 +84,7 @@ test('two servers write at the same time, and their connections are killed: each
   };
   const killing = kill();
   await Promise.all([write(37), write(50)]);
-  isOver = true;
+  isStopped = true;
   await killing;
   const [counts] = await database.run(
     'select count(*)::int as rows, count(distinct value)::int as messages from readings',
@@ -96,7 +96,7 @@ describe('with a database', () => {
   let database: Database;
   // It ends with the test.
   beforeEach(async () => {
-    database = await ownDatabase();
+    database = await startDatabase();
   }, 120_000);
 
   test('every kind of value is converted to the type of its column, and large numbers stay exact', async () => {
@@ -264,7 +264,7 @@ const tables = { count: 0 };
 const refused = (text: string): string => expect.stringMatching(new RegExp(`^message: .*${text}`)) as string;
 
 test('values arrive as the device meant them, or are refused with the cause', async () => {
-  const database = await ownDatabase('postgres', ['-c', 'timezone=Europe/Berlin']);
+  const database = await startDatabase('postgres', ['-c', 'timezone=Europe/Berlin']);
   await database.run('create domain moment as timestamptz');
   const latin = (text: string): Buffer => Buffer.from(text, 'latin1');
   const time = '2026-12-27 08:28:21';
@@ -326,7 +326,7 @@ test('values arrive as the device meant them, or are refused with the cause', as
 });
 
 test('any table that takes an INSERT gets each row once, from a user who may only insert', async () => {
-  const database = await ownDatabase();
+  const database = await startDatabase();
   const long = 'c'.repeat(64);
   await database.run(`${MARKS_TABLE}; create role other login; grant select, insert, update on lockstep_marks to other;
     create schema closed; create domain closed.site as text not null default 'Ulm';
@@ -356,7 +356,7 @@ test('any table that takes an INSERT gets each row once, from a user who may onl
 });
 
 test('a dry run stores nothing; errors of single rows and a changed type are told apart', async () => {
-  const database = await ownDatabase();
+  const database = await startDatabase();
   await database.run(`create table readings (value bigint unique deferrable initially deferred);
     insert into readings values (1);
     create function trouble() returns trigger language plpgsql as $$ begin
@@ -392,9 +392,9 @@ test('a dry run stores nothing; errors of single rows and a changed type are tol
 
 test('with TLS, the certificate must be valid, for this name, and from an accepted authority', async () => {
   const authority = TestAuthority.create();
-  const database = await ownDatabase();
+  const database = await startDatabase();
   await database.run(TABLE);
-  const install = async ({ certificateFile, keyFile }: Issued): Promise<void> => {
+  const install = async ({ certificateFile, keyFile }: IssuedCertificate): Promise<void> => {
     for (const [from, name] of [
       [certificateFile, 'server.crt'],
       [keyFile, 'server.key'],
@@ -407,13 +407,13 @@ test('with TLS, the certificate must be valid, for this name, and from an accept
     await database.run('alter system set ssl = on');
     await database.run('select pg_reload_conf()');
   };
-  const open = (caFile = authority.certificateFile): ReturnType<FarSide['open']> =>
+  const open = (caFile = authority.certificateFile): ReturnType<BatchDestination['open']> =>
     farAt(`${database.url}?sslmode=verify-full`, { caFile }).open();
-  const whyNot = async (): Promise<string> => ((await open()) as Trouble).why;
+  const whyNot = async (): Promise<string> => ((await open()) as ForwardFailure).why;
 
   expect(await open()).toMatchObject({ kind: 'setUp', why: containing('does not support SSL') });
   const warned = vi.spyOn(process, 'emitWarning');
-  const preferring = (): FarSide =>
+  const preferring = (): BatchDestination =>
     farAt(`${database.url}?sslmode=prefer`, { caFile: authority.certificateFile });
   expect(await preferring().test()).toMatchObject({ kind: 'setUp', todo: containing('sslmode=disable') });
   await install(authority.issueLocal());
@@ -431,7 +431,7 @@ test('with TLS, the certificate must be valid, for this name, and from an accept
 });
 
 test('a time with a zone is the same instant in both types of column, or is refused with the cause', async () => {
-  const database = await ownDatabase('postgres', ['-c', 'timezone=Asia/Tokyo', '-c', 'datestyle=iso,mdy']);
+  const database = await startDatabase('postgres', ['-c', 'timezone=Asia/Tokyo', '-c', 'datestyle=iso,mdy']);
   const plain = await storing(database.url, 'timestamp', 'text');
   const zoned = await storing(database.url, 'timestamptz', 'text');
   const day = await storing(database.url, 'date', 'text');
@@ -493,12 +493,12 @@ test('a time with a zone is the same instant in both types of column, or is refu
 });
 
 test('try finds a table that can take no row, and stores nothing', async () => {
-  const database = await ownDatabase();
+  const database = await startDatabase();
   await database.run(`create domain needed as int not null; create domain given as int not null default 1;
     create function fill() returns trigger language plpgsql as $$ begin new.w = 1; return new; end $$;
     create table filled (v text, w int not null);
     create trigger fill before insert on filled for each row execute function fill()`);
-  const tried = (table: string, v: string): ReturnType<FarSide['test']> =>
+  const tried = (table: string, v: string): ReturnType<BatchDestination['test']> =>
     farAt(database.url, { sql: { table, columns: { v } } }).test();
   const fails = (why: string): object => ({ kind: 'setUp', why: containing(why) });
   const works = { kind: 'works', warnings: [] };

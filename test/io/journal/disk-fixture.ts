@@ -4,11 +4,11 @@ import { FORMATS } from '../../../src/core/pair/index.ts';
 import { SystemClock } from '../../../src/io/system/index.ts';
 import { SimDisk } from '../../../src/simulator/disk/sim-disk.ts';
 import { SimRandom } from '../../../src/simulator/time/sim-random.ts';
-import { scratch } from '../../scratch.ts';
+import { scratchDirectory } from '../../scratch.ts';
 import type { JournalSizes } from './journal-contract.ts';
 
 export async function freshDirectory(): Promise<string> {
-  return scratch('disk');
+  return scratchDirectory('disk');
 }
 
 /** Opens stores as a program does. */
@@ -22,7 +22,7 @@ export const simDisk = (journal: JournalSizes = smallJournal, latencyMs = 0): Si
 export class LogList implements Log {
   readonly lines: LogLine[] = [];
 
-  say(line: LogLine): void {
+  write(line: LogLine): void {
     this.lines.push(line);
   }
 }

@@ -115,7 +115,7 @@ async function fillJournal(mayBlock: boolean): Promise<void> {
 async function claimOnFullDisk(): Promise<void> {
   const root = openStoreRoot(directory, {
     random: new SystemRandom(),
-    log: { say: () => undefined },
+    log: { write: () => undefined },
     journal: { segmentSize: 1 << 20, retain: 0 },
     program: { program: 'tested', knows: FORMATS.knows },
   });

@@ -21,16 +21,16 @@ import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
 import { seq } from '../../../src/core/pair/index.ts';
 import { journalStart, readEntries, type Entry } from '../../../src/core/replication/index.ts';
-import { createJournal, openJournal, segmentName, type JournalPlace } from '../../../src/io/journal/index.ts';
+import { createJournal, openJournal, segmentName, type JournalPaths } from '../../../src/io/journal/index.ts';
 import { freshDirectory } from './disk-fixture.ts';
 import { everything, expectBytes } from './journal-contract.ts';
-import { freshPlace, opened, SEGMENT, segmentsIn } from './journal-fixture.ts';
+import { freshLocation, opened, SEGMENT, segmentsIn } from './journal-fixture.ts';
 import { bytesOf, SampleEntries } from './sample-entries.ts';
 
 const HEADER = 4096;
 
 /** Returns a closed journal with these entries, appended one by one. */
-async function written(place: JournalPlace, entries: readonly Entry[]): Promise<void> {
+async function written(place: JournalPaths, entries: readonly Entry[]): Promise<void> {
   const journal = await createJournal(place, journalStart);
   for (const { bytes } of entries) await journal.append(bytes);
   await journal.close();
@@ -38,7 +38,7 @@ async function written(place: JournalPlace, entries: readonly Entry[]): Promise<
 
 /** Returns the position of each entry: its file, and the byte in it. */
 async function placesOf(
-  place: JournalPlace,
+  place: JournalPaths,
   entries: readonly Entry[],
 ): Promise<{ file: string; at: number }[]> {
   const names = await segmentsIn(place);
@@ -60,7 +60,7 @@ async function flip(file: string, at: number, bit = 4): Promise<void> {
 }
 
 test('a tail torn at any byte of the last entry is cut, and nothing else (Tail)', async () => {
-  const place = await freshPlace();
+  const place = await freshLocation();
   const sample = new SampleEntries();
   sample.claim(1);
   for (const size of [30, 60, 90]) sample.committed(sample.position.last.seq).batches(1, size);
@@ -88,7 +88,7 @@ test('a tail torn at any byte of the last entry is cut, and nothing else (Tail)'
 });
 
 test('nothing of a torn tail is left behind a shorter entry that takes its place (Tail)', async () => {
-  const place = await freshPlace();
+  const place = await freshLocation();
   const sample = new SampleEntries();
   sample.claim(1);
   const { position } = sample;
@@ -104,7 +104,7 @@ test('nothing of a torn tail is left behind a shorter entry that takes its place
 });
 
 test('a flipped bit never yields a wrong entry: it is named to the byte, or what was never committed is cut (Tail)', async () => {
-  const place = await freshPlace();
+  const place = await freshLocation();
   const sample = new SampleEntries();
   sample.claim(1);
   for (let i = 0; i < 12; i += 1) sample.committed(sample.position.last.seq).batches(1, 2500);
@@ -118,7 +118,7 @@ test('a flipped bit never yields a wrong entry: it is named to the byte, or what
     const { size } = await stat(file);
     await copyFile(file, `${file}.good`);
     const entryHeads = places
-      .filter((it) => it.file === file)
+      .filter((candidate) => candidate.file === file)
       .flatMap(({ at }) => [0, 5, 9, 13, 17, 25, 33, 41].map((i) => at + i));
     const offsets = [
       0,
@@ -128,11 +128,11 @@ test('a flipped bit never yields a wrong entry: it is named to the byte, or what
       ...entryHeads,
       ...Array.from({ length: 20 }, (_, i) => HEADER + i * 600 + 1),
     ];
-    for (const offset of offsets.filter((it) => it < size)) {
+    for (const offset of offsets.filter((candidate) => candidate < size)) {
       await flip(file, offset, offset % 8);
       const opening = await openJournal(place);
       const hit = places.findIndex(
-        (it, i) => it.file === file && it.at <= offset && offset < it.at + (sample.all[i]?.bytes.length ?? 0),
+        (candidate, i) => candidate.file === file && candidate.at <= offset && offset < candidate.at + (sample.all[i]?.bytes.length ?? 0),
       );
       if (opening.kind === 'damaged') {
         seen.damaged += 1;
@@ -157,7 +157,7 @@ test('a flipped bit never yields a wrong entry: it is named to the byte, or what
 });
 
 test('damage changes nothing on the disk', async () => {
-  const place = await freshPlace();
+  const place = await freshLocation();
   const sample = new SampleEntries();
   sample.claim(1);
   sample.committed(3).batches(5);
@@ -170,7 +170,7 @@ test('damage changes nothing on the disk', async () => {
 });
 
 test('a bad entry that nothing proves committed is a torn tail, with all behind it (Tail)', async () => {
-  const place = await freshPlace();
+  const place = await freshLocation();
   const sample = new SampleEntries();
   sample.claim(1);
   // One append with several entries, of which the disk only wrote the later ones.
@@ -184,7 +184,7 @@ test('a bad entry that nothing proves committed is a torn tail, with all behind 
 });
 
 test('a journal that lacks what the state has applied is damaged, though its end is clean (§1: applied means committed)', async () => {
-  const place = await freshPlace();
+  const place = await freshLocation();
   const sample = new SampleEntries();
   sample.claim(1);
   sample.batches(3);
@@ -198,7 +198,7 @@ test('a journal that lacks what the state has applied is damaged, though its end
 });
 
 test("a message that holds the bytes of an entry doesn't turn a torn tail into damage", async () => {
-  const place = await freshPlace();
+  const place = await freshLocation();
   const forged = new SampleEntries();
   forged.claim(1);
   forged.committed(1000).batches(1000, 0);
@@ -215,7 +215,7 @@ test('a missing segment, a foreign one and an empty directory are damage', async
   const sample = new SampleEntries();
   sample.claim(1);
   sample.batches(12, 2500);
-  const place = await freshPlace();
+  const place = await freshLocation();
   await written(place, sample.all);
   const names = await segmentsIn(place);
   const [first, second, third] = names.map((name) => join(place.directory, name)) as [string, string, string];
@@ -240,7 +240,7 @@ test('a missing segment, a foreign one and an empty directory are damage', async
 });
 
 test('the last segment is written anew when it is opened, and no other: a sync may have failed unseen (Tail, REASONS E6)', async () => {
-  const place = await freshPlace();
+  const place = await freshLocation();
   const sample = new SampleEntries();
   sample.claim(1);
   for (let i = 0; i < 12; i += 1) sample.committed(sample.position.last.seq).batches(1, 2500);
@@ -255,7 +255,7 @@ test('the last segment is written anew when it is opened, and no other: a sync m
 });
 
 test('half-made segments of a former run are removed', async () => {
-  const place = await freshPlace();
+  const place = await freshLocation();
   const sample = new SampleEntries();
   sample.claim(1);
   await written(place, sample.all);
@@ -266,7 +266,7 @@ test('half-made segments of a former run are removed', async () => {
 });
 
 test('a bit that flips under a running server is found by the reader, with file and offset', async () => {
-  const place = await freshPlace();
+  const place = await freshLocation();
   const sample = new SampleEntries();
   sample.claim(1);
   sample.batches(5);
@@ -283,7 +283,7 @@ test('a bit that flips under a running server is found by the reader, with file 
 });
 
 test('segments are prepared ahead, in zeros, and none is larger than segmentSize but for one large entry', async () => {
-  const place = await freshPlace(64 * 1024);
+  const place = await freshLocation(64 * 1024);
   const journal = await createJournal(place, journalStart);
   onTestFinished(() => journal.close());
   const sample = new SampleEntries();
@@ -301,7 +301,7 @@ test('segments are prepared ahead, in zeros, and none is larger than segmentSize
 });
 
 test('where the disk is short of room nothing stays that the state has: a segment ends early, and spare files go (§5)', async () => {
-  const place = await freshPlace(4 * 1024 * 1024);
+  const place = await freshLocation(4 * 1024 * 1024);
   const journal = await createJournal(place, journalStart);
   onTestFinished(() => journal.close());
   const sample = new SampleEntries();
@@ -318,7 +318,7 @@ test('where the disk is short of room nothing stays that the state has: a segmen
 });
 
 test('what is cut twice under the same numbers is kept twice (Tail, REASONS C6)', async () => {
-  const place = await freshPlace();
+  const place = await freshLocation();
   const journal = await createJournal(place, journalStart);
   onTestFinished(() => journal.close());
   const files: string[] = [];
@@ -343,7 +343,7 @@ test.each([
   ['all of them are kept', 'write-journal'],
   ['old ones are let go of, and their files written again', 'write-journal-letting-go'],
 ])('after kill -9 every entry is there whose append had fulfilled (Ack): %s', async (_, program) => {
-  for (const patience of [20, 60, 150]) {
+  for (const timeout of [20, 60, 150]) {
     const root = await freshDirectory();
     const child = spawn(process.execPath, writer(program, root), {
       stdio: ['ignore', 'pipe', 'inherit'],
@@ -352,12 +352,12 @@ test.each([
     child.stdout.setEncoding('utf8');
     for await (const text of child.stdout) {
       said += String(text);
-      if (said.split('\n').length > patience) child.kill('SIGKILL');
+      if (said.split('\n').length > timeout) child.kill('SIGKILL');
     }
     if (child.exitCode === null && child.signalCode === null) await once(child, 'exit');
     const told = said.trim().split('\n');
     const [last, chain] = (told.at(-1) ?? '').split(' ').map(Number);
-    expect(told.length).toBeGreaterThanOrEqual(patience);
+    expect(told.length).toBeGreaterThanOrEqual(timeout);
     const place = {
       directory: join(root, 'journal'),
       cutDirectory: join(root, 'cut'),
@@ -367,7 +367,7 @@ test.each([
     expect(journal.last.seq).toBeGreaterThanOrEqual(last ?? 0);
     expect(await journal.chainAt(seq(last ?? 0))).toBe(chain);
     expect(readEntries(await everything(journal))).toHaveLength(journal.last.seq - journal.firstSeq + 1);
-    if (patience > 50) expect(journal.firstSeq > 1).toBe(program !== 'write-journal');
+    if (timeout > 50) expect(journal.firstSeq > 1).toBe(program !== 'write-journal');
   }
 });
 

@@ -4,8 +4,8 @@
  */
 import { expect, test } from 'vitest';
 import { seq } from '../../../src/core/pair/index.ts';
-import { readEntries, type Position } from '../../../src/core/replication/index.ts';
-import { JournalFailure, type Journal } from '../../../src/ports/index.ts';
+import { readEntries, type JournalPosition } from '../../../src/core/replication/index.ts';
+import { JournalError, type Journal } from '../../../src/ports/index.ts';
 import { bytesOf, SampleEntries } from './sample-entries.ts';
 
 export type JournalBench = Readonly<{
@@ -15,7 +15,7 @@ export type JournalBench = Readonly<{
 }>;
 
 export type JournalSizes = Readonly<{ segmentSize: number; retain: number }>;
-export type BenchMaker = (sizes: JournalSizes, start?: Position) => Promise<JournalBench>;
+export type BenchMaker = (sizes: JournalSizes, start?: JournalPosition) => Promise<JournalBench>;
 
 const sizes: JournalSizes = { segmentSize: 64 * 1024, retain: 0 };
 /** Eight entries with this body fill a segment of `sizes`. */
@@ -278,7 +278,7 @@ export function journalContract(name: string, bench: BenchMaker): void {
   test(`${name}: rest fulfils on a journal at rest (Claim)`, async () => {
     const { journal } = await bench(sizes);
     await journal.append(new SampleEntries().claim(1).bytes);
-    await journal.rest();
+    await journal.quiesce();
     expect(journal.last.seq).toBe(1);
   });
 
@@ -287,8 +287,8 @@ export function journalContract(name: string, bench: BenchMaker): void {
     const sample = new SampleEntries();
     await journal.append(sample.claim(1).bytes);
     await journal.close();
-    await expect(journal.append(sample.batch().bytes)).rejects.toBeInstanceOf(JournalFailure);
-    await expect(journal.rest()).rejects.toBeInstanceOf(JournalFailure);
-    await expect(journal.read(seq(1), 10)).rejects.toBeInstanceOf(JournalFailure);
+    await expect(journal.append(sample.batch().bytes)).rejects.toBeInstanceOf(JournalError);
+    await expect(journal.quiesce()).rejects.toBeInstanceOf(JournalError);
+    await expect(journal.read(seq(1), 10)).rejects.toBeInstanceOf(JournalError);
   });
 }

@@ -9,7 +9,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { seq } from '../../../src/core/pair/index.ts';
 import { journalStart } from '../../../src/core/replication/index.ts';
 import { createJournal } from '../../../src/io/journal/index.ts';
-import { BLOCK_BYTES, TERMINATOR_BYTES } from '../../../src/io/journal/segment-header.ts';
+import { DISK_BLOCK_BYTES, TERMINATOR_BYTES } from '../../../src/io/journal/segment-header.ts';
 import type { Journal } from '../../../src/ports/index.ts';
 import { freshDirectory } from './disk-fixture.ts';
 import { bytesOf, SampleEntries } from './sample-entries.ts';
@@ -62,7 +62,7 @@ test.each([1, 20, 1_000])(
       ({ value }) => (value as { bytesWritten: number }).bytesWritten,
     );
     const ends = appended.map(({ length }) => (end += length));
-    const blocks = ends.map((at) => Math.ceil((at + TERMINATOR_BYTES) / BLOCK_BYTES) * BLOCK_BYTES);
+    const blocks = ends.map((at) => Math.ceil((at + TERMINATOR_BYTES) / DISK_BLOCK_BYTES) * DISK_BLOCK_BYTES);
     expect(written).toEqual(appended.map(({ length }, at) => length + (blocks[at] ?? 0) - (ends[at] ?? 0)));
     expect(write).toHaveBeenCalledTimes(APPENDS);
     for (const handle of new Set(write.mock.contexts as FileHandle[]))
@@ -114,5 +114,5 @@ test('a journal that is let go of as it grows writes what is appended and a head
   expect(files).toBe(8);
   expect(written).toBeGreaterThan(appended);
   // Each append ends within a block, and a header in the next one.
-  expect(written).toBeLessThan(appended + 100 * BLOCK_BYTES + files * (HEADER_BYTES + BLOCK_BYTES) + 1);
+  expect(written).toBeLessThan(appended + 100 * DISK_BLOCK_BYTES + files * (HEADER_BYTES + DISK_BLOCK_BYTES) + 1);
 });

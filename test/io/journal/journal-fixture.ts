@@ -3,13 +3,13 @@ import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import { seq } from '../../../src/core/pair/index.ts';
-import { openJournal, type JournalPlace } from '../../../src/io/journal/index.ts';
+import { openJournal, type JournalPaths } from '../../../src/io/journal/index.ts';
 import type { Journal } from '../../../src/ports/index.ts';
 import { freshDirectory } from './disk-fixture.ts';
 
 export const SEGMENT = 16 * 1024;
 
-export async function freshPlace(segmentSize = SEGMENT): Promise<JournalPlace> {
+export async function freshLocation(segmentSize = SEGMENT): Promise<JournalPaths> {
   const root = await freshDirectory();
   return {
     directory: join(root, 'journal'),
@@ -19,7 +19,7 @@ export async function freshPlace(segmentSize = SEGMENT): Promise<JournalPlace> {
 }
 
 export async function opened(
-  place: JournalPlace,
+  place: JournalPaths,
   committed = 0,
 ): Promise<{ journal: Journal; isTorn: boolean }> {
   const opening = await openJournal(place, seq(committed));
@@ -28,5 +28,5 @@ export async function opened(
   return { journal: opening.journal, isTorn: opening.torn !== null };
 }
 
-export const segmentsIn = async ({ directory }: JournalPlace): Promise<string[]> =>
+export const segmentsIn = async ({ directory }: JournalPaths): Promise<string[]> =>
   (await readdir(directory)).filter((name) => name.endsWith('.seg')).sort();

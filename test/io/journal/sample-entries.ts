@@ -5,21 +5,21 @@
 import { ByteWriter } from '../../../src/base/index.ts';
 import { claimId, epoch, seq } from '../../../src/core/pair/index.ts';
 import {
-  follow,
+  positionAfter,
   journalStart,
   openEntry,
   sealEntry,
   type Entry,
   type EntryKind,
-  type Position,
+  type JournalPosition,
 } from '../../../src/core/replication/index.ts';
 
 export class SampleEntries {
-  position: Position;
+  position: JournalPosition;
   readonly all: Entry[] = [];
   #committed = 0;
 
-  constructor(position: Position = journalStart) {
+  constructor(position: JournalPosition = journalStart) {
     this.position = position;
   }
 
@@ -55,7 +55,7 @@ export class SampleEntries {
       committed: seq(this.#committed),
       before: chain,
     });
-    const next = follow(this.position, entry);
+    const next = positionAfter(this.position, entry);
     if (typeof next === 'string') throw new Error(next);
     this.position = next;
     this.all.push(entry);

@@ -7,44 +7,44 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { seq } from '../../../src/core/pair/index.ts';
 import { journalStart, type Entry } from '../../../src/core/replication/index.ts';
-import { createJournal, segmentName, type JournalPlace } from '../../../src/io/journal/index.ts';
+import { createJournal, segmentName, type JournalPaths } from '../../../src/io/journal/index.ts';
 import { proofOfCommit } from '../../../src/io/journal/scan.ts';
 import { TERMINATOR_BYTES } from '../../../src/io/journal/segment-header.ts';
 import { Segment } from '../../../src/io/journal/segment.ts';
 import type { Journal } from '../../../src/ports/index.ts';
 import { freshDirectory } from './disk-fixture.ts';
 import { everything, expectBytes } from './journal-contract.ts';
-import { freshPlace, opened, SEGMENT, segmentsIn } from './journal-fixture.ts';
+import { freshLocation, opened, SEGMENT, segmentsIn } from './journal-fixture.ts';
 import { bytesOf, SampleEntries } from './sample-entries.ts';
 
-const inode = async (place: JournalPlace, name: string): Promise<number> =>
+const inode = async (place: JournalPaths, name: string): Promise<number> =>
   (await stat(join(place.directory, name))).ino;
 
 /** Returns a journal whose last segment uses the file of its first. */
-class Reusing {
-  readonly place: JournalPlace;
+class ReuseFixture {
+  readonly place: JournalPaths;
   readonly journal: Journal;
   readonly sample = new SampleEntries();
   readonly #body: () => Buffer;
 
-  private constructor(place: JournalPlace, journal: Journal, body: () => Buffer) {
+  private constructor(place: JournalPaths, journal: Journal, body: () => Buffer) {
     this.place = place;
     this.journal = journal;
     this.#body = body;
   }
 
   /** `body`: for each message. */
-  static async begin(body: () => Buffer): Promise<Reusing> {
-    const place = await freshPlace();
+  static async begin(body: () => Buffer): Promise<ReuseFixture> {
+    const place = await freshLocation();
     const journal = await createJournal(place, journalStart);
     onTestFinished(() => journal.close());
-    const it = new Reusing(place, journal, body);
-    await journal.append(it.sample.claim(1).bytes);
-    while ((await segmentsIn(place)).length < 3) await it.append();
+    const fixture = new ReuseFixture(place, journal, body);
+    await journal.append(fixture.sample.claim(1).bytes);
+    while ((await segmentsIn(place)).length < 3) await fixture.append();
     const first = await inode(place, (await segmentsIn(place))[0] ?? '');
     await journal.trim(journal.last.seq);
-    while ((await inode(place, (await it.file()).name)) !== first) await it.append();
-    return it;
+    while ((await inode(place, (await fixture.file()).name)) !== first) await fixture.append();
+    return fixture;
   }
 
   async append(): Promise<Entry> {
@@ -63,8 +63,8 @@ class Reusing {
   /** Returns what another process would find if its last file looked like this. */
   async found(
     last: Buffer | null = null,
-  ): Promise<{ place: JournalPlace; journal: Journal; isTorn: boolean }> {
-    const place = await freshPlace();
+  ): Promise<{ place: JournalPaths; journal: Journal; isTorn: boolean }> {
+    const place = await freshLocation();
     await cp(this.place.directory, place.directory, { recursive: true });
     if (last !== null) await writeFile(join(place.directory, (await this.file()).name), last);
     return { place, ...(await opened(place)) };
@@ -79,12 +79,12 @@ class Reusing {
 const pattern = (): Buffer => Buffer.from(Array.from({ length: 700 }, (_, at) => (at * 37) % 251));
 
 test('a full file that is let go of becomes a segment to come, as it is', async () => {
-  const it = await Reusing.begin(pattern);
-  const { bytes } = await it.file();
+  const fixture = await ReuseFixture.begin(pattern);
+  const { bytes } = await fixture.file();
   expect(bytes.length).toBe(SEGMENT);
   // The old contents are still there, because the file was not filled with zeros.
   expect(bytes.includes(pattern(), SEGMENT / 2)).toBe(true);
-  expectBytes(await everything(it.journal), bytesOf(it.held()));
+  expectBytes(await everything(fixture.journal), bytesOf(fixture.held()));
 });
 
 /** Entries that could follow here or later, all marked as committed, although none of them ever was. */
@@ -97,25 +97,25 @@ function forged(): Buffer {
 
 test('nothing of what stood in the file is read, nor taken for a proof that more was committed, wherever the segment ends (Tail)', async () => {
   const payload = forged();
-  const it = await Reusing.begin(() => payload);
-  const { name } = await it.file();
+  const fixture = await ReuseFixture.begin(() => payload);
+  const { name } = await fixture.file();
   let ends = 0;
-  for (; (await it.file()).name === name; ends += 1) {
-    const { journal, isTorn } = await it.found();
-    expect({ isTorn, last: journal.last.seq }).toEqual({ isTorn: false, last: it.sample.position.last.seq });
-    expectBytes(await everything(journal), bytesOf(it.held()));
+  for (; (await fixture.file()).name === name; ends += 1) {
+    const { journal, isTorn } = await fixture.found();
+    expect({ isTorn, last: journal.last.seq }).toEqual({ isTorn: false, last: fixture.sample.position.last.seq });
+    expectBytes(await everything(journal), bytesOf(fixture.held()));
     await journal.close();
-    await it.append();
+    await fixture.append();
   }
   expect(ends).toBeGreaterThan(10);
 });
 
 test('a write torn at any byte is cut or whole, whether its beginning or its end is missing, and the journal goes on (Tail)', async () => {
-  const it = await Reusing.begin(pattern);
-  await it.append();
-  const before = await it.file();
-  const entry = await it.append();
-  const after = await it.file();
+  const fixture = await ReuseFixture.begin(pattern);
+  await fixture.append();
+  const before = await fixture.file();
+  const entry = await fixture.append();
+  const after = await fixture.file();
   expect(after.name).toBe(before.name);
   const at = after.bytes.indexOf(entry.bytes);
   const size = entry.bytes.length;
@@ -127,7 +127,7 @@ test('a write torn at any byte is cut or whole, whether its beginning or its end
       [endless, kept >= size, true],
       [headless, false, kept <= size],
     ] as const) {
-      const { place, journal, isTorn } = await it.found(bytes);
+      const { place, journal, isTorn } = await fixture.found(bytes);
       expect({ isTorn, last: journal.last.seq }).toEqual({
         isTorn: wasTorn,
         last: entry.seq - (isWhole ? 0 : 1),
@@ -136,7 +136,7 @@ test('a write torn at any byte is cut or whole, whether its beginning or its end
       await journal.close();
       const again = await opened(place);
       expect(again.isTorn).toBe(false);
-      expectBytes(await everything(again.journal), bytesOf(it.held()));
+      expectBytes(await everything(again.journal), bytesOf(fixture.held()));
       await again.journal.close();
       await rm(place.directory, { recursive: true });
     }
@@ -144,17 +144,17 @@ test('a write torn at any byte is cut or whole, whether its beginning or its end
 });
 
 test('a write that the disk lost, while it has the next one, is damage: the next one says that it was committed (Tail)', async () => {
-  const it = await Reusing.begin(pattern);
-  const before = await it.file();
-  const lost = await it.append();
-  await it.append();
-  const after = await it.file();
+  const fixture = await ReuseFixture.begin(pattern);
+  const before = await fixture.file();
+  const lost = await fixture.append();
+  await fixture.append();
+  const after = await fixture.file();
   expect(after.name).toBe(before.name);
   const at = after.bytes.indexOf(lost.bytes);
   for (const size of [lost.bytes.length, TERMINATOR_BYTES, 512]) {
     const bytes = Buffer.from(after.bytes);
     before.bytes.copy(bytes, at, at, at + size);
-    await expect(it.found(bytes)).rejects.toThrow(`shows that entry ${lost.seq} was committed`);
+    await expect(fixture.found(bytes)).rejects.toThrow(`shows that entry ${lost.seq} was committed`);
   }
 });
 
@@ -163,10 +163,10 @@ test('a read that is under way when the file becomes another segment gives nothi
   const segment = await Segment.create(directory, journalStart, null);
   const entry = new SampleEntries().claim(1);
   await segment.write(entry.bytes, false);
-  segment.note(entry);
+  segment.recordEntry(entry);
   expect((await segment.read(seq(1), 100))?.bytes.equals(entry.bytes)).toBe(true);
   const reading = segment.read(seq(1), 100);
-  const file = await segment.giveUp();
+  const file = await segment.release();
   expect(await reading).toBeNull();
   expect(await segment.read(seq(1), 100)).toBeNull();
   await file.handle.close();
@@ -174,13 +174,13 @@ test('a read that is under way when the file becomes another segment gives nothi
 });
 
 test('a segment that was begun and not written to is empty, whatever stood in its file', async () => {
-  const place = await freshPlace();
+  const place = await freshLocation();
   await mkdir(place.directory);
   const sample = new SampleEntries();
   const entries = [sample.claim(1), ...sample.batches(5)];
   const former = await Segment.create(place.directory, journalStart, null);
   await former.write(bytesOf(entries), false);
-  const next = await Segment.create(place.directory, sample.position, await former.giveUp());
+  const next = await Segment.create(place.directory, sample.position, await former.release());
   await next.close();
   const { journal, isTorn } = await opened(place);
   expect({ isTorn, first: journal.firstSeq, last: journal.last.seq }).toEqual({
@@ -193,7 +193,7 @@ test('a segment that was begun and not written to is empty, whatever stood in it
 test.each(['a cut', 'a torn tail'])(
   'behind %s the end is marked at once: zeros of a write that was torn next are no clean end, and its terminator is gone (Tail)',
   async (why) => {
-    const place = await freshPlace();
+    const place = await freshLocation();
     const journal = await createJournal(place, journalStart);
     const sample = new SampleEntries();
     await journal.append(sample.claim(1).bytes);

@@ -11,14 +11,14 @@ import { createJournal, segmentName } from '../../../src/io/journal/index.ts';
 import { TERMINATOR_BYTES } from '../../../src/io/journal/segment-header.ts';
 import { SimRandom } from '../../../src/simulator/time/sim-random.ts';
 import { everything, expectBytes } from './journal-contract.ts';
-import { freshPlace, opened, segmentsIn } from './journal-fixture.ts';
+import { freshLocation, opened, segmentsIn } from './journal-fixture.ts';
 import { bytesOf, SampleEntries } from './sample-entries.ts';
 
 const MIB = 1024 * 1024;
 
 test('entries of any size are found again, those longer than a piece and those across two of them too', async () => {
   const random = new SimRandom(3);
-  const place = await freshPlace(8 * MIB);
+  const place = await freshLocation(8 * MIB);
   const journal = await createJournal(place, journalStart);
   onTestFinished(() => journal.close());
   const sample = new SampleEntries();
@@ -36,7 +36,7 @@ test('entries of any size are found again, those longer than a piece and those a
 
 test('the terminator is found wherever it lies, also across two pieces', async () => {
   for (let before = -2; before <= TERMINATOR_BYTES + 2; before += 1) {
-    const place = await freshPlace(3 * MIB);
+    const place = await freshLocation(3 * MIB);
     const journal = await createJournal(place, journalStart);
     const sample = new SampleEntries();
     await journal.append(sample.claim(1).bytes);
@@ -63,7 +63,7 @@ test('a journal that begins behind a very long epoch table opens', async () => {
     firstSeq: seq(at + 1),
   }));
   const start = { last: { epoch: epoch(20_000), seq: seq(20_000) }, chain: 77, epochs };
-  const place = await freshPlace();
+  const place = await freshLocation();
   const journal = await createJournal(place, start);
   const sample = new SampleEntries(start);
   await journal.append(sample.batch('m').bytes);

@@ -12,8 +12,8 @@ import { simpleParser, type ParsedMail } from 'mailparser';
 import { SMTPServer, type SMTPServerOptions } from 'smtp-server';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import type { MailOptions } from '../../../src/core/triggers/options.ts';
-import { RealMessenger } from '../../../src/io/messengers/index.ts';
-import type { Delivery, Outgoing } from '../../../src/ports/index.ts';
+import { SystemNotifier } from '../../../src/io/messengers/index.ts';
+import type { SendResult, AlertMessage } from '../../../src/ports/index.ts';
 import { TestAuthority } from '../certificates/test-authority.ts';
 
 const MAIL: MailOptions = {
@@ -48,7 +48,7 @@ async function mailbox(
   return { port: (server.server.address() as AddressInfo).port, mails, to };
 }
 
-const mail = (more: Partial<Extract<Outgoing, { way: 'email' }>> = {}): Outgoing => ({
+const mail = (more: Partial<Extract<AlertMessage, { way: 'email' }>> = {}): AlertMessage => ({
   way: 'email',
   id: 'primary-1-unprotected-begun',
   to: ['ops@example.org', 'night@example.org'],
@@ -60,7 +60,7 @@ const mail = (more: Partial<Extract<Outgoing, { way: 'email' }>> = {}): Outgoing
 test('an e-mail arrives as it was written, at every address and at no other', async () => {
   const { port, mails, to } = await mailbox({});
   const subject = 'Prüfung 🔒 <x@example.org>,\r\nBcc: y@example.org';
-  expect(await new RealMessenger({ ...MAIL, port }).send(mail({ subject }))).toEqual({ kind: 'sent' });
+  expect(await new SystemNotifier({ ...MAIL, port }).send(mail({ subject }))).toEqual({ kind: 'sent' });
   expect(to).toEqual(['ops@example.org', 'night@example.org']);
   expect(mails[0]?.messageId).toBe('<primary-1-unprotected-begun@example.org>');
   expect(mails[0]?.text).toBe('It can wait.\n.\nUntil the morning.\n');
@@ -75,7 +75,7 @@ test.each([
   const { port } = await mailbox({
     onRcptTo: (_address, _session, answer) => answer(Object.assign(new Error('not now'), { responseCode })),
   });
-  expect(await new RealMessenger({ ...MAIL, port }).send(mail())).toMatchObject({
+  expect(await new SystemNotifier({ ...MAIL, port }).send(mail())).toMatchObject({
     kind,
     why: expect.stringContaining(String(responseCode)) as string,
   });
@@ -86,7 +86,7 @@ test('an address that the mail server does not take is named, and the others get
     onRcptTo: ({ address }, _session, answer) =>
       answer(address.startsWith('night') ? Object.assign(new Error('who?'), { responseCode: 550 }) : null),
   });
-  expect(await new RealMessenger({ ...MAIL, port }).send(mail())).toEqual({
+  expect(await new SystemNotifier({ ...MAIL, port }).send(mail())).toEqual({
     kind: 'refused',
     why: 'the mail server accepted it for everyone except night@example.org',
   });
@@ -98,7 +98,7 @@ test('a recipient who is told to come later is the only one who is still owed th
     onRcptTo: ({ address }, _session, answer) =>
       answer(address.startsWith('night') ? Object.assign(new Error('later'), { responseCode: 450 }) : null),
   });
-  expect(await new RealMessenger({ ...MAIL, port }).send(mail())).toMatchObject({
+  expect(await new SystemNotifier({ ...MAIL, port }).send(mail())).toMatchObject({
     kind: 'failed',
     left: ['night@example.org'],
   });
@@ -113,7 +113,7 @@ test('a mail server that asks for a login is tried again, and is greeted with a 
       answer(Object.assign(new Error('Authentication required'), { responseCode: 530 }));
     },
   });
-  expect(await new RealMessenger({ ...MAIL, port }).send(mail())).toMatchObject({ kind: 'failed' });
+  expect(await new SystemNotifier({ ...MAIL, port }).send(mail())).toMatchObject({ kind: 'failed' });
   expect(names).toEqual([hostname().includes('.') ? hostname() : 'example.org']);
 });
 
@@ -133,12 +133,12 @@ test('a password file may be saved by Windows, and an authority of the company s
     },
   });
   const options = { ...MAIL, port, tls: 'required', user: 'ann', passwordFile } as const;
-  expect(await new RealMessenger(options).send(mail())).toMatchObject({ kind: 'failed' });
-  expect(await new RealMessenger({ ...options, caFile }).send(mail())).toEqual({ kind: 'sent' });
+  expect(await new SystemNotifier(options).send(mail())).toMatchObject({ kind: 'failed' });
+  expect(await new SystemNotifier({ ...options, caFile }).send(mail())).toEqual({ kind: 'sent' });
   // As Node accepts additional authorities for all of its connections.
   vi.stubEnv('NODE_EXTRA_CA_CERTS', caFile);
   onTestFinished(() => void vi.unstubAllEnvs());
-  expect(await new RealMessenger(options).send(mail())).toEqual({ kind: 'sent' });
+  expect(await new SystemNotifier(options).send(mail())).toEqual({ kind: 'sent' });
   expect(said).toEqual(['geheim ü', 'geheim ü']);
   expect(mails).toHaveLength(2);
 });
@@ -151,8 +151,8 @@ test('an authority that was saved as binary or in UTF-16 counts for mail and web
   await new Promise<void>((settle) => web.listen(0, '127.0.0.1', settle));
   onTestFinished(() => new Promise((settle) => web.close(() => settle())));
   const url = `https://127.0.0.1:${(web.address() as AddressInfo).port}/hook`;
-  const sent = (caFile: string): Promise<Delivery[]> => {
-    const messenger = new RealMessenger({ ...MAIL, port, tls: 'required', caFile });
+  const sent = (caFile: string): Promise<SendResult[]> => {
+    const messenger = new SystemNotifier({ ...MAIL, port, tls: 'required', caFile });
     return Promise.all([
       messenger.send(mail()),
       messenger.send({ way: 'webhook', id: '1', url, caFile, body: '{}' }),
@@ -174,15 +174,15 @@ test('nothing is sent without TLS where TLS is required, nor to a server whose c
   const plain = await mailbox({});
   const unknown = await mailbox({ disabledCommands: ['AUTH'] });
   for (const { port } of [plain, unknown])
-    expect(await new RealMessenger({ ...MAIL, port, tls: 'required' }).send(mail())).toMatchObject({
+    expect(await new SystemNotifier({ ...MAIL, port, tls: 'required' }).send(mail())).toMatchObject({
       kind: 'failed',
     });
   expect([...plain.mails, ...unknown.mails]).toEqual([]);
 });
 
 test('nobody who listens, and a password file that is not there, are told and tried again', async () => {
-  expect(await new RealMessenger({ ...MAIL, port: 9 }).send(mail())).toMatchObject({ kind: 'failed' });
-  const lost = new RealMessenger({ ...MAIL, user: 'x', passwordFile: '/no/such/file' });
+  expect(await new SystemNotifier({ ...MAIL, port: 9 }).send(mail())).toMatchObject({ kind: 'failed' });
+  const lost = new SystemNotifier({ ...MAIL, user: 'x', passwordFile: '/no/such/file' });
   expect(await lost.send(mail())).toMatchObject({
     kind: 'failed',
     why: expect.stringContaining('/no/such/file') as string,
@@ -194,7 +194,7 @@ test('a password in another encoding is not sent: the file is named, with the ca
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const passwordFile = join(directory, 'password');
   writeFileSync(passwordFile, Buffer.from('gr\xfcn\n', 'latin1'));
-  expect(await new RealMessenger({ ...MAIL, user: 'x', passwordFile }).send(mail())).toMatchObject({
+  expect(await new SystemNotifier({ ...MAIL, user: 'x', passwordFile }).send(mail())).toMatchObject({
     kind: 'failed',
     why: expect.stringContaining(
       `${passwordFile} has the byte 0xFC, which is not UTF-8: save it as UTF-8`,
@@ -202,7 +202,7 @@ test('a password in another encoding is not sent: the file is named, with the ca
   });
 });
 
-test.each<readonly [status: number, kind: Delivery['kind']]>([
+test.each<readonly [status: number, kind: SendResult['kind']]>([
   [204, 'sent'],
   [302, 'refused'],
   [404, 'refused'],
@@ -224,6 +224,6 @@ test.each<readonly [status: number, kind: Delivery['kind']]>([
     caFile: '',
     body: '{}',
   } as const;
-  expect((await new RealMessenger(MAIL).send(call)).kind).toBe(kind);
+  expect((await new SystemNotifier(MAIL).send(call)).kind).toBe(kind);
   expect(asked).toEqual(['POST /hook']);
 });

@@ -3,10 +3,10 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { RealMessenger } from '../../../src/io/messengers/index.ts';
+import { SystemNotifier } from '../../../src/io/messengers/index.ts';
 import { projectDirectory } from '../../../src/profile/index.ts';
 
-const messenger = new RealMessenger({
+const messenger = new SystemNotifier({
   host: '',
   port: 25,
   tls: 'none',

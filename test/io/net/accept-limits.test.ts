@@ -1,7 +1,7 @@
 /** The limits for connections, which are the same for every transport. */
 import { describe, expect, test } from 'vitest';
 import { AcceptLimits } from '../../../src/io/net/index.ts';
-import { FILES_KEPT } from '../../../src/io/net/accept-limits.ts';
+import { FILES_RESERVED } from '../../../src/io/net/accept-limits.ts';
 import { SimClock } from '../../../src/simulator/time/sim-clock.ts';
 import { closed, KINDS, kindText, openPort, portOf, until, type PortUnderTest } from './listener-fixture.ts';
 
@@ -107,7 +107,7 @@ test('clients leave the server the files that it needs, whatever mqtt.connection
   const port = await openPort(PLAIN, { limits });
   const { client } = await port.met();
   // 19 connections of this process, and one client.
-  limits.sees({ open: 20, max: 19 + FILES_KEPT + 2 });
+  limits.updateOpenFiles({ open: 20, max: 19 + FILES_RESERVED + 2 });
   await port.met();
   await turnedAway(port);
   expect(port.heard.length).toBe(2);
@@ -119,7 +119,7 @@ test('clients leave the server the files that it needs, whatever mqtt.connection
 
 test('clients that wait for a server to become active leave it the files that it needs, too', async () => {
   const limits = limitsOf(1_000, 0);
-  limits.sees({ open: 20, max: 20 + FILES_KEPT + 2 });
+  limits.updateOpenFiles({ open: 20, max: 20 + FILES_RESERVED + 2 });
   const port = await portOf(PLAIN, { limits });
   await port.listener.bind();
   const waiting = [await port.raw(), await port.raw()];

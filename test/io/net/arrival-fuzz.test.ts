@@ -41,11 +41,11 @@ test.each(KINDS.map((kind, n) => [kindText(kind), kind, n] as const))(
     };
     const strangers = Array.from({ length: STRANGERS }, async () => {
       const socket = await port.raw();
-      const isOver = closed(socket);
+      const isStopped = closed(socket);
       socket.write(nonsense());
       if (draw(2) === 0) socket.end(nonsense());
       // Accepted streams are closed by the layer above.
-      await Promise.race([isOver, new Promise((resolve) => setTimeout(resolve, 400))]);
+      await Promise.race([isStopped, new Promise((resolve) => setTimeout(resolve, 400))]);
       socket.destroy();
     });
     await Promise.all(strangers);

@@ -54,7 +54,7 @@ class Plant {
     const { current } = await Certificates.read({
       options,
       clock: new SystemClock(),
-      log: { say: (line) => lines.push(line) },
+      log: { write: (line) => lines.push(line) },
       isStart,
     });
     const shown = String(current.usual.cert).match(/-----BEGIN[^-]+-----[^-]+-----END[^-]+-----/g);

@@ -6,7 +6,7 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { Interfaces } from '../../../src/io/net/index.ts';
-import { scratch } from '../../scratch.ts';
+import { scratchDirectory } from '../../scratch.ts';
 
 type Card = Readonly<{ link: boolean; isHardware?: boolean; below?: readonly string[] }>;
 
@@ -19,7 +19,7 @@ async function kernel(
   sent = 100,
   addresses: readonly string[] = [],
 ): Promise<Interfaces> {
-  const root = await scratch('interfaces');
+  const root = await scratchDirectory('interfaces');
   const [sys, proc] = [join(root, 'sys'), join(root, 'proc')];
   await mkdir(proc);
   for (const [name, { link, isHardware = false, below = [] }] of Object.entries(cards)) {
@@ -74,7 +74,7 @@ test.each<[string, Readonly<Record<string, Card>>, boolean]>([
   for (const host of ['10.77.79.1', 'fd79::1', 'fe80::1%br0'])
     expect(await interfaces.link(host, []), host).toEqual({
       isUp,
-      sight: `br0 has ${isUp ? 'a' : 'no'} link`,
+      description: `br0 has ${isUp ? 'a' : 'no'} link`,
       each: null,
     });
 });
@@ -87,10 +87,10 @@ test('nothing is said of an address on no network of this machine, nor of every 
 
 test('an interface for an address that moves along is watched too (Yield)', async () => {
   const interfaces = await kernel({ br0: { link: true }, eth5: { link: false } });
-  const lost = { isUp: false, sight: 'eth5 has no link' };
+  const lost = { isUp: false, description: 'eth5 has no link' };
   expect(await interfaces.link('10.77.79.1', ['br0'])).toEqual({
     isUp: true,
-    sight: 'br0 has a link',
+    description: 'br0 has a link',
     each: null,
   });
   // Clients can still use the other one.
@@ -106,13 +106,13 @@ test('a /sys that is missing, or of another network namespace, is not believed (
 test('an address that its interface has lost is missed, unless it moves to the other server (Yield)', async () => {
   const addresses = ['10.77.79.5', '10.77.79.1'];
   const interfaces = await kernel({ br0: { link: true } }, 100, addresses);
-  const well = { isUp: true, sight: 'br0 has a link', each: null };
+  const well = { isUp: true, description: 'br0 has a link', each: null };
   expect(await interfaces.link('10.77.79.1')).toEqual(well);
   expect(await interfaces.link('10.77.79.9')).toEqual(well);
   addresses.pop();
   expect(await interfaces.link('10.77.79.1')).toEqual({
     isUp: false,
-    sight: 'br0 no longer has the address 10.77.79.1',
+    description: 'br0 no longer has the address 10.77.79.1',
     each: null,
   });
   expect(await interfaces.link('10.77.79.1', [], true)).toEqual(well);

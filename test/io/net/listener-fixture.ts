@@ -14,7 +14,7 @@ import {
 } from '../../../src/io/net/index.ts';
 import { SystemClock } from '../../../src/io/system/index.ts';
 import type { ByteStream, StreamEvents, Transport } from '../../../src/ports/index.ts';
-import { TestAuthority, type Issued } from '../certificates/test-authority.ts';
+import { TestAuthority, type IssuedCertificate } from '../certificates/test-authority.ts';
 
 export type Kind = Readonly<{ name: ListenerKind; transport: Transport; isProxied: boolean }>;
 
@@ -31,7 +31,7 @@ export const usesTls = ({ transport }: Pick<Kind, 'transport'>): boolean =>
   transport === 'tls' || transport === 'wss';
 
 /** The events of an accepted stream, in order, and the stream itself. */
-export type Heard = { stream: ByteStream; data: Buffer[]; drained: number; ended: number; closed: number };
+export type AcceptedStream = { stream: ByteStream; data: Buffer[]; drained: number; ended: number; closed: number };
 
 export const MESSAGE_BYTES_MAX = 1024 * 1024;
 export const NO_TLS: TlsOptions = {
@@ -48,18 +48,18 @@ export class PortUnderTest {
   readonly kind: Kind;
   readonly listener: ClientListener;
   readonly certificates: Certificates | null;
-  readonly heard: Heard[] = [];
+  readonly heard: AcceptedStream[] = [];
   readonly lines: LogLine[];
   /** The authority that clients trust. */
   readonly authority: TestAuthority | null;
-  readonly #waiting: ((one: Heard) => void)[] = [];
+  readonly #waiting: ((one: AcceptedStream) => void)[] = [];
 
-  constructor(kind: Kind, parts: Pick<PortUnderTest, 'listener' | 'certificates' | 'lines' | 'authority'>) {
+  constructor(kind: Kind, deps: Pick<PortUnderTest, 'listener' | 'certificates' | 'lines' | 'authority'>) {
     this.kind = kind;
-    this.listener = parts.listener;
-    this.certificates = parts.certificates;
-    this.lines = parts.lines;
-    this.authority = parts.authority;
+    this.listener = deps.listener;
+    this.certificates = deps.certificates;
+    this.lines = deps.lines;
+    this.authority = deps.authority;
   }
 
   get port(): number {
@@ -72,7 +72,7 @@ export class PortUnderTest {
   open(): Promise<void> {
     return this.listener.open({
       connected: (stream): StreamEvents => {
-        const one: Heard = { stream, data: [], drained: 0, ended: 0, closed: 0 };
+        const one: AcceptedStream = { stream, data: [], drained: 0, ended: 0, closed: 0 };
         this.heard.push(one);
         this.#waiting.shift()?.(one);
         return {
@@ -89,12 +89,12 @@ export class PortUnderTest {
   }
 
   /** Returns the next accepted stream. */
-  next(): Promise<Heard> {
+  next(): Promise<AcceptedStream> {
     return new Promise((resolve) => this.#waiting.push(resolve));
   }
 
   /** Returns a client for this kind of port, and the server's stream for it. */
-  async met(): Promise<{ client: TestClient; one: Heard }> {
+  async met(): Promise<{ client: TestClient; one: AcceptedStream }> {
     const accepted = this.next();
     const client = await this.client();
     return { client, one: await accepted };
@@ -168,7 +168,7 @@ const PROXIED = Buffer.concat([
 const failed = (emitter: Socket | WebSocket): Promise<never> =>
   new Promise((_, reject) => emitter.on('error', (error: Error) => reject(error)));
 
-type PortWish = Readonly<{
+type TestPortOptions = Readonly<{
   host?: string;
   port?: number;
   tls?: Partial<TlsOptions>;
@@ -179,7 +179,7 @@ type PortWish = Readonly<{
   limits?: AcceptLimits;
 }>;
 
-let made: Readonly<{ authority: TestAuthority; own: Issued }> | null = null;
+let made: Readonly<{ authority: TestAuthority; own: IssuedCertificate }> | null = null;
 afterAll(() => made?.authority.remove());
 
 /** One certificate for all tests of a file, for ports where its contents don't matter. */
@@ -192,31 +192,31 @@ function usual(): NonNullable<typeof made> {
 }
 
 /** Returns a port that is not open yet. It is closed after the test. */
-export async function portOf(kind: Kind, wish: PortWish = {}): Promise<PortUnderTest> {
+export async function portOf(kind: Kind, portOptions: TestPortOptions = {}): Promise<PortUnderTest> {
   const lines: LogLine[] = [];
-  const log = { say: (line: LogLine) => void lines.push(line) };
+  const log = { write: (line: LogLine) => void lines.push(line) };
   const clock = new SystemClock();
-  const authority = usesTls(kind) ? (wish.authority ?? usual().authority) : null;
-  const own = authority === null || wish.tls?.certificateFile !== undefined ? null : usual().own;
-  const options = { ...NO_TLS, ...own, ...wish.tls };
+  const authority = usesTls(kind) ? (portOptions.authority ?? usual().authority) : null;
+  const own = authority === null || portOptions.tls?.certificateFile !== undefined ? null : usual().own;
+  const options = { ...NO_TLS, ...own, ...portOptions.tls };
   const certificates = authority === null ? null : await Certificates.read({ options, clock, log });
   const isWebSocket = kind.transport === 'ws' || kind.transport === 'wss';
   const listener = new ClientListener({
     name: kind.name,
     protocol: 'mqtt',
     topicPrefix: '',
-    place: {
-      host: wish.host ?? '127.0.0.1',
-      port: wish.port ?? 0,
+    config: {
+      host: portOptions.host ?? '127.0.0.1',
+      port: portOptions.port ?? 0,
       proxyProtocol: kind.isProxied ? 'required' : 'off',
     },
     certificates,
     webSocket: isWebSocket
-      ? { path: wish.path ?? '/mqtt', subProtocols: ['mqtt', 'mqttv3.1'], messageBytesMax: MESSAGE_BYTES_MAX }
+      ? { path: portOptions.path ?? '/mqtt', subProtocols: ['mqtt', 'mqttv3.1'], messageBytesMax: MESSAGE_BYTES_MAX }
       : null,
-    arrivalMs: wish.arrivalMs ?? 10_000,
+    handshakeTimeoutMs: portOptions.arrivalMs ?? 10_000,
     limits:
-      wish.limits ?? new AcceptLimits({ connectionsMax: 1_000, ratePerAddressMax: 0, rushMs: 0, clock }),
+      portOptions.limits ?? new AcceptLimits({ connectionsMax: 1_000, ratePerAddressMax: 0, rushMs: 0, clock }),
     clock,
     log,
   });
@@ -224,8 +224,8 @@ export async function portOf(kind: Kind, wish: PortWish = {}): Promise<PortUnder
   return new PortUnderTest(kind, { listener, certificates, lines, authority });
 }
 
-export async function openPort(kind: Kind, wish: PortWish = {}): Promise<PortUnderTest> {
-  const port = await portOf(kind, wish);
+export async function openPort(kind: Kind, portOptions: TestPortOptions = {}): Promise<PortUnderTest> {
+  const port = await portOf(kind, portOptions);
   await port.open();
   return port;
 }

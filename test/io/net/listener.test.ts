@@ -2,7 +2,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { describe, expect, test } from 'vitest';
-import { NetFault } from '../../../src/io/net/index.ts';
+import { NetError } from '../../../src/io/net/index.ts';
 import {
   bytesOf,
   KINDS,
@@ -146,7 +146,7 @@ describe.each(KINDS.map((kind) => [kindText(kind), kind] as const))('%s', (_, ki
     const { port } = await openPort(kind);
     const second = await portOf(kind, { port });
     const failure: unknown = await second.open().catch((error: unknown) => error);
-    expect(failure).toBeInstanceOf(NetFault);
+    expect(failure).toBeInstanceOf(NetError);
     expect(failure).toMatchObject({ code: 'LS_PORT_BUSY' });
     expect(String(failure)).toContain(`127.0.0.1:${port}`);
     expect(String(failure)).toContain(`listeners.${kind.name}.port`);
@@ -168,7 +168,7 @@ describe.each(KINDS.map((kind) => [kindText(kind), kind] as const))('%s', (_, ki
     const tried = await portOf(kind, { port });
     for (let round = 0; round < 20; round += 1) {
       const dialled = [dial(), dial()];
-      await tried.listener.tryOut();
+      await tried.listener.probe();
       expect(await Promise.all([...dialled, dial()])).toEqual([
         'ECONNREFUSED',
         'ECONNREFUSED',
@@ -177,7 +177,7 @@ describe.each(KINDS.map((kind) => [kindText(kind), kind] as const))('%s', (_, ki
     }
     await tried.open();
     const other = await portOf(kind, { port });
-    await expect(other.listener.tryOut()).rejects.toMatchObject({ code: 'LS_PORT_BUSY' });
+    await expect(other.listener.probe()).rejects.toMatchObject({ code: 'LS_PORT_BUSY' });
   });
 
   test('close ends every connection, also one on its way, frees the port, is safe to repeat, and the port opens again', async () => {

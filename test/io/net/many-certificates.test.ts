@@ -34,18 +34,18 @@ test('however many certificates there are, one turn makes few of them ready', as
     copyFileSync(certificateFile, join(sniDirectory, `host-${n}.example.crt`));
     copyFileSync(keyFile, join(sniDirectory, `host-${n}.example.key`));
   }
-  let isOver = false;
-  onTestFinished(() => void (isOver = true));
+  let isStopped = false;
+  onTestFinished(() => void (isStopped = true));
   const count = (): void => {
     turn += 1;
-    if (!isOver) setImmediate(count);
+    if (!isStopped) setImmediate(count);
   };
   count();
   const options = { ...NO_TLS, certificateFile, keyFile, sniDirectory };
   const certificates = await Certificates.read({
     options,
     clock: new SystemClock(),
-    log: { say: () => undefined },
+    log: { write: () => undefined },
   });
   expect(certificates.current.byHost.size).toBe(200);
   expect(Math.max(...madeIn.values())).toBeLessThan(5);

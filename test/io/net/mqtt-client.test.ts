@@ -93,6 +93,6 @@ test('a thousand messages with QoS 2 arrive once each, and their handshakes leav
   await Promise.all(texts.map((text) => writer.mqtt.publishAsync('t', text, { qos: 2 })));
   expect(await reader.gotAll(1000)).toEqual(texts.map((text) => `t=${text} q2`));
   await reader.mqtt.endAsync();
-  const [taken, sent] = [broker.sessionOf('w')?.handshakes, broker.sessionOf('r')?.handshakes];
+  const [taken, sent] = [broker.sessionOf('w')?.qos2, broker.sessionOf('r')?.qos2];
   expect([taken?.received.size, sent?.releasing.size, broker.stats().queuedMessages]).toEqual([0, 0, 0]);
 });

@@ -9,16 +9,16 @@ import mqtt, {
 import { onTestFinished } from 'vitest';
 import { Broker } from '../../../src/core/broker/index.ts';
 import { SystemClock, SystemRandom } from '../../../src/io/system/index.ts';
-import { Connections, speakMqtt, type MqttOptions } from '../../../src/runtime/connections/index.ts';
+import { Connections, mqttProtocol, type MqttOptions } from '../../../src/runtime/connections/index.ts';
 import { portOf } from './listener-fixture.ts';
-import { accessTo, defaultOptions, HeldProposals } from '../../runtime/serving.ts';
+import { accessTo, defaultOptions, ManualProposals } from '../../runtime/serving.ts';
 
 /** The client side on a real port. Proposals are committed at the end of the turn. */
 export async function serve(
   options: Partial<MqttOptions> = {},
 ): Promise<{ url: string; broker: Broker; connections: Connections }> {
   const broker = new Broker();
-  const proposals = new HeldProposals(broker);
+  const proposals = new ManualProposals(broker);
   proposals.isImmediate = true;
   const { listener } = await portOf({ name: 'mqtt', transport: 'tcp', isProxied: false });
   const chosen = { ...defaultOptions, ...options };
@@ -29,10 +29,10 @@ export async function serve(
     listeners: [listener],
     clock: new SystemClock(),
     random: new SystemRandom(),
-    log: { say: () => undefined },
+    log: { write: () => undefined },
     options: chosen,
     protocols: {
-      mqtt: speakMqtt({
+      mqtt: mqttProtocol({
         options: chosen,
         pair: () => '',
         queueRefusal: () => null,

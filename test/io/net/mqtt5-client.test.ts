@@ -159,7 +159,7 @@ test('a thousand messages with QoS 2 arrive once each and in order in a receive 
   await Promise.all(texts.map((text) => writer.mqtt.publishAsync('t', text, { qos: 2 })));
   expect(await reader.gotAll(1000)).toEqual(texts.map((text) => `t=${text} q2`));
   await reader.mqtt.endAsync();
-  const [taken, sent] = [broker.sessionOf('w')?.handshakes, broker.sessionOf('r')?.handshakes];
+  const [taken, sent] = [broker.sessionOf('w')?.qos2, broker.sessionOf('r')?.qos2];
   expect([taken?.received.size, sent?.releasing.size, broker.stats().queuedMessages]).toEqual([0, 0, 0]);
 });
 
@@ -169,11 +169,11 @@ test('a CONNECT above packetSizeMax gets its reason, 0x95, and no reset, however
   onTestFinished(() => void socket.destroy());
   const heard: Buffer[] = [];
   socket.on('data', (bytes) => heard.push(bytes));
-  const isOver = new Promise((resolve, reject) => {
+  const isStopped = new Promise((resolve, reject) => {
     socket.on('error', reject).on('end', resolve);
   });
   socket.write(Buffer.from('10ffffff7f00044d51545405', 'hex'));
   socket.write(Buffer.alloc(16 * 1024 * 1024));
-  await isOver;
+  await isStopped;
   expect(Buffer.concat(heard).toString('hex')).toMatch(/^20..0095/);
 });

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { clash, listeningPorts } from '../../../src/io/net/port-table.ts';
+import { portsConflict, listeningPorts } from '../../../src/io/net/port-table.ts';
 import { KINDS, portOf } from './listener-fixture.ts';
 import { freshDirectory } from '../journal/disk-fixture.ts';
 
@@ -50,8 +50,8 @@ test.each([
   ['::1', '0.0.0.0', false],
   ['::1', '::', true],
 ])('of two that want the same port at %s and %s one is refused: %s', (one, other, is) => {
-  expect(clash({ address: one, port: 1 }, { address: other, port: 1 })).toBe(is);
-  expect(clash({ address: one, port: 1 }, { address: other, port: 2 })).toBe(false);
+  expect(portsConflict({ address: one, port: 1 }, { address: other, port: 1 })).toBe(is);
+  expect(portsConflict({ address: one, port: 1 }, { address: other, port: 2 })).toBe(false);
 });
 
 test.runIf(process.platform === 'linux')(
@@ -60,24 +60,24 @@ test.runIf(process.platform === 'linux')(
     const under = await portOf(KINDS[0] ?? expect.fail());
     await under.listener.bind();
     const { port } = under;
-    expect(await under.listener.look()).toMatchObject({ isMet: true, value: 'open' });
+    expect(await under.listener.checkPort()).toMatchObject({ isMet: true, value: 'open' });
     await under.listener.close();
 
     const own = await portOf(KINDS[0] ?? expect.fail(), { port });
     await own.listener.bind();
     await own.listener.close();
-    expect(await own.listener.look()).toMatchObject({ isMet: true, value: 'free' });
+    expect(await own.listener.checkPort()).toMatchObject({ isMet: true, value: 'free' });
     for (const host of ['127.0.0.1', '0.0.0.0', '::']) {
       const other = await listens(port, host);
-      const sight = await own.listener.look();
+      const sight = await own.listener.checkPort();
       expect(sight).toMatchObject({ isMet: false, value: 'taken' });
       expect(sight.why).toContain(`127.0.0.1:${port} is already in use by another program`);
       expect(sight.remedy).toContain('listeners.mqtt.port');
       await expect(own.listener.bind()).rejects.toMatchObject({ code: 'LS_PORT_BUSY' });
-      expect(await own.listener.look()).toEqual(sight);
+      expect(await own.listener.checkPort()).toEqual(sight);
       other.close();
       await once(other, 'close');
     }
-    expect(await own.listener.look()).toMatchObject({ isMet: true, value: 'free' });
+    expect(await own.listener.checkPort()).toMatchObject({ isMet: true, value: 'free' });
   },
 );

@@ -128,9 +128,9 @@ describe.each(KINDS.filter(({ isProxied }) => !isProxied).map((kind) => [kindTex
     ])('one of version %s is named, with the option that switches it on', async (_version, header) => {
       const port = await openPort(kind);
       const socket = await port.raw();
-      const isOver = closed(socket);
+      const isStopped = closed(socket);
       socket.write(`${header}\x10`, 'latin1');
-      await isOver;
+      await isStopped;
       expect(port.lines.filter(({ level }) => level === 'warn')).toEqual([
         expect.objectContaining({
           code: 'LS_PROXY_UNEXPECTED',

@@ -18,7 +18,7 @@ async function connected() {
   const stream = new SocketStream(socket, { transport: 'tcp', remote: 'client', certificateName: null });
   const chunks: Buffer[] = [];
   const [ended, closed] = [vi.fn(), vi.fn()];
-  stream.tell({ data: (bytes) => void chunks.push(bytes), drained: vi.fn(), ended, closed });
+  stream.setHandlers({ data: (bytes) => void chunks.push(bytes), drained: vi.fn(), ended, closed });
   return { client, socket, stream, ended, closed, heard: () => Buffer.concat(chunks).toString() };
 }
 

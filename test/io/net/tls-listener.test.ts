@@ -116,7 +116,7 @@ describe('the certificate of the server', () => {
     const lines: LogLine[] = [];
     for (const keyPassphrase of ['', `${passphrase}-not`]) {
       const options = { ...NO_TLS, ...own, keyPassphrase };
-      const log = { say: (line: LogLine) => void lines.push(line) };
+      const log = { write: (line: LogLine) => void lines.push(line) };
       await expect(Certificates.read({ options, clock: new SystemClock(), log })).rejects.toMatchObject({
         code: 'LS_TLS_FILE',
         message: expect.stringContaining('keyPassphrase') as string,
@@ -241,15 +241,15 @@ async function again(
     const had = port.heard.length;
     const carrier = await port.secured({ ...tls, ...more }).catch(() => null);
     if (carrier === null) return null;
-    const isOver = { now: carrier.closed };
-    carrier.once('close', () => (isOver.now = true));
+    const isStopped = { now: carrier.closed };
+    carrier.once('close', () => (isStopped.now = true));
     carrier.on('session', (session: Buffer) => (kept.session = session));
     carrier.on('error', () => undefined);
     carrier.resume();
     // With TLS 1.2, the session is part of the handshake. With 1.3, it comes later.
     const session = carrier.getProtocol() === 'TLSv1.2' ? carrier.getSession() : undefined;
     if (session !== undefined) kept.session = session;
-    await until(() => isOver.now || (port.heard.length > had && kept.session !== undefined));
+    await until(() => isStopped.now || (port.heard.length > had && kept.session !== undefined));
     return carrier;
   };
   (await inOrOut({}))?.destroy();
@@ -271,7 +271,7 @@ describe('reading anew', () => {
     copyFileSync(join(authority.directory, 'after.crt'), own.certificateFile);
     copyFileSync(join(authority.directory, 'after.key'), own.keyFile);
     expect(await shownTo(port, 'localhost')).toBe('before');
-    await port.certificates?.reread();
+    await port.certificates?.reload();
     expect(await shownTo(port, 'localhost')).toBe('after');
     const resumed = await port.secured({ session });
     expect(resumed.isSessionReused()).toBe(false);
@@ -318,7 +318,7 @@ describe('reading anew', () => {
     ];
     for (const [key, why, spoil] of cases) {
       const file = spoil();
-      await expect(port.certificates?.reread()).rejects.toMatchObject({
+      await expect(port.certificates?.reload()).rejects.toMatchObject({
         code: 'LS_TLS_FILE',
         message: expect.stringMatching(new RegExp(`^tls\\.${key}: ${file}.*${why}`)) as string,
       });
@@ -329,7 +329,7 @@ describe('reading anew', () => {
       put(tls.clientCaFile, authority.certificate);
     }
     put(join(sniDirectory, 'one.example.org.key'), other.key);
-    await port.certificates?.reread();
+    await port.certificates?.reload();
     expect(await shownTo(port, 'one.example.org')).toBe('other');
   });
 });
@@ -349,12 +349,12 @@ describe('who does not get through', () => {
         if (n % 3 === 0) socket.write('\x10\x0c\x00\x04MQTT\x04\x02\x00\x3c\x00\x00', 'latin1');
         // The first bytes of a ClientHello.
         if (n % 3 === 1) socket.write('\x16\x03\x01\x02\x00\x01', 'latin1');
-        return { isOver: closed(socket) };
+        return { isStopped: closed(socket) };
       }),
     );
     void client.send(Buffer.from('hello'));
     await until(() => Buffer.concat(one.data).toString() === 'hello');
-    await Promise.all(strangers.map(({ isOver }) => isOver));
+    await Promise.all(strangers.map(({ isStopped }) => isStopped));
     await port.met();
     expect(codes(port).sort()).toEqual(['LS_ARRIVAL_TIMEOUT', 'LS_TLS_HANDSHAKE']);
     expect(said(port, 'LS_TLS_HANDSHAKE')).toMatch(

@@ -2,13 +2,13 @@
  * Heartbeats are sent in time, however many TLS clients connect at once. Source: src/io/net/tls/turnstile.ts.
  */
 import { expect, test } from 'vitest';
-import { Turnstile } from '../../../src/io/net/tls/turnstile.ts';
+import { HandshakeLimiter } from '../../../src/io/net/tls/turnstile.ts';
 
 test('few pass at each turn of the event loop, in their order, those who come meanwhile behind the others', async () => {
-  const turnstile = new Turnstile();
+  const turnstile = new HandshakeLimiter();
   const passed: number[] = [];
   const enter = (number: number): void =>
-    turnstile.pass(() => {
+    turnstile.enqueue(() => {
       passed.push(number);
       if (number === 0) enter(100);
     });
@@ -23,5 +23,5 @@ test('few pass at each turn of the event loop, in their order, those who come me
   expect(Math.max(...perTurn)).toBe(16);
   expect(passed).toEqual(Array.from({ length: 101 }, (_, n) => n));
   // It continues after a pause.
-  await new Promise<void>((resolve) => turnstile.pass(resolve));
+  await new Promise<void>((resolve) => turnstile.enqueue(resolve));
 });

@@ -220,10 +220,10 @@ test.each(['/', '/ws', '/mqtt/?token=1'])('a listener with the default path acce
 test('a request that never ends is cut off by its time, however it trickles', async () => {
   const port = await openPort(WS, { arrivalMs: 300 });
   const socket = await port.raw();
-  const isOver = closed(socket);
+  const isStopped = closed(socket);
   const trickle = setInterval(() => socket.write('X: y\r\n'), 20);
   socket.write('GET /mqtt HTTP/1.1\r\n');
-  await isOver;
+  await isStopped;
   clearInterval(trickle);
   expect(warnings(port)).toEqual([expect.stringContaining('LS_ARRIVAL_TIMEOUT')]);
 });
@@ -263,12 +263,12 @@ test('a client that pings and never reads is cut off, before what it is owed fil
   const ping = Buffer.concat([Buffer.from([0x89, 0xfd, 0, 0, 0, 0]), Buffer.alloc(125)]);
   const many = Buffer.concat(Array.from({ length: 512 }, () => ping));
   let highest = 0;
-  const isOver = (): boolean => port.heard[0]?.closed === 1;
+  const isStopped = (): boolean => port.heard[0]?.closed === 1;
   const send = (): void => {
     highest = Math.max(highest, stream.backlog());
-    if (!isOver()) client.carrier.write(many, () => setImmediate(send));
+    if (!isStopped()) client.carrier.write(many, () => setImmediate(send));
   };
   send();
-  await until(isOver);
+  await until(isStopped);
   expect(highest).toBeLessThan(1024 * 1024);
 });

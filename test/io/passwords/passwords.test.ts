@@ -2,11 +2,11 @@
 import { createHmac, pbkdf2Sync } from 'node:crypto';
 import { expect, test } from 'vitest';
 import {
-  faultInCredential,
-  GENERATED_COST,
+  credentialIssue,
+  GENERATED_SCRYPT_COST,
   ITERATIONS_MIN,
-  USUAL_COST,
-  USUAL_ITERATIONS,
+  DEFAULT_SCRYPT_COST,
+  DEFAULT_SCRAM_ITERATIONS,
   type Credential,
 } from '../../../src/core/access/index.ts';
 import { credentialFrom, generatedPassword, NodeScrypt } from '../../../src/io/passwords/index.ts';
@@ -36,16 +36,16 @@ test('scrypt is that of RFC 7914 §12', async () => {
 
 test('both records are of the password, with salts of their own, as dear as the kind of password asks for', async () => {
   const chosen = await made('secret', false);
-  expect(faultInCredential(chosen)).toBeNull();
-  expect(chosen.password).toHaveProperty('cost', USUAL_COST);
-  expect(chosen.scram?.iterations).toBe(USUAL_ITERATIONS);
+  expect(credentialIssue(chosen)).toBeNull();
+  expect(chosen.password).toHaveProperty('cost', DEFAULT_SCRYPT_COST);
+  expect(chosen.scram?.iterations).toBe(DEFAULT_SCRAM_ITERATIONS);
   expect(chosen.password?.salt).not.toEqual(chosen.scram?.salt);
   const { salt = new Uint8Array(0), hash } = chosen.password ?? {};
-  expect(await new NodeScrypt().scrypt(Buffer.from('secret'), salt, USUAL_COST)).toEqual(hash);
+  expect(await new NodeScrypt().scrypt(Buffer.from('secret'), salt, DEFAULT_SCRYPT_COST)).toEqual(hash);
   expect(serverKey('secret', chosen)).toEqual(chosen.scram?.serverKey);
 
   const generated = await made(generatedPassword());
-  expect(generated.password).toHaveProperty('cost', GENERATED_COST);
+  expect(generated.password).toHaveProperty('cost', GENERATED_SCRYPT_COST);
   expect(generated.scram?.iterations).toBe(ITERATIONS_MIN);
   expect((await made('x', true, 5000)).scram?.iterations).toBe(5000);
   expect((await made('same')).password?.salt).not.toEqual((await made('same')).password?.salt);

@@ -8,8 +8,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { WardenPrograms } from '../../../src/io/programs/index.ts';
-import { ownNetwork, type Machine } from './own-network.ts';
-import { built } from '../../built.ts';
+import { isolatedNetwork, type Machine } from './own-network.ts';
+import { builtFile } from '../../built.ts';
 
 const isRoot = process.getuid?.() === 0;
 
@@ -29,12 +29,12 @@ async function server(machine: Machine, address: string, without = 'nothing') {
   );
   const programs = new WardenPrograms({
     directory,
-    silenceMsMax: 60_000,
+    heartbeatTimeoutMs: 60_000,
     program: [
       ...machine.inside,
       ...['sh', '-c', `echo $$ > "$0"; exec "$@"`, pidFile],
       ...['env', `PATH=${directory}:${process.env['PATH'] ?? ''}`],
-      ...[process.execPath, built('warden-main')],
+      ...[process.execPath, builtFile('warden-main')],
     ],
   });
   onTestFinished(() => programs.close());
@@ -49,10 +49,10 @@ async function server(machine: Machine, address: string, without = 'nothing') {
           told.push(`${is} ${why}`);
           look();
         },
-        begun: () => undefined,
-        ended: () => undefined,
-        hangs: () => undefined,
-        said: () => undefined,
+        started: () => undefined,
+        exited: () => undefined,
+        stuck: () => undefined,
+        output: () => undefined,
         lost: () => undefined,
       },
     ),
@@ -80,20 +80,20 @@ const SITES = [
 test.runIf(isRoot).each(SITES)(
   'a client finds $site on the machine that serves now, also when it had learnt the way to the other one; a dead machine loses it by itself',
   async ({ site, client: host }) => {
-    const { first, second, client } = await ownNetwork();
+    const { first, second, client } = await isolatedNetwork();
     const [address = ''] = site.split('/');
     if (host.includes(':')) client.run('ip', 'addr', 'add', `${host}/64`, 'dev', 'br0', 'nodad');
     const way = (): string => client.run('ip', 'neigh', 'show', address);
     const [a, b] = [await server(first, site), await server(second, site)];
-    a.programs.hold(a.programs.now() + 600_000);
+    a.programs.holdAddresses(a.programs.now() + 600_000);
     await a.says('here');
     client.run('bash', '-c', `echo > /dev/udp/${address}/9`);
     await until(() => way().includes(a.mac));
 
     // The server is frozen and sends nothing, so the warden removes the address.
-    a.programs.hold(a.programs.now() + 100);
+    a.programs.holdAddresses(a.programs.now() + 100);
     await a.says('gone');
-    b.programs.hold(b.programs.now() + 600_000);
+    b.programs.holdAddresses(b.programs.now() + 600_000);
     await b.says('here');
     await until(() => way().includes(b.mac));
 
@@ -108,7 +108,7 @@ test.runIf(isRoot).each(SITES)(
 test.runIf(isRoot).each(SITES)(
   'a machine keeps its own address and the way into its network when $site goes, also when its network was restarted meanwhile',
   async ({ site, client, own }) => {
-    const { first } = await ownNetwork();
+    const { first } = await isolatedNetwork();
     const six = client.includes(':');
     const add = (): string => first.run('ip', 'addr', 'add', own, 'dev', 'eth0', ...(six ? ['nodad'] : []));
     const from = (): string | undefined => / src (\S+)/.exec(first.run('ip', 'route', 'get', client))?.[1];
@@ -116,7 +116,7 @@ test.runIf(isRoot).each(SITES)(
     first.run('sh', '-c', 'echo 0 > /proc/sys/net/ipv4/conf/eth0/promote_secondaries');
     add();
     const { programs, says } = await server(first, site);
-    programs.hold(programs.now() + 600_000);
+    programs.holdAddresses(programs.now() + 600_000);
     await says('here');
     const isThere = (): boolean => first.run('ip', 'addr', 'show', 'eth0').includes(site.split('/')[0] ?? '');
     first.run('ip', 'addr', 'flush', 'dev', 'eth0');
@@ -126,7 +126,7 @@ test.runIf(isRoot).each(SITES)(
     add();
     // Connections from this machine must survive the loss of the floating address.
     expect(from()).toBe(own.split('/')[0]);
-    programs.hold(0);
+    programs.holdAddresses(0);
     await until(() => !isThere());
     expect(first.run('ip', 'addr', 'show', 'eth0')).toContain(own);
     expect(from()).toBe(own.split('/')[0]);
@@ -137,9 +137,9 @@ test.runIf(isRoot).each([
   ['arping', SITES[0]],
   ['perl', SITES[1]],
 ] as const)('that neighbours are not told is said, with the remedy: %s', async (program, { site }) => {
-  const { first } = await ownNetwork();
+  const { first } = await isolatedNetwork();
   const { programs, says } = await server(first, site, program);
-  programs.hold(programs.now() + 600_000);
+  programs.holdAddresses(programs.now() + 600_000);
   await says('here its neighbours were not notified');
   await says(
     'here its neighbours were not notified, and may send to the other server for up to a minute: socket: Address family not supported by protocol: allow AF_PACKET',
@@ -147,17 +147,17 @@ test.runIf(isRoot).each([
 });
 
 test.runIf(isRoot)('the address stays if arping may not be started at all', async () => {
-  const { first } = await ownNetwork();
+  const { first } = await isolatedNetwork();
   const inside = [...first.inside, 'setpriv', '--bounding-set=-net_raw'];
   const { programs, says } = await server({ ...first, inside }, SITES[0].site);
-  programs.hold(programs.now() + 600_000);
+  programs.holdAddresses(programs.now() + 600_000);
   await says(
     'here its neighbours were not notified, and may send to the other server for up to a minute: this server has no permission',
   );
 });
 
 test.runIf(isRoot)('a standby that could not have the address says so at its start', async () => {
-  const { first } = await ownNetwork();
+  const { first } = await isolatedNetwork();
   const { says } = await server(first, SITES[0].site, 'ip');
   await says('failed socket: Address family not supported');
 });

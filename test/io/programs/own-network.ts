@@ -9,17 +9,17 @@ import { onTestFinished } from 'vitest';
 export type Machine = Readonly<{
   /** The start of a command line that runs there. */
   inside: readonly string[];
-  run: (...words: readonly string[]) => string;
+  run: (...args: readonly string[]) => string;
 }>;
 
-export async function ownNetwork(): Promise<Readonly<Record<'first' | 'second' | 'client', Machine>>> {
+export async function isolatedNetwork(): Promise<Readonly<Record<'first' | 'second' | 'client', Machine>>> {
   const [first, second, client] = [await machine(), await machine(), await machine()];
-  putSwitch(client, first, second);
+  createSwitch(client, first, second);
   return { first, second, client };
 }
 
 /** The client has the switch. Its address is 10.77.0.1. */
-export function putSwitch(client: Machine, first: Plugged, second: Plugged): void {
+export function createSwitch(client: Machine, first: Plugged, second: Plugged): void {
   const { run } = client;
   run('ip', 'link', 'add', 'br0', 'type', 'bridge');
   plug(client, 'port1', first);
@@ -28,7 +28,7 @@ export function putSwitch(client: Machine, first: Plugged, second: Plugged): voi
   run('ip', 'addr', 'add', '10.77.0.1/24', 'dev', 'br0');
 }
 
-/** Adds a machine with this address to the switch of `ownNetwork`. */
+/** Adds a machine with this address to the switch of `isolatedNetwork`. */
 export async function neighbour(client: Machine, address: string): Promise<Machine> {
   const one = await machine();
   plug(client, `port${one.pid}`, one);
@@ -47,13 +47,13 @@ export function plug({ run }: Machine, port: string, { pid, run: there }: Plugge
 
 /** `forSeconds`: ends automatically after this time, in case the test is killed. */
 export async function machine(forSeconds = 600): Promise<Plugged> {
-  const { end, ...made } = await lastingMachine(forSeconds);
+  const { end, ...made } = await persistentMachine(forSeconds);
   onTestFinished(end);
   return made;
 }
 
 /** The same for several tests. The caller ends it. */
-export async function lastingMachine(forSeconds: number): Promise<Plugged & Readonly<{ end: () => void }>> {
+export async function persistentMachine(forSeconds: number): Promise<Plugged & Readonly<{ end: () => void }>> {
   const child = spawn('unshare', ['--net', 'sleep', String(forSeconds)], { stdio: 'ignore' });
   const { pid = 0 } = child;
   const own = readlinkSync('/proc/self/ns/net');
@@ -77,6 +77,6 @@ export function plugged(pid: number): Plugged {
   return {
     pid,
     inside,
-    run: (...words) => execFileSync('nsenter', [...inside.slice(1), ...words], { encoding: 'utf8' }),
+    run: (...args) => execFileSync('nsenter', [...inside.slice(1), ...args], { encoding: 'utf8' }),
   };
 }

@@ -15,9 +15,9 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import type { Program } from '../../../src/ports/index.ts';
+import type { ProgramSpec } from '../../../src/ports/index.ts';
 import { WardenPrograms } from '../../../src/io/programs/index.ts';
-import { built } from '../../built.ts';
+import { builtFile } from '../../built.ts';
 
 /** Writes its process ID to that file. */
 const builtWarden = (pidFile: string): string[] => [
@@ -26,7 +26,7 @@ const builtWarden = (pidFile: string): string[] => [
   'echo $$ > "$0"; exec "$@"',
   pidFile,
   process.execPath,
-  built('warden-main'),
+  builtFile('warden-main'),
 ];
 
 /** Returns a warden that is ready, and its events in order. */
@@ -52,10 +52,10 @@ async function rig(around: (directory: string) => readonly string[] = () => []) 
       watchers.add(look);
       look();
     });
-  const start = (undoable: readonly Program[] = []): WardenPrograms => {
+  const start = (undoable: readonly ProgramSpec[] = []): WardenPrograms => {
     const programs = new WardenPrograms({
       directory: join(directory, 'services'),
-      silenceMsMax: 20_000,
+      heartbeatTimeoutMs: 20_000,
       program: [...around(directory), ...builtWarden(pidFile)],
     });
     onTestFinished(() => programs.close());
@@ -63,10 +63,10 @@ async function rig(around: (directory: string) => readonly string[] = () => []) 
       { undoable, addresses: [] },
       {
         ready: (weakness) => tell(`ready ${weakness ?? ''}`),
-        begun: (name) => tell(`begun ${name}`),
-        ended: (name, { code, by }) => tell(`ended ${name} ${code} ${by}`),
-        hangs: (name, why) => tell(`hangs ${name} ${why}`),
-        said: (name, line) => tell(`said ${name} ${line}`),
+        started: (name) => tell(`begun ${name}`),
+        exited: (name, { code, by }) => tell(`ended ${name} ${code} ${by}`),
+        stuck: (name, why) => tell(`hangs ${name} ${why}`),
+        output: (name, line) => tell(`said ${name} ${line}`),
         address: () => undefined,
         lost: () => tell('lost'),
       },
@@ -88,7 +88,7 @@ async function rig(around: (directory: string) => readonly string[] = () => []) 
 
 const allow = (programs: WardenPrograms, forMs: number): void => {
   const until = programs.now() + forMs;
-  programs.allow({ a: until, site: until });
+  programs.setLeases({ a: until, site: until });
 };
 
 const program = (name: string, command: readonly string[], undo: readonly string[] | null = null) => ({
@@ -124,10 +124,10 @@ const daemons = (): string[] =>
 
 test('a program that takes no SIGTERM is killed after its time, with a daemon that has left it', async () => {
   const { programs, comes, script } = await rig();
-  programs.begin(program('a', [script('stubborn', STUBBORN)]));
+  programs.start(program('a', [script('stubborn', STUBBORN)]));
   expect(await comes(/^said/)).toBe('said a token 7');
   await expect.poll(daemons).toHaveLength(1);
-  programs.end('a', 200);
+  programs.stop('a', 200);
   expect(await comes(/^ended/)).toMatch(/^ended a \S+ order$/);
   expect(daemons()).toEqual([]);
 });
@@ -135,9 +135,9 @@ test('a program that takes no SIGTERM is killed after its time, with a daemon th
 test('a program ends by itself in its own time; its last words are its own', async () => {
   const { programs, comes, script, told } = await rig();
   const text = `trap 'sleep 0.3; echo bye; exit 0' TERM\necho here\nwhile :; do sleep 0.05 & wait "$!"; done`;
-  programs.begin(program('a', [script('kind', text)]));
+  programs.start(program('a', [script('kind', text)]));
   await comes('said a here');
-  programs.end('a', 10_000);
+  programs.stop('a', 10_000);
   expect(await comes(/^ended/)).toBe('ended a 0 order');
   expect(told).toContain('said a bye');
 });
@@ -145,19 +145,19 @@ test('a program ends by itself in its own time; its last words are its own', asy
 test('a program may take its whole time to end, though its lease is shorter, while that is renewed', async () => {
   const { programs, comes, script } = await rig();
   const text = `trap 'sleep 3; exit 0' TERM\necho here\nwhile :; do sleep 0.05 & wait "$!"; done`;
-  programs.begin(program('a', [script('slow', text)]));
+  programs.start(program('a', [script('slow', text)]));
   await comes('said a here');
   allow(programs, 2_000);
-  programs.end('a', 10_000);
+  programs.stop('a', 10_000);
   allow(programs, 100_000);
   expect(await comes(/^ended/)).toBe('ended a 0 order');
 });
 
 test('a program that is about to end is killed when its lease is over', async () => {
   const { programs, comes, script } = await rig();
-  programs.begin(program('a', [script('stubborn', STUBBORN)]));
+  programs.start(program('a', [script('stubborn', STUBBORN)]));
   await comes(/^said/);
-  programs.end('a', 100_000);
+  programs.stop('a', 100_000);
   allow(programs, 500);
   expect(await comes(/^ended/)).toMatch(/^ended a \S+ lease$/);
   expect(daemons()).toEqual([]);
@@ -165,7 +165,7 @@ test('a program that is about to end is killed when its lease is over', async ()
 
 test('the path of a program may have a `=`', async () => {
   const { programs, comes, script, told } = await rig();
-  programs.begin(program('a', [script('day=1', 'echo "$1"; exit 3'), 'b=2']));
+  programs.start(program('a', [script('day=1', 'echo "$1"; exit 3'), 'b=2']));
   expect(await comes(/^ended/)).toBe('ended a 3 itself');
   expect(told).toContain('said a b=2');
 });
@@ -190,7 +190,7 @@ test(
     const text = ['TERM', 'INT', 'QUIT', 'HUP']
       .map((signal) => `trap 'echo heard ${signal}' ${signal}; kill -${signal} $$`)
       .join('\n');
-    programs.begin(program('a', [script('kind', text)]));
+    programs.start(program('a', [script('kind', text)]));
     await comes(/^ended/);
     expect(told.filter((line) => line.startsWith('said'))).toEqual([
       'said a heard TERM',
@@ -203,12 +203,12 @@ test(
 
 test('programs end when their time is over, whatever the server does', async () => {
   const { programs, comes, script } = await rig();
-  programs.begin(program('a', [script('stubborn', STUBBORN)]));
+  programs.start(program('a', [script('stubborn', STUBBORN)]));
   await comes(/^said/);
   allow(programs, 100);
   expect(await comes(/^ended/)).toMatch(/^ended a \S+ lease$/);
   expect(daemons()).toEqual([]);
-  programs.begin(program('b', ['/bin/true']));
+  programs.start(program('b', ['/bin/true']));
   expect(await comes(/^ended b/)).toBe('ended b null lease');
 });
 
@@ -217,11 +217,11 @@ const TALKATIVE = `trap 'echo asked' TERM\necho here\nwhile :; do sleep 0.05 & w
 
 test('a program whose time is over is killed without a word: another server may have its files by then', async () => {
   const { programs, comes, script, told } = await rig();
-  programs.begin(program('a', [script('talkative', TALKATIVE)]));
+  programs.start(program('a', [script('talkative', TALKATIVE)]));
   await comes('said a here');
   allow(programs, 0);
   // Orders from the server at that moment have no effect.
-  programs.end('a', 10_000);
+  programs.stop('a', 10_000);
   expect(await comes(/^ended/)).toMatch(/^ended a \S+ (lease|order)$/);
   expect(told).not.toContain('said a asked');
 });
@@ -229,7 +229,7 @@ test('a program whose time is over is killed without a word: another server may 
 test('a program that still has time when its server dies may end in good order', async () => {
   const { programs, comes, script, directory } = await rig();
   const file = join(directory, 'said');
-  programs.begin(
+  programs.start(
     program('a', [script('talkative', `exec >${file}\n${TALKATIVE.replace('asked', 'asked; exit')}`)]),
   );
   await comes('begun a');
@@ -240,7 +240,7 @@ test('a program that still has time when its server dies may end in good order',
 
 test('when the warden is killed, everything is gone before it is ready again', async () => {
   const { programs, comes, script, told, killWarden } = await rig();
-  programs.begin(program('a', [script('stubborn', STUBBORN)]));
+  programs.start(program('a', [script('stubborn', STUBBORN)]));
   await comes(/^said/);
   told.length = 0;
   killWarden();
@@ -253,15 +253,15 @@ test('what is done is undone: at its end, and at the next start where nobody cou
   const { programs, comes, script, start, directory, told, killWarden } = await rig();
   const mount = join(directory, 'mounted');
   const site = program('site', [script('up', `touch ${mount}`)], [script('down', `rm ${mount}`)]);
-  programs.begin(site);
+  programs.start(site);
   await comes('begun site');
   expect(existsSync(mount)).toBe(true);
-  programs.end('site', 5_000);
+  programs.stop('site', 5_000);
   await comes(/^ended site \S+ order/);
   expect(existsSync(mount)).toBe(false);
 
   told.length = 0;
-  programs.begin(site);
+  programs.start(site);
   await comes('begun site');
   killWarden();
   await programs.close();
@@ -277,11 +277,11 @@ test('what could not be done ends, though there is nothing to undo; what is done
   const [disk, mount] = [join(directory, 'disk'), join(directory, 'mounted')];
   const up = script('up', `touch ${mount}.lock; ls ${disk} && touch ${mount}`);
   const site = program('site', [up], [script('down', `rm ${mount}.lock; rm ${mount}`)]);
-  programs.begin(site);
+  programs.start(site);
   expect(await comes(/^ended/)).toMatch(/^ended site [1-9]\d* itself$/);
   expect(existsSync(`${mount}.lock`)).toBe(false);
   writeFileSync(disk, '');
-  programs.begin(site);
+  programs.start(site);
   await comes('begun site');
 });
 
@@ -289,9 +289,9 @@ test('what was interrupted is not gone while its undoing hangs', async () => {
   const { programs, comes, script, directory, told } = await rig();
   const ready = join(directory, 'ready');
   const down = script('down', `echo undoing; [ -e ${ready} ] || exec sleep 1000`);
-  programs.begin(program('site', [script('up', 'echo doing; exec sleep 1000')], [down]));
+  programs.start(program('site', [script('up', 'echo doing; exec sleep 1000')], [down]));
   await comes('said site doing');
-  programs.end('site', 100);
+  programs.stop('site', 100);
   await comes(/^hangs site/);
   expect(told.some((one) => one.startsWith('ended'))).toBe(false);
   writeFileSync(ready, '');
@@ -300,20 +300,20 @@ test('what was interrupted is not gone while its undoing hangs', async () => {
 
 test('an order to end changes nothing for an `up` that has failed and is being undone', async () => {
   const { programs, comes, script, told } = await rig();
-  programs.begin(program('site', [script('up', 'exit 1')], [script('down', 'echo undoing; sleep 4')]));
+  programs.start(program('site', [script('up', 'exit 1')], [script('down', 'echo undoing; sleep 4')]));
   await comes('said site undoing');
-  programs.end('site', 100);
+  programs.stop('site', 100);
   expect(await comes(/^ended/)).toBe('ended site 1 order');
   expect(told.filter((line) => line.startsWith('hangs'))).toEqual([]);
 });
 
 test('a check tells what is wrong, also when it takes too long', async () => {
   const { programs, script } = await rig();
-  expect(await programs.check(program('a', ['/bin/true']), 5_000)).toBe(null);
-  expect(await programs.check(program('a', [script('bad', 'echo no table; exit 3')]), 5_000)).toBe(
+  expect(await programs.healthCheck(program('a', ['/bin/true']), 5_000)).toBe(null);
+  expect(await programs.healthCheck(program('a', [script('bad', 'echo no table; exit 3')]), 5_000)).toBe(
     'it exited with 3: no table',
   );
-  expect(await programs.check(program('a', ['/bin/sleep', '100']), 200)).toBe('no response within 200 ms');
+  expect(await programs.healthCheck(program('a', ['/bin/sleep', '100']), 200)).toBe('no response within 200 ms');
 });
 
 test('where the system gives no namespace it says so, and finds what has hidden all the same', async () => {
@@ -321,10 +321,10 @@ test('where the system gives no namespace it says so, and finds what has hidden 
     instead('unshare', 'echo Operation not permitted >&2; exit 1'),
   );
   expect(told[0]).toBe('ready this system provides no PID namespace (Operation not permitted)');
-  programs.begin(program('a', [script('stubborn', STUBBORN)]));
+  programs.start(program('a', [script('stubborn', STUBBORN)]));
   await comes(/^said/);
   await expect.poll(daemons).toHaveLength(1);
-  programs.end('a', 100);
+  programs.stop('a', 100);
   await comes(/^ended a/);
   expect(daemons()).toEqual([]);
 });

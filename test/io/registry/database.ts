@@ -44,20 +44,20 @@ export type Database = Readonly<{
 /**
  * On another machine of the test: the start of a command line there, and its address. Only for PostgreSQL.
  */
-export type DatabasePlace = Readonly<{
+export type DatabaseLocation = Readonly<{
   inside: readonly string[];
   host: string;
   /** Only for its own processes, as NAME=value. */
   environment: readonly string[];
 }>;
-const HERE: DatabasePlace = { inside: [], host: '127.0.0.1', environment: [] };
+const HERE: DatabaseLocation = { inside: [], host: '127.0.0.1', environment: [] };
 
 /** How to create, start and query such a server in `directory`. `more`: settings for all programs. */
 type Server = Readonly<{
   make: readonly string[];
   start: readonly string[];
   url: string;
-  ask: (url: string, text: string) => Promise<Rows>;
+  query: (url: string, text: string) => Promise<Rows>;
 }>;
 
 function postgres(directory: string, port: number, more: readonly string[]): Server {
@@ -71,7 +71,7 @@ function postgres(directory: string, port: number, more: readonly string[]): Ser
     make: [program('initdb'), ...data, ...form],
     start: [program('postgres'), ...data, ...place, '-F', ...more],
     url: `postgres://lockstep@127.0.0.1:${port}/postgres`,
-    ask: askPostgres,
+    query: queryPostgres,
   };
 }
 
@@ -96,28 +96,28 @@ function mariadb(directory: string, port: number, more: readonly string[]): Serv
     ],
     start: ['mariadbd', ...data, ...place, '--innodb-flush-log-at-trx-commit=0', ...small, ...more],
     url: `mysql://root@127.0.0.1:${port}/site`,
-    ask: askMariadb,
+    query: queryMariadb,
   };
 }
 
-export async function ownDatabase(
+export async function startDatabase(
   kind: DatabaseKind = 'postgres',
   more: readonly string[] = [],
-  place: Partial<DatabasePlace> = {},
+  place: Partial<DatabaseLocation> = {},
 ): Promise<Database> {
   const { inside: machine, host, environment } = { ...HERE, ...place };
   const directory = mkdtempSync(join(tmpdir(), 'lockstep-database-'));
   const remove = (): void => rmSync(directory, { recursive: true, force: true, maxRetries: 5 });
   const port = await freePort();
-  const { make, start, url, ask } = (kind === 'postgres' ? postgres : mariadb)(directory, port, more);
+  const { make, start, url, query } = (kind === 'postgres' ? postgres : mariadb)(directory, port, more);
   const isRoot = process.getuid?.() === 0;
   // Neither of them runs as root.
   const as = isRoot ? ['setpriv', '--reuid', 'nobody', '--regid', 'nogroup', '--clear-groups'] : ['env'];
   if (isRoot) execFileSync('chown', ['-R', 'nobody:nogroup', directory]);
   chmodSync(directory, 0o700);
-  const [begin = '', ...words] = as;
+  const [begin = '', ...args] = as;
   const inside = { cwd: directory, env: { ...process.env, PATH: `${process.env['PATH'] ?? ''}:/usr/sbin` } };
-  const made = spawnSync(begin, [...words, ...make], { ...inside, encoding: 'utf8' });
+  const made = spawnSync(begin, [...args, ...make], { ...inside, encoding: 'utf8' });
   if (made.status !== 0) {
     remove();
     throw new Error(`no database: ${made.stdout}${made.stderr}${String(made.error ?? '')}`);
@@ -130,7 +130,7 @@ export async function ownDatabase(
   }
   const begun = (): Readonly<{ server: ChildProcess; gone: Promise<unknown> }> => {
     const own = ['env', ...environment, ...start, ...settings];
-    const [program = '', ...line] = [...machine, begin, ...words, ...own];
+    const [program = '', ...line] = [...machine, begin, ...args, ...own];
     const child = spawn(program, line, { ...inside, stdio: 'ignore', detached: true });
     return { server: child, gone: new Promise((settle) => child.once('exit', settle)) };
   };
@@ -149,7 +149,7 @@ export async function ownDatabase(
   });
   // Its socket is a file, so it can also be used from here.
   const own = host === HERE.host ? url : `${url}?host=${encodeURIComponent(directory)}`;
-  const run: Database['run'] = (text) => ask(own, text);
+  const run: Database['run'] = (text) => query(own, text);
   const answers = async (): Promise<void> => {
     while (
       !(await run('select 1').then(
@@ -198,7 +198,7 @@ function killIfThere(pid: number, name: NodeJS.Signals): void {
   }
 }
 
-async function askPostgres(url: string, text: string): Promise<Rows> {
+async function queryPostgres(url: string, text: string): Promise<Rows> {
   const client = new pg.Client({ connectionString: url });
   client.on('error', () => undefined);
   await client.connect();
@@ -209,7 +209,7 @@ async function askPostgres(url: string, text: string): Promise<Rows> {
   }
 }
 
-async function askMariadb(url: string, text: string): Promise<Rows> {
+async function queryMariadb(url: string, text: string): Promise<Rows> {
   const client = await mysql.createConnection({ uri: url, multipleStatements: true });
   try {
     const [rows] = await client.query(text);

@@ -9,27 +9,27 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import type { AnswerTo } from '../../../src/cli/target.ts';
+import type { ResponseOf } from '../../../src/cli/target.ts';
 import { DatabaseRegistry } from '../../../src/io/registry/index.ts';
-import type { Row } from '../../../src/core/services/index.ts';
-import type { Answerer, Registry } from '../../../src/ports/index.ts';
+import type { RegistryRow } from '../../../src/core/services/index.ts';
+import type { RpcHandler, ServiceRegistry } from '../../../src/ports/index.ts';
 import { MemberRegistry } from '../../../src/server/member/member-registry.ts';
 import {
   memberId,
   nameOfOwner,
   PairRegistry,
-  type RegistryQuestion,
+  type RegistryRequest,
 } from '../../../src/runtime/services/index.ts';
 import { RegisteredServices } from '../../../src/runtime/services/registered.ts';
 import { SystemClock } from '../../../src/io/system/index.ts';
-import { paced } from '../../pace.ts';
+import { scaledTimeout } from '../../pace.ts';
 import { freePort } from '../../ports.ts';
-import { DATABASE_KINDS, ownDatabase, type Database, type DatabaseKind } from './database.ts';
+import { DATABASE_KINDS, startDatabase, type Database, type DatabaseKind } from './database.ts';
 import { TestAuthority } from '../certificates/test-authority.ts';
 import { TcpRelay } from '../net/tcp-relay.ts';
 
-const HEARTBEAT_MS = paced(150);
-const LEASE_MS = paced(1_000);
+const HEARTBEAT_MS = scaledTimeout(150);
+const LEASE_MS = scaledTimeout(1_000);
 const SERVICES = ['scan', 'report', 'archive'] as const;
 
 type Turn = { service: string; owner: string; token: number };
@@ -65,7 +65,7 @@ class Members {
       wants: () => true,
       runs: (service) => this.running.get(service)?.owner === name,
       changed: () => undefined,
-      silent: (why) => void this.complaints.push(`${name}: ${why}`),
+      onAvailability: (why) => void this.complaints.push(`${name}: ${why}`),
     });
     registered.start();
     this.#members.set(name, { registered, isDead: false });
@@ -78,7 +78,7 @@ class Members {
   }
 
   async until(what: string, isSo: () => boolean): Promise<void> {
-    const end = performance.now() + paced(20_000);
+    const end = performance.now() + scaledTimeout(20_000);
     while (!isSo()) {
       if (performance.now() > end)
         throw new Error(`not in time: ${what}; ${this.owners.join(', ')}; ${this.complaints.join('; ')}`);
@@ -140,15 +140,15 @@ const registryOf = (
     caFile,
     name,
     run,
-    place: { host: '127.0.0.1', port: 8301, pair: 'test' },
-    heartbeatMs: paced(1_000),
+    location: { host: '127.0.0.1', port: 8301, pair: 'test' },
+    heartbeatMs: scaledTimeout(1_000),
     leaseMs,
   });
 
 /** With one database of each kind at the same time, because the tests mostly wait. */
 const overEach = async (isTrueOf: (database: Database) => Promise<void>): Promise<void> => {
   // Creating a database blocks this process.
-  const databases = await Promise.all(DATABASE_KINDS.map((kind) => ownDatabase(kind)));
+  const databases = await Promise.all(DATABASE_KINDS.map((kind) => startDatabase(kind)));
   // Remove nothing while the other one is still running.
   const ended = await Promise.allSettled(databases.map(isTrueOf));
   for (const [place, one] of ended.entries())
@@ -201,7 +201,7 @@ test('each service runs on exactly one of five servers: through frozen owners, a
   }));
 
 test('what an owner sends is lost, and its connection seems to stand: another takes what it had, and it comes back by a new connection', async () => {
-  const database = await ownDatabase();
+  const database = await startDatabase();
   const { url } = database;
   const members = new Members(database);
   const relay = await TcpRelay.open(await freePort(), Number(new URL(url).port), () => undefined);
@@ -269,25 +269,25 @@ test('the clock of the database jumps an hour ahead, then two back: nothing move
       'another owner',
       () => members.running.size === SERVICES.length && !members.owners.includes(owner),
     );
-    expect(performance.now() - frozenAt).toBeLessThan(LEASE_MS + 2_000 + paced(2_000));
+    expect(performance.now() - frozenAt).toBeLessThan(LEASE_MS + 2_000 + scaledTimeout(2_000));
     members.checkTurns();
   }));
 
-type Opened = (name: string, run?: string) => Registry;
+type Opened = (name: string, run?: string) => ServiceRegistry;
 
 /** The pair as members see it: they can ask either server, and one of them writes. */
 function overPair(): Opened {
   const state = new Map<string, string>();
   const clock = new SystemClock();
-  const answerers: Answerer[] = [];
+  const answerers: RpcHandler[] = [];
   const [serving, other] = ['primary', 'secondary'].map(
     (me) =>
       new PairRegistry({
         me,
         clock,
-        patienceMs: paced(1_000),
+        timeoutMs: scaledTimeout(1_000),
         term: () => (me === 'primary' ? 7 : null),
-        notes: {
+        metadata: {
           read: (name) => state.get(name) ?? null,
           write: (name, text, _, done) =>
             setImmediate(() => {
@@ -295,18 +295,18 @@ function overPair(): Opened {
               done();
             }),
         },
-        questions: {
-          answer: (_, answerer) => void answerers.push(answerer),
-          ask: async (_, question) => ({ kind: 'answered', value: await answerers[0]?.(question) }),
+        rpc: {
+          handle: (_, answerer) => void answerers.push(answerer),
+          request: async (_, question) => ({ kind: 'answered', value: await answerers[0]?.(question) }),
           fetch: () => Promise.reject(new Error('not here')),
         },
       }),
   ) as [PairRegistry, PairRegistry];
   // A server that is not responding is treated like one that is off.
   const asked = (registry: PairRegistry) => ({
-    post: async (_: string, question: RegistryQuestion): Promise<AnswerTo<'POST /registry'>> => ({
+    post: async (_: string, question: RegistryRequest): Promise<ResponseOf<'POST /registry'>> => ({
       kind: 'done',
-      ...(await registry.ask(question)),
+      ...(await registry.request(question)),
       words: {},
     }),
   });
@@ -315,13 +315,13 @@ function overPair(): Opened {
     new MemberRegistry({
       me: memberId(name, run),
       servers: name === 'a' ? [off, asked(serving)] : [asked(other)],
-      heartbeatMs: paced(1_000),
+      heartbeatMs: scaledTimeout(1_000),
       clock,
     });
 }
 
 const overDatabase = async (kind: DatabaseKind): Promise<Opened> => {
-  const database = await ownDatabase(kind);
+  const database = await startDatabase(kind);
   return (name, run) => registryOf(database, name, run);
 };
 
@@ -336,25 +336,25 @@ test.each([
     const [a, b] = [opened('a'), opened('b')];
     onTestFinished(() => Promise.all([a.close(), b.close()]).then(() => undefined));
     expect([await a.join(['scan']), await b.join(['scan'])]).toEqual([null, null]);
-    const rowOf = async (registry: Registry): Promise<Row> =>
+    const rowOf = async (registry: ServiceRegistry): Promise<RegistryRow> =>
       (await registry.read()).get('scan') ?? { owner: null, token: 0, beats: 0 };
     const row = await rowOf(a);
-    const tokens = await Promise.all([a.take('scan', row), b.take('scan', row)]);
+    const tokens = await Promise.all([a.acquire('scan', row), b.acquire('scan', row)]);
     expect(tokens.filter((token) => token === null)).toHaveLength(1);
     const [owner, other] = tokens[0] === null ? [b, a] : [a, b];
     const token = tokens[0] ?? tokens[1] ?? 0;
-    expect(await owner.keep('scan', token)).toBe(true);
-    expect(await other.keep('scan', token)).toBe(false);
-    await other.free('scan', token);
+    expect(await owner.renew('scan', token)).toBe(true);
+    expect(await other.renew('scan', token)).toBe(false);
+    await other.release('scan', token);
     const held = await rowOf(other);
     expect(nameOfOwner(held.owner ?? '')).toBe(tokens[0] === null ? 'b' : 'a');
     expect(held.beats).toBeGreaterThan(row.beats);
-    await owner.free('scan', token);
+    await owner.release('scan', token);
     const free = await rowOf(other);
     expect(free).toMatchObject({ owner: null });
     // Members that have read it before are too late.
-    expect(await other.take('scan', row)).toBe(null);
-    expect(await other.take('scan', free)).toBeGreaterThan(token);
+    expect(await other.acquire('scan', row)).toBe(null);
+    expect(await other.acquire('scan', free)).toBeGreaterThan(token);
 
     const second = opened('a', 'another');
     onTestFinished(() => second.close());
@@ -366,7 +366,7 @@ test.each([
 
 test('a process that takes the place of another of its name waits until programs of that one are over', () =>
   overEach(async (database) => {
-    const leaseMs = paced(4_000);
+    const leaseMs = scaledTimeout(4_000);
     const [frozen, next] = [
       registryOf(database, 'a', 'one', leaseMs),
       registryOf(database, 'a', 'another', leaseMs),
@@ -374,17 +374,17 @@ test('a process that takes the place of another of its name waits until programs
     onTestFinished(() => Promise.all([frozen.close(), next.close()]).then(() => undefined));
     await frozen.join(['scan']);
     const row = (await frozen.read()).get('scan');
-    expect(row && (await frozen.take('scan', row))).toBeGreaterThan(0);
+    expect(row && (await frozen.acquire('scan', row))).toBeGreaterThan(0);
     const over = performance.now() + leaseMs;
     expect(await next.join(['scan'])).toBe(null);
     expect(performance.now()).toBeGreaterThan(over);
 
     // After it wakes up, it has lost its name and all services that it had with it.
-    const free = (await next.read()).get('scan') as Row;
-    const token = (await next.take('scan', free)) ?? 0;
+    const free = (await next.read()).get('scan') as RegistryRow;
+    const token = (await next.acquire('scan', free)) ?? 0;
     expect(token).toBeGreaterThan(0);
-    const taken = (await next.read()).get('scan') as Row;
-    expect([await frozen.take('scan', taken), await next.keep('scan', token)]).toEqual([null, true]);
+    const taken = (await next.read()).get('scan') as RegistryRow;
+    expect([await frozen.acquire('scan', taken), await next.renew('scan', token)]).toEqual([null, true]);
     await expect(frozen.read()).rejects.toThrow(/another process is running with the name a/);
   }));
 
@@ -403,7 +403,7 @@ test('a server that a restored database does not know writes itself down again, 
     const rows = await early.read();
     const row = rows.get('scan');
     expect(row).toMatchObject({ owner: null });
-    expect(row && (await early.take('scan', row))).toBeGreaterThan(0);
+    expect(row && (await early.acquire('scan', row))).toBeGreaterThan(0);
     expect((await late.read()).get('scan')).toMatchObject({ owner: 'early' });
   }));
 
@@ -432,7 +432,7 @@ test(
 );
 
 test('PostgreSQL gets the password of passwordFile; one in the address counts first', async () => {
-  const database = await ownDatabase();
+  const database = await startDatabase();
   const word = 'se same:@/%41?';
   await database.run(`alter user lockstep password '${word}'`);
   const access = join(database.data, 'pg_hba.conf');
@@ -473,7 +473,7 @@ test('a database shows a certificate that an authority of the site has signed: r
       tls: 'ssl-mode=VERIFY_CA',
     },
   ] as const) {
-    const database = await ownDatabase(kind, more);
+    const database = await startDatabase(kind, more);
     const joined = async (file: string): Promise<string | null> => {
       const registry = registryOf({ kind, url: `${database.url}?${tls}`, caFile: file }, 'a');
       try {
@@ -489,7 +489,7 @@ test('a database shows a certificate that an authority of the site has signed: r
 });
 
 test('what a site has set for all programs of its MariaDB does not count, nor do names that differ in case alone', async () => {
-  const database = await ownDatabase('mariadb', [
+  const database = await startDatabase('mariadb', [
     '--autocommit=0',
     '--sql-mode=ANSI,ORACLE,NO_BACKSLASH_ESCAPES',
     '--default-time-zone=-11:00',
@@ -504,12 +504,12 @@ test('what a site has set for all programs of its MariaDB does not count, nor do
   for (const one of [lower, upper]) expect(await one.join(names)).toBe(null);
   const rows = await lower.read();
   expect([...rows.keys()].sort()).toEqual(names.toSorted());
-  const row = rows.get('scan') as Row;
-  const token = (await lower.take('scan', row)) ?? 0;
+  const row = rows.get('scan') as RegistryRow;
+  const token = (await lower.acquire('scan', row)) ?? 0;
   // The current time in the local time zone, whatever that is.
   expect(Math.abs(token - Date.now())).toBeLessThan(600_000);
-  expect(await upper.take('scan', row)).toBe(null);
-  expect([await upper.keep('scan', token), await lower.keep('scan', token)]).toEqual([false, true]);
+  expect(await upper.acquire('scan', row)).toBe(null);
+  expect([await upper.renew('scan', token), await lower.renew('scan', token)]).toEqual([false, true]);
   const seen = await upper.read();
   expect(names.map((name) => seen.get(name)?.owner)).toEqual(['plant', null, null]);
 });
@@ -535,11 +535,11 @@ test('what the database gives up for a deadlock is asked again: nobody takes a s
     for (const registry of [one, other]) await registry.join(['scan']);
     await database.run(DEADLOCKS[database.kind]);
     await expect(database.run('update service_status set beats = beats')).rejects.toThrow(/deadlock/i);
-    const row = (await one.read()).get('scan') as Row;
-    const token = (await one.take('scan', row)) ?? 0;
+    const row = (await one.read()).get('scan') as RegistryRow;
+    const token = (await one.acquire('scan', row)) ?? 0;
     expect(token).toBeGreaterThan(0);
-    expect(await other.take('scan', row)).toBe(null);
-    for (const _ of [1, 2, 3]) expect(await one.keep('scan', token)).toBe(true);
-    await one.free('scan', token);
+    expect(await other.acquire('scan', row)).toBe(null);
+    for (const _ of [1, 2, 3]) expect(await one.renew('scan', token)).toBe(true);
+    await one.release('scan', token);
     expect((await other.read()).get('scan')).toMatchObject({ owner: null });
   }));

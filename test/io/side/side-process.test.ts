@@ -12,15 +12,15 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { NodeScrypt } from '../../../src/io/passwords/index.ts';
 import * as door from '../../../src/io/side/index.ts';
-import { built } from '../../built.ts';
+import { builtFile } from '../../built.ts';
 
-const SCRIPT = built('side-main');
+const SCRIPT = builtFile('side-main');
 /** More than Node's number of threads. */
 const HANGING = 9;
 
 function rig() {
   const folder = mkdtempSync(join(tmpdir(), 'lockstep-side-'));
-  const side = door.useSideProcess(new door.SideProcess(SCRIPT, new door.Silences(50, 50)));
+  const side = door.useSideProcess(new door.SideProcess(SCRIPT, new door.UnresponsivePaths(50, 50)));
   onTestFinished(() => {
     side.end();
     rmSync(folder, { recursive: true });
@@ -80,7 +80,7 @@ test('nobody waits for calls that hang but who made them, and a server that stop
   writeFileSync(file, 'text');
   expect(await door.readFile(file, 'utf8')).toBe('text');
   expect(await fs.readFile(file, 'utf8')).toBe('text');
-  side.leave();
+  side.stopWaiting();
   expect(new Set((await ends).map(({ status }) => status))).toEqual(new Set(['rejected']));
   // Returns the last lines of a log.
   expect(await door.readFile(file, 'utf8')).toBe('text');

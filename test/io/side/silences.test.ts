@@ -1,13 +1,13 @@
 /** When places are reported as not responding. */
 import { expect, test } from 'vitest';
-import { Silences } from '../../../src/io/side/index.ts';
+import { UnresponsivePaths } from '../../../src/io/side/index.ts';
 
 const NEVER = new Promise<never>(() => undefined);
 
 function rig() {
   const told: string[] = [];
-  const silences = new Silences(5, 5);
-  silences.heed(({ what }, isOver) => void told.push(`${what} ${isOver ? 'responds' : 'is silent'}`));
+  const silences = new UnresponsivePaths(5, 5);
+  silences.setListener(({ what }, isStopped) => void told.push(`${what} ${isStopped ? 'responds' : 'is silent'}`));
   return { silences, told };
 }
 
@@ -18,7 +18,7 @@ test('a place is silent if it answers no small question either, and until the ca
   silences.watch('/share/in/.lockstep/taken', call, () => NEVER);
   await expect.poll(() => told).toEqual(['/share/in is silent']);
   expect(silences.all()).toEqual([{ what: '/share/in', since: expect.any(Number) }]);
-  const next = silences.over('/share/in/.lockstep/taken');
+  const next = silences.recovered('/share/in/.lockstep/taken');
   settle();
   await next;
   expect(silences.all()).toEqual([]);

@@ -6,7 +6,7 @@ import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { seq } from '../../../src/core/pair/index.ts';
 import { FreeList, SHORT_FREE_LIST } from '../../../src/io/store/free-list.ts';
 import { openLmdbState } from '../../../src/io/store/index.ts';
-import type { Change } from '../../../src/ports/index.ts';
+import type { StateChange } from '../../../src/ports/index.ts';
 import { freshDirectory } from '../journal/disk-fixture.ts';
 
 vi.mock('lmdb', async (original) => {
@@ -63,7 +63,7 @@ describe('LMDB', () => {
     onTestFinished(() => state.close());
     let [first, next] = [0, 0];
     const checkpoint = (sent: number, queued: number): Promise<void> => {
-      const changes: Change[] = [];
+      const changes: StateChange[] = [];
       for (let n = 0; n < sent; n += 1, first += 1) changes.push({ key: pageKey(first), value: null });
       for (let n = 0; n < queued; n += 1, next += 1)
         changes.push({ key: pageKey(next), value: pageValue(next) });

@@ -4,7 +4,7 @@
  */
 import { expect, test } from 'vitest';
 import { seq } from '../../../src/core/pair/index.ts';
-import type { Change, Snapshot, StateStore } from '../../../src/ports/index.ts';
+import type { StateChange, Snapshot, StateStore } from '../../../src/ports/index.ts';
 
 export type StateBench = Readonly<{
   state: StateStore;
@@ -14,11 +14,11 @@ export type StateBench = Readonly<{
   other: () => Promise<StateStore>;
 }>;
 
-const put = (key: string | Buffer, value: string | Buffer): Change => ({
+const put = (key: string | Buffer, value: string | Buffer): StateChange => ({
   key: Buffer.from(key),
   value: Buffer.from(value),
 });
-const gone = (key: string): Change => ({ key: Buffer.from(key), value: null });
+const gone = (key: string): StateChange => ({ key: Buffer.from(key), value: null });
 /** Returns every key and value, sorted by key. */
 export const entriesOf = (state: StateStore): { key: Buffer; value: Buffer }[] => [
   ...state.range(Buffer.alloc(0), null),
@@ -95,7 +95,7 @@ export function stateStoreContract(name: string, bench: () => Promise<StateBench
     await state.checkpoint(keys.map((key) => put(key, `value of ${key.length}`)).toReversed(), seq(3));
     const opened = await restart();
     const found = entriesOf(opened);
-    expect(found.map(({ key }) => keys.findIndex((it) => it.equals(key)))).toEqual(
+    expect(found.map(({ key }) => keys.findIndex((candidate) => candidate.equals(key)))).toEqual(
       keys.map((_, index) => index),
     );
     expect(found.map(({ value }) => value.toString())).toEqual(keys.map((key) => `value of ${key.length}`));

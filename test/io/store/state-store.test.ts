@@ -92,10 +92,10 @@ const writer = (...words: string[]): string[] => ['--import', 'tsx', WRITER, ...
 test('LMDB: readers notice nothing while the database is closed and opened again', async () => {
   const state = closedAfterwards(await openLmdbState(await freshDirectory(), 0));
   const key = Buffer.from('key');
-  let isOver = false;
+  let isStopped = false;
   let reads = 0;
   const looks = async (turn: () => Promise<unknown>): Promise<void> => {
-    while (!isOver) {
+    while (!isStopped) {
       const value = Number(state.get(key)?.toString() ?? 0);
       expect(value).toBeGreaterThanOrEqual(state.appliedSeq);
       expect([...state.range(key, null)]).toHaveLength(value === 0 ? 0 : 1);
@@ -108,7 +108,7 @@ test('LMDB: readers notice nothing while the database is closed and opened again
   const io = () => readFile(import.meta.filename);
   const readers = [timer, immediate, immediate, io, io].map(looks);
   for (let n = 1; n <= 200; n += 1) await state.checkpoint([{ key, value: Buffer.from(`${n}`) }], seq(n));
-  isOver = true;
+  isStopped = true;
   await Promise.all(readers);
   expect(reads).toBeGreaterThan(200);
   expect(state.get(key)?.toString()).toBe('200');

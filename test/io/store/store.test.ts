@@ -60,7 +60,7 @@ storeContract('simulated disk', () => {
       disk.crash();
       return Promise.resolve(new SimStoreRoot(disk));
     },
-    keptAside: () => Promise.resolve(disk.keptAside.map(({ why }) => why)),
+    keptAside: () => Promise.resolve(disk.setAside.map(({ why }) => why)),
     stores: () => Promise.resolve(disk.stores.size),
   });
 });

@@ -2,7 +2,7 @@
 import { open, readFile, stat, type FileHandle } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
-import { writeSteadily } from '../../../src/io/system/index.ts';
+import { writeWithIncrementalSync } from '../../../src/io/system/index.ts';
 import { freshDirectory } from '../journal/disk-fixture.ts';
 
 const MIB = 1024 * 1024;
@@ -30,7 +30,7 @@ test('no sync has more to write than a few MiB, however long the file is', async
     }
   };
   try {
-    await writeSteadily(file, pieces());
+    await writeWithIncrementalSync(file, pieces());
   } finally {
     for (const sync of syncs) sync.mockRestore();
   }

@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 
-export class Cable {
+export class StallingRelay {
   readonly #server = createServer((near) => this.#join(near));
   readonly #sockets = new Set<Socket>();
   readonly #to: number;
@@ -13,8 +13,8 @@ export class Cable {
     this.#to = to;
   }
 
-  static async to(port: number): Promise<Cable> {
-    const cable = new Cable(port);
+  static async to(port: number): Promise<StallingRelay> {
+    const cable = new StallingRelay(port);
     await once(cable.#server.listen(0, '127.0.0.1'), 'listening');
     return cable;
   }
@@ -45,11 +45,11 @@ export class Cable {
   }
 
   #join(near: Socket): void {
-    const far = connect(this.#to, '127.0.0.1');
+    const upstream = connect(this.#to, '127.0.0.1');
     const pass = (deliver: () => void): unknown => this.#delayed?.push(deliver) ?? deliver();
     for (const [from, to] of [
-      [near, far],
-      [far, near],
+      [near, upstream],
+      [upstream, near],
     ] as const) {
       this.#sockets.add(from);
       from.setNoDelay(true).on('error', () => undefined);

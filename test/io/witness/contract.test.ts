@@ -12,7 +12,7 @@ arbiterContract(
       primary: primary.keeper,
       secondary: secondary.keeper,
       lost: { primary: primary.keeper.lost, secondary: secondary.keeper.lost },
-      spoil: (_, copies) => fixture.spoil(copies),
+      spoil: (_, copies) => fixture.corrupt(copies),
       backUp: () => fixture.backUp(),
       cable: primary.cable,
       close: () => fixture.close(),

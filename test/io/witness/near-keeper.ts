@@ -4,7 +4,7 @@
  */
 import { hold, type JournalEnd, type Stamp } from '../../../src/core/pair/index.ts';
 import type { KeeperCall, KeeperSettings } from '../../../src/io/arbitration/keeper-messages.ts';
-import { Keeper } from '../../../src/io/arbitration/keeper.ts';
+import { LockKeeper } from '../../../src/io/arbitration/keeper.ts';
 import type {
   Arbiter,
   LockOutcome,
@@ -15,12 +15,12 @@ import type {
 
 type Settings = Omit<KeeperSettings, 'firstHold' | 'rehearses'>;
 
-export class NearKeeper implements Arbiter {
+export class InProcessKeeper implements Arbiter {
   readonly lost: string[] = [];
   readonly #settings: Settings;
   readonly #waiting = new Map<number, (answer: unknown) => void>();
-  readonly #beats = setInterval(() => this.#keeper?.heard({ type: 'beat', committed: this.#committed }), 20);
-  #keeper: Keeper | null = null;
+  readonly #beats = setInterval(() => this.#keeper?.onMessage({ type: 'beat', committed: this.#committed }), 20);
+  #keeper: LockKeeper | null = null;
   #gone: Promise<unknown> = Promise.resolve();
   #committed: Stamp | null = null;
   #asked = 0;
@@ -30,7 +30,7 @@ export class NearKeeper implements Arbiter {
   }
 
   read = (): Promise<ReadOutcome> => this.#ask({ type: 'read' });
-  lock = (patienceMs: number): Promise<LockOutcome> => this.#ask({ type: 'lock', patienceMs });
+  lock = (timeoutMs: number): Promise<LockOutcome> => this.#ask({ type: 'lock', patienceMs: timeoutMs });
   write = (request: WriteRequest): Promise<WriteOutcome> => this.#ask({ type: 'write', request });
   release = (): Promise<void> => this.#ask({ type: 'release' });
 
@@ -55,9 +55,9 @@ export class NearKeeper implements Arbiter {
 
   #ask<T>(call: KeeperCall): Promise<T> {
     const id = (this.#asked += 1);
-    const keeper = (this.#keeper ??= new Keeper({
+    const keeper = (this.#keeper ??= new LockKeeper({
       settings: { ...this.#settings, firstHold: hold(id * 1000), rehearses: false },
-      tell: (message) => {
+      emit: (message) => {
         if (message.type === 'answer') this.#waiting.get(message.id)?.(message.answer);
         if (message.type === 'lost') this.lost.push(message.why);
       },
@@ -66,7 +66,7 @@ export class NearKeeper implements Arbiter {
     }));
     return new Promise((settle) => {
       this.#waiting.set(id, settle as (answer: unknown) => void);
-      keeper.heard({ type: 'call', id, call });
+      keeper.onMessage({ type: 'call', id, call });
     });
   }
 }

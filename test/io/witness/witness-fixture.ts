@@ -6,11 +6,11 @@ import type { LogLine } from '../../../src/base/index.ts';
 import type { ServerName } from '../../../src/core/pair/index.ts';
 import type { WitnessAccess } from '../../../src/io/witness-client/index.ts';
 import { pairDirectory } from '../../../src/io/witness/directory.ts';
-import { addPair, startWitness, witnessKey, type RunningWitness } from '../../../src/io/witness/index.ts';
-import { paced } from '../../pace.ts';
+import { addHostedPair, startWitness, witnessKey, type RunningWitness } from '../../../src/io/witness/index.ts';
+import { scaledTimeout } from '../../pace.ts';
 import { freePorts } from '../../ports.ts';
-import { Cable } from './cable.ts';
-import { NearKeeper } from './near-keeper.ts';
+import { StallingRelay } from './cable.ts';
+import { InProcessKeeper } from './near-keeper.ts';
 
 export const PAIR = { name: 'plant-a', key: witnessKey('the-secret-of-plant-a') };
 
@@ -19,8 +19,8 @@ export class WitnessFixture {
   readonly directory: string;
   readonly port: number;
   readonly lines: LogLine[] = [];
-  readonly #keepers: NearKeeper[] = [];
-  readonly #cables: Cable[] = [];
+  readonly #keepers: InProcessKeeper[] = [];
+  readonly #cables: StallingRelay[] = [];
   #witness: RunningWitness | null = null;
 
   private constructor(home: string, port: number) {
@@ -34,7 +34,7 @@ export class WitnessFixture {
       await mkdtemp(join(tmpdir(), 'lockstep-witness-')),
       await freePorts(1),
     );
-    await addPair(fixture.directory, PAIR);
+    await addHostedPair(fixture.directory, PAIR);
     await fixture.start();
     return fixture;
   }
@@ -53,7 +53,7 @@ export class WitnessFixture {
 
   async start(): Promise<void> {
     const { directory, port } = this;
-    const log = { say: (line: LogLine) => void this.lines.push(line) };
+    const log = { write: (line: LogLine) => void this.lines.push(line) };
     this.#witness = await startWitness({ directory, host: '127.0.0.1', port, release: '1.2.3', log });
   }
 
@@ -69,16 +69,16 @@ export class WitnessFixture {
   }
 
   /** `forMs`: how long its holds last without a heartbeat. */
-  async keeper(server: ServerName, forMs = paced(10_000)): Promise<{ keeper: NearKeeper; cable: Cable }> {
+  async keeper(server: ServerName, forMs = scaledTimeout(10_000)): Promise<{ keeper: InProcessKeeper; cable: StallingRelay }> {
     const storeDirectory = join(this.home, `store-${this.#keepers.length}`);
-    const cable = await Cable.to(this.port);
+    const cable = await StallingRelay.to(this.port);
     await mkdir(storeDirectory);
     const lock = { kind: 'witness', ...this.access, port: cable.port, forMs, beatMs: 40 } as const;
-    const keeper = new NearKeeper({
+    const keeper = new InProcessKeeper({
       server,
       lock,
       storeDirectory,
-      keeperTimeout: paced(4_000),
+      keeperTimeout: scaledTimeout(4_000),
       probeInterval: 40,
     });
     this.#keepers.push(keeper);
@@ -86,7 +86,7 @@ export class WitnessFixture {
     return { keeper, cable };
   }
 
-  spoil(copies: readonly (1 | 2)[]): Promise<void> {
+  corrupt(copies: readonly (1 | 2)[]): Promise<void> {
     return this.restart(async () => {
       for (const copy of copies) {
         const file = await open(this.copyFile(copy), 'r+');

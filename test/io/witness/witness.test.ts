@@ -6,26 +6,26 @@ import { join } from 'node:path';
 import { connect as connectTls, type TLSSocket } from 'node:tls';
 import { expect, onTestFinished, test } from 'vitest';
 import { epoch, seq, version } from '../../../src/core/pair/index.ts';
-import { keyedClient, keyOf } from '../../../src/io/tls-port/index.ts';
+import { keyedClient, derivePsk } from '../../../src/io/tls-port/index.ts';
 import { sharedKeyOf, WitnessConnection, type WitnessAccess } from '../../../src/io/witness-client/index.ts';
-import { CALLERS_MAX } from '../../../src/io/witness/callers.ts';
-import { GREETING_MAX } from '../../../src/io/witness/entrance.ts';
+import { PAIR_CONNECTIONS_MAX } from '../../../src/io/witness/callers.ts';
+import { HANDSHAKES_MAX } from '../../../src/io/witness/entrance.ts';
 import {
-  addPair,
-  askWitness,
-  listPairs,
+  addHostedPair,
+  requestWitnessInfo,
+  listHostedPairs,
   machineId,
   PAIRS_MAX,
-  removePair,
+  removeHostedPair,
   startWitness,
   witnessKey,
 } from '../../../src/io/witness/index.ts';
-import { paced } from '../../pace.ts';
+import { scaledTimeout } from '../../pace.ts';
 import { held, lockAndWrite, request } from '../arbitration/arbiter-contract.ts';
 import { PAIR, WitnessFixture } from './witness-fixture.ts';
 
 const OTHER = { name: 'plant/b ü', key: witnessKey('the-secret-of-plant-b') };
-const ASKING = { timeoutMs: paced(10_000), measures: false };
+const ASKING = { timeoutMs: scaledTimeout(10_000), measures: false };
 const HELLO = { type: 'hello', pair: PAIR.name, server: 'secondary', run: 'a-run', knows: 1 };
 
 async function setUp(): Promise<WitnessFixture> {
@@ -52,15 +52,15 @@ const closed = (socket: NodeJS.ReadableStream): Promise<unknown> =>
   new Promise((resolve) => socket.resume().once('close', resolve));
 
 const start = (directory: string, port = 0): ReturnType<typeof startWitness> =>
-  startWitness({ directory, host: '127.0.0.1', port, release: '1', log: { say: () => undefined } });
+  startWitness({ directory, host: '127.0.0.1', port, release: '1', log: { write: () => undefined } });
 
 test('the key of a witness is not the secret, and gives neither the key of the backchannel nor of the admin port', () => {
   const secret = 'a-secret-0123456789';
   expect(witnessKey(secret)).toMatch(/^[0-9a-f]{64}$/);
   for (const use of ['backchannel', 'admin'] as const) {
-    const real = keyOf({ use, name: 'a', secret });
+    const real = derivePsk({ use, name: 'a', secret });
     expect(real.toString('hex')).not.toBe(witnessKey(secret));
-    expect(real).not.toEqual(keyOf({ use, name: 'a', secret: witnessKey(secret) }));
+    expect(real).not.toEqual(derivePsk({ use, name: 'a', secret: witnessKey(secret) }));
   }
 });
 
@@ -69,7 +69,7 @@ test('a witness reports itself and the pair, and the question disturbs no hold',
   const { keeper } = await fixture.keeper('primary');
   await lockAndWrite(keeper);
 
-  const about = await askWitness(fixture.access, { ...ASKING, measures: true });
+  const about = await requestWitnessInfo(fixture.access, { ...ASKING, measures: true });
   expect(about).toMatchObject({
     kind: 'answered',
     release: '1.2.3',
@@ -85,16 +85,16 @@ test('a witness reports itself and the pair, and the question disturbs no hold',
   });
   await fixture.restart();
   const { id } = about as { id: string };
-  expect(await askWitness(fixture.access, ASKING)).toMatchObject({ id, storeMs: null });
-  expect(await askWitness((await setUp()).access, ASKING)).not.toMatchObject({ id });
+  expect(await requestWitnessInfo(fixture.access, ASKING)).toMatchObject({ id, storeMs: null });
+  expect(await requestWitnessInfo((await setUp()).access, ASKING)).not.toMatchObject({ id });
   expect(keeper.lost).toEqual([]);
 });
 
 test('a wrong key and an unknown pair get the same sentence, and the witness logs which it was', async () => {
   const fixture = await setUp();
 
-  const wrong = await askWitness({ ...fixture.access, key: OTHER.key }, ASKING);
-  const unknown = await askWitness(asOther(fixture), ASKING);
+  const wrong = await requestWitnessInfo({ ...fixture.access, key: OTHER.key }, ASKING);
+  const unknown = await requestWitnessInfo(asOther(fixture), ASKING);
 
   for (const refusal of [wrong, unknown])
     expect(refusal).toMatchObject({ kind: 'refused', why: expect.stringContaining('lockstep witness add') });
@@ -117,11 +117,11 @@ test('a stopped witness, a silent one and another program each have their own se
   };
   await fixture.stop();
 
-  expect(await askWitness(fixture.access, ASKING)).toMatchObject({ code: 'LS_WITNESS_UNREACHABLE' });
-  expect(await askWitness(await at(''), { ...ASKING, timeoutMs: 50 })).toMatchObject({
+  expect(await requestWitnessInfo(fixture.access, ASKING)).toMatchObject({ code: 'LS_WITNESS_UNREACHABLE' });
+  expect(await requestWitnessInfo(await at(''), { ...ASKING, timeoutMs: 50 })).toMatchObject({
     code: 'LS_WITNESS_SILENT',
   });
-  expect(await askWitness(await at('220 mail\r\n'), ASKING)).toMatchObject({ code: 'LS_WITNESS_STRANGE' });
+  expect(await requestWitnessInfo(await at('220 mail\r\n'), ASKING)).toMatchObject({ code: 'LS_WITNESS_STRANGE' });
 });
 
 test('a running witness takes an added pair, a new key and a removal at once, and keeps its pairs apart', async () => {
@@ -129,10 +129,10 @@ test('a running witness takes an added pair, a new key and a removal at once, an
   const { directory } = fixture;
   await lockAndWrite((await fixture.keeper('primary')).keeper);
 
-  expect(await addPair(directory, OTHER)).toBe('added');
-  expect(await askWitness(asOther(fixture), ASKING)).toMatchObject({ pair: { reading: { kind: 'none' } } });
-  expect(await addPair(directory, PAIR)).toBe('known');
-  expect(await listPairs(directory)).toMatchObject({
+  expect(await addHostedPair(directory, OTHER)).toBe('added');
+  expect(await requestWitnessInfo(asOther(fixture), ASKING)).toMatchObject({ pair: { reading: { kind: 'none' } } });
+  expect(await addHostedPair(directory, PAIR)).toBe('known');
+  expect(await listHostedPairs(directory)).toMatchObject({
     isRunning: true,
     pairs: [
       { name: PAIR.name, holder: 'primary', reading: { kind: 'record' } },
@@ -141,22 +141,22 @@ test('a running witness takes an added pair, a new key and a removal at once, an
   });
 
   const rekeyed = { name: PAIR.name, key: witnessKey('a-new-secret') };
-  await expect(addPair(directory, rekeyed)).rejects.toMatchObject({ code: 'LS_WITNESS_PAIR_TAKEN' });
+  await expect(addHostedPair(directory, rekeyed)).rejects.toMatchObject({ code: 'LS_WITNESS_PAIR_TAKEN' });
   const old = closed(await keyed(fixture.access));
-  expect(await addPair(directory, rekeyed, { replacesKey: true })).toBe('rekeyed');
+  expect(await addHostedPair(directory, rekeyed, { replacesKey: true })).toBe('rekeyed');
   await old;
-  expect(await askWitness(fixture.access, ASKING)).toMatchObject({ kind: 'refused' });
-  expect(await askWitness({ ...fixture.access, key: rekeyed.key }, ASKING)).toMatchObject({
+  expect(await requestWitnessInfo(fixture.access, ASKING)).toMatchObject({ kind: 'refused' });
+  expect(await requestWitnessInfo({ ...fixture.access, key: rekeyed.key }, ASKING)).toMatchObject({
     pair: { reading: { kind: 'record' } },
   });
 
-  expect([await removePair(directory, OTHER.name), await removePair(directory, OTHER.name)]).toEqual([
+  expect([await removeHostedPair(directory, OTHER.name), await removeHostedPair(directory, OTHER.name)]).toEqual([
     true,
     false,
   ]);
-  expect(await askWitness(asOther(fixture), ASKING)).toMatchObject({ kind: 'refused' });
+  expect(await requestWitnessInfo(asOther(fixture), ASKING)).toMatchObject({ kind: 'refused' });
   await fixture.stop();
-  expect(await listPairs(directory)).toMatchObject({
+  expect(await listHostedPairs(directory)).toMatchObject({
     isRunning: false,
     pairs: [{ holder: null, reading: { kind: 'record' }, askedAt: expect.any(Number) }],
   });
@@ -164,11 +164,11 @@ test('a running witness takes an added pair, a new key and a removal at once, an
 
 test('a pair is refused if its key has the wrong form, or if the witness is full', async () => {
   const { directory } = await setUp();
-  await expect(addPair(directory, { ...OTHER, key: 'secret' })).rejects.toMatchObject({
+  await expect(addHostedPair(directory, { ...OTHER, key: 'secret' })).rejects.toMatchObject({
     code: 'LS_WITNESS_PAIR_FORM',
   });
   for (let count = 1; count < PAIRS_MAX; count += 1) await mkdir(join(directory, 'pairs', `pair-${count}`));
-  await expect(addPair(directory, OTHER)).rejects.toMatchObject({ code: 'LS_WITNESS_PAIRS' });
+  await expect(addHostedPair(directory, OTHER)).rejects.toMatchObject({ code: 'LS_WITNESS_PAIRS' });
 });
 
 test.runIf(process.getuid?.() === 0)(
@@ -178,7 +178,7 @@ test.runIf(process.getuid?.() === 0)(
     const directory = join((await setUp()).home, 'owned');
     await mkdir(directory);
     await chown(directory, 4711, 4711);
-    await addPair(directory, PAIR);
+    await addHostedPair(directory, PAIR);
 
     const names = await readdir(directory, { recursive: true });
     expect(names).toHaveLength(5);
@@ -192,7 +192,7 @@ test.runIf(process.getuid?.() === 0)(
 test('only one witness uses a directory, however long its path is and however many start together', async () => {
   const fixture = await setUp();
   await expect(start(fixture.directory)).rejects.toMatchObject({ code: 'LS_WITNESS_RUNS' });
-  expect(await listPairs(fixture.directory)).toMatchObject({ isRunning: true });
+  expect(await listHostedPairs(fixture.directory)).toMatchObject({ isRunning: true });
 
   const long = join(fixture.home, 'x'.repeat(150));
   await expect(start(long, fixture.port)).rejects.toMatchObject({ code: 'LS_WITNESS_PORT' });
@@ -224,7 +224,7 @@ test.for([
 test('a question of a later release is answered in a sentence, and the connection goes on', async () => {
   const connection = new WitnessConnection((await setUp()).access);
   onTestFinished(() => connection.close());
-  const ask = (question: object): Promise<unknown> => connection.ask(question, (value) => value);
+  const ask = (question: object): Promise<unknown> => connection.request(question, (value) => value);
 
   expect(await ask({ ...HELLO, knows: 9, mood: 'good' })).toEqual({ type: 'welcome', knows: 1 });
   expect(await ask({ type: 'dance' })).toEqual({
@@ -236,7 +236,7 @@ test('a question of a later release is answered in a sentence, and the connectio
 
 test("one pair's flood holds up no other pair", async () => {
   const fixture = await setUp();
-  await addPair(fixture.directory, OTHER);
+  await addHostedPair(fixture.directory, OTHER);
   const flood = await keyed(asOther(fixture));
   const questions = 200_000;
   let answers = 0;
@@ -254,22 +254,22 @@ test('idle connections make way, with or without a key, but never that of the ho
   const fixture = await setUp();
   const holder = new WitnessConnection(fixture.access);
   onTestFinished(() => holder.close());
-  const ask = (question: object): Promise<unknown> => holder.ask(question, (value) => value);
+  const ask = (question: object): Promise<unknown> => holder.request(question, (value) => value);
   await ask(HELLO);
   await ask({ type: 'hold', forMs: 600_000 });
 
   const oldestKeyed = closed(await keyed(fixture.access));
-  for (let count = 0; count < CALLERS_MAX; count += 1) await keyed(fixture.access);
+  for (let count = 0; count < PAIR_CONNECTIONS_MAX; count += 1) await keyed(fixture.access);
   await oldestKeyed;
   expect(await ask({ type: 'read' })).toMatchObject({ holder: 'secondary' });
 
   const other = await setUp();
-  const bare = Array.from({ length: GREETING_MAX + 1 }, () =>
+  const bare = Array.from({ length: HANDSHAKES_MAX + 1 }, () =>
     connect(other.port, '127.0.0.1').on('error', () => undefined),
   );
   onTestFinished(() => bare.forEach((socket) => socket.destroy()));
   await expect.poll(() => other.codes).toEqual(['LS_WITNESS_CROWDED']);
-  expect(await askWitness(other.access, ASKING)).toMatchObject({ kind: 'answered' });
+  expect(await requestWitnessInfo(other.access, ASKING)).toMatchObject({ kind: 'answered' });
 });
 
 test('a probe of the gateway leaves no line, and a connection that says nothing is closed', async () => {
@@ -293,14 +293,14 @@ test('a full disk gives no hold and no record, says so to the servers, and heals
 
   const full = expect.stringMatching(/can't write to .*ENOSPC/);
   expect(await primary.write(request(hold, version(1)))).toEqual({ kind: 'unresolved', why: full });
-  expect(await secondary.lock(paced(5_000))).toEqual({ kind: 'unreachable', why: full });
+  expect(await secondary.lock(scaledTimeout(5_000))).toEqual({ kind: 'unreachable', why: full });
   expect(await secondary.read()).toMatchObject({ reading: { record: { version: 1 } }, unwritable: full });
   expect(fixture.codes).toEqual(['LS_WITNESS_DISK']);
 
   await rename(join(fixture.home, 'copy'), fixture.copyFile(2));
   await expect.poll(() => secondary.read()).not.toHaveProperty('unwritable');
   // The attempt had reached one copy. It must not come back after a new hold.
-  await held(secondary, paced(10_000));
+  await held(secondary, scaledTimeout(10_000));
   await fixture.restart();
   expect(await secondary.read()).toMatchObject({ reading: { record: { version: 1 } } });
 });
@@ -315,12 +315,12 @@ test('a damaged or missing copy is reported and written again, and damage to bot
       await readFile(fixture.copyFile(2)).catch(() => Buffer.of()),
     );
 
-  await fixture.spoil([1]);
+  await fixture.corrupt([1]);
   await expect.poll(same).toBe(true);
   await fixture.restart(() => rm(fixture.copyFile(2)));
   await expect.poll(same).toBe(true);
   expect(await keeper.read()).toMatchObject({ reading: { record: { version: 1 } } });
-  await fixture.spoil([1, 2]);
+  await fixture.corrupt([1, 2]);
   await held(keeper);
   await fixture.restart();
 
@@ -351,7 +351,7 @@ test('a reset connection and a restarted witness cost no lock, and the mark outl
   expect(await other.lock(0)).toEqual({ kind: 'refused', holder: 'primary' });
   expect(await other.read()).toMatchObject({ reading: { mark: { stamp } } });
   cable.resume();
-  await expect.poll(() => listPairs(fixture.directory)).toMatchObject({ pairs: [{ holder: 'primary' }] });
+  await expect.poll(() => listHostedPairs(fixture.directory)).toMatchObject({ pairs: [{ holder: 'primary' }] });
 
   expect(await keeper.write(request(hold, version(0)))).toMatchObject({ kind: 'written' });
   expect(keeper.lost).toEqual([]);
@@ -366,13 +366,13 @@ test('a killed keeper loses its hold at once, but a second machine with the same
   expect(await clone.lock(100)).toEqual({ kind: 'refused', holder: 'primary' });
   expect(keeper.lost).toEqual([]);
   keeper.kill();
-  await held((await fixture.keeper('secondary')).keeper, paced(5_000));
+  await held((await fixture.keeper('secondary')).keeper, scaledTimeout(5_000));
 });
 
 test('a witness that stood still does not count that time against a hold', async () => {
   const fixture = await setUp();
   const ask = async (connection: WitnessConnection, ...questions: object[]): Promise<unknown> =>
-    (await Promise.all(questions.map((question) => connection.ask(question, (value) => value)))).at(-1);
+    (await Promise.all(questions.map((question) => connection.request(question, (value) => value)))).at(-1);
   const [holder, other] = [new WitnessConnection(fixture.access), new WitnessConnection(fixture.access)];
   onTestFinished(() => [holder, other].forEach((one) => one.close()));
   await ask(other, { ...HELLO, server: 'primary' });

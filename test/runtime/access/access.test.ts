@@ -6,10 +6,10 @@ import { createHash, createHmac, pbkdf2Sync, scryptSync } from 'node:crypto';
 import { expect, test } from 'vitest';
 import {
   AccessState,
-  faultInCredential,
-  GENERATED_COST,
+  credentialIssue,
+  GENERATED_SCRYPT_COST,
   scramRecord,
-  USUAL_COST,
+  DEFAULT_SCRYPT_COST,
   type AccessOp,
   type Credential,
   type Rule,
@@ -17,12 +17,12 @@ import {
 } from '../../../src/core/access/index.ts';
 import type { PasswordHashing } from '../../../src/ports/index.ts';
 import {
-  AccessGate,
-  HashPlaces,
-  PasswordChecks,
+  AccessController,
+  HashSemaphore,
+  PasswordVerifier,
   type AccessOptions,
-  type Admission,
-  type Credentials,
+  type LoginResult,
+  type ClientCredentials,
 } from '../../../src/runtime/access/index.ts';
 
 /** Hashes when the test says so. The hash is real but cheap, and its intended cost is recorded. */
@@ -68,7 +68,7 @@ const quick = (password: Uint8Array | string, salt: Uint8Array): Buffer =>
   scryptSync(password, salt, 32, { N: 2, r: 1, p: 1 });
 const SALT = Buffer.from('a salt of 16 byt');
 
-const credentialOf = (password: string, cost = USUAL_COST): Credential => ({
+const credentialOf = (password: string, cost = DEFAULT_SCRYPT_COST): Credential => ({
   password: { cost, salt: SALT, hash: quick(password, SALT) },
   scram: scramRecord(pbkdf2Sync(password, SALT, 4096, 32, 'sha256'), { iterations: 4096, salt: SALT }),
 });
@@ -76,11 +76,11 @@ const credentialOf = (password: string, cost = USUAL_COST): Credential => ({
 class Rig {
   readonly state = new AccessState({ put: () => undefined, drop: () => undefined });
   readonly hashing = new HeldHashing();
-  readonly gate: AccessGate;
+  readonly gate: AccessController;
   #seq = 0;
 
   constructor(options: Partial<AccessOptions> = {}) {
-    this.gate = new AccessGate({
+    this.gate = new AccessController({
       state: () => this.state,
       options: {
         anonymous: 'allow',
@@ -101,15 +101,15 @@ class Rig {
     return this;
   }
 
-  user(name: string, password: string, cost = USUAL_COST): this {
+  user(name: string, password: string, cost = DEFAULT_SCRYPT_COST): this {
     return this.do({ type: 'setUser', name, credential: credentialOf(password, cost) });
   }
 
   login(
     userName: string | null,
     password: string | null,
-    more: Partial<Credentials> = {},
-  ): Admission | Promise<Admission> {
+    more: Partial<ClientCredentials> = {},
+  ): LoginResult | Promise<LoginResult> {
     const given = password === null ? null : Buffer.from(password);
     return this.gate.authenticate(
       { userName, password: given, certificateName: null, clientId: 'c', address: 'here', ...more },
@@ -119,7 +119,7 @@ class Rig {
 }
 
 /** Returns `ann` for a user, `anonymous`, or the code of the refusal. */
-const said = (admission: Admission): string =>
+const said = (admission: LoginResult): string =>
   admission.type === 'admitted' ? (admission.user ?? 'anonymous') : `${admission.reason} ${admission.code}`;
 
 test('while there are no users and anonymous clients may come, a user name is not looked at, and nobody waits', () => {
@@ -131,7 +131,7 @@ test('while there are no users and anonymous clients may come, a user name is no
   ] as const) {
     const admission = rig.login(name, password);
     expect(admission).not.toBeInstanceOf(Promise);
-    expect(said(admission as Admission)).toBe('anonymous');
+    expect(said(admission as LoginResult)).toBe('anonymous');
   }
 });
 
@@ -159,7 +159,7 @@ test('an empty user name is none: such a client is anonymous, with a password or
 });
 
 test('every refusal takes one hash of the usual cost: wrong password, no such user, no password, quick password', async () => {
-  const rig = new Rig().user('ann', 'right').user('device', 'generated', GENERATED_COST);
+  const rig = new Rig().user('ann', 'right').user('device', 'generated', GENERATED_SCRYPT_COST);
   rig.do({ type: 'setUser', name: 'bare', credential: { password: null, scram: null } });
   for (const [name, password] of [
     ['ann', 'wrong'],
@@ -169,12 +169,12 @@ test('every refusal takes one hash of the usual cost: wrong password, no such us
   ] as const) {
     rig.hashing.costs.length = 0;
     expect(said(await rig.login(name, password))).toBe('badCredentials LS_ACCESS_PASSWORD');
-    expect(rig.hashing.costs, name).toEqual([USUAL_COST]);
+    expect(rig.hashing.costs, name).toEqual([DEFAULT_SCRYPT_COST]);
   }
   rig.hashing.costs.length = 0;
   await rig.login('device', 'wrong');
-  expect(rig.hashing.costs.at(0)).toEqual(GENERATED_COST);
-  expect(rig.hashing.costs.filter(({ logN }) => logN === USUAL_COST.logN)).toHaveLength(1);
+  expect(rig.hashing.costs.at(0)).toEqual(GENERATED_SCRYPT_COST);
+  expect(rig.hashing.costs.filter(({ logN }) => logN === DEFAULT_SCRYPT_COST.logN)).toHaveLength(1);
 });
 
 test('a refusal names a user only where there is one, and never a password', async () => {
@@ -199,9 +199,9 @@ test('what was right is remembered: the same name and password are let in at onc
   rig.hashing.costs.length = 0;
   const again = rig.login('ann', 'right');
   expect(again).not.toBeInstanceOf(Promise);
-  expect(said(again as Admission)).toBe('ann');
+  expect(said(again as LoginResult)).toBe('ann');
   expect(said(await rig.login('ann', 'wrong'))).toContain('badCredentials');
-  expect(rig.hashing.costs).toEqual([USUAL_COST]);
+  expect(rig.hashing.costs).toEqual([DEFAULT_SCRYPT_COST]);
 });
 
 test('what was right is forgotten with the password: set anew, or the user removed', async () => {
@@ -246,10 +246,10 @@ test('two hashes at a time, the rest in their order; the same name and password 
 test('two hashes at a time also where two ask for them, and each gets its turn', async () => {
   const hashing = new HeldHashing();
   hashing.isImmediate = false;
-  const places = new HashPlaces();
+  const places = new HashSemaphore();
   const order: string[] = [];
   const logins = ['clients', 'operators'].flatMap((who) => {
-    const checks = new PasswordChecks(hashing, Buffer.alloc(32, 1), places);
+    const checks = new PasswordVerifier(hashing, Buffer.alloc(32, 1), places);
     return Array.from({ length: 4 }, async (_, n) => {
       const password = Buffer.from(`${who} ${n}`);
       await checks.check({ name: 'x', password, user: null, address: 'here', isWanted: () => true });
@@ -326,7 +326,7 @@ test('nothing is hashed for a client that has left before its turn, and remember
       () => n < 2,
     ),
   );
-  expect(said(rig.login('bob', 'right') as Admission)).toBe('bob');
+  expect(said(rig.login('bob', 'right') as LoginResult)).toBe('bob');
   await rig.hashing.release();
   const ends = (await Promise.all(flood)).map(said);
   expect(ends.slice(0, 2)).toEqual(Array.from({ length: 2 }, () => 'badCredentials LS_ACCESS_PASSWORD'));
@@ -335,13 +335,13 @@ test('nothing is hashed for a client that has left before its turn, and remember
 });
 
 test('a generated password does not wait behind those that take long, and is remembered like them', async () => {
-  const rig = new Rig().user('ann', 'right').user('device', 'generated', GENERATED_COST);
+  const rig = new Rig().user('ann', 'right').user('device', 'generated', GENERATED_SCRYPT_COST);
   const slow: PasswordHashing = {
     scrypt: (password, salt, cost) =>
-      cost.logN === USUAL_COST.logN ? new Promise(() => undefined) : Promise.resolve(quick(password, salt)),
+      cost.logN === DEFAULT_SCRYPT_COST.logN ? new Promise(() => undefined) : Promise.resolve(quick(password, salt)),
     pbkdf2: () => expect.unreachable('no password here is from Mosquitto'),
   };
-  const gate = new AccessGate({
+  const gate = new AccessController({
     state: () => rig.state,
     options: { anonymous: 'deny', anonymousName: '', passwordless: 'deny', certificateNames: 'ignore' },
     hashing: slow,
@@ -349,14 +349,14 @@ test('a generated password does not wait behind those that take long, and is rem
     decoyKey: Buffer.alloc(16),
     nonce: () => 'n',
   });
-  const login = (userName: string, password: string): Admission | Promise<Admission> =>
+  const login = (userName: string, password: string): LoginResult | Promise<LoginResult> =>
     gate.authenticate(
       { userName, password: Buffer.from(password), certificateName: null, clientId: 'c', address: 'here' },
       () => true,
     );
   for (let n = 0; n < 10; n += 1) void login('ann', `guess ${n}`);
   expect(said(await login('device', 'generated'))).toBe('device');
-  expect(said(login('device', 'generated') as Admission)).toBe('device');
+  expect(said(login('device', 'generated') as LoginResult)).toBe('device');
 });
 
 /** As written by mosquitto_passwd. */
@@ -383,12 +383,12 @@ test.each(Object.entries(OF_MOSQUITTO))(
   async (password, [iterations, salt, hash]) => {
     const record = { iterations, salt: Buffer.from(salt, 'base64'), hash: Buffer.from(hash, 'base64') };
     const credential = { password: record, scram: null };
-    expect(faultInCredential(credential)).toBeNull();
+    expect(credentialIssue(credential)).toBeNull();
     const rig = new Rig().do({ type: 'setUser', name: 'ann', credential });
     expect(said(await rig.login('ann', password))).toBe('ann');
     expect(said(await rig.login('ann', `${password} `))).toBe('badCredentials LS_ACCESS_PASSWORD');
     // A wrong password takes one hash of the normal cost, as everywhere.
-    expect(rig.hashing.costs).toEqual([USUAL_COST]);
+    expect(rig.hashing.costs).toEqual([DEFAULT_SCRYPT_COST]);
   },
 );
 
@@ -396,9 +396,9 @@ test('a flood is refused beyond a bound, and a hash that fails is no verdict', a
   const rig = new Rig().user('ann', 'right');
   rig.hashing.isImmediate = false;
   const flood = Array.from({ length: 20_010 }, (_, n) => rig.login('ann', `guess ${n}`));
-  expect(said(await (flood.at(-1) as Promise<Admission>))).toBe('busy LS_ACCESS_BUSY');
+  expect(said(await (flood.at(-1) as Promise<LoginResult>))).toBe('busy LS_ACCESS_BUSY');
   const noMemory = (): Promise<never> => Promise.reject(new Error('no memory'));
-  const failing = new AccessGate({
+  const failing = new AccessController({
     state: () => rig.state,
     options: { anonymous: 'deny', anonymousName: '', passwordless: 'deny', certificateNames: 'ignore' },
     hashing: { scrypt: noMemory, pbkdf2: noMemory },
@@ -469,7 +469,7 @@ test('a rule that is changed is in force with the next question', async () => {
 
 /** Runs an RFC 5802 client with this password until the last answer. */
 function scram(rig: Rig, name: string, password: string): [string, string] {
-  const conversation = rig.gate.beginScram('c');
+  const conversation = rig.gate.beginScramLogin('c');
   const bare = `n=${name},r=client`;
   const first = conversation.step(Buffer.from(`n,,${bare}`));
   if (first.type !== 'challenge') return [first.type, first.data.toString()];

@@ -4,7 +4,7 @@
  */
 import { scryptSync } from 'node:crypto';
 import { expect, test } from 'vitest';
-import { USUAL_COST, type AccessOp, type Rule } from '../../../src/core/access/index.ts';
+import { DEFAULT_SCRYPT_COST, type AccessOp, type Rule } from '../../../src/core/access/index.ts';
 import { Broker, plainSubscription } from '../../../src/core/broker/index.ts';
 import type { PasswordHashing } from '../../../src/ports/index.ts';
 import {
@@ -12,8 +12,8 @@ import {
   pubackPacket,
   publishPacket,
   pubrelPacket,
-  Serving,
-  type ServingParts,
+  ConnectionHarness,
+  type ConnectionHarnessDeps,
   subscribePacket,
   type MemoryClient,
 } from '../serving.ts';
@@ -43,10 +43,10 @@ class Hashing implements PasswordHashing {
   }
 }
 
-class Guarded extends Serving {
+class Guarded extends ConnectionHarness {
   readonly hashing: Hashing;
 
-  constructor(access: ServingParts['access'] = {}, broker = new Broker()) {
+  constructor(access: ConnectionHarnessDeps['access'] = {}, broker = new Broker()) {
     const hashing = new Hashing();
     super({}, broker, { access, hashing });
     this.hashing = hashing;
@@ -55,7 +55,7 @@ class Guarded extends Serving {
   static async open(
     users: readonly string[],
     rules: readonly string[] = [],
-    access: ServingParts['access'] = {},
+    access: ConnectionHarnessDeps['access'] = {},
   ): Promise<Guarded> {
     const server = new Guarded(access);
     await server.connections.open();
@@ -108,7 +108,7 @@ class Guarded extends Serving {
 const userOp = (name: string, password = name): AccessOp => ({
   type: 'setUser',
   name,
-  credential: { password: { cost: USUAL_COST, salt: SALT, hash: quick(password) }, scram: null },
+  credential: { password: { cost: DEFAULT_SCRYPT_COST, salt: SALT, hash: quick(password) }, scram: null },
 });
 
 /** `allow ann publish a/#`. */
@@ -182,7 +182,7 @@ test('a client whose password waits to be checked is not silent, however long it
   gone.send(connectPacket('g', { login: ['bob', 'bob'] }));
   await server.clock.run(60_000);
   expect([waiting.isOpen, gone.isOpen]).toEqual([true, true]);
-  gone.lose();
+  gone.dropConnection();
   await turn();
   await server.hashing.release();
   expect(server.proposals.ops).toEqual(['openSession']);
@@ -290,7 +290,7 @@ test("nobody gets another user's session, connected or not, nor ends it, nor its
   ];
   expect(await thefts()).toEqual(['20020005', '20020005', '20020005']);
   expect(ann.isOpen).toBe(true);
-  ann.lose();
+  ann.dropConnection();
   await turn();
   server.proposals.commit();
   const eve = await server.in('eve', 'e');
@@ -362,7 +362,7 @@ test('when rules change, subscriptions that they do not allow any more end: of c
   ];
   for (const client of [durable, clean, away])
     await server.say(client, subscribePacket(1, 'a'), subscribePacket(2, 'b/#'));
-  away.lose();
+  away.dropConnection();
   await turn();
   server.change(addRule('deny ann subscribe b/secret'));
   await server.clock.run(1_000);
@@ -400,7 +400,7 @@ test('a thousand sessions that wait lose what they must, some at a time', async 
   }
   server.proposals.commit();
   const subscribed = (): number =>
-    [...server.broker.sessions()].filter((it) => it.subscriptions.size > 0).length;
+    [...server.broker.sessions()].filter((session) => session.subscriptions.size > 0).length;
   expect(subscribed()).toBe(1_200);
   server.change(addRule('deny * subscribe x'));
   expect(subscribed()).toBeGreaterThan(0);
@@ -415,10 +415,10 @@ test('a thousand sessions that wait lose what they must, some at a time', async 
 async function longestTurn(server: Guarded): Promise<{ looked: number; turns: number }> {
   let [looked, turns] = [0, 0];
   for (let quiet = 0; quiet < 5; turns += 1) {
-    const before = server.broker.access.looked;
+    const before = server.broker.access.rulesChecked;
     await server.clock.run(1);
     server.proposals.commit();
-    const now = server.broker.access.looked - before;
+    const now = server.broker.access.rulesChecked - before;
     looked = Math.max(looked, now);
     quiet = now === 0 ? quiet + 1 : 0;
   }
@@ -433,15 +433,15 @@ test('a user who is added, and a rule that only gives, make nobody be looked at,
     await server.say(client, subscribePacket(1, `site/${n}/#`));
   }
   await longestTurn(server);
-  const before = server.broker.access.looked;
+  const before = server.broker.access.rulesChecked;
   server.change(userOp('bob'), addRule('allow * both more/#'), addRule('deny * both more/x'));
   server.change(removeRule('deny * both more/x'));
   await longestTurn(server);
-  const withDeny = server.broker.access.looked - before;
+  const withDeny = server.broker.access.rulesChecked - before;
   expect(withDeny).toBeGreaterThan(0);
   server.change(userOp('eve'), addRule('allow * both most/#'));
   await longestTurn(server);
-  expect(server.broker.access.looked - before).toBe(withDeny);
+  expect(server.broker.access.rulesChecked - before).toBe(withDeny);
 });
 
 test('one client with thousands of subscriptions is looked at piece by piece, and loses them all', async () => {

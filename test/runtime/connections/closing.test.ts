@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
 import { Broker, plainSubscription } from '../../../src/core/broker/index.ts';
-import { Serving, type ServingParts } from '../serving.ts';
+import { ConnectionHarness, type ConnectionHarnessDeps } from '../serving.ts';
 import {
   bytesOf,
   connect,
   connected,
   disconnect,
-  heardBy,
+  receivedBy,
   lasting,
   packetsOf,
   publish,
@@ -14,10 +14,10 @@ import {
 } from '../v5.ts';
 
 async function serving(
-  options: ConstructorParameters<typeof Serving>[0] = {},
-  access: ServingParts['access'] = {},
-): Promise<Serving> {
-  const server = new Serving(options, new Broker(), { access });
+  options: ConstructorParameters<typeof ConnectionHarness>[0] = {},
+  access: ConnectionHarnessDeps['access'] = {},
+): Promise<ConnectionHarness> {
+  const server = new ConnectionHarness(options, new Broker(), { access });
   await server.connections.open();
   server.proposals.commit();
   return server;
@@ -27,7 +27,7 @@ async function serving(
 async function backlogged(
   options: Readonly<{ stallTimeout: number }>,
   said: Parameters<typeof subscribed>[3] = {},
-): Promise<Readonly<{ server: Serving; reader: ReturnType<typeof subscribed> }>> {
+): Promise<Readonly<{ server: ConnectionHarness; reader: ReturnType<typeof subscribed> }>> {
   const server = await serving({ backlogSizeMax: 65_536, ...options });
   const reader = subscribed(server, 'reader', 't', said);
   const writer = connected(server, 'writer');
@@ -45,7 +45,7 @@ test('a client that reads nothing while as much waits for it as may is disconnec
   expect(reader.isOpen).toBe(true);
   await server.clock.run(1);
   expect(reader.isOpen).toBe(false);
-  expect(heardBy(reader).at(-1)).toBe('disconnect 0x97');
+  expect(receivedBy(reader).at(-1)).toBe('disconnect 0x97');
   expect(server.lines.map(({ code }) => code)).toEqual(['LS_STALLED']);
 });
 
@@ -53,7 +53,7 @@ test('one that reads slowly is left alone', async () => {
   const { server, reader } = await backlogged({ stallTimeout: 30_000 });
   for (let n = 0; n < 5; n += 1) {
     await server.clock.run(29_000);
-    reader.takes(100);
+    reader.readBytes(100);
   }
   expect(reader.isOpen).toBe(true);
   reader.startReading();
@@ -86,7 +86,7 @@ test('a server that stops and leaves nobody behind says that it shuts down', asy
   const server = await serving();
   const client = connected(server, 'c');
   await server.connections.close('stopped', 'nobody');
-  expect(heardBy(client)).toEqual(['disconnect 0x8b']);
+  expect(receivedBy(client)).toEqual(['disconnect 0x8b']);
 });
 
 test('nothing that waited for its commit leaves with that last word (PROTOCOL.md Ack)', async () => {
@@ -95,7 +95,7 @@ test('nothing that waited for its commit leaves with that last word (PROTOCOL.md
   client.send(publish('t', 'm', { messageId: 1 }), publish('t', 'n', { messageId: 2, qos: 2 }));
   void server.connections.close('the record has moved on', 'peer');
   server.proposals.commit();
-  expect(heardBy(client)).toEqual(['disconnect 0x9c']);
+  expect(receivedBy(client)).toEqual(['disconnect 0x9c']);
 });
 
 test('a client whose user is removed is disconnected with 0x98, an administrative action', async () => {
@@ -111,14 +111,14 @@ test('a client whose user is removed is disconnected with 0x98, an administrativ
   client.received();
   server.proposals.propose({ type: 'access', change: { type: 'removeUser', name: 'u' } }, null);
   server.proposals.commit();
-  expect(heardBy(client)).toEqual(['disconnect 0x98']);
+  expect(receivedBy(client)).toEqual(['disconnect 0x98']);
 });
 
 test('a client that is silent too long is told so before it is closed: 0x8D [MQTT5-3.1.2-22]', async () => {
   const server = await serving();
   const client = connected(server, 'c', { keepalive: 10 });
   await server.clock.run(15_000);
-  expect(heardBy(client)).toEqual(['disconnect 0x8d']);
+  expect(receivedBy(client)).toEqual(['disconnect 0x8d']);
 });
 
 test('a client that fails to keep the rules is told which, in words where it wants them [MQTT5-3.1.2-29]', async () => {
@@ -147,7 +147,7 @@ test('a client that fails to keep the rules is told which, in words where it wan
 test('a session ends when its time is over, and not before; what DISCONNECT says of that counts [MQTT5-3.1.2-23]', async () => {
   const server = await serving();
   const has = (clientId: string): boolean => server.broker.sessionOf(clientId) !== null;
-  connected(server, 'lost', lasting(10)).lose();
+  connected(server, 'lost', lasting(10)).dropConnection();
   connected(server, 'longer', lasting(10)).send(disconnect(0, 20));
   connected(server, 'never', lasting(10)).send(disconnect(0, 0xffff_ffff));
   connected(server, 'at once', lasting(10)).send(disconnect(0, 0));
@@ -170,8 +170,8 @@ test('a session ends when its time is over, and not before; what DISCONNECT says
 
 test('a session that ended while its client was away has no subscriptions left, one that did not has', async () => {
   const server = await serving();
-  subscribed(server, 'short', 't', lasting(10)).lose();
-  subscribed(server, 'long', 't', lasting(100)).lose();
+  subscribed(server, 'short', 't', lasting(10)).dropConnection();
+  subscribed(server, 'long', 't', lasting(100)).dropConnection();
   await turn();
   server.proposals.commit();
   await server.clock.run(10_000);

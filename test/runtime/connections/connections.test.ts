@@ -6,14 +6,14 @@ import {
   disconnectPacket,
   pubackPacket,
   publishPacket,
-  Serving,
+  ConnectionHarness,
   subscribePacket,
   unsubscribePacket,
   MemoryClient,
 } from '../serving.ts';
 
-async function serving(options: ConstructorParameters<typeof Serving>[0] = {}): Promise<Serving> {
-  const server = new Serving(options);
+async function serving(options: ConstructorParameters<typeof ConnectionHarness>[0] = {}): Promise<ConnectionHarness> {
+  const server = new ConnectionHarness(options);
   await server.connections.open();
   return server;
 }
@@ -21,7 +21,7 @@ async function serving(options: ConstructorParameters<typeof Serving>[0] = {}): 
 /** All microtasks have run. */
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
-function subscribed(server: Serving, clientId: string, filter: string, isDurable = true): MemoryClient {
+function subscribed(server: ConnectionHarness, clientId: string, filter: string, isDurable = true): MemoryClient {
   const client = server.connected(clientId, { isDurable });
   client.send(subscribePacket(1, filter));
   server.proposals.commit();
@@ -93,7 +93,7 @@ test('a client that comes back gets what it did not acknowledge again, marked DU
   writer.send(...[1, 2, 3].map((n) => publishPacket('t', `m${n}`, n)));
   server.proposals.commit();
   first.send(pubackPacket(2));
-  first.lose();
+  first.dropConnection();
   await turn();
   writer.send(publishPacket('t', 'm4', 4));
   server.proposals.commit();
@@ -113,7 +113,7 @@ test('a second client of the same name ends the first one, whose will is publish
   server.proposals.commit();
   expect(second.packets()).toEqual(['20020000']);
   expect(watcher.packets()).toEqual(['wills=first q1 #1']);
-  second.lose();
+  second.dropConnection();
   await turn();
   server.proposals.commit();
   expect(watcher.packets()).toEqual(['wills=second q1 #2']);
@@ -155,7 +155,7 @@ test('after a takeover the will of a client that does not come back is published
   former.connected('back', { will: 'back', keepAlive: 10 });
   await former.connections.close('test');
 
-  const server = new Serving({}, new Broker());
+  const server = new ConnectionHarness({}, new Broker());
   const stored = new MemoryStore();
   stored.checkpoint(former.broker);
   server.broker.load(stored);
@@ -230,7 +230,7 @@ test('a server that serves again serves as if anew; results proposed in an earli
 
 test('closing while the port opens leaves no port open, and nobody is let in', async () => {
   for (const isEarly of [true, false]) {
-    const server = new Serving();
+    const server = new ConnectionHarness();
     const opening = server.connections.open();
     if (!isEarly) await server.isOpening;
     const events = server.events;
@@ -272,7 +272,7 @@ test('a drain that is cancelled while a companion finishes resumes the companion
     drain: () => new Promise<void>((resolve) => (finish = resolve)),
     undrained: () => void calls.push('undrained'),
   };
-  const server = new Serving({}, undefined, { companions: [() => companion] });
+  const server = new ConnectionHarness({}, undefined, { plugins: [() => companion] });
   await server.connections.open();
   const client = server.connected('c');
   const drained = server.connections.drain();
@@ -291,7 +291,7 @@ test('a will of a client lost during a drain is not proposed, and is published a
   const server = await serving();
   const client = server.connected('c', { will: 'w', keepAlive: 2 });
   await server.connections.drain();
-  client.lose();
+  client.dropConnection();
   await turn();
   expect(server.proposals.ops).toEqual([]);
   server.connections.undrain();
@@ -305,7 +305,7 @@ test('a client lost during a drain and back before its end is connected after an
   const server = await serving();
   const former = server.connected('c', { isDurable: true });
   await server.connections.drain();
-  former.lose();
+  former.dropConnection();
   await turn();
   const client = server.client();
   client.send(connectPacket('c', { isDurable: true }));
@@ -391,7 +391,7 @@ test('publishers are held back while the disk does not keep up with what is comm
 
 test('a full queue is warned of, once a minute, with how many messages went', async () => {
   const server = await serving({ queueMessagesMax: 2 });
-  subscribed(server, 'r', '#').lose();
+  subscribed(server, 'r', '#').dropConnection();
   await turn();
   const writer = server.connected('w');
   writer.send(...[1, 2, 3].map((n) => publishPacket('t', `m${n}`, n)));
@@ -410,7 +410,7 @@ test('stats count clients, messages in and out, and what waits', async () => {
   const reader = subscribed(server, 'r', '#');
   server.connected('w').send(publishPacket('t', 'm', 1), publishPacket('t', 'n'));
   server.proposals.commit();
-  reader.lose();
+  reader.dropConnection();
   await turn();
   expect(server.connections.stats()).toMatchObject({
     clients: 1,
@@ -444,7 +444,7 @@ test('a message that has expired is not sent, and leaves the queue, or what is r
       },
       null,
     );
-  subscribed(server, 'c', 't').lose();
+  subscribed(server, 'c', 't').dropConnection();
   await turn();
   expiring('waits', false);
   expiring('is kept', true);

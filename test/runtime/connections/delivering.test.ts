@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
 import { Broker } from '../../../src/core/broker/index.ts';
-import { Serving, type MemoryClient } from '../serving.ts';
+import { ConnectionHarness, type MemoryClient } from '../serving.ts';
 import {
   ack,
   connect,
   connected,
-  heardBy,
+  receivedBy,
   lasting,
   packetsOf,
   publish,
@@ -17,10 +17,10 @@ const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve)
 
 /** `sinceMs`: how long its clock has run before it becomes active. */
 async function serving(
-  options: ConstructorParameters<typeof Serving>[0] = {},
+  options: ConstructorParameters<typeof ConnectionHarness>[0] = {},
   { broker = new Broker(), sinceMs = 0 }: Readonly<{ broker?: Broker; sinceMs?: number }> = {},
-): Promise<Serving> {
-  const server = new Serving(options, broker);
+): Promise<ConnectionHarness> {
+  const server = new ConnectionHarness(options, broker);
   await server.clock.run(sinceMs);
   await server.connections.open();
   server.proposals.commit();
@@ -28,11 +28,11 @@ async function serving(
 }
 
 /** The client returns. Returns what it gets after its CONNACK. */
-function back(server: Serving, clientId: string, more: ConnectMore): [MemoryClient, string[]] {
+function back(server: ConnectionHarness, clientId: string, more: ConnectMore): [MemoryClient, string[]] {
   const client = server.client();
   client.send(connect(clientId, more));
   server.proposals.commit();
-  return [client, heardBy(client).slice(1)];
+  return [client, receivedBy(client).slice(1)];
 }
 
 const takes = (receiveMaximum: number, more: ConnectMore = {}): ConnectMore =>
@@ -45,11 +45,11 @@ test('no more messages are on their way than the client takes, and PUBACK, PUBCO
   for (const n of [1, 2, 3, 4, 5, 6])
     writer.send(publish('t', `m${n}`, { messageId: n, qos: n % 2 === 0 ? 2 : 1 }));
   server.proposals.commit();
-  expect(heardBy(reader)).toEqual(['t=m1 q1 #1', 't=m2 q2 #2']);
+  expect(receivedBy(reader)).toEqual(['t=m1 q1 #1', 't=m2 q2 #2']);
   const after = (...packets: Buffer[]): string[] => {
     reader.send(...packets);
     server.proposals.commit();
-    return heardBy(reader);
+    return receivedBy(reader);
   };
   expect(after(ack('puback', 1))).toEqual(['t=m3 q1 #3']);
   expect(after(ack('pubrec', 2))).toEqual(['pubrel #2 0x00']);
@@ -58,7 +58,7 @@ test('no more messages are on their way than the client takes, and PUBACK, PUBCO
   expect(after(ack('puback', 3, 0x80), ack('puback', 5))).toEqual(['t=m6 q2 #6']);
   expect(after(ack('pubrec', 6, 0x83))).toEqual([]);
   expect(server.broker.stats().queuedMessages).toBe(0);
-  expect(server.broker.sessionOf('r')?.handshakes.releasing.size).toBe(0);
+  expect(server.broker.sessionOf('r')?.qos2.releasing.size).toBe(0);
 });
 
 test('a client that comes back taking less gets what it had no more than so much at a time', async () => {
@@ -67,13 +67,13 @@ test('a client that comes back taking less gets what it had no more than so much
   const writer = connected(server, 'w');
   for (const n of [1, 2, 3]) writer.send(publish('t', `m${n}`, { messageId: n }));
   server.proposals.commit();
-  expect(heardBy(reader)).toEqual(['t=m1 q1 #1', 't=m2 q1 #2', 't=m3 q1 #3']);
-  reader.lose();
+  expect(receivedBy(reader)).toEqual(['t=m1 q1 #1', 't=m2 q1 #2', 't=m3 q1 #3']);
+  reader.dropConnection();
   await turn();
   const [second, heard] = back(server, 'r', takes(1));
   expect(heard).toEqual(['t=m1 q1 #1 d']);
   second.send(ack('puback', 1));
-  expect(heardBy(second)).toEqual(['t=m2 q1 #2 d']);
+  expect(receivedBy(second)).toEqual(['t=m2 q1 #2 d']);
 });
 
 test('a PUBREC for what was never sent is answered with 0x92, a repeated one as before [5.0 §3.6.2.1]', async () => {
@@ -82,11 +82,11 @@ test('a PUBREC for what was never sent is answered with 0x92, a repeated one as 
     const reader = subscribed(server, 'r', 't', { ...more, wishes: { qos: 2 } });
     connected(server, 'w').send(publish('t', 'm', { messageId: 1, qos: 2 }));
     server.proposals.commit();
-    expect(heardBy(reader)).toEqual(['t=m q2 #1']);
+    expect(receivedBy(reader)).toEqual(['t=m q2 #1']);
     reader.send(ack('pubrec', 1), ack('pubrec', 1), ack('pubrec', 9));
     server.proposals.commit();
-    expect(heardBy(reader).sort()).toEqual(['pubrel #1 0x00', 'pubrel #1 0x00', 'pubrel #9 0x92']);
-    reader.lose();
+    expect(receivedBy(reader).sort()).toEqual(['pubrel #1 0x00', 'pubrel #1 0x00', 'pubrel #9 0x92']);
+    reader.dropConnection();
     await turn();
     server.proposals.commit();
   }
@@ -107,12 +107,12 @@ test('a message that is longer than the client takes is dropped as if it had bee
       publish('t', 'b', { messageId: 4 }),
     );
     server.proposals.commit();
-    const heard = heardBy(reader);
+    const heard = receivedBy(reader);
     expect(heard.map((text) => text.slice(0, 3))).toEqual(['t=a', 't=b']);
     reader.send(...heard.map((text) => ack('puback', Number(/#(\d+)/.exec(text)?.[1]))));
     server.proposals.commit();
     expect(server.broker.stats().queuedMessages).toBe(0);
-    reader.lose();
+    reader.dropConnection();
     await turn();
     server.proposals.commit();
   }
@@ -120,7 +120,7 @@ test('a message that is longer than the client takes is dropped as if it had bee
 
 test('a message expires while it waits, and what is left of its time goes along [MQTT5-3.3.2-5, MQTT5-3.3.2-6]', async () => {
   const server = await serving();
-  subscribed(server, 'r', 't', lasting(1_000)).lose();
+  subscribed(server, 'r', 't', lasting(1_000)).dropConnection();
   const writer = connected(server, 'w');
   const expiring = (text: string, messageExpiryInterval: number, messageId: number) =>
     publish('t', text, { messageId, properties: { messageExpiryInterval } });
@@ -140,7 +140,7 @@ test('a message expires while it waits, and what is left of its time goes along 
 test('sessions and messages of MQTT 5 go over to the next server, with their times counted through', async () => {
   const broker = new Broker();
   const former = await serving({}, { broker });
-  subscribed(former, 'away', 't', { ...lasting(100), wishes: { qos: 2 } }).lose();
+  subscribed(former, 'away', 't', { ...lasting(100), wishes: { qos: 2 } }).dropConnection();
   await turn();
   former.proposals.commit();
   await former.clock.run(40_000);
@@ -150,8 +150,8 @@ test('sessions and messages of MQTT 5 go over to the next server, with their tim
   const properties = { messageExpiryInterval: 30, contentType: 'x', userProperties };
   writer.send(publish('t', 'm', { messageId: 5, qos: 2, retain: true, properties }));
   former.proposals.commit();
-  expect(heardBy(reader)).toEqual(['t=m q2 #1 r']);
-  expect(heardBy(writer)).toEqual(['pubrec #5 0x00']);
+  expect(receivedBy(reader)).toEqual(['t=m q2 #1 r']);
+  expect(receivedBy(writer)).toEqual(['pubrec #5 0x00']);
   void former.connections.close('killed');
   former.proposals.forget();
 
@@ -163,8 +163,8 @@ test('sessions and messages of MQTT 5 go over to the next server, with their tim
   const [publisher] = back(next, 'w', lasting(100));
   publisher.send(publish('t', 'm', { messageId: 5, qos: 2, dup: true }), ack('pubrel', 5), ack('pubrel', 5));
   next.proposals.commit();
-  expect(heardBy(publisher)).toEqual(['pubrec #5 0x00', 'pubcomp #5 0x00', 'pubcomp #5 0x92']);
-  expect(heardBy(second)).toEqual(['pubrel #1 0x00']);
+  expect(receivedBy(publisher)).toEqual(['pubrec #5 0x00', 'pubcomp #5 0x00', 'pubcomp #5 0x92']);
+  expect(receivedBy(second)).toEqual(['pubrel #1 0x00']);
 
   await next.clock.run(10_000);
   const client = next.client();
@@ -176,7 +176,7 @@ test('sessions and messages of MQTT 5 go over to the next server, with their tim
     properties: { contentType: 'x', messageExpiryInterval: 20 },
   });
   // The remaining time: 100 s from the loss of the connection, whichever server kept the time.
-  client.lose();
+  client.dropConnection();
   await turn();
   next.proposals.commit();
   await next.clock.run(100_000);
@@ -187,13 +187,13 @@ test('sessions and messages of MQTT 5 go over to the next server, with their tim
 test('an expired message is not sent by the next server, but one that may be on its way with QoS 2 is: its identifier must be got rid of', async () => {
   const broker = new Broker();
   const former = await serving({}, { broker });
-  subscribed(former, 'away', 't', { ...lasting(1_000), wishes: { qos: 2 } }).lose();
+  subscribed(former, 'away', 't', { ...lasting(1_000), wishes: { qos: 2 } }).dropConnection();
   await turn();
   const reader = subscribed(former, 'here', 't', { ...lasting(1_000), wishes: { qos: 2 } });
   const properties = { messageExpiryInterval: 30 };
   connected(former, 'w').send(publish('t', 'm', { messageId: 1, qos: 2, properties }));
   former.proposals.commit();
-  expect(heardBy(reader)).toEqual(['t=m q2 #1']);
+  expect(receivedBy(reader)).toEqual(['t=m q2 #1']);
   void former.connections.close('killed');
   former.proposals.forget();
   const next = await serving({}, { broker });
@@ -215,7 +215,7 @@ test('topics have aliases on one connection and begin anew on the next', async (
     writer.send(publish(topic, 'm', { messageId: n + 1 }));
   server.proposals.commit();
   expect(heard(reader)).toEqual(['a/1', '/1', 'b/2', 'c/1', 'a/2']);
-  reader.lose();
+  reader.dropConnection();
   await turn();
   const client = server.client();
   client.send(connect('r', more));

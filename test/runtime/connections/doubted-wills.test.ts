@@ -5,8 +5,8 @@
 import { expect, test } from 'vitest';
 import { Broker } from '../../../src/core/broker/index.ts';
 import type { MemoryClient } from '../serving.ts';
-import { Serving } from '../serving.ts';
-import { connected, disconnect, heardBy, publish, subscribed, type ConnectMore } from '../v5.ts';
+import { ConnectionHarness } from '../serving.ts';
+import { connected, disconnect, receivedBy, publish, subscribed, type ConnectMore } from '../v5.ts';
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
@@ -21,7 +21,7 @@ const will = (topic: string, payload: string, retain: boolean, willDelayInterval
 /** A pair as seen from outside: one server after the other becomes active with the same state. */
 class Pair {
   readonly #broker = new Broker();
-  server = new Serving({}, this.#broker);
+  server = new ConnectionHarness({}, this.#broker);
 
   static async open(): Promise<Pair> {
     const pair = new Pair();
@@ -38,7 +38,7 @@ class Pair {
   async failOver(): Promise<void> {
     void this.server.connections.close('killed');
     this.server.proposals.forget();
-    this.server = new Serving({}, this.#broker);
+    this.server = new ConnectionHarness({}, this.#broker);
     await this.#serve();
   }
 
@@ -62,7 +62,7 @@ class Pair {
       await this.server.clock.run(LONG_MS / 3);
       this.server.proposals.commit();
     }
-    return heardBy(watcher).map((text) => text.replace(/ r$/, ''));
+    return receivedBy(watcher).map((text) => text.replace(/ r$/, ''));
   }
 }
 
@@ -136,7 +136,7 @@ test('a client that went while its server served is reported as MQTT has it, aft
   const pair = await Pair.open();
   pair
     .connect('dev-1', { ...will('pump', 'offline', true, 5), properties: { sessionExpiryInterval: 60 } })
-    .lose();
+    .dropConnection();
   await turn();
   pair.server.proposals.commit();
   pair.say(pair.connect('dev-2', {}), 'pump', 'online');

@@ -12,28 +12,28 @@ import {
   pubcomp,
   pubrec,
   pubrel,
-  ServerPackets,
+  ServerPacketDecoder,
   subscribe,
-  type ServerPacket,
+  type SimServerPacket,
 } from '../../../src/simulator/clients/mqtt-bytes.ts';
 import {
   connectPacket,
-  exactPacket,
+  qos2Packet,
   MemoryClient,
   pubackPacket,
   pubcompPacket,
   publishPacket,
   pubrecPacket,
   pubrelPacket,
-  Serving,
+  ConnectionHarness,
   subscribePacket,
 } from '../serving.ts';
 import { MemoryStore } from '../../core/broker/entries.ts';
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
-async function serving(broker = new Broker(), options = {}): Promise<Serving> {
-  const server = new Serving(options, broker);
+async function serving(broker = new Broker(), options = {}): Promise<ConnectionHarness> {
+  const server = new ConnectionHarness(options, broker);
   await server.connections.open();
   return server;
 }
@@ -42,7 +42,7 @@ async function serving(broker = new Broker(), options = {}): Promise<Serving> {
  * The next active server: with every committed entry applied, or with the first ones loaded from a
  * checkpoint.
  */
-async function takenOver(former: Serving, bodies: readonly Buffer[], checkpointAfter = 0): Promise<Serving> {
+async function takenOver(former: ConnectionHarness, bodies: readonly Buffer[], checkpointAfter = 0): Promise<ConnectionHarness> {
   await former.connections.close('killed');
   const early = new Broker();
   bodies.slice(0, checkpointAfter).forEach((body, n) => early.apply(body, n + 1));
@@ -61,20 +61,20 @@ abstract class Client {
   readonly #clientId: string;
   #stream: MemoryClient | null = null;
   #toServer: Buffer[] = [];
-  #fromServer: ServerPacket[] = [];
-  #parser = new ServerPackets();
+  #fromServer: SimServerPacket[] = [];
+  #parser = new ServerPacketDecoder();
 
   constructor(clientId: string) {
     this.#clientId = clientId;
   }
 
   /** Connects to this server. Packets on the old connection are lost. */
-  async dial(server: Serving): Promise<void> {
-    this.#stream?.lose();
+  async dial(server: ConnectionHarness): Promise<void> {
+    this.#stream?.dropConnection();
     // Informs the server.
     await turn();
     this.#stream = server.client();
-    this.#parser = new ServerPackets();
+    this.#parser = new ServerPacketDecoder();
     this.#fromServer = [];
     this.#toServer = [connect(this.#clientId, false, 0)];
   }
@@ -98,7 +98,7 @@ abstract class Client {
     this.#toServer.push(packet);
   }
 
-  protected abstract take(packet: ServerPacket): void;
+  protected abstract take(packet: SimServerPacket): void;
 }
 
 class Publisher extends Client {
@@ -107,7 +107,7 @@ class Publisher extends Client {
   readonly #releasing = new Set<number>();
   #isConnected = false;
 
-  override dial(server: Serving): Promise<void> {
+  override dial(server: ConnectionHarness): Promise<void> {
     this.#isConnected = false;
     return super.dial(server);
   }
@@ -121,7 +121,7 @@ class Publisher extends Client {
     return this.#unsent.length + this.#published.size + this.#releasing.size === 0;
   }
 
-  protected take(packet: ServerPacket): void {
+  protected take(packet: SimServerPacket): void {
     switch (packet.type) {
       case 'connack':
         this.#isConnected = true;
@@ -169,7 +169,7 @@ class Reader extends Client {
     return this.#unreleased.size === 0;
   }
 
-  protected take(packet: ServerPacket): void {
+  protected take(packet: SimServerPacket): void {
     switch (packet.type) {
       case 'connack':
         if (!this.isSubscribed) this.send(subscribe(1, '#', 2));
@@ -267,7 +267,7 @@ test('each message arrives exactly once and in order, whatever is lost on the wa
 /** A QoS 2 subscriber and a publisher, both durable, on one server. */
 async function readerAndPublisher(
   options = {},
-): Promise<{ server: Serving; reader: MemoryClient; publisher: MemoryClient }> {
+): Promise<{ server: ConnectionHarness; reader: MemoryClient; publisher: MemoryClient }> {
   const server = await serving(new Broker(), options);
   const reader = server.connected('reader', { isDurable: true });
   reader.send(subscribePacket(1, '#', 2));
@@ -277,7 +277,7 @@ async function readerAndPublisher(
 }
 
 /** Connects the same clients to the current active server. Their first packet is the CONNACK. */
-function back(server: Serving, clientId: string): MemoryClient {
+function back(server: ConnectionHarness, clientId: string): MemoryClient {
   const client = server.client();
   client.send(connectPacket(clientId, { isDurable: true }));
   server.proposals.commit();
@@ -292,7 +292,7 @@ test('no PUBREC, PUBREL or PUBCOMP, and no first PUBLISH with QoS 2, leaves befo
     server.proposals.commitOnce();
     return [early, answerer.packets()];
   };
-  expect(says(publisher, exactPacket('t', 'm', 5))).toEqual([[], ['50020005']]);
+  expect(says(publisher, qos2Packet('t', 'm', 5))).toEqual([[], ['50020005']]);
   // The message is committed. The next entry allows it to be sent.
   expect([reader.packets(), server.proposals.ops]).toEqual([[], ['assign']]);
   server.proposals.commitOnce();
@@ -305,7 +305,7 @@ test('no PUBREC, PUBREL or PUBCOMP, and no first PUBLISH with QoS 2, leaves befo
 
 test('a PUBREL waits for the entry with its own message, not for one that was proposed before (Ack)', async () => {
   const { server, reader, publisher } = await readerAndPublisher();
-  publisher.send(publishPacket('t', 'one', 5), exactPacket('t', 'two', 6));
+  publisher.send(publishPacket('t', 'one', 5), qos2Packet('t', 'two', 6));
   server.proposals.commit();
   expect(reader.packets()).toEqual(['t=one q1 #1', 't=two q2 #2']);
   reader.send(pubackPacket(1));
@@ -320,7 +320,7 @@ test('assignments come once for a whole window, and QoS 1 has none: its messages
   const { server, reader, publisher } = await readerAndPublisher({ inFlightMax: 10 });
   let assigned = 0;
   for (let n = 1; n <= 30; n += 1) {
-    publisher.send(exactPacket('t', `m${n}`, n));
+    publisher.send(qos2Packet('t', `m${n}`, n));
     server.proposals.commitOnce();
     assigned += server.proposals.ops.filter((op) => op === 'assign').length;
     server.proposals.commit();
@@ -339,7 +339,7 @@ test('assignments come once for a whole window, and QoS 1 has none: its messages
 
 test('after a takeover a message comes under the identifier that it had, marked DUP; past PUBREC only PUBREL comes [MQTT-4.4.0-1]', async () => {
   const { server, reader, publisher } = await readerAndPublisher();
-  publisher.send(exactPacket('t', 'taken', 1), exactPacket('t', 'sent', 2), publishPacket('t', 'plain', 3));
+  publisher.send(qos2Packet('t', 'taken', 1), qos2Packet('t', 'sent', 2), publishPacket('t', 'plain', 3));
   server.proposals.commit();
   expect(reader.packets()).toEqual(['t=taken q2 #1', 't=sent q2 #2', 't=plain q1 #3']);
   reader.send(pubrecPacket(1));
@@ -351,7 +351,7 @@ test('after a takeover a message comes under the identifier that it had, marked 
   next.proposals.commit();
   expect(again.packets()).toEqual(['62020002']);
   const publisherAgain = back(next, 'publisher');
-  publisherAgain.send(exactPacket('t', 'sent', 2), pubrelPacket(1), exactPacket('t', 'new', 1));
+  publisherAgain.send(qos2Packet('t', 'sent', 2), pubrelPacket(1), qos2Packet('t', 'new', 1));
   next.proposals.commit();
   expect(publisherAgain.packets()).toEqual(['20020100', '50020002', '70020001', '50020001']);
   expect(again.packets()).toEqual(['t=new q2 #4']);
@@ -361,10 +361,10 @@ test('after a takeover nothing is marked DUP that came while its client was away
   const { server, reader, publisher } = await readerAndPublisher();
   publisher.send(publishPacket('t', 'sent', 1));
   server.proposals.commit();
-  reader.lose();
+  reader.dropConnection();
   await turn();
   server.proposals.commit();
-  publisher.send(publishPacket('t', 'plain', 2), exactPacket('t', 'exact', 3));
+  publisher.send(publishPacket('t', 'plain', 2), qos2Packet('t', 'exact', 3));
   server.proposals.commit();
   const next = await takenOver(server, server.proposals.bodies);
   const again = back(next, 'reader');
@@ -374,7 +374,7 @@ test('after a takeover nothing is marked DUP that came while its client was away
 
 test('a PUBACK instead of a PUBCOMP ends the connection [MQTT-4.3.3-1, MQTT5-4.13.1-1]', async () => {
   const { server, reader, publisher } = await readerAndPublisher();
-  publisher.send(exactPacket('t', 'm', 1));
+  publisher.send(qos2Packet('t', 'm', 1));
   server.proposals.commit();
   reader.send(pubrecPacket(1));
   server.proposals.commit();
@@ -384,19 +384,19 @@ test('a PUBACK instead of a PUBCOMP ends the connection [MQTT-4.3.3-1, MQTT5-4.1
 
 test('a second connection of the same client goes on with the handshakes of the first one [MQTT-3.1.4-2]', async () => {
   const { server, reader, publisher } = await readerAndPublisher();
-  publisher.send(exactPacket('t', 'a', 1), exactPacket('t', 'b', 2));
+  publisher.send(qos2Packet('t', 'a', 1), qos2Packet('t', 'b', 2));
   server.proposals.commit();
   reader.packets();
   // When the second connection arrives, neither the PUBREC nor the result of the PUBLISH is committed.
   reader.send(pubrecPacket(1));
-  publisher.send(exactPacket('t', 'c', 3));
+  publisher.send(qos2Packet('t', 'c', 3));
   const [second, publisherAgain] = [server.client(), server.client()];
   second.send(connectPacket('reader', { isDurable: true }));
   publisherAgain.send(connectPacket('publisher', { isDurable: true }));
   server.proposals.commit();
   expect([reader.isOpen, publisher.isOpen]).toEqual([false, false]);
   expect(second.packets()).toEqual(['20020100', '62020001', 't=b q2 #2 d', 't=c q2 #3']);
-  publisherAgain.send(exactPacket('t', 'c', 3));
+  publisherAgain.send(qos2Packet('t', 'c', 3));
   server.proposals.commit();
   expect(publisherAgain.packets()).toEqual(['20020100', '50020003']);
   expect(second.packets()).toEqual([]);
@@ -406,11 +406,11 @@ test('a clean session keeps nothing half done: what it sends again on a new conn
   const { server, reader } = await readerAndPublisher();
   for (const _ of [1, 2]) {
     const clean = server.connected('clean');
-    clean.send(exactPacket('t', 'm', 1));
-    clean.send(exactPacket('t', 'm', 1));
+    clean.send(qos2Packet('t', 'm', 1));
+    clean.send(qos2Packet('t', 'm', 1));
     server.proposals.commit();
     expect(clean.packets()).toEqual(['50020001', '50020001']);
-    clean.lose();
+    clean.dropConnection();
     await turn();
   }
   expect(reader.packets()).toEqual(['t=m q2 #1', 't=m q2 #2']);
@@ -418,12 +418,12 @@ test('a clean session keeps nothing half done: what it sends again on a new conn
 
 test('order holds for one QoS: a repeat with QoS 1 comes, and is retained, behind what was taken with QoS 2 since [MQTT-4.6.0-6]', async () => {
   const { server, publisher } = await readerAndPublisher();
-  publisher.send(publishPacket('t', 'one', 1, true), exactPacket('t', 'two', 2, true));
+  publisher.send(publishPacket('t', 'one', 1, true), qos2Packet('t', 'two', 2, true));
   server.proposals.commit();
-  publisher.lose();
+  publisher.dropConnection();
   await turn();
   const again = back(server, 'publisher');
-  again.send(publishPacket('t', 'one', 1, true), exactPacket('t', 'two', 2, true));
+  again.send(publishPacket('t', 'one', 1, true), qos2Packet('t', 'two', 2, true));
   server.proposals.commit();
   const late = back(server, 'late');
   late.send(subscribePacket(1, '#'));
@@ -433,7 +433,7 @@ test('order holds for one QoS: a repeat with QoS 1 comes, and is retained, behin
 
 test('while this server holds back nothing is assigned, and the messages go out when it may go on', async () => {
   const { server, reader, publisher } = await readerAndPublisher();
-  publisher.send(exactPacket('t', 'm', 1));
+  publisher.send(qos2Packet('t', 'm', 1));
   const drained = server.connections.drain();
   server.proposals.commit();
   await drained;
@@ -445,21 +445,21 @@ test('while this server holds back nothing is assigned, and the messages go out 
 
 test('a session that began anew while nobody was attached is sent from its beginning', async () => {
   const { server, reader, publisher } = await readerAndPublisher();
-  publisher.send(exactPacket('t', 'a', 1), exactPacket('t', 'b', 2));
+  publisher.send(qos2Packet('t', 'a', 1), qos2Packet('t', 'b', 2));
   server.proposals.commit();
-  reader.lose();
+  reader.dropConnection();
   await turn();
   // Both leave before their CONNECTs are committed. The session ends, and another starts.
   for (const isDurable of [false, true]) {
     const hasty = server.client();
     hasty.send(connectPacket('reader', { isDurable }));
-    hasty.lose();
+    hasty.dropConnection();
     await turn();
   }
   server.proposals.commit();
   const again = back(server, 'reader');
   again.send(subscribePacket(2, '#', 2));
-  publisher.send(exactPacket('t', 'c', 3));
+  publisher.send(qos2Packet('t', 'c', 3));
   server.proposals.commit();
   expect(again.packets()).toEqual(['20020100', '9003000202', 't=c q2 #1']);
 });

@@ -5,7 +5,7 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { expect, test } from 'vitest';
-import { Serving, subscribePacket } from '../serving.ts';
+import { ConnectionHarness, subscribePacket } from '../serving.ts';
 
 setFlagsFromString('--expose-gc');
 const collect = runInNewContext('gc') as () => void;
@@ -14,13 +14,13 @@ const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve)
 test.each([true, false])(
   'nothing is kept of the connection of a client that has gone; its session is kept: %s',
   async (isDurable) => {
-    const server = new Serving();
+    const server = new ConnectionHarness();
     await server.connections.open();
     const come = (clientId: string): WeakRef<object> => {
       const client = server.connected(clientId, { isDurable });
       client.send(subscribePacket(1, '#'));
       server.proposals.commit();
-      client.lose();
+      client.dropConnection();
       return new WeakRef(client);
     };
     const gone = Array.from({ length: 10 }, (_, n) => come(`c${n}`));

@@ -4,15 +4,15 @@
  */
 import { scryptSync } from 'node:crypto';
 import { expect, test } from 'vitest';
-import { USUAL_COST } from '../../../src/core/access/index.ts';
+import { DEFAULT_SCRYPT_COST } from '../../../src/core/access/index.ts';
 import { Broker } from '../../../src/core/broker/index.ts';
 import {
   connectPacket,
   disconnectPacket,
-  exactPacket,
+  qos2Packet,
   publishPacket,
   pubrelPacket,
-  Serving,
+  ConnectionHarness,
   subscribePacket,
   unsubscribePacket,
   type MemoryClient,
@@ -21,8 +21,8 @@ import {
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 /** A client that sees all messages. */
-async function watched(...more: ConstructorParameters<typeof Serving>): Promise<[Serving, MemoryClient]> {
-  const server = new Serving(...more);
+async function watched(...more: ConstructorParameters<typeof ConnectionHarness>): Promise<[ConnectionHarness, MemoryClient]> {
+  const server = new ConnectionHarness(...more);
   await server.connections.open();
   const watcher = server.connected('watcher');
   watcher.send(subscribePacket(1, '#', 2));
@@ -32,7 +32,7 @@ async function watched(...more: ConstructorParameters<typeof Serving>): Promise<
 }
 
 /** Continues until nothing more happens. */
-async function settled({ proposals }: Serving): Promise<void> {
+async function settled({ proposals }: ConnectionHarness): Promise<void> {
   for (let round = 0; round < 10; round += 1) {
     await turn();
     proposals.commit();
@@ -40,7 +40,7 @@ async function settled({ proposals }: Serving): Promise<void> {
 }
 
 const ENDS: Readonly<Record<string, (client: MemoryClient) => void>> = {
-  'is gone': (client) => client.lose(),
+  'is gone': (client) => client.dropConnection(),
   'sends nothing more': (client) => client.finish(),
   waits: () => undefined,
 };
@@ -55,7 +55,7 @@ test.each(Object.keys(ENDS))(
         connectPacket('sensor', { will: 'lost' }),
         publishPacket('a', '0'),
         publishPacket('a', '1', 1),
-        exactPacket('a', '2', 2),
+        qos2Packet('a', '2', 2),
         pubrelPacket(2),
         publishPacket('a', '3'),
         disconnectPacket(),
@@ -100,7 +100,7 @@ test('subscriptions that a client makes and takes back as it leaves are those of
     unsubscribePacket(3, 'dropped'),
     disconnectPacket(),
   );
-  client.lose();
+  client.dropConnection();
   await settled(server);
   expect([...(server.broker.sessionOf('sensor')?.subscriptions.keys() ?? [])]).toEqual(['kept']);
   expect(server.broker.sessionOf('sensor')?.detachedAt).not.toBe(null);
@@ -122,7 +122,7 @@ test.each([
     };
     const hashing = { scrypt, pbkdf2: async () => hash('') };
     const [server, watcher] = await watched({}, new Broker(), { hashing });
-    const credential = { password: { cost: USUAL_COST, salt: SALT, hash: hash('right') }, scram: null };
+    const credential = { password: { cost: DEFAULT_SCRYPT_COST, salt: SALT, hash: hash('right') }, scram: null };
     server.proposals.propose({ type: 'access', change: { type: 'setUser', name: 'ann', credential } }, null);
     server.proposals.commit();
     const client = server.client();
@@ -131,7 +131,7 @@ test.each([
       publishPacket('a', '1'),
       disconnectPacket(),
     );
-    client.lose();
+    client.dropConnection();
     for (let round = 0; round < 5; round += 1) {
       await settled(server);
       for (const resolve of held.splice(0)) resolve();
@@ -150,7 +150,7 @@ test('a sensor that is back too soon waits for its former self', async () => {
       publishPacket('a', text),
       disconnectPacket(),
     );
-    client.lose();
+    client.dropConnection();
     await turn();
   }
   await settled(server);
@@ -166,7 +166,7 @@ test('a client that has left gets no message that others could have', async () =
   const client = server.client();
   client.send(connectPacket('leaver'), subscribePacket(1, '$share/g/t', 0));
   for (let n = 0; n < 20; n += 1) client.send(publishPacket('t', `${n}`, n + 1));
-  client.lose();
+  client.dropConnection();
   await settled(server);
   expect(member.packets().filter((text) => text.startsWith('t='))).toHaveLength(20);
 });

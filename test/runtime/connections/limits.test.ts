@@ -4,29 +4,29 @@ import { Broker } from '../../../src/core/broker/index.ts';
 import { MemoryStore } from '../../core/broker/entries.ts';
 import {
   connectPacket,
-  exactPacket,
+  qos2Packet,
   publishPacket,
-  Serving,
+  ConnectionHarness,
   subscribePacket,
   unsubscribePacket,
 } from '../serving.ts';
 import * as v5 from '../v5.ts';
-import { heardBy } from '../v5.ts';
+import { receivedBy } from '../v5.ts';
 
 async function serving(
-  options: ConstructorParameters<typeof Serving>[0] = {},
+  options: ConstructorParameters<typeof ConnectionHarness>[0] = {},
   broker = new Broker(),
-): Promise<Serving> {
-  const server = new Serving(options, broker);
+): Promise<ConnectionHarness> {
+  const server = new ConnectionHarness(options, broker);
   await server.connections.open();
   server.proposals.commit();
   return server;
 }
 
-const codesOf = (server: Serving): (string | undefined)[] =>
+const codesOf = (server: ConnectionHarness): (string | undefined)[] =>
   server.lines.filter(({ level }) => level === 'warn').map(({ code }) => code);
 
-const settled = async (server: Serving): Promise<void> => {
+const settled = async (server: ConnectionHarness): Promise<void> => {
   server.proposals.commit();
   await new Promise((resolve) => setImmediate(resolve));
 };
@@ -44,13 +44,13 @@ for (const topic of TOO_LONG)
     writer.send(v5.publish(topic, 'm', { messageId: 1 }), v5.publish(topic, 'm', { messageId: 2, qos: 2 }));
     writer.send(v5.publish('a/b/c/d', 'fits', { messageId: 3 }));
     await settled(server);
-    expect(heardBy(writer)).toEqual(['puback #1 0x90', 'pubrec #2 0x90', 'puback #3 0x00']);
-    expect(heardBy(reader)).toEqual(['suback #1 0x01', 'a/b/c/d=fits q1 #1']);
+    expect(receivedBy(writer)).toEqual(['puback #1 0x90', 'pubrec #2 0x90', 'puback #3 0x00']);
+    expect(receivedBy(reader)).toEqual(['suback #1 0x01', 'a/b/c/d=fits q1 #1']);
     writer.send(v5.publish(topic, 'm'));
-    expect(heardBy(writer)).toEqual(['disconnect 0x90']);
+    expect(receivedBy(writer)).toEqual(['disconnect 0x90']);
     const other = v5.connected(server, 'other');
     other.send(v5.publish(topic, 'm', { messageId: 1, properties: { topicAlias: 1 } }));
-    expect(heardBy(other)).toEqual(['disconnect 0x90']);
+    expect(receivedBy(other)).toEqual(['disconnect 0x90']);
     expect(new Set(codesOf(server))).toEqual(new Set(['LS_MQTT_TOPIC']));
   });
 
@@ -69,7 +69,7 @@ test('a filter that is too long is refused with 0x8F, in MQTT 3.1.1 with 0x80, a
   for (const [n, filter] of [...TOO_LONG, `$share/${'x'.repeat(65)}/a`, '#'].entries())
     young.send(v5.subscribe(n + 1, filter));
   await settled(server);
-  expect(heardBy(young)).toEqual(['suback #1 0x8f', 'suback #2 0x8f', 'suback #3 0x8f', 'suback #4 0x01']);
+  expect(receivedBy(young)).toEqual(['suback #1 0x8f', 'suback #2 0x8f', 'suback #3 0x8f', 'suback #4 0x01']);
   const old = server.connected('old');
   old.send(subscribePacket(1, TOO_LONG[1]));
   expect(old.received()).toBe('9003000180');
@@ -81,7 +81,7 @@ test('a will to a topic that is too long is refused with its CONNECT', async () 
   client.send(
     v5.connect('c', { will: { topic: TOO_LONG[1], payload: Buffer.from('m'), qos: 1, retain: false } }),
   );
-  expect(heardBy(client)).toEqual(['connack 0x90']);
+  expect(receivedBy(client)).toEqual(['connack 0x90']);
   expect(client.isOpen).toBe(false);
 });
 
@@ -91,7 +91,7 @@ for (const isDurable of [true, false])
     const client = v5.connected(server, 'c', isDurable ? v5.lasting(100) : {});
     client.send(...['a', 'b', 'c', 'a'].map((filter, n) => v5.subscribe(n + 1, filter)));
     await settled(server);
-    expect(heardBy(client).sort()).toEqual([
+    expect(receivedBy(client).sort()).toEqual([
       'suback #1 0x01',
       'suback #2 0x01',
       'suback #3 0x97',
@@ -101,7 +101,7 @@ for (const isDurable of [true, false])
     await settled(server);
     client.send(v5.subscribe(6, 'c'));
     await settled(server);
-    expect(heardBy(client)).toEqual(['unsuback #5 0x00', 'suback #6 0x01']);
+    expect(receivedBy(client)).toEqual(['unsuback #5 0x00', 'suback #6 0x01']);
     expect(codesOf(server)).toEqual(['LS_MQTT_SUBSCRIPTIONS']);
 
     const old = server.connected('old', { isDurable });
@@ -128,17 +128,17 @@ for (const [option, value] of [
     retain('a', 1);
     retain('b', 2);
     await settled(server);
-    expect(heardBy(writer)).toEqual(['puback #1 0x10', 'puback #2 0x10']);
+    expect(receivedBy(writer)).toEqual(['puback #1 0x10', 'puback #2 0x10']);
     retain('c', 3);
     retain('c', 4, 'm', 2);
     retain('b', 5, 'n');
     await settled(server);
-    expect(heardBy(writer)).toEqual(['puback #3 0x97', 'pubrec #4 0x97', 'puback #5 0x10']);
+    expect(receivedBy(writer)).toEqual(['puback #3 0x97', 'pubrec #4 0x97', 'puback #5 0x10']);
     retain('a', 6, '');
     await settled(server);
     retain('c', 7);
     await settled(server);
-    expect(heardBy(writer)).toEqual(['puback #6 0x10', 'puback #7 0x10']);
+    expect(receivedBy(writer)).toEqual(['puback #6 0x10', 'puback #7 0x10']);
     expect(server.connections.stats().retainedMessages).toBe(2);
     expect(codesOf(server)).toEqual(['LS_MQTT_RETAINED']);
   });
@@ -157,7 +157,7 @@ test('a message that is not to be kept with QoS 0 passes on; in MQTT 3.1.1 one w
   await settled(server);
   expect([writer.received(), writer.isOpen]).toEqual(['', false]);
   const exact = server.connected('x', { isDurable: true });
-  exact.send(exactPacket('a', 'm', 1, true));
+  exact.send(qos2Packet('a', 'm', 1, true));
   await settled(server);
   expect([exact.received(), exact.isOpen]).toEqual(['', false]);
   expect(server.connections.stats().retainedMessages).toBe(0);
@@ -169,7 +169,7 @@ test('a will to be retained is refused with its CONNECT while as much is retaine
   const will = { topic: 'a', payload: Buffer.from('m'), qos: 1, retain: true } as const;
   const young = server.client();
   young.send(v5.connect('c', { will }));
-  expect(heardBy(young)).toEqual(['connack 0x97']);
+  expect(receivedBy(young)).toEqual(['connack 0x97']);
   const old = server.client();
   old.send(connectPacket('c', { will: 'm', isWillRetained: true }));
   expect(old.received()).toBe('20020003');
@@ -190,7 +190,7 @@ test('the publisher of a retained message is known after a failover, and its lim
   const other = v5.connected(next, 'other');
   other.send(v5.publish('c', 'm', { messageId: 1, retain: true }));
   await settled(next);
-  expect([heardBy(again), heardBy(other)]).toEqual([['puback #1 0x97'], ['puback #1 0x10']]);
+  expect([receivedBy(again), receivedBy(other)]).toEqual([['puback #1 0x97'], ['puback #1 0x10']]);
 });
 
 test('a client that may have 65,535 messages unacknowledged is read no further than mqtt.pendingSizeMax', async () => {
@@ -207,7 +207,7 @@ test('the disk has no room for messages: a publisher of MQTT 5 is told 0x97, one
   reader.send(v5.subscribe(1, '#'));
   await settled(server);
   const [modern, old] = [v5.connected(server, 'modern'), server.connected('old')];
-  server.proposals.isDiskFull = true;
+  server.proposals.hasNoSpace = true;
   modern.send(
     v5.publish('a', 'refused', { messageId: 1 }),
     v5.publish('a', 'refused', { messageId: 2, qos: 2 }),
@@ -220,25 +220,25 @@ test('the disk has no room for messages: a publisher of MQTT 5 is told 0x97, one
     subscribePacket(3, 'other', 1),
   );
   await settled(server);
-  expect(heardBy(modern)).toEqual(['puback #1 0x97', 'pubrec #2 0x97']);
-  expect(heardBy(reader)).toEqual(['suback #1 0x01', 'a=passed']);
+  expect(receivedBy(modern)).toEqual(['puback #1 0x97', 'pubrec #2 0x97']);
+  expect(receivedBy(reader)).toEqual(['suback #1 0x01', 'a=passed']);
   expect(old.packets()).toEqual(['d000', '9003000301']);
   expect([old.isOpen, old.isPaused]).toEqual([true, false]);
 
-  server.proposals.isDiskFull = false;
+  server.proposals.hasNoSpace = false;
   server.connections.applied();
   await settled(server);
   expect(old.packets()).toEqual(['40020001', '40020002']);
-  expect(heardBy(reader)).toEqual(['a=first q1 #1', 'a=second q1 #2']);
+  expect(receivedBy(reader)).toEqual(['a=first q1 #1', 'a=second q1 #2']);
 });
 
 test('there is room again, and somebody else is heard before the servers say so: who waited goes on all the same', async () => {
   const server = await serving();
   const [waiting, other] = [server.connected('waiting'), server.connected('other')];
   await settled(server);
-  server.proposals.isDiskFull = true;
+  server.proposals.hasNoSpace = true;
   waiting.send(publishPacket('a', 'm', 1));
-  server.proposals.isDiskFull = false;
+  server.proposals.hasNoSpace = false;
   other.send('c000');
   server.connections.applied();
   await settled(server);
@@ -249,11 +249,11 @@ test('a client that sends more than mqtt.backlogSizeMax while there is no room i
   const server = await serving({ backlogSizeMax: 64 * 1024 });
   const writer = server.connected('w');
   await settled(server);
-  server.proposals.isDiskFull = true;
+  server.proposals.hasNoSpace = true;
   const numbers = [1, 2, 3, 4, 5, 6];
   for (const n of numbers) writer.send(publishPacket('a', 'm'.repeat(16_000), n));
   expect(writer.isPaused).toBe(true);
-  server.proposals.isDiskFull = false;
+  server.proposals.hasNoSpace = false;
   server.connections.applied();
   for (const _ of numbers) await settled(server);
   expect(writer.packets()).toEqual(numbers.map((n) => `4002000${n}`));

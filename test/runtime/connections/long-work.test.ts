@@ -2,9 +2,9 @@
  * Long work is split into turns, so that others can work in between. Source: src/runtime/connections/line.ts.
  */
 import { expect, test, vi } from 'vitest';
-import { Line } from '../../../src/runtime/connections/line.ts';
+import { WorkQueue } from '../../../src/runtime/connections/line.ts';
 import { SimClock } from '../../../src/simulator/time/sim-clock.ts';
-import { connectPacket, disconnectPacket, publishPacket, Serving, subscribePacket } from '../serving.ts';
+import { connectPacket, disconnectPacket, publishPacket, ConnectionHarness, subscribePacket } from '../serving.ts';
 
 /** Each reading of the clock takes a tenth of a millisecond, as if work had been done before it. */
 function busy(clock: SimClock): void {
@@ -14,8 +14,8 @@ function busy(clock: SimClock): void {
 
 const pingreqs = (count: number): Buffer => Buffer.alloc(count * 2, Buffer.from([0xc0, 0]));
 
-async function busyServer(): Promise<Serving> {
-  const server = new Serving();
+async function busyServer(): Promise<ConnectionHarness> {
+  const server = new ConnectionHarness();
   await server.connections.open();
   return server;
 }
@@ -24,13 +24,13 @@ test('a line does what there is time for at once, the rest in its order, and eac
   const clock = new SimClock();
   busy(clock);
   const done: number[] = [];
-  const line = new Line<number>({ clock, act: (n) => void done.push(n) });
-  for (let n = 0; n < 500; n += 1) line.take(n);
-  for (let n = 0; n < 500; n += 1) line.take(499);
+  const line = new WorkQueue<number>({ clock, handle: (n) => void done.push(n) });
+  for (let n = 0; n < 500; n += 1) line.submit(n);
+  for (let n = 0; n < 500; n += 1) line.submit(499);
   const atOnce = done.length;
   expect(atOnce).toBeGreaterThan(5);
   expect(atOnce).toBeLessThan(100);
-  line.drop(400);
+  line.remove(400);
   await clock.run(1);
   expect(done).toEqual(Array.from({ length: 500 }, (_, n) => n).filter((n) => n !== 400));
   expect(line.isEmpty).toBe(true);
@@ -95,7 +95,7 @@ test('what a client says in a burst and its farewell keep their order', async ()
   busy(server.clock);
   const texts = Array.from({ length: 2_000 }, (_, n) => `${n}`);
   sensor.send(Buffer.concat([...texts.map((text) => publishPacket('a', text)), disconnectPacket()]));
-  sensor.lose();
+  sensor.dropConnection();
   await server.clock.run(1);
   server.proposals.commit();
   expect(watcher.packets()).toEqual(texts.map((text) => `a=${text}`));

@@ -3,7 +3,7 @@
  * mosquitto.conf(5), try_private.
  */
 import { expect, test } from 'vitest';
-import { disconnectPacket, MemoryClient, publishPacket, Serving, subscribePacket } from '../serving.ts';
+import { disconnectPacket, MemoryClient, publishPacket, ConnectionHarness, subscribePacket } from '../serving.ts';
 
 const text = (words: string): string => {
   const bytes = Buffer.from(words);
@@ -21,8 +21,8 @@ const bridge = (level: string, flags: string, ...fields: readonly string[]): str
 /** Sends packets, commits everything, and returns the answers. */
 type Say = (client: MemoryClient, ...packets: readonly (string | Buffer)[]) => string[];
 
-async function serving(): Promise<{ server: Serving; say: Say }> {
-  const server = new Serving();
+async function serving(): Promise<{ server: ConnectionHarness; say: Say }> {
+  const server = new ConnectionHarness();
   await server.connections.open();
   const say: Say = (client, ...packets) => {
     client.send(...packets);

@@ -4,7 +4,7 @@
  */
 import { expect, test } from 'vitest';
 import * as v5 from '../v5.ts';
-import { publishPacket, Serving, subscribePacket, unsubscribePacket } from '../serving.ts';
+import { publishPacket, ConnectionHarness, subscribePacket, unsubscribePacket } from '../serving.ts';
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 const KINDS = [
@@ -14,7 +14,7 @@ const KINDS = [
 
 /** Sends everything at once, commits it, and returns the received messages. */
 async function heard(isDurable: boolean, ...packets: readonly Buffer[]): Promise<string[]> {
-  const server = new Serving();
+  const server = new ConnectionHarness();
   await server.connections.open();
   const client = server.connected('c', { isDurable });
   client.send(Buffer.concat(packets));
@@ -62,7 +62,7 @@ test.each(KINDS)(
 );
 
 test('with retain handling 2 nothing comes that was retained before the subscription [MQTT5-3.3.1-11]', async () => {
-  const server = new Serving();
+  const server = new ConnectionHarness();
   await server.connections.open();
   const client = v5.connected(server, 'c');
   const kept = v5.publish('a', '1', { messageId: 1, retain: true });
@@ -71,5 +71,5 @@ test('with retain handling 2 nothing comes that was retained before the subscrip
     server.proposals.commit();
     await turn();
   }
-  expect(v5.heardBy(client)).toEqual(['puback #1 0x10', 'suback #2 0x01']);
+  expect(v5.receivedBy(client)).toEqual(['puback #1 0x10', 'suback #2 0x01']);
 });

@@ -3,60 +3,60 @@ import { expect, test } from 'vitest';
 import { PairClock } from '../../../src/runtime/connections/pair-clock.ts';
 
 /** A clock that the test sets. */
-function hands(now: number, wall: number) {
-  const it = { now, wall };
+function manualClock(now: number, wall: number) {
+  const times = { now, wall };
   const clock = {
-    now: () => it.now,
-    wall: () => it.wall,
+    now: () => times.now,
+    wall: () => times.wall,
     after: () => () => undefined,
     soon: () => undefined,
   };
-  return { it, pairClock: new PairClock(clock) };
+  return { times, pairClock: new PairClock(clock) };
 }
 
 test('a server whose wall clock is behind counts on from what the state names as past, and never stands still', () => {
-  const { it, pairClock } = hands(100, 1_000);
+  const { times, pairClock } = manualClock(100, 1_000);
   pairClock.begin(5_000);
   expect(pairClock.now()).toBe(5_000);
-  it.now += 250.5;
+  times.now += 250.5;
   // Changing the wall clock while the server is active has no effect.
-  it.wall = 9_000_000;
+  times.wall = 9_000_000;
   expect(pairClock.now()).toBe(5_250);
 });
 
 test('time goes on while nobody serves: a server that hears of nobody begins with its wall clock where that is ahead', () => {
-  const { pairClock } = hands(7, 60_000);
+  const { pairClock } = manualClock(7, 60_000);
   pairClock.begin(5_000);
   expect(pairClock.now()).toBe(60_000);
 });
 
 test('a server that takes over continues from the time that it heard last, whatever its own wall clock shows', () => {
-  const { it, pairClock } = hands(100, 9_000_000);
-  pairClock.heard({ wall: 1_000, pair: 2_000 });
-  it.now += 300;
+  const { times, pairClock } = manualClock(100, 9_000_000);
+  pairClock.onPeerTime({ wall: 1_000, pair: 2_000 });
+  times.now += 300;
   pairClock.begin(1_500);
   expect(pairClock.now()).toBe(2_300);
 });
 
 test('where nobody has counted yet it begins with the earlier of both walls', () => {
-  const ahead = hands(0, 9_000_000).pairClock;
-  ahead.heard({ wall: 50_000, pair: null });
+  const ahead = manualClock(0, 9_000_000).pairClock;
+  ahead.onPeerTime({ wall: 50_000, pair: null });
   ahead.begin(0);
   expect(ahead.now()).toBe(50_000);
-  const behind = hands(0, 50_000).pairClock;
-  behind.heard({ wall: 9_000_000, pair: null });
+  const behind = manualClock(0, 50_000).pairClock;
+  behind.onPeerTime({ wall: 9_000_000, pair: null });
   behind.begin(0);
   expect(behind.now()).toBe(50_000);
 });
 
 test('only who serves tells pair time, and is not set by another', () => {
-  const { pairClock } = hands(0, 50_000);
-  expect(pairClock.told()).toEqual({ wall: 50_000, pair: null });
+  const { pairClock } = manualClock(0, 50_000);
+  expect(pairClock.report()).toEqual({ wall: 50_000, pair: null });
   pairClock.begin(0);
-  pairClock.heard({ wall: 1, pair: 1 });
-  expect(pairClock.told()).toEqual({ wall: 50_000, pair: 50_000 });
+  pairClock.onPeerTime({ wall: 1, pair: 1 });
+  expect(pairClock.report()).toEqual({ wall: 50_000, pair: 50_000 });
   pairClock.end();
-  pairClock.heard({ wall: 1, pair: 70_000 });
+  pairClock.onPeerTime({ wall: 1, pair: 70_000 });
   pairClock.begin(0);
   expect(pairClock.now()).toBe(70_000);
 });

@@ -3,7 +3,7 @@
  * src/runtime/connections/pieces.ts.
  */
 import { expect, test } from 'vitest';
-import { Serving } from '../serving.ts';
+import { ConnectionHarness } from '../serving.ts';
 
 const FILTERS = Array.from({ length: 1_200 }, (_, n) =>
   Buffer.from([0, 4, ...Buffer.from(String(1_000 + n))]),
@@ -15,7 +15,7 @@ function packet(first: number, packetId: number, parts: readonly Buffer[]): Buff
 }
 
 test('many subscriptions come and go with several operations, and one answer for all of them', async () => {
-  const server = new Serving();
+  const server = new ConnectionHarness();
   await server.connections.open();
   server.proposals.commit();
   const client = server.connected('c', { isDurable: true });
@@ -39,7 +39,7 @@ test('many subscriptions come and go with several operations, and one answer for
 });
 
 test('a clean start that ends a session with many subscriptions ends them piece by piece before it', async () => {
-  const server = new Serving();
+  const server = new ConnectionHarness();
   await server.connections.open();
   server.proposals.commit();
   const first = server.connected('c', { isDurable: true });

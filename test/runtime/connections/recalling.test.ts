@@ -1,9 +1,9 @@
 /** Large numbers of retained messages for a new subscription. */
 import { expect, test } from 'vitest';
 import { decodeOps, type Op } from '../../../src/core/broker/index.ts';
-import { PIECES } from '../../../src/runtime/connections/mqtt/recaller.ts';
-import { Serving, type MemoryClient } from '../serving.ts';
-import { ack, bytesOf, connect, connected, heardBy, lasting, packetsOf, publish, subscribe } from '../v5.ts';
+import { REPLAY_BATCH } from '../../../src/runtime/connections/mqtt/recaller.ts';
+import { ConnectionHarness, type MemoryClient } from '../serving.ts';
+import { ack, bytesOf, connect, connected, receivedBy, lasting, packetsOf, publish, subscribe } from '../v5.ts';
 
 const PAYLOAD = 'x'.repeat(100);
 const names = (count: number): string[] =>
@@ -13,9 +13,9 @@ const names = (count: number): string[] =>
 async function retaining(
   count: number,
   payloadOf = (_: number): string => PAYLOAD,
-  pieces = PIECES,
-): Promise<Serving> {
-  const server = new Serving({ backlogSizeMax: 64 * 1024, inFlightMax: 100 }, undefined, { pieces });
+  pieces = REPLAY_BATCH,
+): Promise<ConnectionHarness> {
+  const server = new ConnectionHarness({ backlogSizeMax: 64 * 1024, inFlightMax: 100 }, undefined, { pieces });
   await server.connections.open();
   server.proposals.commit();
   const writer = connected(server, 'w');
@@ -31,7 +31,7 @@ const topicsOf = (client: MemoryClient): string[] =>
   packetsOf(client).flatMap((packet) => (packet.cmd === 'publish' ? [packet.topic] : []));
 
 /** Receives and acknowledges messages until none are left. */
-async function drained(server: Serving, client: MemoryClient): Promise<string[]> {
+async function drained(server: ConnectionHarness, client: MemoryClient): Promise<string[]> {
   const topics: string[] = [];
   for (let quiet = 0; quiet < 3; quiet += 1) {
     server.proposals.commit();
@@ -49,7 +49,7 @@ async function drained(server: Serving, client: MemoryClient): Promise<string[]>
   return topics;
 }
 
-const opsOf = (server: Serving): Op[] => server.proposals.bodies.flatMap((body) => [...decodeOps(body)]);
+const opsOf = (server: ConnectionHarness): Op[] => server.proposals.bodies.flatMap((body) => [...decodeOps(body)]);
 
 for (const [whose, more] of [
   ['a session that ends with its connection', {}],
@@ -110,7 +110,7 @@ for (const [whose, more] of [
   ] as const)(
     `${whose}: what is retained comes through a queue that takes less than a piece, and puts nothing out that waits there (%s, %i, %i in flight)`,
     async (queueWhenFull, queueMessagesMax, inFlightMax) => {
-      const server = new Serving({ queueMessagesMax, queueWhenFull, inFlightMax });
+      const server = new ConnectionHarness({ queueMessagesMax, queueWhenFull, inFlightMax });
       await server.connections.open();
       server.proposals.commit();
       const writer = connected(server, 'w');
@@ -156,7 +156,7 @@ test('what is still to come goes on with the client’s next connection, and wit
     server.proposals.commit();
   }
   expect(topicsOf(reader)).toEqual(names(2_000).slice(0, 800));
-  const other = new Serving({ inFlightMax: 100 }, server.broker);
+  const other = new ConnectionHarness({ inFlightMax: 100 }, server.broker);
   await server.connections.close('another serves');
   server.proposals.forget();
   await other.connections.open();
@@ -175,7 +175,7 @@ test('with QoS 0 nothing comes twice where another server goes on [§4.3.1]', as
   const first = topicsOf(reader);
   await server.connections.close('another serves');
   server.proposals.forget();
-  const other = new Serving({}, server.broker);
+  const other = new ConnectionHarness({}, server.broker);
   await other.connections.open();
   other.proposals.commit();
   const back = other.client();
@@ -200,12 +200,12 @@ test('a piece is small: five hundred messages at most, and each of its messages 
   expect(sizes).toEqual([500, 500, 198]);
   expect(topics.filter((topic) => topic === 't/01000')).toHaveLength(1);
   expect([...new Set(topics)].sort()).toEqual(names(1_200));
-  expect(heardBy(reader)).toEqual([]);
+  expect(receivedBy(reader)).toEqual([]);
 });
 
 test('a client that stops reading holds on to some of the addresses that its filter matches, and gets all of them when it reads', async () => {
-  for (const found of [1, 7, 20, 100]) {
-    const server = await retaining(100, undefined, { ...PIECES, messages: 10, found });
+  for (const prefetch of [1, 7, 20, 100]) {
+    const server = await retaining(100, undefined, { ...REPLAY_BATCH, messages: 10, prefetch });
     const reader = connected(server, 'r', lasting(1_000));
     reader.send(subscribe(1, 't/#'));
     const writer = connected(server, 'w2');
@@ -216,12 +216,12 @@ test('a client that stops reading holds on to some of the addresses that its fil
       writer.send(publish(names(20)[n] ?? '', '', { retain: true, messageId: 1 + n }));
     expect(new Set(await drained(server, reader))).toEqual(new Set(names(100)));
     const pieces = opsOf(server).flatMap((op) => (op.type === 'recall' ? [op.addresses.length] : []));
-    expect(Math.max(...pieces)).toBe(Math.min(10, found));
+    expect(Math.max(...pieces)).toBe(Math.min(10, prefetch));
   }
 });
 
 test('the topics of a piece count as what it takes', async () => {
-  const server = new Serving();
+  const server = new ConnectionHarness();
   await server.connections.open();
   server.proposals.commit();
   const writer = connected(server, 'w');
@@ -232,5 +232,5 @@ test('the topics of a piece count as what it takes', async () => {
   reader.send(subscribe(1, '#'));
   expect(await drained(server, reader)).toHaveLength(200);
   const pieces = opsOf(server).flatMap((op) => (op.type === 'recall' ? [op.addresses] : []));
-  for (const addresses of pieces) expect(addresses.join('').length).toBeLessThan(PIECES.bytes + 5_000);
+  for (const addresses of pieces) expect(addresses.join('').length).toBeLessThan(REPLAY_BATCH.bytes + 5_000);
 });

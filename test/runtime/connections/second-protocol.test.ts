@@ -5,30 +5,30 @@
 import { expect, test } from 'vitest';
 import type { Rule } from '../../../src/core/access/index.ts';
 import { Broker, NO_PROPERTIES } from '../../../src/core/broker/index.ts';
-import { met } from '../../../src/core/pair/index.ts';
+import { checkPassed } from '../../../src/core/pair/index.ts';
 import type { ListenerEvents } from '../../../src/ports/index.ts';
-import type { Permissions } from '../../../src/runtime/access/index.ts';
+import type { ClientPermissions } from '../../../src/runtime/access/index.ts';
 import { Connections } from '../../../src/runtime/connections/index.ts';
 import type { Protocol } from '../../../src/runtime/connections/conversation.ts';
-import type { Surroundings } from '../../../src/runtime/connections/surroundings.ts';
+import type { ConnectionContext } from '../../../src/runtime/connections/surroundings.ts';
 import { SimClock } from '../../../src/simulator/time/sim-clock.ts';
 import { SimRandom } from '../../../src/simulator/time/sim-random.ts';
-import { accessTo, defaultOptions, HeldProposals, MemoryClient } from '../serving.ts';
+import { accessTo, defaultOptions, ManualProposals, MemoryClient } from '../serving.ts';
 
 /**
  * The client sends its name, and then topics. An empty message is published to each topic, and the topic is
  * returned when that is committed.
  */
-const speakEcho = (around: Surroundings): Protocol => ({
-  converse: (connection) => {
+const speakEcho = (context: ConnectionContext): Protocol => ({
+  createHandler: (connection) => {
     const heard: string[] = [];
-    let permissions: Permissions | null = null;
+    let permissions: ClientPermissions | null = null;
     const say = (word: string): void => connection.write(Buffer.from(word));
     const enter = (clientId: string): void => {
-      connection.login.ask({ clientId, userName: null, password: null }, null);
-      const found = connection.login.take();
+      connection.login.authenticate({ clientId, userName: null, password: null }, null);
+      const found = connection.login.takeResult();
       if (found?.type !== 'entered')
-        return connection.end({ lastWord: Buffer.from('stranger'), fault: found });
+        return connection.end({ finalBytes: Buffer.from('stranger'), error: found });
       permissions = found.permissions;
       connection.claim(clientId);
     };
@@ -41,33 +41,33 @@ const speakEcho = (around: Surroundings): Protocol => ({
         expiresAt: null,
       } as const;
       if (permissions?.mayPublish(address) !== true) return say('forbidden');
-      around.propose({ type: 'publish', from: null, properties: NO_PROPERTIES, ...message }, () =>
+      context.propose({ type: 'publish', from: null, properties: NO_PROPERTIES, ...message }, () =>
         say(address),
       );
     };
     return {
       mustWait: false,
-      held: 0,
-      take: (bytes) => void heard.push(bytes.toString()),
+      bufferedBytes: 0,
+      receive: (bytes) => void heard.push(bytes.toString()),
       read: () => {
         while (heard[0] !== undefined && !connection.mustWait)
           (permissions === null ? enter : publish)(heard.shift() ?? '');
       },
       deliver: () => undefined,
-      partingAt: ({ type }) => ({ lastWord: Buffer.from(type), fault: null }),
+      closeActionFor: ({ type }) => ({ finalBytes: Buffer.from(type), error: null }),
       ended: () => undefined,
     };
   },
 });
 
 class EchoServer {
-  readonly proposals: HeldProposals;
+  readonly proposals: ManualProposals;
   readonly connections: Connections;
   #events: ListenerEvents | null = null;
 
   constructor(anonymous: 'allow' | 'deny' = 'allow') {
     const broker = new Broker();
-    this.proposals = new HeldProposals(broker);
+    this.proposals = new ManualProposals(broker);
     const open = async (events: ListenerEvents): Promise<void> => void (this.#events = events);
     const none = async (): Promise<void> => undefined;
     this.connections = new Connections({
@@ -79,7 +79,7 @@ class EchoServer {
           name: 'echo',
           protocol: 'echo',
           topicPrefix: '',
-          look: async () => met('free'),
+          checkPort: async () => checkPassed('free'),
           bind: none,
           open,
           close: none,
@@ -87,7 +87,7 @@ class EchoServer {
       ],
       clock: new SimClock(),
       random: new SimRandom(1),
-      log: { say: () => undefined },
+      log: { write: () => undefined },
       options: defaultOptions,
       protocols: { echo: speakEcho },
     });

@@ -3,12 +3,12 @@
  * Source: MQTT-3.1.4-2, PROTOCOL.md §2 Ack.
  */
 import { expect, test } from 'vitest';
-import { connectPacket, publishPacket, Serving, subscribePacket } from '../serving.ts';
+import { connectPacket, publishPacket, ConnectionHarness, subscribePacket } from '../serving.ts';
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 test('a third connection comes while the second one waits for its commit: the last has the session, the others are closed [MQTT-3.1.4-2] (Ack)', async () => {
-  const server = new Serving();
+  const server = new ConnectionHarness();
   await server.connections.open();
   const first = server.connected('c', { isDurable: true });
   first.send(subscribePacket(1, '#'));
@@ -31,7 +31,7 @@ test('a third connection comes while the second one waits for its commit: the la
 });
 
 test('a session goes from connection to connection while messages flow: each message comes, in order, and a repeat is marked [MQTT-4.4.0-1]', async () => {
-  const server = new Serving();
+  const server = new ConnectionHarness();
   await server.connections.open();
   const writer = server.connected('w');
   let reader = server.connected('c', { isDurable: true });

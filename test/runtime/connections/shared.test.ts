@@ -6,12 +6,12 @@ import { expect, test } from 'vitest';
 import { Broker } from '../../../src/core/broker/index.ts';
 import {
   connectPacket,
-  exactPacket,
+  qos2Packet,
   pubackPacket,
   pubcompPacket,
   publishPacket,
   pubrecPacket,
-  Serving,
+  ConnectionHarness,
   subscribePacket,
   unsubscribePacket,
   type MemoryClient,
@@ -21,16 +21,16 @@ import {
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 async function serving(
-  options: ConstructorParameters<typeof Serving>[0] = {},
+  options: ConstructorParameters<typeof ConnectionHarness>[0] = {},
   broker = new Broker(),
-): Promise<Serving> {
-  const server = new Serving(options, broker);
+): Promise<ConnectionHarness> {
+  const server = new ConnectionHarness(options, broker);
   await server.connections.open();
   return server;
 }
 
 /** Returns a member of the group `g` on `t`. */
-function member(server: Serving, clientId: string, isDurable: boolean, qos = 1): MemoryClient {
+function member(server: ConnectionHarness, clientId: string, isDurable: boolean, qos = 1): MemoryClient {
   const client = server.connected(clientId, { isDurable });
   client.send(subscribePacket(1, '$share/g/t', qos));
   server.proposals.commit();
@@ -38,7 +38,7 @@ function member(server: Serving, clientId: string, isDurable: boolean, qos = 1):
   return client;
 }
 
-function publishAll(server: Serving, from: MemoryClient, ...texts: readonly string[]): void {
+function publishAll(server: ConnectionHarness, from: MemoryClient, ...texts: readonly string[]): void {
   from.send(...texts.map((text, n) => publishPacket('t', text, n + 1)));
   server.proposals.commit();
 }
@@ -90,7 +90,7 @@ test('what a lost member did not acknowledge goes to another at once, and what i
   expect(sentTo(b)).toEqual(['t=2 q1']);
   const [acknowledged] = packetIdsIn(a.packets());
   a.send(pubackPacket(acknowledged ?? 0));
-  a.lose();
+  a.dropConnection();
   await turn();
   expect(sentTo(b)).toEqual(['t=3 q1 d']);
   server.proposals.commit();
@@ -126,7 +126,7 @@ test.each([
     const server = await serving();
     const [a, b] = [member(server, 'a', isDurable, 2), member(server, 'b', true, 2)];
     const publisher = server.connected('p');
-    publisher.send(exactPacket('t', '1', 1));
+    publisher.send(qos2Packet('t', '1', 1));
     server.proposals.commit();
     const [packetId = 0] = packetIdsIn(a.packets());
     a.send(pubrecPacket(packetId));
@@ -134,7 +134,7 @@ test.each([
     expect(a.received()).toMatch(/^6202/);
     a.send(pubcompPacket(packetId));
     server.proposals.commit();
-    a.lose();
+    a.dropConnection();
     await turn();
     server.proposals.commit();
     expect(b.packets()).toEqual([]);
@@ -148,7 +148,7 @@ test('during a drain nothing is given or proposed for a group; after it is calle
   publishAll(server, server.connected('p'), '1', '2', '3');
   expect(sentTo(b)).toEqual(['t=2 q1']);
   void server.connections.drain();
-  a.lose();
+  a.dropConnection();
   await turn();
   expect([sentTo(b), server.proposals.ops]).toEqual([[], []]);
   server.connections.undrain();
@@ -158,12 +158,12 @@ test('during a drain nothing is given or proposed for a group; after it is calle
 test('a drain waits until what was taken out for a member that has gone meanwhile is back in the replicated state (Ack)', async () => {
   const server = await serving();
   const [a, b] = [member(server, 'a', false, 2), member(server, 'b', true, 2)];
-  server.connected('p').send(exactPacket('t', '1', 1), exactPacket('t', '2', 2));
+  server.connected('p').send(qos2Packet('t', '1', 1), qos2Packet('t', '2', 2));
   server.proposals.commitOnce();
   expect(server.proposals.ops).toEqual(['hand', 'settleShared']);
   let isDrained = false;
   void server.connections.drain().then(() => (isDrained = true));
-  a.lose();
+  a.dropConnection();
   await turn();
   server.proposals.commitOnce();
   await turn();

@@ -1,11 +1,11 @@
 /** Clients of a listener with a prefix: they use `lamp`, and all others see `office/lamp`. */
 import { expect, test } from 'vitest';
-import { Serving, type MemoryClient } from '../serving.ts';
+import { ConnectionHarness, type MemoryClient } from '../serving.ts';
 import * as v5 from '../v5.ts';
-import { heardBy } from '../v5.ts';
+import { receivedBy } from '../v5.ts';
 
-async function serving(): Promise<Serving> {
-  const server = new Serving({ sysInterval: 1_000 });
+async function serving(): Promise<ConnectionHarness> {
+  const server = new ConnectionHarness({ sysInterval: 1_000 });
   await server.connections.open();
   server.proposals.commit();
   return server;
@@ -13,7 +13,7 @@ async function serving(): Promise<Serving> {
 
 /** In the office, and subscribed. */
 function inOffice(
-  server: Serving,
+  server: ConnectionHarness,
   clientId: string,
   filters: readonly string[] = [],
   more: v5.ConnectMore = {},
@@ -28,11 +28,11 @@ function inOffice(
 }
 
 /** Returns what each client gets of this message, without packet identifiers. */
-function told(server: Serving, from: MemoryClient, topic: string, ...clients: MemoryClient[]): string[] {
+function told(server: ConnectionHarness, from: MemoryClient, topic: string, ...clients: MemoryClient[]): string[] {
   from.send(v5.publish(topic, 'm', { messageId: 9 }));
   server.proposals.commit();
   return clients.map((client) =>
-    heardBy(client)
+    receivedBy(client)
       .join()
       .replace(/ q1 #\d+/g, ''),
   );
@@ -64,7 +64,7 @@ test('an alias stands for the same topic both ways', async () => {
   for (const topic of ['lamp', '', ''])
     writer.send(v5.publish(topic, 'm', { properties: { topicAlias: 1 } }));
   server.proposals.commit();
-  expect(heardBy(reader)).toEqual(['lamp=m', '=m', '=m']);
+  expect(receivedBy(reader)).toEqual(['lamp=m', '=m', '=m']);
 });
 
 test('retained messages, wills and shared subscriptions are below it', async () => {
@@ -73,7 +73,7 @@ test('retained messages, wills and shared subscriptions are below it', async () 
   const device = inOffice(server, 'device', [], { will });
   device.send(v5.publish('value', '7', { messageId: 1, retain: true }));
   server.proposals.commit();
-  device.lose();
+  device.dropConnection();
   await new Promise((resolve) => setImmediate(resolve));
   server.proposals.commit();
   const outside = v5.connected(server, 'outside');
@@ -81,8 +81,8 @@ test('retained messages, wills and shared subscriptions are below it', async () 
   const late = inOffice(server, 'late');
   late.send(v5.subscribe(1, '+'));
   server.proposals.commit();
-  expect(heardBy(outside).slice(1).sort()).toEqual(['office/state=gone q1 #2 r', 'office/value=7 q1 #1 r']);
-  expect(heardBy(late).slice(1).sort()).toEqual(['state=gone q1 #2 r', 'value=7 q1 #1 r']);
+  expect(receivedBy(outside).slice(1).sort()).toEqual(['office/state=gone q1 #2 r', 'office/value=7 q1 #1 r']);
+  expect(receivedBy(late).slice(1).sort()).toEqual(['state=gone q1 #2 r', 'value=7 q1 #1 r']);
   const members = [
     inOffice(server, 'a', ['$share/g/job']),
     v5.subscribed(server, 'b', '$share/g/office/job'),
@@ -96,7 +96,7 @@ test('a subscription ends as it was asked for', async () => {
   const reader = inOffice(server, 'reader', ['lamp']);
   reader.send(v5.unsubscribe(2, 'lamp'));
   server.proposals.commit();
-  expect(heardBy(reader)).toEqual(['unsuback #2 0x00']);
+  expect(receivedBy(reader)).toEqual(['unsuback #2 0x00']);
   expect(told(server, inOffice(server, 'writer'), 'lamp', reader)).toEqual(['']);
 });
 
@@ -105,18 +105,18 @@ test('what the server tells of itself is the same for all', async () => {
   const reader = inOffice(server, 'reader');
   reader.send(v5.subscribe(1, '$SYS/broker/version'));
   server.proposals.commit();
-  expect(heardBy(reader).at(-1)).toMatch(/^\$SYS\/broker\/version=/);
+  expect(receivedBy(reader).at(-1)).toMatch(/^\$SYS\/broker\/version=/);
 });
 
 test('a session is the client’s at every listener: nothing is lost, and what is not below the prefix has its whole name', async () => {
   const server = await serving();
   const plant = v5.subscribed(server, 'mobile', 'pump', v5.lasting(100));
-  plant.lose();
+  plant.dropConnection();
   await new Promise((resolve) => setImmediate(resolve));
   server.proposals.commit();
   told(server, v5.connected(server, 'writer'), 'pump');
   const client = server.officeClient();
   client.send(v5.connect('mobile', v5.lasting(100)));
   server.proposals.commit();
-  expect(heardBy(client)).toEqual(['connack 0x00 present', expect.stringMatching(/^pump=m q1/)]);
+  expect(receivedBy(client)).toEqual(['connack 0x00 present', expect.stringMatching(/^pump=m q1/)]);
 });

@@ -1,14 +1,14 @@
 /** Clients that share a name, and sessions that are older than their limit. */
 import { expect, test } from 'vitest';
 import { Broker } from '../../../src/core/broker/index.ts';
-import { disconnectPacket, Serving } from '../serving.ts';
+import { disconnectPacket, ConnectionHarness } from '../serving.ts';
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
-const said = (server: Serving): string[] => server.lines.map(({ text }) => text);
+const said = (server: ConnectionHarness): string[] => server.lines.map(({ text }) => text);
 
 test('two clients that disconnect each other over one identifier are named, once a minute', async () => {
-  const server = new Serving();
+  const server = new ConnectionHarness();
   await server.connections.open();
   for (let times = 0; times < 10; times += 1) server.connected('DVES_SAME');
   const lines = said(server);
@@ -17,7 +17,7 @@ test('two clients that disconnect each other over one identifier are named, once
 });
 
 test('one that comes back before its former connection is found dead is not, nor is one that reconnects', async () => {
-  const server = new Serving();
+  const server = new ConnectionHarness();
   await server.connections.open();
   for (let times = 0; times < 10; times += 1) {
     server.connected('flaky');
@@ -30,7 +30,7 @@ test('one that comes back before its former connection is found dead is not, nor
 });
 
 test('TLS that comes to a port without it is named as that', async () => {
-  const server = new Serving();
+  const server = new ConnectionHarness();
   await server.connections.open();
   const client = server.client();
   client.send('1603 0102 0001 0001 fc03 03');
@@ -40,7 +40,7 @@ test('TLS that comes to a port without it is named as that', async () => {
 
 test('a shorter mqtt.sessionExpiryMax holds for sessions that are there; who comes back in time keeps its own', async () => {
   const broker = new Broker();
-  const former = new Serving({}, broker);
+  const former = new ConnectionHarness({}, broker);
   await former.connections.open();
   for (let n = 0; n < 1_200; n += 1)
     former.connected(`random-${n}`, { isDurable: true }).send(disconnectPacket());
@@ -48,7 +48,7 @@ test('a shorter mqtt.sessionExpiryMax holds for sessions that are there; who com
   former.proposals.commit();
   await former.connections.close('stopped');
 
-  const server = new Serving({ sessionExpiryMax: 60 }, broker);
+  const server = new ConnectionHarness({ sessionExpiryMax: 60 }, broker);
   await server.connections.open();
   const goOn = async (ms: number): Promise<number> => {
     await turn();

@@ -1,17 +1,17 @@
 /** The server remembers why clients left. */
 import { expect, test } from 'vitest';
-import { LastEndings } from '../../../src/runtime/connections/last-endings.ts';
-import { connectPacket, disconnectPacket, Serving } from '../serving.ts';
+import { DisconnectHistory } from '../../../src/runtime/connections/last-endings.ts';
+import { connectPacket, disconnectPacket, ConnectionHarness } from '../serving.ts';
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 test('each way to leave has its reason, until the server is no longer active', async () => {
-  const server = new Serving();
+  const server = new ConnectionHarness();
   const { connections } = server;
   await connections.open();
-  const why = (clientId: string): string | undefined => connections.lastEndingOf(clientId)?.why;
+  const why = (clientId: string): string | undefined => connections.lastDisconnectOf(clientId)?.why;
   server.connected('gone').send(disconnectPacket());
-  server.connected('lost').lose();
+  server.connected('lost').dropConnection();
   server.connected('odd').send('f000');
   server.connected('twice');
   server.client().send(connectPacket('twice'));
@@ -26,13 +26,13 @@ test('each way to leave has its reason, until the server is no longer active', a
     expect.stringMatching(/^the client .*15000 ms/),
     undefined,
   ]);
-  expect(connections.lastEndingOf('silent')?.at).toBe(connections.now() - 5_000);
+  expect(connections.lastDisconnectOf('silent')?.at).toBe(connections.now() - 5_000);
   await connections.close('a test');
   expect(why('gone')).toBe(undefined);
 });
 
 test('the last 10,000 are remembered, and none with a very long ID', () => {
-  const endings = new LastEndings();
+  const endings = new DisconnectHistory();
   for (let n = 0; n <= 10_000; n += 1) {
     endings.add(`c${n}`, { at: n, why: '' });
     endings.add('c1', { at: n, why: '' });

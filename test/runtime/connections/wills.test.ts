@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { Broker } from '../../../src/core/broker/index.ts';
-import { Serving, type MemoryClient } from '../serving.ts';
-import { connect, connected, disconnect, heardBy, lasting, subscribed, type ConnectMore } from '../v5.ts';
+import { ConnectionHarness, type MemoryClient } from '../serving.ts';
+import { connect, connected, disconnect, receivedBy, lasting, subscribed, type ConnectMore } from '../v5.ts';
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
@@ -17,16 +17,16 @@ const will = (payload: string, willDelayInterval = 0, more: ConnectMore = {}): C
 });
 
 class Watched {
-  readonly server: Serving;
+  readonly server: ConnectionHarness;
   readonly watcher: MemoryClient;
 
-  private constructor(server: Serving) {
+  private constructor(server: ConnectionHarness) {
     this.server = server;
     this.watcher = subscribed(server, 'watcher', 'wills', { wishes: { qos: 0 } });
   }
 
   static async open(broker = new Broker()): Promise<Watched> {
-    const server = new Serving({}, broker);
+    const server = new ConnectionHarness({}, broker);
     await server.connections.open();
     server.proposals.commit();
     return new Watched(server);
@@ -42,13 +42,13 @@ class Watched {
     this.server.proposals.commit();
     await this.server.clock.run(ms);
     this.server.proposals.commit();
-    return heardBy(this.watcher).map((text) => text.replace('wills=', ''));
+    return receivedBy(this.watcher).map((text) => text.replace('wills=', ''));
   }
 }
 
 test('a will waits for its delay, and is published then [MQTT5-3.1.2-8]', async () => {
   const pair = await Watched.open();
-  pair.connect('c', lasting(100, will('gone', 10))).lose();
+  pair.connect('c', lasting(100, will('gone', 10))).dropConnection();
   expect(await pair.after(9_999)).toEqual([]);
   expect(await pair.after(1)).toEqual(['gone']);
   expect(await pair.after(1_000_000)).toEqual([]);
@@ -56,26 +56,26 @@ test('a will waits for its delay, and is published then [MQTT5-3.1.2-8]', async 
 
 test('a will waits no longer than its session [5.0 §3.1.3.2.2]', async () => {
   const pair = await Watched.open();
-  pair.connect('short', lasting(5, will('short', 10))).lose();
+  pair.connect('short', lasting(5, will('short', 10))).dropConnection();
   expect(await pair.after(4_999)).toEqual([]);
   expect(await pair.after(1)).toEqual(['short']);
-  pair.connect('none', will('none', 10)).lose();
+  pair.connect('none', will('none', 10)).dropConnection();
   expect(await pair.after(0)).toEqual(['none']);
 });
 
 test('a client that comes back in time to its session keeps the will from being sent [MQTT5-3.1.3-9]', async () => {
   const pair = await Watched.open();
-  pair.connect('c', lasting(100, will('first', 10))).lose();
+  pair.connect('c', lasting(100, will('first', 10))).dropConnection();
   expect(await pair.after(9_000)).toEqual([]);
   const back = pair.connect('c', lasting(100));
   expect(await pair.after(20_000)).toEqual([]);
-  back.lose();
+  back.dropConnection();
   expect(await pair.after(200_000)).toEqual([]);
 });
 
 test('a clean start ends the session that a will waits with, so it is published [5.0 §3.1.2.5]', async () => {
   const pair = await Watched.open();
-  pair.connect('c', lasting(100, will('first', 10))).lose();
+  pair.connect('c', lasting(100, will('first', 10))).dropConnection();
   expect(await pair.after(1_000)).toEqual([]);
   pair.connect('c', { clean: true });
   expect(await pair.after(0)).toEqual(['first']);
@@ -85,12 +85,12 @@ test('a clean start ends the session that a will waits with, so it is published 
 test('also where the client comes back before the end of its connection is committed', async () => {
   const pair = await Watched.open();
   const client = pair.connect('c', lasting(100, will('first', 10)));
-  client.lose();
+  client.dropConnection();
   await turn();
   const back = pair.server.client();
   back.send(connect('c', { clean: true }));
   expect(await pair.after(0)).toEqual(['first']);
-  expect(heardBy(back)).toEqual(['connack 0x00']);
+  expect(receivedBy(back)).toEqual(['connack 0x00']);
 });
 
 test('a plain farewell takes the will back; one with 0x04 has it published in its time [MQTT5-3.14.4-3, MQTT5-3.1.2-10]', async () => {
@@ -123,24 +123,24 @@ test('a takeover: the former will is sent if nothing delays it or its session en
     const second = pair.server.client();
     second.send(connect(clientId, next));
     expect(await pair.after(20_000)).toEqual(published);
-    expect(heardBy(first)).toEqual(['disconnect 0x8e']);
+    expect(receivedBy(first)).toEqual(['disconnect 0x8e']);
     const isPresent = clientId === 'at once' || clientId === 'delayed';
-    expect(heardBy(second)).toEqual([`connack 0x00${isPresent ? ' present' : ''}`]);
+    expect(receivedBy(second)).toEqual([`connack 0x00${isPresent ? ' present' : ''}`]);
   }
 });
 
 test('a will’s message expires from when it is published [5.0 §3.1.3.2.4]', async () => {
   const pair = await Watched.open();
-  for (const name of ['soon', 'late']) subscribed(pair.server, name, 'wills', lasting(1_000)).lose();
+  for (const name of ['soon', 'late']) subscribed(pair.server, name, 'wills', lasting(1_000)).dropConnection();
   const properties = { willDelayInterval: 10, messageExpiryInterval: 5 };
   const last = { topic: 'wills', payload: Buffer.from('gone'), qos: 1, retain: false, properties } as const;
-  pair.connect('c', lasting(1_000, { will: last })).lose();
+  pair.connect('c', lasting(1_000, { will: last })).dropConnection();
   expect(await pair.after(14_999)).toEqual(['gone']);
   const heard = (name: string) => {
     const back = pair.server.client();
     back.send(connect(name, lasting(1_000)));
     pair.server.proposals.commit();
-    return heardBy(back);
+    return receivedBy(back);
   };
   expect(heard('soon')).toEqual(['connack 0x00 present', 'wills=gone q1 #1']);
   expect(await pair.after(1)).toEqual([]);
@@ -151,7 +151,7 @@ test('a will’s message expires from when it is published [5.0 §3.1.3.2.4]', a
 test('delayed wills move to the next server: their delays continue, and clients that were connected get time to return first', async () => {
   const broker = new Broker();
   const former = await Watched.open(broker);
-  former.connect('waits', lasting(100, will('waits', 10))).lose();
+  former.connect('waits', lasting(100, will('waits', 10))).dropConnection();
   await former.after(4_000);
   former.connect('stays', lasting(1_000, will('stays', 90, { keepalive: 20 })));
   former.connect('at once', lasting(1_000, will('at once', 0, { keepalive: 20 })));

@@ -2,14 +2,14 @@
 import { expect, test } from 'vitest';
 import { pairLabel } from '../../../src/runtime/server/pair-label.ts';
 import { SimClock } from '../../../src/simulator/time/sim-clock.ts';
-import { bytesOf, connected, heardBy } from '../v5.ts';
-import { forwarding } from './forwarding.ts';
-import { MemoryPair, type PairParts } from './pair.ts';
+import { bytesOf, connected, receivedBy } from '../v5.ts';
+import { forwardHarness } from './forwarding.ts';
+import { MemoryPair, type MemoryPairDeps } from './pair.ts';
 
 /** Starts pairs. `options`: the forwards of each, whose addresses are the names of pairs. */
 async function pairs(
   clock: SimClock,
-  options: Readonly<Record<string, PairParts['forwards']>>,
+  options: Readonly<Record<string, MemoryPairDeps['forwards']>>,
 ): Promise<Readonly<Record<string, MemoryPair>>> {
   const all: Record<string, MemoryPair> = {};
   for (const [name, forwards] of Object.entries(options))
@@ -23,7 +23,7 @@ async function pairs(
   return all;
 }
 
-const to = (name: string, qos: '1' | '2' = '1'): PairParts['forwards'][string] => ({
+const to = (name: string, qos: '1' | '2' = '1'): MemoryPairDeps['forwards'][string] => ({
   from: ['#'],
   to: [`mqtt://${name}`],
   mqtt: { qos },
@@ -76,7 +76,7 @@ test('one pair sends everything to the other, and gets everything back', async (
 
 test('three pairs fetch everything from the next one: that ends', async () => {
   const clock = new SimClock();
-  const from = (name: string): PairParts['forwards'] => ({
+  const from = (name: string): MemoryPairDeps['forwards'] => ({
     [name]: { from: [], to: [`mqtt://${name}`], back: { from: ['#'] } },
   });
   const all = await pairs(clock, { a: from('b'), b: from('c'), c: from('a') });
@@ -89,7 +89,7 @@ test('three pairs fetch everything from the next one: that ends', async () => {
 test.each([0, 1, 2] as const)(
   'a client sends a message with QoS %i that has passed this pair: it is acknowledged and published to nobody',
   async (qos) => {
-    const { clock, far, pair } = await forwarding();
+    const { clock, remote, pair } = await forwardHarness();
     const client = connected(pair.serving, 'other pair');
     const send = (payload: string, passed: string): void =>
       client.send(
@@ -102,11 +102,11 @@ test.each([0, 1, 2] as const)(
     send('old', `office-00000000,${pair.label}`);
     await clock.run(100);
     const answer = { 0: [], 1: ['puback #7 0x00'], 2: ['pubrec #7 0x00'] }[qos];
-    expect([far.heard, heardBy(client)]).toEqual([[], answer]);
+    expect([remote.published, receivedBy(client)]).toEqual([[], answer]);
     if (qos === 2) client.send(bytesOf({ cmd: 'pubrel', messageId: 7 }));
     send('new', 'office-00000000');
     await clock.run(100);
-    expect(far.heard).toEqual(['plant/a=new']);
+    expect(remote.published).toEqual(['plant/a=new']);
   },
 );
 

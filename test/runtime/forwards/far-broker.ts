@@ -1,1 +1,1 @@
-export { FarBroker } from '../../../src/simulator/forwards/far-broker.ts';
+export { SimRemoteBroker } from '../../../src/simulator/forwards/far-broker.ts';

@@ -1,21 +1,21 @@
 /** A pair in memory that forwards `plant/#` to another broker in memory, on one virtual clock. */
 import { SimClock } from '../../../src/simulator/time/sim-clock.ts';
-import { FarBroker } from './far-broker.ts';
-import { MemoryPair, type PairParts } from './pair.ts';
+import { SimRemoteBroker } from './far-broker.ts';
+import { MemoryPair, type MemoryPairDeps } from './pair.ts';
 
 export const MINUTE_MS = 60_000;
 
 /** `prepare`: changes the other broker before the pair starts. */
-export async function forwarding(
-  options: PairParts['forwards'][string] = {},
-  prepare: (far: FarBroker) => void = () => undefined,
-  more: Partial<PairParts> = {},
-): Promise<{ clock: SimClock; far: FarBroker; pair: MemoryPair }> {
+export async function forwardHarness(
+  options: MemoryPairDeps['forwards'][string] = {},
+  prepare: (remote: SimRemoteBroker) => void = () => undefined,
+  more: Partial<MemoryPairDeps> = {},
+): Promise<{ clock: SimClock; remote: SimRemoteBroker; pair: MemoryPair }> {
   const clock = new SimClock();
-  const far = new FarBroker(clock);
-  prepare(far);
+  const remote = new SimRemoteBroker(clock);
+  prepare(remote);
   const forwards = { far: { from: ['plant/#'], to: ['mqtt://far'], ...options } };
-  return { clock, far, pair: await MemoryPair.begin({ clock, dial: far.dial, forwards, ...more }) };
+  return { clock, remote, pair: await MemoryPair.begin({ clock, dial: remote.dial, forwards, ...more }) };
 }
 
 /** Messages with rising numbers: `topic=payload`. */

@@ -11,8 +11,8 @@ import { REASON, type Connect, type Publish } from '../../../src/core/mqtt/index
 import { openForwarding } from '../../../src/io/forwarding/index.ts';
 import { loadProfile, projectDirectory } from '../../../src/profile/index.ts';
 import { SimClock } from '../../../src/simulator/time/sim-clock.ts';
-import { scratch } from '../../scratch.ts';
-import { FarBroker } from './far-broker.ts';
+import { scratchDirectory } from '../../scratch.ts';
+import { SimRemoteBroker } from './far-broker.ts';
 import { MemoryPair } from './pair.ts';
 
 const HEAD = `server: primary
@@ -31,7 +31,7 @@ const examples = [
 ].map(([text, indent = '']) => text.replaceAll(new RegExp(`^${indent}`, 'gm'), ''));
 
 async function forwardsIn(example: string): Promise<Readonly<Record<string, Forward>>> {
-  const home = await scratch('manual');
+  const home = await scratchDirectory('manual');
   const file = join(home, 'peer.yaml');
   await writeFile(file, HEAD + example);
   return (await loadProfile({ file, server: 'primary', home, sets: [], purpose: 'look' })).forwards;
@@ -79,15 +79,15 @@ const RULES: Readonly<Record<string, Rules>> = {
 test.each(Object.entries(RULES))(
   '%s takes everything that it allows, and never closes the connection',
   async (name, rules) => {
-    const home = await scratch('clouds');
+    const home = await scratchDirectory('clouds');
     await writeFile(join(home, 'key'), Buffer.from('a key of the device').toString('base64'));
     const example = examples.find((text) => text.includes(`\n  ${name}:`)) ?? '';
     const forward = (await forwardsIn(example))[name];
     if (forward === undefined) throw new Error(`no example ${name}`);
     const clock = new SimClock();
-    const far = new FarBroker(clock);
+    const far = new SimRemoteBroker(clock);
     const times: number[] = [];
-    far.judge = ({ qos, topic, payload }: Publish) => {
+    far.onPublish = ({ qos, topic, payload }: Publish) => {
       times.push(clock.now());
       const recent = times.filter((at) => clock.now() - at < 1_000).length;
       const isAllowed = qos === 1 && payload.length <= rules.payloadMax && rules.topic.test(topic);
@@ -103,7 +103,7 @@ test.each(Object.entries(RULES))(
     // Files are read in real time. The first connection only makes the service forget earlier sessions.
     const isConnected = async (): Promise<boolean> => {
       await clock.run(100);
-      return far.connects.length === 2 && pair.forwards.running.get('far')?.standing.runs === true;
+      return far.connects.length === 2 && pair.forwards.running.get('far')?.health.isRunning === true;
     };
     await expect.poll(isConnected).toBe(true);
     const connections = far.connects.length;
@@ -113,7 +113,7 @@ test.each(Object.entries(RULES))(
     if (name !== 'hub') pair.publish(`plant${'/x'.repeat(name === 'aws' ? 8 : 15)}`, 'deep');
     pair.publish('plant/last/value', 'last');
     await clock.run(60_000);
-    expect(far.heard.map((line) => line.split('=').at(-1))).toEqual(
+    expect(far.published.map((line) => line.split('=').at(-1))).toEqual(
       [...Array(1_000).keys(), 'last'].map(String),
     );
     expect(far.connects).toHaveLength(connections);

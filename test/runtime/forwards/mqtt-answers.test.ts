@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { Decoder, type Packet } from '../../../src/core/mqtt/index.ts';
 import type { Forwarding } from '../../../src/ports/index.ts';
-import { End } from '../../../src/simulator/forwards/wire.ts';
+import { MemoryStream } from '../../../src/simulator/forwards/wire.ts';
 import { SimClock } from '../../../src/simulator/time/sim-clock.ts';
 import { MINUTE_MS, publishAll } from './forwarding.ts';
 import { MemoryPair } from './pair.ts';
@@ -30,11 +30,11 @@ function usual(heard: Packet): number[] {
   return heard.type === 'publish' ? packet(PUBACK, 0, heard.packetId) : [];
 }
 
-/** Returns everything that operators can read: the status in each second, the log, `try`, and dead letters. */
+/** Returns everything that operators can read: the status in each second, the log, `testConnection`, and dead letters. */
 async function shownAfter(answer: Answer): Promise<string> {
   const clock = new SimClock();
   const dial: Forwarding['dial'] = async (_, events) =>
-    End.connect(clock, events, (far) => {
+    MemoryStream.connect(clock, events, (far) => {
       const decoder = new Decoder(1e6);
       const data = (bytes: Buffer): void => {
         decoder.push(bytes);
@@ -46,14 +46,14 @@ async function shownAfter(answer: Answer): Promise<string> {
   const pair = await MemoryPair.begin({
     ...{ clock, dial },
     forwards: { far: { from: ['plant/#'], to: ['mqtt://far'], back: { from: ['cmd/#'] } } },
-    forwarding: { credentials: async () => ({ user: 'u', password: PASSWORD, endsAt: null }) },
+    forwarding: { credentials: async () => ({ user: 'u', password: PASSWORD, expiresAt: null }) },
   });
   publishAll(pair, ['plant/bad=1', 'plant/good=2', 'plant/bad=3']);
   const shown: unknown[] = [];
-  void pair.desk.try('far').then((result) => shown.push(result));
+  void pair.admin.testConnection('far').then((result) => shown.push(result));
   for (let ms = 0; ms < MINUTE_MS; ms += 1_000) {
     await clock.run(1_000);
-    shown.push(pair.desk.list());
+    shown.push(pair.admin.list());
   }
   // The journal has the reasons of dead letters.
   return JSON.stringify([shown, pair.lines]) + Buffer.concat(pair.serving.proposals.bodies).toString();

@@ -2,8 +2,8 @@
 import { expect, test } from 'vitest';
 import { plainSubscription } from '../../../src/core/broker/index.ts';
 import { open } from '../../core/broker/entries.ts';
-import { forwarding, MINUTE_MS, numbered, publishAll } from './forwarding.ts';
-import type { PairParts } from './pair.ts';
+import { forwardHarness, MINUTE_MS, numbered, publishAll } from './forwarding.ts';
+import type { MemoryPairDeps } from './pair.ts';
 
 const BACK = { back: { from: ['cmd/#'], topic: 'far/{{topic}}', qos: '2' } } as const;
 const commands = (count: number, from = 0): string[] => numbered(count, from, 'far/cmd/x');
@@ -12,35 +12,35 @@ test.each([false, true])(
   'the connection breaks at any packet of a handshake with QoS 2, with a takeover (%s): each command is published once',
   async (hasTakeover) => {
     for (let at = 1; ; at += 1) {
-      const { clock, far, pair } = await forwarding(BACK);
+      const { clock, remote, pair } = await forwardHarness(BACK);
       await clock.run(1_000);
       let left = at;
       let takeover: Promise<void> | null = null;
-      far.breaks = () => {
+      remote.breaks = () => {
         left -= 1;
         if (left === 0 && hasTakeover) takeover = pair.failOver(at % 2 === 0);
         return left === 0;
       };
-      for (let n = 0; n < 3; n += 1) far.publish('cmd/x', String(n), 2);
+      for (let n = 0; n < 3; n += 1) remote.publish('cmd/x', String(n), 2);
       await clock.run(10_000);
       await takeover;
       await clock.run(10_000);
-      for (let n = 3; n < 6; n += 1) far.publish('cmd/x', String(n), 2);
+      for (let n = 3; n < 6; n += 1) remote.publish('cmd/x', String(n), 2);
       await clock.run(10_000);
       expect(pair.published, `broken at packet ${at}`).toEqual(commands(6));
-      expect(far.unanswered).toBe(0);
+      expect(remote.unacked).toBe(0);
       if (left > 0) return expect(at).toBeGreaterThan(10);
     }
   },
 );
 
 test('twenty cuts and takeovers: no command with QoS 1 is missing, and their order stays', async () => {
-  const { clock, far, pair } = await forwarding(BACK);
+  const { clock, remote, pair } = await forwardHarness(BACK);
   await clock.run(1_000);
   for (let round = 0; round < 20; round += 1) {
-    for (let n = 0; n < 10; n += 1) far.publish('cmd/x', String(round * 10 + n));
+    for (let n = 0; n < 10; n += 1) remote.publish('cmd/x', String(round * 10 + n));
     await clock.run(round);
-    if (round % 2 === 0) far.hangUp();
+    if (round % 2 === 0) remote.disconnect();
     else await pair.failOver(round % 3 === 0);
     await clock.run(3_000);
   }
@@ -50,13 +50,13 @@ test('twenty cuts and takeovers: no command with QoS 1 is missing, and their ord
 test.each([4, 5] as const)(
   'a retained command comes once through twenty reconnects (level %i)',
   async (level) => {
-    const { clock, far, pair } = await forwarding(BACK, (it) => {
-      it.level = level;
-      it.retained.set('cmd/x', '0');
+    const { clock, remote, pair } = await forwardHarness(BACK, (destination) => {
+      destination.level = level;
+      destination.retained.set('cmd/x', '0');
     });
     for (let round = 0; round < 20; round += 1) {
       await clock.run(5_000);
-      far.hangUp();
+      remote.disconnect();
     }
     await clock.run(5_000);
     expect(pair.published).toEqual(commands(1));
@@ -64,82 +64,82 @@ test.each([4, 5] as const)(
 );
 
 test('a command that is marked as a repetition, but is new, is published', async () => {
-  const { clock, far, pair } = await forwarding(BACK);
+  const { clock, remote, pair } = await forwardHarness(BACK);
   await clock.run(1_000);
-  far.publish('cmd/x', '0', 1, true);
-  far.publish('cmd/x', '1', 2, true);
+  remote.publish('cmd/x', '0', 1, true);
+  remote.publish('cmd/x', '1', 2, true);
   await clock.run(1_000);
   expect(pair.published).toEqual(commands(2));
 });
 
 test('the broker forgets the session: commands come again, and the log says that some may be missing', async () => {
-  const { clock, far, pair } = await forwarding(BACK);
+  const { clock, remote, pair } = await forwardHarness(BACK);
   await clock.run(1_000);
   expect(pair.log).toEqual([]);
-  far.forgetSessions();
-  far.publish('cmd/x', 'lost');
+  remote.forgetSessions();
+  remote.publish('cmd/x', 'lost');
   await clock.run(5_000);
-  far.publish('cmd/x', '0');
+  remote.publish('cmd/x', '0');
   await clock.run(1_000);
   expect(pair.published).toEqual(commands(1));
   expect(pair.log).toEqual(['LS_FORWARD_SESSION']);
 });
 
 test('the servers have no room: commands wait at the other broker, and messages to it go on', async () => {
-  const { clock, far, pair } = await forwarding(BACK);
+  const { clock, remote, pair } = await forwardHarness(BACK);
   await clock.run(1_000);
-  pair.serving.proposals.isDiskFull = true;
-  for (let n = 0; n < 50; n += 1) far.publish('cmd/x', String(n));
+  pair.serving.proposals.hasNoSpace = true;
+  for (let n = 0; n < 50; n += 1) remote.publish('cmd/x', String(n));
   publishAll(pair, numbered(5));
   await clock.run(MINUTE_MS);
-  expect([far.unanswered, far.heard]).toEqual([50, numbered(5)]);
+  expect([remote.unacked, remote.published]).toEqual([50, numbered(5)]);
   expect(pair.published).toEqual(numbered(5));
-  pair.serving.proposals.isDiskFull = false;
-  far.publish('cmd/x', '50');
+  pair.serving.proposals.hasNoSpace = false;
+  remote.publish('cmd/x', '50');
   await clock.run(2_000);
   expect(pair.published).toEqual([...numbered(5), ...commands(51)]);
-  expect(far.unanswered).toBe(0);
+  expect(remote.unacked).toBe(0);
 });
 
 test('the queue of a subscriber refuses commands: they come later, in order', async () => {
-  const { clock, far, pair } = await forwarding(BACK);
+  const { clock, remote, pair } = await forwardHarness(BACK);
   const { proposals } = pair.serving;
   const queue = { messages: 3, bytes: 1e9, whenFull: 'refuse' } as const;
   proposals.propose(open('slow', { queue }), null);
   const subscriptions = [plainSubscription('far/#', 1)];
   proposals.propose({ type: 'subscribe', clientId: 'slow', subscriptions }, null);
   await clock.run(1_000);
-  for (let n = 0; n < 6; n += 1) far.publish('cmd/x', String(n));
+  for (let n = 0; n < 6; n += 1) remote.publish('cmd/x', String(n));
   await clock.run(5_000);
-  expect([pair.published, far.unanswered]).toEqual([commands(3), 3]);
+  expect([pair.published, remote.unacked]).toEqual([commands(3), 3]);
   proposals.propose({ type: 'settle', clientId: 'slow', numbers: [0, 1, 2] }, null);
   await clock.run(5_000);
-  expect([pair.published, far.unanswered]).toEqual([commands(6), 0]);
+  expect([pair.published, remote.unacked]).toEqual([commands(6), 0]);
 });
 
 test('a filter is removed from the profile: the broker still sends its messages, and they are ignored', async () => {
-  const forwards = (from: readonly string[]): PairParts['forwards'] => ({
+  const forwards = (from: readonly string[]): MemoryPairDeps['forwards'] => ({
     far: { from: ['plant/#'], to: ['mqtt://far'], back: { from } },
   });
-  const { clock, far, pair } = await forwarding({}, undefined, { forwards: forwards(['cmd/#', 'old/#']) });
+  const { clock, remote, pair } = await forwardHarness({}, undefined, { forwards: forwards(['cmd/#', 'old/#']) });
   await clock.run(1_000);
   await pair.change(forwards(['cmd/#']));
   await clock.run(1_000);
-  far.publish('old/x', '0');
-  far.publish('cmd/x', '0');
+  remote.publish('old/x', '0');
+  remote.publish('cmd/x', '0');
   await clock.run(1_000);
-  expect([pair.published, far.unanswered]).toEqual([['cmd/x=0'], 0]);
+  expect([pair.published, remote.unacked]).toEqual([['cmd/x=0'], 0]);
 });
 
 test('the server accepts nothing for a moment: what was sent is settled afterwards, without another message', async () => {
-  const { clock, far, pair } = await forwarding();
+  const { clock, remote, pair } = await forwardHarness();
   await clock.run(1_000);
   const { proposals } = pair.serving;
   publishAll(pair, numbered(5));
   await clock.run(1);
   proposals.isDiskBehind = true;
   await clock.run(5_000);
-  expect([far.heard, pair.waiting()]).toEqual([numbered(5), 5]);
+  expect([remote.published, pair.waiting()]).toEqual([numbered(5), 5]);
   proposals.isDiskBehind = false;
   proposals.propose({ type: 'barrier' }, null);
   await clock.run(100);
@@ -149,19 +149,19 @@ test('the server accepts nothing for a moment: what was sent is settled afterwar
 test.each([true, false])(
   'a broker with MQTT 3.1.1 gets the bridge flag only if it knows it (%s), and commands arrive',
   async (knowsBridges) => {
-    const { clock, far, pair } = await forwarding(BACK, (it) =>
-      Object.assign(it, { level: 4, knowsBridges }),
+    const { clock, remote, pair } = await forwardHarness(BACK, (destination) =>
+      Object.assign(destination, { level: 4, knowsBridges }),
     );
     await clock.run(10_000);
-    far.publish('cmd/x', '0');
+    remote.publish('cmd/x', '0');
     await clock.run(1_000);
-    expect(far.connects.at(-1)).toMatchObject({ level: 4, isBridge: knowsBridges });
+    expect(remote.connects.at(-1)).toMatchObject({ level: 4, isBridge: knowsBridges });
     expect(pair.published).toEqual(commands(1));
   },
 );
 
 test('with MQTT 3.1.1, a retained command comes once, however often the servers take over', async () => {
-  const { clock, pair } = await forwarding({ ...BACK, mqtt: { version: '3.1.1' } }, (far) =>
+  const { clock, pair } = await forwardHarness({ ...BACK, mqtt: { version: '3.1.1' } }, (far) =>
     far.retained.set('cmd/x', '0'),
   );
   await clock.run(5_000);
@@ -173,13 +173,13 @@ test('with MQTT 3.1.1, a retained command comes once, however often the servers 
 });
 
 test('the broker starts a new session, and its CONNACK is lost: the forward subscribes again', async () => {
-  const { clock, far, pair } = await forwarding(BACK);
+  const { clock, remote, pair } = await forwardHarness(BACK);
   await clock.run(5_000);
   let packets = 0;
-  far.breaks = () => (packets += 1) === 2;
-  far.forgetSessions();
+  remote.breaks = () => (packets += 1) === 2;
+  remote.forgetSessions();
   await clock.run(MINUTE_MS);
-  far.publish('cmd/x', '0');
+  remote.publish('cmd/x', '0');
   await clock.run(1_000);
   expect(pair.published).toEqual(commands(1));
 });
@@ -188,28 +188,28 @@ test.each(['5', '3.1.1'] as const)(
   'with MQTT %s, a refused filter holds up nothing else, is reported, and is requested again',
   async (version) => {
     const back = { from: ['secret/#', 'cmd/#'], topic: 'far/{{topic}}' };
-    const { clock, far, pair } = await forwarding({ back, mqtt: { version } }, (it) => {
-      it.refusedFilters = ['secret/#'];
-      it.retained.set('cmd/x', '0');
+    const { clock, remote, pair } = await forwardHarness({ back, mqtt: { version } }, (destination) => {
+      destination.refusedFilters = ['secret/#'];
+      destination.retained.set('cmd/x', '0');
     });
     publishAll(pair, numbered(3));
     await clock.run(1_000);
-    expect(far.heard).toEqual(numbered(3));
-    const { length: connects } = far.connects;
+    expect(remote.published).toEqual(numbered(3));
+    const { length: connects } = remote.connects;
     await clock.run(90 * MINUTE_MS);
-    expect(pair.desk.list()).toMatchObject([
+    expect(pair.admin.list()).toMatchObject([
       {
         state: 'runs',
         missing: 'far refuses the subscription to secret/#',
         todo: expect.stringContaining('back.from') as string,
       },
     ]);
-    far.refusedFilters = [];
+    remote.refusedFilters = [];
     await clock.run(2 * MINUTE_MS);
-    far.publish('secret/y', '1');
+    remote.publish('secret/y', '1');
     await clock.run(1_000);
     expect(pair.published.filter((one) => one.startsWith('far/'))).toEqual(['far/cmd/x=0', 'far/secret/y=1']);
-    expect([far.connects.length, pair.desk.list()[0]?.missing, pair.desk.list()[0]?.todo]).toEqual([
+    expect([remote.connects.length, pair.admin.list()[0]?.missing, pair.admin.list()[0]?.todo]).toEqual([
       connects,
       undefined,
       '',
@@ -219,9 +219,9 @@ test.each(['5', '3.1.1'] as const)(
 );
 
 test('a forward that only receives stops if all its filters are refused', async () => {
-  const { clock, pair } = await forwarding({ ...BACK, from: [] }, (it) => (it.refusedFilters = ['cmd/#']));
+  const { clock, pair } = await forwardHarness({ ...BACK, from: [] }, (destination) => (destination.refusedFilters = ['cmd/#']));
   await clock.run(MINUTE_MS);
-  expect(pair.desk.list()).toMatchObject([
+  expect(pair.admin.list()).toMatchObject([
     { state: 'stopped', why: 'far refuses the subscription to cmd/#' },
   ]);
 });

@@ -3,80 +3,80 @@ import { expect, test } from 'vitest';
 import { userProperty } from '../../../src/core/broker/index.ts';
 import { REASON } from '../../../src/core/mqtt/index.ts';
 import { publishPacket } from '../serving.ts';
-import { forwarding, MINUTE_MS, numbered, publishAll } from './forwarding.ts';
+import { forwardHarness, MINUTE_MS, numbered, publishAll } from './forwarding.ts';
 
 test('messages arrive in order, and leave the queue', async () => {
-  const { clock, far, pair } = await forwarding({ topic: 'site/{{topic}}' });
+  const { clock, remote, pair } = await forwardHarness({ topic: 'site/{{topic}}' });
   publishAll(pair, numbered(500));
   await clock.run(2_000);
-  expect(far.heard).toEqual(numbered(500, 0, 'site/plant/a'));
+  expect(remote.published).toEqual(numbered(500, 0, 'site/plant/a'));
   expect(pair.waiting()).toBe(0);
 });
 
 test('the line is cut for a day: every message arrives, in order', async () => {
-  const { clock, far, pair } = await forwarding();
+  const { clock, remote, pair } = await forwardHarness();
   await clock.run(1_000);
-  far.isReachable = false;
-  far.hangUp();
+  remote.isReachable = false;
+  remote.disconnect();
   for (let n = 0; n < 1_440; n += 1) {
     pair.publish('plant/a', String(n));
     await clock.run(MINUTE_MS);
   }
   expect(pair.waiting()).toBe(1_440);
-  far.isReachable = true;
+  remote.isReachable = true;
   await clock.run(2 * MINUTE_MS);
-  expect(far.heard).toEqual(numbered(1_440));
+  expect(remote.published).toEqual(numbered(1_440));
   expect(pair.waiting()).toBe(0);
 });
 
 test('a limit is reached while the line is cut: it goes on with what is left', async () => {
-  const { clock, far, pair } = await forwarding({ limits: { messagesMax: 100 } });
+  const { clock, remote, pair } = await forwardHarness({ limits: { messagesMax: 100 } });
   await clock.run(1_000);
-  far.isReachable = false;
-  far.hangUp();
+  remote.isReachable = false;
+  remote.disconnect();
   publishAll(pair, numbered(1_000));
   await clock.run(5_000);
   expect(pair.waiting()).toBe(100);
-  far.isReachable = true;
+  remote.isReachable = true;
   await clock.run(MINUTE_MS);
   publishAll(pair, numbered(10, 1_000));
   await clock.run(1_000);
-  expect(far.heard).toEqual(numbered(110, 900));
+  expect(remote.published).toEqual(numbered(110, 900));
 });
 
 test('the other broker does not exist yet: it is tried again until it does', async () => {
-  const { clock, far, pair } = await forwarding({}, (it) => (it.isReachable = false));
+  const { clock, remote, pair } = await forwardHarness({}, (destination) => (destination.isReachable = false));
   publishAll(pair, numbered(3));
   await clock.run(10 * MINUTE_MS);
-  far.isReachable = true;
+  remote.isReachable = true;
   await clock.run(2 * MINUTE_MS);
-  expect(far.heard).toEqual(numbered(3));
+  expect(remote.published).toEqual(numbered(3));
 });
 
 test('one PUBACK never comes: the others do not wait for ever', async () => {
-  const { clock, far, pair } = await forwarding();
+  const { clock, remote, pair } = await forwardHarness();
   let isLost = false;
-  far.judge = ({ payload }) => {
+  remote.onPublish = ({ payload }) => {
     if (isLost || payload.toString() !== '50') return REASON.success;
     isLost = true;
     return 'silence';
   };
   publishAll(pair, numbered(1_000));
   await clock.run(2 * MINUTE_MS);
-  expect([...new Set(far.heard)].sort()).toEqual(numbered(1_000).sort());
+  expect([...new Set(remote.published)].sort()).toEqual(numbered(1_000).sort());
   expect(pair.waiting()).toBe(0);
 });
 
 test('the other broker takes ten messages at a time: it never gets an eleventh', async () => {
   for (const qos of ['1', '2'] as const) {
-    const { clock, far, pair } = await forwarding({ mqtt: { qos } }, (it) => {
-      it.welcome = { receiveMax: 10 };
-      it.answersAfterMs = 20;
+    const { clock, remote, pair } = await forwardHarness({ mqtt: { qos } }, (destination) => {
+      destination.connack = { receiveMax: 10 };
+      destination.ackDelayMs = 20;
     });
     publishAll(pair, numbered(300));
     await clock.run(20_000);
-    expect(far.heard).toEqual(numbered(300));
-    expect(far.inFlight).toBe(10);
+    expect(remote.published).toEqual(numbered(300));
+    expect(remote.inFlight).toBe(10);
   }
 });
 
@@ -84,11 +84,11 @@ test.each([false, true])(
   'the connection breaks at any packet of a handshake with QoS 2, with a takeover (%s): each message arrives once',
   async (hasTakeover) => {
     for (let at = 1; ; at += 1) {
-      const { clock, far, pair } = await forwarding({ mqtt: { qos: '2' } });
+      const { clock, remote, pair } = await forwardHarness({ mqtt: { qos: '2' } });
       await clock.run(1_000);
       let left = at;
       let takeover: Promise<void> | null = null;
-      far.breaks = () => {
+      remote.breaks = () => {
         left -= 1;
         if (left === 0 && hasTakeover) takeover = pair.failOver(at % 2 === 0);
         return left === 0;
@@ -99,7 +99,7 @@ test.each([false, true])(
       await clock.run(10_000);
       publishAll(pair, numbered(3, 3));
       await clock.run(10_000);
-      expect(far.heard, `broken at packet ${at}`).toEqual(numbered(6));
+      expect(remote.published, `broken at packet ${at}`).toEqual(numbered(6));
       expect(pair.waiting()).toBe(0);
       if (left > 0) return expect(at).toBeGreaterThan(10);
     }
@@ -109,13 +109,13 @@ test.each([false, true])(
 test.each(['5', '3.1.1'] as const)(
   'a message whose answers are lost does not use up the limit of the other broker (MQTT %s)',
   async (version) => {
-    const { clock, far, pair } = await forwarding({ mqtt: { qos: '2', version } });
-    far.receivedMax = 1;
+    const { clock, remote, pair } = await forwardHarness({ mqtt: { qos: '2', version } });
+    remote.receivedMax = 1;
     let answersToLose = 5;
-    far.losesAnswer = () => (answersToLose -= 1) >= 0;
+    remote.losesResponse = () => (answersToLose -= 1) >= 0;
     publishAll(pair, numbered(5));
     await clock.run(2 * MINUTE_MS);
-    expect([...new Set(far.heard)].sort()).toEqual(numbered(5));
+    expect([...new Set(remote.published)].sort()).toEqual(numbered(5));
     expect(pair.waiting()).toBe(0);
   },
 );
@@ -123,81 +123,81 @@ test.each(['5', '3.1.1'] as const)(
 test.each(['5', '3.1.1'] as const)(
   'fifty cuts, a third of them with a takeover: each message with QoS 2 arrives once and in order (MQTT %s)',
   async (version) => {
-    const { clock, far, pair } = await forwarding({ mqtt: { qos: '2', version } });
+    const { clock, remote, pair } = await forwardHarness({ mqtt: { qos: '2', version } });
     for (let round = 0; round < 50; round += 1) {
       publishAll(pair, numbered(40, round * 40));
       await clock.run(7 + (round % 11) * 3);
-      far.hangUp();
+      remote.disconnect();
       if (round % 3 === 0) await pair.failOver(round % 2 === 0);
       await clock.run(400);
     }
     await clock.run(MINUTE_MS);
-    expect(far.heard).toEqual(numbered(2_000));
+    expect(remote.published).toEqual(numbered(2_000));
   },
 );
 
 test('fifty cuts: a message with QoS 1 is repeated only if its answer was lost', async () => {
-  const { clock, far, pair } = await forwarding();
+  const { clock, remote, pair } = await forwardHarness();
   for (let round = 0; round < 50; round += 1) {
     publishAll(pair, numbered(40, round * 40));
     await clock.run(2_000);
-    far.hangUp();
+    remote.disconnect();
     await clock.run(1);
   }
   await clock.run(MINUTE_MS);
-  expect(far.heard).toEqual(numbered(2_000));
+  expect(remote.published).toEqual(numbered(2_000));
 });
 
 test('the servers commit slowly: a message that was confirmed is not repeated on the next connection', async () => {
-  const { clock, far, pair } = await forwarding();
+  const { clock, remote, pair } = await forwardHarness();
   await clock.run(1_000);
   publishAll(pair, numbered(5));
   await clock.run(2);
   pair.commitMs = 3_000;
   await clock.run(1_000);
-  expect([far.heard, pair.waiting()]).toEqual([numbered(5), 5]);
-  far.hangUp();
+  expect([remote.published, pair.waiting()]).toEqual([numbered(5), 5]);
+  remote.disconnect();
   await clock.run(MINUTE_MS);
-  expect([far.heard, pair.waiting()]).toEqual([numbered(5), 0]);
+  expect([remote.published, pair.waiting()]).toEqual([numbered(5), 0]);
 });
 
 test('the line breaks while messages are sent: repeated ones have DUP set, and the first ones have not', async () => {
-  const { clock, far, pair } = await forwarding({}, (it) => (it.answersAfterMs = 10));
+  const { clock, remote, pair } = await forwardHarness({}, (destination) => (destination.ackDelayMs = 10));
   await clock.run(1_000);
   publishAll(pair, numbered(100));
   await clock.run(60);
-  far.hangUp();
+  remote.disconnect();
   await clock.run(MINUTE_MS);
-  const first = far.packets.filter(
-    ({ payload }, n) => far.heard.indexOf(`plant/a=${payload.toString()}`) === n,
+  const first = remote.packets.filter(
+    ({ payload }, n) => remote.published.indexOf(`plant/a=${payload.toString()}`) === n,
   );
-  const again = far.packets.filter((packet) => !first.includes(packet));
+  const again = remote.packets.filter((packet) => !first.includes(packet));
   expect(again.length).toBeGreaterThan(0);
   expect(again.every(({ isDup }) => isDup)).toBe(true);
   expect(first.some(({ isDup }) => isDup)).toBe(false);
 });
 
 test('a retained message is sent once through twenty reconnects, and its deletion during a cut arrives', async () => {
-  const { clock, far, pair } = await forwarding();
+  const { clock, remote, pair } = await forwardHarness();
   pair.publish('plant/state', 'on', { isRetained: true });
   for (let round = 0; round < 20; round += 1) {
     await clock.run(5_000);
-    far.hangUp();
+    remote.disconnect();
   }
   await clock.run(5_000);
-  expect(far.heard).toEqual(['plant/state=on']);
-  expect(far.retained.get('plant/state')).toBe('on');
-  far.isReachable = false;
-  far.hangUp();
+  expect(remote.published).toEqual(['plant/state=on']);
+  expect(remote.retained.get('plant/state')).toBe('on');
+  remote.isReachable = false;
+  remote.disconnect();
   pair.publish('plant/state', '', { isRetained: true });
   await clock.run(5_000);
-  far.isReachable = true;
+  remote.isReachable = true;
   await clock.run(MINUTE_MS);
-  expect(far.retained.has('plant/state')).toBe(false);
+  expect(remote.retained.has('plant/state')).toBe(false);
 });
 
 test('what was retained before the forward is sent if the forward says so', async () => {
-  const { clock, far, pair } = await forwarding({ from: ['other/#'] });
+  const { clock, remote, pair } = await forwardHarness({ from: ['other/#'] });
   for (let n = 0; n < 1_500; n += 1) pair.publish(`plant/${n}`, 'on', { isRetained: true });
   await clock.run(1_000);
   const forward = { from: ['plant/#'], to: ['mqtt://far'], retained: 'all' } as const;
@@ -206,15 +206,15 @@ test('what was retained before the forward is sent if the forward says so', asyn
   // A server that takes over does not send them again.
   await pair.failOver();
   await clock.run(5_000);
-  expect(far.heard).toHaveLength(1_500);
-  expect(far.retained.size).toBe(1_500);
+  expect(remote.published).toHaveLength(1_500);
+  expect(remote.retained.size).toBe(1_500);
 });
 
 test('rateMax is kept in any second, and reached', async () => {
-  const { clock, far, pair } = await forwarding({ rateMax: 50 });
+  const { clock, remote, pair } = await forwardHarness({ rateMax: 50 });
   publishAll(pair, numbered(500));
   await clock.run(12_000);
-  const times = far.packets.map(({ at }) => at);
+  const times = remote.packets.map(({ at }) => at);
   expect(times).toHaveLength(500);
   for (const from of times)
     expect(times.filter((at) => at >= from && at < from + 1_000).length).toBeLessThanOrEqual(50);
@@ -222,12 +222,12 @@ test('rateMax is kept in any second, and reached', async () => {
 
 /** A forward with a backlog of this length, and a client that publishes 500 messages per second. */
 async function catchingUp(catchUpRate: number, backlog: number) {
-  const { clock, far, pair } = await forwarding({ catchUpRate });
+  const { clock, remote, pair } = await forwardHarness({ catchUpRate });
   await clock.run(1_000);
   const sensor = pair.serving.connected('sensor');
   await clock.run(10);
   // The whole queue is a backlog for the next connection.
-  if (backlog > 0) far.hangUp();
+  if (backlog > 0) remote.disconnect();
   publishAll(pair, numbered(backlog));
   const publishFor = async (ms: number): Promise<void> => {
     for (let n = 0; n < ms / 2; n += 1) {
@@ -235,7 +235,7 @@ async function catchingUp(catchUpRate: number, backlog: number) {
       await clock.run(2);
     }
   };
-  return { clock, far, pair, publishFor };
+  return { clock, far: remote, pair, publishFor };
 }
 
 test('while clients publish, a backlog shrinks by catchUpRate; afterwards it goes at full speed', async () => {
@@ -246,7 +246,7 @@ test('while clients publish, a backlog shrinks by catchUpRate; afterwards it goe
   expect(before - pair.waiting()).toBeGreaterThan(450);
   expect(before - pair.waiting()).toBeLessThan(550);
   await clock.run(2_000);
-  expect([pair.waiting(), far.heard.length]).toEqual([0, 9_000]);
+  expect([pair.waiting(), far.published.length]).toEqual([0, 9_000]);
 });
 
 test('while clients publish, a backlog is sent in portions', async () => {
@@ -262,41 +262,41 @@ test('without a backlog, no message waits for a portion', async () => {
   const { far, publishFor } = await catchingUp(1, 0);
   for (let sent = 5; sent <= 200; sent += 5) {
     await publishFor(10);
-    expect(far.heard.length).toBeGreaterThan(sent - 5);
+    expect(far.published.length).toBeGreaterThan(sent - 5);
   }
 });
 
 test('each message has the time of its arrival, to the millisecond', async () => {
-  const { clock, far, pair } = await forwarding();
+  const { clock, remote, pair } = await forwardHarness();
   const times = [1_900_000_000_007, 1_900_000_000_999, 1_900_000_001_000, 1_900_000_000_040];
   for (const arrivedAt of times) pair.publish('plant/a', 'x', { arrivedAt });
   await clock.run(1_000);
-  expect(far.packets.map(({ properties }) => userProperty(properties, 'lockstep-time'))).toEqual(
+  expect(remote.packets.map(({ properties }) => userProperty(properties, 'lockstep-time'))).toEqual(
     times.map((at) => new Date(at).toISOString()),
   );
 });
 
 test('messages that come more slowly than rateMax never wait', async () => {
-  const { clock, far, pair } = await forwarding({ rateMax: 200 });
+  const { clock, remote, pair } = await forwardHarness({ rateMax: 200 });
   await clock.run(1_000);
   for (let n = 0; n < 600; n += 1) {
     pair.publish('plant/a', String(n));
     await clock.run(7);
   }
   await clock.run(10);
-  expect(far.heard).toHaveLength(600);
+  expect(remote.published).toHaveLength(600);
 });
 
 test('the other broker reads slowly: the connection stays, and little is in memory', async () => {
-  const { clock, far, pair } = await forwarding({}, (it) => (it.speed = 10));
+  const { clock, remote, pair } = await forwardHarness({}, (destination) => (destination.speed = 10));
   for (let n = 0; n < 30; n += 1)
     pair.publish('plant/a', String(n).padStart(n === 20 ? 1_000_000 : 100_000, '0'));
   for (let n = 0; n < 600; n += 1) {
     await clock.run(1_000);
     // One megabyte, and one more message.
-    expect(far.unread).toBeLessThan(2.1e6);
+    expect(remote.unread).toBeLessThan(2.1e6);
   }
-  expect(far.heard).toHaveLength(30);
+  expect(remote.published).toHaveLength(30);
   // The first connection only makes the broker forget earlier sessions.
-  expect(far.connects).toHaveLength(2);
+  expect(remote.connects).toHaveLength(2);
 });

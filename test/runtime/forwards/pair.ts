@@ -3,23 +3,23 @@
  * has real client connections and real forwards. So a takeover is one call, at any moment.
  */
 import type { LogLine } from '../../../src/base/index.ts';
-import { Broker, NO_PROPERTIES, plainSubscription, type Content } from '../../../src/core/broker/index.ts';
+import { Broker, NO_PROPERTIES, plainSubscription, type MessageContent } from '../../../src/core/broker/index.ts';
 import type { Forward } from '../../../src/core/forwards/options.ts';
 import type { Forwarding, StreamEvents } from '../../../src/ports/index.ts';
-import type { Surroundings } from '../../../src/runtime/connections/index.ts';
-import { ForwardDesk, Forwards, queuesOf } from '../../../src/runtime/forwards/index.ts';
-import { SharedNotes } from '../../../src/runtime/notes/index.ts';
-import { Declarations, DropTotals } from '../../../src/runtime/queues/index.ts';
+import type { ConnectionContext } from '../../../src/runtime/connections/index.ts';
+import { ForwardAdmin, ForwardManager, forwardQueues } from '../../../src/runtime/forwards/index.ts';
+import { ReplicatedMetadata } from '../../../src/runtime/notes/index.ts';
+import { QueueDeclarer, DropTotals } from '../../../src/runtime/queues/index.ts';
 import type { SimClock } from '../../../src/simulator/time/sim-clock.ts';
 import { open as openSession } from '../../core/broker/entries.ts';
 import { forwardWith } from '../../forwards.ts';
-import { Serving } from '../serving.ts';
-import { End } from './wire.ts';
+import { ConnectionHarness } from '../serving.ts';
+import { MemoryStream } from './wire.ts';
 
 /** A client whose queue has everything that was published. */
 const WATCHER = 'watcher';
 
-export type PairParts = Readonly<{
+export type MemoryPairDeps = Readonly<{
   clock: SimClock;
   name?: string;
   forwards: Readonly<Record<string, Parameters<typeof forwardWith>[0]>>;
@@ -30,13 +30,13 @@ export type PairParts = Readonly<{
 export class MemoryPair {
   readonly clock: SimClock;
   readonly label: string;
-  readonly #parts: PairParts;
+  readonly #deps: MemoryPairDeps;
   #forwardOptions: Readonly<Record<string, Forward>>;
   #brokers: readonly [active: Broker, other: Broker] = [new Broker(), new Broker()];
-  #serving: Serving | null = null;
-  #forwards: Forwards | null = null;
+  #serving: ConnectionHarness | null = null;
+  #forwards: ForwardManager | null = null;
   #drops: DropTotals | null = null;
-  #streams: End[] = [];
+  #streams: MemoryStream[] = [];
   readonly lines: LogLine[] = [];
   /** How long it takes to commit. */
   commitMs = 1;
@@ -44,15 +44,15 @@ export class MemoryPair {
   /** The epoch in which an operator forced the pair. */
   forced = 0;
 
-  private constructor(parts: PairParts) {
-    this.#parts = parts;
-    this.clock = parts.clock;
-    this.label = `${parts.name ?? 'plant'}-0123abcd`;
-    this.#forwardOptions = optionsOf(parts.forwards);
+  private constructor(deps: MemoryPairDeps) {
+    this.#deps = deps;
+    this.clock = deps.clock;
+    this.label = `${deps.name ?? 'plant'}-0123abcd`;
+    this.#forwardOptions = optionsOf(deps.forwards);
   }
 
-  static async begin(parts: PairParts): Promise<MemoryPair> {
-    const pair = new MemoryPair(parts);
+  static async begin(deps: MemoryPairDeps): Promise<MemoryPair> {
+    const pair = new MemoryPair(deps);
     await pair.#serve();
     pair.serving.proposals.propose(openSession(WATCHER, { queue: ANY }), null);
     pair.serving.proposals.propose(
@@ -64,11 +64,11 @@ export class MemoryPair {
   }
 
   /** The active server. */
-  get serving(): Serving {
+  get serving(): ConnectionHarness {
     return present(this.#serving);
   }
 
-  get forwards(): Forwards {
+  get forwards(): ForwardManager {
     return present(this.#forwards);
   }
 
@@ -76,15 +76,15 @@ export class MemoryPair {
     return present(this.#drops);
   }
 
-  get desk(): ForwardDesk {
-    return new ForwardDesk(this.forwards, this.drops, () => null);
+  get admin(): ForwardAdmin {
+    return new ForwardAdmin(this.forwards, this.drops, () => null);
   }
 
   /** What an operator sees and does at the standby. */
-  standbyDesk(): ForwardDesk {
+  standbyAdmin(): ForwardAdmin {
     const [active, other] = this.#brokers;
     const { forwards, drops } = this.#server([other, active]);
-    return new ForwardDesk(forwards, drops, () => null);
+    return new ForwardAdmin(forwards, drops, () => null);
   }
 
   /** Codes of warnings in the log, and the texts of other lines. */
@@ -107,7 +107,7 @@ export class MemoryPair {
     return textsIn(this.#brokers[0].sessionOf(WATCHER)?.queue);
   }
 
-  publish(address: string, text: string, more: Partial<Content> = {}): void {
+  publish(address: string, text: string, more: Partial<MessageContent> = {}): void {
     const { proposals, connections } = this.serving;
     const content = { address, payload: Buffer.from(text), qos: 1, isRetained: false } as const;
     const usual = { properties: NO_PROPERTIES, expiresAt: null, arrivedAt: connections.now() };
@@ -152,7 +152,7 @@ export class MemoryPair {
   }
 
   /** Both servers are started again with other forwards in their profiles. */
-  async change(forwards: PairParts['forwards']): Promise<void> {
+  async change(forwards: MemoryPairDeps['forwards']): Promise<void> {
     this.#forwardOptions = optionsOf(forwards);
     await this.switchOver();
     await this.#runs();
@@ -162,7 +162,7 @@ export class MemoryPair {
   readonly accept: Forwarding['dial'] = async (_, events) => {
     const port = this.#serving?.events ?? null;
     if (port === null) return { kind: 'later', why: `${this.label} has no active server`, todo: '' };
-    return End.connect(this.clock, events, (stream): StreamEvents => port.connected(stream));
+    return MemoryStream.connect(this.clock, events, (stream): StreamEvents => port.connected(stream));
   };
 
   /** Waits until the queues are declared, so that they get what is published. */
@@ -181,43 +181,43 @@ export class MemoryPair {
   }
 
   #server([broker, other]: readonly [Broker, Broker]): Readonly<{
-    serving: Serving;
-    forwards: Forwards;
+    serving: ConnectionHarness;
+    forwards: ForwardManager;
     drops: DropTotals;
   }> {
     const { clock, label } = this;
     const forwards = this.#forwardOptions;
-    const late: { forwards: Forwards | null; drops: DropTotals | null } = { forwards: null, drops: null };
-    const notesFor = ({ propose, pairClock }: Surroundings): SharedNotes =>
-      new SharedNotes({ broker, clock, proposals: { propose }, now: () => pairClock.now() });
-    const serving: Serving = new Serving({}, broker, {
+    const late: { forwards: ForwardManager | null; drops: DropTotals | null } = { forwards: null, drops: null };
+    const notesFor = ({ propose, pairClock }: ConnectionContext): ReplicatedMetadata =>
+      new ReplicatedMetadata({ broker, clock, proposals: { propose }, now: () => pairClock.now() });
+    const serving: ConnectionHarness = new ConnectionHarness({}, broker, {
       ...{ clock, label },
-      companions: [
+      plugins: [
         ({ propose }) =>
-          new Declarations({
+          new QueueDeclarer({
             ...{ broker, clock, propose },
-            queues: queuesOf(forwards),
-            log: { say: (line) => void this.lines.push(line) },
+            queues: forwardQueues(forwards),
+            log: { write: (line) => void this.lines.push(line) },
             whyNotRaise: () => null,
             raise: async () => null,
-            released: () => undefined,
-            declared: () => late.forwards?.declared(),
+            onReleased: () => undefined,
+            onDeclared: () => late.forwards?.declared(),
           }),
-        (around) => (late.drops = new DropTotals({ ...around, notes: notesFor(around) })),
-        (around) =>
-          (late.forwards = new Forwards(
+        (context) => (late.drops = new DropTotals({ ...context, metadata: notesFor(context) })),
+        (context) =>
+          (late.forwards = new ForwardManager(
             {
               ...{ forwards, broker },
               pair: () => label,
               pairId: () => label,
               forwarding: this.#forwarding,
-              notes: notesFor(around),
-              log: { say: (line) => void this.lines.push(line) },
-              positionOf: ({ place }) => ({ epoch: 1, ...place }),
-              epochs: () => ({ present: this.epoch, forced: this.forced }),
+              metadata: notesFor(context),
+              log: { write: (line) => void this.lines.push(line) },
+              positionOf: ({ opId }) => ({ epoch: 1, ...opId }),
+              epochs: () => ({ current: this.epoch, forced: this.forced }),
               disk: () => null,
             },
-            around,
+            context,
           )),
       ],
     });
@@ -236,22 +236,22 @@ export class MemoryPair {
 
   get #forwarding(): Forwarding {
     return {
-      credentials: async () => ({ user: null, password: null, endsAt: null }),
-      reach: async () => null,
-      farSide: () => {
+      credentials: async () => ({ user: null, password: null, expiresAt: null }),
+      checkReachable: async () => null,
+      batchDestination: () => {
         throw new Error('only MQTT');
       },
-      ...this.#parts.forwarding,
+      ...this.#deps.forwarding,
       dial: async (target, events) => {
-        const stream = await this.#parts.dial(target, events);
-        if (stream instanceof End) this.#streams.push(stream);
+        const stream = await this.#deps.dial(target, events);
+        if (stream instanceof MemoryStream) this.#streams.push(stream);
         return stream;
       },
     };
   }
 }
 
-const optionsOf = (forwards: PairParts['forwards']): Readonly<Record<string, Forward>> =>
+const optionsOf = (forwards: MemoryPairDeps['forwards']): Readonly<Record<string, Forward>> =>
   Object.fromEntries(Object.entries(forwards).map(([name, options]) => [name, forwardWith(options)]));
 
 const ANY = { messages: 1e9, bytes: 1e12, whenFull: 'dropOldest' } as const;

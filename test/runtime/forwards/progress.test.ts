@@ -3,21 +3,21 @@
  * at fault. Source: docs/FORWARDING.md.
  */
 import { describe, expect, test } from 'vitest';
-import type { Trouble } from '../../../src/core/forwards/index.ts';
+import type { ForwardFailure } from '../../../src/core/forwards/index.ts';
 import { REASON } from '../../../src/core/mqtt/index.ts';
-import type { FarSide, Outbound, PutResult } from '../../../src/ports/index.ts';
+import type { BatchDestination, OutboundMessage, PutResult } from '../../../src/ports/index.ts';
 import { SimRandom } from '../../../src/simulator/time/sim-random.ts';
-import { forwarding, MINUTE_MS, numbered, publishAll } from './forwarding.ts';
-import type { PairParts } from './pair.ts';
+import { forwardHarness, MINUTE_MS, numbered, publishAll } from './forwarding.ts';
+import type { MemoryPairDeps } from './pair.ts';
 
 type Failure = Exclude<PutResult, { kind: 'taken' | 'moved' }>;
 
-const textOf = ({ topic, payload }: Outbound): string => `${topic}=${Buffer.from(payload).toString()}`;
-const failure = (kind: Trouble['kind']): Trouble => ({ kind, why: `it says ${kind}`, todo: '' });
+const textOf = ({ topic, payload }: OutboundMessage): string => `${topic}=${Buffer.from(payload).toString()}`;
+const failure = (kind: ForwardFailure['kind']): ForwardFailure => ({ kind, why: `it says ${kind}`, todo: '' });
 const isBad = (text: string): boolean => text.startsWith('plant/bad');
 
 /** A pair that forwards to a web service. `judge` returns how a request fails; null if it doesn't. */
-async function toService(options: PairParts['forwards'][string] = {}) {
+async function toService(options: MemoryPairDeps['forwards'][string] = {}) {
   const service = {
     heard: [] as string[],
     requests: [] as number[],
@@ -25,7 +25,7 @@ async function toService(options: PairParts['forwards'][string] = {}) {
     messageMs: 0,
     judge: (_: readonly string[]): Failure | null => null,
   };
-  const side: FarSide = {
+  const side: BatchDestination = {
     open: async () => ({ kind: 'open', through: null, refused: [] }),
     put: async (batch) => {
       const texts = batch.map(textOf);
@@ -33,7 +33,7 @@ async function toService(options: PairParts['forwards'][string] = {}) {
       const trouble: Failure | null = ms > 30_000 ? failure('timeout') : service.judge(texts);
       service.requests.push(texts.length);
       await new Promise<void>((resolve) =>
-        it.clock.after(trouble?.kind === 'timeout' ? 30_000 : ms, resolve),
+        harness.clock.after(trouble?.kind === 'timeout' ? 30_000 : ms, resolve),
       );
       const stored = trouble?.stored ?? [];
       service.heard.push(...texts.filter((_, n) => trouble === null || stored.includes(n)));
@@ -42,10 +42,10 @@ async function toService(options: PairParts['forwards'][string] = {}) {
     test: async () => ({ kind: 'works', warnings: [] }),
     close: async () => undefined,
   };
-  const it = await forwarding({ to: ['http://far/'], ...options }, undefined, {
-    forwarding: { farSide: () => side },
+  const harness = await forwardHarness({ to: ['http://far/'], ...options }, undefined, {
+    forwarding: { batchDestination: () => side },
   });
-  return { ...it, service, state: () => it.pair.desk.list()[0]?.state };
+  return { ...harness, service, state: () => harness.pair.admin.list()[0]?.state };
 }
 
 /** The ways in which a destination can fail at the messages that `fails` chooses. */
@@ -60,7 +60,7 @@ const WAYS = {
   'MQTT close, QoS 2': (fails: (text: string) => boolean) => byBroker('close', '2', fails),
 };
 
-async function byService(kind: Trouble['kind'], fails: (text: string) => boolean) {
+async function byService(kind: ForwardFailure['kind'], fails: (text: string) => boolean) {
   const { clock, pair, service } = await toService();
   service.judge = (texts) => (texts.some(fails) ? failure(kind) : null);
   return { clock, pair, heard: service.heard };
@@ -71,9 +71,9 @@ async function byBroker(
   qos: '1' | '2',
   fails: (text: string) => boolean,
 ) {
-  const { clock, pair, far } = await forwarding({ mqtt: { qos } });
-  far.judge = ({ topic, payload }) => (fails(`${topic}=${payload.toString()}`) ? how : REASON.success);
-  return { clock, pair, heard: far.heard };
+  const { clock, pair, remote } = await forwardHarness({ mqtt: { qos } });
+  remote.onPublish = ({ topic, payload }) => (fails(`${topic}=${payload.toString()}`) ? how : REASON.success);
+  return { clock, pair, heard: remote.published };
 }
 
 const distinct = (texts: readonly string[]): string[] => [...new Set(texts)];
@@ -91,7 +91,7 @@ describe.each(Object.entries(WAYS))('%s', (_, failing) => {
     const { clock, pair, heard } = await failing(isBad);
     publishAll(pair, numbered(100, 0, 'plant/bad'));
     await clock.run(20 * MINUTE_MS);
-    expect([pair.aside(), pair.desk.list()[0]?.state === 'runs']).toEqual([[], false]);
+    expect([pair.aside(), pair.admin.list()[0]?.state === 'runs']).toEqual([[], false]);
     publishAll(pair, numbered(5));
     await clock.run(MINUTE_MS);
     expect([distinct(heard), pair.aside().length]).toEqual([numbered(5), 100]);
@@ -116,12 +116,12 @@ describe.each(Object.entries(WAYS))('%s', (_, failing) => {
     for (let n = 0; n < 10; n += 1) {
       publishAll(pair, numbered(50, n * 50));
       await clock.run(MINUTE_MS);
-      expect(pair.desk.list()[0]?.state).not.toBe('runs');
+      expect(pair.admin.list()[0]?.state).not.toBe('runs');
     }
     isBroken = false;
     await clock.run(2 * MINUTE_MS);
     expect([distinct(heard).sort(), pair.aside()]).toEqual([numbered(500).sort(), []]);
-    expect(pair.desk.list()[0]?.state).toBe('runs');
+    expect(pair.admin.list()[0]?.state).toBe('runs');
   });
 });
 
@@ -223,7 +223,7 @@ test('an unexpected error stops only its forward, and its text reaches neither t
   publishAll(pair, numbered(3));
   await clock.run(MINUTE_MS);
   expect([state(), pair.log]).toEqual(['stopped', ['LS_FORWARD_ERROR', 'LS_FORWARD_WAITS']]);
-  expect(JSON.stringify([pair.lines, pair.desk.list()])).not.toContain('SECRET');
+  expect(JSON.stringify([pair.lines, pair.admin.list()])).not.toContain('SECRET');
   service.judge = () => null;
   await clock.run(2 * MINUTE_MS);
   expect([service.heard, state()]).toEqual([numbered(3), 'runs']);
@@ -233,12 +233,12 @@ test('a forward that stops after it has set messages aside does not deny that', 
   const { clock, pair } = await byService('message', isBad);
   publishAll(pair, ['plant/bad=0', ...numbered(1), 'plant/bad=1']);
   await clock.run(MINUTE_MS);
-  expect(pair.desk.list()).toMatchObject([
+  expect(pair.admin.list()).toMatchObject([
     { state: 'stopped', aside: 1, todo: expect.stringMatching(/The queued messages are kept$/) as string },
   ]);
 });
 
-test.each<[Trouble, boolean]>([
+test.each<[ForwardFailure, boolean]>([
   [failure('unavailable'), true],
   [failure('unclear'), true],
   [{ ...failure('later'), isPause: true }, true],
@@ -250,7 +250,7 @@ test.each<[Trouble, boolean]>([
   await clock.run(MINUTE_MS);
   for (let second = 0; second < 20; second += 1) {
     await clock.run(1_001);
-    expect(pair.desk.list()).toMatchObject([{ state: 'waits', isConnected }]);
+    expect(pair.admin.list()).toMatchObject([{ state: 'waits', isConnected }]);
   }
 });
 

@@ -1,1 +1,1 @@
-export { End } from '../../../src/simulator/forwards/wire.ts';
+export { MemoryStream } from '../../../src/simulator/forwards/wire.ts';

@@ -6,7 +6,7 @@
 import { expect, test } from 'vitest';
 import { hold, version, type PairFact } from '../../../src/core/pair/index.ts';
 import type { LockOutcome, WriteOutcome } from '../../../src/ports/index.ts';
-import { Looks } from '../../../src/runtime/pair/looks.ts';
+import { HealthResults } from '../../../src/runtime/pair/looks.ts';
 import { Arbitration } from '../../../src/runtime/pair/arbitration.ts';
 import { SimClock } from '../../../src/simulator/time/sim-clock.ts';
 import { reading, record, store } from '../../core/pair/samples.ts';
@@ -30,14 +30,14 @@ function arbitration(): {
       committed: () => undefined,
       close: async () => undefined,
     },
-    gateway: { answers: async () => true },
-    replica: { sawRecord: async () => undefined, view: () => store('primary') },
-    looks: new Looks(new SimClock(), () => undefined),
+    gateway: { isReachable: async () => true },
+    replica: { saveRecordSeen: async () => undefined, view: () => store('primary') },
+    health: new HealthResults(new SimClock(), () => undefined),
     clock: new SimClock(),
-    log: { say: () => undefined },
-    takeOver: async () => false,
+    log: { write: () => undefined },
+    appendStopNoteEntries: async () => false,
     follows: () => undefined,
-    tell: (fact) => told.push(fact),
+    emit: (fact) => told.push(fact),
   });
   return { arbitration: view, told, locks, writes };
 }

@@ -4,31 +4,31 @@
  */
 import { expect, test } from 'vitest';
 import { otherServer, type ServerName } from '../../../src/core/pair/index.ts';
-import { firstRelease, TODAY, type SimRelease } from '../../../src/simulator/pair/sim-release.ts';
-import { LONG_MS, TwoServers } from '../two-servers.ts';
+import { firstRelease, CURRENT_RELEASE, type SimRelease } from '../../../src/simulator/pair/sim-release.ts';
+import { LONG_MS, TestPair } from '../two-servers.ts';
 
-const BOTH_TODAY: Readonly<Record<ServerName, SimRelease>> = { primary: TODAY, secondary: TODAY };
+const BOTH_TODAY: Readonly<Record<ServerName, SimRelease>> = { primary: CURRENT_RELEASE, secondary: CURRENT_RELEASE };
 const SERVERS: readonly ServerName[] = ['primary', 'secondary'];
 
 /** A pair with one message for a subscriber that is offline. The primary is active. */
-async function withMessage(releases = BOTH_TODAY): Promise<TwoServers> {
-  const pair = await TwoServers.together({ releases });
-  const reader = await pair.client('reader', false).connects();
-  await reader.subscribes('topic');
-  reader.leaves();
-  const writer = await pair.client('writer').connects();
+async function withMessage(releases = BOTH_TODAY): Promise<TestPair> {
+  const pair = await TestPair.startProtected({ releases });
+  const reader = await pair.client('reader', false).connect();
+  await reader.subscribe('topic');
+  reader.disconnect();
+  const writer = await pair.client('writer').connect();
   expect(await writer.hasAck(writer.publish('kept'), LONG_MS)).toBe(true);
-  writer.leaves();
+  writer.disconnect();
   await pair.run(1_000);
   return pair;
 }
 
-async function isOff(pair: TwoServers, names: readonly ServerName[] = SERVERS): Promise<void> {
+async function isOff(pair: TestPair, names: readonly ServerName[] = SERVERS): Promise<void> {
   expect(await pair.until(() => names.every((name) => !pair.machines[name].isRunning), LONG_MS)).toBe(true);
 }
 
 /** Stops both cleanly, the second one `gapMs` later. */
-async function stopBoth(pair: TwoServers, first: ServerName, gapMs: number): Promise<void> {
+async function stopBoth(pair: TestPair, first: ServerName, gapMs: number): Promise<void> {
   pair.machines[first].stop('a test');
   await pair.run(gapMs);
   pair.machines[otherServer(first)].stop('a test');
@@ -39,13 +39,13 @@ const alone = (name: ServerName): string => (name === 'primary' ? 'STANDALONE/-'
 const waits = (name: ServerName): string => (name === 'primary' ? 'WAITING/-' : '-/WAITING');
 
 /** It is active with the message, and the other one joins it without a full synchronisation. */
-async function servesWhole(pair: TwoServers, name: ServerName): Promise<void> {
+async function servesWhole(pair: TestPair, name: ServerName): Promise<void> {
   pair.machines[name].start();
-  await pair.reaches(alone(name));
-  const reader = await pair.client('reader', false).connects();
-  expect(await reader.gets(['kept'])).toBe(true);
+  await pair.waitForStates(alone(name));
+  const reader = await pair.client('reader', false).connect();
+  expect(await reader.receivesAll(['kept'])).toBe(true);
   pair.machines[otherServer(name)].start();
-  await pair.reaches(name === 'primary' ? 'ACTIVE/PASSIVE' : 'PASSIVE/ACTIVE');
+  await pair.waitForStates(name === 'primary' ? 'ACTIVE/PASSIVE' : 'PASSIVE/ACTIVE');
   expect(pair.codes.filter((code) => /DIVERGED|TAIL_CUT/.test(code))).toEqual([]);
 }
 
@@ -70,7 +70,7 @@ test.each(SERVERS.flatMap((first) => SERVERS.map((back) => [first, back] as cons
       const pair = await withMessage();
       await stopBoth(pair, first, gapMs);
       pair.machines[back].start();
-      await pair.reaches(alone(back)).catch((failure: unknown) => {
+      await pair.waitForStates(alone(back)).catch((failure: unknown) => {
         throw new Error(`${gapMs} ms apart`, { cause: failure });
       });
     }
@@ -82,8 +82,8 @@ test.each(SERVERS)(
   async (first) => {
     const pair = await withMessage();
     pair.machines[first].stop('a test');
-    await pair.reaches(alone(otherServer(first)));
-    const writer = await pair.client('writer').connects();
+    await pair.waitForStates(alone(otherServer(first)));
+    const writer = await pair.client('writer').connect();
     expect(await writer.hasAck(writer.publish('late'), LONG_MS)).toBe(true);
     pair.machines[otherServer(first)].stop('a test');
     await isOff(pair);
@@ -94,8 +94,8 @@ test.each(SERVERS)(
 
     pair.machines[otherServer(first)].start();
     await pair.until(() => pair.states.includes('ACTIVE'), LONG_MS);
-    const reader = await pair.client('reader', false).connects();
-    expect(await reader.gets(['kept', 'late'])).toBe(true);
+    const reader = await pair.client('reader', false).connect();
+    expect(await reader.receivesAll(['kept', 'late'])).toBe(true);
   },
 );
 
@@ -103,8 +103,8 @@ test('what was left counts no more once the other server has served again (Stop;
   const pair = await withMessage();
   await stopBoth(pair, 'primary', 1_000);
   pair.secondary.start();
-  await pair.reaches('-/STANDALONE');
-  const writer = await pair.client('writer').connects();
+  await pair.waitForStates('-/STANDALONE');
+  const writer = await pair.client('writer').connect();
   expect(await writer.hasAck(writer.publish('late'), LONG_MS)).toBe(true);
   pair.secondary.crash();
 
@@ -117,7 +117,7 @@ test('restarts without a message in between: either server may still come back a
   const pair = await withMessage();
   await stopBoth(pair, 'primary', 1_000);
   pair.secondary.start();
-  await pair.reaches('-/STANDALONE');
+  await pair.waitForStates('-/STANDALONE');
   pair.secondary.stop('a test');
   await isOff(pair);
 
@@ -135,8 +135,8 @@ test.each(SERVERS)(
       expect(pair.states).toBe(waits(first));
       pair.machines[otherServer(first)].start();
       await pair.until(() => /ACTIVE.*PASSIVE|PASSIVE.*ACTIVE/.test(pair.states), LONG_MS);
-      const reader = await pair.client('reader', false).connects();
-      expect(await reader.gets(['kept'])).toBe(true);
+      const reader = await pair.client('reader', false).connect();
+      expect(await reader.receivesAll(['kept'])).toBe(true);
     }
   },
 );
@@ -144,7 +144,7 @@ test.each(SERVERS)(
 test('a share that hangs neither takes the note nor holds up the stop (Stop; REASONS.md J4)', async () => {
   const pair = await withMessage();
   pair.primary.stop('a test');
-  await pair.reaches('-/STANDALONE');
+  await pair.waitForStates('-/STANDALONE');
   pair.share.hang(['secondary']);
   const since = pair.clock.now();
   pair.secondary.stop('a test');

@@ -4,12 +4,12 @@
  * (every change of state goes to the peer), §4.1.
  */
 import { expect, test } from 'vitest';
-import { LONG_MS, TwoServers } from '../two-servers.ts';
+import { LONG_MS, TestPair } from '../two-servers.ts';
 
 test.each([700, 750, 800, 850])(
   'a passive that gives up on the gateway just after it has said hello, %i ms after the reset, is told of and joins again (§3)',
   async (ms) => {
-    const pair = await TwoServers.together();
+    const pair = await TestPair.startProtected();
     pair.secondary.gateway.isSilent = true;
     // So slow that the hellos cross while the passive waits for the gateway.
     pair.network.slow(100);

@@ -3,13 +3,13 @@
  * active. Source: PROTOCOL.md §2 Claim; REASONS.md G1.
  */
 import { expect, test } from 'vitest';
-import { TwoServers } from '../two-servers.ts';
+import { TestPair } from '../two-servers.ts';
 
 const HELD = 'Secondary Server does not serve: the port for clients is in use by another program';
 
 test('a passive whose port is taken strikes nobody off, says why it does not serve, and does when the port is free (Claim)', async () => {
-  const pair = await TwoServers.together();
-  pair.secondary.port.take();
+  const pair = await TestPair.startProtected();
+  pair.secondary.port.occupy();
   pair.primary.crash();
   await pair.run(20_000);
 
@@ -17,46 +17,46 @@ test('a passive whose port is taken strikes nobody off, says why it does not ser
   expect(pair.lines.filter(({ text }) => text.includes(HELD))).toHaveLength(1);
   expect(pair.ended).toEqual([]);
 
-  pair.secondary.port.giveBack();
-  await pair.reaches('-/STANDALONE', 5_000);
-  const client = await pair.client().connects();
+  pair.secondary.port.vacate();
+  await pair.waitForStates('-/STANDALONE', 5_000);
+  const client = await pair.client().connect();
   expect(await client.hasAck(client.publish('one'), 1_000)).toBe(true);
 });
 
 test('the former active serves again while the port of the other is still taken (Claim, Turn)', async () => {
-  const pair = await TwoServers.together();
-  pair.secondary.port.take();
+  const pair = await TestPair.startProtected();
+  pair.secondary.port.occupy();
   pair.primary.crash();
   await pair.run(6_000);
   pair.primary.start();
 
-  await pair.reaches('ACTIVE/PASSIVE');
+  await pair.waitForStates('ACTIVE/PASSIVE');
   expect(pair.ended).toEqual([]);
 });
 
 test('a switchover to a server that does not get its port ends where it began (Claim)', async () => {
-  const pair = await TwoServers.together();
-  pair.secondary.port.take();
-  pair.primary.server?.pair.askSwitchover('test');
+  const pair = await TestPair.startProtected();
+  pair.secondary.port.occupy();
+  pair.primary.server?.pair.requestSwitchover('test');
 
   await pair.until(() => pair.states.startsWith('WAITING'), 5_000);
-  await pair.reaches('ACTIVE/PASSIVE', 5_000);
+  await pair.waitForStates('ACTIVE/PASSIVE', 5_000);
   expect(pair.ended).toEqual([]);
 });
 
 test('who connects while a claim is under way is served by it (Claim)', async () => {
-  const pair = await TwoServers.together();
+  const pair = await TestPair.startProtected();
   pair.share.slow('secondary', 20);
   pair.primary.crash();
   const { port } = pair.secondary;
   expect(await pair.until(() => port.isBound, 10_000)).toBe(true);
   const client = pair.client();
-  await client.connects(1_000);
+  await client.connect(1_000);
   expect(pair.states).toBe('-/STANDALONE');
 });
 
 test('a port that is taken while the peer catches up with a claim that keeps it leaves the service to that peer (Consent)', async () => {
-  const pair = await TwoServers.together();
+  const pair = await TestPair.startProtected();
   pair.primary.crash();
   pair.secondary.crash();
   pair.primary.start();
@@ -67,10 +67,10 @@ test('a port that is taken while the peer catches up with a claim that keeps it 
     : [pair.secondary, pair.primary];
   passive.disk.holdSyncs();
   expect(await pair.until(() => !active.port.isBound, 2_000)).toBe(true);
-  active.port.take();
+  active.port.occupy();
   passive.releaseSyncs();
 
   expect(await pair.until(() => passive.port.isOpen, 10_000)).toBe(true);
   expect([passive.server?.pair.state, pair.ended]).toEqual(['ACTIVE', []]);
-  await pair.client().connects();
+  await pair.client().connect();
 });

@@ -6,9 +6,9 @@
 import { expect, test } from 'vitest';
 import { otherServer, type Version } from '../../../src/core/pair/index.ts';
 import { defaultTiming as timing } from '../../../src/simulator/pair/sim-pair.ts';
-import { LONG_MS, TwoServers } from '../two-servers.ts';
+import { LONG_MS, TestPair } from '../two-servers.ts';
 
-const versionOf = (pair: TwoServers): Version | null => {
+const versionOf = (pair: TestPair): Version | null => {
   const reading = pair.share.reading();
   return reading.kind === 'record' ? reading.record.version : null;
 };
@@ -17,7 +17,7 @@ const versionOf = (pair: TwoServers): Version | null => {
  * Returns every change of state since `from`, for example `Primary ACTIVE_SYNC`, but not that a peer is
  * visible again.
  */
-const statesSince = (pair: TwoServers, from: number): ReadonlySet<string> =>
+const statesSince = (pair: TestPair, from: number): ReadonlySet<string> =>
   new Set(
     pair.lines.slice(from).flatMap(({ text }) => {
       const [, server, state] =
@@ -29,13 +29,13 @@ const statesSince = (pair: TwoServers, from: number): ReadonlySet<string> =>
 // Consent -------------------------------------------------------------------------------------------------------------------------
 
 test('a switchover keeps both in the record all the while: one write, and no ACTIVE_SYNC (Consent)', async () => {
-  const pair = await TwoServers.together();
-  const client = await pair.client().connects();
+  const pair = await TestPair.startProtected();
+  const client = await pair.client().connect();
   expect(await client.hasAck(client.publish('before'), 1_000)).toBe(true);
   const from = pair.lines.length;
   const before = versionOf(pair) ?? 0;
 
-  pair.primary.server?.pair.askSwitchover('test');
+  pair.primary.server?.pair.requestSwitchover('test');
   await pair.run(1);
   expect(
     await pair.until(() => pair.inSync !== 'primary+secondary' || pair.states === 'PASSIVE/ACTIVE', LONG_MS),
@@ -44,13 +44,13 @@ test('a switchover keeps both in the record all the while: one write, and no ACT
   expect(pair.states).toBe('PASSIVE/ACTIVE');
   expect(pair.inSync).toBe('primary+secondary');
   expect((versionOf(pair) ?? 0) - before).toBeLessThanOrEqual(2);
-  await client.connects();
+  await client.connect();
   expect(await client.hasAck(client.publish('after'), LONG_MS)).toBe(true);
   expect(statesSince(pair, from)).not.toContain('Secondary ACTIVE_SYNC');
 });
 
 test('both are started again: both stay named, and the first shrink comes when the peer is gone (Consent)', async () => {
-  const pair = await TwoServers.together();
+  const pair = await TestPair.startProtected();
   pair.primary.crash();
   pair.secondary.crash();
   const before = versionOf(pair) ?? 0;
@@ -77,18 +77,18 @@ test('both are started again: both stay named, and the first shrink comes when t
 test.each(['dies', 'has a disk that fails'])(
   'the new active %s right after its claim: the peer, still named, serves (Consent; REASONS.md C1)',
   async (fate) => {
-    const pair = await TwoServers.together();
-    const consumer = await pair.client('consumer', false).connects();
-    await consumer.subscribes('#');
-    const client = await pair.client().connects();
+    const pair = await TestPair.startProtected();
+    const consumer = await pair.client('consumer', false).connect();
+    await consumer.subscribe('#');
+    const client = await pair.client().connect();
     expect(await client.hasAck(client.publish('kept'), 1_000)).toBe(true);
     const before = versionOf(pair) ?? 0;
-    pair.primary.server?.pair.askSwitchover('test');
+    pair.primary.server?.pair.requestSwitchover('test');
     expect(await pair.until(() => (versionOf(pair) ?? 0) > before, LONG_MS)).toBe(true);
 
     if (fate === 'dies') pair.secondary.powerLoss(0);
     else pair.secondary.disk.failNextSync();
-    await pair.reaches('STANDALONE/-');
+    await pair.waitForStates('STANDALONE/-');
 
     expect(pair.inSync).toBe('primary');
     await pair.until(() => consumer.payloads.includes('kept'), LONG_MS);
@@ -97,7 +97,7 @@ test.each(['dies', 'has a disk that fails'])(
 );
 
 test('no client is let in before the peer holds what the new active found in its journal (Consent)', async () => {
-  const pair = await TwoServers.together();
+  const pair = await TestPair.startProtected();
   pair.primary.crash();
   pair.secondary.crash();
   pair.primary.start();
@@ -107,36 +107,36 @@ test('no client is let in before the peer holds what the new active found in its
   passive.disk.holdSyncs();
   const active = pair.states.startsWith('ACTIVE') ? pair.primary : pair.secondary;
   const client = pair.client();
-  await expect(client.connects(timing.ackTimeout - 500)).rejects.toThrow();
+  await expect(client.connect(timing.ackTimeout - 500)).rejects.toThrow();
   expect([active.port.isOpen, active.port.isBound]).toEqual([false, false]);
   const { committedSeq = 0, lastSeq = 0 } = active.server?.replication.replica ?? {};
   expect(committedSeq).toBeLessThan(lastSeq);
   expect(pair.inSync).toBe('primary+secondary');
 
   // It is silent for ackTimeout, so it is removed from the record, and the active server commits alone.
-  await client.connects();
+  await client.connect();
   expect(pair.inSync).toMatch(/^(primary|secondary)$/);
 });
 
 test('a peer that the record does not name is not kept: it joins, and is named when it is level (Consent, Grow)', async () => {
-  const pair = await TwoServers.together();
-  const client = await pair.client().connects();
+  const pair = await TestPair.startProtected();
+  const client = await pair.client().connect();
   pair.secondary.crash();
-  await pair.reaches('STANDALONE/-');
+  await pair.waitForStates('STANDALONE/-');
   expect(await client.hasAck(client.publish('alone'), LONG_MS)).toBe(true);
   pair.primary.crash();
   const from = pair.lines.length;
   pair.primary.start();
   pair.secondary.start();
-  await pair.reaches('ACTIVE/PASSIVE');
+  await pair.waitForStates('ACTIVE/PASSIVE');
   expect(statesSince(pair, from)).toContain('Primary ACTIVE_SYNC');
 });
 
 // Resume --------------------------------------------------------------------------------------------------------------------------
 
 test('a flap of the channel: the same run of the passive is taken back, the record stays as it is, nothing is lost (Resume)', async () => {
-  const pair = await TwoServers.together({ seed: 2 });
-  const client = await pair.client().connects();
+  const pair = await TestPair.startProtected({ seed: 2 });
+  const client = await pair.client().connect();
   const before = versionOf(pair);
   const from = pair.lines.length;
   for (let n = 0; n < 5; n += 1) {
@@ -158,13 +158,13 @@ test('a flap of the channel: the same run of the passive is taken back, the reco
   expect(await client.hasAck(client.publish('last'), 1_000)).toBe(true);
   const { acknowledged } = client;
   pair.primary.crash();
-  await pair.reaches('-/STANDALONE');
+  await pair.waitForStates('-/STANDALONE');
   expect(acknowledged.size).toBe(11);
 });
 
 test('an entry that the passive has before the active does is no tail when it resumes: nothing is cut (Resume, Tail)', async () => {
-  const pair = await TwoServers.together();
-  const client = await pair.client().connects();
+  const pair = await TestPair.startProtected();
+  const client = await pair.client().connect();
   await pair.run(100);
   pair.primary.disk.slow(100);
   const message = client.publish('on its way to two disks');
@@ -179,8 +179,8 @@ test('an entry that the passive has before the active does is no tail when it re
 });
 
 test('a flap while the share is away: the pair serves on (Resume; REASONS.md C2)', async () => {
-  const pair = await TwoServers.together();
-  const client = await pair.client().connects();
+  const pair = await TestPair.startProtected();
+  const client = await pair.client().connect();
   pair.share.hang();
   await pair.run(timing.keeperTimeout + 500);
   const from = pair.lines.length;
@@ -198,13 +198,13 @@ test('a flap while the share is away: the pair serves on (Resume; REASONS.md C2)
 
   pair.share.heal();
   await pair.run(5_000);
-  expect(pair.primary.server?.pair.memory.hold).not.toBeNull();
+  expect(pair.primary.server?.pair.context.hold).not.toBeNull();
   expect(pair.states).toBe('ACTIVE/PASSIVE');
 });
 
 test('a passive that has started anew does not resume: it is struck off first (Resume; REASONS.md A12)', async () => {
-  const pair = await TwoServers.together();
-  const client = await pair.client().connects();
+  const pair = await TestPair.startProtected();
+  const client = await pair.client().connect();
   pair.share.hang(['primary']);
   await pair.run(timing.keeperTimeout + 500);
   pair.secondary.crash();
@@ -216,19 +216,19 @@ test('a passive that has started anew does not resume: it is struck off first (R
 
   pair.share.heal();
   expect(await pair.until(() => pair.inSync === 'primary', LONG_MS)).toBe(true);
-  await pair.reaches('ACTIVE/PASSIVE');
+  await pair.waitForStates('ACTIVE/PASSIVE');
   expect(client.acknowledged.has(message)).toBe(true);
 });
 
 test.each(['primary', 'secondary'] as const)(
   'where the process of its passive is gone, the %s does not wait for it to resume (Resume, Shrink)',
   async (active) => {
-    const pair = await TwoServers.together();
+    const pair = await TestPair.startProtected();
     if (active === 'secondary') {
-      pair.primary.server?.pair.askSwitchover('an operator');
-      await pair.reaches('PASSIVE/ACTIVE');
+      pair.primary.server?.pair.requestSwitchover('an operator');
+      await pair.waitForStates('PASSIVE/ACTIVE');
     }
-    const client = await pair.client().connects();
+    const client = await pair.client().connect();
     pair.machines[otherServer(active)].crash();
     const message = client.publish('held');
     expect(await client.hasAck(message, timing.activeLockReacquisitionInterval / 4)).toBe(true);
@@ -237,8 +237,8 @@ test.each(['primary', 'secondary'] as const)(
 );
 
 test('a passive that resumes and then stores nothing is lost after ackTimeout (Resume, Shrink)', async () => {
-  const pair = await TwoServers.together();
-  const client = await pair.client().connects();
+  const pair = await TestPair.startProtected();
+  const client = await pair.client().connect();
   await pair.run(100);
   pair.secondary.disk.holdSyncs();
   pair.network.reset('reset');
@@ -250,20 +250,20 @@ test('a passive that resumes and then stores nothing is lost after ackTimeout (R
 });
 
 test('once the shrink is attempted the passive is not taken back, but joins (Resume, Grow)', async () => {
-  const pair = await TwoServers.together();
+  const pair = await TestPair.startProtected();
   const before = versionOf(pair);
   pair.network.cut();
   pair.network.reset('cut');
   await pair.run(timing.activeLockReacquisitionInterval);
   expect(pair.inSync).toBe('primary');
   pair.network.heal();
-  await pair.reaches('ACTIVE/PASSIVE');
+  await pair.waitForStates('ACTIVE/PASSIVE');
   expect(pair.inSync).toBe('primary+secondary');
   expect(versionOf(pair)).not.toBe(before);
 });
 
 test('N12: a server whose hello is out of date renews it, even if the other one always renews its own first (Turn)', async () => {
-  const pair = await TwoServers.together({ timing: { ...timing, claimTimeout: 1_000 } });
+  const pair = await TestPair.startProtected({ timing: { ...timing, claimTimeout: 1_000 } });
   for (const machine of [pair.primary, pair.secondary]) machine.crash();
   pair.share.wipe();
   pair.share.hang(['secondary']);
@@ -275,7 +275,7 @@ test('N12: a server whose hello is out of date renews it, even if the other one 
 });
 
 test('N13: a server claims by a substitute with a lockId that only the other one has saved (None)', async () => {
-  const pair = await TwoServers.together();
+  const pair = await TestPair.startProtected();
   for (const machine of [pair.primary, pair.secondary]) machine.crash();
   pair.share.wipe();
   for (const name of ['primary', 'secondary'] as const) {

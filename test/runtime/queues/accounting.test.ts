@@ -1,35 +1,35 @@
 /** A message for a queue is refused, queued, confirmed, a dead letter, or counted as dropped. Source: docs/QUEUES.md. */
 import { expect, test } from 'vitest';
-import { Broker, NO_PROPERTIES, type Content, type Op } from '../../../src/core/broker/index.ts';
-import { SharedNotes } from '../../../src/runtime/notes/index.ts';
+import { Broker, NO_PROPERTIES, type MessageContent, type Op } from '../../../src/core/broker/index.ts';
+import { ReplicatedMetadata } from '../../../src/runtime/notes/index.ts';
 import {
   DropTotals,
   queuesFrom,
-  returnLetters,
-  sweepOfQueues,
-  type Queues,
+  requeueDeadLetters,
+  createExpirySweep,
+  type QueueOptions,
 } from '../../../src/runtime/queues/index.ts';
 import { SimClock } from '../../../src/simulator/time/sim-clock.ts';
-import { exactPacket, publishPacket, Serving, subscribePacket } from '../serving.ts';
+import { qos2Packet, publishPacket, ConnectionHarness, subscribePacket } from '../serving.ts';
 
 const USUAL = { from: [], messagesMax: 1e6, sizeMax: 1e9, whenFull: 'refuse', failuresMax: 20 } as const;
 
 /** An active server with the queue `orders`. */
-async function server(options: Partial<Queues[string]> | null = {}, broker = new Broker()) {
+async function server(options: Partial<QueueOptions[string]> | null = {}, broker = new Broker()) {
   const clock = new SimClock();
   const late: { drops?: DropTotals } = {};
-  const serving = new Serving({}, broker, {
+  const serving = new ConnectionHarness({}, broker, {
     clock,
-    companions: [
-      sweepOfQueues,
-      (around) => {
-        const notes = new SharedNotes({
+    plugins: [
+      createExpirySweep,
+      (context) => {
+        const metadata = new ReplicatedMetadata({
           broker,
           clock,
-          proposals: around,
-          now: () => around.pairClock.now(),
+          proposals: context,
+          now: () => context.pairClock.now(),
         });
-        return (late.drops = new DropTotals({ ...around, notes }));
+        return (late.drops = new DropTotals({ ...context, metadata }));
       },
     ],
   });
@@ -56,7 +56,7 @@ async function server(options: Partial<Queues[string]> | null = {}, broker = new
   };
 }
 
-const order = (more: Partial<Content> = {}): Op => ({
+const order = (more: Partial<MessageContent> = {}): Op => ({
   ...{ type: 'publish', from: null, address: '$queue/orders', payload: Buffer.from('x'), qos: 1 },
   ...{ isRetained: false, properties: NO_PROPERTIES, expiresAt: null, ...more },
 });
@@ -72,41 +72,41 @@ const refuse = (...numbers: number[]): Op => ({
 
 test.each([
   ['QoS 1', publishPacket('$queue/order', 'x', 2)],
-  ['QoS 2', exactPacket('$queue/order', 'x', 2)],
+  ['QoS 2', qos2Packet('$queue/order', 'x', 2)],
   ['retained', publishPacket('$queue/order', 'x', 2, true)],
   ['too large', publishPacket('$queue/orders', 'x'.repeat(101), 2)],
   ['too large, by its topic', publishPacket('plant/1', 'x'.repeat(101), 2)],
 ])(
   'a message that no queue can keep is not acknowledged, but the one before it is (%s)',
   async (_, packet) => {
-    const it = await server({ from: ['plant/#'], sizeMax: 100, whenFull: 'dropOldest' });
-    const client = it.serving.connected('shop');
+    const harness = await server({ from: ['plant/#'], sizeMax: 100, whenFull: 'dropOldest' });
+    const client = harness.serving.connected('shop');
     client.send(publishPacket('$queue/orders', 'good', 1), packet);
-    it.commit();
-    expect([client.received(), client.isOpen, it.length()]).toEqual(['40020001', false, 1]);
+    harness.commit();
+    expect([client.received(), client.isOpen, harness.length()]).toEqual(['40020001', false, 1]);
   },
 );
 
 test('`$queue/…` is an ordinary topic if somebody has subscribed to it, or if the pair has no queues', async () => {
   for (const options of [{}, null]) {
-    const it = await server(options);
-    if (options !== null) it.serving.connected('reader').send(subscribePacket(1, '$queue/order'));
-    const client = it.serving.connected('shop');
+    const harness = await server(options);
+    if (options !== null) harness.serving.connected('reader').send(subscribePacket(1, '$queue/order'));
+    const client = harness.serving.connected('shop');
     client.send(publishPacket('$queue/order', 'x', 1));
-    it.commit();
+    harness.commit();
     expect(client.received()).toBe('40020001');
   }
 });
 
 test('expired messages leave a queue without readers, wherever they are, and are counted once', async () => {
-  const it = await server();
+  const harness = await server();
   const lifetimes = [null, 2_000, 20_000];
-  const expiry = (ms: number | null = null): number | null => (ms === null ? null : it.now() + ms);
-  it.commit(...Array.from({ length: 7_500 }, (_, n) => order({ expiresAt: expiry(lifetimes[n % 3]) })));
-  await it.run(5);
-  expect([it.length(), it.drops()?.expired]).toEqual([5_000, 2_500]);
-  await it.run(20);
-  expect([it.length(), it.drops()?.expired]).toEqual([2_500, 5_000]);
+  const expiry = (ms: number | null = null): number | null => (ms === null ? null : harness.now() + ms);
+  harness.commit(...Array.from({ length: 7_500 }, (_, n) => order({ expiresAt: expiry(lifetimes[n % 3]) })));
+  await harness.run(5);
+  expect([harness.length(), harness.drops()?.expired]).toEqual([5_000, 2_500]);
+  await harness.run(20);
+  expect([harness.length(), harness.drops()?.expired]).toEqual([2_500, 5_000]);
 });
 
 test('drops are counted by reason, and the next active server continues the counts', async () => {
@@ -121,33 +121,33 @@ test('drops are counted by reason, and the next active server continues the coun
 });
 
 test('a dead letter outlives its expiry: it can be read, and returned to its queue', async () => {
-  const it = await server();
-  it.commit(order({ expiresAt: it.now() + 1_000 }), refuse(0));
-  await it.run(5);
-  const reader = it.serving.connected('reader');
+  const harness = await server();
+  harness.commit(order({ expiresAt: harness.now() + 1_000 }), refuse(0));
+  await harness.run(5);
+  const reader = harness.serving.connected('reader');
   reader.send(subscribePacket(1, '$queue/DLQ.orders', 2));
-  await it.run(1);
-  expect([reader.packets().join(), it.length('DLQ.orders')]).toEqual([expect.stringContaining('=x q1'), 1]);
-  void returnLetters(
-    { broker: it.broker, propose: (op, done) => it.serving.proposals.propose(op, done) },
+  await harness.run(1);
+  expect([reader.packets().join(), harness.length('DLQ.orders')]).toEqual([expect.stringContaining('=x q1'), 1]);
+  void requeueDeadLetters(
+    { broker: harness.broker, propose: (op, done) => harness.serving.proposals.propose(op, done) },
     'orders',
     1,
   );
-  await it.run(5);
-  expect([it.length(), it.length('DLQ.orders')]).toEqual([1, 0]);
+  await harness.run(5);
+  expect([harness.length(), harness.length('DLQ.orders')]).toEqual([1, 0]);
 });
 
 test('dead letters that are returned to a full queue push nothing out', async () => {
-  const it = await server({ messagesMax: 3, whenFull: 'dropOldest' });
-  it.commit(order(), order(), refuse(0, 1), order(), order());
-  const { proposals } = it.serving;
-  const returned = returnLetters(
-    { broker: it.broker, propose: (op, done) => proposals.propose(op, done) },
+  const harness = await server({ messagesMax: 3, whenFull: 'dropOldest' });
+  harness.commit(order(), order(), refuse(0, 1), order(), order());
+  const { proposals } = harness.serving;
+  const returned = requeueDeadLetters(
+    { broker: harness.broker, propose: (op, done) => proposals.propose(op, done) },
     'orders',
     2,
   );
-  await it.run(1);
-  expect([await returned, it.length('DLQ.orders'), it.drops()?.full]).toEqual([
+  await harness.run(1);
+  expect([await returned, harness.length('DLQ.orders'), harness.drops()?.full]).toEqual([
     { count: 1, next: 'full' },
     1,
     0,

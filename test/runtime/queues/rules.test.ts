@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import type { Rule } from '../../../src/core/access/index.ts';
 import { queuesFrom } from '../../../src/runtime/queues/index.ts';
-import { publishPacket, Serving, subscribePacket } from '../serving.ts';
+import { publishPacket, ConnectionHarness, subscribePacket } from '../serving.ts';
 
 const rule = (effect: Rule['effect'], action: Rule['action'], filter: string, clientId: string): Rule => ({
   ...{ effect, action, filter, clientId },
@@ -10,7 +10,7 @@ const rule = (effect: Rule['effect'], action: Rule['action'], filter: string, cl
 });
 
 test("a reader needs only the permission for the queue, and gets topics that are denied to it; a denied publisher's message reaches no queue", async () => {
-  const server = new Serving();
+  const server = new ConnectionHarness();
   const { proposals } = server;
   const terms = { messagesMax: 9, sizeMax: 1e6, whenFull: 'refuse', failuresMax: 3 } as const;
   for (const queue of queuesFrom({ alarms: { from: ['plant/+/alarm'], ...terms } }))

@@ -4,11 +4,11 @@
  * expensive. Source: docs/PERFORMANCE.md.
  */
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { present } from '../../../src/base/index.ts';
+import { required } from '../../../src/base/index.ts';
 import { decodeOps } from '../../../src/core/broker/index.ts';
 import { readEntries } from '../../../src/core/replication/index.ts';
 import { SimJournal } from '../../../src/simulator/disk/sim-journal.ts';
-import { TwoServers } from '../two-servers.ts';
+import { TestPair } from '../two-servers.ts';
 
 const MESSAGES = 1_000;
 const PAYLOAD_BYTES = 256;
@@ -21,10 +21,10 @@ const SETTLING_MS = 1_000;
  * and one server.
  */
 async function costOf(window: number): Promise<{ operations: number; syncs: number; bytes: number }> {
-  const pair = await TwoServers.together();
-  const reader = await pair.client('reader', false).connects();
-  await reader.subscribes('topic');
-  const writer = await pair.client('writer').connects();
+  const pair = await TestPair.startProtected();
+  const reader = await pair.client('reader', false).connect();
+  await reader.subscribe('topic');
+  const writer = await pair.client('writer').connect();
   const append = vi.spyOn(SimJournal.prototype, 'append');
   onTestFinished(() => append.mockRestore());
   for (let sent = 0; sent < MESSAGES; sent += window) {
@@ -35,7 +35,7 @@ async function costOf(window: number): Promise<{ operations: number; syncs: numb
   // The subscriber's acknowledgements are settled.
   await pair.run(SETTLING_MS);
   const appended = append.mock.calls.map(([bytes]) => Buffer.from(bytes));
-  const entries = appended.flatMap((bytes) => present(readEntries(bytes), 'whole entries'));
+  const entries = appended.flatMap((bytes) => required(readEntries(bytes), 'whole entries'));
   const each = (total: number): number => total / MESSAGES / SERVERS;
   return {
     operations: each(entries.reduce((sum, { body }) => sum + [...decodeOps(body)].length, 0)),

@@ -38,7 +38,7 @@ async function cutOf(
   const { storeId } = first.view();
   await first.joinPair(record.pairId);
   const isAlone = seen.inSync.secondary === undefined;
-  await first.sawRecord({
+  await first.saveRecordSeen({
     ...seen,
     inSync: isAlone ? { primary: storeId } : { ...seen.inSync, primary: storeId },
   });
@@ -50,7 +50,7 @@ async function cutOf(
   await first.close();
   // It was killed and returns.
   const replica = await Replica.open({ root, broker: new Broker(), log, clock: realClock, events });
-  await replica.sawRecord(record);
+  await replica.saveRecordSeen(record);
   const session = { epoch: record.epoch, claimId: record.claimId, number: 1 };
   await new Promise<void>((resolve) => {
     const follower = new Follower(
@@ -59,15 +59,15 @@ async function cutOf(
         clock: realClock,
         log,
         send: ({ type }) => {
-          if (type === 'join') follower.heard({ type: 'delta', session, common: 1, chain });
+          if (type === 'join') follower.onFrame({ type: 'delta', session, common: 1, chain });
           if (type === 'durable') resolve();
         },
-        tell: () => undefined,
-        seeShare: () => Promise.resolve({ kind: 'unreachable' }),
-        takeOverFormats: () => Promise.resolve(),
+        emit: () => undefined,
+        readShareView: () => Promise.resolve({ kind: 'unreachable' }),
+        adoptFormats: () => Promise.resolve(),
         adopt: () => Promise.resolve(),
         diskTimeoutMs: 10_000,
-        room: () => Promise.resolve(),
+        waitForCapacity: () => Promise.resolve(),
       },
       session,
       record,
@@ -90,7 +90,7 @@ const published = (at: number | null): Buffer => {
   const writer = new ByteWriter();
   if (at !== null) encodeOp(writer, { type: 'claimed', at });
   encodeOp(writer, { type: 'barrier' });
-  return writer.taken();
+  return writer.take();
 };
 
 test('a tail that was cut off by a force is told as what it is: acknowledged, by whom, when, and where it is (Tail, Force)', async () => {
@@ -153,23 +153,23 @@ test('a commit index that comes before the tail is cut applies nothing of the ta
       clock: realClock,
       log,
       send: (frame) => awaited.get(frame.type)?.(),
-      tell: (fact) => {
+      emit: (fact) => {
         facts.push(fact);
         awaited.get(fact.type)?.();
       },
-      seeShare: () => Promise.resolve({ kind: 'unreachable' }),
-      takeOverFormats: () => Promise.resolve(),
+      readShareView: () => Promise.resolve({ kind: 'unreachable' }),
+      adoptFormats: () => Promise.resolve(),
       adopt: () => Promise.resolve(),
       diskTimeoutMs: 10_000,
-      room: () => Promise.resolve(),
+      waitForCapacity: () => Promise.resolve(),
     },
     session,
     record,
   );
   await joining;
   const end = Promise.race([comes('durable'), comes('fullWanted'), comes('joinFailed'), comes('diskFailed')]);
-  follower.heard({ type: 'delta', session, common: 2, chain });
-  follower.heard({ type: 'committed', session, committed: 5 });
+  follower.onFrame({ type: 'delta', session, common: 2, chain });
+  follower.onFrame({ type: 'committed', session, committed: 5 });
   await end;
 
   expect(facts).toEqual([]);

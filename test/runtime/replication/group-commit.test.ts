@@ -1,9 +1,9 @@
 /** What is proposed while the disk writes, and what waits for more operations. Source: src/runtime/replication/batches.ts; PROTOCOL.md §2 Ack. */
 import { expect, test } from 'vitest';
-import { present, type Clock } from '../../../src/base/index.ts';
+import { required, type Clock } from '../../../src/base/index.ts';
 import { Broker, decodeOps, type Op } from '../../../src/core/broker/index.ts';
 import { claimId, epoch } from '../../../src/core/pair/index.ts';
-import { Claim } from '../../../src/runtime/replication/claim.ts';
+import { ClaimWriter } from '../../../src/runtime/replication/claim.ts';
 import type { Entry } from '../../../src/core/replication/index.ts';
 import { Replica } from '../../../src/runtime/replication/replica.ts';
 import { SimStoreRoot } from '../../../src/simulator/disk/sim-store.ts';
@@ -48,55 +48,55 @@ class Turns implements Clock {
 }
 
 /** A server that is active alone. */
-class Serving {
+class CommitFixture {
   readonly turns = new Turns();
   readonly disk: SimDisk = simDisk();
   /** The number of operations in each entry that was written. */
   readonly written: number[] = [];
   acknowledged = 0;
-  readonly company = { isThere: false };
+  readonly company = { isBusy: false };
   #replica: Replica | null = null;
-  #claim: Claim | null = null;
+  #claim: ClaimWriter | null = null;
 
-  static async begin(): Promise<Serving> {
-    const it = new Serving();
-    it.#replica = await Replica.open({
-      root: new SimStoreRoot(it.disk),
+  static async begin(): Promise<CommitFixture> {
+    const fixture = new CommitFixture();
+    fixture.#replica = await Replica.open({
+      root: new SimStoreRoot(fixture.disk),
       broker: new Broker(),
       log: new LogList(),
-      clock: it.turns,
+      clock: fixture.turns,
       events: {
-        applied: (entry, outcomes) => it.claim.applied(entry, outcomes),
+        applied: (entry, outcomes) => fixture.claim.applied(entry, outcomes),
         diskFailed: (why) => expect.unreachable(why),
       },
     });
-    await it.open(1);
-    return it;
+    await fixture.open(1);
+    return fixture;
   }
 
   /** A claim of this epoch. */
   async open(number: number): Promise<void> {
-    const replica = present(this.#replica, 'its store');
-    const parts = {
+    const replica = required(this.#replica, 'its store');
+    const deps = {
       replica,
       clock: this.turns,
       times: { ackTimeoutMs: 1e6, diskTimeoutMs: 1e6 },
-      company: this.company,
+      batchingHint: this.company,
       mayPropose: () => true,
       written: (entries: readonly Entry[]) =>
         void this.written.push(...entries.map(({ body }) => [...decodeOps(body)].length)),
       committed: () => undefined,
-      peerTooSlow: (why: string) => expect.unreachable(why),
+      onAckTimeout: (why: string) => expect.unreachable(why),
       diskFailed: (why: string) => expect.unreachable(why),
     };
     const inSync = { primary: replica.store.identity.storeId };
-    this.#claim = new Claim(parts, { epoch: epoch(number), claimId: claimId(`claim-${number}`), inSync });
+    this.#claim = new ClaimWriter(deps, { epoch: epoch(number), claimId: claimId(`claim-${number}`), inSync });
     this.disk.releaseSyncs();
     await this.claim.begin();
     this.disk.holdSyncs();
   }
 
-  get claim(): Claim {
+  get claim(): ClaimWriter {
     return this.#claim ?? expect.unreachable('it has begun');
   }
 
@@ -105,12 +105,12 @@ class Serving {
   }
 
   /** The last entry contained several operations, and is done. */
-  static async beginInCompany(): Promise<Serving> {
-    const it = await Serving.begin();
-    it.propose(3);
+  static async beginInCompany(): Promise<CommitFixture> {
+    const fixture = await CommitFixture.begin();
+    fixture.propose(3);
     await settled();
-    await it.diskDone();
-    return it;
+    await fixture.diskDone();
+    return fixture;
   }
 
   /** Finishes the write in progress, and reports it. */
@@ -129,177 +129,177 @@ const LARGE: Op = publish('x', 'm'.repeat(4 * 1024 * 1024));
 const settled = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 test('what one turn proposes shares an entry, and an idle server writes at once', async () => {
-  const it = await Serving.begin();
-  it.propose(1);
+  const fixture = await CommitFixture.begin();
+  fixture.propose(1);
   await settled();
-  expect(it.written).toEqual([1]);
-  await it.diskDone();
-  it.propose(2);
+  expect(fixture.written).toEqual([1]);
+  await fixture.diskDone();
+  fixture.propose(2);
   await settled();
-  expect(it.written).toEqual([1, 2]);
+  expect(fixture.written).toEqual([1, 2]);
 });
 
 test('what is proposed while an entry is written makes the next one', async () => {
-  const it = await Serving.begin();
-  it.propose(1);
+  const fixture = await CommitFixture.begin();
+  fixture.propose(1);
   await settled();
   for (let n = 0; n < 5; n += 1) {
-    it.propose(1);
+    fixture.propose(1);
     await settled();
   }
-  expect(it.written).toEqual([1]);
-  await it.diskDone();
+  expect(fixture.written).toEqual([1]);
+  await fixture.diskDone();
   await settled();
-  expect(it.written).toEqual([1, 5]);
+  expect(fixture.written).toEqual([1, 5]);
 });
 
 test('where the last entry had company the next one waits for a turn that brings nothing more', async () => {
-  const it = await Serving.beginInCompany();
+  const fixture = await CommitFixture.beginInCompany();
   for (let n = 0; n < 4; n += 1) {
-    it.propose(1);
-    it.turns.end();
+    fixture.propose(1);
+    fixture.turns.end();
     await settled();
   }
-  expect(it.written).toEqual([3]);
-  it.turns.end();
+  expect(fixture.written).toEqual([3]);
+  fixture.turns.end();
   await settled();
-  expect(it.written).toEqual([3, 4]);
+  expect(fixture.written).toEqual([3, 4]);
 });
 
 test('an entry that is full waits for no turn', async () => {
-  const it = await Serving.beginInCompany();
-  it.propose(1, LARGE);
+  const fixture = await CommitFixture.beginInCompany();
+  fixture.propose(1, LARGE);
   await settled();
-  expect(it.written).toEqual([3, 1]);
+  expect(fixture.written).toEqual([3, 1]);
 });
 
 test('after a full entry too, an operation that may wait becomes an entry within ten milliseconds', async () => {
-  const it = await Serving.begin();
-  it.propose(1, LARGE);
+  const fixture = await CommitFixture.begin();
+  fixture.propose(1, LARGE);
   await settled();
-  await it.diskDone();
-  it.claim.batches.proposeLater(OP, () => undefined);
-  it.turns.pass(10);
+  await fixture.diskDone();
+  fixture.claim.batches.proposeLater(OP, () => undefined);
+  fixture.turns.pass(10);
   await settled();
-  expect(it.written).toEqual([1, 1]);
+  expect(fixture.written).toEqual([1, 1]);
 });
 
 test('a claim that ends while its entry waits for a turn leaves nothing, and the next one writes what is proposed to it', async () => {
-  const it = await Serving.beginInCompany();
-  it.propose(2);
-  const idle = it.claim.idle();
-  it.claim.end();
+  const fixture = await CommitFixture.beginInCompany();
+  fixture.propose(2);
+  const idle = fixture.claim.idle();
+  fixture.claim.end();
   await idle;
-  it.turns.end();
+  fixture.turns.end();
   await settled();
-  expect(it.written).toEqual([3]);
-  const { acknowledged } = it;
-  await it.open(2);
-  it.propose(1);
-  it.turns.end();
-  it.turns.end();
+  expect(fixture.written).toEqual([3]);
+  const { acknowledged } = fixture;
+  await fixture.open(2);
+  fixture.propose(1);
+  fixture.turns.end();
+  fixture.turns.end();
   await settled();
-  expect(it.written).toEqual([3, 1]);
-  await it.diskDone();
-  expect(it.acknowledged).toBe(acknowledged + 1);
+  expect(fixture.written).toEqual([3, 1]);
+  await fixture.diskDone();
+  expect(fixture.acknowledged).toBe(acknowledged + 1);
 });
 
 test('and no longer than a millisecond', async () => {
-  const it = await Serving.beginInCompany();
-  it.propose(1);
-  it.turns.end();
-  it.propose(1);
-  it.turns.ms += 1;
-  it.turns.end();
+  const fixture = await CommitFixture.beginInCompany();
+  fixture.propose(1);
+  fixture.turns.end();
+  fixture.propose(1);
+  fixture.turns.ms += 1;
+  fixture.turns.end();
   await settled();
-  expect(it.written).toEqual([3, 2]);
+  expect(fixture.written).toEqual([3, 2]);
 });
 
 test('an entry has no more than one turn can apply, whatever waits for the disk', async () => {
-  const it = await Serving.begin();
-  it.propose(12_000);
-  it.disk.releaseSyncs();
-  while (it.acknowledged < 12_000) {
+  const fixture = await CommitFixture.begin();
+  fixture.propose(12_000);
+  fixture.disk.releaseSyncs();
+  while (fixture.acknowledged < 12_000) {
     await settled();
-    it.turns.end();
+    fixture.turns.end();
   }
-  expect(it.written.reduce((sum, count) => sum + count, 0)).toBe(12_000);
-  expect(Math.max(...it.written)).toBeLessThanOrEqual(1_000);
-  expect(it.acknowledged).toBe(12_000);
+  expect(fixture.written.reduce((sum, count) => sum + count, 0)).toBe(12_000);
+  expect(Math.max(...fixture.written)).toBeLessThanOrEqual(1_000);
+  expect(fixture.acknowledged).toBe(12_000);
 });
 
 test('clients that rarely send share an entry every three milliseconds, but only in a steady stream of entries', async () => {
-  const it = await Serving.begin();
-  it.turns.pass(100);
-  const seldom = (): void => it.claim.batches.proposeWithOthers(OP, () => (it.acknowledged += 1));
+  const fixture = await CommitFixture.begin();
+  fixture.turns.pass(100);
+  const seldom = (): void => fixture.claim.batches.proposeBatched(OP, () => (fixture.acknowledged += 1));
   const alone = async (afterMs: number): Promise<void> => {
-    it.turns.pass(afterMs);
-    it.written.length = 0;
+    fixture.turns.pass(afterMs);
+    fixture.written.length = 0;
     seldom();
-    it.turns.end();
-    it.turns.end();
+    fixture.turns.end();
+    fixture.turns.end();
     await settled();
-    expect(it.written).toEqual([1]);
-    await it.diskDone();
+    expect(fixture.written).toEqual([1]);
+    await fixture.diskDone();
   };
   for (let n = 0; n < 5; n += 1) await alone(1);
 
   for (let n = 0; n < 4; n += 1) {
-    it.turns.pass(0.7);
+    fixture.turns.pass(0.7);
     seldom();
     await settled();
   }
-  expect(it.written).toEqual([1]);
-  it.turns.pass(0.5);
+  expect(fixture.written).toEqual([1]);
+  fixture.turns.pass(0.5);
   await settled();
-  expect(it.written).toEqual([1, 4]);
-  await it.diskDone();
+  expect(fixture.written).toEqual([1, 4]);
+  await fixture.diskDone();
 
   // A client that sends often does not wait.
-  it.turns.pass(0.4);
+  fixture.turns.pass(0.4);
   seldom();
-  it.propose(1);
-  it.turns.end();
-  it.turns.end();
+  fixture.propose(1);
+  fixture.turns.end();
+  fixture.turns.end();
   await settled();
-  expect(it.written).toEqual([1, 4, 2]);
-  await it.diskDone();
+  expect(fixture.written).toEqual([1, 4, 2]);
+  await fixture.diskDone();
 
   // A pause ends the stream.
   await alone(20);
   await alone(1);
-  expect(it.acknowledged).toBe(13);
+  expect(fixture.acknowledged).toBe(13);
 });
 
 /** Lets a client connect after each of the pauses, on a fast disk. Returns the sizes of the entries so far. */
-async function connecting(it: Serving, pausesMs: readonly number[]): Promise<number[]> {
+async function connecting(fixture: CommitFixture, pausesMs: readonly number[]): Promise<number[]> {
   for (const ms of pausesMs) {
-    await passed(it, ms);
-    it.claim.batches.proposeInCrowd(OP, () => (it.acknowledged += 1));
+    await passed(fixture, ms);
+    fixture.claim.batches.proposeConnect(OP, () => (fixture.acknowledged += 1));
   }
-  return passed(it, 0);
+  return passed(fixture, 0);
 }
 
 /** Lets time pass, and the disk finish. Returns the sizes of the entries so far. */
-async function passed(it: Serving, ms: number): Promise<number[]> {
+async function passed(fixture: CommitFixture, ms: number): Promise<number[]> {
   for (const step of [0, ms]) {
-    it.turns.pass(step);
-    it.turns.end();
-    it.turns.end();
+    fixture.turns.pass(step);
+    fixture.turns.end();
+    fixture.turns.end();
     await settled();
-    if (it.written.reduce((sum, size) => sum + size, 0) > it.acknowledged) await it.diskDone();
+    if (fixture.written.reduce((sum, size) => sum + size, 0) > fixture.acknowledged) await fixture.diskDone();
   }
-  return it.written;
+  return fixture.written;
 }
 
 /** Eight clients have just connected in a row, and none of them has waited. */
-async function crowded(): Promise<Serving> {
-  const it = await Serving.begin();
-  it.written.length = 0;
-  expect(await connecting(it, [100, 1, 1, 1, 1, 1, 1, 1])).toEqual([1, 1, 1, 1, 1, 1, 1, 1]);
-  it.written.length = 0;
-  it.acknowledged = 0;
-  return it;
+async function crowded(): Promise<CommitFixture> {
+  const fixture = await CommitFixture.begin();
+  fixture.written.length = 0;
+  expect(await connecting(fixture, [100, 1, 1, 1, 1, 1, 1, 1])).toEqual([1, 1, 1, 1, 1, 1, 1, 1]);
+  fixture.written.length = 0;
+  fixture.acknowledged = 0;
+  return fixture;
 }
 
 test('a client that connects 5 ms after a crowd does not wait, and neither does the next one', async () => {
@@ -310,17 +310,17 @@ test.each([
   { until: 'none has come for 5 ms', pausesMs: [1, 1, 1], leftMs: 5 },
   { until: 'the first has waited for 20 ms', pausesMs: [3, 3, 3, 3, 3, 3, 3], leftMs: 2 },
 ])('clients that connect in a crowd share an entry until $until', async ({ pausesMs, leftMs }) => {
-  const it = await crowded();
-  await connecting(it, pausesMs);
-  expect(await passed(it, leftMs - 0.5)).toEqual([]);
-  expect(await passed(it, 0.5)).toEqual([pausesMs.length]);
-  expect(it.acknowledged).toBe(pausesMs.length);
+  const fixture = await crowded();
+  await connecting(fixture, pausesMs);
+  expect(await passed(fixture, leftMs - 0.5)).toEqual([]);
+  expect(await passed(fixture, 0.5)).toEqual([pausesMs.length]);
+  expect(fixture.acknowledged).toBe(pausesMs.length);
 });
 
 test('a crowd waits no longer once it has sixteen clients, or another client needs an entry', async () => {
-  const it = await crowded();
+  const fixture = await crowded();
   const together = Array.from({ length: 18 }, () => 0);
-  expect(await connecting(it, together)).toEqual([16]);
-  it.propose(1);
-  expect(await passed(it, 0)).toEqual([16, 3]);
+  expect(await connecting(fixture, together)).toEqual([16]);
+  fixture.propose(1);
+  expect(await passed(fixture, 0)).toEqual([16, 3]);
 });

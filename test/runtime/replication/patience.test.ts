@@ -1,7 +1,7 @@
 /** How long a server waits for its own disk. Source: PROTOCOL.md §2 Ack. */
 import { expect, test } from 'vitest';
 import type { Clock } from '../../../src/base/index.ts';
-import { Patience } from '../../../src/runtime/replication/patience.ts';
+import { DiskTimeout } from '../../../src/runtime/replication/patience.ts';
 
 /**
  * Time that passes when the test says so: `lived` in small steps, and `paused` in a single one, as for a
@@ -48,11 +48,11 @@ class HandClock implements Clock {
 }
 
 /** Starts to wait for a second. `told` gets the times of the reports. */
-function waiting(clock: Clock): { patience: Patience; told: number[] } {
+function waiting(clock: Clock): { timeout: DiskTimeout; told: number[] } {
   const told: number[] = [];
-  const patience = new Patience(clock, 1_000, () => told.push(clock.now()));
-  patience.wait();
-  return { patience, told };
+  const timeout = new DiskTimeout(clock, 1_000, () => told.push(clock.now()));
+  timeout.start();
+  return { timeout, told };
 }
 
 test('a disk that does not answer is told once, after the bound and not long after (Ack)', () => {
@@ -66,9 +66,9 @@ test('a disk that does not answer is told once, after the bound and not long aft
 
 test('a disk that has answered is never told of (Ack)', () => {
   const clock = new HandClock();
-  const { told, patience } = waiting(clock);
+  const { told, timeout } = waiting(clock);
   clock.lived(900);
-  patience.answered();
+  timeout.clear();
   clock.lived(2_000);
   expect(told).toEqual([]);
 });
@@ -77,11 +77,11 @@ test.each([0, 10, 990])(
   'a process that was paused after %i ms of waiting, for far longer than the bound, takes what came meanwhile first (Ack)',
   (livedMs) => {
     const clock = new HandClock();
-    const { told, patience } = waiting(clock);
+    const { told, timeout } = waiting(clock);
     clock.lived(livedMs);
     clock.paused(45_000);
     expect(told).toEqual([]);
-    patience.answered();
+    timeout.clear();
     clock.lived(2_000);
     expect(told).toEqual([]);
   },
@@ -97,11 +97,11 @@ test('a disk that still does not answer after a pause is told of, too (Ack)', ()
 
 test('each write gets the whole time, and many writes share a timer (Ack)', () => {
   const clock = new HandClock();
-  const { told, patience } = waiting(clock);
+  const { told, timeout } = waiting(clock);
   for (let write = 0; write < 1_100; write += 1) {
     clock.lived(1);
-    patience.answered();
-    patience.wait();
+    timeout.clear();
+    timeout.start();
   }
   expect(clock.started).toBeLessThan(10);
   clock.lived(2_000);
@@ -110,7 +110,7 @@ test('each write gets the whole time, and many writes share a timer (Ack)', () =
 
 test('no timer is left after the stop', () => {
   const clock = new HandClock();
-  const { patience } = waiting(clock);
-  patience.stop();
+  const { timeout } = waiting(clock);
+  timeout.stop();
   expect(clock.pending).toBe(0);
 });

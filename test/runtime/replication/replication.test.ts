@@ -14,7 +14,7 @@ import {
   type PairFact,
   type ReplicationSession,
 } from '../../../src/core/pair/index.ts';
-import { putPair } from '../../../src/core/replication/index.ts';
+import { putKeyValue } from '../../../src/core/replication/index.ts';
 import { Replication } from '../../../src/runtime/replication/index.ts';
 import { SimStoreRoot } from '../../../src/simulator/disk/sim-store.ts';
 import type { SimDisk } from '../../../src/simulator/disk/sim-disk.ts';
@@ -46,7 +46,7 @@ class Heard {
 async function joining(disk: SimDisk): Promise<{ replication: Replication; heard: Heard }> {
   const heard = new Heard();
   const replication = await Replication.open({
-    room: null,
+    lowDisk: null,
     root: new SimStoreRoot(disk),
     broker: new Broker(),
     clock: realClock,
@@ -58,12 +58,12 @@ async function joining(disk: SimDisk): Promise<{ replication: Replication; heard
       checkpoint: { intervalMs: 60_000, bytesMax: 1e9, freshBytesMax: 1e9 },
     },
     hooks: {
-      tell: (fact) => heard.hear(fact),
+      emit: (fact) => heard.hear(fact),
       send: (frame) => {
         heard.frames.push(frame);
         heard.hear(frame);
       },
-      seeShare: () => Promise.resolve({ kind: 'unreachable' }),
+      readShareView: () => Promise.resolve({ kind: 'unreachable' }),
       peer: () => null,
       committed: () => undefined,
       applied: () => undefined,
@@ -80,7 +80,7 @@ async function installing(disk: SimDisk): ReturnType<typeof joining> {
   replication.join(session(1), record);
   await joined;
   const origin = { last: { epoch: epoch(10), seq: seq(1) }, chain: 1, epochs: [] };
-  replication.heard({ type: 'full', session: session(1), parted: null, origin, bytes: 0 });
+  replication.onFrame({ type: 'full', session: session(1), parted: null, origin, bytes: 0 });
   return { replication, heard };
 }
 
@@ -104,7 +104,7 @@ test('a disk that fails while half an installation is removed stops the server, 
   const disk = simDisk();
   const { replication, heard } = await installing(disk);
   const taken = heard.next('chunkTaken');
-  replication.heard({ type: 'chunk', session: session(1), number: 1, body: Buffer.alloc(0) });
+  replication.onFrame({ type: 'chunk', session: session(1), number: 1, body: Buffer.alloc(0) });
   await taken;
   const failed = heard.next('diskFailed');
   disk.failNextSync();
@@ -116,8 +116,8 @@ test('chunks of a snapshot that come while others are made durable are installed
   const { replication, heard } = await installing(simDisk());
   const chunk = (number: number): void => {
     const body = new ByteWriter();
-    putPair(body, Buffer.from([number]), Buffer.alloc(8));
-    replication.heard({ type: 'chunk', session: session(1), number, body: body.taken() });
+    putKeyValue(body, Buffer.from([number]), Buffer.alloc(8));
+    replication.onFrame({ type: 'chunk', session: session(1), number, body: body.take() });
   };
   const first = heard.next('chunkTaken');
   chunk(1);
@@ -134,7 +134,7 @@ test('a chunk that does not follow the last one ends the session (§5)', async (
   const { replication, heard } = await installing(simDisk());
   const failed = heard.next('joinFailed');
   for (const number of [1, 3])
-    replication.heard({ type: 'chunk', session: session(1), number, body: Buffer.alloc(0) });
+    replication.onFrame({ type: 'chunk', session: session(1), number, body: Buffer.alloc(0) });
   await failed;
   await replication.leaveSession();
 });

@@ -1,20 +1,20 @@
 /** What counts as free space for further messages. Source: PROTOCOL.md §2 Ack; REASONS.md E11. */
 import { expect, test } from 'vitest';
 import type { Clock } from '../../../src/base/index.ts';
-import type { Room } from '../../../src/ports/index.ts';
-import { RoomWatch } from '../../../src/runtime/replication/room-watch.ts';
+import type { DiskSpace } from '../../../src/ports/index.ts';
+import { DiskSpaceMonitor } from '../../../src/runtime/replication/room-watch.ts';
 
 const MB = 1_000_000;
-const BOUNDS = { keptBytes: 100 * MB, keptPart: 1 / 8, comingBytesMax: 0 };
+const BOUNDS = { reserveBytes: 100 * MB, reserveFraction: 1 / 8, inFlightBytesMax: 0 };
 
 /** A disk of 10 GB, of which 100 MB must stay free. */
-class Watched {
-  room: Room = { place: 'here', free: 5_000 * MB, reusable: 0, total: 10_000 * MB };
+class DiskFixture {
+  room: DiskSpace = { place: 'here', free: 5_000 * MB, reusable: 0, total: 10_000 * MB };
   unsaved = 0;
   /** The space that the store frees on request. */
   spared = 0;
   #due: (() => void)[] = [];
-  readonly watch: RoomWatch;
+  readonly watch: DiskSpaceMonitor;
 
   constructor() {
     const clock: Clock = {
@@ -26,23 +26,23 @@ class Watched {
         return () => undefined;
       },
     };
-    this.watch = new RoomWatch({
+    this.watch = new DiskSpaceMonitor({
       clock,
       bounds: BOUNDS,
-      room: () => Promise.resolve(this.room),
+      diskSpace: () => Promise.resolve(this.room),
       unsaved: () => this.unsaved,
-      yields: () => {
+      freeSpace: () => {
         this.room = { ...this.room, free: this.room.free + this.spared };
         this.spared = 0;
         return Promise.resolve();
       },
-      looked: () => undefined,
+      onChecked: () => undefined,
     });
     this.watch.begin();
   }
 
   /** Checks the space now, and returns whether there is too little. */
-  async isShort(room: Partial<Room>, unsaved = 0): Promise<boolean> {
+  async isShort(room: Partial<DiskSpace>, unsaved = 0): Promise<boolean> {
     this.room = { ...this.room, ...room };
     this.unsaved = unsaved;
     for (const act of this.#due.splice(0)) act();
@@ -52,40 +52,40 @@ class Watched {
 }
 
 test('what the state has yet to store is not free any more', async () => {
-  expect(await new Watched().isShort({ free: 150 * MB })).toBe(false);
-  expect(await new Watched().isShort({ free: 150 * MB }, 60 * MB)).toBe(true);
+  expect(await new DiskFixture().isShort({ free: 150 * MB })).toBe(false);
+  expect(await new DiskFixture().isShort({ free: 150 * MB }, 60 * MB)).toBe(true);
 });
 
 test("what is free within the state's files is room for the state, and none for the journal", async () => {
-  expect(await new Watched().isShort({ free: 70 * MB, reusable: 5_000 * MB }, 60 * MB)).toBe(false);
-  expect(await new Watched().isShort({ free: 30 * MB, reusable: 5_000 * MB })).toBe(true);
+  expect(await new DiskFixture().isShort({ free: 70 * MB, reusable: 5_000 * MB }, 60 * MB)).toBe(false);
+  expect(await new DiskFixture().isShort({ free: 30 * MB, reusable: 5_000 * MB })).toBe(true);
 });
 
 test('before publishers have to wait the store gives back what it can spare', async () => {
-  const it = new Watched();
-  it.spared = 50 * MB;
-  expect(await it.isShort({ free: 90 * MB })).toBe(false);
-  expect(await it.isShort({ free: 90 * MB })).toBe(true);
+  const fixture = new DiskFixture();
+  fixture.spared = 50 * MB;
+  expect(await fixture.isShort({ free: 90 * MB })).toBe(false);
+  expect(await fixture.isShort({ free: 90 * MB })).toBe(true);
 });
 
 test('once it was short there must be a quarter more, so that publishers do not go by fits and starts', async () => {
-  const it = new Watched();
-  expect(await it.isShort({ free: 90 * MB })).toBe(true);
-  expect(await it.isShort({ free: 120 * MB })).toBe(true);
-  expect(await it.isShort({ free: 130 * MB })).toBe(false);
+  const fixture = new DiskFixture();
+  expect(await fixture.isShort({ free: 90 * MB })).toBe(true);
+  expect(await fixture.isShort({ free: 120 * MB })).toBe(true);
+  expect(await fixture.isShort({ free: 130 * MB })).toBe(false);
 });
 
 test('between two looks what comes is counted, and what is on its way: in doubt nothing more is taken before the next look', async () => {
-  const it = new Watched();
-  await it.isShort({ free: 200 * MB });
-  expect([it.watch.isInDoubt(0), it.watch.isInDoubt(60 * MB)]).toEqual([false, true]);
-  it.watch.taken(60 * MB);
-  expect(it.watch.isInDoubt(0)).toBe(true);
-  await it.watch.settled();
-  expect([it.watch.isInDoubt(0), it.watch.isShort]).toEqual([false, false]);
+  const fixture = new DiskFixture();
+  await fixture.isShort({ free: 200 * MB });
+  expect([fixture.watch.mayBeFull(0), fixture.watch.mayBeFull(60 * MB)]).toEqual([false, true]);
+  fixture.watch.taken(60 * MB);
+  expect(fixture.watch.mayBeFull(0)).toBe(true);
+  await fixture.watch.settled();
+  expect([fixture.watch.mayBeFull(0), fixture.watch.isShort]).toEqual([false, false]);
 });
 
 test('a small disk keeps an eighth', async () => {
-  expect(await new Watched().isShort({ total: 400 * MB, free: 60 * MB })).toBe(false);
-  expect(await new Watched().isShort({ total: 400 * MB, free: 45 * MB })).toBe(true);
+  expect(await new DiskFixture().isShort({ total: 400 * MB, free: 60 * MB })).toBe(false);
+  expect(await new DiskFixture().isShort({ total: 400 * MB, free: 45 * MB })).toBe(true);
 });

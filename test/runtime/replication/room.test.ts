@@ -3,29 +3,29 @@
  * Source: PROTOCOL.md §2 Shrink, Grow.
  */
 import { describe, expect, test } from 'vitest';
-import { ROOM } from '../../../src/simulator/pair/server-settings.ts';
+import { SIM_DISK_SPACE } from '../../../src/simulator/pair/server-settings.ts';
 import type { SimMachine } from '../../../src/simulator/pair/sim-machine.ts';
 import { SteadyTraffic } from '../steady-traffic.ts';
-import { LONG_MS, TwoServers, type TestClient } from '../two-servers.ts';
+import { LONG_MS, TestPair, type TestClient } from '../two-servers.ts';
 
 const PAYLOAD = 'x'.repeat(2_000);
 
 /** Messages for an offline client are queued. Their disks have little more space than a server keeps free. */
-async function fillingUp(of: (pair: TwoServers) => readonly SimMachine[]): Promise<{
-  pair: TwoServers;
+async function fillingUp(of: (pair: TestPair) => readonly SimMachine[]): Promise<{
+  pair: TestPair;
   consumer: TestClient;
   publisher: TestClient;
   unanswered: number;
   sent: number;
 }> {
-  const pair = await TwoServers.together();
-  const consumer = await pair.client('consumer', false).connects();
-  await consumer.subscribes('#');
-  consumer.leaves();
-  for (const { disk } of of(pair)) disk.leave(ROOM.keptBytes + 60_000);
+  const pair = await TestPair.startProtected();
+  const consumer = await pair.client('consumer', false).connect();
+  await consumer.subscribe('#');
+  consumer.disconnect();
+  for (const { disk } of of(pair)) disk.limitSpace(SIM_DISK_SPACE.reserveBytes + 60_000);
   // The space is checked every second.
   await pair.run(1_500);
-  const publisher = await pair.client('publisher').connects();
+  const publisher = await pair.client('publisher').connect();
   for (let sent = 1; sent < 500; sent += 1) {
     const packetId = publisher.publish(`${sent}|${PAYLOAD}`);
     if (!(await publisher.hasAck(packetId, 3_000)))
@@ -35,18 +35,18 @@ async function fillingUp(of: (pair: TwoServers) => readonly SimMachine[]): Promi
 }
 
 describe.each([
-  ['the active', (pair: TwoServers) => [pair.primary]],
-  ['the passive', (pair: TwoServers) => [pair.secondary]],
-  ['both', (pair: TwoServers) => [pair.primary, pair.secondary]],
+  ['the active', (pair: TestPair) => [pair.primary]],
+  ['the passive', (pair: TestPair) => [pair.secondary]],
+  ['both', (pair: TestPair) => [pair.primary, pair.secondary]],
 ] as const)('the disk of %s fills up', (_, of) => {
   test('the publisher waits unanswered, a subscriber gets what waited for it meanwhile, and then the publisher has its answer', async () => {
     const { pair, publisher, unanswered, sent } = await fillingUp(of);
     expect(sent).toBeGreaterThan(5);
     expect(pair.states).toBe('ACTIVE/PASSIVE');
-    const again = await pair.client('consumer', false).connects();
-    expect(await again.gets(Array.from({ length: sent - 1 }, (__, n) => `${n + 1}|${PAYLOAD}`))).toBe(true);
+    const again = await pair.client('consumer', false).connect();
+    expect(await again.receivesAll(Array.from({ length: sent - 1 }, (__, n) => `${n + 1}|${PAYLOAD}`))).toBe(true);
     expect(await publisher.hasAck(unanswered, 20_000)).toBe(true);
-    expect(await again.gets([`${sent}|${PAYLOAD}`])).toBe(true);
+    expect(await again.receivesAll([`${sent}|${PAYLOAD}`])).toBe(true);
     expect(pair.ended).toEqual([]);
     expect(pair.states).toBe('ACTIVE/PASSIVE');
   });
@@ -61,10 +61,10 @@ test('a passive that alone lacks room is struck off after a minute, and is named
   await pair.run(2 * LONG_MS);
   expect(pair.inSync).toBe('primary');
   expect(pair.ended).toEqual([]);
-  pair.secondary.disk.makeRoom();
-  await pair.reaches('ACTIVE/PASSIVE');
+  pair.secondary.disk.restoreSpace();
+  await pair.waitForStates('ACTIVE/PASSIVE');
   const traffic = await SteadyTraffic.start(pair);
-  await traffic.judged();
+  await traffic.expectNothingLost();
 });
 
 test('a server that starts on a disk without room for publishers serves those who take', async () => {
@@ -75,8 +75,8 @@ test('a server that starts on a disk without room for publishers serves those wh
   for (const machine of [pair.primary, pair.secondary]) machine.crash();
   for (const machine of [pair.primary, pair.secondary]) machine.start();
   await pair.until(() => /ACTIVE/.test(pair.states), LONG_MS);
-  const again = await pair.client('consumer', false).connects();
-  expect(await again.gets(Array.from({ length: sent - 1 }, (_, n) => `${n + 1}|${PAYLOAD}`))).toBe(true);
+  const again = await pair.client('consumer', false).connect();
+  expect(await again.receivesAll(Array.from({ length: sent - 1 }, (_, n) => `${n + 1}|${PAYLOAD}`))).toBe(true);
   expect(publisher.acknowledged.has(unanswered)).toBe(false);
   expect(pair.ended).toEqual([]);
 });

@@ -1,6 +1,6 @@
 /** The copying of files waits for messages on their way to the other server. */
 import { expect, test } from 'vitest';
-import { givingWay } from '../../../src/runtime/repositories/giving-way.ts';
+import { throttleTransfer } from '../../../src/runtime/repositories/giving-way.ts';
 import { SimClock } from '../../../src/simulator/time/sim-clock.ts';
 
 test('a piece of a file waits while frames wait, and a second at most', async () => {
@@ -11,7 +11,7 @@ test('a piece of a file waits while frames wait, and a second at most', async ()
     while (true) yield new Uint8Array(1);
   })();
   const sending = (async () => {
-    for await (const piece of givingWay(pieces, { backlog: () => backlog, clock })) {
+    for await (const piece of throttleTransfer(pieces, { backlog: () => backlog, clock })) {
       sent.push(clock.now() + piece.length);
       await new Promise<void>((settle) => void clock.after(10, settle));
     }

@@ -1,17 +1,17 @@
 /** Repositories with many files do not delay messages. */
 import { expect, test } from 'vitest';
 import {
-  countOf,
+  manifestFileCount,
   differences,
-  done,
-  movesFor,
-  nextList,
-  NOTHING,
-  Settling,
-  type FileList,
-  type Steps,
+  runToCompletion,
+  planMoves,
+  nextManifest,
+  EMPTY_MANIFEST,
+  ChangeDebouncer,
+  type Manifest,
+  type ChunkedWork,
 } from '../../../src/core/repositories/index.ts';
-import { unhurried } from '../../../src/runtime/repositories/unhurried.ts';
+import { timeSliced } from '../../../src/runtime/repositories/unhurried.ts';
 import { SimClock } from '../../../src/simulator/time/sim-clock.ts';
 
 const FILES = 10_000;
@@ -35,26 +35,26 @@ test('whatever is done with a long list, messages have their turn after few of i
   );
   const sight = {
     files,
-    folders: new Map([['a/', '755']]),
-    plainRights: '755',
+    directories: new Map([['a/', '755']]),
+    defaultPermissions: '755',
     unread: [],
     leftOut: new Map<string, string>(),
     links: new Map<string, string>(),
   };
-  const changes = done(differences(NOTHING, sight, (print) => print));
-  const list: FileList = done(nextList('full', NOTHING, changes)) ?? NOTHING;
-  expect(countOf(list)).toBe(FILES);
-  const works: Record<string, Steps<unknown>> = {
+  const changes = runToCompletion(differences(EMPTY_MANIFEST, sight, (print) => print));
+  const list: Manifest = runToCompletion(nextManifest('full', EMPTY_MANIFEST, changes)) ?? EMPTY_MANIFEST;
+  expect(manifestFileCount(list)).toBe(FILES);
+  const works: Record<string, ChunkedWork<unknown>> = {
     differences: differences(list, sight, (print) => print),
     removals: differences(list, { ...sight, files: new Map() }, (print) => print),
-    settling: new Settling(0).finished(changes, 0),
-    'next list': nextList('full', list, changes.slice(0, 1)),
-    moves: movesFor({ sync: 'full', list, bases: [], changes, begun: [] }),
-    'moves of partial': movesFor({ sync: 'partial', list, bases: [list], changes: [], begun: [] }),
+    settling: new ChangeDebouncer(0).stableChanges(changes, 0),
+    'next list': nextManifest('full', list, changes.slice(0, 1)),
+    moves: planMoves({ sync: 'full', list, bases: [], changes, begun: [] }),
+    'moves of partial': planMoves({ sync: 'partial', list, bases: [list], changes: [], begun: [] }),
   };
   for (const [name, steps] of Object.entries(works)) {
     const clock = new BusyClock();
-    await unhurried(steps, clock);
+    await timeSliced(steps, clock);
     expect(clock.turns, name).toBeGreaterThanOrEqual(FILES / 50);
   }
 });

@@ -3,24 +3,24 @@
  * themselves. Source: src/runtime/server/.
  */
 import { expect, test } from 'vitest';
-import type { Forwarding, Outbound, StreamEvents } from '../../../src/ports/index.ts';
+import type { Forwarding, OutboundMessage, StreamEvents } from '../../../src/ports/index.ts';
 import { NO_FORWARDING } from '../../../src/simulator/pair/no-forwarding.ts';
 import type { SimPairOptions } from '../../../src/simulator/pair/sim-pair.ts';
-import { secondRelease, TODAY } from '../../../src/simulator/pair/sim-release.ts';
+import { secondRelease, CURRENT_RELEASE } from '../../../src/simulator/pair/sim-release.ts';
 import { forwardWith } from '../../forwards.ts';
-import { FarBroker } from '../forwards/far-broker.ts';
-import { End } from '../forwards/wire.ts';
-import { LONG_MS, TwoServers } from '../two-servers.ts';
+import { SimRemoteBroker } from '../forwards/far-broker.ts';
+import { MemoryStream } from '../forwards/wire.ts';
+import { LONG_MS, TestPair } from '../two-servers.ts';
 
 const ANONYMOUS: Forwarding = {
   ...NO_FORWARDING,
-  credentials: async () => ({ user: null, password: null, endsAt: null }),
-  reach: async () => null,
+  credentials: async () => ({ user: null, password: null, expiresAt: null }),
+  checkReachable: async () => null,
 };
 
 /** Connects to the client port of the primary. */
-const dialled = (pair: TwoServers, events: StreamEvents): End =>
-  End.connect(pair.clock, events, (far) => {
+const dialled = (pair: TestPair, events: StreamEvents): MemoryStream =>
+  MemoryStream.connect(pair.clock, events, (far) => {
     const socket = pair.primary.port.connect({ data: (bytes) => far.write(bytes), closed: () => far.end() });
     const closed = (): void => socket.close();
     return { data: (bytes) => socket.send(bytes), drained: () => undefined, ended: closed, closed };
@@ -28,15 +28,15 @@ const dialled = (pair: TwoServers, events: StreamEvents): End =>
 
 /** A pair that forwards everything to an HTTP service. */
 async function withService(more: Partial<SimPairOptions> = {}) {
-  const far = { taken: [] as Outbound[], isAway: false };
+  const far = { taken: [] as OutboundMessage[], isAway: false };
   const away = { kind: 'later', why: 'far does not answer', todo: '' } as const;
-  const pair = await TwoServers.together({
+  const pair = await TestPair.startProtected({
     forwards: { far: forwardWith({ from: ['#'], to: ['http://far'] }) },
     forwarding: (process) => {
       const soon = (): Promise<void> => new Promise((settle) => void process.after(5, settle));
       return {
         ...ANONYMOUS,
-        farSide: () => ({
+        batchDestination: () => ({
           open: () => soon().then(() => (far.isAway ? away : { kind: 'open', through: null, refused: [] })),
           put: async (batch) => {
             await soon();
@@ -54,16 +54,16 @@ async function withService(more: Partial<SimPairOptions> = {}) {
   return { pair, far };
 }
 
-const forwardOf = ({ server, forwards }: TwoServers['primary']) =>
+const forwardOf = ({ server, forwards }: TestPair['primary']) =>
   server === null ? undefined : forwards?.admin.list()[0];
 
 /** Waits until the forward runs, and until both servers remember that. */
-async function runs(pair: TwoServers, machine = pair.primary): Promise<void> {
+async function runs(pair: TestPair, machine = pair.primary): Promise<void> {
   expect(await pair.until(() => forwardOf(machine)?.state === 'runs', LONG_MS)).toBe(true);
   await pair.run(1_000);
 }
 
-const recordOf = (pair: TwoServers) => {
+const recordOf = (pair: TestPair) => {
   const reading = pair.share.reading();
   if (reading.kind !== 'record') throw new Error('the share has no record');
   return reading.record;
@@ -73,14 +73,14 @@ test('a message that waited through a takeover keeps the epoch in which it arriv
   const { pair, far } = await withService();
   await runs(pair);
   far.isAway = true;
-  const client = await pair.client().connects();
+  const client = await pair.client().connect();
   await client.hasAck(client.publish('before'), LONG_MS);
   expect(await pair.until(() => pair.codes.includes('primary: LS_FORWARD_WAITS'), LONG_MS)).toBe(true);
   const first = recordOf(pair).epoch;
   pair.primary.crash();
-  await pair.reaches('-/STANDALONE');
+  await pair.waitForStates('-/STANDALONE');
   far.isAway = false;
-  await client.connects();
+  await client.connect();
   client.publish('after');
   await pair.until(() => far.taken.length === 2, LONG_MS);
 
@@ -97,20 +97,20 @@ test('a forward that was paused is still paused after a takeover', async () => {
   void pair.primary.forwards?.admin.pause('far', 'operator', 'repairs');
   await pair.run(1_000);
   pair.primary.crash();
-  await pair.reaches('-/STANDALONE');
+  await pair.waitForStates('-/STANDALONE');
   await pair.run(1_000);
   expect(forwardOf(pair.secondary)?.state).toBe('paused');
 });
 
 test('the standby reports the free space of its disk', async () => {
   const { pair } = await withService();
-  pair.secondary.disk.leave(5_000_000);
+  pair.secondary.disk.limitSpace(5_000_000);
   await pair.run(5_000);
-  expect(pair.secondary.forwards?.admin.report().disk?.total).toBe(pair.secondary.disk.room.total);
+  expect(pair.secondary.forwards?.admin.standbyReport().disk?.total).toBe(pair.secondary.disk.space.total);
 });
 
 test('beside an earlier release a forward waits, and says why', async () => {
-  const { pair } = await withService({ releases: { primary: TODAY, secondary: secondRelease() } });
+  const { pair } = await withService({ releases: { primary: CURRENT_RELEASE, secondary: secondRelease() } });
   await pair.run(2_000);
   const why = pair.primary.server?.declarations.whyNot;
   expect(why).toEqual(expect.any(String));
@@ -119,11 +119,11 @@ test('beside an earlier release a forward waits, and says why', async () => {
 });
 
 test('a forward keeps its MQTT session through a restart, and drops it once after force-active', async () => {
-  const pair: TwoServers = new TwoServers({
+  const pair: TestPair = new TestPair({
     forwards: { far: forwardWith({ from: ['#'], to: ['mqtt://far'] }) },
     forwarding: () => ({ ...ANONYMOUS, dial: far.dial }),
   });
-  const far = new FarBroker(pair.clock);
+  const far = new SimRemoteBroker(pair.clock);
   const restarts = async (): Promise<void> => {
     pair.primary.stop('a restart');
     await pair.until(() => !pair.primary.isRunning, LONG_MS);
@@ -134,15 +134,15 @@ test('a forward keeps its MQTT session through a restart, and drops it once afte
   await runs(pair);
   await restarts();
   await runs(pair, pair.secondary);
-  await pair.reaches('PASSIVE/ACTIVE');
+  await pair.waitForStates('PASSIVE/ACTIVE');
 
   pair.primary.crash();
-  await pair.reaches('-/STANDALONE');
+  await pair.waitForStates('-/STANDALONE');
   pair.secondary.stop('it is scrapped');
   pair.primary.start();
-  await pair.reaches('WAITING/-');
-  const word = { by: 'operator', why: 'the secondary is scrapped', at: '2030-01-01T00:00:00Z' };
-  pair.primary.server?.pair.tell({ type: 'forceAsked', word });
+  await pair.waitForStates('WAITING/-');
+  const request = { by: 'operator', why: 'the secondary is scrapped', at: '2030-01-01T00:00:00Z' };
+  pair.primary.server?.pair.emit({ type: 'forceAsked', request });
   await runs(pair);
   await restarts();
   await runs(pair);
@@ -154,15 +154,15 @@ test('a forward keeps its MQTT session through a restart, and drops it once afte
 });
 
 test('a forward that leads back to its own pair publishes nothing twice', async () => {
-  const pair: TwoServers = new TwoServers({
+  const pair: TestPair = new TestPair({
     forwards: { far: forwardWith({ from: ['plant/#'], to: ['mqtt://itself'] }) },
     forwarding: () => ({ ...ANONYMOUS, dial: async (_, events) => dialled(pair, events) }),
   });
   pair.primary.start();
   pair.secondary.start();
   await runs(pair);
-  const client = await pair.client().connects();
-  await client.subscribes('plant/#');
+  const client = await pair.client().connect();
+  await client.subscribe('plant/#');
   client.publish('once', 'plant/a');
   await pair.run(1_000);
   expect(forwardOf(pair.primary)?.sent).toBe(1);

@@ -21,9 +21,9 @@ import { expect, onTestFinished, test } from 'vitest';
 import type { ServiceOptions } from '../../../src/core/services/index.ts';
 import { DirectoryInbox } from '../../../src/io/folders/index.ts';
 import { SystemClock } from '../../../src/io/system/index.ts';
-import type { Inbox, Program, ProgramEvents, TakenFile } from '../../../src/ports/index.ts';
-import { FolderPrograms } from '../../../src/runtime/services/index.ts';
-import { scratch } from '../../scratch.ts';
+import type { Inbox, ProgramSpec, ProgramEvents, TakenFile } from '../../../src/ports/index.ts';
+import { InboxPrograms } from '../../../src/runtime/services/index.ts';
+import { scratchDirectory } from '../../scratch.ts';
 import { plainService } from './service-world.ts';
 
 const SETTLE_MS = 100;
@@ -42,35 +42,35 @@ function server(
 ) {
   const seen: Seen[] = [];
   const told: string[] = [];
-  const began: Program[] = [];
+  const began: ProgramSpec[] = [];
   let inner: ProgramEvents | null = null;
   let commits = true;
-  const programs = new FolderPrograms({
+  const programs = new InboxPrograms({
     programs: {
       open: (_, events) => void (inner = events),
       now: () => performance.now(),
-      allow: () => undefined,
-      hold: () => undefined,
-      begin: (program) => void began.push(program),
-      end: () => undefined,
-      check: () => Promise.resolve(null),
+      setLeases: () => undefined,
+      holdAddresses: () => undefined,
+      start: (program) => void began.push(program),
+      stop: () => undefined,
+      healthCheck: () => Promise.resolve(null),
       close: () => Promise.resolve(),
     },
     services: { scan: { ...plainService, command: [], folder: directory, ...options } },
     clock: new SystemClock(),
     inboxOf: (service) => inboxOf(service.folder),
-    roomIn: () => ROOM_BYTES,
+    payloadBytesMax: () => ROOM_BYTES,
     publish: (topic, bytes) => {
       seen.push({ name: topic, text: Buffer.from(bytes).toString() });
       return commits ? Promise.resolve() : new Promise(() => undefined);
     },
-    log: { say: ({ text }) => void told.push(text.replace('Service scan: ', '')) },
+    log: { write: ({ text }) => void told.push(text.replace('Service scan: ', '')) },
   });
   onTestFinished(() => programs.close());
   const nothing = (): void => undefined;
-  const events = { ready: nothing, begun: nothing, ended: nothing, hangs: nothing, said: nothing };
+  const events = { ready: nothing, started: nothing, exited: nothing, stuck: nothing, output: nothing };
   programs.open({ undoable: [], addresses: [] }, { ...events, address: nothing, lost: nothing });
-  programs.begin({
+  programs.start({
     name: 'scan',
     command: options.command ?? [],
     undo: null,
@@ -84,7 +84,7 @@ function server(
     names: () => seen.map(({ name }) => name),
     programs,
     commit: (now: boolean) => void (commits = now),
-    ends: (code: number) => inner?.ended('scan', { code, why: `it exited with ${code}`, by: 'itself' }),
+    ends: (code: number) => inner?.exited('scan', { code, why: `it exited with ${code}`, by: 'itself' }),
   };
 }
 
@@ -101,7 +101,7 @@ async function nextOf(inbox: Inbox): Promise<TakenFile> {
 }
 
 test('a file that is still written is not taken, and then it comes whole, under its name', async () => {
-  const directory = await scratch('folder');
+  const directory = await scratchDirectory('folder');
   const { seen } = server(directory, 1);
   await writeFile(join(directory, '.page+1.pdf.part'), 'never');
   const slow = join(directory, 'page+1.pdf');
@@ -115,7 +115,7 @@ test('a file that is still written is not taken, and then it comes whole, under 
 });
 
 test('of two files that were finished, the second one is written on meanwhile: it waits until it rests again', async () => {
-  const directory = await scratch('folder');
+  const directory = await scratchDirectory('folder');
   for (const name of ['first', 'second']) await writeFile(join(directory, name), 'begun');
   const inbox = new DirectoryInbox(directory, SETTLE_MS);
   const taken = async (): Promise<string> => {
@@ -135,7 +135,7 @@ test('of two files that were finished, the second one is written on meanwhile: i
 });
 
 test('what a server had when it died comes again from the next one, under the same name', async () => {
-  const directory = await scratch('folder');
+  const directory = await scratchDirectory('folder');
   const first = server(directory, 1);
   first.commit(false);
   await writeFile(join(directory, 'a.txt'), 'one');
@@ -151,7 +151,7 @@ test('what a server had when it died comes again from the next one, under the sa
 });
 
 test('a program gets the path of each file, and one that fails three times is put aside', async () => {
-  const directory = await scratch('folder');
+  const directory = await scratchDirectory('folder');
   const { began, ends, told } = server(directory, 7, { command: ['/opt/take'] });
   await writeFile(join(directory, 'bad'), 'x');
   for (let tries = 1; tries <= 3; tries += 1) {
@@ -168,7 +168,7 @@ test('a program gets the path of each file, and one that fails three times is pu
 });
 
 test('somebody who has a file open for writing may pause for as long as he likes: it comes whole', async () => {
-  const directory = await scratch('folder');
+  const directory = await scratchDirectory('folder');
   const { seen } = server(directory, 1);
   const slow = await open(join(directory, 'contract.pdf'), 'w');
   await slow.write('page 1;');
@@ -182,7 +182,7 @@ test('somebody who has a file open for writing may pause for as long as he likes
 });
 
 test('a file that grows after it was taken comes again, whole', async () => {
-  const directory = await scratch('folder');
+  const directory = await scratchDirectory('folder');
   const { seen } = server(directory, 1);
   await writeFile(join(directory, 'contract.pdf'), 'page 1;');
   await until(async () => (await filesIn(join(directory, 'done'))).length === 1);
@@ -192,7 +192,7 @@ test('a file that grows after it was taken comes again, whole', async () => {
 });
 
 test('a file that can not be read goes to `failed` after three trials, and the others do not wait for it', async () => {
-  const directory = await scratch('folder');
+  const directory = await scratchDirectory('folder');
   const inbox = new DirectoryInbox(directory, SETTLE_MS);
   let tries = 0;
   const read: Inbox['read'] = (file) => {
@@ -217,7 +217,7 @@ test('a file that can not be read goes to `failed` after three trials, and the o
 });
 
 test('a file that fits into no message goes to `failed` at once, unread', async () => {
-  const directory = await scratch('folder');
+  const directory = await scratchDirectory('folder');
   const large = await open(join(directory, 'large'), 'w');
   await large.truncate(64 * 1024 ** 3);
   await large.close();
@@ -227,7 +227,7 @@ test('a file that fits into no message goes to `failed` at once, unread', async 
 });
 
 test('names come as people read them: old ones too, long ones, and none that clients hang up at', async () => {
-  const directory = await scratch('folder');
+  const directory = await scratchDirectory('folder');
   const long = 'x'.repeat(250);
   const old = Buffer.from([0x50, 0x72, 0xfc, 0x66]);
   await writeFile(Buffer.concat([Buffer.from(`${directory}/`), old]), 'one');
@@ -247,7 +247,7 @@ test('names come as people read them: old ones too, long ones, and none that cli
 });
 
 test('what was published never comes again because `done` can not take it, and goes there once it can', async () => {
-  const directory = await scratch('folder');
+  const directory = await scratchDirectory('folder');
   const disk = join(directory, 'disk');
   await symlink(join(disk, 'done'), join(directory, 'done'));
   const { names, told } = server(directory, 1);
@@ -264,7 +264,7 @@ test('what was published never comes again because `done` can not take it, and g
 });
 
 test('while `done` can not take files, they keep their names', async () => {
-  const directory = await scratch('folder');
+  const directory = await scratchDirectory('folder');
   await symlink(join(directory, 'missing', 'done'), join(directory, 'done'));
   const inbox = new DirectoryInbox(directory, 0);
   await writeFile(join(directory, 'page.pdf'), 'one');
@@ -275,7 +275,7 @@ test('while `done` can not take files, they keep their names', async () => {
 });
 
 test('a new file waits while an earlier one with the same name must be retried', async () => {
-  const directory = await scratch('folder');
+  const directory = await scratchDirectory('folder');
   const inbox = new DirectoryInbox(directory, 0);
   await writeFile(join(directory, 'scan.pdf'), 'first');
   await nextOf(inbox);
@@ -296,9 +296,9 @@ test('a service that is stopped and started again while its folder hangs gives a
     settle: () => Promise.resolve(null),
   }));
   await until(() => answers.length === 1);
-  programs.end('scan', 0);
+  programs.stop('scan', 0);
   const variables = { LOCKSTEP_TOKEN: '1' };
-  programs.begin({ name: 'scan', command: ['/opt/take'], undo: null, user: '', variables });
+  programs.start({ name: 'scan', command: ['/opt/take'], undo: null, user: '', variables });
   await until(() => answers.length === 2);
   for (const answer of answers) answer({ name: 'a', path: '/srv/scans/.lockstep/taken/1-a', sizeBytes: 1 });
   await until(() => began.length > 0);
@@ -322,7 +322,7 @@ async function otherDisk(): Promise<string> {
 }
 
 test.runIf(hasOtherDisk)('`done` may be on another disk', async () => {
-  const directory = await scratch('folder');
+  const directory = await scratchDirectory('folder');
   const disk = await otherDisk();
   await symlink(disk, join(directory, 'done'));
   const { seen, told } = server(directory, 1);
@@ -343,7 +343,7 @@ test.runIf(hasOtherDisk)(
     const disk = await otherDisk();
     const contents = ['A', 'B'].map((letter) => Buffer.alloc(20_000_000, letter));
     const settles = contents.map(async (content) => {
-      const directory = await scratch('folder');
+      const directory = await scratchDirectory('folder');
       await symlink(disk, join(directory, 'done'));
       await writeFile(join(directory, 'page'), content);
       const inbox = new DirectoryInbox(directory, 0);
@@ -360,7 +360,7 @@ test.runIf(hasOtherDisk)(
 );
 
 test.runIf(hasOtherDisk)('a file that grows after it went to another disk comes again, whole', async () => {
-  const directory = await scratch('folder');
+  const directory = await scratchDirectory('folder');
   await symlink(await otherDisk(), join(directory, 'done'));
   const inbox = new DirectoryInbox(directory, SETTLE_MS);
   await writeFile(join(directory, 'contract.pdf'), 'page 1;');
@@ -374,7 +374,7 @@ test.runIf(hasOtherDisk)('a file that grows after it went to another disk comes 
 });
 
 test('where thousands in `done` have one name, the next one costs a few looks', async () => {
-  const directory = await scratch('folder');
+  const directory = await scratchDirectory('folder');
   await mkdir(join(directory, 'done'));
   const names = ['a', ...Array.from({ length: 3_000 }, (_, number) => `a.${number + 1}`)];
   for (const name of names) await writeFile(join(directory, 'done', name), '');
@@ -388,7 +388,7 @@ test('where thousands in `done` have one name, the next one costs a few looks', 
 });
 
 test('a topic that was written with a slash at its end has none', async () => {
-  const directory = await scratch('folder');
+  const directory = await scratchDirectory('folder');
   const { names } = server(directory, 1, { topic: 'scans/new/' });
   await writeFile(join(directory, 'page.pdf'), 'x');
   await until(() => names().length === 1);

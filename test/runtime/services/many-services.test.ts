@@ -3,20 +3,20 @@
  * docs/SERVICES.md.
  */
 import { expect, test } from 'vitest';
-import type { Services } from '../../../src/core/services/index.ts';
-import { loneRunner, PROGRAM_MS } from './lone-runner.ts';
+import type { ServiceDefinitions } from '../../../src/core/services/index.ts';
+import { singleRunner, PROGRAM_MS } from './lone-runner.ts';
 import { plainService } from './service-world.ts';
 
 const COUNT = 64;
 
-const many = (service: Services[string]): Services =>
+const many = (service: ServiceDefinitions[string]): ServiceDefinitions =>
   Object.fromEntries(Array.from({ length: COUNT }, (_, n) => [`s${n}`, service]));
 
 test.each([
   ['that are only held', { ...plainService, command: [] }, 0, 0],
   ['with a program each', plainService, COUNT * PROGRAM_MS, PROGRAM_MS],
 ])('64 services %s', async (_, service, startMs, endMs) => {
-  const { clock, runner, count } = loneRunner(many(service));
+  const { clock, runner, count } = singleRunner(many(service));
   // The first check, and the time in which the other server may still run programs.
   await clock.run(10_000 + startMs);
   expect(count()).toBe(COUNT);
@@ -28,7 +28,7 @@ test.each([
 });
 
 test('a switchover waits for a service that takes minutes to end, as its `stopTimeout` allows', async () => {
-  const { clock, runner } = loneRunner(
+  const { clock, runner } = singleRunner(
     { report: { ...plainService, stopTimeout: 180_000 } },
     { programMs: 170_000 },
   );

@@ -3,7 +3,7 @@
  * ports/registry.ts.
  */
 import { expect, test } from 'vitest';
-import type { Answerer } from '../../../src/ports/index.ts';
+import type { RpcHandler } from '../../../src/ports/index.ts';
 import { PairRegistry } from '../../../src/runtime/services/index.ts';
 import { SimClock } from '../../../src/simulator/time/sim-clock.ts';
 
@@ -11,16 +11,16 @@ import { SimClock } from '../../../src/simulator/time/sim-clock.ts';
 function rig() {
   const clock = new SimClock();
   const state = new Map<string, string>();
-  const answerers: Answerer[] = [];
+  const answerers: RpcHandler[] = [];
   let serving: string | null = 'a';
   let commits = true;
   const registry = (me: string): PairRegistry =>
     new PairRegistry({
       me,
       clock,
-      patienceMs: 1_000,
+      timeoutMs: 1_000,
       term: () => (serving === me ? 7 : null),
-      notes: {
+      metadata: {
         read: (name) => state.get(name) ?? null,
         write: (name, text, _, done) =>
           void clock.after(2, () => {
@@ -29,9 +29,9 @@ function rig() {
             done();
           }),
       },
-      questions: {
-        answer: (_, answerer) => void answerers.push(answerer),
-        ask: async (_, question) => ({
+      rpc: {
+        handle: (_, answerer) => void answerers.push(answerer),
+        request: async (_, question) => ({
           kind: 'answered',
           value: await answerers[serving === 'a' ? 0 : 1]?.(question),
         }),
@@ -56,29 +56,29 @@ const FREE = { owner: null, token: 0, beats: 0 };
 
 test('of two that take the same row one has it, whichever server serves', async () => {
   const { a, b, during } = rig();
-  const [mine, other] = await during(Promise.all([b.take('scan', FREE), a.take('scan', FREE)]));
+  const [mine, other] = await during(Promise.all([b.acquire('scan', FREE), a.acquire('scan', FREE)]));
   expect([mine === null, other]).toEqual([false, null]);
   expect((await a.read()).get('scan')).toMatchObject({ owner: 'b', token: mine });
-  expect(await during(b.keep('scan', mine ?? 0))).toBe(true);
-  expect(await during(a.keep('scan', mine ?? 0))).toBe(false);
+  expect(await during(b.renew('scan', mine ?? 0))).toBe(true);
+  expect(await during(a.renew('scan', mine ?? 0))).toBe(false);
 });
 
 test('an owner survives a change of role, and a later owner has a higher token', async () => {
   const { a, b, during, serves } = rig();
-  const token = (await during(b.take('scan', FREE))) ?? 0;
+  const token = (await during(b.acquire('scan', FREE))) ?? 0;
   serves('b');
-  expect(await during(b.keep('scan', token))).toBe(true);
-  await during(b.free('scan', token));
+  expect(await during(b.renew('scan', token))).toBe(true);
+  await during(b.release('scan', token));
   const row = (await a.read()).get('scan') ?? FREE;
   expect(row.owner).toBe(null);
-  expect(await during(a.take('scan', row))).toBeGreaterThan(token);
+  expect(await during(a.acquire('scan', row))).toBeGreaterThan(token);
 });
 
 test('a server that only believes that it serves renews nothing', async () => {
   const { a, during, commit } = rig();
-  const token = (await during(a.take('scan', FREE))) ?? 0;
+  const token = (await during(a.acquire('scan', FREE))) ?? 0;
   commit(false);
   await expect(
-    Promise.all([expect(a.keep('scan', token)).rejects.toThrow(/not committed/), during(Promise.resolve())]),
+    Promise.all([expect(a.renew('scan', token)).rejects.toThrow(/not committed/), during(Promise.resolve())]),
   ).resolves.toBeDefined();
 });

@@ -3,8 +3,8 @@
  * and the registry's clock jumps by an hour. Source: core/services/row-lease.ts.
  */
 import { expect, test } from 'vitest';
-import { KILL_AFTER_MS, type Row } from '../../../src/core/services/index.ts';
-import type { Registry } from '../../../src/ports/index.ts';
+import { KILL_AFTER_MS, type RegistryRow } from '../../../src/core/services/index.ts';
+import type { ServiceRegistry } from '../../../src/ports/index.ts';
 import { RegisteredServices } from '../../../src/runtime/services/registered.ts';
 import { LocalClock } from '../../../src/simulator/time/local-clock.ts';
 import { SimClock } from '../../../src/simulator/time/sim-clock.ts';
@@ -85,7 +85,7 @@ class World {
       // Its warden stops it in time, whatever the server does.
       runs: (service) => services.until(service) + KILL_AFTER_MS > this.clock.now(),
       changed: () => this.#look(name),
-      silent: () => undefined,
+      onAvailability: () => undefined,
     });
     this.#members.set(name, { services, local, isCut: false });
     services.start();
@@ -105,7 +105,7 @@ class World {
     }
   }
 
-  #registry(name: string, local: LocalClock): Registry {
+  #registry(name: string, local: LocalClock): ServiceRegistry {
     const ask = <T>(answer: (now: number) => T): Promise<T> =>
       new Promise((settle, reject) => {
         local.after(HEARTBEAT_MS, () => reject(new Error('late')));
@@ -126,8 +126,8 @@ class World {
     return {
       join: () => Promise.resolve(null),
       read: () =>
-        ask(() => new Map<string, Row>([...this.#rows].map(([service, found]) => [service, { ...found }]))),
-      take: (service, seen) =>
+        ask(() => new Map<string, RegistryRow>([...this.#rows].map(([service, found]) => [service, { ...found }]))),
+      acquire: (service, seen) =>
         ask((now) => {
           const { owner, token, beats, leaseUntil } = row(service);
           const isValid = leaseUntil > now && leaseUntil <= now + LEASE_MS;
@@ -137,14 +137,14 @@ class World {
           this.#rows.set(service, { owner: name, token: next, beats: beats + 1, leaseUntil: now + LEASE_MS });
           return next;
         }),
-      keep: (service, token) =>
+      renew: (service, token) =>
         ask((now) => {
           const found = row(service);
           if (found.owner !== name || found.token !== token) return false;
           this.#rows.set(service, { ...found, beats: found.beats + 1, leaseUntil: now + LEASE_MS });
           return true;
         }),
-      free: () => Promise.resolve(),
+      release: () => Promise.resolve(),
       close: () => Promise.resolve(),
     };
   }

@@ -3,7 +3,7 @@
  * that never freezes. The pair is reduced to its rule: only a server that the record names may be active, and
  * only if the lock is free. The seed determines when servers die, freeze, lose each other and switch over.
  */
-import type { Answerer, PeerQuestions, Program, ProgramEvents, Programs } from '../../../src/ports/index.ts';
+import type { RpcHandler, PeerRpc, ProgramSpec, ProgramEvents, Programs } from '../../../src/ports/index.ts';
 import { KILL_AFTER_MS, type ServiceOptions } from '../../../src/core/services/index.ts';
 import { ServiceRunner } from '../../../src/runtime/services/index.ts';
 import { LocalClock } from '../../../src/simulator/time/local-clock.ts';
@@ -45,7 +45,7 @@ class SimPrograms implements Programs {
   readonly #local: LocalClock;
   #events: ProgramEvents | null = null;
   #until = -Infinity;
-  #isOver = false;
+  #isStopped = false;
   isEnding = false;
 
   constructor(world: ServiceWorld, server: Server, local: LocalClock) {
@@ -54,7 +54,7 @@ class SimPrograms implements Programs {
     this.#local = local;
   }
 
-  hold(): void {
+  holdAddresses(): void {
     // Without addresses.
   }
 
@@ -63,13 +63,13 @@ class SimPrograms implements Programs {
     const { clock, random } = this.#world;
     // The warden of an earlier process has ended by then.
     const look = (): void => {
-      if (this.#isOver) return;
+      if (this.#isStopped) return;
       if (this.#server.runs === null) this.#local.whenAwake(() => events.ready(null));
       else clock.after(100, look);
     };
     clock.after(random.below(500), look);
     const watch = (): void => {
-      if (this.#isOver) return;
+      if (this.#isStopped) return;
       if (clock.now() >= this.#until) this.#ends('lease', KILL_AFTER_MS);
       clock.after(100, watch);
     };
@@ -80,27 +80,27 @@ class SimPrograms implements Programs {
     return this.#world.clock.now();
   }
 
-  allow(until: Readonly<Record<string, number>>): void {
+  setLeases(until: Readonly<Record<string, number>>): void {
     this.#until = until['report'] ?? -Infinity;
   }
 
-  begin({ name, variables }: Program): void {
+  start({ name, variables }: ProgramSpec): void {
     const { clock, random } = this.#world;
     clock.after(random.below(20), () => {
-      if (this.#isOver) return;
+      if (this.#isStopped) return;
       if (clock.now() >= this.#until)
-        return this.#tell((events) => events.ended(name, { code: null, why: 'late', by: 'lease' }));
+        return this.#tell((events) => events.exited(name, { code: null, why: 'late', by: 'lease' }));
       this.isEnding = false;
       this.#world.began(this.#server, Number(variables['LOCKSTEP_TOKEN']));
-      this.#tell((events) => events.begun(name));
+      this.#tell((events) => events.started(name));
     });
   }
 
-  end(_: string, patienceMs: number): void {
-    this.#ends('order', patienceMs);
+  stop(_: string, timeoutMs: number): void {
+    this.#ends('order', timeoutMs);
   }
 
-  check(): Promise<string | null> {
+  healthCheck(): Promise<string | null> {
     return Promise.resolve(null);
   }
 
@@ -111,33 +111,33 @@ class SimPrograms implements Programs {
   /** Its server has died. */
   abandon(): void {
     this.#ends('lease', KILL_AFTER_MS);
-    this.#isOver = true;
+    this.#isStopped = true;
   }
 
-  #ends(by: 'order' | 'lease', patienceMs: number): void {
+  #ends(by: 'order' | 'lease', timeoutMs: number): void {
     const { clock, random } = this.#world;
     if (this.#server.runs === null || (this.isEnding && by === 'order')) return;
     this.isEnding = true;
     const { runs } = this.#server;
     // On a busy machine, killing a process takes a while.
-    clock.after(random.below(patienceMs + 500), () => {
+    clock.after(random.below(timeoutMs + 500), () => {
       if (this.#server.runs !== runs) return;
       this.#server.runs = null;
-      this.#tell((events) => events.ended('report', { code: null, why: 'killed', by }));
+      this.#tell((events) => events.exited('report', { code: null, why: 'killed', by }));
     });
   }
 
   #tell(tell: (events: ProgramEvents) => void): void {
-    if (!this.#isOver) this.#local.whenAwake(() => this.#events !== null && tell(this.#events));
+    if (!this.#isStopped) this.#local.whenAwake(() => this.#events !== null && tell(this.#events));
   }
 }
 
 const noRegistry = {
   join: () => Promise.resolve(null),
   read: () => Promise.resolve(new Map()),
-  take: () => Promise.resolve(null),
-  keep: () => Promise.resolve(false),
-  free: () => Promise.resolve(),
+  acquire: () => Promise.resolve(null),
+  renew: () => Promise.resolve(false),
+  release: () => Promise.resolve(),
   close: () => Promise.resolve(),
 };
 
@@ -154,7 +154,7 @@ class Server {
   local: LocalClock | null = null;
   programs: SimPrograms | null = null;
   runner: ServiceRunner | null = null;
-  readonly answerers = new Map<string, Answerer>();
+  readonly answerers = new Map<string, RpcHandler>();
 
   constructor(name: Name) {
     this.name = name;
@@ -196,7 +196,7 @@ export class ServiceWorld {
   }
 
   /** One after the other, for this long. */
-  async misfortunes(ms: number): Promise<void> {
+  async injectFaults(ms: number): Promise<void> {
     const end = this.clock.now() + ms;
     while (this.clock.now() < end) {
       await this.clock.run(100 + this.random.below(6_000));
@@ -212,7 +212,7 @@ export class ServiceWorld {
   }
 
   /** Ends all faults. Returns which server has the service after a while. */
-  async rests(ms: number): Promise<Name[]> {
+  async runWithoutFaults(ms: number): Promise<Name[]> {
     await this.clock.run(ms);
     return NAMES.filter((name) => this.servers[name].runs !== null);
   }
@@ -238,25 +238,25 @@ export class ServiceWorld {
       addressMs: PEER_TIMEOUT_MS,
       takesClients: () => false,
       programs: server.programs,
-      questions: this.#questions(server, local),
+      rpc: this.#rpc(server, local),
       clock: local,
-      log: { say: () => undefined },
+      log: { write: () => undefined },
       role: () => ({
         token: server.state === 'SERVING' ? server.token : null,
         isAlone: !server.namesOther && !server.attempts,
         isJoining: server.state === 'PASSIVE_SYNC',
       }),
       registry: { port: noRegistry, name, heartbeatMs: 1_000, leaseMs: 5_000 },
-      words: () => ({}),
-      lackOf: () => null,
+      overrides: () => ({}),
+      unmetNeedOf: () => null,
       filesOf: () => null,
-      tell: () => undefined,
+      emit: () => undefined,
     });
     server.runner.start();
     const tick = (): void => {
       const { state } = server;
       this.#tick(server);
-      if (server.state !== state) server.runner?.stepped();
+      if (server.state !== state) server.runner?.onTransition();
       local.after(TICK_MS, tick);
     };
     tick();
@@ -266,12 +266,12 @@ export class ServiceWorld {
     return this.servers[server.name === 'primary' ? 'secondary' : 'primary'];
   }
 
-  #questions(server: Server, local: LocalClock): PeerQuestions {
+  #rpc(server: Server, local: LocalClock): PeerRpc {
     const other = this.#other(server);
     const isConnected = (): boolean => !this.#isCut && other.state !== 'DOWN';
     return {
-      answer: (subject, answerer) => void server.answerers.set(subject, answerer),
-      ask: (subject, question, msMax = 10_000) =>
+      handle: (subject, answerer) => void server.answerers.set(subject, answerer),
+      request: (subject, question, msMax = 10_000) =>
         new Promise((settle) => {
           local.after(msMax, () => settle({ kind: 'silent', why: 'late' }));
           this.clock.after(this.random.below(50), () => {

@@ -1,22 +1,22 @@
 /** The topics of the active server below `$SYS/`. */
 import { expect, test } from 'vitest';
-import { Load, type PairSight } from '../../../src/runtime/sys/index.ts';
-import { pubackPacket, publishPacket, Serving, subscribePacket, type MemoryClient } from '../serving.ts';
+import { LoadAverage, type SysPairView } from '../../../src/runtime/sys/index.ts';
+import { pubackPacket, publishPacket, ConnectionHarness, subscribePacket, type MemoryClient } from '../serving.ts';
 import * as v5 from '../v5.ts';
-import { heardBy } from '../v5.ts';
+import { receivedBy } from '../v5.ts';
 
 /**
  * Returns an active server after its first update, which happens after a second. The others follow at the
  * interval.
  */
-async function serving(options: ConstructorParameters<typeof Serving>[0] = {}): Promise<Serving> {
+async function serving(options: ConstructorParameters<typeof ConnectionHarness>[0] = {}): Promise<ConnectionHarness> {
   const server = await begun(options);
   await server.clock.run(1_000);
   return server;
 }
 
-async function begun(options: ConstructorParameters<typeof Serving>[0] = {}): Promise<Serving> {
-  const server = new Serving({ sysInterval: 10_000, ...options });
+async function begun(options: ConstructorParameters<typeof ConnectionHarness>[0] = {}): Promise<ConnectionHarness> {
+  const server = new ConnectionHarness({ sysInterval: 10_000, ...options });
   await server.connections.open();
   server.proposals.commit();
   return server;
@@ -31,7 +31,7 @@ const told = (client: MemoryClient): Record<string, string> =>
       .map((packet) => packet.slice('$SYS/broker/'.length).split('=') as [string, string]),
   );
 
-function watching(server: Serving, filter: string, isDurable = false): MemoryClient {
+function watching(server: ConnectionHarness, filter: string, isDurable = false): MemoryClient {
   const client = server.connected('watcher', { isDurable });
   client.send(subscribePacket(1, filter));
   server.proposals.commit();
@@ -103,15 +103,15 @@ test('messages, publishes, bytes, subscriptions and what is stored are counted, 
 });
 
 test('an average nears a steady rise a minute, that of 1 minute first', () => {
-  const load = new Load();
-  for (let n = 1; n <= 30; n += 1) load.see(n * 50, 10_000);
+  const load = new LoadAverage();
+  for (let n = 1; n <= 30; n += 1) load.update(n * 50, 10_000);
   const { 1: quick, 5: slow, 15: slowest } = load.averages;
   expect([quick, slow, slowest].map((one) => Math.round(one))).toEqual([298, 190, 85]);
 });
 
 test('the pair is told as this server sees it', async () => {
   const server = await serving({ sysInterval: 10_000 });
-  const alone: PairSight = {
+  const alone: SysPairView = {
     server: 'primary',
     state: 'STANDALONE',
     epoch: 7,
@@ -168,7 +168,7 @@ test('# and + do not match what a server tells of itself [MQTT-4.7.2-1]; with mq
 test('it is neither kept for a client that is away nor in the state', async () => {
   const server = await serving();
   const client = watching(server, '$SYS/#', true);
-  client.lose();
+  client.dropConnection();
   await new Promise((resolve) => setImmediate(resolve));
   server.proposals.commit();
   await server.clock.run(30_000);
@@ -182,7 +182,7 @@ test('retain handling holds for it too, and a subscription identifier comes alon
   const after = (rh: number): string[] => {
     client.send(v5.subscribe(1, version, { rh }));
     server.proposals.commit();
-    return heardBy(client).slice(1);
+    return receivedBy(client).slice(1);
   };
   expect([after(2), after(1), after(0), after(1)]).toEqual([[], [], [text], []]);
 });
@@ -198,7 +198,7 @@ test('nobody publishes there: 0x87 in MQTT 5, and nothing comes of it in MQTT 3.
   const old = server.connected('old');
   old.send(publishPacket('$SYS/mine', 'm', 1));
   server.proposals.commit();
-  expect(heardBy(young)).toEqual(['puback #1 0x87', 'puback #2 0x87']);
+  expect(receivedBy(young)).toEqual(['puback #1 0x87', 'puback #2 0x87']);
   expect(old.packets()).toEqual(['40020001']);
   expect(told(reader)).toEqual({});
   expect(reader.packets()).toEqual([]);

@@ -3,15 +3,15 @@
  * Source: docs/ALARMS.md.
  */
 import { expect, test } from 'vitest';
-import { subjectOf, type Happening, type PairEvent } from '../../../src/core/events/index.ts';
+import { subjectOf, type EventPayload, type PairEvent } from '../../../src/core/events/index.ts';
 import type { Mutes } from '../../../src/core/triggers/index.ts';
 import type { Trigger } from '../../../src/core/triggers/options.ts';
-import type { Delivery, Outgoing } from '../../../src/ports/index.ts';
-import { TriggerDesk } from '../../../src/runtime/triggers/index.ts';
+import type { SendResult, AlertMessage } from '../../../src/ports/index.ts';
+import { AlertCoordinator } from '../../../src/runtime/triggers/index.ts';
 import { SimClock } from '../../../src/simulator/time/sim-clock.ts';
 
 const MINUTE = 60_000;
-const SENT: Delivery = { kind: 'sent' };
+const SENT: SendResult = { kind: 'sent' };
 
 const unprotected: Trigger = {
   on: 'verdict',
@@ -25,7 +25,7 @@ const unprotected: Trigger = {
   message: { topic: '', payload: '' },
 };
 
-type Mail = Extract<Outgoing, { way: 'email' }>;
+type Mail = Extract<AlertMessage, { way: 'email' }>;
 
 /**
  * The triggers of two servers with a common replicated state, and a mail server that answers as the test
@@ -35,13 +35,13 @@ function pairOfDesks(trigger: Trigger = unprotected, perHourMax = 30) {
   const clock = new SimClock();
   const kept = new Map<string, string>();
   const mails: Mail[] = [];
-  const failures: Happening[] = [];
-  let answer: Delivery = SENT;
+  const failures: EventPayload[] = [];
+  let answer: SendResult = SENT;
   let mutes: Mutes = {};
-  const desks: TriggerDesk[] = [];
+  const desks: AlertCoordinator[] = [];
   const desk = (server: PairEvent['server']) => {
     const present = new Map<string, PairEvent>();
-    const made = new TriggerDesk({
+    const made = new AlertCoordinator({
       pair: 'plant-a',
       triggers: { unprotected: trigger },
       mail: {
@@ -55,13 +55,13 @@ function pairOfDesks(trigger: Trigger = unprotected, perHourMax = 30) {
         perHourMax,
       },
       clock,
-      messenger: {
+      notifier: {
         send: async (outgoing) => {
           if (outgoing.way === 'email') mails.push(outgoing);
           return answer;
         },
       },
-      ledger: {
+      records: {
         read: (name) => kept.get(name) ?? null,
         write: (name, text, done) =>
           void clock.after(2, () => {
@@ -70,16 +70,16 @@ function pairOfDesks(trigger: Trigger = unprotected, perHourMax = 30) {
           }),
       },
       publish: (_topic, _payload, done) => done(),
-      publishThere: () => Promise.resolve(SENT),
-      present: () => [...present.values()],
-      tell: (happening) => void failures.push(happening),
+      publishViaPeer: () => Promise.resolve(SENT),
+      activeEvents: () => [...present.values()],
+      emit: (event) => void failures.push(event),
       mutes: () => Object.fromEntries(Object.entries(mutes).filter(([, { until }]) => until > clock.wall())),
     });
     desks.push(made);
-    const sees = async (happening: Happening, ms = 1_000): Promise<void> => {
+    const sees = async (happening: EventPayload, ms = 1_000): Promise<void> => {
       const event: PairEvent = { at: clock.wall(), server, ...happening };
       present.set(subjectOf(event), event);
-      made.take(event);
+      made.onEvent(event);
       await clock.run(ms);
     };
     const becomes = async (word: string, ms = 1_000, why = 'a reason'): Promise<void> => {
@@ -104,7 +104,7 @@ function pairOfDesks(trigger: Trigger = unprotected, perHourMax = 30) {
       mutes = forMs === null ? {} : { unprotected: mute };
       for (const one of desks) one.mutesChanged();
     },
-    answers: (now: Delivery) => void (answer = now),
+    answers: (now: SendResult) => void (answer = now),
     /** Returns the messages sent since the last call. */
     sent: () => mails.splice(0),
     subjects: () => mails.splice(0).map(({ subject }) => subject),
@@ -113,7 +113,7 @@ function pairOfDesks(trigger: Trigger = unprotected, perHourMax = 30) {
 
 test('what goes wrong is told once, and once more when it is over', async () => {
   const { clock, primary, subjects } = pairOfDesks();
-  primary.desk.see('serving');
+  primary.desk.updateRole('serving');
   await primary.becomes('PROTECTED', MINUTE);
   expect(subjects()).toEqual([]);
   await primary.becomes('ALONE', 60 * MINUTE);
@@ -126,7 +126,7 @@ test('what goes wrong is told once, and once more when it is over', async () => 
 
 test('what did not last is not told', async () => {
   const { primary, subjects } = pairOfDesks({ ...unprotected, for: 30_000 });
-  primary.desk.see('serving');
+  primary.desk.updateRole('serving');
   await primary.becomes('ALONE', 20_000);
   await primary.becomes('PROTECTED', 60 * MINUTE);
   expect(subjects()).toEqual([]);
@@ -139,7 +139,7 @@ test('what did not last is not told', async () => {
 
 test('a cable that flaps twenty times in two minutes makes one e-mail, and one that counts when it is over', async () => {
   const { primary, sent } = pairOfDesks();
-  primary.desk.see('serving');
+  primary.desk.updateRole('serving');
   for (let flap = 0; flap < 20; flap += 1) {
     await primary.becomes('ALONE', 3_000);
     await primary.becomes('PROTECTED', 3_000);
@@ -153,7 +153,7 @@ test('a cable that flaps twenty times in two minutes makes one e-mail, and one t
 
 test('calm does not hide that it has become worse', async () => {
   const { primary, subjects } = pairOfDesks();
-  primary.desk.see('serving');
+  primary.desk.updateRole('serving');
   await primary.becomes('AT RISK');
   await primary.becomes('DOWN');
   await primary.becomes('ALONE', MINUTE);
@@ -165,8 +165,8 @@ test('calm does not hide that it has become worse', async () => {
 test('the mail server says no for now, and the server that should tell dies: the other one tells it, with the same id', async () => {
   const { clock, primary, secondary, answers, sent, subjects, failures } = pairOfDesks();
   answers({ kind: 'failed', why: '451 later' });
-  primary.desk.see('serving');
-  secondary.desk.see('following');
+  primary.desk.updateRole('serving');
+  secondary.desk.updateRole('following');
   await primary.becomes('AT RISK', 5 * MINUTE);
   const tried = sent();
   // 5 s, 10 s, 20 s, 40 s, 80 s, 160 s.
@@ -177,7 +177,7 @@ test('the mail server says no for now, and the server that should tell dies: the
 
   primary.desk.close();
   answers(SENT);
-  secondary.desk.see('serving');
+  secondary.desk.updateRole('serving');
   await clock.run(MINUTE);
   const [mail, ...more] = sent();
   expect(more).toEqual([]);
@@ -188,13 +188,13 @@ test('the mail server says no for now, and the server that should tell dies: the
 
 test('what was told before a failover is not news after it, and that it is over still is', async () => {
   const { primary, secondary, subjects } = pairOfDesks();
-  primary.desk.see('serving');
-  secondary.desk.see('following');
+  primary.desk.updateRole('serving');
+  secondary.desk.updateRole('following');
   await secondary.becomes('AT RISK');
   await primary.becomes('AT RISK', MINUTE);
   expect(subjects()).toEqual(['plant-a: AT RISK']);
-  primary.desk.see('following');
-  secondary.desk.see('serving');
+  primary.desk.updateRole('following');
+  secondary.desk.updateRole('serving');
   await secondary.becomes('PROTECTED', MINUTE);
   expect(subjects()).toEqual(['plant-a: PROTECTED']);
 });
@@ -202,23 +202,23 @@ test('what was told before a failover is not news after it, and that it is over 
 test('where nobody serves, a server tells that itself, and that it is over when it serves', async () => {
   const { clock, primary, subjects } = pairOfDesks();
   await clock.run(MINUTE);
-  primary.desk.see('leaderless');
+  primary.desk.updateRole('leaderless');
   await primary.becomes('DOWN', 5_000);
   expect(subjects()).toEqual([]);
   await clock.run(10_000);
   expect(subjects()).toEqual(['plant-a: DOWN']);
   await clock.run(60 * MINUTE);
-  primary.desk.see('serving');
+  primary.desk.updateRole('serving');
   await primary.becomes('PROTECTED', MINUTE);
   expect(subjects()).toEqual(['plant-a: PROTECTED']);
 });
 
 test('for the moment of a takeover nobody is told that nobody serves', async () => {
   const { primary, subjects } = pairOfDesks({ ...unprotected, when: { word: { anyOf: ['DOWN'] } } });
-  primary.desk.see('following');
-  primary.desk.see('leaderless');
+  primary.desk.updateRole('following');
+  primary.desk.updateRole('leaderless');
   await primary.becomes('DOWN', 3_000);
-  primary.desk.see('serving');
+  primary.desk.updateRole('serving');
   await primary.becomes('ALONE', 60 * MINUTE);
   expect(subjects()).toEqual([]);
 });
@@ -226,7 +226,7 @@ test('for the moment of a takeover nobody is told that nobody serves', async () 
 test('what a mail server refuses for good is given up, and said', async () => {
   const { primary, answers, sent, failures } = pairOfDesks();
   answers({ kind: 'refused', why: '550 no such user' });
-  primary.desk.see('serving');
+  primary.desk.updateRole('serving');
   await primary.becomes('ALONE', 24 * 60 * MINUTE);
   expect(sent()).toHaveLength(1);
   expect(failures).toMatchObject([{ fields: { outcome: 'lost', why: '550 no such user' } }]);
@@ -234,7 +234,7 @@ test('what a mail server refuses for good is given up, and said', async () => {
 
 test('an hour has so many e-mails and no more, and the last one says so', async () => {
   const { primary, sent } = pairOfDesks({ ...unprotected, atMostEvery: 0 }, 2);
-  primary.desk.see('serving');
+  primary.desk.updateRole('serving');
   for (const _ of [1, 2, 3, 4]) await primary.becomes('ALONE');
   const texts = sent().map(({ text }) => text);
   expect(texts).toHaveLength(2);
@@ -246,15 +246,15 @@ test('what somebody gave as a reason stays text: no further header, no further f
     ...unprotected,
     email: { ...unprotected.email, subject: '{{why}}', text: '{{summary}}' },
   });
-  primary.desk.see('serving');
+  primary.desk.updateRole('serving');
   await primary.becomes('ALONE', 1_000, '";id #\r\nBcc: x@example.org {{todo}}');
   expect(sent()).toMatchObject([{ to: ['ops@example.org'], subject: '";id # Bcc: x@example.org {{todo}}' }]);
 });
 
 test('what a muted trigger would tell is not told; what still holds when that is over is told then, once', async () => {
   const { clock, primary, secondary, mute, subjects } = pairOfDesks();
-  primary.desk.see('serving');
-  secondary.desk.see('following');
+  primary.desk.updateRole('serving');
+  secondary.desk.updateRole('following');
   await primary.becomes('PROTECTED', MINUTE);
   mute(60 * MINUTE);
   await primary.becomes('DOWN', 10 * MINUTE);
@@ -271,12 +271,12 @@ test('what a muted trigger would tell is not told; what still holds when that is
 
 test('what came and went while a trigger was muted is told by nobody, also after a failover', async () => {
   const { clock, primary, secondary, mute, subjects } = pairOfDesks();
-  primary.desk.see('serving');
-  secondary.desk.see('following');
+  primary.desk.updateRole('serving');
+  secondary.desk.updateRole('following');
   mute(60 * MINUTE);
   await primary.becomes('ALONE', 5 * MINUTE);
   primary.desk.close();
-  secondary.desk.see('serving');
+  secondary.desk.updateRole('serving');
   await secondary.becomes('ALONE', 5 * MINUTE);
   await secondary.becomes('PROTECTED', 24 * 60 * MINUTE);
   expect(subjects()).toEqual([]);
@@ -287,8 +287,8 @@ test('what came and went while a trigger was muted is told by nobody, also after
 
 test('what was told before a trigger was muted is told once more where it still holds, also by the server that took over meanwhile', async () => {
   const { clock, primary, secondary, mute, subjects } = pairOfDesks();
-  primary.desk.see('serving');
-  secondary.desk.see('following');
+  primary.desk.updateRole('serving');
+  secondary.desk.updateRole('following');
   await primary.becomes('ALONE', MINUTE);
   expect(subjects()).toEqual(['plant-a: ALONE']);
   mute(10 * MINUTE);
@@ -296,7 +296,7 @@ test('what was told before a trigger was muted is told once more where it still 
   primary.desk.close();
   await secondary.becomes('ALONE', 10 * MINUTE);
   // No server was active when it ended.
-  secondary.desk.see('serving');
+  secondary.desk.updateRole('serving');
   await clock.run(MINUTE);
   expect(subjects()).toEqual(['plant-a: ALONE']);
   await clock.run(24 * 60 * MINUTE);
@@ -305,7 +305,7 @@ test('what was told before a trigger was muted is told once more where it still 
 
 test('that it is over is told to whom it was told before, when the trigger is muted no longer', async () => {
   const { clock, primary, mute, subjects } = pairOfDesks();
-  primary.desk.see('serving');
+  primary.desk.updateRole('serving');
   await primary.becomes('ALONE', MINUTE);
   mute(60 * MINUTE);
   await primary.becomes('PROTECTED', 20 * MINUTE);
@@ -321,15 +321,15 @@ const failing: Trigger = {
   when: { present: { anyOf: ['failed', 'stuck'] } },
   email: { ...unprotected.email, subject: '{{server}}: {{service}} {{present}}' },
 };
-const service = (present: string, name = 'scan'): Happening => ({
+const service = (present: string, name = 'scan'): EventPayload => ({
   type: 'service',
   fields: { service: name, present, why: '' },
 });
 
 test('a service that fails beside the server that serves is told by the server where it is, and its end too', async () => {
   const { primary, secondary, subjects } = pairOfDesks(failing);
-  primary.desk.see('serving');
-  secondary.desk.see('following');
+  primary.desk.updateRole('serving');
+  secondary.desk.updateRole('following');
   await secondary.sees(service('failed'), MINUTE);
   expect(subjects()).toEqual(['secondary: scan failed']);
   await secondary.sees(service('runs'), MINUTE);
@@ -338,8 +338,8 @@ test('a service that fails beside the server that serves is told by the server w
 
 test('a service that has failed is no news for any change of who serves, and its end is told', async () => {
   const { clock, primary, secondary, subjects } = pairOfDesks(failing);
-  primary.desk.see('serving');
-  secondary.desk.see('following');
+  primary.desk.updateRole('serving');
+  secondary.desk.updateRole('following');
   await primary.sees(service('failed'), MINUTE);
   expect(subjects()).toEqual(['primary: scan failed']);
   // A healthy service there does not mean that this one is healthy.
@@ -349,12 +349,12 @@ test('a service that has failed is no news for any change of who serves, and its
     [primary, secondary],
     [secondary, primary],
   ] as const) {
-    former.desk.see('following');
-    next.desk.see('serving');
+    former.desk.updateRole('following');
+    next.desk.updateRole('serving');
     await clock.run(60 * MINUTE);
   }
-  secondary.desk.see('leaderless');
-  primary.desk.see('leaderless');
+  secondary.desk.updateRole('leaderless');
+  primary.desk.updateRole('leaderless');
   await clock.run(60 * MINUTE);
   expect(subjects()).toEqual([]);
   await primary.sees(service('runs'), MINUTE);
@@ -363,8 +363,8 @@ test('a service that has failed is no news for any change of who serves, and its
 
 test('what the pair is worth is still told by the server that serves alone', async () => {
   const { primary, secondary, subjects } = pairOfDesks();
-  primary.desk.see('serving');
-  secondary.desk.see('following');
+  primary.desk.updateRole('serving');
+  secondary.desk.updateRole('following');
   await secondary.becomes('AT RISK', 60 * MINUTE);
   expect(subjects()).toEqual([]);
   await primary.becomes('AT RISK', MINUTE);
@@ -378,13 +378,13 @@ test('a list says whom a trigger tells, what has arrived and what waits, and not
     script: ['/etc/lockstep/sms.sh', 'a secret'],
     webhook: { url: 'https://ann:secret@chat.example.org/hooks/secret', caFile: '', body: 'event', text: '' },
   });
-  primary.desk.see('serving');
-  secondary.desk.see('following');
+  primary.desk.updateRole('serving');
+  secondary.desk.updateRole('following');
   answers({ kind: 'failed', why: '451 later' });
   await primary.becomes('ALONE', 2 * MINUTE);
   mute(MINUTE);
   for (const { desk } of [primary, secondary]) {
-    const [row, ...more] = desk.listing();
+    const [row, ...more] = desk.list();
     expect(more).toEqual([]);
     expect(JSON.stringify(row)).not.toContain('secret"');
     expect(row).toMatchObject({
@@ -407,14 +407,14 @@ test('a list says whom a trigger tells, what has arrived and what waits, and not
 
 test('a server that has just started waits until it can know whether the other one serves', async () => {
   const { clock, primary, subjects } = pairOfDesks();
-  primary.desk.see('leaderless');
+  primary.desk.updateRole('leaderless');
   await primary.becomes('DOWN', 15_000);
   expect(subjects()).toEqual([]);
   // According to the share.
-  primary.desk.see('following');
+  primary.desk.updateRole('following');
   await primary.becomes('ALONE', MINUTE);
   expect(subjects()).toEqual([]);
-  primary.desk.see('leaderless');
+  primary.desk.updateRole('leaderless');
   await primary.becomes('DOWN', 15_000);
   expect(subjects()).toEqual(['plant-a: DOWN']);
   await clock.run(MINUTE);
@@ -426,7 +426,7 @@ test('an alarm that waited has the reason that holds by then', async () => {
     for: MINUTE,
     email: { ...unprotected.email, text: '{{why}}' },
   });
-  primary.desk.see('serving');
+  primary.desk.updateRole('serving');
   await primary.becomes('DOWN', 10_000, 'the share does not answer');
   primary.explains('this store lacks messages');
   await clock.run(2 * MINUTE);
@@ -438,7 +438,7 @@ test('a recipient who was told to come later gets the mail then, and the others 
     ...unprotected,
     email: { ...unprotected.email, to: ['a@example.org', 'b@example.org'] },
   });
-  primary.desk.see('serving');
+  primary.desk.updateRole('serving');
   answers({ kind: 'failed', why: '450', left: ['b@example.org'] });
   await primary.becomes('ALONE', 2_000);
   answers({ kind: 'sent' });

@@ -76,7 +76,7 @@ export const clientCommands: readonly Command[] = [
     form: 'until <server> says <text>',
     does: (scene, words) =>
       scene.until(
-        () => scene.consoles.hasSaid(words.server, words.text('text')),
+        () => scene.consoles.hasLogged(words.server, words.text('text')),
         LONG_MS,
         `${words.server} says ${words.text('text')}`,
       ),

@@ -3,16 +3,16 @@
  * and consumers of everything. The checkers use their records (`simulator/clients/traffic.ts`).
  */
 import type { ServerName } from '../../../src/core/pair/index.ts';
-import { SimClient, type SimClientParts } from '../../../src/simulator/clients/sim-client.ts';
-import type { ConsumerLog, SentMessage, Traffic } from '../../../src/simulator/clients/traffic.ts';
+import { SimClient, type SimClientDeps } from '../../../src/simulator/clients/sim-client.ts';
+import type { ConsumerLog, SentMessage, SimTraffic } from '../../../src/simulator/clients/traffic.ts';
 import { SimRandom } from '../../../src/simulator/time/sim-random.ts';
 import type { SimPair } from '../../../src/simulator/pair/sim-pair.ts';
 
 /** `at`: the only server that it knows; null to use whichever is active. */
-export function clientParts(
+export function clientDeps(
   pair: SimPair,
   who: Readonly<{ clientId: string; isClean: boolean; at: ServerName | null }>,
-): SimClientParts {
+): SimClientDeps {
   const ports = { primary: pair.primary.port, secondary: pair.secondary.port };
   return {
     clientId: who.clientId,
@@ -25,15 +25,15 @@ export function clientParts(
 
 export class ScenarioPublisher {
   readonly #client: SimClient;
-  readonly #traffic: Traffic;
+  readonly #traffic: SimTraffic;
   readonly #now: () => number;
   readonly #waiting = new Map<number, SentMessage>();
   #number = 0;
 
-  constructor(parts: SimClientParts, traffic: Traffic) {
+  constructor(deps: SimClientDeps, traffic: SimTraffic) {
     this.#traffic = traffic;
-    this.#now = () => parts.clock.now();
-    this.#client = new SimClient(parts, {
+    this.#now = () => deps.clock.now();
+    this.#client = new SimClient(deps, {
       connected: () => {
         for (const [packetId, message] of this.#waiting) this.#send(packetId, message);
       },
@@ -75,7 +75,7 @@ export class ScenarioPublisher {
       canBeRefused: false,
       isRefused: false,
     };
-    this.#traffic.made(message);
+    this.#traffic.add(message);
     this.#waiting.set(this.#number, message);
     this.#send(this.#number, message);
   }
@@ -92,7 +92,7 @@ export class ScenarioPublisher {
   #acknowledged(packetId: number): void {
     const message = this.#waiting.get(packetId);
     if (message === undefined)
-      return this.#traffic.broken(`the publisher got a PUBACK for ${packetId}, which it never sent`);
+      return this.#traffic.reportViolation(`the publisher got a PUBACK for ${packetId}, which it never sent`);
     this.#waiting.delete(packetId);
     this.#traffic.wasAcknowledged(message);
   }
@@ -102,13 +102,13 @@ export class ScenarioConsumer {
   readonly log: ConsumerLog;
   readonly #client: SimClient;
 
-  constructor(parts: SimClientParts, traffic: Traffic) {
-    const { clientId, isClean, clock } = parts;
+  constructor(deps: SimClientDeps, traffic: SimTraffic) {
+    const { clientId, isClean, clock } = deps;
     this.log = traffic.consumer(clientId, !isClean, 1);
-    this.#client = new SimClient(parts, {
+    this.#client = new SimClient(deps, {
       connected: (isPresent) => {
         if (isClean || this.log.subscribedAt === null) return this.#client.subscribe('#');
-        if (!isPresent) traffic.broken(`the durable session of ${clientId} is gone`);
+        if (!isPresent) traffic.reportViolation(`the durable session of ${clientId} is gone`);
       },
       subscribed: () => {
         this.log.subscribedAt ??= clock.now();

@@ -11,14 +11,14 @@ export type Command = Readonly<
   { form: string } & (
     | {
         /** The command waits, and only its consequences are printed. */
-        does: (scene: Scene, words: Words) => unknown;
+        does: (scene: Scene, words: Arguments) => unknown;
       }
-    | { shows: (scene: Scene, words: Words) => readonly string[] | Promise<readonly string[]> }
+    | { shows: (scene: Scene, words: Arguments) => readonly string[] | Promise<readonly string[]> }
   )
 >;
 
 /** By the name of their placeholder. */
-export class Words {
+export class Arguments {
   readonly #words: Readonly<Record<string, string>>;
 
   constructor(words: Readonly<Record<string, string>>) {
@@ -52,7 +52,7 @@ export class Words {
   }
 }
 
-const PLACES: Readonly<Record<string, string>> = {
+const PLACEHOLDERS: Readonly<Record<string, string>> = {
   server: 'primary|secondary',
   servers: 'primary|secondary|both',
   time: '\\d+(?:\\.\\d+)?m?s',
@@ -64,23 +64,23 @@ const PLACES: Readonly<Record<string, string>> = {
 };
 
 /** Returns the words in a sentence with this pattern; null if it does not match. */
-export function wordsOf(form: string, sentence: string): Words | null {
+export function argumentsOf(form: string, sentence: string): Arguments | null {
   const pattern = form.replaceAll(/<(\w+)>/g, (_, name: string) => {
-    const place = PLACES[name];
+    const place = PLACEHOLDERS[name];
     if (place === undefined) throw new Error(`no place is called <${name}>`);
     return `(?<${name}>${place})`;
   });
   const found = new RegExp(`^${pattern}$`).exec(sentence);
-  return found === null ? null : new Words(found.groups ?? {});
+  return found === null ? null : new Arguments(found.groups ?? {});
 }
 
-export async function obey(
+export async function execute(
   commands: readonly Command[],
   scene: Scene,
   sentence: string,
 ): Promise<readonly string[]> {
   for (const command of commands) {
-    const words = wordsOf(command.form, sentence);
+    const words = argumentsOf(command.form, sentence);
     if (words === null) continue;
     if ('shows' in command) return command.shows(scene, words);
     await command.does(scene, words);

@@ -16,13 +16,13 @@ const PROGRESS = /has ended: [\d.]+ MB in [\d.]+ s$|\d %, [\d.]+ MB\/s/;
 /** Removes the storeId from a line, because people identify stores by their directory. */
 const STORE_ID = / \([0-9a-f]{32}\)/;
 
-export class Consoles {
+export class Logs {
   readonly #lines: Record<ServerName, string[]> = { primary: [], secondary: [] };
   /** All lines since the start, as `server: code or text`. */
   readonly #all: string[] = [];
 
   /** The simulated machines start each line with their name. */
-  hear(said: LogLine): void {
+  record(said: LogLine): void {
     if (said.level === 'debug') return;
     const speaker = SERVERS.find((name) => said.text.startsWith(`${name}: `));
     if (speaker === undefined) throw new Error(`nobody said: ${said.text}`);
@@ -47,7 +47,7 @@ export class Consoles {
   }
 
   /** Returns whether this server has ever printed a certain code or text. */
-  hasSaid(server: ServerName, words: string): boolean {
+  hasLogged(server: ServerName, words: string): boolean {
     return this.#all.some((text) => text.startsWith(`${server}: `) && text.includes(words));
   }
 }

@@ -37,7 +37,7 @@ export const expectations: readonly Command[] = [
   {
     form: 'expect holder <server>',
     does: ({ pair }, { server }) => {
-      const reading = pair.place.reading();
+      const reading = pair.lockBackend.reading();
       const holder = reading.kind === 'record' ? reading.record.holder : reading.kind;
       demand(holder === server, `holder ${holder}`);
     },
@@ -45,7 +45,7 @@ export const expectations: readonly Command[] = [
   {
     form: 'expect epoch <count>',
     does: ({ pair }, words) => {
-      const reading = pair.place.reading();
+      const reading = pair.lockBackend.reading();
       const epoch = reading.kind === 'record' ? reading.record.epoch : 0;
       demand(epoch === words.number('count'), `epoch ${epoch}`);
     },
@@ -77,11 +77,11 @@ export const expectations: readonly Command[] = [
   },
   {
     form: 'expect <server> has said <text>',
-    does: ({ consoles }, words) => demand(consoles.hasSaid(words.server, words.text('text')), 'it has not'),
+    does: ({ consoles }, words) => demand(consoles.hasLogged(words.server, words.text('text')), 'it has not'),
   },
   {
     form: 'expect <server> has not said <text>',
-    does: ({ consoles }, words) => demand(!consoles.hasSaid(words.server, words.text('text')), 'it has'),
+    does: ({ consoles }, words) => demand(!consoles.hasLogged(words.server, words.text('text')), 'it has'),
   },
   {
     form: 'expect <server> has a cut tail',
@@ -89,7 +89,7 @@ export const expectations: readonly Command[] = [
   },
   {
     form: 'expect <server> has a store kept aside',
-    does: (scene, { server }) => demand(scene.machine(server).disk.keptAside.length > 0, 'it has none'),
+    does: (scene, { server }) => demand(scene.machine(server).disk.setAside.length > 0, 'it has none'),
   },
   {
     form: 'expect both copies of <server> agree',
@@ -102,7 +102,7 @@ export const expectations: readonly Command[] = [
   },
   {
     form: 'expect <server> has the lock',
-    does: (scene, { server }) => demand(scene.server(server).pair.memory.hold !== null, 'it has not'),
+    does: (scene, { server }) => demand(scene.server(server).pair.context.hold !== null, 'it has not'),
   },
   {
     form: 'expect stores equal',
@@ -129,7 +129,7 @@ export function demand(isSo: boolean, otherwise: string): void {
 }
 
 function inSync({ pair }: Scene): string {
-  const reading = pair.place.reading();
+  const reading = pair.lockBackend.reading();
   if (reading.kind !== 'record') return reading.kind;
   const { record } = reading;
   return SERVERS.filter((name) => record.inSync[name] !== undefined).join('+');

@@ -1,6 +1,6 @@
 /** Interprets transcripts: runs one, and returns it with the results of each command. */
 import { clientCommands } from './client-commands.ts';
-import { obey, type Command } from './command.ts';
+import { execute, type Command } from './command.ts';
 import { expectations } from './expectations.ts';
 import { outsideCommands } from './outside-commands.ts';
 import { Scene, ScenarioFailure, type LeftOut } from './scene.ts';
@@ -43,7 +43,7 @@ async function perform(scene: Scene, commands: readonly string[]): Promise<Parag
   const printed: string[] = [];
   for (const command of commands) {
     try {
-      printed.push(...(await obey(COMMANDS, scene, command)));
+      printed.push(...(await execute(COMMANDS, scene, command)));
     } catch (failure) {
       if (!(failure instanceof ScenarioFailure)) throw failure;
       const seen = [...printed, ...scene.takeOutput()].join('\n');

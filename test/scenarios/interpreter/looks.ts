@@ -16,7 +16,7 @@ import type { Scene } from './scene.ts';
 
 /** For example `v7 epoch 4 holder primary in sync primary+secondary`, or what is there instead. */
 export function recordText(scene: Scene): string {
-  const reading = scene.pair.place.reading();
+  const reading = scene.pair.lockBackend.reading();
   if (reading.kind === 'none') return 'none';
   if (reading.kind === 'damaged') return `the block of ${reading.blocks.join(' and ')} is damaged`;
   return recordLine(scene, reading.record);
@@ -34,7 +34,7 @@ function recordLine(scene: Scene, { version, epoch, holder, inSync, forced }: Ar
 
 /** The record with the other data that a claim depends on: floors and mark. */
 export function recordInFull(scene: Scene): string[] {
-  const reading = scene.pair.place.reading();
+  const reading = scene.pair.lockBackend.reading();
   const mark = reading.mark === null ? 'none' : `${reading.mark.holder} ${stampText(reading.mark.stamp)}`;
   if (reading.kind !== 'record') return [line('record', recordText(scene)), line('', `mark ${mark}`)];
   const { floor } = reading.record;
@@ -93,7 +93,7 @@ function storeText(scene: Scene, name: ServerName): string {
     `has seen ${seen}`,
     ...(identity.isComplete ? [] : ['not complete']),
     ...(disk.cutTails.length === 0 ? [] : [`cut tails: ${disk.cutTails.map(({ file }) => file).join(', ')}`]),
-    ...disk.keptAside.map(({ why }) => `a store kept aside: ${why}`),
+    ...disk.setAside.map(({ why }) => `a store kept aside: ${why}`),
   ].join('; ');
 }
 

@@ -6,7 +6,7 @@ import type { ServerName } from '../../../src/core/pair/index.ts';
 import type { Frame } from '../../../src/core/pair/index.ts';
 import type { Channel } from '../../../src/ports/index.ts';
 import type { Plant } from '../../../src/simulator/pair/plant.ts';
-import { beginArbiter } from '../../../src/simulator/share/sim-arbiter.ts';
+import { createSimArbiter } from '../../../src/simulator/share/sim-arbiter.ts';
 import { SimShare } from '../../../src/simulator/share/sim-share.ts';
 
 /** All bytes of a share, as in a snapshot of the file server. */
@@ -56,7 +56,7 @@ export class Mounts {
       arbiter: (arbiter, machine, share) => {
         const other = this.#others.get(machine.name);
         if (other !== undefined)
-          return beginArbiter(other, machine.name, { lockLost: () => undefined, lockMoved: () => undefined });
+          return createSimArbiter(other, machine.name, { lockLost: () => undefined, lockMoved: () => undefined });
         return inner.arbiter?.(arbiter, machine, share) ?? arbiter;
       },
       channel: (channel, machine) => {

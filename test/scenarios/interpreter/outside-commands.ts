@@ -1,5 +1,5 @@
 /** Faults of the channel between the two servers, the gateway, the client ports and the share. */
-import { present } from '../../../src/base/index.ts';
+import { required } from '../../../src/base/index.ts';
 import type { Command } from './command.ts';
 import { blocksText, locksText, recordInFull } from './looks.ts';
 import { copyOfShare, restoreShare } from './mounts.ts';
@@ -32,11 +32,11 @@ export const outsideCommands: readonly Command[] = [
   // By another program on the server's machine.
   {
     form: 'take port of <servers>',
-    does: ({ pair }, { servers }) => servers.forEach((name) => pair.machines[name].port.take()),
+    does: ({ pair }, { servers }) => servers.forEach((name) => pair.machines[name].port.occupy()),
   },
   {
     form: 'give port of <servers> back',
-    does: ({ pair }, { servers }) => servers.forEach((name) => pair.machines[name].port.giveBack()),
+    does: ({ pair }, { servers }) => servers.forEach((name) => pair.machines[name].port.vacate()),
   },
 
   // The share -------------------------------------------------------------------------------------------------------------------
@@ -57,7 +57,7 @@ export const outsideCommands: readonly Command[] = [
     form: 'heal share of <server> but for what hangs',
     does: ({ pair, hanging }, { server }) => {
       const mount = pair.share.mount(server);
-      const { heal } = present(mount.hang, 'a share that hangs');
+      const { heal } = required(mount.hang, 'a share that hangs');
       mount.hang = null;
       hanging.push(heal);
     },
@@ -71,7 +71,7 @@ export const outsideCommands: readonly Command[] = [
   { form: 'revoke lock of <server>', does: ({ pair }, { server }) => pair.share.revoke(server) },
   // The lease expires without the knowledge of its holder.
   { form: 'expire lock of <server>', does: ({ pair }, { server }) => pair.share.expire(server) },
-  { form: 'let locks lie', does: ({ pair }) => pair.share.lieAboutLocks() },
+  { form: 'let locks lie', does: ({ pair }) => pair.share.breakLockExclusion() },
   {
     form: 'fail next write of <server> before it lands',
     does: ({ pair }, { server }) => pair.share.failNextWrite(server, 'before'),
@@ -82,7 +82,7 @@ export const outsideCommands: readonly Command[] = [
   },
   {
     form: 'spoil copy <copy> of block of <server>',
-    does: ({ pair }, words) => pair.share.spoil(words.server, [words.text('copy') === '1' ? 1 : 2]),
+    does: ({ pair }, words) => pair.share.corrupt(words.server, [words.text('copy') === '1' ? 1 : 2]),
   },
   { form: 'delete share', does: ({ pair }) => pair.share.wipe() },
   {
@@ -95,7 +95,7 @@ export const outsideCommands: readonly Command[] = [
     form: 'restore share from <name>',
     does: (scene, words) => {
       scene.isRestored = true;
-      const copy = present(scene.shareCopies.get(words.text('name')), 'a copy of that name');
+      const copy = required(scene.shareCopies.get(words.text('name')), 'a copy of that name');
       restoreShare(scene.pair.share, copy);
     },
   },

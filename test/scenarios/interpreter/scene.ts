@@ -3,17 +3,17 @@
  * and the checkers, which watch constantly. If a guarantee is broken, the scenario fails, unless its text has
  * said before that it goes beyond the guarantees.
  */
-import { present } from '../../../src/base/index.ts';
+import { required } from '../../../src/base/index.ts';
 import { serves, type PairOptions, type ServerName } from '../../../src/core/pair/index.ts';
 import { allCheckers, LATE, type Checker } from '../../../src/simulator/checkers/index.ts';
-import { Traffic } from '../../../src/simulator/clients/traffic.ts';
+import { SimTraffic } from '../../../src/simulator/clients/traffic.ts';
 import { nothingPlanted, type Plant } from '../../../src/simulator/pair/plant.ts';
 import type { StoreContent } from '../../../src/simulator/disk/sim-disk.ts';
 import type { SimMachine } from '../../../src/simulator/pair/sim-machine.ts';
 import { defaultTiming, SERVERS, SimPair, type LockKind } from '../../../src/simulator/pair/sim-pair.ts';
-import type { Server } from '../../../src/runtime/server/index.ts';
-import { clientParts, listOf, ScenarioConsumer, ScenarioPublisher } from './clients.ts';
-import { Consoles, line } from './consoles.ts';
+import type { ServerCore } from '../../../src/runtime/server/index.ts';
+import { clientDeps, listOf, ScenarioConsumer, ScenarioPublisher } from './clients.ts';
+import { Logs, line } from './consoles.ts';
 import { recordText } from './looks.ts';
 import { Mounts, type ShareCopy } from './mounts.ts';
 
@@ -26,7 +26,7 @@ export type LeftOut = Readonly<{ plant?: Plant; timing?: Partial<PairOptions> }>
 /** A scenario did not meet its own requirements. */
 export class ScenarioFailure extends Error {}
 
-export type BrokenPromise = Readonly<{ promise: string; what: string }>;
+export type InvariantViolation = Readonly<{ promise: string; what: string }>;
 
 /** The guarantee of `checkers/named-hold-all.ts`. */
 const NAMED_HOLD_ALL = 'every store in the record has all committed entries';
@@ -36,8 +36,8 @@ const FORESEEN_END = /the simulated disk failed|the disk has not answered|stoppe
 
 export class Scene {
   readonly pair: SimPair;
-  readonly consoles = new Consoles();
-  readonly traffic: Traffic;
+  readonly consoles = new Logs();
+  readonly traffic: SimTraffic;
   readonly checkers: readonly Checker[];
   readonly storeCopies = new Map<string, StoreContent>();
   readonly shareCopies = new Map<string, ShareCopy>();
@@ -46,7 +46,7 @@ export class Scene {
   readonly mounts: Mounts;
   /** Why the following part is beyond the guarantees; null if it is not. */
   beyond: string | null = null;
-  readonly broken: BrokenPromise[] = [];
+  readonly broken: InvariantViolation[] = [];
   /**
    * An old store or record was restored, so the servers are not responsible for what the record says about
    * the stores.
@@ -69,30 +69,30 @@ export class Scene {
       timing: { ...defaultTiming, ...timing },
       plant: this.mounts.plant(plant),
       events: {
-        said: (said) => {
-          this.consoles.hear(said);
-          this.#look((checker) => checker.said?.(said));
+        onLog: (said) => {
+          this.consoles.record(said);
+          this.#look((checker) => checker.onLog?.(said));
         },
-        stepped: (server) => this.#stepped(server),
-        committed: (server, stamp) => this.#look((checker) => checker.committed?.(server, stamp)),
-        ended: (machine, why) => this.#ended(machine, why),
+        onTransition: (server) => this.#stepped(server),
+        onCommit: (server, stamp) => this.#look((checker) => checker.onCommit?.(server, stamp)),
+        onExit: (machine, why) => this.#ended(machine, why),
       },
     });
-    this.traffic = new Traffic({
+    this.traffic = new SimTraffic({
       note: (text) => this.#noted(text),
-      received: (received) => this.#look((checker) => checker.received?.(received)),
-      broken: (what) => this.breaks('clients see what MQTT promises', what),
+      received: (received) => this.#look((checker) => checker.onReceived?.(received)),
+      reportViolation: (what) => this.breaks('clients see what MQTT promises', what),
     });
     this.checkers = allCheckers({
       pair: this.pair,
       traffic: this.traffic,
-      mortals: [],
+      willClients: [],
       queues: [],
       forwards: [],
-      hasLackedSpace: () => false,
+      wasDiskFull: () => false,
     });
     this.publisher = new ScenarioPublisher(
-      clientParts(this.pair, { clientId: 'publisher', isClean: true, at: null }),
+      clientDeps(this.pair, { clientId: 'publisher', isClean: true, at: null }),
       this.traffic,
     );
   }
@@ -102,7 +102,7 @@ export class Scene {
   }
 
   /** Returns the server process. Fails if none is running. */
-  server(name: ServerName): Server {
+  server(name: ServerName): ServerCore {
     const { server } = this.machine(name);
     if (server === null) throw new ScenarioFailure(`no process of the ${name} runs`);
     return server;
@@ -125,7 +125,7 @@ export class Scene {
   }
 
   subscribe(clientId: string, how: Readonly<{ isClean: boolean; at: ServerName | null }>): ScenarioConsumer {
-    const consumer = new ScenarioConsumer(clientParts(this.pair, { clientId, ...how }), this.traffic);
+    const consumer = new ScenarioConsumer(clientDeps(this.pair, { clientId, ...how }), this.traffic);
     this.#consumers.push(consumer);
     consumer.start();
     return consumer;
@@ -181,15 +181,15 @@ export class Scene {
     this.#lastRecord = text;
   }
 
-  #stepped(server: Server): void {
+  #stepped(server: ServerCore): void {
     this.#noteRecord();
-    this.#look((checker) => checker.stepped?.(server));
+    this.#look((checker) => checker.onTransition?.(server));
   }
 
   #noted(text: string): void {
     const [what, id] = text.startsWith('acknowledged ')
       ? [this.#acknowledged, text.slice('acknowledged '.length)]
-      : [this.#delivered, present(text.split(' received ')[1], 'what was received')];
+      : [this.#delivered, required(text.split(' received ')[1], 'what was received')];
     if (what === this.#acknowledged || text.startsWith('consumer ')) what.push(id);
   }
 
@@ -201,9 +201,9 @@ export class Scene {
 
   #look(question: (checker: Checker) => string | null | undefined): void {
     for (const checker of this.checkers) {
-      if (this.isRestored && checker.promise === NAMED_HOLD_ALL) continue;
+      if (this.isRestored && checker.guarantee === NAMED_HOLD_ALL) continue;
       const what = question(checker) ?? null;
-      if (what !== null) this.breaks(checker.promise, what);
+      if (what !== null) this.breaks(checker.guarantee, what);
     }
   }
 

@@ -1,5 +1,5 @@
 /** Faults of the servers, their disks and stores, and commands of their operators. */
-import { present } from '../../../src/base/index.ts';
+import { required } from '../../../src/base/index.ts';
 import { mayForce, type ServerName } from '../../../src/core/pair/index.ts';
 import type { StoreContent } from '../../../src/simulator/disk/sim-disk.ts';
 import { JournalContent } from '../../../src/simulator/disk/journal-content.ts';
@@ -60,7 +60,7 @@ export const serverCommands: readonly Command[] = [
     does: (scene, words) => {
       scene.isRestored = true;
       const { disk } = scene.machine(words.server);
-      const content = copyOfStore(present(scene.storeCopies.get(words.text('name')), 'a copy of that name'));
+      const content = copyOfStore(required(scene.storeCopies.get(words.text('name')), 'a copy of that name'));
       disk.wipe();
       disk.stores.set(content.identity.storeId, content);
       disk.current = content.identity.storeId;
@@ -70,7 +70,7 @@ export const serverCommands: readonly Command[] = [
   // Operators -------------------------------------------------------------------------------------------------------------------
   {
     form: 'switchover <server>',
-    does: (scene, { server }) => scene.server(server).pair.askSwitchover('an operator'),
+    does: (scene, { server }) => scene.server(server).pair.requestSwitchover('an operator'),
   },
   {
     form: 'force <server> because <text>',
@@ -82,8 +82,8 @@ export const serverCommands: readonly Command[] = [
           ? mayForce(replication.replica.view(), pair.peerServes)
           : `this server is ${pair.state}; only one that is WAITING can be forced`;
       if (refusal !== null) return [`force-active is refused: ${refusal}`];
-      const word = { by: 'operator', why: words.text('text'), at: '2030-01-01T00:00:00Z' };
-      pair.tell({ type: 'forceAsked', word });
+      const request = { by: 'operator', why: words.text('text'), at: '2030-01-01T00:00:00Z' };
+      pair.emit({ type: 'forceAsked', request });
       return [];
     },
   },

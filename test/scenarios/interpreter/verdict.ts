@@ -26,8 +26,8 @@ export const verdict: Command = {
     // Messages on servers that are not active can't be delivered. Then only the stores above count.
     if (scene.isWhole)
       for (const checker of scene.checkers) {
-        const what = checker.ended?.() ?? null;
-        if (what !== null) scene.breaks(checker.promise, what);
+        const what = checker.onEnd?.() ?? null;
+        if (what !== null) scene.breaks(checker.guarantee, what);
       }
     await scene.run(0);
     const seen = scene.takeOutput();

@@ -1,6 +1,6 @@
 /** Faults of the witness, in a transcript that has the command `use a witness`. */
-import { present } from '../../../src/base/index.ts';
-import { nothingStored, type Stored } from '../../../src/core/witness/index.ts';
+import { required } from '../../../src/base/index.ts';
+import { nothingStored, type StoredPairState } from '../../../src/core/witness/index.ts';
 import { witnessOf } from '../../../src/simulator/faults/witness.ts';
 import { SimWitness } from '../../../src/simulator/witness/sim-witness.ts';
 import type { Command } from './command.ts';
@@ -9,7 +9,7 @@ import type { Scene } from './scene.ts';
 
 export const WITH_WITNESS = 'use a witness';
 
-function replace({ pair }: Scene, stored: Stored): void {
+function replace({ pair }: Scene, stored: StoredPairState): void {
   witnessOf(pair).replaceDisk(stored);
   witnessOf(pair).start();
 }
@@ -23,9 +23,9 @@ export const witnessCommands: readonly Command[] = [
   {
     form: 'put the witness back to version <count>',
     does: (scene, words) => {
-      const isWanted = ({ record }: Stored): boolean =>
+      const isWanted = ({ record }: StoredPairState): boolean =>
         record !== 'damaged' && record?.version === words.number('count');
-      replace(scene, present(witnessOf(scene.pair).copies.find(isWanted), 'a backup of that version'));
+      replace(scene, required(witnessOf(scene.pair).copies.find(isWanted), 'a backup of that version'));
     },
   },
   {

@@ -1,10 +1,10 @@
 /** What the active server finds out about the wait of its clients after a power cut, and how operators ask for it. */
 import { expect, test } from 'vitest';
 import { SHORT_TIMEOUTS } from '../../../src/core/pair/index.ts';
-import type { Answer } from '../../../src/ports/index.ts';
-import { ClientWaits, type ClientWaitsParts } from '../../../src/server/clients/client-waits.ts';
-import { disconnectPacket, Serving } from '../../runtime/serving.ts';
-import { Ordered } from '../orders/given.ts';
+import type { RpcResult } from '../../../src/ports/index.ts';
+import { ClientWaits, type ClientWaitsDeps } from '../../../src/server/clients/client-waits.ts';
+import { disconnectPacket, ConnectionHarness } from '../../runtime/serving.ts';
+import { EndpointHarness } from '../orders/given.ts';
 
 const profile = {
   ...{ server: 'primary', timing: SHORT_TIMEOUTS, lock: { kind: 'witness' }, peer: { host: '10.0.0.2' } },
@@ -16,10 +16,10 @@ function active(count: number) {
   const connection = { manner: { keepAliveSeconds: 60 }, route: { localAddress: 'fd00::10' } };
   const state = {
     ...{ now: 0, asked: 0, looked: 0, turns: [] as number[] },
-    answer: { kind: 'answered', value: null } as Answer<unknown>,
+    answer: { kind: 'answered', value: null } as RpcResult<unknown>,
     pair: { peerState: 'PASSIVE', peerHello: { incarnation: 'first' } },
   };
-  const parts = {
+  const deps = {
     profile,
     pair: state.pair,
     connections: {
@@ -32,7 +32,7 @@ function active(count: number) {
     questions: { answer: () => undefined, ask: async () => ((state.asked += 1), state.answer) },
     clock: { now: () => state.now, soon: (act: () => void) => (state.turns.push(state.looked), act()) },
   };
-  return { state, parts, waits: new ClientWaits(parts as unknown as ClientWaitsParts) }; // Nothing else is used.
+  return { state, deps, waits: new ClientWaits(deps as unknown as ClientWaitsDeps) }; // Nothing else is used.
 }
 
 test('100,000 clients are counted in short turns, and once for callers at the same time', async () => {
@@ -63,7 +63,7 @@ test('the standby is asked whether it can reset connections, again after a minut
 });
 
 test('the list shows the wait that follows from the agreed keep-alive, and finds the slow clients', async () => {
-  const server = new Serving({ keepAliveMax: 4 });
+  const server = new ConnectionHarness({ keepAliveMax: 4 });
   const { broker, connections, clock, proposals } = server;
   await connections.open();
   server.connected('away', { isDurable: true }).send(disconnectPacket());
@@ -73,11 +73,11 @@ test('the list shows the wait that follows from the agreed keep-alive, and finds
   // MQTT 5 without a keep-alive, so mqtt.keepAliveMax applies.
   server.client().send('10 0e 00044d515454 05 02 0000 00 0001 35');
   proposals.commit();
-  const clientWaits = new ClientWaits({ ...(active(0).parts as unknown as ClientWaitsParts), connections }); // As above.
+  const clientWaits = new ClientWaits({ ...(active(0).deps as unknown as ClientWaitsDeps), connections }); // As above.
   const pair = { state: 'ACTIVE', peerState: 'PASSIVE' };
-  const ordered = new Ordered({ broker, connections, clock, clientWaits, pair });
+  const ordered = new EndpointHarness({ broker, connections, clock, clientWaits, pair });
   const listed = async (query: Record<string, string>): Promise<unknown> =>
-    (await ordered.gives('GET /clients', query)).clients.map(({ clientId, powerCut }) => [
+    (await ordered.request('GET /clients', query)).clients.map(({ clientId, powerCut }) => [
       clientId,
       powerCut?.text,
     ]);
@@ -94,7 +94,7 @@ test('the list shows the wait that follows from the agreed keep-alive, and finds
   expect(await listed({ slowFailover: 'yes' })).toEqual(slow);
   expect(await listed({ slowFailover: 'yes', search: 'NEV' })).toEqual([slow[1]]);
   await expect(listed({ slowFailover: 'true' })).rejects.toMatchObject({ code: 'LS_ADMIN_BODY' });
-  expect(await ordered.gives('GET /client-waits', {})).toMatchObject({
+  expect(await ordered.request('GET /client-waits', {})).toMatchObject({
     isServing: true,
     clients: 4,
     slow: 2,

@@ -11,23 +11,23 @@ import { SimClock } from '../../../src/simulator/time/sim-clock.ts';
 /** A standby that has read these lines, and then takes over. */
 async function afterTakeover(lines: string, whyNot: string | null = null) {
   const clock = new SimClock();
-  const it = { clock, isHeld: false, sent: [] as string[][], lines: [] as LogLine[] };
+  const fixture = { clock, isHeld: false, sent: [] as string[][], lines: [] as LogLine[] };
   async function* cutOff(): Bytes {
     for (const piece of lines.match(/.{1,7}/gs) ?? []) yield Buffer.from(piece);
     throw new Error('the other server has not responded');
   }
   const dead = new DeadConnections({
-    ...{ addresses: ['10.0.0.10'], ports: [1883], isHeld: () => it.isHeld, clock },
+    ...{ addresses: ['10.0.0.10'], ports: [1883], isHeld: () => fixture.isHeld, clock },
     own: new OpenConnections([]),
-    questions: { answer: () => undefined, fetch: async () => ({ kind: 'answered', value: cutOff() }) },
-    send: async (address, connections) => (it.sent.push([address, ...connections]), whyNot),
-    log: { say: (line) => void it.lines.push(line) },
+    rpc: { handle: () => undefined, fetch: async () => ({ kind: 'answered', value: cutOff() }) },
+    send: async (address, connections) => (fixture.sent.push([address, ...connections]), whyNot),
+    log: { write: (line) => void fixture.lines.push(line) },
   });
-  dead.see('standby');
+  dead.update('standby');
   await clock.run(500);
-  dead.see('neither');
-  dead.see('active');
-  return Object.assign(it, { dead });
+  dead.update('neither');
+  dead.update('active');
+  return Object.assign(fixture, { dead });
 }
 
 const ONE = '+10.0.0.10 1883 10.0.0.7 40001\n';
@@ -42,28 +42,28 @@ test('only open connections to a floating address and a listener are reset, once
     '=',
     '-10.0.0.10 1883 10.0.0.8 40002',
   ];
-  const it = await afterTakeover(`${ONE}${others.join('\n')}\n`);
-  await it.clock.run(1_000);
-  expect(it.sent).toEqual([]);
-  it.isHeld = true;
-  await it.clock.run(60_000);
-  expect(it.sent).toEqual(Array(5).fill(['10.0.0.10', '1883 10.0.0.7 40001']));
+  const fixture = await afterTakeover(`${ONE}${others.join('\n')}\n`);
+  await fixture.clock.run(1_000);
+  expect(fixture.sent).toEqual([]);
+  fixture.isHeld = true;
+  await fixture.clock.run(60_000);
+  expect(fixture.sent).toEqual(Array(5).fill(['10.0.0.10', '1883 10.0.0.7 40001']));
 });
 
 test('a server that is no longer active sends nothing more', async () => {
-  const it = await afterTakeover(`${ONE}=\n`);
-  it.isHeld = true;
-  await it.clock.run(100);
-  it.dead.see('neither');
-  await it.clock.run(60_000);
-  expect(it.sent).toHaveLength(1);
+  const fixture = await afterTakeover(`${ONE}=\n`);
+  fixture.isHeld = true;
+  await fixture.clock.run(100);
+  fixture.dead.update('neither');
+  await fixture.clock.run(60_000);
+  expect(fixture.sent).toHaveLength(1);
 });
 
 test('a server that may not send says so once', async () => {
-  const it = await afterTakeover(`${ONE}=\n`, 'Perl is missing');
-  it.isHeld = true;
-  await it.clock.run(60_000);
-  expect(it.lines).toMatchObject([{ code: 'LS_CONNECTION_RESET' }]);
+  const fixture = await afterTakeover(`${ONE}=\n`, 'Perl is missing');
+  fixture.isHeld = true;
+  await fixture.clock.run(60_000);
+  expect(fixture.lines).toMatchObject([{ code: 'LS_CONNECTION_RESET' }]);
 });
 
 test('the active server lists its connections, and then their changes', async () => {

@@ -9,15 +9,15 @@ import { connect } from 'node:tls';
 import { expect, onTestFinished, test } from 'vitest';
 import { SystemClock } from '../../../src/io/system/index.ts';
 import { loadProfile } from '../../../src/profile/index.ts';
-import { clientSide } from '../../../src/server/clients/listeners.ts';
+import { createClientListeners } from '../../../src/server/clients/listeners.ts';
 import { peerReference } from '../../../src/server/clients/peer-reference.ts';
 import { TestAuthority } from '../../io/certificates/test-authority.ts';
-import { scratch } from '../../scratch.ts';
+import { scratchDirectory } from '../../scratch.ts';
 
 const SECRET_PATHS = ['certificateFile', 'keyFile'] as const;
 
 test('each listener shows its own certificate, and names the other server as its clients reach it', async () => {
-  const home = await scratch('further');
+  const home = await scratchDirectory('further');
   const [plant, office] = [TestAuthority.create('Plant'), TestAuthority.create('Office')];
   const filesOf = (authority: TestAuthority): string => {
     const issued = authority.issueLocal();
@@ -53,10 +53,10 @@ listeners:
       more: Object.fromEntries(further) as typeof more,
     },
   };
-  const { listeners, certificates } = await clientSide({
+  const { listeners, certificates } = await createClientListeners({
     profile,
     clock: new SystemClock(),
-    log: { say: () => undefined },
+    log: { write: () => undefined },
   });
   onTestFinished(() => Promise.all(listeners.map((listener) => listener.close())).then(() => undefined));
   const signedBy = async (n: number, authority: TestAuthority): Promise<unknown> => {

@@ -3,8 +3,8 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import type { Profile } from '../../../src/profile/index.ts';
-import { forwardFiles, forwardReach } from '../../../src/server/doctor/forwards.ts';
-import { scratch } from '../../scratch.ts';
+import { checkForwardFiles, checkForwardReachability } from '../../../src/server/doctor/forwards.ts';
+import { scratchDirectory } from '../../scratch.ts';
 
 const forward = (change: object): Profile['forwards'] => ({
   cloud: {
@@ -15,11 +15,11 @@ const forward = (change: object): Profile['forwards'] => ({
 });
 
 test('files that this server can not read are something to repair', async () => {
-  const home = await scratch('doctor-forwards');
+  const home = await scratchDirectory('doctor-forwards');
   const password = join(home, 'password');
   await writeFile(password, 'secret');
-  expect(await forwardFiles(forward({ passwordFile: password }))).toEqual([]);
-  expect(await forwardFiles(forward({ passwordFile: password, caFile: join(home, 'ca') }))).toMatchObject([
+  expect(await checkForwardFiles(forward({ passwordFile: password }))).toEqual([]);
+  expect(await checkForwardFiles(forward({ passwordFile: password, caFile: join(home, 'ca') }))).toMatchObject([
     {
       check: 'forwards',
       gravity: 'repair',
@@ -29,11 +29,11 @@ test('files that this server can not read are something to repair', async () => 
 });
 
 test('an address out of reach is something to think about, although another one works', async () => {
-  const reach = async ({ address }: { address: string }): Promise<string | null> =>
+  const checkReachable = async ({ address }: { address: string }): Promise<string | null> =>
     address === 'mqtts://b' ? 'b:8883 refuses connections' : null;
-  expect(await forwardReach(forward({}), { reach })).toMatchObject([
+  expect(await checkForwardReachability(forward({}), { checkReachable })).toMatchObject([
     { gravity: 'think', text: expect.stringMatching(/^Forward cloud: b:8883 refuses connections\. /) },
   ]);
-  expect(await forwardReach(forward({ to: ['mqtts://a'] }), { reach })).toMatchObject([{ gravity: 'fine' }]);
-  expect(await forwardReach({}, { reach })).toEqual([]);
+  expect(await checkForwardReachability(forward({ to: ['mqtts://a'] }), { checkReachable })).toMatchObject([{ gravity: 'fine' }]);
+  expect(await checkForwardReachability({}, { checkReachable })).toEqual([]);
 });

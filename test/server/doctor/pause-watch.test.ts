@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import type { Clock } from '../../../src/base/index.ts';
 import { SHORT_TIMEOUTS, type Frame, type StateName } from '../../../src/core/pair/index.ts';
 import type { Channel, ChannelEvents } from '../../../src/ports/index.ts';
-import { PauseWatch } from '../../../src/server/doctor/pause-watch.ts';
+import { PauseMonitor } from '../../../src/server/doctor/pause-watch.ts';
 
 const DAY_MS = 86_400_000;
 const nothing = (): void => undefined;
@@ -24,14 +24,14 @@ function watching() {
       return nothing;
     },
   };
-  const watch = new PauseWatch({
+  const watch = new PauseMonitor({
     profile: { timing: SHORT_TIMEOUTS, lock: { kind: 'witness' } },
     clock,
     state: () => world.state,
   });
   const open: Channel['open'] = async (events) => void (world.events = events);
   void watch
-    .watched({ open, send: nothing, drop: nothing, backlog: () => 0, close: () => Promise.resolve() })
+    .instrument({ open, send: nothing, drop: nothing, backlog: () => 0, close: () => Promise.resolve() })
     .open({ up: nothing, frame: nothing, lost: nothing, refused: nothing });
   const arrives = (at: number, frame: unknown): void => {
     world.now = at;
@@ -61,9 +61,9 @@ test('a late event loop counts, but not during the start, and not if it is a fai
 
 test('a pause is forgotten after a week', () => {
   const { watch, longest, ticksAfter } = watching();
-  watch.note('disk', 900);
+  watch.record('disk', 900);
   ticksAfter(7 * DAY_MS);
-  watch.note('disk', 40);
+  watch.record('disk', 40);
   expect(longest().disk).toBe(900);
   ticksAfter(DAY_MS);
   expect(watch.longest()).toMatchObject({ watchedMs: 7 * DAY_MS, longestMs: { disk: 40 } });

@@ -3,43 +3,43 @@
  * src/server/doctor/rounds.ts.
  */
 import { expect, test } from 'vitest';
-import { fine, repair, think } from '../../../src/core/doctor/index.ts';
-import { eventLine, eventsIn, sentenceOf, type PairEvent } from '../../../src/core/events/index.ts';
-import { Rounds } from '../../../src/server/doctor/rounds.ts';
+import { okFinding, errorFinding, warningFinding } from '../../../src/core/doctor/index.ts';
+import { eventLine, parseEvents, describeEvent, type PairEvent } from '../../../src/core/events/index.ts';
+import { ScheduledChecks } from '../../../src/server/doctor/rounds.ts';
 import { SimClock } from '../../../src/simulator/time/sim-clock.ts';
 
 const [HOUR, DAY] = [3_600_000, 86_400_000];
 
-function server(parts: Partial<ConstructorParameters<typeof Rounds>[0]>, clock = new SimClock()) {
+function server(deps: Partial<ConstructorParameters<typeof ScheduledChecks>[0]>, clock = new SimClock()) {
   const events: PairEvent[] = [];
   const lines: string[] = [];
-  const rounds = new Rounds({
-    look: async () => [],
+  const rounds = new ScheduledChecks({
+    check: async () => [],
     certificates: () => [],
-    kept: async () => [],
-    tell: (happening) => void events.push({ at: clock.wall(), server: 'primary', ...happening }),
+    storedEvents: async () => [],
+    emit: (event) => void events.push({ at: clock.wall(), server: 'primary', ...event }),
     clock,
     log: { say: ({ text, level }) => void lines.push(`${level} ${text}`) },
-    ...parts,
+    ...deps,
   });
-  return { clock, events, lines, rounds, told: () => events.splice(0).map(sentenceOf) };
+  return { clock, events, lines, rounds, told: () => events.splice(0).map(describeEvent) };
 }
 
 test('a finding is told once, one that comes later within a day, and what is fine or told elsewhere never', async () => {
   const found = [
-    repair('share', 'It is mounted with "nolock".', 'Take it out.'),
-    fine('disk', 'It is quick.'),
-    think('files', 'There are few.', 'Allow more.'),
+    errorFinding('share', 'It is mounted with "nolock".', 'Take it out.'),
+    okFinding('disk', 'It is quick.'),
+    warningFinding('files', 'There are few.', 'Allow more.'),
   ];
-  const { clock, told, lines, rounds } = server({ look: async () => found });
+  const { clock, told, lines, rounds } = server({ check: async () => found });
   await clock.run(3 * DAY);
   expect(told()).toEqual(['found a problem: It is mounted with "nolock". Take it out.']);
   expect(lines).toEqual(['warn It is mounted with "nolock". Take it out.']);
-  found.push(think('lease', 'The lease is 90 s.', 'Shorten it.'));
+  found.push(warningFinding('lease', 'The lease is 90 s.', 'Shorten it.'));
   await clock.run(DAY);
   expect(told()).toEqual(['found a problem: The lease is 90 s. Shorten it.']);
   rounds.close();
-  found.push(think('disk', 'It is slow.', 'Change it.'));
+  found.push(warningFinding('disk', 'It is slow.', 'Change it.'));
   await clock.run(2 * DAY);
   expect(told()).toEqual([]);
 });
@@ -54,7 +54,7 @@ test('a certificate is told of 30, 14 and 3 days before its end, and at its end;
   expect(first.events.map(({ fields }) => 'days' in fields && fields.days)).toEqual([30, 14]);
   first.rounds.close();
 
-  const second = server({ certificates: () => certificates, kept: async () => eventsIn(kept) }, clock);
+  const second = server({ certificates: () => certificates, storedEvents: async () => parseEvents(kept) }, clock);
   await clock.run(HOUR);
   expect(second.told()).toEqual([]);
   await clock.run(14 * DAY);

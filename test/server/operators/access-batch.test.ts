@@ -3,17 +3,17 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { connect, createServer, type AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { AdminClient, openAdmin, type Batch } from '../../../src/admin/index.ts';
+import { AdminClient, openAdmin, type ChangeBatch } from '../../../src/admin/index.ts';
 import type { AccessChange } from '../../../src/cli/access/access.ts';
-import { lockstep } from '../../../src/cli/program.ts';
-import { eventsIn, historyOf, type Happening, type PairEvent } from '../../../src/core/events/index.ts';
-import { keptEvents, openEventFile } from '../../../src/io/events/index.ts';
+import { createProgram } from '../../../src/cli/program.ts';
+import { parseEvents, historyOf, type EventPayload, type PairEvent } from '../../../src/core/events/index.ts';
+import { readEventFile, openEventFile } from '../../../src/io/events/index.ts';
 import { AccessBatches } from '../../../src/server/operators/access-batches.ts';
-import type { Orders } from '../../../src/server/orders/orders.ts';
+import type { Endpoints } from '../../../src/server/orders/orders.ts';
 import { SimClock } from '../../../src/simulator/time/sim-clock.ts';
 import { adminOptions, SECRET, type Acts } from '../../admin/admin-rig.ts';
 import { passive } from '../../core/verdict/standings.ts';
-import { scratch } from '../../scratch.ts';
+import { scratchDirectory } from '../../scratch.ts';
 
 /** On this machine, as far as the command knows. */
 const PROCESSORS = 6;
@@ -45,7 +45,7 @@ const user = (name: string): AccessChange => ({
 
 /** A server that accepts every change, behind a relay that counts connections. */
 async function counted() {
-  const batches: (Batch | null)[] = [];
+  const batches: (ChangeBatch | null)[] = [];
   const acts: Acts = {
     'GET /status': () => ({ ...passive, state: 'ACTIVE' }),
     'GET /access': () => ({ isServing: true, users: [], rules: [] }),
@@ -75,7 +75,7 @@ async function counted() {
 
 test('two hundred changes of a file go by one connection, and others by one each', async () => {
   const { port, batches, seen } = await counted();
-  const client = new AdminClient<Orders>({ host: '127.0.0.1', port, secret: SECRET });
+  const client = new AdminClient<Endpoints>({ host: '127.0.0.1', port, secret: SECRET });
   for (let n = 1; n <= 200; n += 1)
     await client.post('/access', user(`u${n}`), { batch: { id: ID, isLast: n === 200 } });
   expect(seen.connections).toBe(1);
@@ -87,7 +87,7 @@ test('two hundred changes of a file go by one connection, and others by one each
 
 test('access add hashes as many passwords at a time as there are processors, by one connection, and says how far it is', async () => {
   const { port, batches, seen } = await counted();
-  const directory = await scratch('access');
+  const directory = await scratchDirectory('access');
   const file = join(directory, 'access.yaml');
   const users = Array.from({ length: 30 }, (_, n) => `  u${n}: password ${n}\n`).join('');
   await writeFile(file, `users:\n${users}rules:\n  - allow u1 both a\n`);
@@ -99,7 +99,7 @@ test('access add hashes as many passwords at a time as there are processors, by 
   const log = vi.spyOn(console, 'log').mockImplementation((line) => void told.log.push(line));
   onTestFinished(() => [now, error, log].forEach((spy) => spy.mockRestore()));
   const sets = [`pair.secret=${SECRET}`, `admin.port=${port}`].flatMap((set) => ['--set', set]);
-  await (await lockstep()).parseAsync(['access', 'add', 'primary', file, ...sets], { from: 'user' });
+  await (await createProgram()).parseAsync(['access', 'add', 'primary', file, ...sets], { from: 'user' });
   expect(told.log).toEqual(['Added: 30 users and 1 rules.']);
   expect(told.error.slice(0, 2)).toEqual(['5 of 31 done', '10 of 31 done']);
   expect([batches.length, seen.connections]).toEqual([31, 1]);
@@ -107,30 +107,30 @@ test('access add hashes as many passwords at a time as there are processors, by 
 });
 
 test('however many users and rules a file has, the log has one event of it, also if it breaks off', async () => {
-  const told: Happening[] = [];
+  const told: EventPayload[] = [];
   const clock = new SimClock();
-  const batches = new AccessBatches({ clock, tell: (happening) => void told.push(happening) });
+  const batches = new AccessBatches({ clock, emit: (event) => void told.push(event) });
   const done = { kind: 'done', rules: 0 } as const;
   const there = { kind: 'refused', code: 'LS_ACCESS_USER_THERE', why: '' } as const;
   for (let n = 1; n <= 10_000; n += 1)
-    batches.changed({ id: ID, isLast: n === 10_000 }, 'ann', user(`u${n}`), n === 10_000 ? there : done);
+    batches.recordChange({ id: ID, isLast: n === 10_000 }, 'ann', user(`u${n}`), n === 10_000 ? there : done);
   const fields = { order: 'access', by: 'ann', why: '9999 users and 0 rules from a file', outcome: 'done' };
   expect(told.splice(0)).toEqual([{ type: 'order', fields }]);
-  batches.changed({ id: ID, isLast: false }, 'ann', user('u'), done);
+  batches.recordChange({ id: ID, isLast: false }, 'ann', user('u'), done);
   await clock.run(59_000);
   expect(told).toEqual([]);
   await clock.run(2_000);
   expect(told.splice(0).map((event) => event.fields)).toMatchObject([{ outcome: 'broken off' }]);
-  batches.changed({ id: ID, isLast: false }, 'ann', user('u'), done);
+  batches.recordChange({ id: ID, isLast: false }, 'ann', user('u'), done);
   batches.close();
   expect(told.map((event) => event.fields)).toMatchObject([{ outcome: 'broken off' }]);
 });
 
 test('however many orders come, the log still knows who serves', async () => {
-  const directory = await scratch('events');
-  const file = openEventFile(directory, { say: () => undefined });
-  const tell = async (at: number, happening: Happening): Promise<void> => {
-    file.add({ at, server: 'primary', ...happening });
+  const directory = await scratchDirectory('events');
+  const file = openEventFile(directory, { write: () => undefined });
+  const tell = async (at: number, event: EventPayload): Promise<void> => {
+    file.add({ at, server: 'primary', ...event });
     // It sends no more at a time than a disk can handle quickly.
     if (at % 800 !== 0) return;
     const written = (): Promise<string> => readFile(join(directory, 'events.log'), 'utf8').catch(() => '');
@@ -142,7 +142,7 @@ test('however many orders come, the log still knows who serves', async () => {
   const order = { order: 'access', why: 'x'.repeat(150), by: 'ann', outcome: 'done' };
   for (let at = 3_000; at < 19_000; at += 1) await tell(at, { type: 'order', fields: order });
   await file.close();
-  const events: readonly PairEvent[] = eventsIn((await keptEvents(directory)).toString('utf8'));
+  const events: readonly PairEvent[] = parseEvents((await readEventFile(directory)).toString('utf8'));
   expect(events.filter(({ type }) => type !== 'order').map(({ at, type }) => [at, type])).toEqual([
     [1_000, 'server'],
     [2_000, 'state'],

@@ -2,13 +2,13 @@
 import { createHash } from 'node:crypto';
 import { expect } from 'vitest';
 import type { Clock } from '../../../src/base/index.ts';
-import { GENERATED_COST } from '../../../src/core/access/index.ts';
+import { GENERATED_SCRYPT_COST } from '../../../src/core/access/index.ts';
 import type { PasswordHashing } from '../../../src/ports/index.ts';
-import { PasswordChecks } from '../../../src/runtime/access/index.ts';
-import type { SharedNotes } from '../../../src/runtime/notes/index.ts';
-import { NoteChanges } from '../../../src/server/note-changes.ts';
-import type { Homes } from '../../../src/server/operators/guesses.ts';
-import { OperatorDesk } from '../../../src/server/operators/operator-desk.ts';
+import { PasswordVerifier } from '../../../src/runtime/access/index.ts';
+import type { ReplicatedMetadata } from '../../../src/runtime/notes/index.ts';
+import { MetadataUpdates } from '../../../src/server/note-changes.ts';
+import type { TrustedAddresses } from '../../../src/server/operators/guesses.ts';
+import { OperatorAccounts } from '../../../src/server/operators/operator-desk.ts';
 
 export const HOME = '10.0.0.7';
 
@@ -18,14 +18,14 @@ export const hashed = async (password: Uint8Array, salt: Uint8Array): Promise<Bu
 
 export async function recordOf(password: string) {
   const salt = Buffer.alloc(16, 7);
-  return { cost: GENERATED_COST, salt, hash: await hashed(Buffer.from(password), salt) };
+  return { cost: GENERATED_SCRYPT_COST, salt, hash: await hashed(Buffer.from(password), salt) };
 }
 
-export async function deskWith(...names: readonly string[]) {
+export async function accountsWith(...names: readonly string[]) {
   const lines: string[] = [];
   const notes = new Map<string, string>();
   const time = { now: 0, pair: 1_000_000 };
-  const kept: { homes: Homes } = { homes: {} };
+  const kept: { homes: TrustedAddresses } = { homes: {} };
   const hashing: PasswordHashing = { scrypt: hashed, pbkdf2: hashed };
   const clock: Clock = {
     now: () => time.now,
@@ -34,29 +34,29 @@ export async function deskWith(...names: readonly string[]) {
     soon: (act) => void setImmediate(act),
   };
   const read = (name: string): string | null => notes.get(name) ?? null;
-  const write: SharedNotes['write'] = (name, text, _, done) => {
+  const write: ReplicatedMetadata['write'] = (name, text, _, done) => {
     notes.set(name, text);
     done();
   };
-  const start = (): OperatorDesk =>
-    new OperatorDesk({
-      notes: { read },
-      changes: new NoteChanges({ write }, clock),
+  const start = (): OperatorAccounts =>
+    new OperatorAccounts({
+      metadata: { read },
+      changes: new MetadataUpdates({ write }, clock),
       time: () => time.pair,
-      checks: new PasswordChecks(hashing, Buffer.alloc(32, 1)),
-      log: { say: (line) => void lines.push(line.text) },
+      passwordVerifier: new PasswordVerifier(hashing, Buffer.alloc(32, 1)),
+      log: { write: (line) => void lines.push(line.text) },
       clock,
-      homes: { homes: kept.homes, keep: (homes) => void (kept.homes = homes) },
+      trustedAddresses: { trustedAddresses: kept.homes, save: (homes) => void (kept.homes = homes) },
     });
-  let desk = start();
+  let accounts = start();
   for (const name of names) {
     const password = await recordOf(`${name}'s`);
-    expect(await desk.change({ type: 'person', name, role: 'run', password })).toEqual({ kind: 'done' });
+    expect(await accounts.change({ type: 'person', name, role: 'run', password })).toEqual({ kind: 'done' });
   }
   const come = async (password: string, address = HOME): Promise<string | null> => {
-    const who = await desk.byPassword({ name: 'ann', password, address, isWanted: () => true });
+    const who = await accounts.byPassword({ name: 'ann', password, address, isWanted: () => true });
     return typeof who === 'object' ? (who?.name ?? null) : who;
   };
-  const restart = (): void => void (desk = start());
-  return { desk, time, come, lines, restart, kept, hashing, notes: { read, write } };
+  const restart = (): void => void (accounts = start());
+  return { accounts, time, come, lines, restart, kept, hashing, notes: { read, write } };
 }

@@ -1,12 +1,12 @@
 /** Commands for users and rules: what remains of a removed user, and how many rules a pair accepts. */
 import { expect, test } from 'vitest';
 import type { AccessChange } from '../../../src/cli/access/access.ts';
-import type { AnswerTo } from '../../../src/cli/target.ts';
+import type { ResponseOf } from '../../../src/cli/target.ts';
 import type { AccessOp, Rule } from '../../../src/core/access/index.ts';
 import { NEVER_EXPIRES } from '../../../src/core/broker/index.ts';
 import { UserRemoval } from '../../../src/server/clients/user-removal.ts';
-import { publishPacket, Serving } from '../../runtime/serving.ts';
-import { Ordered } from './given.ts';
+import { publishPacket, ConnectionHarness } from '../../runtime/serving.ts';
+import { EndpointHarness } from './given.ts';
 
 const NO_PASSWORD = { password: null, scram: null };
 const allow = (who: string, filter: string): Rule => ({
@@ -19,8 +19,8 @@ const allow = (who: string, filter: string): Rule => ({
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 class Operator {
-  readonly server = new Serving();
-  readonly #ordered: Ordered;
+  readonly server = new ConnectionHarness();
+  readonly #ordered: EndpointHarness;
   /** Types of the operations that were proposed. */
   readonly proposed: string[] = [];
 
@@ -34,7 +34,7 @@ class Operator {
     };
     const options = { certificateNames, anonymousName: '' };
     const removal = new UserRemoval({ broker, connections, options, clock });
-    this.#ordered = new Ordered({ broker, replication: { pipeline }, removal, clock });
+    this.#ordered = new EndpointHarness({ broker, replication: { pipeline }, removal, clock });
   }
 
   async open(...changes: readonly AccessOp[]): Promise<void> {
@@ -57,19 +57,19 @@ class Operator {
     proposals.commit();
   }
 
-  lists(first: number | string): Promise<AnswerTo<'GET /access'>> {
-    return this.#ordered.gives('GET /access', { first });
+  lists(first: number | string): Promise<ResponseOf<'GET /access'>> {
+    return this.#ordered.request('GET /access', { first });
   }
 
-  removes(name: string): Promise<AnswerTo<'POST /access'>> {
+  removes(name: string): Promise<ResponseOf<'POST /access'>> {
     return this.does({ type: 'removeUser', name });
   }
 
-  async does(change: AccessChange): Promise<AnswerTo<'POST /access'>> {
-    const asked = this.#ordered.gives('POST /access', change);
-    let isOver = false;
-    void asked.then(() => (isOver = true));
-    for (let round = 0; round < 1_000 && !isOver; round += 1) {
+  async does(change: AccessChange): Promise<ResponseOf<'POST /access'>> {
+    const asked = this.#ordered.request('POST /access', change);
+    let isStopped = false;
+    void asked.then(() => (isStopped = true));
+    for (let round = 0; round < 1_000 && !isStopped; round += 1) {
       await turn();
       this.server.proposals.commit();
       await this.server.clock.run(1);
@@ -107,10 +107,10 @@ test('if the only rules go with a user, nobody may do more than before', async (
   const { broker } = operator.server;
   await operator.open(user('ann'), user('bob'), rule('ann', 'a/#'));
   const bob = { user: 'bob', clientId: 'b' };
-  expect(broker.access.rightsOf(bob).mayPublish('x')).toBe(false);
+  expect(broker.access.aclOf(bob).mayPublish('x')).toBe(false);
   expect(await operator.removes('ann')).toMatchObject({ kind: 'done', rules: 1 });
-  expect(broker.access.rightsOf(bob).mayPublish('x')).toBe(false);
-  expect(broker.access.rightsOf({ user: 'ann', clientId: 'a' }).mayPublish('a/b')).toBe(false);
+  expect(broker.access.aclOf(bob).mayPublish('x')).toBe(false);
+  expect(broker.access.aclOf({ user: 'ann', clientId: 'a' }).mayPublish('a/b')).toBe(false);
 });
 
 test('a removal that was broken off can be repeated', async () => {
@@ -154,7 +154,7 @@ test('who came by a certificate before there was a user of that name keeps its m
 test('a pair takes 100,000 rules, and no more', async () => {
   const operator = new Operator();
   await operator.open(...Array.from({ length: 99_999 }, (_, n) => rule('*', `site/${n}`)));
-  const add = (filter: string): Promise<AnswerTo<'POST /access'>> =>
+  const add = (filter: string): Promise<ResponseOf<'POST /access'>> =>
     operator.does({ type: 'addRule', rule: allow('*', filter) });
   expect(await add('last')).toEqual({ kind: 'done', rules: 100_000 });
   expect(await add('more')).toMatchObject({ kind: 'refused', code: 'LS_ACCESS_FULL' });

@@ -6,23 +6,23 @@ import {
   connectPacket,
   disconnectPacket,
   publishPacket,
-  Serving,
+  ConnectionHarness,
   subscribePacket,
 } from '../../runtime/serving.ts';
-import type { AnswerTo } from '../../../src/cli/target.ts';
-import { Ordered } from './given.ts';
+import type { ResponseOf } from '../../../src/cli/target.ts';
+import { EndpointHarness } from './given.ts';
 
 const DAY_MS = 86_400_000;
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 const ALL = { after: null, unusedForMs: 0, clientId: null };
 
 class Operator {
-  readonly server = new Serving({}, new Broker(), { access: { certificateNames: 'any' } });
-  readonly ordered: Ordered;
+  readonly server = new ConnectionHarness({}, new Broker(), { access: { certificateNames: 'any' } });
+  readonly ordered: EndpointHarness;
 
   constructor(state: StateName = 'ACTIVE') {
     const { broker, connections, clock } = this.server;
-    this.ordered = new Ordered({ broker, connections, clock }, state);
+    this.ordered = new EndpointHarness({ broker, connections, clock }, state);
   }
 
   /** Sessions of clients that have disconnected. */
@@ -61,17 +61,17 @@ class Operator {
         yield one;
       }
     };
-    const [all, behind] = [broker.sessions.bind(broker), broker.sessionsBehind.bind(broker)];
+    const [all, behind] = [broker.sessions.bind(broker), broker.sessionsAfter.bind(broker)];
     broker.sessions = () => counted(all());
-    broker.sessionsBehind = (place) => counted(behind(place));
+    broker.sessionsAfter = (place) => counted(behind(place));
     return () => count;
   }
 
   /** Lets time pass and commits everything until it is done. */
   async done<T>(asked: Promise<T>): Promise<T> {
-    let isOver = false;
-    void asked.then(() => (isOver = true));
-    for (let round = 0; round < 1_000 && !isOver; round += 1) {
+    let isStopped = false;
+    void asked.then(() => (isStopped = true));
+    for (let round = 0; round < 1_000 && !isStopped; round += 1) {
       await turn();
       this.server.proposals.commit();
       await this.server.clock.run(1);
@@ -89,8 +89,8 @@ test('ten thousand sessions come in pages of a hundred, each once, in the order 
   let after: string | null = null;
   let pages = 0;
   do {
-    const page: AnswerTo<'GET /clients'> = await operator.done(
-      operator.ordered.gives('GET /clients', { ...ALL, after }),
+    const page: ResponseOf<'GET /clients'> = await operator.done(
+      operator.ordered.request('GET /clients', { ...ALL, after }),
     );
     expect(page.clients.length).toBeLessThanOrEqual(100);
     seen.push(...page.clients.map(({ clientId }) => clientId));
@@ -107,7 +107,7 @@ test('a session tells whose it is, since when nobody uses it, and what waits', a
   await operator.leave('away');
   operator.server.connected('here', { isDurable: true }).send(publishPacket('t', 'm', 1));
   operator.server.proposals.commit();
-  const { clients, isServing } = await operator.done(operator.ordered.gives('GET /clients', ALL));
+  const { clients, isServing } = await operator.done(operator.ordered.request('GET /clients', ALL));
   const [away, here] = clients;
   expect([isServing, away?.clientId, here?.clientId]).toEqual([true, 'away', 'here']);
   expect(away).toMatchObject({
@@ -119,7 +119,7 @@ test('a session tells whose it is, since when nobody uses it, and what waits', a
   });
   expect(away?.unusedSince).toBeGreaterThan(0);
   expect(here).toMatchObject({ address: '192.0.2.1:4711', unusedSince: null });
-  const one = await operator.ordered.gives('GET /clients', { ...ALL, clientId: 'here' });
+  const one = await operator.ordered.request('GET /clients', { ...ALL, clientId: 'here' });
   expect(one.clients).toEqual([here]);
 });
 
@@ -127,22 +127,22 @@ test('the longest queue, the longest away or the first name comes first, and all
   const operator = new Operator();
   await operator.found(...Array.from({ length: 250 }, (_, n) => `c${n}`));
   await operator.leave('waits');
-  const asks = async (query: object): Promise<AnswerTo<'GET /clients'>> =>
-    operator.done(operator.ordered.gives('GET /clients', { ...ALL, ...query }));
+  const asks = async (query: object): Promise<ResponseOf<'GET /clients'>> =>
+    operator.done(operator.ordered.request('GET /clients', { ...ALL, ...query }));
   operator.server.connected('w').send(publishPacket('t', 'm', 1));
   operator.server.proposals.commit();
   for (const [sort, first] of Object.entries({ longest: 'waits', away: 'c0', name: 'c0' })) {
     const seen: string[] = [];
     let after: string | null = null;
     do {
-      const page: AnswerTo<'GET /clients'> = await asks({ sort, after });
+      const page: ResponseOf<'GET /clients'> = await asks({ sort, after });
       expect([page.matches, page.isPartial]).toEqual([251, false]);
       seen.push(...page.clients.map(({ clientId }) => clientId));
       after = page.next;
     } while (after !== null);
     expect([seen[0], seen.length, new Set(seen).size]).toEqual([first, 251, 251]);
   }
-  const odd = operator.ordered.gives('GET /clients', { sort: 'size' });
+  const odd = operator.ordered.request('GET /clients', { sort: 'size' });
   await expect(odd).rejects.toMatchObject({ code: 'LS_ADMIN_BODY' });
 });
 
@@ -154,7 +154,7 @@ test('clients are found by a part of their name, user or address, and all that a
   // Not a client yet.
   operator.server.client();
   const found = async (search: string, all: string | null): Promise<unknown[]> => {
-    const page = await operator.done(operator.ordered.gives('GET /clients', { search, all }));
+    const page = await operator.done(operator.ordered.request('GET /clients', { search, all }));
     expect(page.counts).toEqual({ connected: 1, away: 2 });
     return page.clients.map(({ clientId }) => clientId);
   };
@@ -180,8 +180,8 @@ test('a search works a little in each turn, and stops when it has worked for lon
       },
     };
     const { broker, connections } = operator.server;
-    const server = new Ordered({ broker, connections, clock });
-    const { matches, isPartial } = await server.gives('GET /clients', { search: 'c', sort: 'longest' });
+    const server = new EndpointHarness({ broker, connections, clock });
+    const { matches, isPartial } = await server.request('GET /clients', { search: 'c', sort: 'longest' });
     const longest = Math.max(...turns.slice(1).map((at, n) => at - (turns[n] ?? 0)));
     return { matches, isPartial, looked: looked() - before, longestMs: Math.ceil(longest * msEach) };
   };
@@ -196,8 +196,8 @@ test('one client tells its filters, how it is connected, and why it left last', 
   const filters = Array.from({ length: 150 }, (_, n) => `f${n}`);
   for (const filter of filters) client.send(subscribePacket(1, filter));
   operator.server.proposals.commit();
-  const asks = async (clientId: string): Promise<AnswerTo<'GET /clients'>> =>
-    operator.ordered.gives('GET /clients', { clientId, all: 'yes' });
+  const asks = async (clientId: string): Promise<ResponseOf<'GET /clients'>> =>
+    operator.ordered.request('GET /clients', { clientId, all: 'yes' });
   const { clients, details } = await asks('c');
   expect(clients).toMatchObject([{ subscriptions: 151, isDurable: true }]);
   expect(details?.filters).toHaveLength(100);
@@ -206,7 +206,7 @@ test('one client tells its filters, how it is connected, and why it left last', 
     connection: { protocol: 'MQTT 3', keepAliveSeconds: 60 },
     left: { why: 'the client disconnected' },
   });
-  operator.server.connected('local').lose();
+  operator.server.connected('local').dropConnection();
   await turn();
   expect(await asks('local')).toMatchObject({
     clients: [],
@@ -223,7 +223,7 @@ test('a client is disconnected with the reason of MQTT 5, and its session stays'
   operator.server.proposals.commit();
   client.received();
   const disconnect = { type: 'disconnect', clientId: 'c' } as const;
-  expect(await operator.ordered.gives('POST /clients', disconnect)).toEqual({
+  expect(await operator.ordered.request('POST /clients', disconnect)).toEqual({
     kind: 'done',
     sessions: 0,
     messages: 0,
@@ -231,8 +231,8 @@ test('a client is disconnected with the reason of MQTT 5, and its session stays'
   expect([client.received(), client.isOpen]).toEqual(['e0029800', false]);
   operator.server.proposals.commit();
   expect(operator.server.broker.sessionOf('c')?.detachedAt).toBeGreaterThan(0);
-  expect(await operator.ordered.gives('POST /clients', disconnect)).toMatchObject({ code: 'LS_CLIENT_AWAY' });
-  expect(operator.ordered.told).toMatchObject([
+  expect(await operator.ordered.request('POST /clients', disconnect)).toMatchObject({ code: 'LS_CLIENT_AWAY' });
+  expect(operator.ordered.events).toMatchObject([
     { fields: { order: 'clients', why: 'disconnect c', outcome: 'done' } },
     { fields: { outcome: expect.stringMatching(/^refused/) as string } },
   ]);
@@ -247,13 +247,13 @@ test('those that nobody has used for long are listed, counted and ended; others 
   operator.server.proposals.commit();
   const unusedForMs = 30 * DAY_MS;
   const names = async (query: typeof ALL): Promise<string[]> =>
-    (await operator.done(operator.ordered.gives('GET /clients', query))).clients.map(
+    (await operator.done(operator.ordered.request('GET /clients', query))).clients.map(
       ({ clientId }) => clientId,
     );
   expect(await names({ ...ALL, unusedForMs })).toEqual(['old-1', 'old-2']);
 
-  const purge = (isTrial: boolean): Promise<AnswerTo<'POST /clients'>> =>
-    operator.done(operator.ordered.gives('POST /clients', { type: 'purge', unusedForMs, isTrial }));
+  const purge = (isTrial: boolean): Promise<ResponseOf<'POST /clients'>> =>
+    operator.done(operator.ordered.request('POST /clients', { type: 'purge', unusedForMs, isTrial }));
   expect(await purge(true)).toEqual({ kind: 'done', sessions: 2, messages: 2 });
   expect(await names(ALL)).toEqual(['old-1', 'old-2', 'new', 'here']);
   expect(await purge(false)).toEqual({ kind: 'done', sessions: 2, messages: 2 });
@@ -264,7 +264,7 @@ test('a session is ended even if its client is connected: the client is disconne
   const operator = new Operator();
   await operator.leave('c');
   const client = operator.server.connected('c', { isDurable: true });
-  const report = await operator.done(operator.ordered.gives('POST /clients', { type: 'end', clientId: 'c' }));
+  const report = await operator.done(operator.ordered.request('POST /clients', { type: 'end', clientId: 'c' }));
   expect([report.kind, client.isOpen, operator.server.broker.sessionOf('c')]).toEqual(['done', false, null]);
   const again = operator.server.client();
   again.send(connectPacket('c', { isDurable: true }));
@@ -274,12 +274,12 @@ test('a session is ended even if its client is connected: the client is disconne
 
 test('a server that does not serve ends nothing, and a client without a session is named', async () => {
   expect(
-    await new Operator('PASSIVE').ordered.gives('POST /clients', { type: 'end', clientId: 'c' }),
+    await new Operator('PASSIVE').ordered.request('POST /clients', { type: 'end', clientId: 'c' }),
   ).toMatchObject({
     kind: 'refused',
     code: 'LS_ACCESS_ELSEWHERE',
   });
-  expect(await new Operator().ordered.gives('POST /clients', { type: 'end', clientId: 'c' })).toMatchObject({
+  expect(await new Operator().ordered.request('POST /clients', { type: 'end', clientId: 'c' })).toMatchObject({
     kind: 'refused',
     code: 'LS_CLIENT_UNKNOWN',
   });

@@ -1,24 +1,24 @@
 /** How operators see the queues that clients share, return dead letters, and remove queues that no profile names. */
 import { expect, test } from 'vitest';
-import { addressOf, Broker, NO_PROPERTIES, type Op } from '../../../src/core/broker/index.ts';
-import { queuesFrom, type Queues } from '../../../src/runtime/queues/index.ts';
+import { queueAddress, Broker, NO_PROPERTIES, type Op } from '../../../src/core/broker/index.ts';
+import { queuesFrom, type QueueOptions } from '../../../src/runtime/queues/index.ts';
 import { dropped } from '../../forward-sight.ts';
-import { Serving, subscribePacket } from '../../runtime/serving.ts';
-import { Ordered } from './given.ts';
+import { ConnectionHarness, subscribePacket } from '../../runtime/serving.ts';
+import { EndpointHarness } from './given.ts';
 
 const TERMS = { from: [], messagesMax: 3, sizeMax: 1e6, whenFull: 'refuse', failuresMax: 3 } as const;
 
 class Operator {
-  readonly server = new Serving({}, new Broker());
-  readonly ordered: Ordered;
+  readonly server = new ConnectionHarness({}, new Broker());
+  readonly ordered: EndpointHarness;
   readonly declarations: { whyNot: string | null } = { whyNot: null };
   readonly forgotten: string[] = [];
 
   /** `former`: declared, but no longer in the profile. */
-  constructor(queues: Queues, former: Queues = {}) {
+  constructor(queues: QueueOptions, former: QueueOptions = {}) {
     const { broker, clock, proposals } = this.server;
     proposals.isImmediate = true;
-    this.ordered = new Ordered({
+    this.ordered = new EndpointHarness({
       ...{ broker, clock, profile: { queues, forwards: {} } },
       replication: { pipeline: proposals },
       declarations: this.declarations,
@@ -40,7 +40,7 @@ class Operator {
       this.commit({
         type: 'publish',
         from: null,
-        address: addressOf(name),
+        address: queueAddress(name),
         payload: Buffer.from(text),
         qos: 1,
         isRetained: false,
@@ -69,7 +69,7 @@ test('the list has each queue with its messages, readers and dead letters, and d
   await server.connections.open();
   server.connected('reader').send(subscribePacket(1, '$queue/q'));
   await new Promise((resolve) => setImmediate(resolve));
-  const page = await ordered.gives('GET /declared-queues', { name: 'q' });
+  const page = await ordered.request('GET /declared-queues', { name: 'q' });
   expect(page.queues.map(({ fill }) => fill > 0)).toEqual([false, true]);
   expect(page.queues).toMatchObject([
     { name: 'old', state: 'leftOver', messages: 0, bytes: 0, oldestAt: null, readers: 0, deadLetters: 0 },
@@ -86,7 +86,7 @@ test('each queue has its drops, and the reason if it is not declared as in the p
   const operator = new Operator({ a: TERMS, b: TERMS, c: TERMS }, { b: { ...TERMS, messagesMax: 9 } });
   operator.commit({ type: 'endQueue', name: 'c' });
   operator.declarations.whyNot = 'alone';
-  const { queues } = await operator.ordered.gives('GET /declared-queues', {});
+  const { queues } = await operator.ordered.request('GET /declared-queues', {});
   expect(queues.map(({ whyNot }) => whyNot)).toEqual([undefined, 'alone', 'alone']);
   expect(queues[0]).toMatchObject({ drops: { full: 'a'.length }, deadLetterDrops: { full: 'DLQ.a'.length } });
 });
@@ -97,24 +97,24 @@ test('dead letters return to their queue as far as it has room, and the others s
   operator.fail('q', 0, 1, 2);
   operator.publish('q', '4');
   const asked = { type: 'return', name: 'q' } as const;
-  expect(await operator.ordered.gives('POST /declared-queues', asked)).toEqual({
+  expect(await operator.ordered.request('POST /declared-queues', asked)).toEqual({
     kind: 'done',
     messages: 2,
     isFull: true,
   });
   expect([operator.waitingIn('q'), operator.waitingIn('DLQ.q')]).toEqual([['4', '1', '2'], ['3']]);
   operator.fail('q', 3);
-  expect(await operator.ordered.gives('POST /declared-queues', asked)).toMatchObject({ messages: 1 });
+  expect(await operator.ordered.request('POST /declared-queues', asked)).toMatchObject({ messages: 1 });
   expect([operator.waitingIn('q'), operator.waitingIn('DLQ.q')]).toEqual([['1', '2', '3'], ['4']]);
 });
 
 test('only a queue that no profile names is removed, with its dead letters', async () => {
   const operator = new Operator({ q: TERMS }, { old: TERMS });
-  const forward = { ...queuesFrom({ 'forward/f': TERMS })[0]?.terms, readers: 'server' } as const;
-  operator.commit({ type: 'declareQueue', name: 'forward/f', terms: forward } as Op);
+  const forward = { ...queuesFrom({ 'forward/f': TERMS })[0]?.settings, readers: 'server' } as const;
+  operator.commit({ type: 'declareQueue', name: 'forward/f', settings: forward } as Op);
   operator.publish('old', 'bad', 'good');
   operator.fail('old', 0);
-  const ends = async (name: string) => operator.ordered.gives('POST /declared-queues', { type: 'end', name });
+  const ends = async (name: string) => operator.ordered.request('POST /declared-queues', { type: 'end', name });
   expect(await ends('q')).toMatchObject({ kind: 'refused', code: 'LS_QUEUE_IN_PROFILE' });
   for (const name of ['none', 'forward/f', 'DLQ.old'])
     expect(await ends(name)).toMatchObject({ kind: 'refused', code: 'LS_QUEUE_UNKNOWN' });

@@ -2,10 +2,10 @@
 import { expect, test } from 'vitest';
 import { NO_PROPERTIES } from '../../../src/core/broker/index.ts';
 import { asDeadLetter } from '../../../src/core/broker/operations/dead-letters.ts';
-import type { ForwardDesk, ForwardSight } from '../../../src/runtime/forwards/index.ts';
+import type { ForwardAdmin, ForwardStatus } from '../../../src/runtime/forwards/index.ts';
 import { COMMIT_MS_MAX } from '../../../src/server/commits.ts';
 import { SimClock } from '../../../src/simulator/time/sim-clock.ts';
-import { Ordered } from './given.ts';
+import { EndpointHarness } from './given.ts';
 
 const sight = {
   name: 'cloud',
@@ -13,9 +13,9 @@ const sight = {
   to: 'https://plant:key@a.example.com/token/7',
   waiting: 12,
   aside: 1,
-} as ForwardSight;
+} as ForwardStatus;
 
-function server(desk: Partial<ForwardDesk> = {}, state: 'ACTIVE' | 'PASSIVE' = 'ACTIVE') {
+function server(desk: Partial<ForwardAdmin> = {}, state: 'ACTIVE' | 'PASSIVE' = 'ACTIVE') {
   const content = { address: 'plant/3', payload: Buffer.from('warm'), properties: NO_PROPERTIES };
   const letter = { queue: 'forward/cloud', why: 'no number', at: 1_000_000 };
   const message = { content: asDeadLetter(content as never, letter) };
@@ -23,19 +23,19 @@ function server(desk: Partial<ForwardDesk> = {}, state: 'ACTIVE' | 'PASSIVE' = '
     get: (name: string) => (name === 'DLQ.forward/cloud' ? { queue: { since: () => [{ message }] } } : null),
   };
   const forwards = { list: () => [sight], ...desk };
-  return new Ordered({ forwards, broker: { queues }, clock: new SimClock() }, state);
+  return new EndpointHarness({ forwards, broker: { queues }, clock: new SimClock() }, state);
 }
 
 test('the list shows no user, no password and no path of an address', async () => {
-  const { forwards, aside } = await server().gives('GET /forwards', {});
+  const { forwards, aside } = await server().request('GET /forwards', {});
   expect(forwards).toMatchObject([{ name: 'cloud', to: 'https://a.example.com', waiting: 12 }]);
   expect(aside).toBeUndefined();
 });
 
 test('messages that were set aside come with the reason', async () => {
-  const { aside } = await server().gives('GET /forwards', { aside: 'cloud' });
+  const { aside } = await server().request('GET /forwards', { aside: 'cloud' });
   expect(aside).toEqual([{ at: 1_000_000, topic: 'plant/3', why: 'no number', payload: 'warm', bytes: 4 }]);
-  await expect(server().gives('GET /forwards', { aside: 'other' })).rejects.toThrow(/the name of a forward/);
+  await expect(server().request('GET /forwards', { aside: 'other' })).rejects.toThrow(/the name of a forward/);
 });
 
 test('a pause has the name of the operator and the reason, and is in the event log', async () => {
@@ -47,15 +47,15 @@ test('a pause has the name of the operator and the reason, and is in the event l
     },
     resume: async () => 'this server is not active',
   });
-  expect(await given.gives('POST /forwards', { type: 'pause', name: 'cloud', why: 'new disk' })).toEqual({
+  expect(await given.request('POST /forwards', { type: 'pause', name: 'cloud', why: 'new disk' })).toEqual({
     kind: 'done',
     trouble: null,
   });
   expect(said).toEqual([['cloud', 'ann', 'new disk']]);
-  expect(given.told).toMatchObject([
+  expect(given.events).toMatchObject([
     { fields: { order: 'forward', why: 'pause cloud: new disk', outcome: 'done' } },
   ]);
-  expect(await given.gives('POST /forwards', { type: 'resume', name: 'cloud', why: '' })).toMatchObject({
+  expect(await given.request('POST /forwards', { type: 'resume', name: 'cloud', why: '' })).toMatchObject({
     kind: 'refused',
     code: 'LS_FORWARD_ORDER',
     why: 'this server is not active',
@@ -64,26 +64,26 @@ test('a pause has the name of the operator and the reason, and is in the event l
 
 test('either server can try a connection, and only the active one changes a queue', async () => {
   const trouble = { kind: 'setUp', why: 'a refuses the password', todo: 'Check user.' } as const;
-  const standby = server({ try: async () => trouble }, 'PASSIVE');
-  expect(await standby.gives('POST /forwards', { type: 'try', name: 'cloud' })).toEqual({
+  const standby = server({ testConnection: async () => trouble }, 'PASSIVE');
+  expect(await standby.request('POST /forwards', { type: 'try', name: 'cloud' })).toEqual({
     kind: 'done',
     trouble: { why: 'a refuses the password', todo: 'Check user.' },
   });
-  expect(standby.told).toEqual([]);
-  expect(await standby.gives('POST /forward-queue', { type: 'retry', name: 'cloud' })).toMatchObject({
+  expect(standby.events).toEqual([]);
+  expect(await standby.request('POST /forward-queue', { type: 'retry', name: 'cloud' })).toMatchObject({
     code: 'LS_ACCESS_ELSEWHERE',
   });
 });
 
 test('a test reports its warnings, and knows only the names of forwards', async () => {
-  const given = server({ try: async () => ({ kind: 'works', warnings: ['the column has no time zone'] }) });
-  expect(await given.gives('POST /forwards', { type: 'try', name: 'cloud' })).toEqual({
+  const given = server({ testConnection: async () => ({ kind: 'works', warnings: ['the column has no time zone'] }) });
+  expect(await given.request('POST /forwards', { type: 'try', name: 'cloud' })).toEqual({
     kind: 'done',
     trouble: null,
     warnings: ['the column has no time zone'],
   });
   for (const name of ['constructor', '__proto__'])
-    expect(await given.gives('POST /forwards', { type: 'try', name })).toMatchObject({
+    expect(await given.request('POST /forwards', { type: 'try', name })).toMatchObject({
       trouble: { why: `there is no forward ${name}` },
     });
 });
@@ -102,8 +102,8 @@ test.each([
     return { messages: 10, isFull: false };
   };
   const forwards = { list: () => [sight], skip };
-  const given = new Ordered({ forwards, broker: { queues: { get: () => ({ queue }) } }, clock });
-  const answer = given.gives('POST /forward-queue', { type: 'skip', name: 'cloud', oldest: { count: 10 } });
+  const given = new EndpointHarness({ forwards, broker: { queues: { get: () => ({ queue }) } }, clock });
+  const answer = given.request('POST /forward-queue', { type: 'skip', name: 'cloud', oldest: { count: 10 } });
   await clock.run(11 * COMMIT_MS_MAX);
   expect(await answer).toMatchObject({ kind });
 });
@@ -112,8 +112,8 @@ test('the messages of a forward are skipped, sent again, removed or ended with t
   const said: unknown[] = [];
   const given = server({
     skip: async (_, what) => (said.push(what), { messages: 5, isFull: true }),
-    retryAside: async () => ({ messages: 1, isFull: false }),
-    removeAside: async () => 2,
+    requeueDeadLetters: async () => ({ messages: 1, isFull: false }),
+    removeDeadLetters: async () => 2,
     end: async () => null,
   });
   const orders = [
@@ -124,11 +124,11 @@ test('the messages of a forward are skipped, sent again, removed or ended with t
     { type: 'end', name: 'cloud' },
   ] as const;
   const counts = [];
-  for (const order of orders) counts.push(await given.gives('POST /forward-queue', order));
+  for (const order of orders) counts.push(await given.request('POST /forward-queue', order));
   expect(counts.map((one) => 'messages' in one && one.messages)).toEqual([5, 5, 1, 2, 13]);
   expect([counts[0], counts[4]]).toMatchObject([{ isFull: true }, { aside: 1 }]);
   expect(said).toEqual([{ count: 5 }, { before: 9 }]);
-  expect(await given.gives('POST /forward-queue', { type: 'end', name: 'other' })).toMatchObject({
+  expect(await given.request('POST /forward-queue', { type: 'end', name: 'other' })).toMatchObject({
     why: 'there is no forward other',
   });
 });

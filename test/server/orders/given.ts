@@ -1,49 +1,49 @@
 /** Passes a request to a server as HTTP would. The server has only the parts that the request needs. */
-import type { From } from '../../../src/admin/index.ts';
-import type { Happening } from '../../../src/core/events/index.ts';
+import type { RequestContext } from '../../../src/admin/index.ts';
+import type { EventPayload } from '../../../src/core/events/index.ts';
 import { serves, type StateName } from '../../../src/core/pair/index.ts';
-import type { AnswerTo, BodyOf } from '../../../src/cli/target.ts';
-import { orders, type Orders } from '../../../src/server/orders/orders.ts';
-import type { ServerParts } from '../../../src/server/parts.ts';
+import type { ResponseOf, BodyOf } from '../../../src/cli/target.ts';
+import { endpoints, type Endpoints } from '../../../src/server/orders/orders.ts';
+import type { ServerContext } from '../../../src/server/parts.ts';
 import { dropped } from '../../forward-sight.ts';
 
-export class Ordered {
-  readonly told: Happening[] = [];
-  readonly #server: ServerParts;
+export class EndpointHarness {
+  readonly events: EventPayload[] = [];
+  readonly #server: ServerContext;
 
-  constructor(parts: Partial<Record<keyof ServerParts, unknown>>, state: StateName = 'ACTIVE') {
+  constructor(context: Partial<Record<keyof ServerContext, unknown>>, state: StateName = 'ACTIVE') {
     this.#server = {
-      profile: { server: 'primary', ...(parts.profile as object | undefined) },
+      profile: { server: 'primary', ...(context.profile as object | undefined) },
       pair: { state, takesClients: serves(state) },
       standing: { until: async (isSo: () => boolean) => isSo() },
-      chronicle: { tell: (happening: Happening) => void this.told.push(happening) },
+      chronicle: { tell: (event: EventPayload) => void this.events.push(event) },
       declarations: { whyNot: null },
       drops: { of: () => dropped({}, null), forget: () => undefined },
       dropWatch: { flush: () => undefined },
       clientWaits: { ofEach: async () => () => null },
       log: { say: () => undefined },
-      ...parts,
-    } as unknown as ServerParts; // A request that needs another part fails.
+      ...context,
+    } as unknown as ServerContext; // A request that needs another part fails.
   }
 
   /** `asked`: the body of a request, or its query string. */
-  async gives<K extends keyof Orders>(
+  async request<K extends keyof Endpoints>(
     name: K,
     asked: BodyOf<K> | Readonly<Record<string, string | number | null>>,
-    more: Partial<From> = {},
-  ): Promise<AnswerTo<K>> {
+    more: Partial<RequestContext> = {},
+  ): Promise<ResponseOf<K>> {
     const query = new URLSearchParams();
     if (name.startsWith('GET'))
       for (const [key, value] of Object.entries(asked ?? {}))
         if (value !== null) query.set(key, String(value));
-    const from: From = {
-      who: { name: 'ann', role: 'decide' },
+    const from: RequestContext = {
+      principal: { name: 'ann', role: 'decide' },
       query,
       batch: null,
       isPrivate: true,
-      afterwards: () => undefined,
+      afterResponse: () => undefined,
       ...more,
     };
-    return (await orders[name].route(this.#server).act(asked, from)) as AnswerTo<K>;
+    return (await endpoints[name].route(this.#server).handle(asked, from)) as ResponseOf<K>;
   }
 }

@@ -1,8 +1,8 @@
 /** The data of the History page, as the API returns it. Source: src/server/orders/history.ts. */
 import { expect, test } from 'vitest';
-import { statesSeen, type PairEvent } from '../../../src/core/events/index.ts';
-import { summary } from '../../../src/server/orders/history.ts';
-import { Ordered } from './given.ts';
+import { observedStates, type PairEvent } from '../../../src/core/events/index.ts';
+import { summariseHistory } from '../../../src/server/orders/history.ts';
+import { EndpointHarness } from './given.ts';
 
 const HOUR = 3_600_000;
 const all = { search: '', hasDetails: false };
@@ -26,7 +26,7 @@ const events = [
 ];
 
 test('it counts, and lists what matters, the newest first', () => {
-  const found = summary(events, { from: 0, to: 2 * HOUR }, all);
+  const found = summariseHistory(events, { from: 0, to: 2 * HOUR }, all);
   expect(found.totals).toMatchObject({ downMs: 100, failovers: 0, switchovers: 1 });
   expect(found.events).toEqual([
     {
@@ -38,7 +38,7 @@ test('it counts, and lists what matters, the newest first', () => {
     },
     { at: HOUR, type: 'interruption', server: null, word: null, text: 'No server was active for 0.1 s.' },
   ]);
-  expect(summary(events, { from: 0, to: 2 * HOUR }, { ...all, hasDetails: true }).events).toHaveLength(5);
+  expect(summariseHistory(events, { from: 0, to: 2 * HOUR }, { ...all, hasDetails: true }).events).toHaveLength(5);
 });
 
 test('without the events of the server that failed, the other one still knows how long no server was active', () => {
@@ -49,8 +49,8 @@ test('without the events of the server that failed, the other one still knows ho
     fields: { present, previous: '' },
   });
   const own = [sees(0, 'ACTIVE'), sees(HOUR, 'DEAD'), state(HOUR + 200, 'primary', 'STANDALONE')];
-  const both = [...own, ...statesSeen(own, 'secondary')].sort((a, b) => a.at - b.at);
-  const { totals, parts } = summary(both, { from: 0, to: 2 * HOUR }, all);
+  const both = [...own, ...observedStates(own, 'secondary')].sort((a, b) => a.at - b.at);
+  const { totals, parts } = summariseHistory(both, { from: 0, to: 2 * HOUR }, all);
   expect(totals).toMatchObject({ downMs: 200, failovers: 1 });
   expect(parts.map(({ active }) => active)).toEqual(['secondary', null, 'primary']);
 });
@@ -63,15 +63,15 @@ test('while the other server is gone, the time in which this one restarted is un
     state(HOUR, 'primary', 'STOPPED'),
     { at: HOUR + 60_000, server: 'primary', type: 'peer', fields },
   ];
-  const both = [...own, ...statesSeen(own, 'secondary')];
-  const { totals, parts, events: rows } = summary(both, { from: 0, to: 2 * HOUR }, all);
+  const both = [...own, ...observedStates(own, 'secondary')];
+  const { totals, parts, events: rows } = summariseHistory(both, { from: 0, to: 2 * HOUR }, all);
   expect(totals).toMatchObject({ downMs: 0, unknownMs: 60_000, failovers: 0, switchovers: 1 });
   expect(parts.map(({ word }) => word)).not.toContain('DOWN');
   expect(rows.map(({ type }) => type)).toEqual(['order']);
 });
 
 test('a date that is no number of milliseconds is refused, not shown as an empty history', async () => {
-  const answer = new Ordered({ clock: { wall: () => HOUR } }).gives('GET /history', { since: 'yesterday' });
+  const answer = new EndpointHarness({ clock: { wall: () => HOUR } }).request('GET /history', { since: 'yesterday' });
   await expect(answer).rejects.toMatchObject({ code: 'LS_ADMIN_BODY' });
 });
 
@@ -87,7 +87,7 @@ test('a verdict that both servers report is listed once', () => {
     verdict(12, 'secondary', 'DOWN'),
     verdict(20, 'primary', 'ALONE'),
   ];
-  const { events: rows } = summary([...events, ...told], { from: 0, to: 2 * HOUR }, all);
+  const { events: rows } = summariseHistory([...events, ...told], { from: 0, to: 2 * HOUR }, all);
   expect(rows.flatMap(({ word }) => word ?? [])).toEqual(['ALONE', 'DOWN']);
 });
 
@@ -101,14 +101,14 @@ test('the first verdict of a former standby is not listed again, but the first o
   const fields = { what: 'started', version: '', why: '' };
   const started: PairEvent = { at: HOUR, server: 'primary', type: 'server', fields };
   const told = [first(10, 'primary'), first(12, 'secondary'), started, first(HOUR + 10, 'primary')];
-  const { events: rows } = summary(told, { from: 0, to: 2 * HOUR }, all);
+  const { events: rows } = summariseHistory(told, { from: 0, to: 2 * HOUR }, all);
   expect(rows.filter(({ word }) => word !== null).map(({ at }) => at)).toEqual([HOUR + 10, 10]);
 });
 
 test('a search finds any text, and no answer is longer than a page', () => {
   const many = [...events, ...Array.from({ length: 500 }, (_, n) => ordered(HOUR + 200 + n, `order ${n}`))];
   const period = { from: 0, to: 2 * HOUR };
-  expect(summary(many, period, all).events).toHaveLength(100);
-  expect(summary(many, period, { ...all, search: 'DAY shift' }).events).toHaveLength(1);
-  expect(summary([], period, all)).toMatchObject({ totals: null, events: [], parts: [] });
+  expect(summariseHistory(many, period, all).events).toHaveLength(100);
+  expect(summariseHistory(many, period, { ...all, search: 'DAY shift' }).events).toHaveLength(1);
+  expect(summariseHistory([], period, all)).toMatchObject({ totals: null, events: [], parts: [] });
 });

@@ -1,17 +1,17 @@
 /** Messages that a server has set aside are published again as a client would publish them. */
 import { expect, test } from 'vitest';
-import { Broker, type Op, type Outcome } from '../../../src/core/broker/index.ts';
-import { SharedNotes } from '../../../src/runtime/notes/index.ts';
+import { Broker, type Op, type OpOutcome } from '../../../src/core/broker/index.ts';
+import { ReplicatedMetadata } from '../../../src/runtime/notes/index.ts';
 import { queuesFrom } from '../../../src/runtime/queues/index.ts';
-import { HeldProposals } from '../../runtime/serving.ts';
+import { ManualProposals } from '../../runtime/serving.ts';
 import { SimClock } from '../../../src/simulator/time/sim-clock.ts';
-import { Ordered } from './given.ts';
+import { EndpointHarness } from './given.ts';
 
 test('a message for a queue returns to the queue, and one below $SYS is refused', async () => {
   const [broker, clock] = [new Broker(), new SimClock()];
-  const proposals = new HeldProposals(broker);
-  const proposeTogether = (ops: readonly Op[], done: (outcomes: readonly Outcome[]) => void): void => {
-    const outcomes: Outcome[] = [];
+  const proposals = new ManualProposals(broker);
+  const proposeTogether = (ops: readonly Op[], done: (outcomes: readonly OpOutcome[]) => void): void => {
+    const outcomes: OpOutcome[] = [];
     for (const op of ops) proposals.propose(op, (outcome) => outcomes.push(outcome));
     proposals.commitOnce();
     done(outcomes);
@@ -20,14 +20,14 @@ test('a message for a queue returns to the queue, and one below $SYS is refused'
     orders: { from: [], messagesMax: 5, sizeMax: 1e6, whenFull: 'refuse', failuresMax: 3 },
   });
   if (queue !== undefined) proposals.propose({ type: 'declareQueue', ...queue }, null);
-  const operator = new Ordered({
+  const operator = new EndpointHarness({
     ...{ broker, clock, profile: { mqtt: { packetSizeMax: 1_000 } } },
-    notes: new SharedNotes({ broker, proposals, clock, now: () => 1 }),
+    notes: new ReplicatedMetadata({ broker, proposals, clock, now: () => 1 }),
     changes: { inTurn: (_: string, act: () => unknown) => act() },
     replication: { pipeline: { lacksRoom: () => false, proposeTogether } },
   });
   const sent = (topic: string) =>
-    operator.gives('POST /salvage', {
+    operator.request('POST /salvage', {
       claimId: 'c',
       endedBy: null,
       messages: [

@@ -1,22 +1,22 @@
 /** Commands that stop a server. */
 import { expect, test } from 'vitest';
-import type { ProfileFault } from '../../../src/profile/index.ts';
-import { Ordered } from './given.ts';
+import type { ProfileIssue } from '../../../src/profile/index.ts';
+import { EndpointHarness } from './given.ts';
 
 async function ending(
   order: 'POST /stop' | 'POST /restart',
   isStartedAgain: boolean,
-  faults: readonly ProfileFault[] = [],
+  faults: readonly ProfileIssue[] = [],
 ) {
   const ends: string[] = [];
-  const server = new Ordered({
+  const server = new EndpointHarness({
     isStartedAgain,
     profileFile: { draft: async () => ({ faults }) },
     stop: async (why: string, again: boolean) => void ends.push(`${why}, ${again ? 'again' : 'for good'}`),
   });
   const later: (() => Promise<void>)[] = [];
-  const answer = server.gives(order, { why: 'new release' }, { afterwards: (act) => void later.push(act) });
-  return { answer, ends, told: server.told, isOut: () => Promise.all(later.map((act) => act())) };
+  const answer = server.request(order, { why: 'new release' }, { afterResponse: (act) => void later.push(act) });
+  return { answer, ends, told: server.events, isOut: () => Promise.all(later.map((act) => act())) };
 }
 
 test('a restart is a stop after which the server is started again; it is told once the answer is out', async () => {

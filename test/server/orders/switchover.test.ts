@@ -1,6 +1,6 @@
 /** Which server a switchover leads to. Source: src/server/orders/switchover.ts. */
 import { expect, test } from 'vitest';
-import { Ordered } from './given.ts';
+import { EndpointHarness } from './given.ts';
 
 test('a switchover to the server that is active already is done, and ends no services', async () => {
   const standby = { state: 'PASSIVE', takesClients: false, peerTakesClients: true };
@@ -8,7 +8,7 @@ test('a switchover to the server that is active already is done, and ends no ser
     [{ state: 'ACTIVE', takesClients: true }, 'primary'],
     [standby, 'secondary'],
   ] as const)
-    expect(await new Ordered({ pair }).gives('POST /switchover', { why: 'day shift', to })).toEqual({
+    expect(await new EndpointHarness({ pair }).request('POST /switchover', { why: 'day shift', to })).toEqual({
       kind: 'done',
       clientsWaitedMs: 0,
       nowServing: to,
@@ -22,8 +22,8 @@ test('a switchover to the server that has just become active moves nothing back'
     ['PASSIVE', 'secondary'],
   ] as const) {
     // Without services and `askSwitchover`, a switchover would fail here.
-    const server = new Ordered({ pair: { ...ready, state } });
-    expect(await server.gives('POST /switchover', { why: 'day shift', to })).toMatchObject({
+    const server = new EndpointHarness({ pair: { ...ready, state } });
+    expect(await server.request('POST /switchover', { why: 'day shift', to })).toMatchObject({
       kind: 'refused',
       why: `the ${to} is active, but does not accept clients yet; try again in a moment`,
     });
@@ -38,14 +38,14 @@ test('its event says how long clients waited', async () => {
     askSwitchover: () => (pair.takesClients = true),
   };
   let now = 0;
-  const server = new Ordered({
+  const server = new EndpointHarness({
     pair,
     profile: { server: 'primary', timing: { handoverTimeout: 1, claimTimeout: 1 } },
     services: { makeWay: async () => ({ stuck: [], undo: () => undefined }) },
     clock: { now: () => (now += 46) },
   });
-  await server.gives('POST /switchover', { why: 'day shift', to: 'primary' });
-  expect(server.told).toMatchObject([
+  await server.request('POST /switchover', { why: 'day shift', to: 'primary' });
+  expect(server.events).toMatchObject([
     { fields: { outcome: 'done: the primary is active, clients waited 46 ms' } },
   ]);
 });

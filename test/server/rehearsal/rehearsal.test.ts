@@ -3,7 +3,7 @@ import { mkdir, readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { SystemClock, SystemRandom } from '../../../src/io/system/index.ts';
-import { rehearse } from '../../../src/server/rehearsal/index.ts';
+import { warmUpServer } from '../../../src/server/rehearsal/index.ts';
 import { defaultTiming } from '../../../src/simulator/pair/sim-pair.ts';
 import { defaultOptions } from '../../runtime/serving.ts';
 import { LogList, freshDirectory } from '../../io/journal/disk-fixture.ts';
@@ -15,7 +15,7 @@ const partsAt = (path: string, anonymous: 'allow' | 'deny', log: LogList) => ({
     store: { path },
     timing: { ...defaultTiming, serviceLease: 0 },
   } as const,
-  goesOn: () => true,
+  shouldContinue: () => true,
   clock: new SystemClock(),
   random: new SystemRandom(),
   log,
@@ -26,7 +26,7 @@ test.each(['allow', 'deny'] as const)(
   async (anonymous) => {
     const log = new LogList();
     const path = await freshDirectory();
-    const { messagesIn, messagesOut } = await rehearse(partsAt(path, anonymous, log));
+    const { messagesIn, messagesOut } = await warmUpServer(partsAt(path, anonymous, log));
     expect(log.lines).toEqual([]);
     // Ten rounds, two clients, three messages.
     expect(messagesIn).toBe(60);
@@ -41,7 +41,7 @@ test('what a killed run left of its rehearsal is taken away, and nothing else', 
   await mkdir(join(path, 'rehearsal', 'left'), { recursive: true });
   await writeFile(join(path, 'rehearsal', 'current'), 'of no form');
   await writeFile(join(path, 'current'), 'the real one');
-  const { messagesIn } = await rehearse(partsAt(path, 'allow', log));
+  const { messagesIn } = await warmUpServer(partsAt(path, 'allow', log));
   expect(messagesIn).toBe(60);
   expect(await readdir(path)).toEqual(['current']);
 });
@@ -50,7 +50,7 @@ test('a rehearsal that is impossible is given up with a line for those who look 
   const log = new LogList();
   const path = join(await freshDirectory(), 'file');
   await writeFile(path, '');
-  const { messagesIn } = await rehearse(partsAt(path, 'allow', log));
+  const { messagesIn } = await warmUpServer(partsAt(path, 'allow', log));
   expect(messagesIn).toBe(0);
   expect(log.lines.map(({ level }) => level)).toEqual(['debug']);
 });
@@ -59,8 +59,8 @@ test('a rehearsal ends where its server begins to serve, or stops, and leaves no
   const log = new LogList();
   const path = await freshDirectory();
   let visits = 0;
-  const goesOn = (): boolean => (visits += 1) <= 3;
-  const { messagesIn } = await rehearse({ ...partsAt(path, 'allow', log), goesOn });
+  const shouldContinue = (): boolean => (visits += 1) <= 3;
+  const { messagesIn } = await warmUpServer({ ...partsAt(path, 'allow', log), shouldContinue });
   expect(messagesIn).toBe(9);
   expect(log.lines).toEqual([]);
   expect(await readdir(path)).toEqual([]);

@@ -18,21 +18,21 @@ import { ProfileFile } from '../../../src/server/settings/profile-file.ts';
 import { ProfileThread } from '../../../src/server/settings/profile-thread.ts';
 import {
   savePair,
-  type Outcome,
+  type SaveResult,
   type PairChange,
-  type ProfileSide,
+  type ProfileEditor,
 } from '../../../src/server/settings/save-pair.ts';
 import { adminOptions, type Acts } from '../../admin/admin-rig.ts';
-import { scratch } from '../../scratch.ts';
-import { Ordered } from '../orders/given.ts';
-import { built } from '../../built.ts';
+import { scratchDirectory } from '../../scratch.ts';
+import { EndpointHarness } from '../orders/given.ts';
+import { builtFile } from '../../built.ts';
 
 type Server = 'primary' | 'secondary';
 
 /** The shipped profiles, each with a store. */
 class Pair {
   readonly home: string;
-  readonly sides: Record<Server, ProfileSide>;
+  readonly sides: Record<Server, ProfileEditor>;
 
   constructor(home: string) {
     this.home = home;
@@ -59,7 +59,7 @@ class Pair {
 }
 
 async function newPair(): Promise<Pair> {
-  const home = await scratch('settings');
+  const home = await scratchDirectory('settings');
   const pair = new Pair(home);
   await mkdir(join(home, 'share'));
   for (const server of ['primary', 'secondary'] as const) {
@@ -77,7 +77,7 @@ async function newPair(): Promise<Pair> {
 }
 
 const change = (key: string, value: string, on: Server = 'primary'): PairChange => ({ on, key, value });
-const faultsIn = (outcome: Outcome): string[] =>
+const faultsIn = (outcome: SaveResult): string[] =>
   outcome.kind === 'done' ? outcome.faults.map(({ on, fault }) => `${on} ${fault.key ?? ''}`) : [outcome.why];
 
 test('a value that must be the same goes to both files; a port also to the key that repeats it', async () => {
@@ -135,7 +135,7 @@ test('neither a draft nor a conflict shows a value that can only be changed in t
   // Release 0.3.0 returns such values.
   const { primary } = pair.sides;
   const former = [{ key: 'forwards.rest.to', value: 's3cret' }];
-  const draft: ProfileSide['draft'] = async (some) => ({ ...(await primary.draft(some)), former });
+  const draft: ProfileEditor['draft'] = async (some) => ({ ...(await primary.draft(some)), former });
   pair.sides.primary = Object.assign(pair.file('primary'), { draft });
   const outcome = await pair.save(changes, { hashes: { primary: 'old', secondary: 'old' } });
   expect(outcome).toMatchObject({
@@ -147,7 +147,7 @@ test('neither a draft nor a conflict shows a value that can only be changed in t
 
 test('a server changes its file in a thread, which also says why it did not', async () => {
   const pair = await newPair();
-  const script = built('profile-main');
+  const script = builtFile('profile-main');
   const file = new ProfileThread(pair.request('primary'), script);
   const { hash } = await file.draft([]);
   const changes = [{ key: 'log.level', value: 'debug' }];
@@ -180,7 +180,7 @@ test('of three who save in the same moment one succeeds at most, in both files',
 test('if the active server can not save, the standby has its former text again', async () => {
   const pair = await newPair();
   const before = await pair.text('secondary');
-  const broken: ProfileSide = {
+  const broken: ProfileEditor = {
     ...{
       draft: (changes) => pair.sides.primary.draft(changes),
       copy: async () => [],
@@ -216,7 +216,7 @@ test('while the other server is silent, only settings of one server can be saved
     throw Object.assign(new Error('no answer'), { code: 'LS_ADMIN_SILENT' });
   };
   const sides = { ...pair.sides, secondary: { draft: silent, save: silent, takeBack: silent, copy: silent } };
-  const save = async (one: PairChange): Promise<Outcome> =>
+  const save = async (one: PairChange): Promise<SaveResult> =>
     savePair(sides, 'primary', { changes: [one], hashes: await pair.hashes(), isTrial: false });
   expect(await save(change('mqtt.qosMax', '1'))).toMatchObject({ code: 'LS_PROFILE_BOTH' });
   expect(await save(change('listeners.mqtt.port', '1999'))).toMatchObject({ code: 'LS_PROFILE_BOTH' });
@@ -231,7 +231,7 @@ test('while the other server is silent, only settings of one server can be saved
 test('a trial names the key of each fault, and writes nothing', async () => {
   const pair = await newPair();
   const before = await pair.text('primary');
-  const trial = (...changes: PairChange[]): Promise<Outcome> => pair.save(changes, { isTrial: true });
+  const trial = (...changes: PairChange[]): Promise<SaveResult> => pair.save(changes, { isTrial: true });
   expect(faultsIn(await trial(change('timing.passiveLockAcquisitionInterval', '2 s')))).toEqual([
     'secondary timing.passiveLockAcquisitionInterval',
     'primary timing.passiveLockAcquisitionInterval',
@@ -287,37 +287,37 @@ test('a file that can not be replaced stays, and the answer says why', async () 
  * The primary, which asks another server by HTTP. `acts`: the requests that the other server handles; null: its
  * release doesn't support them.
  */
-async function primaryOf(pair: Pair, acts: Acts | null): Promise<{ server: Ordered; profile: Profile }> {
+async function primaryOf(pair: Pair, acts: Acts | null): Promise<{ server: EndpointHarness; profile: Profile }> {
   const profile = await loadProfile(pair.request('primary'));
   const options = adminOptions(acts ?? {}, { secret: profile.pair.secret });
   const admin = await openAdmin(acts === null ? { ...options, routes: {} } : options);
   onTestFinished(() => admin.close());
   const peer = { ...profile.peer, adminPort: admin.port };
   return {
-    server: new Ordered({ profile: { ...profile, peer }, profileFile: pair.file('primary') }),
+    server: new EndpointHarness({ profile: { ...profile, peer }, profileFile: pair.file('primary') }),
     profile,
   };
 }
 
 test('the active server saves for both, and each tells its own event with the name of the operator', async () => {
   const pair = await newPair();
-  const secondary = new Ordered({ profile: { server: 'secondary' }, profileFile: pair.file('secondary') });
+  const secondary = new EndpointHarness({ profile: { server: 'secondary' }, profileFile: pair.file('secondary') });
   const { server } = await primaryOf(pair, {
-    'POST /profile-part': (body, from) => secondary.gives('POST /profile-part', body, from),
+    'POST /profile-part': (body, from) => secondary.request('POST /profile-part', body, from),
   });
   const hashes = await pair.hashes();
   const asked = { changes: [change('mqtt.qosMax', '1')], hashes };
-  expect(await server.gives('POST /profile', asked)).toEqual({ kind: 'done', faults: [], notes: [] });
+  expect(await server.request('POST /profile', asked)).toEqual({ kind: 'done', faults: [], notes: [] });
   const event = { type: 'order', fields: { order: 'profile', by: 'ann', why: 'mqtt.qosMax: 2 → 1' } };
-  expect([server.told, secondary.told]).toMatchObject([[event], [event]]);
-  expect(await server.gives('POST /profile', asked)).toMatchObject({ code: 'LS_PROFILE_CHANGED' });
+  expect([server.events, secondary.events]).toMatchObject([[event], [event]]);
+  expect(await server.request('POST /profile', asked)).toMatchObject({ code: 'LS_PROFILE_CHANGED' });
 });
 
 test('a server of an earlier release is named as what keeps a shared setting from being saved', async () => {
   const pair = await newPair();
   const { server } = await primaryOf(pair, null);
   const asked = { changes: [change('mqtt.qosMax', '1')], hashes: await pair.hashes() };
-  expect(await server.gives('POST /profile', asked)).toMatchObject({
+  expect(await server.request('POST /profile', asked)).toMatchObject({
     code: 'LS_PROFILE_BOTH',
     why: expect.stringMatching(/the secondary can't save mqtt\.qosMax: .* runs an older release/),
   });
@@ -326,7 +326,7 @@ test('a server of an earlier release is named as what keeps a shared setting fro
 test('the order shows settings without secrets, and its event names old and new value', async () => {
   const pair = await newPair();
   const { server, profile } = await primaryOf(pair, null);
-  const page = await server.gives('GET /profile', {});
+  const page = await server.request('GET /profile', {});
   const row = (key: string) => page.settings.find((one) => one.key === key);
   expect(row('pair.secret')).toMatchObject({ value: 'set', whyFixed: expect.stringContaining('secret') });
   expect(JSON.stringify(page)).not.toContain(profile.pair.secret);
@@ -338,13 +338,13 @@ test('the order shows settings without secrets, and its event names old and new 
   });
   expect(row('listeners.mqtt.port')).toMatchObject({ writtenAs: 'peer.clientPort', running: null });
   const changes = [change('log.level', 'debug')];
-  expect(await server.gives('POST /profile', { changes, hashes: { primary: page.hash } })).toMatchObject({
+  expect(await server.request('POST /profile', { changes, hashes: { primary: page.hash } })).toMatchObject({
     kind: 'done',
   });
-  expect(server.told).toMatchObject([
+  expect(server.events).toMatchObject([
     { type: 'order', fields: { order: 'profile', by: 'ann', why: 'log.level: info → debug' } },
   ]);
-  const after = await server.gives('GET /profile', {});
+  const after = await server.request('GET /profile', {});
   expect(after.settings.find(({ key }) => key === 'log.level')).toMatchObject({
     value: 'debug',
     running: 'info',
@@ -364,12 +364,12 @@ test('the address of a webhook lets its reader send messages, so no answer has i
   const { server } = await primaryOf(pair, null);
   const key = 'triggers.chat.webhook.url';
   const answers = [
-    await server.gives('GET /profile', {}),
+    await server.request('GET /profile', {}),
     // This returns the current values.
     await pair.save([change(key, 'https://chat.example.org/')], {
       hashes: { primary: '', secondary: '' },
     }),
-    await server.gives('POST /profile-part', {
+    await server.request('POST /profile-part', {
       step: 'draft',
       hash: '',
       changes: [{ key, value: 'https://chat.example.org/' }],

@@ -3,25 +3,25 @@
  * src/server/watch/chronicle.ts.
  */
 import { expect, test } from 'vitest';
-import type { Standing } from '../../../src/core/verdict/index.ts';
-import { sentenceOf, type PairEvent } from '../../../src/core/events/index.ts';
-import { Chronicle } from '../../../src/server/watch/chronicle.ts';
+import type { ReportedStatus } from '../../../src/core/verdict/index.ts';
+import { describeEvent, type PairEvent } from '../../../src/core/events/index.ts';
+import { EventRecorder } from '../../../src/server/watch/chronicle.ts';
 import { SimClock } from '../../../src/simulator/time/sim-clock.ts';
-import { active, alone, look, passive } from '../../core/verdict/standings.ts';
+import { active, alone, healthResult, passive } from '../../core/verdict/standings.ts';
 
 function watching(server: PairEvent['server']) {
   const clock = new SimClock();
   const events: PairEvent[] = [];
-  const chronicle = new Chronicle({
+  const chronicle = new EventRecorder({
     server,
     clock,
-    told: (event) => void events.push(event),
-    noticed: () => undefined,
+    onRecorded: (event) => void events.push(event),
+    onEvent: () => undefined,
   });
-  const sees = async (standing: Standing, ms = 20_000): Promise<string[]> => {
-    chronicle.see(standing);
+  const sees = async (standing: ReportedStatus, ms = 20_000): Promise<string[]> => {
+    chronicle.update(standing);
     await clock.run(ms);
-    return events.splice(0).map(sentenceOf);
+    return events.splice(0).map(describeEvent);
   };
   return { chronicle, sees };
 }
@@ -40,7 +40,7 @@ test('the server that serves tells what the pair is worth, once it has stayed so
 
   const secondary = watching('secondary');
   expect((await secondary.sees(passive)).join()).not.toContain('PROTECTED');
-  const waiting: Standing = {
+  const waiting: ReportedStatus = {
     ...passive,
     state: 'WAITING',
     isNamed: false,
@@ -55,7 +55,7 @@ test('a server that stops tells nothing more of what the pair is worth', async (
   const { sees } = watching('primary');
   await sees(active);
   await sees({ ...active, state: 'ACTIVE_SYNC' }, 500);
-  const stopped: Standing = { ...active, state: 'STOPPED', peer: { state: 'DEAD', since: 0 } };
+  const stopped: ReportedStatus = { ...active, state: 'STOPPED', peer: { state: 'DEAD', since: 0 } };
   expect(await sees(stopped)).toEqual([
     'is now STOPPED, previously ACTIVE_SYNC: the record names both',
     'now sees the other server as DEAD, previously PASSIVE',
@@ -64,17 +64,17 @@ test('a server that stops tells nothing more of what the pair is worth', async (
 
 test('a share that comes and goes is told once when it goes, and once when it is back for good', async () => {
   const { sees } = watching('primary');
-  await sees({ ...active, looks: [look('share')] });
-  const gone: Standing = { ...active, looks: [look('share', { why: 'it hangs', remedy: 'repair it' })] };
+  await sees({ ...active, looks: [healthResult('share')] });
+  const gone: ReportedStatus = { ...active, looks: [healthResult('share', { why: 'it hangs', remedy: 'repair it' })] };
   expect(await sees(gone, 5_000)).toEqual([
     'is missing the share: it hangs',
     'AT RISK, previously PROTECTED: primary: it hangs',
   ]);
   for (let flap = 0; flap < 10; flap += 1) {
-    expect(await sees({ ...active, looks: [look('share')] }, 5_000)).toEqual([]);
+    expect(await sees({ ...active, looks: [healthResult('share')] }, 5_000)).toEqual([]);
     expect(await sees(gone, 5_000)).toEqual([]);
   }
-  expect(await sees({ ...active, looks: [look('share')] })).toEqual([
+  expect(await sees({ ...active, looks: [healthResult('share')] })).toEqual([
     'has the share again',
     'PROTECTED, previously AT RISK: both servers are in sync',
   ]);

@@ -1,8 +1,8 @@
 /** Each dropped message is reported once, with its reason. Source: docs/ALARMS.md, event `dropped`. */
 import { expect, test } from 'vitest';
 import { NO_DROPS, totalOf, type Drops } from '../../../src/core/broker/index.ts';
-import { sentenceOf } from '../../../src/core/events/index.ts';
-import { DropWatch } from '../../../src/server/watch/drop-watch.ts';
+import { describeEvent } from '../../../src/core/events/index.ts';
+import { DropMonitor } from '../../../src/server/watch/drop-watch.ts';
 import { SimClock } from '../../../src/simulator/time/sim-clock.ts';
 import { dropped } from '../../forward-sight.ts';
 
@@ -13,21 +13,21 @@ function watched() {
   const [notes, totals] = [new Map<string, string>(), new Map<string, Partial<Drops>>()];
   const [events, lines]: [string[], string[]] = [[], []];
   const of = (queue: string) => dropped(totals.get(queue) ?? {}, null);
-  const active = (): DropWatch => {
-    const watch = new DropWatch({
+  const active = (): DropMonitor => {
+    const watch = new DropMonitor({
       clock,
       queues: () => [...totals.keys()],
       drops: { of, sinceActive: (queue) => totalOf(of(queue)) },
-      notes: {
+      metadata: {
         read: (name) => notes.get(name) ?? null,
         write: (name, text) => void (text === '' ? notes.delete(name) : notes.set(name, text)),
       },
-      chronicle: {
-        tell: (happening) => (events.push(sentenceOf(happening)), { ...happening, at: 0, server: 'primary' }),
+      recorder: {
+        emit: (event) => (events.push(describeEvent(event)), { ...event, at: 0, server: 'primary' }),
       },
-      log: { say: ({ text }) => void lines.push(text) },
+      log: { write: ({ text }) => void lines.push(text) },
     });
-    watch.see(true);
+    watch.update(true);
     return watch;
   };
   return { clock, notes, totals, events, lines, active };
@@ -45,7 +45,7 @@ test('drops that are held back by the interval are reported later, or by the nex
   expect(events.splice(0)).toEqual(['dropped 2 messages from queue "orders": the queue was full']);
   totals.set('orders', { full: 3, expired: 4 });
   await clock.run(MINUTE);
-  first.see(false);
+  first.update(false);
   active();
   await clock.run(60 * MINUTE);
   expect(events).toEqual(['dropped 4 messages from queue "orders": expired']);
@@ -59,7 +59,7 @@ test('the log names the limit that applies, and the metric leaves out the queues
     .set('DLQ.forward/cloud', { full: 2 })
     .set('forward/cloud', { age: 4 });
   await clock.run(MINUTE);
-  expect([watch.takeOf('cloud'), watch.takeOf('cloud')]).toEqual([{ ...NO_DROPS, age: 4 }, NO_DROPS]);
+  expect([watch.takeForwardDrops('cloud'), watch.takeForwardDrops('cloud')]).toEqual([{ ...NO_DROPS, age: 4 }, NO_DROPS]);
   expect(lines).toEqual([
     'queue "orders" dropped 1 message (too large for the queue). Raise queues.orders.sizeMax',
     expect.stringMatching(/dropped 2 messages .* `lockstep forward aside cloud`$/),

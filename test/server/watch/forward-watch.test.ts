@@ -5,10 +5,10 @@ import { expect, test } from 'vitest';
 import type { Drops } from '../../../src/core/broker/index.ts';
 import type { PairEvent } from '../../../src/core/events/index.ts';
 import type { Triggers } from '../../../src/core/triggers/options.ts';
-import type { ForwardSight } from '../../../src/runtime/forwards/index.ts';
-import { Chronicle } from '../../../src/server/watch/chronicle.ts';
-import { DropWatch } from '../../../src/server/watch/drop-watch.ts';
-import { ForwardWatch } from '../../../src/server/watch/forward-watch.ts';
+import type { ForwardStatus } from '../../../src/runtime/forwards/index.ts';
+import { EventRecorder } from '../../../src/server/watch/chronicle.ts';
+import { DropMonitor } from '../../../src/server/watch/drop-watch.ts';
+import { ForwardMonitor } from '../../../src/server/watch/forward-watch.ts';
 import { SimClock } from '../../../src/simulator/time/sim-clock.ts';
 import { CONNECTED, dropped } from '../../forward-sight.ts';
 
@@ -23,37 +23,37 @@ const asks = (when: Record<string, unknown>) => ({ on: 'forward', when }) as unk
 function watched(triggers: Triggers = {}) {
   const clock = new SimClock();
   const notes = new Map<string, string>();
-  let sights: readonly ForwardSight[] = [CONNECTED];
+  let sights: readonly ForwardStatus[] = [CONNECTED];
   const drops: { total: Partial<Drops> } = { total: {} };
   const server = () => {
     const events: PairEvent[] = [];
-    const chronicle = new Chronicle({
+    const recorder = new EventRecorder({
       server: 'primary',
       clock,
-      told: (event) => void events.push(event),
-      noticed: () => undefined,
+      onRecorded: (event) => void events.push(event),
+      onEvent: () => undefined,
     });
     const common = {
-      ...{ chronicle, clock },
-      notes: {
+      ...{ recorder, clock },
+      metadata: {
         read: (name: string) => notes.get(name) ?? null,
         write: (name: string, text: string) => void notes.set(name, text),
       },
     };
-    const dropWatch = new DropWatch({
-      ...{ ...common, queues: () => [], log: { say: () => undefined } },
+    const dropMonitor = new DropMonitor({
+      ...{ ...common, queues: () => [], log: { write: () => undefined } },
       drops: { of: () => dropped(drops.total, null), sinceActive: () => 0 },
     });
-    const watch = new ForwardWatch({ ...common, triggers, dropWatch, forwards: { list: () => sights } });
+    const watch = new ForwardMonitor({ ...common, triggers, dropMonitor, forwards: { list: () => sights } });
     /** Returns a short form of the events since the last call. */
     const said = (): string[] =>
       events.splice(0).map(({ fields }) => {
         const { present, hours, dropped, why } = fields as Record<string, string | number>;
         return `${present} ${hours}${dropped === 0 ? '' : ` -${dropped}`}${why === '' ? '' : `: ${why}`}`;
       });
-    return { watch, chronicle, events, said };
+    return { watch, chronicle: recorder, events, said };
   };
-  const is = (...changes: readonly Partial<ForwardSight>[]): void => {
+  const is = (...changes: readonly Partial<ForwardStatus>[]): void => {
     sights = changes.map((change) => ({ ...CONNECTED, ...change }));
   };
   return { clock, server, is, drops };
@@ -62,7 +62,7 @@ function watched(triggers: Triggers = {}) {
 test('an interruption of a minute is reported, and its end; a shorter one is not', async () => {
   const { clock, server, is } = watched();
   const { watch, said, events, chronicle } = server();
-  watch.see(true);
+  watch.update(true);
   is(AWAY);
   await clock.run(50_000);
   is({});
@@ -74,17 +74,17 @@ test('an interruption of a minute is reported, and its end; a shorter one is not
     { type: 'forward', fields: { forward: 'cloud', waiting: 12, since: '2026-12-18 02:10', aside: 0 } },
   ]);
   expect(said()).toEqual(['waits 9999: a.example.com is not responding']);
-  expect(chronicle.present).toHaveLength(1);
+  expect(chronicle.conditions).toHaveLength(1);
   is({ waiting: 3 });
   await clock.run(2 * MINUTE);
   expect(said()).toEqual(['runs 9999']);
-  expect(chronicle.present).toEqual([]);
+  expect(chronicle.conditions).toEqual([]);
 });
 
 test('a forward that somebody must repair, and one that is paused, are reported at once', async () => {
   const { clock, server, is } = watched();
   const { watch, said, events } = server();
-  watch.see(true);
+  watch.update(true);
   is({ state: 'stopped', why: 'wrong password', todo: 'Check user.' });
   await clock.run(10_000);
   expect(events).toMatchObject([{ fields: { todo: 'Check user.' } }]);
@@ -106,7 +106,7 @@ test('a forward that somebody must repair, and one that is paused, are reported 
 test('space for 24, 8 and 2 hours is reported once each, and a connected forward may have any', async () => {
   const { clock, server, is } = watched({ early: asks({ hours: { below: 48 } }) });
   const { watch, said } = server();
-  watch.see(true);
+  watch.update(true);
   is({ roomMs: HOUR, waiting: 5 });
   await clock.run(3 * HOUR);
   expect(said()).toEqual([]);
@@ -126,14 +126,14 @@ test('space for 24, 8 and 2 hours is reported once each, and a connected forward
 test('a failover reports nothing again, and the end is reported by the server that is active then', async () => {
   const { clock, server, is } = watched();
   const [first, second] = [server(), server()];
-  first.watch.see(true);
+  first.watch.update(true);
   is({ ...AWAY, roomMs: 7 * HOUR });
   await clock.run(2 * MINUTE);
   expect(first.said()).toEqual(['waits 7: a.example.com is not responding']);
-  first.watch.see(false);
-  expect(first.chronicle.present).toEqual([]);
-  second.watch.see(true);
-  expect(second.chronicle.present).toMatchObject([{ type: 'forward', fields: { hours: 7 } }]);
+  first.watch.update(false);
+  expect(first.chronicle.conditions).toEqual([]);
+  second.watch.update(true);
+  expect(second.chronicle.conditions).toMatchObject([{ type: 'forward', fields: { hours: 7 } }]);
   // It does not know yet how fast the queue grows.
   is({ ...AWAY, why: 'it is connecting' });
   await clock.run(HOUR);
@@ -146,7 +146,7 @@ test('a failover reports nothing again, and the end is reported by the server th
 test('dropped messages are reported once an hour, and the rest after a failover', async () => {
   const { clock, server, is, drops } = watched();
   const [first, second] = [server(), server()];
-  first.watch.see(true);
+  first.watch.update(true);
   is(AWAY);
   for (let minute = 1; minute <= 90; minute += 1) {
     drops.total = { full: minute * 10 };
@@ -156,8 +156,8 @@ test('dropped messages are reported once an hour, and the rest after a failover'
     'full 9999 -10: the queue was full; a.example.com is not responding',
     'full 9999 -600: the queue was full; a.example.com is not responding',
   ]);
-  first.watch.see(false);
-  second.watch.see(true);
+  first.watch.update(false);
+  second.watch.update(true);
   is({});
   await clock.run(MINUTE);
   expect(second.said()).toEqual(['full 9999 -290: the queue was full', 'runs 9999']);
@@ -166,7 +166,7 @@ test('dropped messages are reported once an hour, and the rest after a failover'
 test('old messages are not reported as a full queue, and do not hide an interruption', async () => {
   const { clock, server, is, drops } = watched();
   const { watch, said } = server();
-  watch.see(true);
+  watch.update(true);
   drops.total = { expired: 2 };
   await clock.run(MINUTE);
   expect(said()).toEqual(['expired 9999 -2: expired', 'runs 9999']);
@@ -182,7 +182,7 @@ test('old messages are not reported as a full queue, and do not hide an interrup
 test('a queue that only grows for an hour is reported, although its forward is connected', async () => {
   const { clock, server, is } = watched();
   const { watch, said } = server();
-  watch.see(true);
+  watch.update(true);
   for (let minute = 1; minute <= 90; minute += 1) {
     is({ waiting: 200 * minute + (minute % 3), roomMs: 100 * HOUR });
     await clock.run(MINUTE);
@@ -199,7 +199,7 @@ test('a trigger hears of refused and of queued messages', async () => {
     w: asks({ waiting: { above: 100 } }),
   });
   const { watch, said } = server();
-  watch.see(true);
+  watch.update(true);
   for (const change of [
     { aside: 1 },
     { aside: 2 },
@@ -220,8 +220,8 @@ test('a trigger hears of refused and of queued messages', async () => {
 test('lost messages are reported at once, and a standby that could not take over after a minute', async () => {
   const { clock, server, is } = watched();
   const { watch, said } = server();
-  watch.see(true);
-  const after = async (change: Partial<ForwardSight>, ms: number): Promise<string[]> => {
+  watch.update(true);
+  const after = async (change: Partial<ForwardStatus>, ms: number): Promise<string[]> => {
     is(change);
     await clock.run(ms);
     return said();

@@ -1,9 +1,9 @@
 /** Queues that fill up or have dead letters are reported once. Source: docs/ALARMS.md, event `named-queue`. */
 import { expect, test } from 'vitest';
 import type { QueueReport } from '../../../src/core/verdict/index.ts';
-import { sentenceOf } from '../../../src/core/events/index.ts';
-import { Chronicle } from '../../../src/server/watch/chronicle.ts';
-import { NamedQueueWatch } from '../../../src/server/watch/named-queue-watch.ts';
+import { describeEvent } from '../../../src/core/events/index.ts';
+import { EventRecorder } from '../../../src/server/watch/chronicle.ts';
+import { DeclaredQueueMonitor } from '../../../src/server/watch/named-queue-watch.ts';
 import { SimClock } from '../../../src/simulator/time/sim-clock.ts';
 import { ORDERS } from '../../forward-sight.ts';
 
@@ -12,16 +12,16 @@ test('each change is reported once, also through a failover', async () => {
   const notes = new Map<string, string>();
   const said: string[] = [];
   let rows: readonly QueueReport[] = [];
-  const chronicle = new Chronicle({
-    ...{ server: 'primary', clock, noticed: () => undefined },
-    told: (event) => void said.push(/"orders" (.*) \(/.exec(sentenceOf(event))?.[1] ?? ''),
+  const recorder = new EventRecorder({
+    ...{ server: 'primary', clock, onEvent: () => undefined },
+    onRecorded: (event) => void said.push(/"orders" (.*) \(/.exec(describeEvent(event))?.[1] ?? ''),
   });
-  const active = (): NamedQueueWatch => {
-    const watch = new NamedQueueWatch({
-      ...{ chronicle, clock, queues: () => rows },
-      notes: { read: (name) => notes.get(name) ?? null, write: (name, text) => void notes.set(name, text) },
+  const active = (): DeclaredQueueMonitor => {
+    const watch = new DeclaredQueueMonitor({
+      ...{ recorder, clock, queues: () => rows },
+      metadata: { read: (name) => notes.get(name) ?? null, write: (name, text) => void notes.set(name, text) },
     });
-    watch.see(true);
+    watch.update(true);
     return watch;
   };
   const after = async (change: Partial<QueueReport> | null): Promise<string[]> => {
@@ -34,13 +34,13 @@ test('each change is reported once, also through a failover', async () => {
   expect(await after({ fill: 0.5 })).toEqual(['is half full']);
   expect(await after({ fill: 0.8 })).toEqual([]);
   expect(await after({ fill: 1 })).toEqual(['is full']);
-  first.see(false);
+  first.update(false);
   active();
   expect(await after({ fill: 0.8 })).toEqual([]);
-  expect(chronicle.present).toHaveLength(1);
+  expect(recorder.conditions).toHaveLength(1);
   expect(await after({ fill: 0.3 })).toEqual(['is half full']);
   expect(await after({ fill: 0.1, deadLetters: 1 })).toEqual(['has dead letters']);
   expect(await after({ deadLetters: 2 })).toEqual([]);
   expect(await after(null)).toEqual(['is back to normal']);
-  expect(chronicle.present).toEqual([]);
+  expect(recorder.conditions).toEqual([]);
 });

@@ -1,6 +1,6 @@
 /** The events of both servers, which all open pages request. */
 import { expect, test } from 'vitest';
-import { AdminFault } from '../../../src/admin/index.ts';
+import { AdminError } from '../../../src/admin/index.ts';
 import { eventLine, type PairEvent } from '../../../src/core/events/index.ts';
 import { PairEvents } from '../../../src/server/watch/pair-events.ts';
 
@@ -35,7 +35,7 @@ test('ten pages that ask after the same event share an answer; the next one has 
 test('without the other server the answer says what is missing, and the next page asks it again', async () => {
   let isThere = false;
   const other = async (): Promise<PairEvent[]> => {
-    if (!isThere) throw new AdminFault('LS_ADMIN_SILENT', 'off');
+    if (!isThere) throw new AdminError('LS_ADMIN_SILENT', 'off');
     return [event(2, 'secondary')];
   };
   const events = new PairEvents({ server: 'primary', own: async () => Buffer.from(''), other });

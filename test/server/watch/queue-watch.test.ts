@@ -6,8 +6,8 @@ import { expect, test } from 'vitest';
 import type { Session } from '../../../src/core/broker/index.ts';
 import type { PairEvent } from '../../../src/core/events/index.ts';
 import type { Triggers } from '../../../src/core/triggers/options.ts';
-import { Chronicle } from '../../../src/server/watch/chronicle.ts';
-import { QueueWatch } from '../../../src/server/watch/queue-watch.ts';
+import { EventRecorder } from '../../../src/server/watch/chronicle.ts';
+import { ClientQueueMonitor } from '../../../src/server/watch/queue-watch.ts';
 import { SimClock } from '../../../src/simulator/time/sim-clock.ts';
 
 const HOUR = 3_600_000;
@@ -24,30 +24,30 @@ function watched(triggers: Triggers = {}) {
   const broker = { droppedMessages: 0, sessionOf: (id: string) => sessions.get(id) ?? null };
   const server = () => {
     const events: PairEvent[] = [];
-    const chronicle = new Chronicle({
+    const recorder = new EventRecorder({
       server: 'primary',
       clock,
-      told: (event) => void events.push(event),
-      noticed: () => undefined,
+      onRecorded: (event) => void events.push(event),
+      onEvent: () => undefined,
     });
-    const watch = new QueueWatch({
+    const watch = new ClientQueueMonitor({
       triggers,
       limits,
       broker,
       sessions: () => sessions.values(),
-      notes: {
+      metadata: {
         read: (name) => notes.get(name) ?? null,
         write: (name, text, _, done) => {
           notes.set(name, text);
           done();
         },
       },
-      chronicle,
+      recorder,
       clock,
     });
     return {
       watch,
-      chronicle,
+      chronicle: recorder,
       /** Returns a short form of the events since the last call. */
       said: () =>
         events.splice(0).map(({ fields }) => {
@@ -69,7 +69,7 @@ function watched(triggers: Triggers = {}) {
 test('a client that does not read is told once, and when it reads again', async () => {
   const { clock, server, waits } = watched();
   const { watch, said, events, chronicle } = server();
-  watch.see(true);
+  watch.update(true);
   waits('quick', 9_000);
   waits('scanner-7', 12_000, new Date(2026, 11, 18, 7, 58).getTime());
   await clock.run(30_000);
@@ -80,7 +80,7 @@ test('a client that does not read is told once, and when it reads again', async 
     },
   ]);
   expect(said()).toEqual(['scanner-7 grows 12000']);
-  expect(chronicle.present).toHaveLength(1);
+  expect(chronicle.conditions).toHaveLength(1);
   // The number of messages varies a little.
   for (const length of [9_000, 11_000, 6_000, 30_000]) {
     waits('scanner-7', length);
@@ -90,13 +90,13 @@ test('a client that does not read is told once, and when it reads again', async 
   waits('scanner-7', 4_000);
   await clock.run(20_000);
   expect(said()).toEqual(['scanner-7 read again 4000']);
-  expect(chronicle.present).toEqual([]);
+  expect(chronicle.conditions).toEqual([]);
 });
 
 test('a queue that is long for a moment, and is read, is nothing to tell', async () => {
   const { clock, server, waits } = watched();
   const { watch, said } = server();
-  watch.see(true);
+  watch.update(true);
   for (const length of [50_000, 40_000, 30_000, 20_000, 10_500, 0]) {
     waits('busy', length);
     await clock.run(10_000);
@@ -107,7 +107,7 @@ test('a queue that is long for a moment, and is read, is nothing to tell', async
 test('a trigger that asks for more, or for less, hears of it when it is so', async () => {
   const { clock, server, waits } = watched({ early: asks(100), late: asks(50_000) });
   const { watch, said } = server();
-  watch.see(true);
+  watch.update(true);
   for (const length of [90, 150, 150, 9_000, 12_000, 49_000, 60_000, 60_000, 20_000, 10]) {
     waits('scanner-7', length);
     await clock.run(10_000);
@@ -124,7 +124,7 @@ test('a trigger that asks for more, or for less, hears of it when it is so', asy
 test('of 10,000 clients that do not read twenty are told in an hour, and it says how many there are', async () => {
   const { clock, server, waits } = watched();
   const { watch, events } = server();
-  watch.see(true);
+  watch.update(true);
   const all = (length: number): void => {
     for (let n = 0; n < 10_000; n += 1) waits(`device-${n}`, length + (n === 99 ? 1 : 0));
   };
@@ -143,13 +143,13 @@ test('of 10,000 clients that do not read twenty are told in an hour, and it says
 test('what one server has told is no news for the one that takes over, and its end is', async () => {
   const { clock, server, waits } = watched();
   const [first, second] = [server(), server()];
-  first.watch.see(true);
+  first.watch.update(true);
   waits('scanner-7', 12_000);
   await clock.run(30_000);
-  first.watch.see(false);
-  expect(first.chronicle.present).toEqual([]);
-  second.watch.see(true);
-  expect(second.chronicle.present).toMatchObject([{ type: 'queue', fields: { client: 'scanner-7' } }]);
+  first.watch.update(false);
+  expect(first.chronicle.conditions).toEqual([]);
+  second.watch.update(true);
+  expect(second.chronicle.conditions).toMatchObject([{ type: 'queue', fields: { client: 'scanner-7' } }]);
   await clock.run(60_000);
   expect(second.said()).toEqual([]);
   waits('scanner-7', 0);
@@ -162,7 +162,7 @@ test('messages that were dropped are told every ten minutes at most, with the cl
   const { clock, server, waits, broker } = watched();
   broker.droppedMessages = 7;
   const { watch, events } = server();
-  watch.see(true);
+  watch.update(true);
   waits('scanner-7', 1_000_000);
   for (let minute = 0; minute < 15; minute += 1) {
     broker.droppedMessages += 10;
@@ -178,7 +178,7 @@ test('messages that were dropped are told every ten minutes at most, with the cl
 test('what a client calls itself moves no cursor', async () => {
   const { clock, server, waits } = watched();
   const { watch, events } = server();
-  watch.see(true);
+  watch.update(true);
   waits(`\u001b[2J";id #\r\nBcc: x\u202e${'x'.repeat(60_000)}`, 12_000);
   await clock.run(30_000);
   const { client } = events[0]?.fields as { client: string };
@@ -189,11 +189,11 @@ test('what a client calls itself moves no cursor', async () => {
 test('the ten longest queues are known after the first look, and only while this server is active', async () => {
   const { clock, server, waits } = watched();
   const { watch } = server();
-  watch.see(true);
+  watch.update(true);
   for (let n = 0; n < 100; n += 1) waits(`c${n}`, (n * 37) % 100);
   expect(watch.longest).toBe(null);
   await clock.run(10_000);
   expect(watch.longest?.map(({ queue }) => queue.length)).toEqual([99, 98, 97, 96, 95, 94, 93, 92, 91, 90]);
-  watch.see(false);
+  watch.update(false);
   expect(watch.longest).toBe(null);
 });

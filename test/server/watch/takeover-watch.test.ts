@@ -1,13 +1,13 @@
 /** What the active server reports about its takeover. Source: src/server/watch/takeover-watch.ts. */
 import { expect, test } from 'vitest';
-import { TakeoverWatch } from '../../../src/server/watch/takeover-watch.ts';
+import { TakeoverTimer } from '../../../src/server/watch/takeover-watch.ts';
 
-const newWatch = (): TakeoverWatch =>
-  new TakeoverWatch({ server: 'secondary', events: async () => [], tell: () => undefined });
+const newWatch = (): TakeoverTimer =>
+  new TakeoverTimer({ server: 'secondary', events: async () => [], emit: () => undefined });
 
 const standby = {
   state: 'PASSIVE',
-  memory: { lastReport: null, claim: null, confirmed: null },
+  context: { lastReport: null, claim: null, confirmed: null },
   arbitration: { shareView: { kind: 'none' }, isLetIn: false },
   takesClients: false,
   peerState: 'ACTIVE',
@@ -19,33 +19,33 @@ const failed = { ...standby, peerState: 'DEAD', peerTakesClients: null } as cons
 
 test('after a failure, the time counts from when the other server was last heard', () => {
   const watch = newWatch();
-  watch.see(standby, 1_000);
-  watch.see(failed, 4_000);
+  watch.update(standby, 1_000);
+  watch.update(failed, 4_000);
   expect(watch.last).toBeNull();
-  watch.see({ ...failed, takesClients: true }, 4_100);
-  watch.see({ ...failed, takesClients: true }, 9_000);
+  watch.update({ ...failed, takesClients: true }, 4_100);
+  watch.update({ ...failed, takesClients: true }, 9_000);
   expect(watch.last).toEqual({ at: 4_100, unservedMs: 3_100, clientsBefore: 412 });
   // The other server is back and has taken over.
-  watch.see(standby, 20_000);
+  watch.update(standby, 20_000);
   expect(watch.last).toBeNull();
 });
 
 test('after a switchover, it counts from when the other server stopped accepting clients', () => {
   const watch = newWatch();
-  watch.see(standby, 1_000);
-  watch.see({ ...standby, peerTakesClients: false, peerState: 'WAITING' }, 2_000);
-  watch.see({ ...standby, peerTakesClients: false, peerState: 'PASSIVE', takesClients: true }, 2_046);
+  watch.update(standby, 1_000);
+  watch.update({ ...standby, peerTakesClients: false, peerState: 'WAITING' }, 2_000);
+  watch.update({ ...standby, peerTakesClients: false, peerState: 'PASSIVE', takesClients: true }, 2_046);
   expect(watch.last).toMatchObject({ unservedMs: 46 });
 });
 
 test('a server that has taken over from nobody says nothing, nor does one whose peer came back in time', () => {
   const watch = newWatch();
-  watch.see({ ...failed, takesClients: true }, 1_000);
+  watch.update({ ...failed, takesClients: true }, 1_000);
   expect(watch.last).toBeNull();
-  watch.see(standby, 2_000);
-  watch.see(failed, 5_000);
-  watch.see(standby, 6_000);
-  watch.see({ ...standby, peerTakesClients: false }, 9_000);
-  watch.see({ ...standby, peerTakesClients: false, takesClients: true }, 9_050);
+  watch.update(standby, 2_000);
+  watch.update(failed, 5_000);
+  watch.update(standby, 6_000);
+  watch.update({ ...standby, peerTakesClients: false }, 9_000);
+  watch.update({ ...standby, peerTakesClients: false, takesClients: true }, 9_050);
   expect(watch.last).toMatchObject({ unservedMs: 50 });
 });

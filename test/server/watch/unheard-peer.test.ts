@@ -3,18 +3,18 @@
  * src/server/watch/unheard-peer.ts.
  */
 import { expect, test } from 'vitest';
-import { pairVerdict, type Standing } from '../../../src/core/verdict/index.ts';
+import { pairVerdict, type ReportedStatus } from '../../../src/core/verdict/index.ts';
 import type { Mark } from '../../../src/core/pair/index.ts';
-import { UnheardPeer } from '../../../src/server/watch/unheard-peer.ts';
+import { PartitionDetector } from '../../../src/server/watch/unheard-peer.ts';
 import { active, passive } from '../../core/verdict/standings.ts';
 
-const cutOff: Standing = { ...passive, state: 'WAITING', isNamed: false, peer: { state: 'DEAD', since: 0 } };
+const cutOff: ReportedStatus = { ...passive, state: 'WAITING', isNamed: false, peer: { state: 'DEAD', since: 0 } };
 const mark = (at: string): Mark => ({ holder: 'primary', stamp: active.stamp, at });
 
 test('while the other server goes on writing its mark, it serves; when the mark stands still, it does not', () => {
-  const peer = new UnheardPeer();
+  const peer = new PartitionDetector();
   const sees = (at: string, now: number, standing = cutOff): boolean =>
-    peer.isServing(standing, mark(at), now);
+    peer.isPeerActive(standing, mark(at), now);
   // An earlier mark means nothing.
   expect(sees('02:37:00', 0)).toBe(false);
   expect(sees('02:37:05', 5_000)).toBe(true);
@@ -23,7 +23,7 @@ test('while the other server goes on writing its mark, it serves; when the mark 
   expect(sees('02:37:21', 21_000)).toBe(true);
   // The record still names this server, so it may take over.
   expect(sees('02:37:22', 22_000, { ...cutOff, isNamed: true })).toBe(false);
-  expect(peer.isServing(cutOff, { ...mark('02:37:23'), holder: 'secondary' }, 60_000)).toBe(false);
+  expect(peer.isPeerActive(cutOff, { ...mark('02:37:23'), holder: 'secondary' }, 60_000)).toBe(false);
 });
 
 test('a server that is cut off from the one that serves does not say that nobody does', () => {

@@ -3,58 +3,58 @@
  * and the counters of the metrics must agree. Source: src/server/watch/.
  */
 import { describe, expect, test } from 'vitest';
-import { historyOf, withoutRepeats, type PairEvent } from '../../../src/core/events/index.ts';
-import type { Standing } from '../../../src/core/verdict/index.ts';
+import { historyOf, withoutRepeatedVerdicts, type PairEvent } from '../../../src/core/events/index.ts';
+import type { ReportedStatus } from '../../../src/core/verdict/index.ts';
 import type { LogLine } from '../../../src/base/index.ts';
 import type { Profile } from '../../../src/profile/index.ts';
-import type { Server } from '../../../src/runtime/server/index.ts';
-import { Chronicle } from '../../../src/server/watch/chronicle.ts';
-import { OwnStanding } from '../../../src/server/watch/own-standing.ts';
-import { TakeoverWatch } from '../../../src/server/watch/takeover-watch.ts';
+import type { ServerCore } from '../../../src/runtime/server/index.ts';
+import { EventRecorder } from '../../../src/server/watch/chronicle.ts';
+import { StatusCollector } from '../../../src/server/watch/own-standing.ts';
+import { TakeoverTimer } from '../../../src/server/watch/takeover-watch.ts';
 import { defaultTiming, LOCK_KINDS, type LockKind } from '../../../src/simulator/pair/sim-pair.ts';
-import { TwoServers } from '../../runtime/two-servers.ts';
+import { TestPair } from '../../runtime/two-servers.ts';
 
 /** Starts a pair whose servers record their events as real ones do. */
 async function watched(lock: LockKind) {
   const told: PairEvent[] = [];
   const lines: LogLine[] = [];
-  const runs = new Map<Server, { standing: OwnStanding; takeovers: TakeoverWatch }>();
+  const runs = new Map<ServerCore, { standing: StatusCollector; takeovers: TakeoverTimer }>();
   const events = (): PairEvent[] => told.toSorted((a, b) => a.at - b.at);
-  const watch = (run: Server) => {
-    const { me: server } = run.pair.memory;
+  const watch = (run: ServerCore) => {
+    const { me: server } = run.pair.context;
     const { clock } = pair.machines[server];
     const isRunning = (): boolean => pair.machines[server].server === run;
-    const chronicle = new Chronicle({
+    const chronicle = new EventRecorder({
       server,
       clock,
-      told: (event) => void (isRunning() && told.push(event)),
-      noticed: () => undefined,
+      onRecorded: (event) => void (isRunning() && told.push(event)),
+      onEvent: () => undefined,
     });
-    chronicle.tell({ type: 'server', fields: { what: 'started', version: '', why: '' } });
-    const takeovers = new TakeoverWatch({
+    chronicle.emit({ type: 'server', fields: { what: 'started', version: '', why: '' } });
+    const takeovers = new TakeoverTimer({
       server,
       events: async () => events(),
-      tell: (happening, at) => void chronicle.tell(happening, at),
+      emit: (event, at) => void chronicle.emit(event, at),
     });
-    const seen = (now: Standing): void => {
-      chronicle.see(now);
-      takeovers.see(run.pair, clock.wall());
+    const onStatus = (now: ReportedStatus): void => {
+      chronicle.update(now);
+      takeovers.update(run.pair, clock.wall());
     };
     const profile = { server, timing: defaultTiming, lock: { kind: 'share', file: 'lock.lck' } } as Profile;
-    const log = { say: (line: LogLine) => void lines.push(line) };
-    return { takeovers, standing: new OwnStanding({ ...run, profile, clock, log, seen }) };
+    const log = { write: (line: LogLine) => void lines.push(line) };
+    return { takeovers, standing: new StatusCollector({ ...run, profile, clock, log, onStatus }) };
   };
-  const stepped = (run: Server): void => {
+  const onTransition = (run: ServerCore): void => {
     if (!runs.has(run)) runs.set(run, watch(run));
-    runs.get(run)?.standing.stepped();
+    runs.get(run)?.standing.onTransition();
   };
-  const said = (line: LogLine): void => void lines.push(line);
-  const pair: TwoServers = new TwoServers({
+  const onLog = (line: LogLine): void => void lines.push(line);
+  const pair: TestPair = new TestPair({
     lock,
-    events: { said, stepped, committed: () => undefined, ended: () => undefined },
+    events: { onLog, onTransition, onCommit: () => undefined, onExit: () => undefined },
   });
   const reaches = async (states: string): Promise<void> => {
-    await pair.reaches(states);
+    await pair.waitForStates(states);
     await pair.run(2_000);
   };
   pair.primary.start();
@@ -74,12 +74,12 @@ async function watched(lock: LockKind) {
     expect(counts.reduce((sum, { failover }) => sum + failover, 0)).toBe(failovers);
     expect(counts.reduce((sum, { switchover }) => sum + switchover, 0)).toBe(causes.length - failovers);
   };
-  const standing = (name: PairEvent['server']): Standing | undefined => {
+  const standing = (name: PairEvent['server']): ReportedStatus | undefined => {
     const { server } = pair.machines[name];
-    return server === null ? undefined : runs.get(server)?.standing.now();
+    return server === null ? undefined : runs.get(server)?.standing.current();
   };
   const verdicts = (): string[] =>
-    withoutRepeats(events()).flatMap((event) =>
+    withoutRepeatedVerdicts(events()).flatMap((event) =>
       event.type === 'verdict' ? `${event.fields.word}: ${event.fields.why}` : [],
     );
   return { pair, told, lines, reaches, expectCauses, standing, verdicts };
@@ -91,7 +91,7 @@ describe.each(LOCK_KINDS)('with a %s', (lock) => {
   test('a crash shortly after a switchover is a failover', async () => {
     const { pair, reaches, expectCauses } = await watched(lock);
     expectCauses();
-    pair.primary.server?.pair.askSwitchover('new memory');
+    pair.primary.server?.pair.requestSwitchover('new memory');
     await reaches('PASSIVE/ACTIVE');
     pair.secondary.crash();
     await reaches('STANDALONE/-');
@@ -100,7 +100,7 @@ describe.each(LOCK_KINDS)('with a %s', (lock) => {
 
   test('a crash in the middle of a switchover is a failover', async () => {
     const { pair, reaches, expectCauses } = await watched(lock);
-    pair.primary.server?.pair.askSwitchover('new memory');
+    pair.primary.server?.pair.requestSwitchover('new memory');
     await pair.until(() => pair.secondary.server?.pair.peerState === 'WAITING', 1_000);
     pair.primary.crash();
     await reaches('-/STANDALONE');
@@ -163,7 +163,7 @@ describe.each(LOCK_KINDS)('with a %s', (lock) => {
     pair.primary.crash();
     pair.secondary.start();
     await pair.run(10_000);
-    pair.secondary.server?.pair.tell({ type: 'forceAsked', word: { by: 'ann', why: 'fire', at: '' } });
+    pair.secondary.server?.pair.emit({ type: 'forceAsked', request: { by: 'ann', why: 'fire', at: '' } });
     await reaches('-/STANDALONE');
     const fields = { order: 'force-active', why: 'fire', by: 'ann', outcome: 'done' };
     told.push({ at: pair.secondary.clock.wall(), server: 'secondary', type: 'order', fields });
@@ -189,10 +189,10 @@ describe.each(LOCK_KINDS)('with a %s', (lock) => {
     await reaches('ACTIVE/PASSIVE');
     expect(standing('primary')?.since).toBeGreaterThan(before?.since ?? Infinity);
     expect(standing('primary')?.activeSince).toBe(before?.activeSince ?? NaN);
-    pair.primary.server?.pair.askSwitchover('there');
+    pair.primary.server?.pair.requestSwitchover('there');
     await reaches('PASSIVE/ACTIVE');
     expect(standing('primary')).not.toHaveProperty('activeSince');
-    pair.secondary.server?.pair.askSwitchover('and back');
+    pair.secondary.server?.pair.requestSwitchover('and back');
     await reaches('ACTIVE/PASSIVE');
     expect(standing('primary')?.activeSince).toBe(standing('primary')?.since);
   });

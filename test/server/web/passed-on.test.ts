@@ -1,14 +1,14 @@
 /** Which commands the web console accepts, and how it passes them to the other server. */
 import { connect, createServer, type AddressInfo } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
-import { openAdmin, type From, type Routes } from '../../../src/admin/index.ts';
+import { openAdmin, type RequestContext, type ApiRoutes } from '../../../src/admin/index.ts';
 import { routesOf } from '../../../src/server/orders/orders.ts';
-import type { ServerParts } from '../../../src/server/parts.ts';
-import { passedOn } from '../../../src/server/web/passed-on.ts';
+import type { ServerContext } from '../../../src/server/parts.ts';
+import { proxyRoutes } from '../../../src/server/web/passed-on.ts';
 import { adminOptions, SECRET } from '../../admin/admin-rig.ts';
 
 /** The routes of the primary's web console. `adminPort`: of the secondary. */
-function routesWith(adminPort: number): Routes {
+function routesWith(adminPort: number): ApiRoutes {
   const profile = {
     server: 'primary',
     admin: { tls: 'offered' },
@@ -17,8 +17,8 @@ function routesWith(adminPort: number): Routes {
     services: {},
     mqtt: { packetSizeMax: 1_000 },
   };
-  const server = { profile } as unknown as ServerParts; // The test needs no other part.
-  return passedOn(routesOf(server), server);
+  const server = { profile } as unknown as ServerContext; // The test needs no other part.
+  return proxyRoutes(routesOf(server), server);
 }
 
 test('somebody who has signed in with a link gets no further links', () => {
@@ -42,8 +42,8 @@ test('questions for the other server use the same connection', async () => {
 
   const { port } = between.address() as AddressInfo; // It listens on a port, not on a path.
   const route = routesWith(port)['GET /trends'];
-  const from = { who: { name: 'ann', role: 'look' }, query: new URLSearchParams('on=secondary') } as From;
+  const from = { principal: { name: 'ann', role: 'look' }, query: new URLSearchParams('on=secondary') } as RequestContext;
   for (let times = 0; times < 3; times += 1)
-    expect(await route?.act(null, from)).toEqual({ everyMs: 10_000, trends: [] });
+    expect(await route?.handle(null, from)).toEqual({ everyMs: 10_000, trends: [] });
   expect(connections).toBe(1);
 });

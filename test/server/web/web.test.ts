@@ -2,29 +2,29 @@
 import { once } from 'node:events';
 import { get, type IncomingMessage } from 'node:http';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { openOrderPort, type Who } from '../../../src/admin/index.ts';
-import type { ServerParts } from '../../../src/server/parts.ts';
-import { Front } from '../../../src/server/web/web.ts';
+import { openApiPort, type Principal } from '../../../src/admin/index.ts';
+import type { ServerContext } from '../../../src/server/parts.ts';
+import { WebServer } from '../../../src/server/web/web.ts';
 import { adminOptions } from '../../admin/admin-rig.ts';
 
 test('a page no longer watches the pair once its operator is removed', async () => {
   vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
   onTestFinished(() => void vi.useRealTimers());
-  let who: Who | null = { name: 'ann', role: 'look' };
+  let who: Principal | null = { name: 'ann', role: 'look' };
   const profile = { peer: { webPort: 0 } };
-  const server = { profile, passes: { isReady: true, holderOf: () => who } } as unknown as ServerParts; // No other part is used.
-  const front = new Front(server, { first: () => '', policy: '', answer: () => false });
+  const server = { profile, passes: { isReady: true, holderOf: () => who } } as unknown as ServerContext; // No other part is used.
+  const front = new WebServer(server, { initialHtml: () => '', policy: '', serve: () => false });
   async function* lines() {
     yield Buffer.from('{}\n');
     await new Promise(() => undefined);
   }
   const options = adminOptions({ 'GET /watch': () => ({ bytes: lines(), close: () => undefined }) });
-  const port = await openOrderPort({
+  const port = await openApiPort({
     ...options,
     tls: {},
-    takesPasswords: false,
-    whoAsks: (request) => front.whoAsks(request),
-    front: (path, request, response) => front.answer(path, request, response),
+    acceptsPasswords: false,
+    authenticate: (request) => front.authenticate(request),
+    intercept: (path, request, response) => front.handle(path, request, response),
   });
   onTestFinished(() => port.close());
 
@@ -46,10 +46,10 @@ test('a page no longer watches the pair once its operator is removed', async () 
 
 test('a server without the data of the pair signs nobody out', () => {
   const passes = { isReady: false, holderOf: () => null };
-  const server = { profile: { peer: { webPort: 0 } }, passes } as unknown as ServerParts; // No other part is used.
-  const front = new Front(server, { first: () => '', policy: '', answer: () => false });
-  const from = (authorization: string): Who | null =>
-    front.whoAsks({ headers: { authorization } } as IncomingMessage);
+  const server = { profile: { peer: { webPort: 0 } }, passes } as unknown as ServerContext; // No other part is used.
+  const front = new WebServer(server, { initialHtml: () => '', policy: '', serve: () => false });
+  const from = (authorization: string): Principal | null =>
+    front.authenticate({ headers: { authorization } } as IncomingMessage);
   expect(() => from('Bearer lsp_x.y')).toThrow(expect.objectContaining({ code: 'LS_ADMIN_EARLY' }));
   expect(from('')).toBe(null);
 });

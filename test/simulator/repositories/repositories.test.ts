@@ -3,15 +3,15 @@
  * `SEEDS=1500` runs more. Source: docs/REPOSITORIES.md.
  */
 import { expect, test } from 'vitest';
-import type { SimFolder } from './sim-folder.ts';
-import { FolderWorld, type Planted } from './world.ts';
+import type { SimDirectory } from './sim-folder.ts';
+import { RepositoryWorld, type Planted } from './world.ts';
 import { forms } from '../../forms.ts';
 
 const SEEDS = Number(process.env.SEEDS ?? 60);
 const STEPS = 60;
 
-async function run(seed: number, planted: Planted = {}): Promise<FolderWorld> {
-  const world = new FolderWorld(seed, planted);
+async function run(seed: number, planted: Planted = {}): Promise<RepositoryWorld> {
+  const world = new RepositoryWorld(seed, planted);
   const { random, clock } = world;
   const anyOne = () => (random.below(2) === 0 ? 'primary' : 'secondary');
   world.start('primary');
@@ -67,7 +67,7 @@ for (const { count, tags } of forms(20, SEEDS))
 test('until there is a copy, an empty folder takes what the other has, however often it breaks off, and no file of either is lost or mixed', async () => {
   let conflicts = 0;
   for (let seed = 1; seed <= SEEDS; seed += 1) {
-    const world = new FolderWorld(seed);
+    const world = new RepositoryWorld(seed);
     const { random, clock } = world;
     const hasBoth = seed % 3 === 0;
     const files = ['a', 'app/one', 'app/two', 'b'];
@@ -107,21 +107,21 @@ test('until there is a copy, an empty folder takes what the other has, however o
   expect(conflicts).toBeGreaterThan(0);
 });
 
-function started(world: FolderWorld): FolderWorld {
+function started(world: RepositoryWorld): RepositoryWorld {
   world.start('primary');
   world.start('secondary');
   world.settleRoles();
   return world;
 }
-const contentsOf = ({ disks }: FolderWorld) => [disks.primary.contents, disks.secondary.contents];
-const viewOf = (world: FolderWorld) => world.processes.primary?.repository.view.text;
+const contentsOf = ({ disks }: RepositoryWorld) => [disks.primary.contents, disks.secondary.contents];
+const viewOf = (world: RepositoryWorld) => world.processes.primary?.repository.view.text;
 
 test.each(['the primary counts after all', 'the secondary has none any more'])(
   'an active server that had no room for the files of the other keeps its own: %s',
   async (what) => {
     let room = 0;
-    const folder = (real: SimFolder) => Object.assign(real, { room: () => Promise.resolve(room) });
-    const world = new FolderWorld(1, { folder });
+    const folder = (real: SimDirectory) => Object.assign(real, { freeSpace: () => Promise.resolve(room) });
+    const world = new RepositoryWorld(1, { folder });
     for (const name of ['primary', 'secondary'] as const) world.edit(name, { path: 'a', text: name });
     started(world);
     await world.clock.run(10_000);
@@ -137,7 +137,7 @@ test.each(['the primary counts after all', 'the secondary has none any more'])(
 );
 
 test('files that come to the standby one after the other during the first copy are copied to an empty folder', async () => {
-  const world = started(new FolderWorld(1));
+  const world = started(new RepositoryWorld(1));
   await world.clock.run(5_000);
   world.edit('secondary', { path: 'a', text: 'one' });
   await world.clock.run(500);
@@ -151,18 +151,18 @@ test('files that come to the standby one after the other during the first copy a
 });
 
 test('a file on the standby that is written all the time is named, and then the first copy waits for it alone', async () => {
-  const write = async (world: FolderWorld) => {
+  const write = async (world: RepositoryWorld) => {
     for (let line = 0; line < 600; line += 1) {
       world.edit('secondary', { path: 'log', text: `line ${line}` });
       await world.clock.run(100);
     }
   };
-  const world = new FolderWorld(1);
+  const world = new RepositoryWorld(1);
   world.edit('primary', { path: 'a', text: 'one' });
   await write(started(world));
   expect(viewOf(world)).toMatch(/both servers have files of their own: 2 files differ \(log, a\)/);
 
-  const empty = new FolderWorld(1);
+  const empty = new RepositoryWorld(1);
   empty.edit('secondary', { path: 'a', text: 'one' });
   await write(started(empty));
   expect(viewOf(empty)).toMatch(/keep changing: 1 file differs \(log\)/);
@@ -173,8 +173,8 @@ test('a file on the standby that is written all the time is named, and then the 
 });
 
 test('what is not copied is not promised, and nobody calls folders alike that differ', async () => {
-  const texts = async (sync: 'partial' | 'none', act: (world: FolderWorld) => void = () => undefined) => {
-    const world = new FolderWorld(1, { sync });
+  const texts = async (sync: 'partial' | 'none', act: (world: RepositoryWorld) => void = () => undefined) => {
+    const world = new RepositoryWorld(1, { sync });
     for (const name of ['primary', 'secondary'] as const)
       world.edit(name, { path: `${name}/file`, text: name });
     world.start('primary');
@@ -193,9 +193,9 @@ test('what is not copied is not promised, and nobody calls folders alike that di
       /^differs from the last copy in 1 file\. With `sync: partial`, differences are kept/,
     ),
   ]);
-  const changed = (world: FolderWorld) => world.edit('primary', { path: 'primary/file', text: 'new' });
+  const changed = (world: RepositoryWorld) => world.edit('primary', { path: 'primary/file', text: 'new' });
   expect((await texts('partial', changed))[0]).toMatch(/^differs from the last copy in 1 file/);
-  const whole = (world: FolderWorld) =>
+  const whole = (world: RepositoryWorld) =>
     (['primary', 'secondary'] as const).forEach((name) => world.processes[name]?.repository.sync(true, null));
   for (const sync of ['partial', 'none'] as const)
     expect(await texts(sync, whole)).toEqual([
@@ -219,8 +219,8 @@ test('it finds a server that says it holds what it has not got yet', async () =>
 });
 
 test('it finds a mark that is written before the files are durable in their places', async () => {
-  const folder = (real: SimFolder) => {
-    real.settle = () => Promise.resolve();
+  const folder = (real: SimDirectory) => {
+    real.flush = () => Promise.resolve();
     return real;
   };
   expect((await faultsWith({ folder }))[0]).toMatch(/lacks|calls itself whole/);

@@ -1,11 +1,11 @@
 /**
- * A directory in memory behind the port `Folder`, on a disk that outlives its process. After a crash, the
+ * A directory in memory behind the port `SyncedDirectory`, on a disk that outlives its process. After a crash, the
  * last renames and removals since the last `settle` can be lost. Each call takes a little time, and a crash
  * can happen before or after its effect.
  */
 import { createHash } from 'node:crypto';
-import type { Sight, Seen } from '../../../src/core/repositories/index.ts';
-import type { Aside, Bytes, Content, Folder, Mark, SetAside } from '../../../src/ports/index.ts';
+import type { ScanResult, FileStat } from '../../../src/core/repositories/index.ts';
+import type { AsideTarget, Bytes, FileContent, SyncedDirectory, DirectoryMarker, SetAsideFile } from '../../../src/ports/index.ts';
 import type { SimClock } from '../../../src/simulator/time/sim-clock.ts';
 import type { SimRandom } from '../../../src/simulator/time/sim-random.ts';
 
@@ -20,13 +20,13 @@ export function hashOf(text: string): string {
 }
 const copyOf = ({ files, held }: Names): Names => ({ files: new Map(files), held: new Map(held) });
 
-export class SimFolderDisk {
+export class SimDirectoryDisk {
   now: Names = { files: new Map(), held: new Map() };
   #durable: Names = copyOf(this.now);
   /** `edited`: a path that somebody saved or removed; null if the program did it. */
   #since: { act: (names: Names) => void; edited: string | null }[] = [];
   readonly lists = new Map<string, string>();
-  mark: Mark = { whole: [], begun: [] };
+  mark: DirectoryMarker = { whole: [], begun: [] };
   word: string | null = null;
   /** Every text that was replaced or removed. */
   readonly aside = new Set<string>();
@@ -71,44 +71,44 @@ export class SimFolderDisk {
   }
 }
 
-export class SimFolder implements Folder {
-  readonly #disk: SimFolderDisk;
+export class SimDirectory implements SyncedDirectory {
+  readonly #disk: SimDirectoryDisk;
   readonly #clock: SimClock;
   readonly #random: SimRandom;
-  isOver = false;
+  isStopped = false;
 
-  constructor(disk: SimFolderDisk, clock: SimClock, random: SimRandom) {
+  constructor(disk: SimDirectoryDisk, clock: SimClock, random: SimRandom) {
     this.#disk = disk;
     this.#clock = clock;
     this.#random = random;
   }
 
-  mark = () => this.#takes(() => this.#disk.mark);
-  setMark = (mark: Mark) => this.#takes(() => void (this.#disk.mark = mark));
+  marker = () => this.#takes(() => this.#disk.mark);
+  setMarker = (mark: DirectoryMarker) => this.#takes(() => void (this.#disk.mark = mark));
   renew = () => Promise.resolve();
-  leaveWord = (word: string) => this.#takes(() => void (this.#disk.word = word));
-  word = () => this.#takes(() => this.#disk.word);
-  list = (hash: string) =>
+  writeToken = (word: string) => this.#takes(() => void (this.#disk.word = word));
+  token = () => this.#takes(() => this.#disk.word);
+  readManifest = (hash: string) =>
     this.#takes(() => {
       const text = this.#disk.lists.get(hash);
       return text === undefined ? null : contentOf(text).bytes;
     });
-  held = () => this.#takes(() => new Set(this.#disk.now.held.keys()));
-  room = () => Promise.resolve(1e12);
-  settle = () => this.#takes(() => this.#disk.settle());
-  aside = (): Promise<readonly SetAside[]> => Promise.resolve([]);
-  readAside = (): Promise<Content> => Promise.reject(new Error('not simulated'));
+  stagedHashes = () => this.#takes(() => new Set(this.#disk.now.held.keys()));
+  freeSpace = () => Promise.resolve(1e12);
+  flush = () => this.#takes(() => this.#disk.settle());
+  listAside = (): Promise<readonly SetAsideFile[]> => Promise.resolve([]);
+  readAside = (): Promise<FileContent> => Promise.reject(new Error('not simulated'));
 
-  look = () =>
-    this.#takes((): Sight => {
-      const seen = [...this.#disk.now.files].map(([path, { text, print }]): [string, Seen] => [
+  scan = () =>
+    this.#takes((): ScanResult => {
+      const seen = [...this.#disk.now.files].map(([path, { text, print }]): [string, FileStat] => [
         path,
         { print, size: text.length, rights: '644' },
       ]);
       return {
         files: new Map(seen),
-        folders: new Map(),
-        plainRights: '755',
+        directories: new Map(),
+        defaultPermissions: '755',
         unread: [],
         leftOut: new Map(),
         links: new Map(),
@@ -116,20 +116,20 @@ export class SimFolder implements Folder {
     });
 
   watch(changed: () => void) {
-    const told = (): void => void this.#clock.after(this.#random.below(5), () => this.isOver || changed());
+    const told = (): void => void this.#clock.after(this.#random.below(5), () => this.isStopped || changed());
     this.#disk.changed = told;
     return () => {
       if (this.#disk.changed === told) this.#disk.changed = () => undefined;
     };
   }
 
-  digest = (path: string, { print }: Seen) =>
+  digest = (path: string, { print }: FileStat) =>
     this.#takes(() => {
       const file = this.#disk.now.files.get(path);
       return file?.print === print ? hashOf(file.text) : null;
     });
 
-  async keepList(bytes: Bytes): Promise<string> {
+  async storeManifest(bytes: Bytes): Promise<string> {
     const text = await textOf(bytes);
     return this.#takes(() => {
       this.#disk.lists.set(hashOf(text), text);
@@ -144,13 +144,13 @@ export class SimFolder implements Folder {
       return contentOf(file.text);
     });
 
-  readHeld = (hash: string) =>
+  readStaged = (hash: string) =>
     this.#takes(() => {
       const text = this.#disk.now.held.get(hash);
       return text === undefined ? null : contentOf(text);
     });
 
-  async hold(hash: string, bytes: Bytes): Promise<string | null> {
+  async stage(hash: string, bytes: Bytes): Promise<string | null> {
     const text = await textOf(bytes);
     return this.#takes(() => {
       if (hashOf(text) !== hash) return null;
@@ -159,7 +159,7 @@ export class SimFolder implements Folder {
     });
   }
 
-  place = ({ path, hash }: { path: string; hash: string }, _: Aside, isLast: boolean) =>
+  install = ({ path, hash }: { path: string; hash: string }, _: AsideTarget, isLast: boolean) =>
     this.#takes(() => {
       const text = this.#disk.now.held.get(hash);
       if (text === undefined) throw new Error(`${hash} is not held`);
@@ -172,7 +172,7 @@ export class SimFolder implements Folder {
       return file.print;
     });
 
-  placeFolder = () => Promise.resolve(null);
+  installDirectory = () => Promise.resolve(null);
 
   remove = (path: string) =>
     this.#takes(() => {
@@ -180,7 +180,7 @@ export class SimFolder implements Folder {
       this.#disk.do(({ files }) => files.delete(path));
     });
 
-  tidy = (lists: readonly string[]) =>
+  cleanUp = (lists: readonly string[]) =>
     this.#takes(() => {
       this.#disk.do(({ held }) => held.clear());
       for (const hash of this.#disk.lists.keys()) if (!lists.includes(hash)) this.#disk.lists.delete(hash);
@@ -196,14 +196,14 @@ export class SimFolder implements Folder {
     return new Promise((settle, reject) => {
       const ms = this.#random.below(4);
       this.#clock.after(ms / 2, () => {
-        if (this.isOver) return;
+        if (this.isStopped) return;
         let done: T;
         try {
           done = act();
         } catch (error) {
           return reject(error);
         }
-        this.#clock.after(ms / 2, () => this.isOver || settle(done));
+        this.#clock.after(ms / 2, () => this.isStopped || settle(done));
       });
     });
   }
@@ -215,7 +215,7 @@ async function textOf(bytes: Bytes): Promise<string> {
   return Buffer.concat(pieces).toString();
 }
 
-const contentOf = (text: string): Content => ({
+const contentOf = (text: string): FileContent => ({
   size: Buffer.byteLength(text),
   bytes: (async function* () {
     yield Buffer.from(text);

@@ -2,12 +2,12 @@
  * Two servers with one directory each, in virtual time. People edit files, processes die at any step, and the
  * roles change. The pair itself behaves as guaranteed: the next active server has every committed note.
  */
-import { generationFrom, rowsFrom, type Generation } from '../../../src/core/repositories/index.ts';
-import type { Folder, PeerQuestions } from '../../../src/ports/index.ts';
-import { Repositories, Repository } from '../../../src/runtime/repositories/index.ts';
+import { generationFrom, parseManifestLine, type Generation } from '../../../src/core/repositories/index.ts';
+import type { SyncedDirectory, PeerRpc } from '../../../src/ports/index.ts';
+import { Repositories, RepositoryFileSync } from '../../../src/runtime/repositories/index.ts';
 import { SimClock } from '../../../src/simulator/time/sim-clock.ts';
 import { SimRandom } from '../../../src/simulator/time/sim-random.ts';
-import { hashOf, SimFolder, SimFolderDisk } from './sim-folder.ts';
+import { hashOf, SimDirectory, SimDirectoryDisk } from './sim-folder.ts';
 
 type Name = 'primary' | 'secondary';
 const NAMES: readonly Name[] = ['primary', 'secondary'];
@@ -19,8 +19,8 @@ const TEXTS = ['x', 'y', 'z'];
 
 type Process = {
   id: string;
-  folder: SimFolder;
-  repository: Repository;
+  folder: SimDirectory;
+  repository: RepositoryFileSync;
   answerers: Map<string, (question: unknown) => Promise<unknown>>;
   /** Rejects when the process dies, because connections then break. */
   broken: Promise<never>;
@@ -29,16 +29,16 @@ type Process = {
 
 /** Deliberate errors for tests. */
 export type Planted = Readonly<{
-  folder?: (folder: SimFolder) => Folder;
+  folder?: (folder: SimDirectory) => SyncedDirectory;
   answer?: (subject: string, answer: unknown) => unknown;
   sync?: 'full' | 'partial' | 'none';
 }>;
 
-export class FolderWorld {
+export class RepositoryWorld {
   readonly clock = new SimClock();
   readonly random: SimRandom;
   readonly faults: string[] = [];
-  readonly disks = { primary: new SimFolderDisk(), secondary: new SimFolderDisk() };
+  readonly disks = { primary: new SimDirectoryDisk(), secondary: new SimDirectoryDisk() };
   readonly notes: Record<Name, string | null> = { primary: null, secondary: null };
   /**
    * The paths that people have changed, with the time. They are removed when the directory equals the list
@@ -62,42 +62,42 @@ export class FolderWorld {
   }
 
   start(name: Name): void {
-    const folder = new SimFolder(this.disks[name], this.clock, this.random);
+    const folder = new SimDirectory(this.disks[name], this.clock, this.random);
     const answerers: Process['answerers'] = new Map();
-    const repository = new Repository({
+    const repository = new RepositoryFileSync({
       name: 'site',
       me: name,
       other: otherOf(name),
       settings: { path: '/site', sync: this.#planted.sync ?? 'full', ignore: [], swap: [], swapIn: [] },
       times: { settleTime: 200, scanInterval: 5_000, asideTime: 1e9, asideSizeMax: 1e9 },
-      folder: this.#planted.folder?.(folder) ?? folder,
-      questions: this.#questions(name),
-      note: {
+      directory: this.#planted.folder?.(folder) ?? folder,
+      rpc: this.#questions(name),
+      generationStore: {
         read: () => generationFrom(this.notes[name]),
         write: (generation, done) => this.#write(name, folder, generation, done),
       },
       clock: this.clock,
-      log: { say: () => undefined },
+      log: { write: () => undefined },
       newId: () => `word ${++this.#ids}`,
-      tell: () => undefined,
+      emit: () => undefined,
     });
     // The same answers as from a real server.
     new Repositories(
       new Map([['site', repository]]),
-      { answer: (subject, act) => void answerers.set(subject, act) },
+      { handle: (subject, act) => void answerers.set(subject, act) },
       { backlog: () => 0, clock: this.clock },
     );
     let breaks: Process['breaks'] = () => undefined;
     const broken = new Promise<never>((_, reject) => (breaks = reject));
     broken.catch(() => undefined);
     this.processes[name] = { id: `process ${++this.#ids}`, folder, repository, answerers, broken, breaks };
-    this.#tellRoles();
+    this.#announceRoles();
   }
 
   kill(name: Name): void {
     const process = this.processes[name];
     if (process === null) return;
-    process.folder.isOver = true;
+    process.folder.isStopped = true;
     process.breaks(new Error('the connection broke off'));
     void process.repository.close();
     this.processes[name] = null;
@@ -107,7 +107,7 @@ export class FolderWorld {
       this.serving = null;
       if (this.processes[other] !== null && this.inSync.has(other)) this.#takeOver(other);
     } else if (this.serving === other) this.inSync = new Set([other]);
-    this.#tellRoles();
+    this.#announceRoles();
   }
 
   switchover(): void {
@@ -115,7 +115,7 @@ export class FolderWorld {
     if (serving === null || this.inSync.size < 2 || this.processes[otherOf(serving)] === null) return;
     this.#takeOver(otherOf(serving));
     this.inSync = new Set(NAMES);
-    this.#tellRoles();
+    this.#announceRoles();
   }
 
   /** Makes an eligible server active. The other one catches up. */
@@ -127,7 +127,7 @@ export class FolderWorld {
       this.notes[otherOf(this.serving)] = this.notes[this.serving];
       this.inSync = new Set(NAMES);
     }
-    this.#tellRoles();
+    this.#announceRoles();
   }
 
   /** An operator chooses the server whose files to keep, because both have some and nothing was copied yet. */
@@ -164,7 +164,7 @@ export class FolderWorld {
     const text = NAMES.map((one) => this.disks[one].lists.get(generation.hash)).find(
       (one) => one !== undefined,
     );
-    const rows = (text ?? '').split('\n').flatMap((line) => (line === '' ? [] : rowsFrom(line)));
+    const rows = (text ?? '').split('\n').flatMap((line) => (line === '' ? [] : parseManifestLine(line)));
     const listed = Object.fromEntries(rows.map(({ path, hash }) => [path, hash] as const).sort());
     if (text !== undefined) this.#listed.set(generation.hash, listed);
     return listed;
@@ -206,12 +206,12 @@ export class FolderWorld {
     this.inSync = new Set([name]);
   }
 
-  #tellRoles(): void {
+  #announceRoles(): void {
     for (const name of NAMES) {
       const other = this.processes[otherOf(name)];
       const isPassive = this.serving === otherOf(name) && this.inSync.has(name);
       const role = this.serving === name ? 'serving' : isPassive ? 'following' : 'waiting';
-      this.processes[name]?.repository.see(role, other?.id ?? null);
+      this.processes[name]?.repository.update(role, other?.id ?? null);
     }
   }
 
@@ -219,15 +219,15 @@ export class FolderWorld {
    * The note is committed when every server in sync has it. After a crash, either the other server has it or
    * none.
    */
-  #write(name: Name, folder: SimFolder, generation: Generation, done: () => void): void {
+  #write(name: Name, folder: SimDirectory, generation: Generation, done: () => void): void {
     const text = JSON.stringify(generation);
     this.clock.after(this.random.below(5), () => {
-      if (folder.isOver || this.serving !== name) return;
+      if (folder.isStopped || this.serving !== name) return;
       for (const one of this.inSync) this.notes[one] = text;
       this.generations += 1;
       for (const one of this.inSync) this.processes[one]?.repository.wake();
       this.#checkHeld(generation);
-      this.clock.after(this.random.below(5), () => folder.isOver || this.serving !== name || done());
+      this.clock.after(this.random.below(5), () => folder.isStopped || this.serving !== name || done());
     });
   }
 
@@ -246,8 +246,8 @@ export class FolderWorld {
     }
   }
 
-  #questions(name: Name): Pick<PeerQuestions, 'ask' | 'fetch'> {
-    const ask = async (subject: string, question: unknown): Promise<unknown> => {
+  #questions(name: Name): Pick<PeerRpc, 'request' | 'fetch'> {
+    const request = async (subject: string, question: unknown): Promise<unknown> => {
       const asker = this.processes[name];
       const other = this.processes[otherOf(name)];
       await new Promise<void>((settle) => void this.clock.after(this.random.below(4), settle));
@@ -270,10 +270,10 @@ export class FolderWorld {
               : told,
         };
       } catch (error) {
-        return { kind: other.folder.isOver ? 'silent' : 'refused', why: String(error) };
+        return { kind: other.folder.isStopped ? 'silent' : 'refused', why: String(error) };
       }
     };
-    return { ask, fetch: ask } as Pick<PeerQuestions, 'ask' | 'fetch'>;
+    return { request, fetch: request } as Pick<PeerRpc, 'request' | 'fetch'>;
   }
 }
 

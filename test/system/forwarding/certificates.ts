@@ -3,17 +3,17 @@ import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { expect } from 'vitest';
 import { freePort } from '../../ports.ts';
-import { scratch } from '../../scratch.ts';
-import { judge } from '../clients.ts';
-import { FarBroker, FarListener } from '../far-broker.ts';
+import { scratchDirectory } from '../../scratch.ts';
+import { checkDelivery } from '../clients.ts';
+import { RemoteMosquitto, RemoteSubscriber } from '../far-broker.ts';
 import { protectedPair } from '../traffic.ts';
-import { Line } from './line.ts';
-import { emptied, EXACT, exactPublisher, forwardsSetting, inboxOf, shown, until } from './watched.ts';
+import { LossyRelay } from './line.ts';
+import { waitUntilEmpty, EXACT, exactPublisher, forwardsSetting, inboxOf, waitForStatus, until } from './watched.ts';
 
 const NEW_KEY = '-newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes';
 
 export async function renewedCertificates(): Promise<void> {
-  const cwd = await scratch('forward-certificates');
+  const cwd = await scratchDirectory('forward-certificates');
   const openssl = (words: string): unknown =>
     execFileSync('openssl', words.split(' '), { cwd, stdio: 'pipe' });
   /** With `days` below 0, it has expired. */
@@ -29,15 +29,15 @@ export async function renewedCertificates(): Promise<void> {
   issue('office', 30);
   issue('plant', 30);
   const port = await freePort();
-  const far = await FarBroker.create([
+  const remote = await RemoteMosquitto.create([
     // Otherwise it changes to a user that can't read these files.
     'user root',
     `listener ${port} 127.0.0.1`,
     'require_certificate true',
     ...[`cafile ${cwd}/ca.crt`, `certfile ${cwd}/office.crt`, `keyfile ${cwd}/office.key`],
   ]);
-  far.start();
-  const [line, office] = [await Line.to(port), new FarListener(far.port)];
+  remote.start();
+  const [line, office] = [await LossyRelay.to(port), new RemoteSubscriber(remote.port)];
   const [caFile, certificateFile, keyFile] = ['ca.crt', 'plant.crt', 'plant.key'].map((file) =>
     join(cwd, file),
   );
@@ -51,22 +51,22 @@ export async function renewedCertificates(): Promise<void> {
     ['plant', /refuses the certificate of this server/],
     ['office', /the certificate of 127\.0\.0\.1:\d+ has expired/],
   ] as const) {
-    await emptied(pair);
+    await waitUntilEmpty(pair);
     issue(name, -1);
-    far.reload();
+    remote.reload();
     // Until Mosquitto has read its files, connections still work.
     await until(pair, 'a stopped forward', async () => {
-      if ((await shown(pair, 'office')).state === 'runs') line.mend();
-      return (await shown(pair, 'office')).state === 'stopped';
+      if ((await waitForStatus(pair, 'office')).state === 'runs') line.heal();
+      return (await waitForStatus(pair, 'office')).state === 'stopped';
     });
     for (let n = 0; n < 20; n += 1) publisher.publish();
     // An attempt between the new key and the new certificate has another reason.
     await expect
-      .poll(async () => (await shown(pair, 'office', ({ waiting }) => waiting === 20)).why, { interval: 200 })
+      .poll(async () => (await waitForStatus(pair, 'office', ({ waiting }) => waiting === 20)).why, { interval: 200 })
       .toMatch(why);
     issue(name, 30);
-    far.reload();
+    remote.reload();
   }
-  await until(pair, 'all messages', () => office.heard.length >= publisher.sent);
-  expect(judge([publisher], inboxOf(office.heard.map((heard) => heard.split('=')[1] ?? '')))).toEqual(EXACT);
+  await until(pair, 'all messages', () => office.received.length >= publisher.sent);
+  expect(checkDelivery([publisher], inboxOf(office.received.map((heard) => heard.split('=')[1] ?? '')))).toEqual(EXACT);
 }

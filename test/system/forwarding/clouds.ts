@@ -9,11 +9,11 @@ import { expect, onTestFinished } from 'vitest';
 import { freePort } from '../../ports.ts';
 import { connect, connected } from '../clients.ts';
 import { protectedPair } from '../traffic.ts';
-import { emptied, asideOf, forwardsSetting, until } from './watched.ts';
+import { waitUntilEmpty, asideOf, forwardsSetting, until } from './watched.ts';
 
 const KIB = 1024;
 /** The time until a cloud confirms a message. */
-const ANSWER_MS = 20;
+const RESPONSE_TIMEOUT_MS = 20;
 
 type Rules = Readonly<{
   payloadMax: number;
@@ -78,7 +78,7 @@ class Cloud {
       setTimeout(() => {
         used.inFlight.delete(messageId);
         say({ cmd: 'puback', messageId });
-      }, ANSWER_MS);
+      }, RESPONSE_TIMEOUT_MS);
     });
   }
 
@@ -123,7 +123,7 @@ export async function strictClouds(seconds: number): Promise<void> {
     forwardsSetting(Object.fromEntries(clouds.map(({ dialect, forward }) => [dialect, forward]))),
   ]);
   await until(pair, 'durable sessions', () => clouds.every(({ cloud }) => cloud.hasSession));
-  await emptied(pair);
+  await waitUntilEmpty(pair);
   const client = connect(pair);
   onTestFinished(() => client.endAsync(true));
   await connected(client);

@@ -2,8 +2,8 @@
 import { execFileSync } from 'node:child_process';
 import type { ServerResponse } from 'node:http';
 import { expect } from 'vitest';
-import { flows, judged, publishing, rowsOf, type Site } from './site.ts';
-import { emptied, EXACT, exactPublisher, failOver, reported, shown, until } from './watched.ts';
+import { waitForAcks, expectAllForwarded, startPublisher, rowsOf, type Site } from './site.ts';
+import { waitUntilEmpty, EXACT, exactPublisher, failOver, waitForReport, waitForStatus, until } from './watched.ts';
 
 /** Fulfils when the database gets more rows. */
 async function stores({ pair, database }: Site): Promise<void> {
@@ -14,9 +14,9 @@ async function stores({ pair, database }: Site): Promise<void> {
 }
 
 /** Kills the database and the active server in turn, at least once. */
-export async function killedInTurn(site: Site, ms: number): Promise<void> {
+export async function killedAlternately(site: Site, ms: number): Promise<void> {
   const { pair, database } = site;
-  const publisher = await publishing(site, 'killed');
+  const publisher = await startPublisher(site, 'killed');
   const end = Date.now() + ms;
   let kills = 0;
   do {
@@ -28,32 +28,32 @@ export async function killedInTurn(site: Site, ms: number): Promise<void> {
     kills += 1;
   } while (Date.now() < end);
   console.info(`database and active server were killed ${kills} times each`);
-  await judged(site, publisher);
+  await expectAllForwarded(site, publisher);
 }
 
 /** The database goes back to a dump, so that it loses rows that it has confirmed. */
 export async function restoredDatabase(site: Site): Promise<void> {
   const { pair, database } = site;
-  await judged(site, await publishing(site, 'in-dump'));
+  await expectAllForwarded(site, await startPublisher(site, 'in-dump'));
   const dump = execFileSync('pg_dump', ['--clean', database.url], { maxBuffer: 2 ** 30 });
-  await judged(site, await publishing(site, 'not-in-dump'));
+  await expectAllForwarded(site, await startPublisher(site, 'not-in-dump'));
   await database.stop();
   await database.start();
   execFileSync('psql', ['--quiet', '--single-transaction', database.url], { input: dump });
-  await judged(site, await publishing(site, 'after-dump'));
+  await expectAllForwarded(site, await startPublisher(site, 'after-dump'));
   expect((await rowsOf(site)).filter((row) => row.startsWith('not-in-dump'))).toEqual([]);
   await until(pair, 'an event', async () =>
-    (await reported(pair, 'historian')).some(({ why }) => why.includes('no longer has all messages')),
+    (await waitForReport(pair, 'historian')).some(({ why }) => why.includes('no longer has all messages')),
   );
 }
 
 /** The table changes while messages arrive, and is changed back. `times`: how often each change is made. */
 export async function changedTable(site: Site, times: number): Promise<void> {
   const { pair, database } = site;
-  const publisher = await publishing(site, 'table', 400);
+  const publisher = await startPublisher(site, 'table', 400);
   const alter = (how: string): Promise<unknown> => database.run(`alter table readings ${how}`);
   const stopped = (why: RegExp): Promise<unknown> =>
-    shown(pair, 'historian', (forward) => forward.state === 'stopped' && why.test(forward.why));
+    waitForStatus(pair, 'historian', (forward) => forward.state === 'stopped' && why.test(forward.why));
   for (let left = times; left > 0; left -= 1) {
     await alter('rename lane to track');
     await stopped(/column "lane"/);
@@ -69,12 +69,12 @@ export async function changedTable(site: Site, times: number): Promise<void> {
     }
     // This one is over before the forward stops.
     await alter('alter lane type uuid using null');
-    await flows(pair, publisher);
+    await waitForAcks(pair, publisher);
     await alter('alter lane type int using null');
     await stores(site);
   }
   // Rows that were refused just before the table was corrected follow the first one that was taken.
-  await judged(site, publisher, { ...EXACT, outOfOrder: expect.any(Number) as unknown });
+  await expectAllForwarded(site, publisher, { ...EXACT, outOfOrder: expect.any(Number) as unknown });
 }
 
 const RETRY_AFTER_S = 2;
@@ -91,20 +91,20 @@ export async function badService(site: Site, times: number): Promise<void> {
   const { pair, service } = site;
   const publisher = await exactPublisher(pair, 'service');
   for (let left = times; left > 0; left -= 1)
-    for (const [name, mishap] of Object.entries(MISHAPS)) {
-      await emptied(pair);
+    for (const [name, failure] of Object.entries(MISHAPS)) {
+      await waitUntilEmpty(pair);
       const from = service.requests.length;
-      service.mishap = mishap;
+      service.failure = failure;
       const payload = `service:${publisher.publish()}`;
       if (name === 'redirect') {
         // It lasts until the test has seen it.
         const lasting = (response: ServerResponse): void => {
-          service.mishap = lasting;
-          mishap(response);
+          service.failure = lasting;
+          failure(response);
         };
-        service.mishap = lasting;
-        expect((await shown(pair, 'service', ({ state }) => state === 'stopped')).why).toContain('redirects');
-        service.mishap = null;
+        service.failure = lasting;
+        expect((await waitForStatus(pair, 'service', ({ state }) => state === 'stopped')).why).toContain('redirects');
+        service.failure = null;
       }
       await until(pair, `the message after ${name}`, () => service.taken.includes(payload));
       const [first, second] = service.requests.slice(from);
@@ -113,5 +113,5 @@ export async function badService(site: Site, times: number): Promise<void> {
         expect((second?.at ?? 0) - (first?.at ?? 0)).toBeGreaterThanOrEqual(RETRY_AFTER_S * 1000);
     }
   expect(new Set(service.requests.map(({ path }) => path))).toEqual(new Set(['/messages']));
-  await judged(site, publisher);
+  await expectAllForwarded(site, publisher);
 }

@@ -4,23 +4,23 @@ import { connect, createServer, type Socket } from 'node:net';
 import { onTestFinished } from 'vitest';
 import { freePort } from '../../ports.ts';
 
-export class Line {
+export class LossyRelay {
   readonly port: number;
   readonly #sockets = new Set<Socket>();
   #lost: 'nothing' | 'answers' | 'everything' = 'nothing';
   /** Bytes from the other system that were lost. */
-  lostAnswers = 0;
+  lostResponses = 0;
 
   private constructor(port: number) {
     this.port = port;
   }
 
-  static async to(farPort: number): Promise<Line> {
-    const line = new Line(await freePort());
-    const relay = createServer({ noDelay: true }, (near) => line.#join(near, farPort));
+  static async to(remotePort: number): Promise<LossyRelay> {
+    const line = new LossyRelay(await freePort());
+    const relay = createServer({ noDelay: true }, (near) => line.#join(near, remotePort));
     await once(relay.listen(line.port, '127.0.0.1'), 'listening');
     onTestFinished(() => {
-      line.mend();
+      line.heal();
       relay.close();
     });
     return line;
@@ -32,21 +32,21 @@ export class Line {
   }
 
   /** Ends all connections, because bytes are missing in them. New ones work. */
-  mend(): void {
+  heal(): void {
     this.#lost = 'nothing';
     for (const socket of this.#sockets) socket.destroy();
   }
 
-  #join(near: Socket, farPort: number): void {
-    const far = connect({ host: '127.0.0.1', port: farPort, noDelay: true });
-    near.on('data', (bytes) => this.#lost !== 'everything' && far.write(bytes));
-    far.on('data', (bytes) => {
+  #join(near: Socket, remotePort: number): void {
+    const remote = connect({ host: '127.0.0.1', port: remotePort, noDelay: true });
+    near.on('data', (bytes) => this.#lost !== 'everything' && remote.write(bytes));
+    remote.on('data', (bytes) => {
       if (this.#lost === 'nothing') near.write(bytes);
-      else this.lostAnswers += bytes.length;
+      else this.lostResponses += bytes.length;
     });
     for (const [socket, other] of [
-      [near, far],
-      [far, near],
+      [near, remote],
+      [remote, near],
     ] as const) {
       this.#sockets.add(socket);
       socket.on('error', () => undefined);

@@ -2,48 +2,48 @@
 import { join } from 'node:path';
 import { expect } from 'vitest';
 import { otherServer, type ServerName } from '../../../src/core/pair/index.ts';
-import { connect, connected, judge, type Publisher } from '../clients.ts';
-import { FarListener } from '../far-broker.ts';
-import { EXACT_CLIENT, flows, heardOf, judged, publishing, routeOffice, WINDOW, type Site } from './site.ts';
-import { failOver, inboxOf, kill, reported, SERVERS, shown, sleep, switchOver, until } from './watched.ts';
+import { connect, connected, checkDelivery, type Publisher } from '../clients.ts';
+import { RemoteSubscriber } from '../far-broker.ts';
+import { EXACT_CLIENT, waitForAcks, receivedBy, expectAllForwarded, startPublisher, routeOffice, WINDOW, type Site } from './site.ts';
+import { failOver, inboxOf, kill, waitForReport, SERVERS, waitForStatus, sleep, switchOver, until } from './watched.ts';
 
 const cut = ({ lines }: Site, lost?: 'answers'): void =>
   Object.values(lines).forEach((line) => line.cut(lost));
-const mend = ({ lines }: Site): void => Object.values(lines).forEach((line) => line.mend());
+const mend = ({ lines }: Site): void => Object.values(lines).forEach((line) => line.heal());
 
 /** Fulfils when the forwards are sending this publisher's new messages, so that a fault hits them at work. */
 async function forwarding(site: Site, publisher: Publisher): Promise<void> {
-  const { heard } = site.office;
-  const [from, number] = [heard.length, publisher.sent + 20];
+  const { received } = site.office;
+  const [from, number] = [received.length, publisher.sent + 20];
   const next = `${publisher.topic(number)}=${publisher.id}:${number}`;
   await until(site.pair, `${next} at the Mosquitto`, () =>
-    ['least', 'exact'].every((forward) => heard.includes(`${forward}/${next}`, from)),
+    ['least', 'exact'].every((forward) => received.includes(`${forward}/${next}`, from)),
   );
 }
 
 /** Freezes the active server until the other one has forwarded new messages, and for at least `ms`. */
 async function freeze(site: Site, publisher: Publisher, ms: number): Promise<void> {
   const { pair } = site;
-  const { active, passive } = await pair.protected();
+  const { active, passive } = await pair.waitUntilProtected();
   pair.server(active).kill('SIGSTOP');
   const slept = sleep(ms);
-  await pair.reaches(passive, 'STANDALONE');
+  await pair.waitForState(passive, 'STANDALONE');
   // Otherwise the client waits for its keep-alive.
   publisher.client.stream.destroy();
   await Promise.all([slept, forwarding(site, publisher)]);
   pair.server(active).kill('SIGCONT');
-  await pair.protected();
+  await pair.waitUntilProtected();
 }
 
 /** Each round has a cut line, a killed server, a frozen server and a switchover. */
-export async function faultsInTurn(site: Site, rounds: number): Promise<void> {
+export async function faultSequence(site: Site, rounds: number): Promise<void> {
   const { pair } = site;
-  const publisher = await publishing(site, 'rounds');
-  const repeats = (): number => judge([publisher], inboxOf(heardOf(site, 'least'))).duplicates;
+  const publisher = await startPublisher(site, 'rounds');
+  const repeats = (): number => checkDelivery([publisher], inboxOf(receivedBy(site, 'least'))).duplicates;
   for (let round = 0; round < rounds; round += 1) {
     const outage = async (): Promise<void> => {
       cut(site, round % 2 === 0 ? 'answers' : undefined);
-      await flows(pair, publisher, 100);
+      await waitForAcks(pair, publisher, 100);
       mend(site);
     };
     for (const fault of [
@@ -58,43 +58,43 @@ export async function faultsInTurn(site: Site, rounds: number): Promise<void> {
       expect(repeats() - before, `repeats with QoS 1 in round ${round}`).toBeLessThanOrEqual(WINDOW);
     }
   }
-  await judged(site, publisher);
+  await expectAllForwarded(site, publisher);
 }
 
 export async function switchovers(site: Site, times: number): Promise<void> {
-  const publisher = await publishing(site, 'switchovers');
+  const publisher = await startPublisher(site, 'switchovers');
   for (let left = times; left > 0; left -= 1) {
     await forwarding(site, publisher);
     await switchOver(site.pair);
   }
-  expect(await judged(site, publisher)).toEqual({ least: 0, service: 0 });
+  expect(await expectAllForwarded(site, publisher)).toEqual({ least: 0, service: 0 });
 }
 
 /** `firsts`: for each outage, the server that is started first. */
 export async function bothOff(site: Site, firsts: readonly ServerName[]): Promise<void> {
   const { pair } = site;
-  const publisher = await publishing(site, 'both-off');
+  const publisher = await startPublisher(site, 'both-off');
   for (const first of firsts) {
     await forwarding(site, publisher);
-    await pair.protected();
+    await pair.waitUntilProtected();
     cut(site, 'answers');
-    await flows(pair, publisher, 100);
+    await waitForAcks(pair, publisher, 100);
     await Promise.all(SERVERS.map((name) => kill(pair, name)));
     await pair.start(first).line(/switched to WAITING/);
     pair.start(otherServer(first));
-    await pair.protected();
-    await flows(pair, publisher);
+    await pair.waitUntilProtected();
+    await waitForAcks(pair, publisher);
     mend(site);
   }
-  await judged(site, publisher);
+  await expectAllForwarded(site, publisher);
 }
 
 export async function frozenActive(site: Site, ms: number): Promise<void> {
-  const publisher = await publishing(site, 'frozen');
+  const publisher = await startPublisher(site, 'frozen');
   await forwarding(site, publisher);
   await freeze(site, publisher, ms);
   await forwarding(site, publisher);
-  await judged(site, publisher);
+  await expectAllForwarded(site, publisher);
 }
 
 /**
@@ -103,16 +103,16 @@ export async function frozenActive(site: Site, ms: number): Promise<void> {
  */
 export async function restoredPair(site: Site): Promise<void> {
   const { pair, lines } = site;
-  const { active, passive } = await pair.protected();
-  await judged(site, await publishing(site, 'before-backup'));
+  const { active, passive } = await pair.waitUntilProtected();
+  await expectAllForwarded(site, await startPublisher(site, 'before-backup'));
   const file = join(pair.home, 'pair.backup');
   expect(await pair.run('backup --on', active, ['--output', file])).toMatchObject({ code: 0 });
   lines.broker.cut('answers');
-  const { lostAnswers } = lines.broker;
-  const forgotten = await publishing(site, 'after-backup');
+  const { lostResponses } = lines.broker;
+  const forgotten = await startPublisher(site, 'after-backup');
   await forgotten.finish();
   await forgotten.end();
-  await until(pair, 'lost answers', () => lines.broker.lostAnswers > lostAnswers);
+  await until(pair, 'lost answers', () => lines.broker.lostResponses > lostResponses);
   await Promise.all(SERVERS.map((name) => kill(pair, name)));
   mend(site);
   expect(await pair.run('restore', active, [file, '--replace'])).toMatchObject({ code: 0 });
@@ -120,13 +120,13 @@ export async function restoredPair(site: Site): Promise<void> {
   const forced = await pair.run('force-active', active, ['--why', 'a test'], `${passive} is off\n`);
   expect(forced, pair.transcript()).toMatchObject({ code: 0 });
   pair.start(passive);
-  await pair.protected();
-  await judged(site, await publishing(site, 'after-restore'));
+  await pair.waitUntilProtected();
+  await expectAllForwarded(site, await startPublisher(site, 'after-restore'));
 }
 
 /** Commands come from the Mosquitto while the active server is killed. Then the Mosquitto loses the session. */
-export async function commandsBack(site: Site, takeovers: number): Promise<void> {
-  const { pair, office, far, lines } = site;
+export async function inboundCommands(site: Site, takeovers: number): Promise<void> {
+  const { pair, office, remote, lines } = site;
   const panel = connect(pair, { clientId: 'panel', clean: false, resubscribe: false });
   const heard: number[] = [];
   panel.on('message', (_, payload) => heard.push(Number(payload.toString())));
@@ -145,11 +145,11 @@ export async function commandsBack(site: Site, takeovers: number): Promise<void>
     await arrive(sent);
 
     lines.broker.cut();
-    await new FarListener(far.port, 'nothing', { clientId: EXACT_CLIENT, clean: true, reconnectPeriod: 0 })
+    await new RemoteSubscriber(remote.port, 'nothing', { clientId: EXACT_CLIENT, clean: true, reconnectPeriod: 0 })
       .ready;
-    lines.broker.mend();
+    lines.broker.heal();
     await until(pair, 'an event', async () =>
-      (await reported(pair, 'exact')).some(({ why }) => why.includes('cmd/# may be missing')),
+      (await waitForReport(pair, 'exact')).some(({ why }) => why.includes('cmd/# may be missing')),
     );
     command();
     await arrive(sent);
@@ -163,12 +163,12 @@ export async function commandsBack(site: Site, takeovers: number): Promise<void>
 /** `isRestarted`: the standby checks when it starts; otherwise the test waits for its next check, and for events. */
 export async function blockedStandby(site: Site, isRestarted: boolean): Promise<void> {
   const { pair } = site;
-  const { active, passive } = await pair.protected();
+  const { active, passive } = await pair.waitUntilProtected();
   await routeOffice(pair, passive, '127.0.0.9');
   if (isRestarted) {
     await kill(pair, passive);
     pair.start(passive);
-    await pair.protected();
+    await pair.waitUntilProtected();
   }
   const isBlocked = async (): Promise<boolean> =>
     (await pair.status(passive))?.forwards?.some(({ unreachable }) => unreachable !== null) === true;
@@ -177,10 +177,10 @@ export async function blockedStandby(site: Site, isRestarted: boolean): Promise<
   expect(output).toMatch(new RegExp(`exact .*the ${passive} could not take over this forward: office.test`));
   expect(output).not.toMatch(/historian .*could not/);
   const isTold = async (why: RegExp): Promise<boolean> =>
-    why.test((await reported(pair, 'exact')).at(-1)?.why ?? '');
-  await shown(pair, 'exact', ({ blocked }) => blocked !== undefined);
+    why.test((await waitForReport(pair, 'exact')).at(-1)?.why ?? '');
+  await waitForStatus(pair, 'exact', ({ blocked }) => blocked !== undefined);
   if (!isRestarted) await until(pair, 'an event', () => isTold(/the standby could not take it over/));
   await routeOffice(pair, passive, '127.0.0.1');
   if (!isRestarted) await until(pair, 'an event that all is well', () => isTold(/^$/));
-  expect(await pair.protected()).toEqual({ active, passive });
+  expect(await pair.waitUntilProtected()).toEqual({ active, passive });
 }

@@ -8,21 +8,21 @@ import { freePort } from '../../ports.ts';
 type Posted = Readonly<{ id: string; payload: string }>;
 type Request = Readonly<{ at: number; path: string; batch: readonly Posted[] }>;
 
-export class Service {
+export class HttpReceiver {
   readonly address: string;
   readonly requests: Request[] = [];
   /** The payloads that it has confirmed, in order. */
   readonly taken: string[] = [];
   /** Answers the next request instead of the service. */
-  mishap: ((response: ServerResponse) => void) | null = null;
+  failure: ((response: ServerResponse) => void) | null = null;
 
   private constructor(port: number) {
     this.address = `http://127.0.0.1:${port}/messages`;
   }
 
-  static async start(): Promise<Service> {
+  static async start(): Promise<HttpReceiver> {
     const port = await freePort();
-    const service = new Service(port);
+    const service = new HttpReceiver(port);
     const server = createServer((request, response) => {
       text(request).then(
         (body) => service.#answer(request.url ?? '', body, response),
@@ -37,9 +37,9 @@ export class Service {
   #answer(path: string, body: string, response: ServerResponse): void {
     const batch = JSON.parse(body || '[]') as readonly Posted[]; // As docs/FORWARDING.md says.
     this.requests.push({ at: Date.now(), path, batch });
-    const { mishap } = this;
-    this.mishap = null;
-    if (mishap !== null) return mishap(response);
+    const { failure } = this;
+    this.failure = null;
+    if (failure !== null) return failure(response);
     this.taken.push(...batch.map(({ payload }) => payload));
     response.end();
   }

@@ -6,18 +6,18 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect } from 'vitest';
 import type { ServerName } from '../../../src/core/pair/index.ts';
-import { ownDatabase, type Database } from '../../io/registry/database.ts';
-import { paced } from '../../pace.ts';
-import { judge, type Publisher } from '../clients.ts';
-import { FarBroker, FarListener } from '../far-broker.ts';
+import { startDatabase, type Database } from '../../io/registry/database.ts';
+import { scaledTimeout } from '../../pace.ts';
+import { checkDelivery, type Publisher } from '../clients.ts';
+import { RemoteMosquitto, RemoteSubscriber } from '../far-broker.ts';
 import type { PairUnderTest } from '../pair.ts';
 import { nssWrapper } from '../tools.ts';
 import { freshPair } from '../traffic.ts';
-import { Line } from './line.ts';
-import { Service } from './service.ts';
+import { LossyRelay } from './line.ts';
+import { HttpReceiver } from './service.ts';
 import {
   AHEAD_MAX,
-  emptied,
+  waitUntilEmpty,
   EXACT,
   exactPublisher,
   asideOf,
@@ -36,23 +36,23 @@ const OFFICE = 'office.test';
 
 export type Site = Readonly<{
   pair: PairUnderTest;
-  far: FarBroker;
-  office: FarListener;
+  remote: RemoteMosquitto;
+  office: RemoteSubscriber;
   database: Database;
-  service: Service;
-  lines: Readonly<Record<'broker' | 'database', Line>>;
+  service: HttpReceiver;
+  lines: Readonly<Record<'broker' | 'database', LossyRelay>>;
 }>;
 
 export async function openSite(): Promise<Site> {
-  const [far, database, service] = [
-    await FarBroker.create([`max_inflight_messages ${WINDOW}`]),
-    await ownDatabase(),
-    await Service.start(),
+  const [remote, database, service] = [
+    await RemoteMosquitto.create([`max_inflight_messages ${WINDOW}`]),
+    await startDatabase(),
+    await HttpReceiver.start(),
   ];
-  far.start();
+  remote.start();
   await database.run('create table readings (n serial, at timestamptz, lane int, body text)');
   const url = new URL(database.url);
-  const lines = { broker: await Line.to(far.port), database: await Line.to(Number(url.port)) };
+  const lines = { broker: await LossyRelay.to(remote.port), database: await LossyRelay.to(Number(url.port)) };
   url.port = String(lines.database.port);
   const from = 'orders/#';
   const broker = { from, to: `mqtt://${OFFICE}:${lines.broker.port}`, inFlightMax: WINDOW };
@@ -65,18 +65,18 @@ export async function openSite(): Promise<Site> {
         back: { from: 'cmd/#', topic: 'office/{{topic}}', qos: 2 },
       },
       historian: { from, to: url.href, sql: { table: 'readings', columns } },
-      service: { from, to: service.address, ackTimeout: paced(2_000) },
+      service: { from, to: service.address, ackTimeout: scaledTimeout(2_000) },
     }),
   ]);
   for (const name of SERVERS) {
     await routeOffice(pair, name, '127.0.0.1');
     const environment = { LD_PRELOAD: nssWrapper(), NSS_WRAPPER_HOSTS: hostsFile(pair, name) };
-    pair.places[name] = { ...pair.places[name], environment };
+    pair.hosts[name] = { ...pair.hosts[name], environment };
   }
-  const office = new FarListener(far.port, '+/orders/#');
+  const office = new RemoteSubscriber(remote.port, '+/orders/#');
   await Promise.all([office.ready, pair.startBoth()]);
-  await emptied(pair);
-  return { pair, far, office, database, service, lines };
+  await waitUntilEmpty(pair);
+  return { pair, remote, office, database, service, lines };
 }
 
 const hostsFile = (pair: PairUnderTest, name: ServerName): string => join(pair.home, `${name}.hosts`);
@@ -86,14 +86,14 @@ export const routeOffice = (pair: PairUnderTest, name: ServerName, address: stri
   writeFile(hostsFile(pair, name), `${address} ${OFFICE}\n`);
 
 /** A publisher that has begun. */
-export async function publishing({ pair }: Site, id: string, perSecond = 200): Promise<Publisher> {
+export async function startPublisher({ pair }: Site, id: string, perSecond = 200): Promise<Publisher> {
   const publisher = await exactPublisher(pair, id);
   publisher.start(perSecond, 0, AHEAD_MAX);
-  await flows(pair, publisher);
+  await waitForAcks(pair, publisher);
   return publisher;
 }
 
-export function flows(pair: PairUnderTest, { acked }: Publisher, more = 50): Promise<void> {
+export function waitForAcks(pair: PairUnderTest, { acked }: Publisher, more = 50): Promise<void> {
   const goal = acked.size + more;
   return until(pair, `${more} more acknowledgements`, () => acked.size >= goal);
 }
@@ -102,14 +102,14 @@ export const rowsOf = async ({ database }: Site): Promise<string[]> =>
   (await database.run('select body from readings order by n')).map(({ body }) => String(body));
 
 /** The payloads that have arrived at the Mosquitto through this forward. */
-export const heardOf = ({ office }: Site, forward: 'least' | 'exact'): string[] =>
-  office.heard.filter((line) => line.startsWith(forward)).map((line) => line.split('=')[1] ?? '');
+export const receivedBy = ({ office }: Site, forward: 'least' | 'exact'): string[] =>
+  office.received.filter((line) => line.startsWith(forward)).map((line) => line.split('=')[1] ?? '');
 
 /**
  * Ends the publisher, and compares what the pair has acknowledged with what each system has. Returns the number of
  * repeats with QoS 1 and with HTTP. `rows`: what is expected of the database.
  */
-export async function judged(
+export async function expectAllForwarded(
   site: Site,
   publisher: Publisher,
   rows: object = EXACT,
@@ -117,16 +117,16 @@ export async function judged(
   const { pair, service } = site;
   await publisher.finish();
   await publisher.end();
-  await emptied(pair);
+  await waitUntilEmpty(pair);
   const last = `${publisher.id}:${publisher.sent}`;
   await until(pair, 'the last message at the listener', () =>
-    (['least', 'exact'] as const).every((forward) => heardOf(site, forward).includes(last)),
+    (['least', 'exact'] as const).every((forward) => receivedBy(site, forward).includes(last)),
   );
-  const of = (payloads: readonly string[]) => judge([publisher], inboxOf(payloads));
+  const of = (payloads: readonly string[]) => checkDelivery([publisher], inboxOf(payloads));
   const found = {
-    exact: of(heardOf(site, 'exact')),
+    exact: of(receivedBy(site, 'exact')),
     historian: of(await rowsOf(site)),
-    least: of(heardOf(site, 'least')),
+    least: of(receivedBy(site, 'least')),
     service: of(service.taken),
     aside: await asideOf(pair),
   };

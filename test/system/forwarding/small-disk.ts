@@ -1,20 +1,20 @@
 /** The line is down, and the disks of the pair are too small for what is published. Needs root. */
 import { writeFile } from 'node:fs/promises';
 import { expect, onTestFinished } from 'vitest';
-import { connected, judge, Publisher } from '../clients.ts';
-import { FarBroker, FarListener } from '../far-broker.ts';
+import { connected, checkDelivery, Publisher } from '../clients.ts';
+import { RemoteMosquitto, RemoteSubscriber } from '../far-broker.ts';
 import type { PairUnderTest } from '../pair.ts';
 import { smallDisks, type SmallDisks } from '../small-disks.ts';
 import { freshPair } from '../traffic.ts';
-import { Line } from './line.ts';
+import { LossyRelay } from './line.ts';
 import {
-  emptied,
+  waitUntilEmpty,
   EXACT,
   failOver,
   forwardsSetting,
   inboxOf,
-  reported,
-  shown,
+  waitForReport,
+  waitForStatus,
   sleep,
   until,
 } from './watched.ts';
@@ -26,27 +26,27 @@ export type SmallSite = Readonly<{
   pair: PairUnderTest;
   disks: SmallDisks;
   bytes: number;
-  line: Line;
-  far: FarBroker;
+  line: LossyRelay;
+  remote: RemoteMosquitto;
 }>;
 
 /** The line of the forward `cloud` is cut. The forward `near` works. */
 export async function smallSite(megabytes: number, sets: readonly string[] = []): Promise<SmallSite> {
-  const far = await FarBroker.create();
-  far.start();
-  const line = await Line.to(far.port);
+  const remote = await RemoteMosquitto.create();
+  remote.start();
+  const line = await LossyRelay.to(remote.port);
   const pair = await freshPair([
     ...['log.file=', ...sets],
     forwardsSetting({
       cloud: { from: 'orders/plant', to: `mqtt://127.0.0.1:${line.port}` },
-      near: { from: 'orders/small', to: far.address },
+      near: { from: 'orders/small', to: remote.address },
     }),
   ]);
   const disks = await smallDisks(pair, megabytes);
   await pair.startBoth();
-  await emptied(pair);
+  await waitUntilEmpty(pair);
   line.cut();
-  return { pair, disks, bytes: megabytes * MIB, line, far };
+  return { pair, disks, bytes: megabytes * MIB, line, remote };
 }
 
 async function publisherOf(pair: PairUnderTest, id: string): Promise<Publisher> {
@@ -60,7 +60,7 @@ async function publisherOf(pair: PairUnderTest, id: string): Promise<Publisher> 
 export async function warnedInTime({ pair, disks, bytes }: SmallSite): Promise<void> {
   const publisher = await publisherOf(pair, 'plant');
   const hoursTold = async (): Promise<number[]> =>
-    (await reported(pair, 'cloud', disks.seen)).map(({ hours }) => hours).filter((hours) => hours < 24);
+    (await waitForReport(pair, 'cloud', disks.seen)).map(({ hours }) => hours).filter((hours) => hours < 24);
   const room = bytes * 0.7;
   for (const [step, hours] of [16, 4, 1].entries()) {
     // The size follows the time that has passed, because timers are late on a busy machine.
@@ -81,21 +81,21 @@ export async function warnedInTime({ pair, disks, bytes }: SmallSite): Promise<v
   const told = await hoursTold();
   console.info(`reported with ${told.join(', ')} hours left`);
   expect(told.map((hours) => [24, 8, 2].findLast((level) => hours < level))).toEqual([24, 8, 2]);
-  expect((await shown(pair, 'cloud')).dropped).toBe(0);
+  expect((await waitForStatus(pair, 'cloud')).dropped).toBe(0);
   await publisher.finish();
   await publisher.end();
 }
 
 /** Publishes one and a half disks, in about `seconds`. Something else takes a fifth of the standby's disk. */
 export async function overfilled(
-  { pair, disks, bytes, line, far }: SmallSite,
+  { pair, disks, bytes, line, remote }: SmallSite,
   seconds: number,
 ): Promise<void> {
-  const { passive } = await pair.protected();
+  const { passive } = await pair.waitUntilProtected();
   await writeFile(`${disks.seen(passive)}/other`, Buffer.alloc(bytes / 5));
   const [near, cloud] = [
-    new FarListener(far.port, 'orders/small'),
-    new FarListener(far.port, 'orders/plant', { clientId: 'cloud' }),
+    new RemoteSubscriber(remote.port, 'orders/small'),
+    new RemoteSubscriber(remote.port, 'orders/plant', { clientId: 'cloud' }),
   ];
   await Promise.all([near.ready, cloud.ready]);
   const [plant, small] = [await publisherOf(pair, 'plant'), await publisherOf(pair, 'small')];
@@ -108,7 +108,7 @@ export async function overfilled(
       sleep(100),
       until(pair, 'acknowledgements', () => plant.sent - plant.acked.size < 20),
     ]);
-    const { dropped, waitingBytes } = await shown(pair, 'cloud');
+    const { dropped, waitingBytes } = await waitForStatus(pair, 'cloud');
     if (dropped > 0) keptLeast = Math.min(keptLeast, waitingBytes);
   }
   expect(pair.transcript()).not.toContain('LS_ROOM_SHORT');
@@ -117,23 +117,23 @@ export async function overfilled(
   expect(keptLeast).toBeGreaterThan(bytes / 10);
   expect(keptLeast).toBeLessThan(bytes);
   await until(pair, 'an event', async () =>
-    (await reported(pair, 'cloud', disks.seen)).some(
+    (await waitForReport(pair, 'cloud', disks.seen)).some(
       ({ present, dropped }) => present === 'full' && dropped > 0,
     ),
   );
 
-  line.mend();
-  await emptied(pair);
+  line.heal();
+  await waitUntilEmpty(pair);
   const numbers = (): number[] =>
-    cloud.heard.map((heard) => parseInt(heard.slice('orders/plant=plant:'.length)));
+    cloud.received.map((heard) => parseInt(heard.slice('orders/plant=plant:'.length)));
   await until(
     pair,
     'the last messages',
-    () => numbers().at(-1) === plant.sent && near.heard.length >= small.sent,
+    () => numbers().at(-1) === plant.sent && near.received.length >= small.sent,
   );
   // The newest messages have stayed. A few that were under way may come before them.
   const newest = numbers().slice(-Math.floor(bytes / 10 / MESSAGE_BYTES));
   expect(newest).toEqual(newest.map((_, n) => plant.sent - newest.length + 1 + n));
-  expect(judge([small], inboxOf(near.heard.map((heard) => heard.split('=')[1] ?? '')))).toEqual(EXACT);
-  expect((await shown(pair, 'near')).dropped).toBe(0);
+  expect(checkDelivery([small], inboxOf(near.received.map((heard) => heard.split('=')[1] ?? '')))).toEqual(EXACT);
+  expect((await waitForStatus(pair, 'near')).dropped).toBe(0);
 }

@@ -1,19 +1,19 @@
 /** Two pairs forward everything to each other, and both active servers are killed at the same time. */
 import { expect, onTestFinished } from 'vitest';
-import { judge, Subscriber } from '../clients.ts';
+import { checkDelivery, Subscriber } from '../clients.ts';
 import { freshPair } from '../traffic.ts';
-import { flows } from './site.ts';
-import { AHEAD_MAX, emptied, EXACT, exactPublisher, failOver, forwardsSetting, SERVERS } from './watched.ts';
+import { waitForAcks } from './site.ts';
+import { AHEAD_MAX, waitUntilEmpty, EXACT, exactPublisher, failOver, forwardsSetting, SERVERS } from './watched.ts';
 
 export async function twoPairs(kills: number): Promise<void> {
   const [one, other] = [await freshPair(['pair.name=one']), await freshPair(['pair.name=other'])];
   const sides = await Promise.all(
-    [[one, other] as const, [other, one] as const].map(async ([pair, far], n) => {
-      const to = SERVERS.map((name) => `mqtt://127.0.0.1:${far.ports[name].mqtt}`);
+    [[one, other] as const, [other, one] as const].map(async ([pair, remote], n) => {
+      const to = SERVERS.map((name) => `mqtt://127.0.0.1:${remote.ports[name].mqtt}`);
       for (const name of SERVERS)
-        pair.own[name].push(forwardsSetting({ there: { from: '#', to, mqtt: { qos: 2 } } }));
+        pair.serverSettings[name].push(forwardsSetting({ there: { from: '#', to, mqtt: { qos: 2 } } }));
       await pair.startBoth();
-      await emptied(pair);
+      await waitUntilEmpty(pair);
       const subscriber = await Subscriber.subscribe(pair, 'reader', 2);
       onTestFinished(() => subscriber.end());
       return { pair, subscriber, publisher: await exactPublisher(pair, `side${n}`) };
@@ -21,7 +21,7 @@ export async function twoPairs(kills: number): Promise<void> {
   );
   const publishers = sides.map(({ publisher }) => publisher);
   const arrive = async (): Promise<void> => {
-    for (const { pair, publisher } of sides) await flows(pair, publisher);
+    for (const { pair, publisher } of sides) await waitForAcks(pair, publisher);
     for (const { subscriber } of sides) await subscriber.drained(publishers.map(soFar), 120_000);
   };
   for (const publisher of publishers) publisher.start(100, 0, AHEAD_MAX);
@@ -35,8 +35,8 @@ export async function twoPairs(kills: number): Promise<void> {
     for (const { subscriber } of sides) await subscriber.drained(publishers, 120_000);
   }
   for (const { pair, subscriber } of sides) {
-    await emptied(pair);
-    expect(judge(publishers, subscriber), pair.transcript()).toEqual(EXACT);
+    await waitUntilEmpty(pair);
+    expect(checkDelivery(publishers, subscriber), pair.transcript()).toEqual(EXACT);
   }
   console.info(`two pairs: ${publishers.map(({ acked }) => acked.size).join(' and ')} acknowledged`);
 }

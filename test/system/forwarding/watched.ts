@@ -1,16 +1,16 @@
 /** What an operator sees of the forwards of a pair, and what a test does to that pair. */
 import { onTestFinished } from 'vitest';
-import { eventsIn, type EventFields } from '../../../src/core/events/index.ts';
+import { parseEvents, type EventFields } from '../../../src/core/events/index.ts';
 import { otherServer, type ServerName } from '../../../src/core/pair/index.ts';
-import { keptEvents } from '../../../src/io/events/index.ts';
+import { readEventFile } from '../../../src/io/events/index.ts';
 import type { ForwardReport } from '../../../src/core/verdict/index.ts';
-import { paced } from '../../pace.ts';
+import { scaledTimeout } from '../../pace.ts';
 import { connected, Publisher, type Inbox } from '../clients.ts';
 import type { PairUnderTest } from '../pair.ts';
 
 export const SERVERS = ['primary', 'secondary'] as const;
 /** A forward pauses for up to 75 s between two attempts. */
-const PATIENCE_MS = 90_000 + paced(30_000);
+const TIMEOUT_MS = 90_000 + scaledTimeout(30_000);
 
 /** After a broken connection, MQTT.js sends one message at a time. With many, it would never catch up. */
 export const AHEAD_MAX = 50;
@@ -23,10 +23,10 @@ export const forwardsSetting = (forwards: object): string => `forwards=${JSON.st
 export async function until(
   pair: PairUnderTest,
   what: string,
-  isSo: () => boolean | Promise<boolean>,
-  ms = PATIENCE_MS,
+  condition: () => boolean | Promise<boolean>,
+  ms = TIMEOUT_MS,
 ): Promise<void> {
-  await pair.until(what, async () => ((await isSo()) ? true : sleep(80).then(() => null)), ms);
+  await pair.until(what, async () => ((await condition()) ? true : sleep(80).then(() => null)), ms);
 }
 
 /** The forwards as the active server shows them; none if no server is active. */
@@ -43,45 +43,45 @@ export const asideOf = (pair: PairUnderTest): Promise<number[]> =>
   });
 
 /** Waits until the active server shows the forward like this. */
-export const shown = (
+export const waitForStatus = (
   pair: PairUnderTest,
   name: string,
-  isSo: (forward: ForwardReport) => boolean = () => true,
+  condition: (forward: ForwardReport) => boolean = () => true,
 ): Promise<ForwardReport> =>
   pair.until(
-    `forward ${name} with ${String(isSo)}`,
+    `forward ${name} with ${String(condition)}`,
     async () =>
-      (await forwardsOf(pair)).find((one) => one.name === name && isSo(one)) ?? sleep(80).then(() => null),
-    PATIENCE_MS,
+      (await forwardsOf(pair)).find((one) => one.name === name && condition(one)) ?? sleep(80).then(() => null),
+    TIMEOUT_MS,
   );
 
 /** Fulfils when all forwards are connected and have sent everything. */
-export const emptied = (pair: PairUnderTest): Promise<void> =>
+export const waitUntilEmpty = (pair: PairUnderTest): Promise<void> =>
   until(pair, 'forwards that run and have nothing queued', async () => {
     const all = await forwardsOf(pair);
     return all.length > 0 && all.every(({ state, waiting }) => state === 'runs' && waiting === 0);
   });
 
 /** The events of a forward in the logs of both servers, oldest first. */
-export async function reported(
+export async function waitForReport(
   pair: PairUnderTest,
   name: string,
   storeOf = (server: ServerName) => pair.storePath(server),
 ): Promise<EventFields<'forward'>[]> {
-  const logs = await Promise.all(SERVERS.map((server) => keptEvents(storeOf(server))));
+  const logs = await Promise.all(SERVERS.map((server) => readEventFile(storeOf(server))));
   return logs
-    .flatMap((log) => eventsIn(log.toString()))
+    .flatMap((log) => parseEvents(log.toString()))
     .sort((a, b) => a.at - b.at)
     .flatMap((event) => (event.type === 'forward' && event.fields.forward === name ? [event.fields] : []));
 }
 
 /** Kills the active server, and starts it again when the other one has taken over. */
 export async function failOver(pair: PairUnderTest): Promise<void> {
-  const { active, passive } = await pair.protected();
+  const { active, passive } = await pair.waitUntilProtected();
   await kill(pair, active);
-  await pair.reaches(passive, 'STANDALONE');
+  await pair.waitForState(passive, 'STANDALONE');
   pair.start(active);
-  await pair.protected();
+  await pair.waitUntilProtected();
 }
 
 export async function kill(pair: PairUnderTest, name: ServerName): Promise<void> {
@@ -90,16 +90,16 @@ export async function kill(pair: PairUnderTest, name: ServerName): Promise<void>
 }
 
 export async function switchOver(pair: PairUnderTest): Promise<void> {
-  const { active } = await pair.protected();
+  const { active } = await pair.waitUntilProtected();
   await pair.client(active).post('/switchover', { why: 'a test' });
-  await pair.reaches(otherServer(active), 'ACTIVE');
+  await pair.waitForState(otherServer(active), 'ACTIVE');
 }
 
 /** Publishes with QoS 2 to three topics, so that the pair has each message once. */
 export async function exactPublisher(pair: PairUnderTest, id: string): Promise<Publisher> {
   const publisher = new Publisher(pair, id, 3, {
     clean: false,
-    connectTimeout: paced(1_000),
+    connectTimeout: scaledTimeout(1_000),
   });
   publisher.qos = 2;
   onTestFinished(() => publisher.end());

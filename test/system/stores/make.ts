@@ -19,12 +19,12 @@ const pair = await PairUnderTest.create([
   ...(hasForwards(commit) ? [FORWARD.setting(await freePort())] : []),
 ]);
 try {
-  for (const name of ['primary', 'secondary'] as const) pair.places[name] = { ...pair.places[name], main };
+  for (const name of ['primary', 'secondary'] as const) pair.hosts[name] = { ...pair.hosts[name], main };
   const { active, passive } = await pair.startBoth();
   await fill(pair, active, journal);
   pair.server(active).kill('SIGKILL');
   await pair.server(active).ended;
-  await pair.reaches(passive, 'STANDALONE');
+  await pair.waitForState(passive, 'STANDALONE');
   pair.server(passive).kill('SIGTERM');
   await pair.server(passive).ended;
   // Sparse files and zeros need almost no space.

@@ -6,22 +6,22 @@
  * Holders are counted from the checkpoint that stores them; before that, `Message.refs` counts them. Memory
  * has only what differs from the stored state. Source: PROTOCOL.md §1 (state).
  */
-import { assert, present } from '../../../base/index.ts';
-import type { Message, Place } from '../operations/message.ts';
+import { assert, required } from '../../../base/index.ts';
+import type { Message, OpId } from '../operations/message.ts';
 import {
   holdersFrom,
   holdersValue,
-  keyOf,
+  stateKey,
   LazyChange,
   messageFrom,
   messageValue,
-  placeText,
-  type Change,
+  opIdText,
+  type KeyChange,
 } from './keys.ts';
 import type { StateReader } from './state-reader.ts';
 
 type Body = {
-  readonly place: Place;
+  readonly opId: OpId;
   holders: number;
   /** True if the stored state has the body, or will have it after the checkpoint in progress. */
   isStored: boolean;
@@ -34,7 +34,7 @@ type Body = {
 /** Approximate memory used by one entry. The message itself is counted with its holders. */
 const BODY_MEMORY_BYTES = 300;
 
-export class Bodies {
+export class SharedBodies {
   readonly #reader: StateReader;
   /** Keyed by op ID. */
   readonly #known = new Map<string, Body>();
@@ -58,9 +58,9 @@ export class Bodies {
    * with it.
    */
   hold(message: Message): boolean {
-    const found = message.mayBeShared ? this.#find(message.place) : null;
+    const found = message.mayBeShared ? this.#find(message.opId) : null;
     if ((found?.holders ?? 0) === 0 && message.refs < 2) return false;
-    const body = found ?? this.#find(message.place) ?? this.#begin(message.place);
+    const body = found ?? this.#find(message.opId) ?? this.#begin(message.opId);
     if (!body.isStored) body.message = message;
     message.mayBeShared = true;
     body.holders += 1;
@@ -69,27 +69,27 @@ export class Bodies {
   }
 
   /** Removes a stored holder. */
-  release(place: Place): void {
-    const body = present(this.#find(place), `the body at ${placeText(place)}`);
-    assert(body.holders > 0, `the body at ${placeText(place)} has no holder`);
+  release(opId: OpId): void {
+    const body = required(this.#find(opId), `the body at ${opIdText(opId)}`);
+    assert(body.holders > 0, `the body at ${opIdText(opId)} has no holder`);
     body.holders -= 1;
     this.#changed.add(body);
   }
 
-  get(place: Place): Message {
-    const known = this.#known.get(placeText(place))?.message;
+  get(opId: OpId): Message {
+    const known = this.#known.get(opIdText(opId))?.message;
     if (known !== null && known !== undefined) return known;
-    const value = present(this.#reader.get(keyOf('message', place)), `the body at ${placeText(place)}`);
-    const message = messageFrom(place, value);
+    const value = required(this.#reader.get(stateKey('message', opId)), `the body at ${opIdText(opId)}`);
+    const message = messageFrom(opId, value);
     message.mayBeShared = true;
     return message;
   }
 
   /** Returns the changes since the last checkpoint. */
-  *collect(checkpoint: number): Iterable<Change> {
+  *collect(checkpoint: number): Iterable<KeyChange> {
     for (const body of this.#changed) {
-      const { place, holders, isStored, message } = body;
-      const keys = { body: keyOf('message', place), holders: keyOf('holders', place) };
+      const { opId, holders, isStored, message } = body;
+      const keys = { body: stateKey('message', opId), holders: stateKey('holders', opId) };
       if (holders > 0) {
         if (!isStored && message !== null) yield new LazyChange(keys.body, () => messageValue(message));
         yield { key: keys.holders, value: holdersValue(holders) };
@@ -105,26 +105,26 @@ export class Bodies {
   }
 
   /** Forgets the bodies that are durable with this checkpoint, because the store returns them now. */
-  stored(checkpoint: number): void {
+  markStored(checkpoint: number): void {
     for (const body of this.#written)
-      if (body.changedIn <= checkpoint && !this.#changed.has(body)) this.#known.delete(placeText(body.place));
+      if (body.changedIn <= checkpoint && !this.#changed.has(body)) this.#known.delete(opIdText(body.opId));
     this.#written = this.#written.filter(({ changedIn }) => changedIn > checkpoint);
   }
 
-  #find(place: Place): Body | null {
-    const known = this.#known.get(placeText(place));
+  #find(opId: OpId): Body | null {
+    const known = this.#known.get(opIdText(opId));
     if (known !== undefined) return known;
-    const value = this.#reader.get(keyOf('holders', place));
-    return value === null ? null : this.#know({ holders: holdersFrom(value), isStored: true }, place);
+    const value = this.#reader.get(stateKey('holders', opId));
+    return value === null ? null : this.#track({ holders: holdersFrom(value), isStored: true }, opId);
   }
 
-  #begin(place: Place): Body {
-    return this.#know({ holders: 0, isStored: false }, place);
+  #begin(opId: OpId): Body {
+    return this.#track({ holders: 0, isStored: false }, opId);
   }
 
-  #know(of: Pick<Body, 'holders' | 'isStored'>, place: Place): Body {
-    const body: Body = { place, ...of, message: null, changedIn: 0 };
-    this.#known.set(placeText(place), body);
+  #track(of: Pick<Body, 'holders' | 'isStored'>, opId: OpId): Body {
+    const body: Body = { opId, ...of, message: null, changedIn: 0 };
+    this.#known.set(opIdText(opId), body);
     return body;
   }
 }

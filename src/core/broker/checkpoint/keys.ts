@@ -28,12 +28,12 @@
  *    16, 17        users and rules           see core/access/stored.ts
  */
 import { ByteReader, ByteWriter } from '../../../base/index.ts';
-import { decodeContent, encodeContent, list } from '../operations/content-codec.ts';
+import { decodeContent, encodeContent, readList } from '../operations/content-codec.ts';
 import { type DeclaredQueue, decodeQueue, encodeQueue } from '../operations/declared-queue.ts';
-import { Message, type Place } from '../operations/message.ts';
+import { Message, type OpId } from '../operations/message.ts';
 
 /** A key of the state with its new value; null deletes it. The state store has the same type. */
-export type Change = Readonly<{ key: Uint8Array; value: Uint8Array | null }>;
+export type KeyChange = Readonly<{ key: Uint8Array; value: Uint8Array | null }>;
 
 export const KINDS = {
   message: 1,
@@ -54,17 +54,17 @@ type Kind = keyof typeof KINDS;
 
 const KEY_BYTES = 13;
 
-export function keyOf(kind: Kind, place: Place): Buffer {
+export function stateKey(kind: Kind, opId: OpId): Buffer {
   const key = Buffer.allocUnsafe(KEY_BYTES);
   key.writeUInt8(KINDS[kind], 0);
-  writePlace(key, 1, place);
+  writeOpId(key, 1, opId);
   return key;
 }
 
-export function pageKey(queue: Place, from: number): Buffer {
+export function pageKey(queue: OpId, from: number): Buffer {
   const key = Buffer.allocUnsafe(KEY_BYTES + 8);
   key.writeUInt8(KINDS.page, 0);
-  writePlace(key, 1, queue);
+  writeOpId(key, 1, queue);
   writeU64(key, KEY_BYTES, from);
   return key;
 }
@@ -72,14 +72,14 @@ export function pageKey(queue: Place, from: number): Buffer {
 /** The first possible key of a kind, and the end of the kind before it. */
 export const firstKeyOf = (kind: number): Buffer => Buffer.from([kind]);
 
-export const kindOf = (key: Buffer): number => key.readUInt8(0);
+export const keyKindOf = (key: Buffer): number => key.readUInt8(0);
 
 /** Reads the op ID, which follows the kind in every key. */
-export const placeIn = (key: Buffer): Place => readPlace(key, 1);
-export const numberIn = (key: Buffer): number => readU64(key, KEY_BYTES);
+export const opIdInKey = (key: Buffer): OpId => readOpId(key, 1);
+export const numberInKey = (key: Buffer): number => readU64(key, KEY_BYTES);
 
 /** Computes its value when it is first read. */
-export class LazyChange implements Change {
+export class LazyChange implements KeyChange {
   readonly key: Uint8Array;
   #make: (() => Uint8Array) | null;
   #value: Uint8Array | null = null;
@@ -90,11 +90,11 @@ export class LazyChange implements Change {
   }
 
   get value(): Uint8Array | null {
-    this.workOut();
+    this.compute();
     return this.#value;
   }
 
-  workOut(): void {
+  compute(): void {
     if (this.#make !== null) this.#value = this.#make();
     this.#make = null;
   }
@@ -108,59 +108,59 @@ export function queueValue(declared: DeclaredQueue, failures: ReadonlyMap<number
   encodeQueue(writer, declared);
   writer.u32(failures.size);
   for (const [number, count] of failures) writer.u64(number).u16(count);
-  return writer.taken();
+  return writer.take();
 }
 
 export function queueFrom(value: Buffer): StoredQueue {
   const reader = new ByteReader(value);
   const declared = decodeQueue(reader);
-  return { declared, failures: new Map(list(reader, () => [reader.u64(), reader.u16()] as const)) };
+  return { declared, failures: new Map(readList(reader, () => [reader.u64(), reader.u16()] as const)) };
 }
 
 export function messageValue(message: Message): Buffer {
   const writer = new ByteWriter(40 + message.address.length + message.bytes);
   encodeContent(writer, message);
-  return writer.taken();
+  return writer.take();
 }
 
-export function messageFrom(place: Place, value: Buffer): Message {
-  const message = new Message(place, decodeContent(new ByteReader(value)));
+export function messageFrom(opId: OpId, value: Buffer): Message {
+  const message = new Message(opId, decodeContent(new ByteReader(value)));
   message.compact();
   return message;
 }
 
 /** The summary of a queue, known without reading its pages. */
-export type Counter = Readonly<{ next: number; first: number; messages: number; bytes: number }>;
+export type QueueCounter = Readonly<{ next: number; first: number; messages: number; bytes: number }>;
 
-export const counterValue = ({ next, first, messages, bytes }: Counter): Buffer =>
-  new ByteWriter(28).u64(next).u64(first).u32(messages).u64(bytes).taken();
+export const counterValue = ({ next, first, messages, bytes }: QueueCounter): Buffer =>
+  new ByteWriter(28).u64(next).u64(first).u32(messages).u64(bytes).take();
 
-export function counterFrom(value: Buffer): Counter {
+export function counterFrom(value: Buffer): QueueCounter {
   const reader = new ByteReader(value);
   return { next: reader.u64(), first: reader.u64(), messages: reader.u32(), bytes: reader.u64() };
 }
 
-export const timeValue = (latest: number): Buffer => new ByteWriter(8).u64(latest).taken();
+export const timeValue = (latest: number): Buffer => new ByteWriter(8).u64(latest).take();
 
 export const timeFrom = (value: Buffer): number => new ByteReader(value).u64();
 
-export const endedValue = (first: number): Buffer => new ByteWriter(8).u64(first).taken();
+export const endedValue = (first: number): Buffer => new ByteWriter(8).u64(first).take();
 
 export const endedFrom = (value: Buffer): number => new ByteReader(value).u64();
 
-export const holdersValue = (holders: number): Buffer => new ByteWriter(4).u32(holders).taken();
+export const holdersValue = (holders: number): Buffer => new ByteWriter(4).u32(holders).take();
 
 export const holdersFrom = (value: Buffer): number => new ByteReader(value).u32();
 
 /** The op ID as text, for use as a map key. */
-export const placeText = (place: Place): string => `${place.seq}/${place.index}`;
+export const opIdText = (opId: OpId): string => `${opId.seq}/${opId.index}`;
 
-function writePlace(bytes: Buffer, at: number, place: Place): void {
-  writeU64(bytes, at, place.seq);
-  bytes.writeUInt32BE(place.index, at + 8);
+function writeOpId(bytes: Buffer, at: number, opId: OpId): void {
+  writeU64(bytes, at, opId.seq);
+  bytes.writeUInt32BE(opId.index, at + 8);
 }
 
-const readPlace = (bytes: Buffer, at: number): Place => ({
+const readOpId = (bytes: Buffer, at: number): OpId => ({
   seq: readU64(bytes, at),
   index: bytes.readUInt32BE(at + 8),
 });

@@ -2,17 +2,17 @@
  * Keeps recently used stored pages in memory because they may be needed again. All queues share one limit in
  * bytes.
  */
-import type { Page } from './page.ts';
+import type { QueuePage } from './page.ts';
 
-/** The queue that a page belongs to. `forget` drops the page from memory. */
-export type PageOwner = Readonly<{ forget: (page: Page) => void }>;
+/** The queue that a page belongs to. `evict` drops the page from memory. */
+export type PageOwner = Readonly<{ evict: (page: QueuePage) => void }>;
 
-type Kept = Readonly<{ owner: PageOwner; bytes: number }>;
+type CacheEntry = Readonly<{ owner: PageOwner; bytes: number }>;
 
 export class PageCache {
   readonly #bytesMax: number;
   /** Ordered by last use, most recent last. */
-  readonly #kept = new Map<Page, Kept>();
+  readonly #kept = new Map<QueuePage, CacheEntry>();
   #bytes = 0;
 
   constructor(bytesMax: number) {
@@ -24,7 +24,7 @@ export class PageCache {
   }
 
   /** Adds a page. It stays at least until the next `trim`. */
-  keep(page: Page, owner: PageOwner): void {
+  keep(page: QueuePage, owner: PageOwner): void {
     this.drop(page);
     const bytes = page.memoryBytes;
     this.#kept.set(page, { owner, bytes });
@@ -32,7 +32,7 @@ export class PageCache {
   }
 
   /** Marks the page as used. */
-  use(page: Page): void {
+  use(page: QueuePage): void {
     const kept = this.#kept.get(page);
     if (kept === undefined) return;
     this.#kept.delete(page);
@@ -40,7 +40,7 @@ export class PageCache {
   }
 
   /** Removes a page that is gone or differs from its stored form. */
-  drop(page: Page): void {
+  drop(page: QueuePage): void {
     const kept = this.#kept.get(page);
     if (kept === undefined) return;
     this.#kept.delete(page);
@@ -52,7 +52,7 @@ export class PageCache {
     for (const [page, { owner }] of this.#kept) {
       if (this.#bytes <= this.#bytesMax || this.#kept.size === 1) return;
       this.drop(page);
-      owner.forget(page);
+      owner.evict(page);
     }
   }
 }

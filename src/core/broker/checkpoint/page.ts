@@ -21,15 +21,15 @@
  *     TAKEN     `Ledger` waits for the checkpoint that `changedIn` names; `isStored`, and `isClosed` if it is not small
  *     CACHED    `PageCache` may drop it; a page at the end of a long queue skips this state
  */
-import { present } from '../../../base/index.ts';
-import type { Bodies } from './bodies.ts';
-import { LazyChange, type Change } from './keys.ts';
+import { required } from '../../../base/index.ts';
+import type { SharedBodies } from './bodies.ts';
+import { LazyChange, type KeyChange } from './keys.ts';
 import { PAGED_HEAD_BYTES, packPage, unpackPage, type PagedMessage } from './stored-page.ts';
 
 /** Approximate memory that a message uses in addition to its payload; measured on Node 20. */
 const PAGED_MEMORY_BYTES = 300;
 
-export class Page {
+export class QueuePage {
   readonly from: number;
   to: number;
   /** Number of messages left in the page. */
@@ -48,7 +48,7 @@ export class Page {
   isGone = false;
   /** Size of the packed messages. */
   bytes = 0;
-  readonly #bodies: Bodies;
+  readonly #bodies: SharedBodies;
   #slots: (PagedMessage | null)[] | null = [];
   #packed: Buffer | null = null;
   /** Set from the time a checkpoint takes the page until it is packed. */
@@ -56,7 +56,7 @@ export class Page {
   /** True if a message of the page was handed out and may still be in use. */
   #wasRead = false;
 
-  constructor(from: number, bodies: Bodies) {
+  constructor(from: number, bodies: SharedBodies) {
     this.from = from;
     this.to = from;
     this.freshFrom = from;
@@ -64,8 +64,8 @@ export class Page {
   }
 
   /** Creates a page from its stored bytes. Messages numbered below `first` have been settled since. */
-  static stored(from: number, packed: Buffer, first: number, bodies: Bodies): Page {
-    const page = new Page(from, bodies);
+  static stored(from: number, packed: Buffer, first: number, bodies: SharedBodies): QueuePage {
+    const page = new QueuePage(from, bodies);
     page.isStored = true;
     page.isClosed = true;
     page.bytes = packed.length;
@@ -87,7 +87,7 @@ export class Page {
 
   /** `paged`: its number must be `to` or higher. */
   add(paged: PagedMessage): void {
-    const slots = this.#changing();
+    const slots = this.#slotsForChange();
     while (this.from + slots.length < paged.number) slots.push(null);
     slots.push(paged);
     this.#packed = null;
@@ -121,7 +121,7 @@ export class Page {
    * stored page may stay as it is, because the queue's counter records that the message is settled.
    */
   remove(paged: PagedMessage, isOldest: boolean): void {
-    this.#changing()[paged.number - this.from] = null;
+    this.#slotsForChange()[paged.number - this.from] = null;
     this.live -= 1;
     if (!isOldest || this.live === 0) this.#packed = null;
   }
@@ -139,8 +139,8 @@ export class Page {
   }
 
   /** Returns the page in its present form, for a checkpoint. */
-  store(key: Uint8Array): Change {
-    this.#settlePending();
+  store(key: Uint8Array): KeyChange {
+    this.#packPending();
     const pending = new LazyChange(key, () => this.pack());
     this.#pending = pending;
     return pending;
@@ -150,7 +150,7 @@ export class Page {
   pack(): Buffer {
     this.#pending = null;
     if (this.#packed !== null) return this.#packed;
-    const slots = present(this.#slots, 'the messages of a page that is not packed');
+    const slots = required(this.#slots, 'the messages of a page that is not packed');
     if (this.#wasRead) for (const paged of slots) paged?.compact();
     this.#packed = packPage(this.from, slots, this.bytes);
     this.bytes = this.#packed.length;
@@ -170,14 +170,14 @@ export class Page {
   }
 
   /** Returns the messages for a change. */
-  #changing(): (PagedMessage | null)[] {
-    this.#settlePending();
+  #slotsForChange(): (PagedMessage | null)[] {
+    this.#packPending();
     return this.#all();
   }
 
   /** Packs the page before a change, so that the checkpoint gets it as it was. */
-  #settlePending(): void {
-    this.#pending?.workOut();
+  #packPending(): void {
+    this.#pending?.compute();
   }
 
   #all(): (PagedMessage | null)[] {
@@ -186,7 +186,7 @@ export class Page {
 
   /** Unpacks the messages numbered `first` and above. */
   #unpack(first: number): (PagedMessage | null)[] {
-    const packed = present(this.#packed, 'the bytes of a page that is packed');
+    const packed = required(this.#packed, 'the bytes of a page that is packed');
     const slots: (PagedMessage | null)[] = [];
     this.live = 0;
     for (const paged of unpackPage(this.from, packed, this.#bodies)) {

@@ -16,12 +16,12 @@ export type PagingSizes = Readonly<{
    * Limit for the work that a checkpoint does to delete the pages of ended queues. Each page costs 8, and
    * each body outside its page 1.
    */
-  tidyMax: number;
+  cleanupCostMax: number;
 }>;
 
 export const PAGING: PagingSizes = {
   pageMessages: 256,
   pageBytes: 16 * 1024,
   memoryBytes: 64 * 1024 * 1024,
-  tidyMax: 4096,
+  cleanupCostMax: 4096,
 };

@@ -7,47 +7,47 @@
  *
  * Source: PROTOCOL.md §1 (state).
  */
-import { ByteReader, ByteWriter, present } from '../../../base/index.ts';
-import { decodeContent, encodeContent, list, writeList } from '../operations/content-codec.ts';
-import { type Marks, NO_IDS, type Queued, type QueuedQos } from '../operations/delivery.ts';
-import { Message, type Place } from '../operations/message.ts';
-import type { Bodies } from './bodies.ts';
+import { ByteReader, ByteWriter, required } from '../../../base/index.ts';
+import { decodeContent, encodeContent, readList, writeList } from '../operations/content-codec.ts';
+import { type DeliveryFlags, NO_IDS, type QueuedMessage, type QueuedQos } from '../operations/delivery.ts';
+import { Message, type OpId } from '../operations/message.ts';
+import type { SharedBodies } from './bodies.ts';
 
 const [RETAINED, QOS_2, SHARED, IDS] = [1, 2, 4, 8] as const;
 
 /** One message of a page. */
-export class PagedMessage implements Queued {
+export class PagedMessage implements QueuedMessage {
   readonly number: number;
   readonly isRetained: boolean;
   readonly qos: QueuedQos;
   readonly ids: readonly number[];
-  readonly place: Place;
+  readonly opId: OpId;
   /** Size of the message. */
   readonly bytes: number;
   /** True if the message is stored under a key of its own. */
   isShared = false;
-  readonly #bodies: Bodies | null;
+  readonly #bodies: SharedBodies | null;
   #message: Message | null;
 
   /** `of`: the message, or its op ID for reading it when it is needed. */
   constructor(
     number: number,
-    { isRetained, qos, ids }: Marks,
-    of: Message | Readonly<{ place: Place; bytes: number; bodies: Bodies }>,
+    { isRetained, qos, ids }: DeliveryFlags,
+    of: Message | Readonly<{ opId: OpId; bytes: number; bodies: SharedBodies }>,
   ) {
     this.number = number;
     this.isRetained = isRetained;
     this.qos = qos;
     this.ids = ids;
-    this.place = of.place;
+    this.opId = of.opId;
     this.bytes = of.bytes;
     this.#message = of instanceof Message ? of : null;
     this.#bodies = of instanceof Message ? null : of.bodies;
   }
 
   get message(): Message {
-    if (this.#message === null && this.#bodies !== null) this.#message = this.#bodies.get(this.place);
-    return present(this.#message, 'the message stored in a page');
+    if (this.#message === null && this.#bodies !== null) this.#message = this.#bodies.get(this.opId);
+    return required(this.#message, 'the message stored in a page');
   }
 
   /** Releases the journal entry that the message came with. */
@@ -64,35 +64,35 @@ export const PAGED_HEAD_BYTES = 48;
 export function packPage(first: number, slots: readonly (PagedMessage | null)[], bytes: number): Buffer {
   const writer = new ByteWriter(bytes);
   for (const paged of slots) if (paged !== null) packOne(writer, paged, paged.number - first);
-  return writer.taken();
+  return writer.take();
 }
 
 function packOne(writer: ByteWriter, paged: PagedMessage, offset: number): void {
-  const { isRetained, qos, ids, isShared, place } = paged;
+  const { isRetained, qos, ids, isShared, opId } = paged;
   const bits =
     (isRetained ? RETAINED : 0) +
     (qos === 2 ? QOS_2 : 0) +
     (isShared ? SHARED : 0) +
     (ids.length > 0 ? IDS : 0);
-  writer.u8(bits).u16(offset).u64(place.seq).u32(place.index);
+  writer.u8(bits).u16(offset).u64(opId.seq).u32(opId.index);
   if (ids.length > 0) writeList(writer, ids, (id) => writer.u32(id));
   if (isShared) writer.u32(paged.bytes);
   else encodeContent(writer, paged.message);
 }
 
 /** Returns the messages in order. Payloads are views into `packed`. */
-export function* unpackPage(first: number, packed: Buffer, bodies: Bodies): Iterable<PagedMessage> {
+export function* unpackPage(first: number, packed: Buffer, bodies: SharedBodies): Iterable<PagedMessage> {
   const reader = new ByteReader(packed);
   while (reader.left > 0) {
     const bits = reader.u8();
     const number = first + reader.u16();
-    const place = { seq: reader.u64(), index: reader.u32() };
-    const ids = (bits & IDS) === 0 ? NO_IDS : list(reader, () => reader.u32());
-    const marks: Marks = { isRetained: (bits & RETAINED) !== 0, qos: (bits & QOS_2) === 0 ? 1 : 2, ids };
+    const opId = { seq: reader.u64(), index: reader.u32() };
+    const ids = (bits & IDS) === 0 ? NO_IDS : readList(reader, () => reader.u32());
+    const flags: DeliveryFlags = { isRetained: (bits & RETAINED) !== 0, qos: (bits & QOS_2) === 0 ? 1 : 2, ids };
     if ((bits & SHARED) === 0)
-      yield new PagedMessage(number, marks, new Message(place, decodeContent(reader)));
+      yield new PagedMessage(number, flags, new Message(opId, decodeContent(reader)));
     else {
-      const paged = new PagedMessage(number, marks, { place, bytes: reader.u32(), bodies });
+      const paged = new PagedMessage(number, flags, { opId, bytes: reader.u32(), bodies });
       paged.isShared = true;
       yield paged;
     }

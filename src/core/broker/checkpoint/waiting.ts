@@ -2,7 +2,7 @@
  * Running totals of the messages in all queues of one kind. There may be a million queues, so they can't be
  * summed while clients are served.
  */
-export class Waiting {
+export class QueueTotals {
   #messages = 0;
   #bytes = 0;
 
@@ -15,12 +15,12 @@ export class Waiting {
     return this.#bytes;
   }
 
-  came(messages: number, bytes: number): void {
+  add(messages: number, bytes: number): void {
     this.#messages += messages;
     this.#bytes += bytes;
   }
 
-  went(messages: number, bytes: number): void {
+  subtract(messages: number, bytes: number): void {
     this.#messages -= messages;
     this.#bytes -= bytes;
   }

@@ -5,22 +5,22 @@
  * PROTOCOL.md §1 (state).
  */
 import { ByteReader, ByteWriter } from '../../../base/index.ts';
-import { type Change, keyOf, queueValue, type StoredQueue } from '../checkpoint/keys.ts';
-import type { Ledger } from '../checkpoint/ledger.ts';
+import { type KeyChange, stateKey, queueValue, type StoredQueue } from '../checkpoint/keys.ts';
+import type { CheckpointTracker } from '../checkpoint/ledger.ts';
 import type { DeclaredQueue } from '../operations/declared-queue.ts';
-import type { Place } from '../operations/message.ts';
+import type { OpId } from '../operations/message.ts';
 import type { QueueBounds } from '../operations/queue-bounds.ts';
 import type { DurableQueue } from '../queues/durable-queue.ts';
-import { Stock } from '../queues/stock.ts';
-import type { Lent } from '../queues/taker.ts';
+import { DispatchQueue } from '../queues/stock.ts';
+import type { UnackedDelivery } from '../queues/taker.ts';
 
 /** Flag: a full queue refuses messages. */
 const REFUSES = 1;
 
 export class DurableGroup {
   readonly queue: DurableQueue;
-  readonly stock: Stock<Lent>;
-  readonly #ledger: Ledger;
+  readonly source: DispatchQueue<UnackedDelivery>;
+  readonly #checkpoints: CheckpointTracker;
   /** The group, or the declared queue. */
   #stored: StoredGroup | StoredQueue;
   /** True if the stored state has the group, in its present form or an older one. */
@@ -29,22 +29,22 @@ export class DurableGroup {
   constructor(
     stored: StoredGroup | StoredQueue,
     queue: DurableQueue,
-    parts: Readonly<{ ledger: Ledger; wasStored: boolean }>,
+    deps: Readonly<{ checkpoints: CheckpointTracker; wasStored: boolean }>,
   ) {
     this.#stored = stored;
     this.queue = queue;
-    this.stock = new Stock(queue);
-    this.#ledger = parts.ledger;
-    this.#wasStored = parts.wasStored;
-    if (!this.#wasStored) this.#ledger.touch(this);
+    this.source = new DispatchQueue(queue);
+    this.#checkpoints = deps.checkpoints;
+    this.#wasStored = deps.wasStored;
+    if (!this.#wasStored) this.#checkpoints.markDirty(this);
   }
 
-  get place(): Place {
-    return this.queue.place;
+  get opId(): OpId {
+    return this.queue.opId;
   }
 
   get bounds(): QueueBounds {
-    return 'declared' in this.#stored ? this.#stored.declared.terms.bounds : this.#stored.bounds;
+    return 'declared' in this.#stored ? this.#stored.declared.settings.bounds : this.#stored.bounds;
   }
 
   /** Sets the bounds of the member that joined or returned last, so they follow the servers' options. */
@@ -69,10 +69,10 @@ export class DurableGroup {
    * Counts a reader that could not process this message. Returns true if no other reader may get it. Only a
    * declared queue counts.
    */
-  failed(number: number): boolean {
+  recordFailure(number: number): boolean {
     if (!('declared' in this.#stored)) return false;
     const { declared, failures } = this.#stored;
-    const { failuresMax } = declared.terms;
+    const { failuresMax } = declared.settings;
     const count = (failures.get(number) ?? 0) + 1;
     if (failuresMax === 0 || count >= failuresMax) return failuresMax > 0;
     const waiting = [...failures].filter(([other]) => this.queue.get(other) !== null);
@@ -82,27 +82,27 @@ export class DurableGroup {
 
   end(): void {
     this.queue.end();
-    if (this.#wasStored) this.#ledger.drop(this.entry().key);
-    this.#ledger.untouch(this);
+    if (this.#wasStored) this.#checkpoints.drop(this.entry().key);
+    this.#checkpoints.markClean(this);
   }
 
   /** Returns the key and the value with which it is stored. */
-  entry(): Change & Readonly<{ value: Uint8Array }> {
+  entry(): KeyChange & Readonly<{ value: Uint8Array }> {
     const stored = this.#stored;
     return 'declared' in stored
-      ? { key: keyOf('queue', this.place), value: queueValue(stored.declared, stored.failures) }
-      : { key: keyOf('group', this.place), value: groupValue(stored) };
+      ? { key: stateKey('queue', this.opId), value: queueValue(stored.declared, stored.failures) }
+      : { key: stateKey('group', this.opId), value: groupValue(stored) };
   }
 
   /** Adds the changes since the last checkpoint to the checkpoint tracker. */
   collect(): void {
-    this.#ledger.push(this.entry());
+    this.#checkpoints.push(this.entry());
     this.#wasStored = true;
   }
 
   #store(stored: StoredGroup | StoredQueue): void {
     this.#stored = stored;
-    this.#ledger.touch(this);
+    this.#checkpoints.markDirty(this);
   }
 }
 
@@ -115,7 +115,7 @@ function groupValue({ group, filter, bounds }: StoredGroup): Buffer {
     .text(filter)
     .u32(bounds.messages)
     .u64(bounds.bytes)
-    .taken();
+    .take();
 }
 
 export function groupFrom(value: Buffer): StoredGroup {

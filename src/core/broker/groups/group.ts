@@ -1,6 +1,6 @@
 /**
  * A group: the members of one shared subscription, `$share/<group>/<filter>`, and the messages that wait for one of
- * them. The active server decides which member gets a message: see `dealer.ts`. A declared queue is a group that
+ * them. The active server decides which member gets a message: see `dispatcher.ts`. A declared queue is a group that
  * exists without members: those that subscribe to its address.
  *
  * While a durable session is a member with QoS 1 or 2, the queue is part of the replicated state, and both servers
@@ -15,52 +15,52 @@
  * In `apply`, only state that is not replicated may depend on which clients are connected. Source: MQTT 5.0
  * §4.8.2; PROTOCOL.md §1 (state), §2 Ack.
  */
-import { assert, present } from '../../../base/index.ts';
-import type { Ledger } from '../checkpoint/ledger.ts';
+import { assert, required } from '../../../base/index.ts';
+import type { CheckpointTracker } from '../checkpoint/ledger.ts';
 import type { StoredQueue } from '../checkpoint/keys.ts';
 import type { DeclaredQueue } from '../operations/declared-queue.ts';
 import { deliveryOf, NO_IDS, type QueuedQos } from '../operations/delivery.ts';
-import { type Message, NOWHERE, type Place } from '../operations/message.ts';
+import { type Message, NO_OP_ID, type OpId } from '../operations/message.ts';
 import type { QueueBounds } from '../operations/queue-bounds.ts';
-import { nameOf, type SharedFilter, type Subscription } from '../operations/subscription.ts';
-import { Dealer, type DealerSurroundings, type Supply } from '../queues/dealer.ts';
+import { subscriptionKey, type SharedFilter, type Subscription } from '../operations/subscription.ts';
+import { Dispatcher, type DealerContext, type DispatchableGroup } from '../queues/dealer.ts';
 import { DurableQueue } from '../queues/durable-queue.ts';
 import type { LocalQueues } from '../queues/local-queues.ts';
-import { dropReason, isFullFor, makeRoom } from '../queues/room.ts';
-import { Stock } from '../queues/stock.ts';
-import type { Lent, Taker } from '../queues/taker.ts';
+import { dropReason, isFullFor, makeSpace } from '../queues/room.ts';
+import { DispatchQueue } from '../queues/stock.ts';
+import type { UnackedDelivery, GroupMember } from '../queues/taker.ts';
 import type { Session } from '../sessions/session.ts';
 import { DurableGroup, type StoredGroup } from './durable-group.ts';
 
 /** The dependencies of a group. */
-export interface GroupSurroundings extends DealerSurroundings {
-  readonly ledger: Ledger;
+export interface GroupContext extends DealerContext {
+  readonly checkpoints: CheckpointTracker;
   readonly locals: LocalQueues;
   /** Called when the group's durable queue begins. */
-  began(group: Group, place: Place): void;
-  ended(group: Group, place: Place): void;
+  onQueueStarted(group: Group, opId: OpId): void;
+  onQueueEnded(group: Group, opId: OpId): void;
   /** Counts messages dropped from the full queue of a shared subscription. */
   dropped(count: number): void;
 }
 
-export class Group implements Supply {
+export class Group implements DispatchableGroup {
   readonly names: SharedFilter;
-  readonly dealer: Dealer;
-  readonly #around: GroupSurroundings;
-  readonly #members = new Map<Taker, Subscription>();
+  readonly dispatcher: Dispatcher;
+  readonly #context: GroupContext;
+  readonly #members = new Map<GroupMember, Subscription>();
   /** Number of members with QoS 1 or 2. */
-  readonly #wanting = { durable: 0, local: 0 };
+  readonly #reliableMembers = { durable: 0, local: 0 };
   #durable: DurableGroup | null = null;
-  #local: Stock<Lent>;
+  #local: DispatchQueue<UnackedDelivery>;
   #localBounds: QueueBounds | null = null;
   /** Lower-numbered messages of the local queue have released their journal entries. */
   #compactThrough = 0;
 
-  constructor(names: SharedFilter, around: GroupSurroundings) {
+  constructor(names: SharedFilter, context: GroupContext) {
     this.names = names;
-    this.#around = around;
+    this.#context = context;
     this.#local = this.#emptyLocal();
-    this.dealer = new Dealer(this, around);
+    this.dispatcher = new Dispatcher(this, context);
   }
 
   /** Includes members that are not connected. A declared queue always expects more. */
@@ -74,7 +74,7 @@ export class Group implements Supply {
   }
 
   /** The members that are subscribed, with their subscriptions. */
-  get members(): Iterable<readonly [Taker, Subscription]> {
+  get members(): Iterable<readonly [GroupMember, Subscription]> {
     return this.#members;
   }
 
@@ -82,57 +82,57 @@ export class Group implements Supply {
     return this.#durable;
   }
 
-  get local(): Stock<Lent> {
+  get local(): DispatchQueue<UnackedDelivery> {
     return this.#local;
   }
 
   /** True if the durable queue takes no new messages, because no durable session needs it any more. */
   get isRetired(): boolean {
-    return this.#durable !== null && this.#wanting.durable === 0 && this.declared === null;
+    return this.#durable !== null && this.#reliableMembers.durable === 0 && this.declared === null;
   }
 
   /** The subscription of a member. */
-  subscriptionOf(member: Taker): Subscription {
-    return present(this.#members.get(member), `the subscription of a member of ${this.#text}`);
+  subscriptionOf(member: GroupMember): Subscription {
+    return required(this.#members.get(member), `the subscription of a member of ${this.#text}`);
   }
 
   /**
-   * Returns true if the session was not a member before. `place`: the operation's ID, used as the op ID of a queue
+   * Returns true if the session was not a member before. `opId`: the operation's ID, used as the op ID of a queue
    * that begins with it; null: begin no queue, because a stored one will be restored.
    */
-  join(session: Session, subscription: Subscription, place: Place | null): boolean {
-    const former = this.#members.get(session);
+  join(session: Session, subscription: Subscription, opId: OpId | null): boolean {
+    const previous = this.#members.get(session);
     this.#members.set(session, subscription);
-    session.join(this.dealer);
-    this.#count(session, former, -1);
+    session.join(this.dispatcher);
+    this.#count(session, previous, -1);
     this.#count(session, subscription, 1);
-    if (subscription.qos > 0) this.#bound(session);
-    if (this.#wanting.durable > 0 && place !== null) this.#begin(place, session.bounds);
+    if (subscription.qos > 0) this.#setBounds(session);
+    if (this.#reliableMembers.durable > 0 && opId !== null) this.#begin(opId, session.bounds);
     this.#retire();
-    if (session.consumer !== null) this.dealer.attach(session, session.consumer);
-    return former === undefined;
+    if (session.consumer !== null) this.dispatcher.attach(session, session.consumer);
+    return previous === undefined;
   }
 
   leave(session: Session): void {
-    const former = this.subscriptionOf(session);
+    const previous = this.subscriptionOf(session);
     this.#members.delete(session);
-    session.membership?.lenders.delete(this.dealer);
-    this.dealer.left(session);
-    this.#count(session, former, -1);
+    session.groupDeliveries?.owners.delete(this.dispatcher);
+    this.dispatcher.onMemberLeft(session);
+    this.#count(session, previous, -1);
     this.#retire();
     if (this.#members.size === 0) this.#local.queue.end();
   }
 
   /** Adopts the bounds of a member that has returned. */
-  renew(session: Session): void {
-    if (this.subscriptionOf(session).qos > 0) this.#bound(session);
+  adoptBounds(session: Session): void {
+    if (this.subscriptionOf(session).qos > 0) this.#setBounds(session);
   }
 
   /** Makes the queue exist without members, or changes its settings. */
-  declare(declared: DeclaredQueue, place: Place): void {
-    const { ledger } = this.#around;
+  declare(declared: DeclaredQueue, opId: OpId): void {
+    const { checkpoints } = this.#context;
     if (this.#durable !== null) return this.#durable.declare(declared);
-    this.#start({ declared, failures: new Map() }, new DurableQueue(place, ledger));
+    this.#start({ declared, failures: new Map() }, new DurableQueue(opId, checkpoints));
   }
 
   /** Removes a declared queue with its messages. */
@@ -146,28 +146,28 @@ export class Group implements Supply {
    * left the queue. Called when the operation is committed.
    */
   applyFail(numbers: readonly number[], isFinal: boolean): Message[] {
-    const durable = present(this.#durable, 'the queue whose messages have failed');
-    const dead: Message[] = [];
+    const durable = required(this.#durable, 'the queue whose messages have failed');
+    const deadLetters: Message[] = [];
     for (const number of numbers) {
       const queued = durable.queue.get(number);
-      if (queued === null || !(isFinal || durable.failed(number))) continue;
-      letGo(durable.stock, number);
-      dead.push(queued.message);
+      if (queued === null || !(isFinal || durable.recordFailure(number))) continue;
+      discard(durable.source, number);
+      deadLetters.push(queued.message);
     }
-    this.dealer.added();
-    return dead;
+    this.dispatcher.onMessageAdded();
+    return deadLetters;
   }
 
   restoreDurable(stored: StoredGroup | StoredQueue, queue: DurableQueue): void {
-    const isNeeded = 'declared' in stored || this.#wanting.durable > 0 || queue.length > 0;
+    const isNeeded = 'declared' in stored || this.#reliableMembers.durable > 0 || queue.length > 0;
     assert(isNeeded, `the stored queue of ${this.#text} is needed`);
-    this.#durable = new DurableGroup(stored, queue, { ledger: this.#around.ledger, wasStored: true });
-    this.#around.began(this, queue.place);
+    this.#durable = new DurableGroup(stored, queue, { checkpoints: this.#context.checkpoints, wasStored: true });
+    this.#context.onQueueStarted(this, queue.opId);
   }
 
   /** Decides whether to refuse a message, using only state that both servers have. */
   refuses(message: Message): boolean {
-    const durable = this.#filled;
+    const durable = this.#acceptingQueue;
     if (durable === null || message.qos === 0) return false;
     const { queue, bounds } = durable;
     return bounds.whenFull === 'refuse' && isFullFor(queue, bounds, message);
@@ -176,49 +176,49 @@ export class Group implements Supply {
   /** Queues or passes on a message for one of the members. */
   route(message: Message): void {
     const { declared } = this;
-    const qos = declared?.terms.qos ?? message.qos;
-    const isWanted = declared !== null || this.#wanting.durable + this.#wanting.local > 0;
-    if (qos === 0 || !isWanted) return this.dealer.pass(message);
+    const qos = declared?.settings.qos ?? message.qos;
+    const isWanted = declared !== null || this.#reliableMembers.durable + this.#reliableMembers.local > 0;
+    if (qos === 0 || !isWanted) return this.dispatcher.dispatchTransient(message);
     // The other server never gets a message without an op ID.
-    if (declared !== null && message.place === NOWHERE) return;
-    const durable = this.#filled;
-    const stock = durable?.stock ?? this.#local;
-    const bounds = durable?.bounds ?? present(this.#localBounds, 'bounds of a queue that is wanted');
+    if (declared !== null && message.opId === NO_OP_ID) return;
+    const durable = this.#acceptingQueue;
+    const source = durable?.source ?? this.#local;
+    const bounds = durable?.bounds ?? required(this.#localBounds, 'bounds of a queue that is wanted');
     // A will or a message with QoS 0 has no publisher that could be told of a refusal.
-    if (declared !== null && bounds.whenFull !== 'dropOldest' && isFullFor(stock.queue, bounds, message))
+    if (declared !== null && bounds.whenFull !== 'dropOldest' && isFullFor(source.queue, bounds, message))
       return this.countDropped(message, 1);
-    const around = { queue: stock.queue, bounds, from: 0 };
-    const { hasRoom, gone } = makeRoom(message, around, (number) => letGo(stock, number));
-    if (gone > 0) this.countDropped(message, gone);
-    if (hasRoom) add(stock, message, qos);
-    this.dealer.added();
+    const target = { queue: source.queue, bounds, from: 0 };
+    const { hasSpace, dropped } = makeSpace(message, target, (number) => discard(source, number));
+    if (dropped > 0) this.countDropped(message, dropped);
+    if (hasSpace) add(source, message, qos);
+    this.dispatcher.onMessageAdded();
   }
 
   /** Counts messages that were dropped when this one arrived at the full queue. */
   countDropped(message: Message, count: number): void {
     const { declared } = this;
-    if (declared === null) this.#around.dropped(count);
-    else this.#around.drops.count(declared.name, dropReason(declared.terms.bounds, message), count);
+    if (declared === null) this.#context.dropped(count);
+    else this.#context.drops.count(declared.name, dropReason(declared.settings.bounds, message), count);
   }
 
   /**
    * Requeues a message that was taken out for a member but couldn't be delivered. If there is a durable queue, the
    * message is moved there later.
    */
-  keep(message: Message): void {
+  requeueUnsent(message: Message): void {
     add(this.#local, message, message.qos === 2 ? 2 : 1);
-    this.#around.busy(this.dealer);
+    this.#context.busy(this.dispatcher);
   }
 
   /** Removes settled messages. Called when the operation is committed. */
   applySettle(numbers: readonly number[]): void {
-    const { stock } = present(this.#durable, 'the queue that is settled');
+    const { source } = required(this.#durable, 'the queue that is settled');
     for (const number of numbers) {
-      const lent = stock.lentOf(number);
-      this.dealer.settled(lent, stock.remove(number));
+      const unacked = source.unackedOf(number);
+      this.dispatcher.settled(unacked, source.remove(number));
     }
     // Expired messages behind these were waiting for this commit.
-    this.dealer.added();
+    this.dispatcher.onMessageAdded();
     this.#retire();
   }
 
@@ -227,21 +227,21 @@ export class Group implements Supply {
    * there is none of that name. Returns false if the session is no longer a member.
    */
   applyHand(session: Session | null, numbers: readonly number[]): boolean {
-    const { stock } = present(this.#durable, 'the queue that is handed from');
+    const { source } = required(this.#durable, 'the queue that is handed from');
     const subscription = session === null ? undefined : this.#members.get(session);
     for (const number of numbers) {
-      const queued = stock.queue.get(number);
-      const lent = stock.lentOf(number);
-      lent?.endPending();
+      const queued = source.queue.get(number);
+      const unacked = source.unackedOf(number);
+      unacked?.endPending();
       if (queued === null) continue;
       const delivery = subscription && deliveryOf(queued, subscription);
       if (session !== null && delivery !== undefined && delivery.qos !== 0) {
         session.queue.add(queued.message, { ...delivery, qos: delivery.qos });
-        stock.remove(number);
-        this.#around.ready(session);
-      } else if (lent !== null) stock.free([{ number, isDup: false }]);
+        source.remove(number);
+        this.#context.ready(session);
+      } else if (unacked !== null) source.requeue([{ number, isRedelivery: false }]);
     }
-    this.#around.busy(this.dealer);
+    this.#context.busy(this.dispatcher);
     return subscription !== undefined;
   }
 
@@ -250,10 +250,10 @@ export class Group implements Supply {
    * message ignores the queue's bounds, because it was accepted earlier.
    */
   applyBring(message: Message): void {
-    const { stock } = present(this.#durable, 'the queue that is brought to');
-    add(stock, message, message.qos === 2 ? 2 : 1);
-    this.dealer.brought();
-    this.dealer.added();
+    const { source } = required(this.#durable, 'the queue that is brought to');
+    add(source, message, message.qos === 2 ? 2 : 1);
+    this.dispatcher.onMigrated();
+    this.dispatcher.onMessageAdded();
   }
 
   /**
@@ -267,11 +267,11 @@ export class Group implements Supply {
   }
 
   /** Drops the local queue. Called when this server stops being active. */
-  cease(): void {
+  reset(): void {
     this.#local.queue.end();
     this.#local = this.#emptyLocal();
     this.#compactThrough = 0;
-    this.dealer.cease();
+    this.dispatcher.reset();
   }
 
   /** Makes all messages of the local queue release their journal entries. */
@@ -283,71 +283,71 @@ export class Group implements Supply {
   }
 
   /** The durable queue; null if it takes no new messages. */
-  get #filled(): DurableGroup | null {
+  get #acceptingQueue(): DurableGroup | null {
     return this.isRetired ? null : this.#durable;
   }
 
   get #text(): string {
-    return nameOf(this.names);
+    return subscriptionKey(this.names);
   }
 
-  #emptyLocal(): Stock<Lent> {
-    const stock: Stock<Lent> = new Stock(this.#around.locals.begin((number) => letGo(stock, number)));
-    return stock;
+  #emptyLocal(): DispatchQueue<UnackedDelivery> {
+    const source: DispatchQueue<UnackedDelivery> = new DispatchQueue(this.#context.locals.create((number) => discard(source, number)));
+    return source;
   }
 
   #count(session: Session, subscription: Subscription | undefined, by: 1 | -1): void {
     if (subscription === undefined || subscription.qos === 0) return;
-    this.#wanting[session.isDurable ? 'durable' : 'local'] += by;
+    this.#reliableMembers[session.isDurable ? 'durable' : 'local'] += by;
   }
 
   /**
    * Adopts the bounds of the member that joined or returned last, so they follow the servers' options.
    */
-  #bound(session: Session): void {
+  #setBounds(session: Session): void {
     if (!session.isDurable) this.#localBounds = session.bounds;
     else if (this.#durable !== null) this.#durable.bounds = session.bounds;
   }
 
   /** Starts the durable queue, or makes a retired one take new messages again. */
-  #begin(place: Place, bounds: QueueBounds): void {
-    this.dealer.begins();
-    this.#around.busy(this.dealer);
+  #begin(opId: OpId, bounds: QueueBounds): void {
+    this.dispatcher.onDurableQueueStarted();
+    this.#context.busy(this.dispatcher);
     if (this.#durable !== null) return;
     const { filter } = this.names;
-    const group = present(this.names.group, 'the name of a group');
-    this.#start({ group, filter, bounds }, new DurableQueue(place, this.#around.ledger));
+    const group = required(this.names.group, 'the name of a group');
+    this.#start({ group, filter, bounds }, new DurableQueue(opId, this.#context.checkpoints));
   }
 
   #start(stored: StoredGroup | StoredQueue, queue: DurableQueue): void {
-    this.#durable = new DurableGroup(stored, queue, { ledger: this.#around.ledger, wasStored: false });
-    if (this.dealer.isServing) this.#durable.stock.begin();
-    this.#around.began(this, queue.place);
+    this.#durable = new DurableGroup(stored, queue, { checkpoints: this.#context.checkpoints, wasStored: false });
+    if (this.dispatcher.hasConnectedMembers) this.#durable.source.begin();
+    this.#context.onQueueStarted(this, queue.opId);
   }
 
   /** If no durable session needs the queue any more: ends it when it is empty, or else has its messages dispatched. */
   #retire(): void {
     if (!this.isRetired) return;
     if (this.#durable?.queue.length === 0) this.#end();
-    else this.#around.busy(this.dealer);
+    else this.#context.busy(this.dispatcher);
   }
 
   #end(): void {
-    const durable = present(this.#durable, 'the queue that ends');
+    const durable = required(this.#durable, 'the queue that ends');
     this.#durable = null;
-    this.dealer.ends(durable.stock);
+    this.dispatcher.onDurableQueueEnded(durable.source);
     durable.end();
-    this.#around.busy(this.dealer);
-    this.#around.ended(this, durable.place);
+    this.#context.busy(this.dispatcher);
+    this.#context.onQueueEnded(this, durable.opId);
   }
 }
 
 /** Drops a message from a full queue, even if a member has it. */
-function letGo(stock: Stock<Lent>, number: number): void {
-  stock.lentOf(number)?.endPending();
-  stock.remove(number);
+function discard(source: DispatchQueue<UnackedDelivery>, number: number): void {
+  source.unackedOf(number)?.endPending();
+  source.remove(number);
 }
 
 /** Adds a message without a member's own flags, which are set on delivery. Returns its number. */
-const add = ({ queue }: Stock<Lent>, message: Message, qos: QueuedQos): number =>
+const add = ({ queue }: DispatchQueue<UnackedDelivery>, message: Message, qos: QueuedQos): number =>
   queue.add(message, { qos, isRetained: false, ids: NO_IDS }).number;

@@ -2,70 +2,70 @@
  * All shared subscriptions, and the declared queues that clients read. On the active server, also tracks those that
  * may have messages to dispatch. Groups are in the same tree of filters as sessions. Source: MQTT 5.0 §4.8.2.
  */
-import { present } from '../../../base/index.ts';
-import { placeText, type StoredQueue } from '../checkpoint/keys.ts';
-import type { Ledger } from '../checkpoint/ledger.ts';
-import { addressOf, type DeclaredQueue, QUEUE_PREFIX } from '../operations/declared-queue.ts';
-import type { Place } from '../operations/message.ts';
+import { required } from '../../../base/index.ts';
+import { opIdText, type StoredQueue } from '../checkpoint/keys.ts';
+import type { CheckpointTracker } from '../checkpoint/ledger.ts';
+import { queueAddress, type DeclaredQueue, QUEUE_PREFIX } from '../operations/declared-queue.ts';
+import type { OpId } from '../operations/message.ts';
 import type { Op } from '../operations/op.ts';
-import { nameOf, type SharedFilter, type Subscription } from '../operations/subscription.ts';
+import { subscriptionKey, type SharedFilter, type Subscription } from '../operations/subscription.ts';
 import type { Consumer } from '../queues/consumer.ts';
-import type { Dealer } from '../queues/dealer.ts';
+import type { Dispatcher } from '../queues/dealer.ts';
 import type { DropCounter } from '../queues/drops.ts';
 import type { DurableQueue } from '../queues/durable-queue.ts';
 import type { LocalQueues } from '../queues/local-queues.ts';
-import type { Ready } from '../queues/ready.ts';
-import type { Lent } from '../queues/taker.ts';
+import type { ReadyMembers } from '../queues/ready.ts';
+import type { UnackedDelivery } from '../queues/taker.ts';
 import { Session } from '../sessions/session.ts';
 import type { FilterTree } from '../topics/filter-tree.ts';
 import type { DurableGroup, StoredGroup } from './durable-group.ts';
-import { Group, type GroupSurroundings } from './group.ts';
-import type { Lending } from './lending.ts';
+import { Group, type GroupContext } from './group.ts';
+import type { GroupDispatch } from './lending.ts';
 
 const NO_OPS: readonly Op[] = [];
 
 /** An entry in the tree of filters: a session with its subscriptions, or a group. */
 export type Subscriber = Session | Group;
 
-export type GroupsParts = Readonly<{
-  ledger: Ledger;
-  ready: Ready;
+export type GroupsDeps = Readonly<{
+  checkpoints: CheckpointTracker;
+  ready: ReadyMembers;
   tree: FilterTree<Subscriber, Subscription | null>;
   locals: LocalQueues;
   drops: DropCounter;
 }>;
 
-export class Groups implements Lending {
-  readonly #tree: GroupsParts['tree'];
+export class Groups implements GroupDispatch {
+  readonly #tree: GroupsDeps['tree'];
   readonly #byName = new Map<string, Group>();
   /** Groups with a durable queue, keyed by the queue's op ID. */
   readonly #durable = new Map<string, Group>();
-  readonly #around: GroupSurroundings;
+  readonly #context: GroupContext;
   /** Dispatchers that may have messages to dispatch. */
-  readonly #busy = new Set<Dealer>();
+  readonly #busy = new Set<Dispatcher>();
   /** Dispatchers that may have operations to propose. */
-  readonly #asking = new Set<Dealer>();
+  readonly #withOps = new Set<Dispatcher>();
   /** Sessions that may now have capacity for the messages that owners are holding back. */
-  readonly #roomy = new Set<Session>();
+  readonly #withCapacity = new Set<Session>();
   #dropped = 0;
 
-  constructor({ ledger, ready, tree, locals, drops }: GroupsParts) {
+  constructor({ checkpoints, ready, tree, locals, drops }: GroupsDeps) {
     this.#tree = tree;
-    this.#around = {
-      ledger,
+    this.#context = {
+      checkpoints,
       locals,
       drops,
-      began: (group, place) => void this.#durable.set(placeText(place), group),
-      ended: (group, place) => {
-        this.#durable.delete(placeText(place));
-        this.#forgetUnused(group);
+      onQueueStarted: (group, opId) => void this.#durable.set(opIdText(opId), group),
+      onQueueEnded: (group, opId) => {
+        this.#durable.delete(opIdText(opId));
+        this.#removeIfUnused(group);
       },
-      ready: (taker) => ready.add(taker),
-      busy: (dealer) => {
-        this.#busy.add(dealer);
-        this.#asking.add(dealer);
+      ready: (member) => ready.add(member),
+      busy: (dispatcher) => {
+        this.#busy.add(dispatcher);
+        this.#withOps.add(dispatcher);
       },
-      asks: (dealer) => void this.#asking.add(dealer),
+      hasOps: (dispatcher) => void this.#withOps.add(dispatcher),
       dropped: (count) => void (this.#dropped += count),
     };
   }
@@ -81,8 +81,8 @@ export class Groups implements Lending {
   }
 
   /** The group whose durable queue began at this op ID; null if the queue has ended. */
-  at(place: Place): Group | null {
-    return this.#durable.get(placeText(place)) ?? null;
+  at(opId: OpId): Group | null {
+    return this.#durable.get(opIdText(opId)) ?? null;
   }
 
   /** True if the subscription has one queue for all of its members. */
@@ -92,34 +92,34 @@ export class Groups implements Lending {
 
   /** The declared queue of this name; null if there is none. */
   queue(name: string): Group | null {
-    return this.#byName.get(addressOf(name)) ?? null;
+    return this.#byName.get(queueAddress(name)) ?? null;
   }
 
   /**
    * Starts a declared queue, or changes its settings. Clients that have subscribed to its address share its messages
    * from now on.
    */
-  declare(declared: DeclaredQueue, place: Place): void {
-    const former = this.queue(declared.name);
-    const group = former ?? this.#groupOf({ group: null, filter: addressOf(declared.name) });
-    for (const filter of former?.declared?.terms.filters ?? []) this.#tree.delete(filter, group);
-    group.declare(declared, place);
-    this.#fill(group, declared);
+  declare(declared: DeclaredQueue, opId: OpId): void {
+    const previous = this.queue(declared.name);
+    const group = previous ?? this.#groupOf({ group: null, filter: queueAddress(declared.name) });
+    for (const filter of previous?.declared?.settings.filters ?? []) this.#tree.delete(filter, group);
+    group.declare(declared, opId);
+    this.#subscribeFilters(group, declared);
   }
 
   restoreQueue(stored: StoredQueue, queue: DurableQueue): void {
     const { declared } = stored;
-    const group = this.#groupOf({ group: null, filter: addressOf(declared.name) });
+    const group = this.#groupOf({ group: null, filter: queueAddress(declared.name) });
     group.restoreDurable(stored, queue);
-    this.#fill(group, declared);
+    this.#subscribeFilters(group, declared);
   }
 
   /** Removes a declared queue. Its members keep ordinary subscriptions. Returns false if there is none. */
   endQueue(name: string): boolean {
     const group = this.queue(name);
     if (group === null) return false;
-    const address = addressOf(name);
-    for (const filter of [address, ...(group.declared?.terms.filters ?? [])])
+    const address = queueAddress(name);
+    for (const filter of [address, ...(group.declared?.settings.filters ?? [])])
       this.#tree.delete(filter, group);
     const members = [...group.members];
     group.endQueue();
@@ -128,31 +128,31 @@ export class Groups implements Lending {
       group.leave(member);
       this.#tree.set(address, member, subscription);
     }
-    this.#forgetUnused(group);
+    this.#removeIfUnused(group);
     return true;
   }
 
-  /** Returns true if the session was not a member before. `place`: see `Group.join`. */
-  join(session: Session, subscription: Subscription, place: Place | null): boolean {
+  /** Returns true if the session was not a member before. `opId`: see `Group.join`. */
+  join(session: Session, subscription: Subscription, opId: OpId | null): boolean {
     const group = this.#groupOf(subscription);
     if (group.memberCount === 0) this.#tree.set(group.names.filter, group, null);
-    return group.join(session, subscription, place);
+    return group.join(session, subscription, opId);
   }
 
   /** Removes the session, which must be a member. */
   leave(session: Session, names: SharedFilter): void {
-    const name = nameOf(names);
-    const group = present(this.#byName.get(name), `the group ${name}`);
+    const name = subscriptionKey(names);
+    const group = required(this.#byName.get(name), `the group ${name}`);
     group.leave(session);
     if (group.memberCount === 0) this.#tree.delete(names.filter, group);
-    this.#forgetUnused(group);
+    this.#removeIfUnused(group);
   }
 
   /** Adopts the bounds of a durable session that was opened again. */
-  renew(session: Session): void {
-    if (session.membership === null) return;
+  adoptBounds(session: Session): void {
+    if (session.groupDeliveries === null) return;
     for (const names of session.subscriptions.values())
-      if (names.group !== null) this.#byName.get(nameOf(names))?.renew(session);
+      if (names.group !== null) this.#byName.get(subscriptionKey(names))?.adoptBounds(session);
   }
 
   restoreDurable(stored: StoredGroup, queue: DurableQueue): void {
@@ -173,7 +173,7 @@ export class Groups implements Lending {
 
   consume(session: Session, consumer: Consumer): void {
     session.consumer = consumer;
-    for (const lender of session.membership?.lenders ?? []) lender.attach(session, consumer);
+    for (const owner of session.groupDeliveries?.owners ?? []) owner.attach(session, consumer);
   }
 
   /**
@@ -182,61 +182,61 @@ export class Groups implements Lending {
    */
   detach(session: Session, isLost: boolean): void {
     session.consumer = null;
-    this.#roomy.delete(session);
-    const { membership } = session;
-    if (membership === null) return;
-    for (const lender of membership.lenders) lender.detach(session);
-    const lents = membership.end();
-    for (const lender of new Set(lents.map(({ lent }) => lent.lender)))
-      lender.takeBack(
-        lents.filter(({ lent }) => lent.lender === lender),
+    this.#withCapacity.delete(session);
+    const { groupDeliveries } = session;
+    if (groupDeliveries === null) return;
+    for (const owner of groupDeliveries.owners) owner.detach(session);
+    const deliveries = groupDeliveries.takeUnacked();
+    for (const owner of new Set(deliveries.map(({ unacked }) => unacked.owner)))
+      owner.requeueUnacked(
+        deliveries.filter(({ unacked }) => unacked.owner === owner),
         isLost,
       );
   }
 
   offer(session: Session): void {
-    if (session.membership?.isWanted === true) this.#roomy.add(session);
+    if (session.groupDeliveries?.hasBlockedOwners === true) this.#withCapacity.add(session);
   }
 
-  settle(lent: Lent): void {
-    lent.lender.settle(lent);
+  settle(unacked: UnackedDelivery): void {
+    unacked.owner.settle(unacked);
   }
 
-  refuse(lent: Lent, why: string): void {
-    lent.lender.refuse(lent, why);
+  refuse(unacked: UnackedDelivery, why: string): void {
+    unacked.owner.refuse(unacked, why);
   }
 
   /**
    * Takes one message from each group in turn, so that a member of several groups gets messages from all of
    * them.
    */
-  deal(now: number): number {
-    let asked = 0;
+  dispatch(now: number): number {
+    let visited = 0;
     do {
       while (this.#busy.size > 0) {
-        asked += this.#busy.size;
-        for (const dealer of this.#busy) if (!dealer.deal(now)) this.#busy.delete(dealer);
+        visited += this.#busy.size;
+        for (const dispatcher of this.#busy) if (!dispatcher.dispatch(now)) this.#busy.delete(dispatcher);
       }
-    } while (this.#offerRoom());
-    return asked;
+    } while (this.#offerCapacity());
+    return visited;
   }
 
   expire(name: string, numbers: readonly number[]): void {
-    this.queue(name)?.dealer.expire(numbers);
+    this.queue(name)?.dispatcher.dropExpired(numbers);
   }
 
   takeOps(): readonly Op[] {
-    if (this.#asking.size === 0) return NO_OPS;
-    const ops = [...this.#asking].flatMap((dealer) => dealer.takeOps());
-    this.#asking.clear();
+    if (this.#withOps.size === 0) return NO_OPS;
+    const ops = [...this.#withOps].flatMap((dispatcher) => dispatcher.takeOps());
+    this.#withOps.clear();
     return ops;
   }
 
-  cease(): void {
-    for (const group of this.#byName.values()) group.cease();
+  reset(): void {
+    for (const group of this.#byName.values()) group.reset();
     this.#busy.clear();
-    this.#asking.clear();
-    this.#roomy.clear();
+    this.#withOps.clear();
+    this.#withCapacity.clear();
   }
 
   /**
@@ -244,20 +244,20 @@ export class Groups implements Lending {
    * thousands of groups and have capacity for a single message. Returns false if no owner is waiting for a session
    * that has capacity.
    */
-  #offerRoom(): boolean {
-    for (const session of this.#roomy) {
-      const lender = session.consumer === null ? null : session.membership?.takeWanting(session.consumer);
-      if (lender) {
-        lender.offer(session);
+  #offerCapacity(): boolean {
+    for (const session of this.#withCapacity) {
+      const owner = session.consumer === null ? null : session.groupDeliveries?.takeUnblocked(session.consumer);
+      if (owner) {
+        owner.offer(session);
         return true;
       }
-      this.#roomy.delete(session);
+      this.#withCapacity.delete(session);
     }
     return false;
   }
 
   /** Lets the queue get the messages of its topics, and makes the subscribers of its address its members. */
-  #fill(group: Group, { terms }: DeclaredQueue): void {
+  #subscribeFilters(group: Group, { settings }: DeclaredQueue): void {
     const { filter: address } = group.names;
     const plain: Session[] = [];
     this.#tree.match(address, (subscriber, subscription) => {
@@ -265,27 +265,27 @@ export class Groups implements Lending {
     });
     for (const session of plain) {
       this.#tree.delete(address, session);
-      group.join(session, present(session.subscriptions.get(address), 'a subscription in the tree'), null);
+      group.join(session, required(session.subscriptions.get(address), 'a subscription in the tree'), null);
     }
-    for (const filter of [address, ...terms.filters]) this.#tree.set(filter, group, null);
+    for (const filter of [address, ...settings.filters]) this.#tree.set(filter, group, null);
   }
 
   #groupOf(names: SharedFilter): Group {
-    const name = nameOf(names);
+    const name = subscriptionKey(names);
     const found = this.#byName.get(name);
     if (found !== undefined) return found;
     const { group, filter } = names;
-    const begun = new Group({ group, filter }, this.#around);
-    this.#byName.set(name, begun);
-    return begun;
+    const created = new Group({ group, filter }, this.#context);
+    this.#byName.set(name, created);
+    return created;
   }
 
   /** Forgets a group that has no members and no durable queue. */
-  #forgetUnused(group: Group): void {
+  #removeIfUnused(group: Group): void {
     if (group.memberCount > 0 || group.durable !== null) return;
-    this.#byName.delete(nameOf(group.names));
+    this.#byName.delete(subscriptionKey(group.names));
     // It has nothing left to dispatch, and a server that isn't active would never clear it from these sets.
-    this.#busy.delete(group.dealer);
-    this.#asking.delete(group.dealer);
+    this.#busy.delete(group.dispatcher);
+    this.#withOps.delete(group.dispatcher);
   }
 }

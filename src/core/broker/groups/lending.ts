@@ -5,10 +5,10 @@
  */
 import type { Op } from '../operations/op.ts';
 import type { Consumer } from '../queues/consumer.ts';
-import type { Lent } from '../queues/taker.ts';
+import type { UnackedDelivery } from '../queues/taker.ts';
 import type { Session } from '../sessions/session.ts';
 
-export interface Lending {
+export interface GroupDispatch {
   /** Lets the session's client take part in its groups, including those it joins later, until `detach`. */
   consume(session: Session, consumer: Consumer): void;
   /** Call this when the client may have capacity for messages of its groups. */
@@ -17,18 +17,18 @@ export interface Lending {
    * Settles a message after a PUBACK, even one that reports a refusal. No other client gets the message from
    * now on. Source: MQTT-4.8.2-6.
    */
-  settle(lent: Lent): void;
+  settle(unacked: UnackedDelivery): void;
   /**
    * Settles a message that the client has refused. In a declared queue, it becomes a dead letter. `why`: a
    * human-readable reason.
    */
-  refuse(lent: Lent, why: string): void;
+  refuse(unacked: UnackedDelivery, why: string): void;
   /**
    * Gives available messages to the members that have capacity, in turn, and puts those members on the ready list.
    * `now`: pair time (ms); expired messages are not dispatched. Call `takeOps` afterwards. Returns the cost: the
    * number of groups visited, counting repeats.
    */
-  deal(now: number): number;
+  dispatch(now: number): number;
   /** Drops these expired messages of a declared queue, unless a reader has them. Call `takeOps` afterwards. */
   expire(name: string, numbers: readonly number[]): void;
   /** Returns the operations to propose after messages were dispatched or couldn't be. */
@@ -37,5 +37,5 @@ export interface Lending {
    * Forgets which member has which message. Called when this server stops being active and all sessions are
    * detached.
    */
-  cease(): void;
+  reset(): void;
 }

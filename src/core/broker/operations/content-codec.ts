@@ -1,11 +1,11 @@
 /** Encodes message content, lists and op IDs, in the same way for operations and stored values. */
 import type { ByteReader, ByteWriter } from '../../../base/index.ts';
-import { type Content, NO_PROPERTIES, type Place, type Qos } from './message.ts';
+import { type MessageContent, NO_PROPERTIES, type OpId, type Qos } from './message.ts';
 
 export const qosFrom = (byte: number): Qos => (byte === 2 ? 2 : byte === 1 ? 1 : 0);
 
 /** Reads a list: the number of items, then the items. */
-export function list<T>(reader: ByteReader, item: () => T): T[] {
+export function readList<T>(reader: ByteReader, item: () => T): T[] {
   const items: T[] = [];
   for (let left = reader.u32(); left > 0; left -= 1) items.push(item());
   return items;
@@ -22,7 +22,7 @@ const [QOS, RETAINED, PROPERTIES, EXPIRES, ARRIVED] = [3, 4, 8, 16, 32] as const
  * Flags (1 and 2: QoS, 4: retained, 8: has properties, 16: expires, 32: has its time of arrival), address, payload,
  * properties if any, u64 expiresAt if any, u64 arrivedAt if any.
  */
-export function encodeContent(writer: ByteWriter, content: Content): void {
+export function encodeContent(writer: ByteWriter, content: MessageContent): void {
   const { address, payload, qos, isRetained, properties, expiresAt, arrivedAt } = content;
   const has =
     (properties.length > 0 ? PROPERTIES : 0) +
@@ -38,7 +38,7 @@ export function encodeContent(writer: ByteWriter, content: Content): void {
 }
 
 /** Payload and properties are views. */
-export function decodeContent(reader: ByteReader): Content {
+export function decodeContent(reader: ByteReader): MessageContent {
   const bits = reader.u8();
   const address = reader.text();
   const payload = reader.bytes();
@@ -50,10 +50,10 @@ export function decodeContent(reader: ByteReader): Content {
 }
 
 /** Writes u64 seq, u32 index. */
-export const encodePlace = (writer: ByteWriter, { seq, index }: Place): void =>
+export const encodeOpId = (writer: ByteWriter, { seq, index }: OpId): void =>
   void writer.u64(seq).u32(index);
 
-export function decodePlace(reader: ByteReader): Place {
+export function decodeOpId(reader: ByteReader): OpId {
   const seq = reader.u64();
   return { seq, index: reader.u32() };
 }

@@ -3,16 +3,16 @@
  * it. A reader has refused such a message, or too many readers have failed to process it.
  * `DeclaredQueues.applyFail` moves it there.
  */
-import type { QueueTerms } from './declared-queue.ts';
-import type { Content } from './message.ts';
+import type { QueueSettings } from './declared-queue.ts';
+import type { MessageContent } from './message.ts';
 import { userProperty, withUserProperties } from './user-properties.ts';
 
 /** The queue for messages of the queue `name` that could not be processed. */
-export const deadLettersOf = (name: string): string => `DLQ.${name}`;
-export const isDeadLetters = (name: string): boolean => name.startsWith('DLQ.');
+export const deadLetterQueueOf = (name: string): string => `DLQ.${name}`;
+export const isDeadLetterQueue = (name: string): boolean => name.startsWith('DLQ.');
 
 /** The limits of a queue for dead letters. Its oldest messages are dropped, because nobody may be reading it. */
-export const DEAD_LETTER_TERMS: QueueTerms = {
+export const DEAD_LETTER_SETTINGS: QueueSettings = {
   readers: 'clients',
   filters: [],
   qos: 2,
@@ -25,7 +25,7 @@ export type DeadLetter = Readonly<{ queue: string; why: string; at: number }>;
 const [QUEUE, REASON, TIME] = ['dead-letter-queue', 'dead-letter-reason', 'dead-letter-time'] as const;
 
 /** Adds user properties that record which queue the message was in, and why and when it was removed. */
-export const asDeadLetter = (content: Content, { queue, why, at }: DeadLetter): Content => ({
+export const asDeadLetter = (content: MessageContent, { queue, why, at }: DeadLetter): MessageContent => ({
   ...content,
   properties: withUserProperties(content.properties, {
     [QUEUE]: queue,
@@ -35,11 +35,11 @@ export const asDeadLetter = (content: Content, { queue, why, at }: DeadLetter): 
 });
 
 /** Returns the content without these user properties, and their values; null if they are missing. */
-export function fromDeadLetter(content: Content): Readonly<{ content: Content; letter: DeadLetter | null }> {
-  const told = (name: string): string | null => userProperty(content.properties, name);
-  const queue = told(QUEUE);
+export function fromDeadLetter(content: MessageContent): Readonly<{ content: MessageContent; letter: DeadLetter | null }> {
+  const property = (name: string): string | null => userProperty(content.properties, name);
+  const queue = property(QUEUE);
   if (queue === null) return { content, letter: null };
-  const letter = { queue, why: told(REASON) ?? '', at: Date.parse(told(TIME) ?? '') };
+  const letter = { queue, why: property(REASON) ?? '', at: Date.parse(property(TIME) ?? '') };
   const removed = { [QUEUE]: undefined, [REASON]: undefined, [TIME]: undefined };
   return { content: { ...content, properties: withUserProperties(content.properties, removed) }, letter };
 }

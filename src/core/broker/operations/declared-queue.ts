@@ -3,11 +3,11 @@
  * queue exists without readers, and stays until an operator removes it. Each message goes to one reader.
  */
 import { type ByteReader, ByteWriter } from '../../../base/index.ts';
-import { list, qosFrom, writeList } from './content-codec.ts';
+import { readList, qosFrom, writeList } from './content-codec.ts';
 import type { QueuedQos } from './delivery.ts';
 import type { QueueBounds } from './queue-bounds.ts';
 
-export type QueueTerms = Readonly<{
+export type QueueSettings = Readonly<{
   /**
    * `clients`: those that subscribe to the queue's address. `server`: the active server, which forwards the
    * messages.
@@ -22,21 +22,21 @@ export type QueueTerms = Readonly<{
   failuresMax: number;
 }>;
 
-export type DeclaredQueue = Readonly<{ name: string; terms: QueueTerms }>;
+export type DeclaredQueue = Readonly<{ name: string; settings: QueueSettings }>;
 
 /** Messages that clients publish to this address go to the queue. */
 export const QUEUE_PREFIX = '$queue/';
-export const addressOf = (name: string): string => `${QUEUE_PREFIX}${name}`;
+export const queueAddress = (name: string): string => `${QUEUE_PREFIX}${name}`;
 
 /** Names the session from which the active server reads the queue. No client can have this name. */
-export const readerOf = (name: string): string => `\u0000${name}`;
+export const readerClientId = (name: string): string => `\u0000${name}`;
 
 const READERS = ['clients', 'server'] as const;
 const WHEN_FULL = ['dropOldest', 'refuse', 'dropNewest'] as const;
 
 /** Writes the name, u8 readers, u8 QoS, u8 whenFull, u32 messages, u64 bytes, u16 failuresMax, the list of filters. */
-export function encodeQueue(writer: ByteWriter, { name, terms }: DeclaredQueue): void {
-  const { readers, filters, qos, bounds, failuresMax } = terms;
+export function encodeQueue(writer: ByteWriter, { name, settings }: DeclaredQueue): void {
+  const { readers, filters, qos, bounds, failuresMax } = settings;
   writer
     .text(name)
     .u8(READERS.indexOf(readers))
@@ -55,14 +55,14 @@ export function decodeQueue(reader: ByteReader): DeclaredQueue {
   const whenFull = WHEN_FULL[reader.u8()] ?? 'dropOldest';
   const bounds: QueueBounds = { messages: reader.u32(), bytes: reader.u64(), whenFull };
   const failuresMax = reader.u16();
-  return { name, terms: { readers, filters: list(reader, () => reader.text()), qos, bounds, failuresMax } };
+  return { name, settings: { readers, filters: readList(reader, () => reader.text()), qos, bounds, failuresMax } };
 }
 
 export const isSameQueue = (a: DeclaredQueue, b: DeclaredQueue): boolean => {
   const [one, other] = [a, b].map((queue) => {
     const writer = new ByteWriter(64);
     encodeQueue(writer, queue);
-    return writer.taken();
+    return writer.take();
   });
   return one !== undefined && other?.equals(one) === true;
 };

@@ -5,7 +5,7 @@ import type { Subscription } from './subscription.ts';
 /** QoS of the delivery. Messages with QoS 0 are never queued. */
 export type QueuedQos = 1 | 2;
 
-export type Queued = Readonly<{
+export type QueuedMessage = Readonly<{
   number: number;
   message: Message;
   /**
@@ -19,7 +19,7 @@ export type Queued = Readonly<{
 }>;
 
 /** The flags that a queue keeps with a message. */
-export type Marks = Pick<Queued, 'isRetained' | 'ids' | 'qos'>;
+export type DeliveryFlags = Pick<QueuedMessage, 'isRetained' | 'ids' | 'qos'>;
 
 /** Shared by all messages whose subscriptions have no identifier. */
 export const NO_IDS: readonly number[] = [];
@@ -29,7 +29,7 @@ export type Delivery = Readonly<{ message: Message; qos: Qos; isRetained: boolea
 
 /** Delivers at the lower of the two QoS. Source: MQTT-4.8.2-3. */
 export const deliveryOf = (
-  { message, qos }: Pick<Queued, 'message'> & Readonly<{ qos: Qos }>,
+  { message, qos }: Pick<QueuedMessage, 'message'> & Readonly<{ qos: Qos }>,
   subscription: Subscription,
 ): Delivery => ({
   message,
@@ -39,4 +39,4 @@ export const deliveryOf = (
 });
 
 /** A message for a client that is connected at the moment. It is never queued or sent again. */
-export type Passing = Readonly<{ message: Message; isRetained: boolean; ids: readonly number[] }>;
+export type TransientDelivery = Readonly<{ message: Message; isRetained: boolean; ids: readonly number[] }>;

@@ -12,15 +12,15 @@ export type Qos = 0 | 1 | 2;
 export const lowerQos = (a: Qos, b: Qos): Qos => (a < b ? a : b);
 
 /** Identifies an operation by its position in the journal: its entry's seq and its number within that entry, from 0. */
-export type Place = Readonly<{ seq: number; index: number }>;
+export type OpId = Readonly<{ seq: number; index: number }>;
 
 /** The op ID of things that exist only once. */
-export const NOWHERE: Place = { seq: 0, index: 0 };
+export const NO_OP_ID: OpId = { seq: 0, index: 0 };
 
 export const NO_PROPERTIES: Uint8Array = new Uint8Array(0);
 
 /** What a publisher supplies, whether it arrives in an operation, as a will, or without the journal. */
-export type Content = Readonly<{
+export type MessageContent = Readonly<{
   address: string;
   payload: Uint8Array;
   qos: Qos;
@@ -39,7 +39,7 @@ export type Content = Readonly<{
 }>;
 
 export class Message {
-  readonly place: Place;
+  readonly opId: OpId;
   readonly address: string;
   readonly qos: Qos;
   /** True if it was published as retained. Subscribers can ask to be told. */
@@ -49,15 +49,15 @@ export class Message {
   /** Number of replicated queues and retained topics that hold the message and are not stored yet. */
   refs = 0;
   /** Number of its slots in queues that are only in memory (see local-queues.ts). */
-  localPlaces = 0;
+  localRefs = 0;
   /** True if the stored state may have the message under a key of its own. */
   mayBeShared = false;
   #payload: Uint8Array;
   #properties: Uint8Array;
   #isCompact = false;
 
-  constructor(place: Place, content: Content) {
-    this.place = place;
+  constructor(opId: OpId, content: MessageContent) {
+    this.opId = opId;
     this.address = content.address;
     this.qos = content.qos;
     this.isRetained = content.isRetained;
@@ -78,7 +78,7 @@ export class Message {
   }
 
   /** What its publisher supplied, for another message. */
-  get content(): Content {
+  get content(): MessageContent {
     const { address, payload, qos, isRetained, properties, expiresAt, arrivedAt } = this;
     return { address, payload, qos, isRetained, properties, expiresAt, arrivedAt };
   }

@@ -38,7 +38,7 @@
  */
 import { assert, ByteReader, unreachable, type ByteWriter } from '../../../base/index.ts';
 import { decodeAccessOp, encodeAccessOp } from '../../access/index.ts';
-import { decodeContent, decodePlace, encodeContent, encodePlace, list, writeList } from './content-codec.ts';
+import { decodeContent, decodeOpId, encodeContent, encodeOpId, readList, writeList } from './content-codec.ts';
 import { decodeQueue, encodeQueue } from './declared-queue.ts';
 import type { Op, Will } from './op.ts';
 import type { QueueBounds } from './queue-bounds.ts';
@@ -105,9 +105,9 @@ export function encodeOp(writer: ByteWriter, op: Op): void {
       writeList(writer, op.filters, (each) => encodeFilter(writer, each));
       return;
     case 'recall':
-      encodePlace(writer.text(op.clientId).text(op.filter), op.through);
+      encodeOpId(writer.text(op.clientId).text(op.filter), op.through);
       writer.u8(op.after === null ? 0 : 1);
-      if (op.after !== null) encodePlace(writer, op.after);
+      if (op.after !== null) encodeOpId(writer, op.after);
       writeList(writer, op.addresses, (address) => writer.text(address));
       return;
     case 'receive':
@@ -128,19 +128,19 @@ export function encodeOp(writer: ByteWriter, op: Op): void {
       writer.text(op.clientId).u32(op.count);
       return;
     case 'hand':
-      encodePlace(writer, op.group);
+      encodeOpId(writer, op.group);
       writeNumbers(writer.text(op.clientId), op.numbers);
       return;
     case 'settleShared':
-      encodePlace(writer, op.group);
+      encodeOpId(writer, op.group);
       writeNumbers(writer, op.numbers);
       return;
     case 'bring':
-      encodePlace(writer, op.group);
+      encodeOpId(writer, op.group);
       encodeContent(writer, op);
       return;
     case 'endShared':
-      encodePlace(writer, op.group);
+      encodeOpId(writer, op.group);
       return;
     case 'declareQueue':
       encodeQueue(writer, op);
@@ -210,24 +210,24 @@ function decodeOp(reader: ByteReader): Op {
       return { type: 'endSession', clientId: reader.text(), detachedAt: reader.u64() };
     case KINDS.subscribe: {
       const clientId = reader.text();
-      return { type: 'subscribe', clientId, subscriptions: list(reader, () => decodeSubscription(reader)) };
+      return { type: 'subscribe', clientId, subscriptions: readList(reader, () => decodeSubscription(reader)) };
     }
     case KINDS.unsubscribe:
       return {
         type: 'unsubscribe',
         clientId: reader.text(),
-        filters: list(reader, () => decodeFilter(reader)),
+        filters: readList(reader, () => decodeFilter(reader)),
       };
     case KINDS.recall: {
-      const [clientId, filter, through] = [reader.text(), reader.text(), decodePlace(reader)];
-      const after = reader.u8() === 0 ? null : decodePlace(reader);
+      const [clientId, filter, through] = [reader.text(), reader.text(), decodeOpId(reader)];
+      const after = reader.u8() === 0 ? null : decodeOpId(reader);
       return {
         type: 'recall',
         clientId,
         filter,
         through,
         after,
-        addresses: list(reader, () => reader.text()),
+        addresses: readList(reader, () => reader.text()),
       };
     }
     case KINDS.receive: {
@@ -246,21 +246,21 @@ function decodeOp(reader: ByteReader): Op {
     case KINDS.drop:
       return { type: 'drop', clientId: reader.text(), numbers: numbersIn(reader) };
     case KINDS.dropRetained: {
-      const addresses = list(reader, () => reader.text());
+      const addresses = readList(reader, () => reader.text());
       return { type: 'dropRetained', addresses, at: reader.u64() };
     }
     case KINDS.reserve:
       return { type: 'reserve', clientId: reader.text(), count: reader.u32() };
     case KINDS.hand: {
-      const group = decodePlace(reader);
+      const group = decodeOpId(reader);
       return { type: 'hand', group, clientId: reader.text(), numbers: numbersIn(reader) };
     }
     case KINDS.settleShared:
-      return { type: 'settleShared', group: decodePlace(reader), numbers: numbersIn(reader) };
+      return { type: 'settleShared', group: decodeOpId(reader), numbers: numbersIn(reader) };
     case KINDS.bring:
-      return { type: 'bring', group: decodePlace(reader), ...decodeContent(reader) };
+      return { type: 'bring', group: decodeOpId(reader), ...decodeContent(reader) };
     case KINDS.endShared:
-      return { type: 'endShared', group: decodePlace(reader) };
+      return { type: 'endShared', group: decodeOpId(reader) };
     case KINDS.declareQueue:
       return { type: 'declareQueue', ...decodeQueue(reader) };
     case KINDS.endQueue:
@@ -289,12 +289,12 @@ function decodeOp(reader: ByteReader): Op {
 const writeNumbers = (writer: ByteWriter, numbers: readonly number[]): void =>
   writeList(writer, numbers, (number) => writer.u64(number));
 
-const numbersIn = (reader: ByteReader): number[] => list(reader, () => reader.u64());
+const numbersIn = (reader: ByteReader): number[] => readList(reader, () => reader.u64());
 
-type Open = Extract<Op, { type: 'openSession' }>;
+type OpenSessionOp = Extract<Op, { type: 'openSession' }>;
 const [CLEAN, HAS_WILL, REFUSES] = [1, 2, 4] as const;
 
-function encodeOpen(writer: ByteWriter, open: Open): void {
+function encodeOpen(writer: ByteWriter, open: OpenSessionOp): void {
   const { clientId, user, isClean, expirySeconds, queue, will } = open;
   const refuses = queue.whenFull === 'refuse' ? REFUSES : 0;
   writer
@@ -328,14 +328,14 @@ function decodeOpen(reader: ByteReader): Op {
 
 export function encodeWill(writer: ByteWriter, will: Will): void {
   encodeContent(writer, { expiresAt: null, ...will });
-  writer.u32(will.delaySeconds).u32(will.patienceMs);
+  writer.u32(will.delaySeconds).u32(will.failoverDelayMs);
   encodeOptional(writer, will.expirySeconds);
 }
 
 export function decodeWill(reader: ByteReader): Will {
   const { expiresAt: _, ...content } = decodeContent(reader);
-  const [delaySeconds, patienceMs] = [reader.u32(), reader.u32()];
-  return { delaySeconds, patienceMs, expirySeconds: decodeOptional(reader), ...content };
+  const [delaySeconds, failoverDelayMs] = [reader.u32(), reader.u32()];
+  return { delaySeconds, failoverDelayMs, expirySeconds: decodeOptional(reader), ...content };
 }
 
 function encodeOptional(writer: ByteWriter, value: number | null): void {

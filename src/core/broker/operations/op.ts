@@ -6,12 +6,12 @@
  */
 import type { AccessOp } from '../../access/index.ts';
 import type { DeclaredQueue } from './declared-queue.ts';
-import type { Content, Place } from './message.ts';
+import type { MessageContent, OpId } from './message.ts';
 import type { QueueBounds } from './queue-bounds.ts';
 import type { SharedFilter, Subscription } from './subscription.ts';
 
 /** Published for a client that disconnects without a DISCONNECT. */
-export type Will = Omit<Content, 'expiresAt'> &
+export type Will = Omit<MessageContent, 'expiresAt'> &
   Readonly<{
     /** The message expires this long after its publication; null: never. */
     expirySeconds: number | null;
@@ -21,7 +21,7 @@ export type Will = Omit<Content, 'expiresAt'> &
      */
     delaySeconds: number;
     /** How long a server that takes over waits for the client to come back before it publishes the will. */
-    patienceMs: number;
+    failoverDelayMs: number;
   }>;
 
 /** The session never expires. Source: MQTT 5.0 §3.1.2.11.2. */
@@ -32,7 +32,7 @@ export type Op = Readonly<
    * `from`: the publisher, if it has asked not to get its own messages, or if the message is retained and
    * counts towards the publisher's limit.
    */
-  | ({ type: 'publish'; from: string | null } & Content)
+  | ({ type: 'publish'; from: string | null } & MessageContent)
   /**
    * A client has connected. Its durable session continues, unless `isClean`, or starts if there was none.
    * With `expirySeconds` 0, a new session is not durable. The new will replaces the old one. `user`: the
@@ -63,12 +63,12 @@ export type Op = Readonly<
    * they belong to the replay. `through` identifies the replay. `after`: its progress after this batch; null: it is
    * complete.
    */
-  | ({ type: 'recall'; clientId: string } & RecallPiece)
+  | ({ type: 'recall'; clientId: string } & ReplayBatch)
   /**
    * A message with QoS 2 from the client of a durable session. It is published unless the same packet
    * identifier was received before and not released since.
    */
-  | ({ type: 'receive'; clientId: string; packetId: number } & Content)
+  | ({ type: 'receive'; clientId: string; packetId: number } & MessageContent)
   /**
    * The client will not send that message again, so its packet identifier may be used for another one. Safe
    * to repeat.
@@ -100,19 +100,19 @@ export type Op = Readonly<
    * They stay where they are if it is no longer such a member. `numbers`: in the group's queue. `group`, here and
    * below: the ID of the operation that began that queue.
    */
-  | { type: 'hand'; group: Place; clientId: string; numbers: readonly number[] }
+  | { type: 'hand'; group: OpId; clientId: string; numbers: readonly number[] }
   /**
    * A member has settled these messages of a group, or they can't be delivered because they have expired or
    * are too long.
    */
-  | { type: 'settleShared'; group: Place; numbers: readonly number[] }
+  | { type: 'settleShared'; group: OpId; numbers: readonly number[] }
   /** Moves a message to a group's durable queue that was queued while the group had no durable members. */
-  | ({ type: 'bring'; group: Place } & Content)
+  | ({ type: 'bring'; group: OpId } & MessageContent)
   /**
    * Ends the queue of a retired group, because no client is connected that could get its messages. Has no
    * effect if the group is not retired any more.
    */
-  | { type: 'endShared'; group: Place }
+  | { type: 'endShared'; group: OpId }
   /** Deletes the retained messages of these addresses that have expired by `at`. */
   | { type: 'dropRetained'; addresses: readonly string[]; at: number }
   /** `at`: start of the message's own expiry time. */
@@ -127,10 +127,10 @@ export type Op = Readonly<
   /** Removes a declared queue with its messages. */
   | { type: 'endQueue'; name: string }
   /** Adds a message to one declared queue. No subscriber gets it. */
-  | ({ type: 'send'; name: string } & Content)
+  | ({ type: 'send'; name: string } & MessageContent)
   /**
    * A reader of a declared queue could not process these messages. `isFinal`: they become dead letters now.
-   * Otherwise each does when it has failed too often. Source: `deadLettersOf`.
+   * Otherwise each does when it has failed too often. Source: `deadLetterQueueOf`.
    */
   | { type: 'fail'; name: string; numbers: readonly number[]; why: string; isFinal: boolean; at: number }
   /** Changes nothing. Used for answers that must wait for a commit round. */
@@ -138,7 +138,7 @@ export type Op = Readonly<
 >;
 
 /** The result of applying an operation, returned to its proposer. */
-export type Outcome = Readonly<
+export type OpOutcome = Readonly<
   | { type: 'applied' }
   /** Result of `publish` and `receive`. `isMatched`: there was a subscriber, as far as this server knows. */
   | { type: 'published'; isMatched: boolean }
@@ -161,15 +161,15 @@ export type Outcome = Readonly<
 >;
 
 /** See the operation `'recall'`. */
-export type RecallPiece = Readonly<{
+export type ReplayBatch = Readonly<{
   filter: string;
-  through: Place;
+  through: OpId;
   addresses: readonly string[];
-  after: Place | null;
+  after: OpId | null;
 }>;
 
 /** Returns how many op IDs the operation takes. Each queue, replay and message that it starts needs its own. */
-export function placesOf(op: Op): number {
+export function opIdCount(op: Op): number {
   if (op.type === 'subscribe') return Math.max(1, op.subscriptions.length);
   return op.type === 'fail' ? Math.max(1, op.numbers.length) : 1;
 }

@@ -38,7 +38,7 @@ export type Subscription = SharedFilter &
 export const hasWildcard = (filter: string): boolean => filter.includes('+') || filter.includes('#');
 
 /** The key of a subscription within its session. */
-export const nameOf = ({ filter, group }: SharedFilter): string =>
+export const subscriptionKey = ({ filter, group }: SharedFilter): string =>
   group === null ? filter : `$share/${group}/${filter}`;
 
 /** A subscription as in MQTT 3.1.1, which has no options except QoS. */
@@ -72,10 +72,10 @@ const [NO_LOCAL, AS_PUBLISHED] = [4, 8] as const;
  */
 export function encodeSubscription(writer: ByteWriter, subscription: Subscription): void {
   const { qos, isNoLocal, isRetainAsPublished, retainHandling, id } = subscription;
-  const wishes = (isNoLocal ? NO_LOCAL : 0) + (isRetainAsPublished ? AS_PUBLISHED : 0);
+  const optionBits = (isNoLocal ? NO_LOCAL : 0) + (isRetainAsPublished ? AS_PUBLISHED : 0);
   const handling = HANDLINGS.indexOf(retainHandling) << 4;
   encodeFilter(writer, subscription);
-  writer.u8(qos + wishes + handling).u32(id);
+  writer.u8(qos + optionBits + handling).u32(id);
 }
 
 export function decodeSubscription(reader: ByteReader): Subscription {

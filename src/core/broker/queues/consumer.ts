@@ -12,7 +12,7 @@ export interface Consumer {
    * messages of its own. With QoS 1 and 2, its window must also have capacity and a free number. After returning
    * false, the connection calls `offer` when this changes.
    */
-  hasRoom(granted: Qos): boolean;
+  hasCapacity(granted: Qos): boolean;
   /** Returns true if the packet is not longer than the client accepts. */
   fits(delivery: Delivery): boolean;
 }

@@ -11,23 +11,23 @@
  *
  * On the standby no member is connected, so this class does nothing there. Source: MQTT 5.0 §4.8.2.
  */
-import { assert, present } from '../../../base/index.ts';
-import { isDeadLetters } from '../operations/dead-letters.ts';
+import { assert, required } from '../../../base/index.ts';
+import { isDeadLetterQueue } from '../operations/dead-letters.ts';
 import type { DeclaredQueue } from '../operations/declared-queue.ts';
-import { type Delivery, deliveryOf, type Queued } from '../operations/delivery.ts';
-import { Message, type Place } from '../operations/message.ts';
+import { type Delivery, deliveryOf, type QueuedMessage } from '../operations/delivery.ts';
+import { Message, type OpId } from '../operations/message.ts';
 import type { Op } from '../operations/op.ts';
 import type { Subscription } from '../operations/subscription.ts';
 import type { Consumer } from './consumer.ts';
 import type { DropCounter } from './drops.ts';
-import type { Free, Stock } from './stock.ts';
-import { type Lender, Lent, type Returned, type Taker } from './taker.ts';
+import type { AvailableMessage, DispatchQueue } from './stock.ts';
+import { type DeliveryOwner, UnackedDelivery, type RequeuedDelivery, type GroupMember } from './taker.ts';
 
 /**
  * Maximum number of messages moved to a durable queue at the same time. They are in memory twice until they
  * arrive.
  */
-const BRINGING_MAX = 64;
+const MIGRATING_MAX = 64;
 
 /**
  * Maximum number of expired messages settled with one proposal. The next ones follow when it is committed.
@@ -38,14 +38,14 @@ const EXPIRED_MAX = 1024;
  * Maximum number of messages set aside as too long for the members that have capacity. Above it, later messages wait
  * too, because those set aside are checked again and again.
  */
-const ASIDE_MAX = 64;
+const OVERSIZED_MAX = 64;
 
 /** Where a dispatcher gets messages from and whom it gives them to: a group or a declared queue. */
-export interface Supply {
+export interface DispatchableGroup {
   /** The queue that both servers have; null if there is none at the moment. */
-  readonly durable: Readonly<{ place: Place; stock: Stock<Lent> }> | null;
+  readonly durable: Readonly<{ opId: OpId; source: DispatchQueue<UnackedDelivery> }> | null;
   /** The queue that only the active server has. */
-  readonly local: Stock<Lent>;
+  readonly local: DispatchQueue<UnackedDelivery>;
   /** True if the durable queue takes no new messages, because no durable member needs it any more. */
   readonly isRetired: boolean;
   /** Number of members, including those that are not connected. */
@@ -53,175 +53,175 @@ export interface Supply {
   /** Null if this is a shared subscription. */
   readonly declared: DeclaredQueue | null;
   /** The member's subscription. */
-  subscriptionOf(taker: Taker): Subscription;
+  subscriptionOf(member: GroupMember): Subscription;
   /** Requeues a message that was taken out for a member but couldn't be delivered. */
-  keep(message: Message): void;
+  requeueUnsent(message: Message): void;
 }
 
 /** Receives a dispatcher's notifications of new work. */
-export interface DealerSurroundings {
+export interface DealerContext {
   readonly drops: DropCounter;
   /** The member has something new to deliver. */
-  ready(taker: Taker): void;
+  ready(member: GroupMember): void;
   /** The dispatcher may have messages to dispatch, and operations to propose as a result. */
-  busy(dealer: Dealer): void;
+  busy(dispatcher: Dispatcher): void;
   /** The dispatcher may have operations to propose. */
-  asks(dealer: Dealer): void;
+  hasOps(dispatcher: Dispatcher): void;
 }
 
 type Failure = Readonly<{ number: number; why: string; isFinal: boolean }>;
 
 /** The member whose turn it is, and what it gets. */
-type Turn = Readonly<{ taker: Taker; delivery: Delivery }>;
+type Assignment = Readonly<{ member: GroupMember; delivery: Delivery }>;
 
-export class Dealer implements Lender {
-  readonly #supply: Supply;
-  readonly #around: DealerSurroundings;
+export class Dispatcher implements DeliveryOwner {
+  readonly #group: DispatchableGroup;
+  readonly #context: DealerContext;
   /** Members connected to this server. The next in turn for QoS 0 comes first. */
-  readonly #attached = new Map<Taker, Consumer>();
+  readonly #attached = new Map<GroupMember, Consumer>();
   /** Connected members that may have capacity. The next in turn comes first. */
-  readonly #able = new Set<Taker>();
+  readonly #candidates = new Set<GroupMember>();
   /** Messages that are too long for the members that have capacity, but perhaps not for others. */
-  #aside: Free<Lent>[] = [];
+  #oversized: AvailableMessage<UnackedDelivery>[] = [];
   /** Numbers in the durable queue to settle with the next proposal. */
   #settled: number[] = [];
-  #handed = new Map<Taker, number[]>();
+  #transfers = new Map<GroupMember, number[]>();
   /** Messages of a declared queue that readers could not process, to report with the next proposal. */
   #failed: Failure[] = [];
   /** The pair time at which messages were last dispatched. */
-  #dealtAt = 0;
+  #dispatchedAt = 0;
   /** Numbers in the local queue that are being moved to the durable one, in order. */
-  #bringing: number[] = [];
+  #migrating: number[] = [];
 
-  constructor(supply: Supply, around: DealerSurroundings) {
-    this.#supply = supply;
-    this.#around = around;
+  constructor(group: DispatchableGroup, context: DealerContext) {
+    this.#group = group;
+    this.#context = context;
   }
 
   /** True if members are connected to this server. */
-  get isServing(): boolean {
+  get hasConnectedMembers(): boolean {
     return this.#attached.size > 0;
   }
 
   /** Adds a member that has connected. */
-  attach(taker: Taker, consumer: Consumer): void {
-    this.#attached.set(taker, consumer);
-    this.#supply.durable?.stock.begin();
-    this.#freeAside();
-    this.offer(taker);
+  attach(member: GroupMember, consumer: Consumer): void {
+    this.#attached.set(member, consumer);
+    this.#group.durable?.source.begin();
+    this.#requeueOversized();
+    this.offer(member);
     // It may need reserved numbers before it can get anything.
-    this.#around.ready(taker);
+    this.#context.ready(member);
   }
 
-  /** Removes a member whose connection has ended. Its messages stay unacked until `takeBack`. */
-  detach(taker: Taker): void {
-    this.#attached.delete(taker);
-    this.#able.delete(taker);
-    taker.membership?.unwant(this);
+  /** Removes a member whose connection has ended. Its messages stay unacked until `requeueUnacked`. */
+  detach(member: GroupMember): void {
+    this.#attached.delete(member);
+    this.#candidates.delete(member);
+    member.groupDeliveries?.removeBlocked(this);
     // A retired queue may have no member left that could get its messages.
-    if (!this.isServing) this.#around.asks(this);
+    if (!this.hasConnectedMembers) this.#context.hasOps(this);
   }
 
   /**
    * Removes a session that has unsubscribed. It keeps its unacked messages and has to acknowledge them
    * (MQTT-3.10.4-3).
    */
-  left(taker: Taker): void {
-    this.detach(taker);
+  onMemberLeft(member: GroupMember): void {
+    this.detach(member);
     // Messages set aside for another member may have waited for this one.
-    this.#freeAside();
-    this.added();
+    this.#requeueOversized();
+    this.onMessageAdded();
   }
 
   /**
    * Requeues the unacked messages of a member whose connection has ended, so that they are redelivered. This happens
    * immediately, without waiting for the session to end. Source: MQTT 5.0 §4.8.2.
    */
-  takeBack(lents: readonly Returned[], isLost: boolean): void {
-    if (isLost) this.#blame(lents);
-    for (const stock of new Set(lents.map(({ lent }) => lent.stock))) {
-      const back = lents.filter(({ lent }) => lent.stock === stock && stock.lentOf(lent.number) === lent);
-      stock.free(back.map(({ lent, wasSent }) => ({ number: lent.number, isDup: wasSent || lent.isDup })));
+  requeueUnacked(deliveries: readonly RequeuedDelivery[], isLost: boolean): void {
+    if (isLost) this.#recordFailure(deliveries);
+    for (const source of new Set(deliveries.map(({ unacked }) => unacked.source))) {
+      const stillUnacked = deliveries.filter(({ unacked }) => unacked.source === source && source.unackedOf(unacked.number) === unacked);
+      source.requeue(stillUnacked.map(({ unacked, wasSent }) => ({ number: unacked.number, isRedelivery: wasSent || unacked.isRedelivery })));
     }
-    for (const { lent } of lents) lent.stage = 'done';
-    this.#around.busy(this);
+    for (const { unacked } of deliveries) unacked.stage = 'done';
+    this.#context.busy(this);
   }
 
   /** Call this when a connected member may have capacity. */
-  offer(taker: Taker): void {
-    const consumer = this.#attached.get(taker);
+  offer(member: GroupMember): void {
+    const consumer = this.#attached.get(member);
     if (consumer === undefined) return;
-    this.#able.add(taker);
-    taker.membership?.unwant(this);
-    if (this.#aside.some(({ queued }) => consumer.fits(this.#deliveryFor(taker, queued)))) this.#freeAside();
-    this.#around.busy(this);
+    this.#candidates.add(member);
+    member.groupDeliveries?.removeBlocked(this);
+    if (this.#oversized.some(({ queued }) => consumer.fits(this.#deliveryFor(member, queued)))) this.#requeueOversized();
+    this.#context.busy(this);
   }
 
   /** Settles a message that a member has acknowledged. */
-  settle(lent: Lent): void {
-    lent.taker.membership?.close(lent);
-    if (lent.stage !== 'lent') return;
-    lent.stage = 'done';
-    this.#finish(lent.stock, lent.number);
+  settle(unacked: UnackedDelivery): void {
+    unacked.member.groupDeliveries?.acknowledge(unacked);
+    if (unacked.stage !== 'lent') return;
+    unacked.stage = 'done';
+    this.#finish(unacked.source, unacked.number);
   }
 
   /**
    * Settles a message that a member has refused. A declared queue keeps it as a dead letter. If it is one already,
    * it stays with the member until the connection ends.
    */
-  refuse(lent: Lent, why: string): void {
-    const { declared, durable } = this.#supply;
-    if (declared === null || lent.stock !== durable?.stock) return this.settle(lent);
-    if (this.#hasDeadLetters) return;
-    lent.taker.membership?.close(lent);
-    if (lent.stage !== 'lent') return;
-    lent.stage = 'done';
-    this.#fails({ number: lent.number, why, isFinal: true });
+  refuse(unacked: UnackedDelivery, why: string): void {
+    const { declared, durable } = this.#group;
+    if (declared === null || unacked.source !== durable?.source) return this.settle(unacked);
+    if (this.#isDeadLetterQueue) return;
+    unacked.member.groupDeliveries?.acknowledge(unacked);
+    if (unacked.stage !== 'lent') return;
+    unacked.stage = 'done';
+    this.#reportFailure({ number: unacked.number, why, isFinal: true });
   }
 
   /**
    * Gives the oldest available message to the next member in turn. Returns false if there is no available message or
    * no member has capacity.
    */
-  deal(now: number): boolean {
-    this.#dealtAt = now;
-    for (let free = this.#peek(); free !== null; free = this.#peek()) {
-      const { stock, queued } = free;
-      if (queued.message.hasExpired(now) && !this.#hasDeadLetters) {
+  dispatch(now: number): boolean {
+    this.#dispatchedAt = now;
+    for (let available = this.#peek(); available !== null; available = this.#peek()) {
+      const { source, queued } = available;
+      if (queued.message.hasExpired(now) && !this.#isDeadLetterQueue) {
         if (this.#settled.length >= EXPIRED_MAX) return false;
-        stock.shift(free);
-        this.#expire(stock, queued.number);
+        source.shift(available);
+        this.#dropExpired(source, queued.number);
         continue;
       }
-      const turn = this.#turnOf(queued);
-      if (turn !== null) {
-        stock.shift(free);
-        this.#give(free, turn);
+      const assignment = this.#nextAssignment(queued);
+      if (assignment !== null) {
+        source.shift(available);
+        this.#assign(available, assignment);
         return true;
       }
-      if (this.#able.size === 0 || this.#aside.length === ASIDE_MAX) return false;
-      stock.shift(free);
-      this.#setAside(free);
+      if (this.#candidates.size === 0 || this.#oversized.length === OVERSIZED_MAX) return false;
+      source.shift(available);
+      this.#holdOversized(available);
     }
     return false;
   }
 
   /** Drops these expired messages of the durable queue, unless a member has them. */
-  expire(numbers: readonly number[]): void {
-    const { durable } = this.#supply;
-    if (durable !== null) for (const number of numbers) this.#expire(durable.stock, number);
+  dropExpired(numbers: readonly number[]): void {
+    const { durable } = this.#group;
+    if (durable !== null) for (const number of numbers) this.#dropExpired(durable.source, number);
   }
 
   /** Returns the operations to propose. */
   takeOps(): readonly Op[] {
-    if (this.#supply.durable === null) return [];
-    const { place: group } = this.#supply.durable;
+    if (this.#group.durable === null) return [];
+    const { opId: group } = this.#group.durable;
     const ops: Op[] = [];
-    for (const [{ clientId }, numbers] of this.#handed) ops.push({ type: 'hand', group, clientId, numbers });
-    if (this.#handed.size > 0) this.#handed = new Map();
+    for (const [{ clientId }, numbers] of this.#transfers) ops.push({ type: 'hand', group, clientId, numbers });
+    if (this.#transfers.size > 0) this.#transfers = new Map();
     if (this.#settled.length > 0) ops.push({ type: 'settleShared', group, numbers: this.#settled });
     if (this.#settled.length > 0) this.#settled = [];
-    const { declared } = this.#supply;
+    const { declared } = this.#group;
     if (declared !== null)
       for (const { number, why, isFinal } of this.#failed.splice(0))
         ops.push({
@@ -230,150 +230,150 @@ export class Dealer implements Lender {
           numbers: [number],
           why,
           isFinal,
-          at: this.#dealtAt,
+          at: this.#dispatchedAt,
         });
-    if (!this.#supply.isRetired) this.#bring(group, ops);
-    else if (!this.isServing) ops.push({ type: 'endShared', group });
+    if (!this.#group.isRetired) this.#proposeMigration(group, ops);
+    else if (!this.hasConnectedMembers) ops.push({ type: 'endShared', group });
     return ops;
   }
 
   /** Call this when the group has a new message. */
-  added(): void {
-    if (this.#able.size > 0) this.#around.busy(this);
+  onMessageAdded(): void {
+    if (this.#candidates.size > 0) this.#context.busy(this);
   }
 
   /**
    * Gives a message with QoS 0 to the next connected member that is reading. If there is none, the message is
    * dropped.
    */
-  pass(message: Message): void {
-    for (const [taker, consumer] of this.#attached) {
-      const delivery = deliveryOf({ message, qos: 0 }, this.#supply.subscriptionOf(taker));
-      if (!consumer.hasRoom(0) || !consumer.fits(delivery)) continue;
-      this.#attached.delete(taker);
-      this.#attached.set(taker, consumer);
-      taker.pass(delivery);
-      return this.#around.ready(taker);
+  dispatchTransient(message: Message): void {
+    for (const [member, consumer] of this.#attached) {
+      const delivery = deliveryOf({ message, qos: 0 }, this.#group.subscriptionOf(member));
+      if (!consumer.hasCapacity(0) || !consumer.fits(delivery)) continue;
+      this.#attached.delete(member);
+      this.#attached.set(member, consumer);
+      member.sendTransient(delivery);
+      return this.#context.ready(member);
     }
   }
 
   /** Sends a message that had to be settled first. `queued`: null if the message was already gone. */
-  settled(lent: Lent | null, queued: Queued | null): void {
-    if (lent?.stage !== 'taking') return;
-    lent.endPending();
-    if (queued !== null) this.#arrive(lent.taker, lent.delivery);
+  settled(unacked: UnackedDelivery | null, queued: QueuedMessage | null): void {
+    if (unacked?.stage !== 'taking') return;
+    unacked.endPending();
+    if (queued !== null) this.#deliverSettled(unacked.member, unacked.delivery);
   }
 
   /** Removes the oldest message being moved from the local queue, because the durable queue has it now. */
-  brought(): void {
-    const number = this.#bringing.shift();
-    if (number !== undefined) this.#supply.local.remove(number);
-    if (this.#bringing.length === 0) this.#around.asks(this);
+  onMigrated(): void {
+    const number = this.#migrating.shift();
+    if (number !== undefined) this.#group.local.remove(number);
+    if (this.#migrating.length === 0) this.#context.hasOps(this);
   }
 
   /** Call this when the durable queue starts to take new messages. */
-  begins(): void {
-    this.#freeAside();
+  onDurableQueueStarted(): void {
+    this.#requeueOversized();
   }
 
   /** Call this when the durable queue has ended. Messages that were being moved there are requeued. */
-  ends(stock: Stock<Lent>): void {
-    this.#freeAside();
-    this.#supply.local.free(this.#bringing.map((number) => ({ number, isDup: false })));
-    this.#forget(stock);
+  onDurableQueueEnded(source: DispatchQueue<UnackedDelivery>): void {
+    this.#requeueOversized();
+    this.#group.local.requeue(this.#migrating.map((number) => ({ number, isRedelivery: false })));
+    this.#resetSource(source);
   }
 
   /** Forgets all unacked deliveries. Called when this server stops being active. */
-  cease(): void {
-    assert(!this.isServing, 'no client is connected to a server that is no longer active');
-    if (this.#supply.durable !== null) this.#forget(this.#supply.durable.stock);
+  reset(): void {
+    assert(!this.hasConnectedMembers, 'no client is connected to a server that is no longer active');
+    if (this.#group.durable !== null) this.#resetSource(this.#group.durable.source);
   }
 
-  get #hasDeadLetters(): boolean {
-    const { declared } = this.#supply;
-    return declared !== null && isDeadLetters(declared.name);
+  get #isDeadLetterQueue(): boolean {
+    const { declared } = this.#group;
+    return declared !== null && isDeadLetterQueue(declared.name);
   }
 
-  #expire(stock: Stock<Lent>, number: number): void {
-    if (!stock.expire(number)) return;
-    const { declared } = this.#supply;
-    if (declared !== null) this.#around.drops.count(declared.name, 'expired', 1);
-    this.#finish(stock, number);
+  #dropExpired(source: DispatchQueue<UnackedDelivery>, number: number): void {
+    if (!source.markExpired(number)) return;
+    const { declared } = this.#group;
+    if (declared !== null) this.#context.drops.count(declared.name, 'expired', 1);
+    this.#finish(source, number);
   }
 
   /** Forgets the messages dispatched from the durable queue, and the operations to propose for it. */
-  #forget(stock: Stock<Lent>): void {
-    for (const lent of stock.lents()) lent.endPending();
-    stock.cease();
-    this.#aside = [];
+  #resetSource(source: DispatchQueue<UnackedDelivery>): void {
+    for (const unacked of source.allUnacked()) unacked.endPending();
+    source.reset();
+    this.#oversized = [];
     this.#settled = [];
-    this.#handed = new Map();
+    this.#transfers = new Map();
     this.#failed = [];
-    this.#bringing = [];
+    this.#migrating = [];
   }
 
   /**
    * Counts a failure for the oldest message that a lost client had. Only that message is treated as a possible cause.
    */
-  #blame(lents: readonly Returned[]): void {
-    const { declared, durable } = this.#supply;
-    if (declared === null || declared.terms.failuresMax === 0 || this.#hasDeadLetters) return;
-    const sent = lents.filter(({ lent, wasSent }) => wasSent && lent.stock === durable?.stock);
-    const number = Math.min(...sent.map(({ lent }) => lent.number));
+  #recordFailure(deliveries: readonly RequeuedDelivery[]): void {
+    const { declared, durable } = this.#group;
+    if (declared === null || declared.settings.failuresMax === 0 || this.#isDeadLetterQueue) return;
+    const sent = deliveries.filter(({ unacked, wasSent }) => wasSent && unacked.source === durable?.source);
+    const number = Math.min(...sent.map(({ unacked }) => unacked.number));
     if (sent.length > 0)
-      this.#fails({ number, why: 'the connections of its readers were lost', isFinal: false });
+      this.#reportFailure({ number, why: 'the connections of its readers were lost', isFinal: false });
   }
 
-  #fails(failure: Failure): void {
+  #reportFailure(failure: Failure): void {
     this.#failed.push(failure);
-    this.#around.asks(this);
+    this.#context.hasOps(this);
   }
 
   /**
    * Returns the next member in turn that can take the message, and what it gets; null if none can take it now. Members
    * without capacity are skipped until they have capacity again.
    */
-  #turnOf(queued: Queued): Turn | null {
-    for (const taker of this.#able) {
-      const consumer = present(this.#attached.get(taker), 'the connection of a member that may have room');
-      const { qos } = this.#supply.subscriptionOf(taker);
-      if (!consumer.hasRoom(qos)) {
-        this.#able.delete(taker);
-        taker.membership?.want(this, qos);
+  #nextAssignment(queued: QueuedMessage): Assignment | null {
+    for (const member of this.#candidates) {
+      const consumer = required(this.#attached.get(member), 'the connection of a member that may have room');
+      const { qos } = this.#group.subscriptionOf(member);
+      if (!consumer.hasCapacity(qos)) {
+        this.#candidates.delete(member);
+        member.groupDeliveries?.addBlocked(this, qos);
         continue;
       }
-      const delivery = this.#deliveryFor(taker, queued);
+      const delivery = this.#deliveryFor(member, queued);
       if (!consumer.fits(delivery)) continue;
-      this.#able.delete(taker);
-      this.#able.add(taker);
-      return { taker, delivery };
+      this.#candidates.delete(member);
+      this.#candidates.add(member);
+      return { member, delivery };
     }
     return null;
   }
 
-  #give({ stock, queued, isDup }: Free<Lent>, { taker, delivery }: Turn): void {
+  #assign({ source, queued, isRedelivery }: AvailableMessage<UnackedDelivery>, { member, delivery }: Assignment): void {
     const { number } = queued;
     const { qos } = delivery;
-    taker.membership?.turn(this);
+    member.groupDeliveries?.rotate(this);
     if (qos === 1) {
-      const lent = new Lent({ lender: this, taker, delivery, isDup, stage: 'lent' }, stock, number);
-      stock.give(lent);
-      taker.membership?.lend(lent);
-      return this.#around.ready(taker);
+      const unacked = new UnackedDelivery({ owner: this, member, delivery, isRedelivery, stage: 'lent' }, source, number);
+      source.markUnacked(unacked);
+      member.groupDeliveries?.assign(unacked);
+      return this.#context.ready(member);
     }
-    if (stock === this.#supply.local) {
-      stock.remove(number);
-      return this.#arrive(taker, delivery);
+    if (source === this.#group.local) {
+      source.remove(number);
+      return this.#deliverSettled(member, delivery);
     }
-    const stage = qos === 2 && taker.isDurable ? 'handing' : 'taking';
-    const lent = new Lent({ lender: this, taker, delivery, isDup, stage }, stock, number);
-    stock.give(lent);
-    if (taker.membership !== null) taker.membership.pending += 1;
-    this.#around.asks(this);
+    const stage = qos === 2 && member.isDurable ? 'handing' : 'taking';
+    const unacked = new UnackedDelivery({ owner: this, member, delivery, isRedelivery, stage }, source, number);
+    source.markUnacked(unacked);
+    if (member.groupDeliveries !== null) member.groupDeliveries.pending += 1;
+    this.#context.hasOps(this);
     if (stage === 'taking') this.#settled.push(number);
     else {
-      const numbers = this.#handed.get(taker);
-      if (numbers === undefined) this.#handed.set(taker, [number]);
+      const numbers = this.#transfers.get(member);
+      if (numbers === undefined) this.#transfers.set(member, [number]);
       else numbers.push(number);
     }
   }
@@ -382,69 +382,69 @@ export class Dealer implements Lender {
    * Delivers a message that is in no queue of the group any more: with QoS 0, or with QoS 2 to a session that
    * is not durable.
    */
-  #arrive(taker: Taker, delivery: Delivery): void {
+  #deliverSettled(member: GroupMember, delivery: Delivery): void {
     const { message, qos } = delivery;
-    if (taker.consumer === null) {
+    if (member.consumer === null) {
       // It was never sent, so another member may get it.
-      if (this.#supply.memberCount > 0) this.#supply.keep(message);
+      if (this.#group.memberCount > 0) this.#group.requeueUnsent(message);
       return;
     }
-    if (qos === 0) taker.owed.push(delivery);
-    else taker.queue.add(message, { ...delivery, qos });
-    this.#around.ready(taker);
+    if (qos === 0) member.pendingQos0.push(delivery);
+    else member.queue.add(message, { ...delivery, qos });
+    this.#context.ready(member);
   }
 
   /**
    * Handles a message that is too long for all members that have capacity. If it may fit a member that has none or
    * is disconnected, the message waits. Otherwise it is dropped. Source: MQTT 5.0 §3.1.2.11.4.
    */
-  #setAside(free: Free<Lent>): void {
-    const { queued } = free;
-    let mayFit = this.#supply.memberCount > this.#attached.size;
-    for (const [taker, consumer] of this.#attached)
-      mayFit ||= consumer.fits(this.#deliveryFor(taker, queued));
-    if (mayFit) this.#aside.push(free);
-    else this.#finish(free.stock, queued.number);
+  #holdOversized(available: AvailableMessage<UnackedDelivery>): void {
+    const { queued } = available;
+    let mayFit = this.#group.memberCount > this.#attached.size;
+    for (const [member, consumer] of this.#attached)
+      mayFit ||= consumer.fits(this.#deliveryFor(member, queued));
+    if (mayFit) this.#oversized.push(available);
+    else this.#finish(available.source, queued.number);
   }
 
-  #freeAside(): void {
-    if (this.#aside.length === 0) return;
-    for (const stock of new Set(this.#aside.map((free) => free.stock))) {
-      const its = this.#aside.filter((free) => free.stock === stock);
-      stock.free(its.map(({ queued, isDup }) => ({ number: queued.number, isDup })));
+  #requeueOversized(): void {
+    if (this.#oversized.length === 0) return;
+    for (const source of new Set(this.#oversized.map((available) => available.source))) {
+      const its = this.#oversized.filter((available) => available.source === source);
+      source.requeue(its.map(({ queued, isRedelivery }) => ({ number: queued.number, isRedelivery })));
     }
-    this.#aside = [];
+    this.#oversized = [];
   }
 
   /** Settles a message that no member will get any more. */
-  #finish(stock: Stock<Lent>, number: number): void {
-    if (stock !== this.#supply.durable?.stock) {
-      stock.remove(number);
+  #finish(source: DispatchQueue<UnackedDelivery>, number: number): void {
+    if (source !== this.#group.durable?.source) {
+      source.remove(number);
       return;
     }
-    stock.finish(number);
+    source.finish(number);
     this.#settled.push(number);
-    this.#around.asks(this);
+    this.#context.hasOps(this);
   }
 
   /** Returns the oldest available message. Those of a retired queue come first. */
-  #peek(): Free<Lent> | null {
-    const { durable, isRetired, local } = this.#supply;
-    const free = durable?.stock.peek() ?? null;
-    return free === null && (durable === null || isRetired) ? local.peek() : free;
+  #peek(): AvailableMessage<UnackedDelivery> | null {
+    const { durable, isRetired, local } = this.#group;
+    const available = durable?.source.peek() ?? null;
+    return available === null && (durable === null || isRetired) ? local.peek() : available;
   }
 
   /**
    * Proposes to move a limited number of messages to the durable queue. The next ones follow when these are
    * committed.
    */
-  #bring(group: Place, ops: Op[]): void {
-    if (this.#bringing.length > 0) return;
-    for (let free = this.#supply.local.peek(); free !== null; free = this.#supply.local.peek()) {
-      if (this.#bringing.length === BRINGING_MAX) return;
-      this.#supply.local.shift(free);
-      this.#bringing.push(free.queued.number);
-      ops.push({ type: 'bring', group, ...free.queued.message.content });
+  #proposeMigration(group: OpId, ops: Op[]): void {
+    if (this.#migrating.length > 0) return;
+    for (let available = this.#group.local.peek(); available !== null; available = this.#group.local.peek()) {
+      if (this.#migrating.length === MIGRATING_MAX) return;
+      this.#group.local.shift(available);
+      this.#migrating.push(available.queued.number);
+      ops.push({ type: 'bring', group, ...available.queued.message.content });
     }
   }
 
@@ -452,10 +452,10 @@ export class Dealer implements Lender {
    * A dead letter is delivered without its expiry, and with QoS 1 at most, so that it stays in its queue until the
    * reader has acknowledged it.
    */
-  #deliveryFor(taker: Taker, queued: Queued): Delivery {
-    const subscription = this.#supply.subscriptionOf(taker);
-    if (!this.#hasDeadLetters) return deliveryOf(queued, subscription);
-    const { place, content } = queued.message;
-    return deliveryOf({ message: new Message(place, { ...content, expiresAt: null }), qos: 1 }, subscription);
+  #deliveryFor(member: GroupMember, queued: QueuedMessage): Delivery {
+    const subscription = this.#group.subscriptionOf(member);
+    if (!this.#isDeadLetterQueue) return deliveryOf(queued, subscription);
+    const { opId, content } = queued.message;
+    return deliveryOf({ message: new Message(opId, { ...content, expiresAt: null }), qos: 1 }, subscription);
   }
 }

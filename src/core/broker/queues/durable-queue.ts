@@ -9,13 +9,13 @@
  * before the oldest message: it may go immediately, because nothing reads there. The queue's keys contain the ID of
  * the operation that began it. Source: PROTOCOL.md §1 (state).
  */
-import { type Counter, counterValue, keyOf, numberIn, pageKey } from '../checkpoint/keys.ts';
-import type { Ledger } from '../checkpoint/ledger.ts';
-import { Page } from '../checkpoint/page.ts';
+import { type QueueCounter, counterValue, stateKey, numberInKey, pageKey } from '../checkpoint/keys.ts';
+import type { CheckpointTracker } from '../checkpoint/ledger.ts';
+import { QueuePage } from '../checkpoint/page.ts';
 import type { StoredPair } from '../checkpoint/state-reader.ts';
 import { PagedMessage } from '../checkpoint/stored-page.ts';
-import type { Marks, Queued } from '../operations/delivery.ts';
-import type { Message, Place } from '../operations/message.ts';
+import type { DeliveryFlags, QueuedMessage } from '../operations/delivery.ts';
+import type { Message, OpId } from '../operations/message.ts';
 import type { MessageQueue } from './queue.ts';
 
 /** If a queue is entirely in memory and has no more messages than this, `end` removes them immediately. */
@@ -33,13 +33,13 @@ const LONG_PAGES = 4;
 const BACKLOG_PAGES = 64;
 
 export class DurableQueue implements MessageQueue {
-  readonly place: Place;
+  readonly opId: OpId;
   expiringThrough: number;
-  readonly #ledger: Ledger;
+  readonly #checkpoints: CheckpointTracker;
   /** The pages in memory, ordered by number. */
-  #pages: Page[] = [];
+  #pages: QueuePage[] = [];
   /** The page used last. */
-  #near: Page | null = null;
+  #lastUsed: QueuePage | null = null;
   /** All lower numbers are settled. */
   #first: number;
   #next: number;
@@ -48,24 +48,24 @@ export class DurableQueue implements MessageQueue {
   /** True if the stored state has the queue's counter, in its present form or an older one. */
   #wasStored: boolean;
   /** True if the queue is registered with the checkpoint tracker for the next checkpoint. */
-  #isTouched = false;
+  #isDirty = false;
   /** Pages that the next checkpoint must store. */
-  readonly #changed = new Set<Page>();
+  readonly #changed = new Set<QueuePage>();
   /** First numbers of the pages that the next checkpoint must delete. */
   #emptied: number[] = [];
 
   /** `stored`: the counter in the stored state; null for a new queue. */
-  constructor(place: Place, ledger: Ledger, stored: Counter | null = null) {
-    this.place = place;
-    this.#ledger = ledger;
+  constructor(opId: OpId, checkpoints: CheckpointTracker, stored: QueueCounter | null = null) {
+    this.opId = opId;
+    this.#checkpoints = checkpoints;
     this.#first = stored?.first ?? 0;
     this.#next = stored?.next ?? 0;
     this.expiringThrough = this.#next;
     this.#length = stored?.messages ?? 0;
     this.#bytes = stored?.bytes ?? 0;
     this.#wasStored = stored !== null;
-    ledger.waiting.came(this.#length, this.#bytes);
-    if (stored === null) this.#touch();
+    checkpoints.totals.add(this.#length, this.#bytes);
+    if (stored === null) this.#markDirty();
   }
 
   get length(): number {
@@ -80,38 +80,38 @@ export class DurableQueue implements MessageQueue {
     return this.#next;
   }
 
-  get counter(): Counter {
+  get counter(): QueueCounter {
     return { next: this.#next, first: this.#first, messages: this.#length, bytes: this.#bytes };
   }
 
-  add(message: Message, marks: Marks): Queued {
-    const paged = new PagedMessage(this.#next, marks, message);
+  add(message: Message, flags: DeliveryFlags): QueuedMessage {
+    const paged = new PagedMessage(this.#next, flags, message);
     const page = this.#tail(message.bytes);
     page.add(paged);
-    this.#willChange(page);
+    this.#markChanged(page);
     this.#next += 1;
     if (message.expiresAt !== null) this.expiringThrough = this.#next;
     this.#length += 1;
     this.#bytes += paged.bytes;
-    this.#ledger.waiting.came(1, paged.bytes);
-    this.#ledger.began(paged);
-    this.#touch();
+    this.#checkpoints.totals.add(1, paged.bytes);
+    this.#checkpoints.trackUnstored(paged);
+    this.#markDirty();
     return paged;
   }
 
   skip(count: number): number {
     const first = this.#next;
     this.#next += count;
-    if (this.#length === 0) this.#closeUp();
-    this.#touch();
+    if (this.#length === 0) this.#advanceHead();
+    this.#markDirty();
     return first;
   }
 
-  get(number: number): Queued | null {
+  get(number: number): QueuedMessage | null {
     return this.#pageOf(number)?.read(number) ?? null;
   }
 
-  from(number: number): Queued | null {
+  from(number: number): QueuedMessage | null {
     let at = Math.max(number, this.#first);
     while (at < this.#next && this.#length > 0) {
       const page = this.#seek(at);
@@ -127,11 +127,11 @@ export class DurableQueue implements MessageQueue {
     return null;
   }
 
-  *since(number: number): Iterable<Queued> {
+  *since(number: number): Iterable<QueuedMessage> {
     for (let queued = this.from(number); queued !== null; queued = this.from(queued.number + 1)) yield queued;
   }
 
-  remove(number: number): Queued | null {
+  remove(number: number): QueuedMessage | null {
     const page = this.#pageOf(number);
     const paged = page?.at(number) ?? null;
     if (page === null || paged === null) return null;
@@ -139,33 +139,33 @@ export class DurableQueue implements MessageQueue {
     page.remove(paged, isOldest);
     this.#length -= 1;
     this.#bytes -= paged.bytes;
-    this.#ledger.waiting.went(1, paged.bytes);
-    if (number >= page.freshFrom) this.#ledger.gone(paged);
-    else if (paged.isShared) this.#ledger.bodies.release(paged.place);
-    if (!isOldest || page.live === 0) this.#willChange(page);
+    this.#checkpoints.totals.subtract(1, paged.bytes);
+    if (number >= page.freshFrom) this.#checkpoints.untrackUnstored(paged);
+    else if (paged.isShared) this.#checkpoints.bodies.release(paged.opId);
+    if (!isOldest || page.live === 0) this.#markChanged(page);
     if (page.live === 0 && page.isStored) {
       page.isStored = false;
       this.#emptied.push(page.from);
     }
-    this.#touch();
-    if (isOldest || this.#length === 0) this.#closeUp();
+    this.#markDirty();
+    if (isOldest || this.#length === 0) this.#advanceHead();
     return paged;
   }
 
   end(): void {
-    if (this.#length <= END_MAX && this.#isAllHere())
+    if (this.#length <= END_MAX && this.#isAllInMemory())
       for (const { number } of this.#pages.flatMap((page) => page.messages())) this.remove(number);
     this.#dropEmptied();
     // The checkpoint tracker deletes the stored pages little by little. Messages on changed pages are removed now.
     for (const page of this.#changed) for (const { number } of page.messages()) this.remove(number);
     this.#dropEmptied();
-    if (this.#length > 0) this.#ledger.leave(this.place, this.#first);
-    if (this.#wasStored) this.#ledger.drop(keyOf('counter', this.place));
-    this.#ledger.waiting.went(this.#length, this.#bytes);
+    if (this.#length > 0) this.#checkpoints.orphanPages(this.opId, this.#first);
+    if (this.#wasStored) this.#checkpoints.drop(stateKey('counter', this.opId));
+    this.#checkpoints.totals.subtract(this.#length, this.#bytes);
     this.#length = 0;
     this.#bytes = 0;
-    this.#closeUp();
-    this.#ledger.untouch(this);
+    this.#advanceHead();
+    this.#checkpoints.markClean(this);
   }
 
   /** Adds the changes since the last checkpoint to the checkpoint tracker. */
@@ -173,76 +173,76 @@ export class DurableQueue implements MessageQueue {
     this.#dropEmptied();
     for (const page of this.#changed) this.#collectPage(page);
     this.#changed.clear();
-    this.#ledger.put(keyOf('counter', this.place), counterValue(this.counter));
+    this.#checkpoints.put(stateKey('counter', this.opId), counterValue(this.counter));
     this.#wasStored = true;
-    this.#isTouched = false;
+    this.#isDirty = false;
   }
 
-  #collectPage(page: Page): void {
-    const ledger = this.#ledger;
+  #collectPage(page: QueuePage): void {
+    const checkpoints = this.#checkpoints;
     const isEndOfBacklog = this.#isEndOfBacklog(page);
     if (page.live > 0) {
-      for (const paged of page.fresh()) ledger.stores(paged);
+      for (const paged of page.fresh()) checkpoints.storeQueued(paged);
       page.freshFrom = page.to;
       page.isStored = true;
-      if (page.bytes >= ledger.sizes.pageBytes * SMALL_PART) page.isClosed = true;
-      ledger.push(page.store(pageKey(this.place, page.from)));
+      if (page.bytes >= checkpoints.sizes.pageBytes * SMALL_PART) page.isClosed = true;
+      checkpoints.push(page.store(pageKey(this.opId, page.from)));
     }
-    ledger.written(page, this, isEndOfBacklog && page.isClosed);
+    checkpoints.written(page, this, isEndOfBacklog && page.isClosed);
   }
 
-  #isEndOfBacklog({ freshFrom, to, wasRead }: Page): boolean {
-    return freshFrom < to && !wasRead && this.#length >= BACKLOG_PAGES * this.#ledger.sizes.pageMessages;
+  #isEndOfBacklog({ freshFrom, to, wasRead }: QueuePage): boolean {
+    return freshFrom < to && !wasRead && this.#length >= BACKLOG_PAGES * this.#checkpoints.sizes.pageMessages;
   }
 
   /** Drops a page from memory. It must be empty or equal to its stored form. */
-  forget(page: Page): void {
+  evict(page: QueuePage): void {
     const at = this.#indexBefore(page.from + 1);
     if (this.#pages[at] === page) this.#pages.splice(at, 1);
-    if (this.#near === page) this.#near = null;
+    if (this.#lastUsed === page) this.#lastUsed = null;
   }
 
   #dropEmptied(): void {
-    for (const from of this.#emptied) this.#ledger.drop(pageKey(this.place, from));
+    for (const from of this.#emptied) this.#checkpoints.drop(pageKey(this.opId, from));
     this.#emptied = [];
   }
 
-  #touch(): void {
-    if (this.#isTouched) return;
-    this.#isTouched = true;
-    this.#ledger.touch(this);
+  #markDirty(): void {
+    if (this.#isDirty) return;
+    this.#isDirty = true;
+    this.#checkpoints.markDirty(this);
   }
 
-  #willChange(page: Page): void {
-    page.changedIn = this.#ledger.checkpoint;
+  #markChanged(page: QueuePage): void {
+    page.changedIn = this.#checkpoints.checkpoint;
     this.#changed.add(page);
-    this.#ledger.cache.drop(page);
+    this.#checkpoints.cache.drop(page);
   }
 
   /** Returns the page for the next message. */
-  #tail(bytes: number): Page {
-    const { pageMessages, pageBytes } = this.#ledger.sizes;
+  #tail(bytes: number): QueuePage {
+    const { pageMessages, pageBytes } = this.#checkpoints.sizes;
     const last = this.#pages.at(-1);
-    const takesIt =
+    const fits =
       last !== undefined &&
       !last.isClosed &&
       this.#next - last.from < pageMessages &&
       (last.bytes + bytes <= pageBytes || last.live === 0);
-    if (takesIt) return last;
+    if (fits) return last;
     // Later pages may leave memory before this one, which must not grow over them then.
     if (last !== undefined) last.isClosed = true;
-    if (last !== undefined && this.#isEndOfBacklog(last)) this.#ledger.backlogged(last);
-    if (last?.wasRead === false && this.#length >= LONG_PAGES * pageMessages) this.#ledger.pack(last);
-    const page = new Page(this.#next, this.#ledger.bodies);
+    if (last !== undefined && this.#isEndOfBacklog(last)) this.#checkpoints.countBacklogPage(last);
+    if (last?.wasRead === false && this.#length >= LONG_PAGES * pageMessages) this.#checkpoints.pack(last);
+    const page = new QueuePage(this.#next, this.#checkpoints.bodies);
     this.#pages.push(page);
     return page;
   }
 
   /** Moves `#first` to the oldest message, as far as the pages in memory show it. */
-  #closeUp(): void {
+  #advanceHead(): void {
     if (this.#length === 0) {
       this.#first = this.#next;
-      for (const page of this.#pages) this.#letGo(page);
+      for (const page of this.#pages) this.#discardPage(page);
       this.#pages = [];
       return;
     }
@@ -253,27 +253,27 @@ export class DurableQueue implements MessageQueue {
         return;
       }
       this.#first = Math.max(this.#first, page.to);
-      this.#letGo(page);
+      this.#discardPage(page);
       this.#pages.shift();
     }
   }
 
   /** Drops an empty page that nothing will read any more. */
-  #letGo(page: Page): void {
+  #discardPage(page: QueuePage): void {
     page.isGone = true;
-    this.#ledger.pageGone(page);
+    this.#checkpoints.untrackPage(page);
     this.#changed.delete(page);
-    this.#ledger.cache.drop(page);
-    if (this.#near === page) this.#near = null;
+    this.#checkpoints.cache.drop(page);
+    if (this.#lastUsed === page) this.#lastUsed = null;
   }
 
   // Pages that are not in memory ----------------------------------------------------------------------------
 
   /** Returns the page that contains this number; null if there is none. */
-  #pageOf(number: number): Page | null {
+  #pageOf(number: number): QueuePage | null {
     if (number < this.#first || number >= this.#next) return null;
-    const near = this.#near;
-    if (near !== null && near.from <= number && number < near.to) return near;
+    const lastUsed = this.#lastUsed;
+    if (lastUsed !== null && lastUsed.from <= number && number < lastUsed.to) return lastUsed;
     const at = this.#indexBefore(number + 1);
     const before = this.#pages[at];
     if (before !== undefined && number < before.to) return this.#use(before);
@@ -282,9 +282,9 @@ export class DurableQueue implements MessageQueue {
   }
 
   /** Returns the page that contains this number, or else the next page; null if there is none. */
-  #seek(number: number): Page | null {
-    const near = this.#near;
-    if (near !== null && near.from <= number && number < near.to) return near;
+  #seek(number: number): QueuePage | null {
+    const lastUsed = this.#lastUsed;
+    if (lastUsed !== null && lastUsed.from <= number && number < lastUsed.to) return lastUsed;
     const at = this.#indexBefore(number + 1);
     const before = this.#pages[at];
     if (before !== undefined && number < before.to) return this.#use(before);
@@ -300,20 +300,20 @@ export class DurableQueue implements MessageQueue {
    * Reads the last stored page that begins after `before` and at or before `number`. Returns null if all its
    * messages are settled.
    */
-  #fetchUpTo(number: number, before: Page | undefined): Page | null {
-    const { place } = this;
-    return this.#fetched(this.#ledger.reader.last(pageKey(place, before?.to ?? 0), pageKey(place, number)));
+  #fetchUpTo(number: number, before: QueuePage | undefined): QueuePage | null {
+    const { opId } = this;
+    return this.#fetched(this.#checkpoints.reader.last(pageKey(opId, before?.to ?? 0), pageKey(opId, number)));
   }
 
   /**
    * Returns the first page after `number`, from the store or from memory. No page may contain `number`
    * itself.
    */
-  #fetchFrom(number: number): Page | null {
+  #fetchFrom(number: number): QueuePage | null {
     const at = this.#indexBefore(number + 1);
     const after = this.#pages[at + 1];
     const end = after?.from ?? this.#next;
-    for (const stored of this.#ledger.reader.range(pageKey(this.place, number), pageKey(this.place, end))) {
+    for (const stored of this.#checkpoints.reader.range(pageKey(this.opId, number), pageKey(this.opId, end))) {
       const page = this.#fetched(stored);
       if (page !== null) return page;
     }
@@ -322,21 +322,21 @@ export class DurableQueue implements MessageQueue {
     return after === undefined ? null : this.#use(after);
   }
 
-  #fetched(stored: StoredPair | null): Page | null {
+  #fetched(stored: StoredPair | null): QueuePage | null {
     if (stored === null) return null;
-    const { cache, bodies } = this.#ledger;
-    const page = Page.stored(numberIn(stored.key), stored.value, this.#first, bodies);
+    const { cache, bodies } = this.#checkpoints;
+    const page = QueuePage.stored(numberInKey(stored.key), stored.value, this.#first, bodies);
     if (page.live === 0) return null;
     this.#pages.splice(this.#indexBefore(page.from) + 1, 0, page);
     cache.keep(page, this);
     cache.trim();
-    this.#near = page;
+    this.#lastUsed = page;
     return page;
   }
 
-  #use(page: Page): Page {
-    this.#near = page;
-    this.#ledger.cache.use(page);
+  #use(page: QueuePage): QueuePage {
+    this.#lastUsed = page;
+    this.#checkpoints.cache.use(page);
     return page;
   }
 
@@ -352,9 +352,9 @@ export class DurableQueue implements MessageQueue {
   }
 
   /** True if all messages of the queue are in memory. */
-  #isAllHere(): boolean {
-    let here = 0;
-    for (const { live } of this.#pages) here += live;
-    return here === this.#length;
+  #isAllInMemory(): boolean {
+    let inMemory = 0;
+    for (const { live } of this.#pages) inMemory += live;
+    return inMemory === this.#length;
   }
 }

@@ -3,17 +3,17 @@
  * they share one limit. At the limit, the longest queue drops its oldest messages. So a client that reads
  * nothing does not harm the others.
  */
-import type { Marks, Queued } from '../operations/delivery.ts';
+import type { DeliveryFlags, QueuedMessage } from '../operations/delivery.ts';
 import type { Message } from '../operations/message.ts';
-import { Queue } from './queue.ts';
-import { Waiting } from '../checkpoint/waiting.ts';
+import { MemoryQueue } from './queue.ts';
+import { QueueTotals } from '../checkpoint/waiting.ts';
 
 /**
  * Approximate memory that a message uses in addition to its payload and properties, and that each of its slots in a
  * queue uses.
  */
 const MESSAGE_BYTES = 300;
-const PLACE_BYTES = 100;
+const SLOT_BYTES = 100;
 
 /**
  * Trimming reduces the total to this part of the limit, and in each round the longest queues to this part of
@@ -23,8 +23,8 @@ const KEPT_PART = 15 / 16;
 
 export class LocalQueues {
   readonly #bytesMax: number;
-  readonly waiting = new Waiting();
-  readonly #filled = new Set<LocalQueue>();
+  readonly totals = new QueueTotals();
+  readonly #nonEmpty = new Set<LocalQueue>();
   #bytes = 0;
   #dropped = 0;
 
@@ -42,35 +42,35 @@ export class LocalQueues {
     return this.#dropped;
   }
 
-  /** `letGo`: removes a message that is in the queue. */
-  begin(letGo: (number: number) => void): LocalQueue {
-    return new LocalQueue(this, letGo);
+  /** `discard`: removes a message that is in the queue. */
+  create(discard: (number: number) => void): LocalQueue {
+    return new LocalQueue(this, discard);
   }
 
   added(queue: LocalQueue, message: Message): void {
-    this.#filled.add(queue);
-    this.waiting.came(1, message.bytes);
-    this.#bytes += PLACE_BYTES;
+    this.#nonEmpty.add(queue);
+    this.totals.add(1, message.bytes);
+    this.#bytes += SLOT_BYTES;
     // A message is in memory once, however many queues it is in.
-    if (message.localPlaces === 0) this.#bytes += MESSAGE_BYTES + message.bytes;
-    message.localPlaces += 1;
+    if (message.localRefs === 0) this.#bytes += MESSAGE_BYTES + message.bytes;
+    message.localRefs += 1;
   }
 
   removed(queue: LocalQueue, message: Message): void {
-    if (queue.length === 0) this.#filled.delete(queue);
-    this.waiting.went(1, message.bytes);
-    this.#bytes -= PLACE_BYTES;
-    message.localPlaces -= 1;
-    if (message.localPlaces === 0) this.#bytes -= MESSAGE_BYTES + message.bytes;
+    if (queue.length === 0) this.#nonEmpty.delete(queue);
+    this.totals.subtract(1, message.bytes);
+    this.#bytes -= SLOT_BYTES;
+    message.localRefs -= 1;
+    if (message.localRefs === 0) this.#bytes -= MESSAGE_BYTES + message.bytes;
   }
 
   /** Drops messages until the queues fit the limit. */
   trim(): void {
     // Each round cuts all queues to a part of the longest. Finding the longest before each drop would be slow
     // if there are many.
-    while (this.#bytes > this.#bytesMax && this.#filled.size > 0) {
+    while (this.#bytes > this.#bytesMax && this.#nonEmpty.size > 0) {
       const level = this.#longest() * KEPT_PART;
-      for (const queue of this.#filled) {
+      for (const queue of this.#nonEmpty) {
         this.#cut(queue, level);
         if (this.#bytes <= this.#bytesMax * KEPT_PART) return;
       }
@@ -82,7 +82,7 @@ export class LocalQueues {
     while (sizeOf(queue) > level && this.#bytes > this.#bytesMax * KEPT_PART) {
       const oldest = queue.from(0);
       if (oldest === null) return;
-      queue.letGo(oldest.number);
+      queue.discard(oldest.number);
       this.#dropped += 1;
     }
   }
@@ -90,28 +90,28 @@ export class LocalQueues {
   /** Size of the longest queue. */
   #longest(): number {
     let longest = 0;
-    for (const queue of this.#filled) longest = Math.max(longest, sizeOf(queue));
+    for (const queue of this.#nonEmpty) longest = Math.max(longest, sizeOf(queue));
     return longest;
   }
 }
 
-export class LocalQueue extends Queue {
-  readonly letGo: (number: number) => void;
+export class LocalQueue extends MemoryQueue {
+  readonly discard: (number: number) => void;
   readonly #all: LocalQueues;
 
-  constructor(all: LocalQueues, letGo: (number: number) => void) {
+  constructor(all: LocalQueues, discard: (number: number) => void) {
     super();
     this.#all = all;
-    this.letGo = letGo;
+    this.discard = discard;
   }
 
-  override add(message: Message, marks: Marks): Queued {
-    const queued = super.add(message, marks);
+  override add(message: Message, flags: DeliveryFlags): QueuedMessage {
+    const queued = super.add(message, flags);
     this.#all.added(this, message);
     return queued;
   }
 
-  override remove(number: number): Queued | null {
+  override remove(number: number): QueuedMessage | null {
     const queued = super.remove(number);
     if (queued !== null) this.#all.removed(this, queued.message);
     return queued;
@@ -124,4 +124,4 @@ export class LocalQueue extends Queue {
   }
 }
 
-const sizeOf = ({ bytes, length }: LocalQueue): number => bytes + length * PLACE_BYTES;
+const sizeOf = ({ bytes, length }: LocalQueue): number => bytes + length * SLOT_BYTES;

@@ -4,7 +4,7 @@
  * costs the same: a settled one leaves a hole until all before it are settled. This queue is only in memory;
  * `durable-queue.ts` has the one that both servers keep.
  */
-import type { Marks, Queued } from '../operations/delivery.ts';
+import type { DeliveryFlags, QueuedMessage } from '../operations/delivery.ts';
 import type { Message } from '../operations/message.ts';
 
 /** The operations of a queue, stored or not. */
@@ -16,23 +16,23 @@ export interface MessageQueue {
   readonly next: number;
   /** No message from this number on has an expiry. */
   readonly expiringThrough: number;
-  add(message: Message, marks: Marks): Queued;
+  add(message: Message, flags: DeliveryFlags): QueuedMessage;
   /** Skips the next `count` numbers and returns the first of them. */
   skip(count: number): number;
-  get(number: number): Queued | null;
+  get(number: number): QueuedMessage | null;
   /** Returns the oldest message numbered `number` or higher; null if there is none. */
-  from(number: number): Queued | null;
+  from(number: number): QueuedMessage | null;
   /** Returns all messages from `number` on, oldest first. */
-  since(number: number): Iterable<Queued>;
+  since(number: number): Iterable<QueuedMessage>;
   /** Removes a message and returns it. Returns null if it is not in the queue, which does no harm. */
-  remove(number: number): Queued | null;
+  remove(number: number): QueuedMessage | null;
   /** Deletes the queue from memory and from the store. */
   end(): void;
 }
 
-export class Queue implements MessageQueue {
-  #places: (Queued | null)[] = [];
-  /** Index of the queue's first slot in `#places`. All before it are settled. */
+export class MemoryQueue implements MessageQueue {
+  #slots: (QueuedMessage | null)[] = [];
+  /** Index of the queue's first slot in `#slots`. All before it are settled. */
   #head = 0;
   /** The number of the slot at `#head`. */
   #first: number;
@@ -62,10 +62,10 @@ export class Queue implements MessageQueue {
     return this.#next;
   }
 
-  add(message: Message, { qos, isRetained, ids }: Marks): Queued {
+  add(message: Message, { qos, isRetained, ids }: DeliveryFlags): QueuedMessage {
     const queued = { number: this.#next, message, isRetained, ids, qos };
-    while (this.#first + this.#places.length - this.#head < queued.number) this.#places.push(null);
-    this.#places.push(queued);
+    while (this.#first + this.#slots.length - this.#head < queued.number) this.#slots.push(null);
+    this.#slots.push(queued);
     this.#length += 1;
     this.#bytes += message.bytes;
     this.#next += 1;
@@ -75,15 +75,15 @@ export class Queue implements MessageQueue {
   skip(count: number): number {
     const first = this.#next;
     this.#next += count;
-    if (this.#length === 0) this.#closeUp();
+    if (this.#length === 0) this.#advanceHead();
     return first;
   }
 
-  get(number: number): Queued | null {
-    return number < this.#first ? null : (this.#places[number - this.#first + this.#head] ?? null);
+  get(number: number): QueuedMessage | null {
+    return number < this.#first ? null : (this.#slots[number - this.#first + this.#head] ?? null);
   }
 
-  from(number: number): Queued | null {
+  from(number: number): QueuedMessage | null {
     for (let at = Math.max(number, this.#first); at < this.#next; at += 1) {
       const queued = this.get(at);
       if (queued !== null) return queued;
@@ -91,41 +91,41 @@ export class Queue implements MessageQueue {
     return null;
   }
 
-  *since(number: number): Iterable<Queued> {
+  *since(number: number): Iterable<QueuedMessage> {
     for (let queued = this.from(number); queued !== null; queued = this.from(queued.number + 1)) yield queued;
   }
 
-  remove(number: number): Queued | null {
+  remove(number: number): QueuedMessage | null {
     const queued = this.get(number);
     if (queued === null) return null;
-    this.#places[number - this.#first + this.#head] = null;
+    this.#slots[number - this.#first + this.#head] = null;
     this.#length -= 1;
     this.#bytes -= queued.message.bytes;
-    this.#closeUp();
+    this.#advanceHead();
     return queued;
   }
 
   end(): void {
     this.#length = 0;
     this.#bytes = 0;
-    this.#closeUp();
+    this.#advanceHead();
   }
 
   /** Moves the head to the oldest unsettled message, and sometimes frees the memory before it. */
-  #closeUp(): void {
+  #advanceHead(): void {
     if (this.#length === 0) {
-      this.#places.length = 0;
+      this.#slots.length = 0;
       this.#head = 0;
       this.#first = this.#next;
       return;
     }
-    while (this.#places[this.#head] === null) {
+    while (this.#slots[this.#head] === null) {
       this.#head += 1;
       this.#first += 1;
     }
     // Only when this frees at least half of the array, so each added element is moved at most once.
-    if (this.#head >= 1024 && this.#head * 2 >= this.#places.length) {
-      this.#places = this.#places.slice(this.#head);
+    if (this.#head >= 1024 && this.#head * 2 >= this.#slots.length) {
+      this.#slots = this.#slots.slice(this.#head);
       this.#head = 0;
     }
   }

@@ -1,22 +1,22 @@
 /** The members that are ready: they have something new to deliver. */
-import type { Taker } from './taker.ts';
+import type { GroupMember } from './taker.ts';
 
-export class Ready {
-  #takers: Taker[] = [];
+export class ReadyMembers {
+  #members: GroupMember[] = [];
 
   /** Has no effect if no client is connected. */
-  add(taker: Taker): void {
-    if (!taker.isAttached || taker.isReady) return;
-    taker.isReady = true;
-    this.#takers.push(taker);
+  add(member: GroupMember): void {
+    if (!member.isAttached || member.isReady) return;
+    member.isReady = true;
+    this.#members.push(member);
   }
 
   /** Returns the members added since the last call. */
-  take(): readonly Taker[] {
-    if (this.#takers.length === 0) return this.#takers;
-    const taken = this.#takers;
-    this.#takers = [];
-    for (const taker of taken) taker.isReady = false;
+  take(): readonly GroupMember[] {
+    if (this.#members.length === 0) return this.#members;
+    const taken = this.#members;
+    this.#members = [];
+    for (const member of taken) member.isReady = false;
     return taken;
   }
 }

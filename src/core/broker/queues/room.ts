@@ -19,22 +19,22 @@ export const dropReason = (bounds: QueueBounds, message: Message): DropReason =>
  * the newest ones, and the publisher is not at fault. Messages numbered below `from` stay. `hasSpace`: the new message
  * may be added. `dropped`: number of dropped messages, including the new one if there is no other way.
  */
-export function makeRoom(
+export function makeSpace(
   message: Message,
   { queue, bounds, from }: Readonly<{ queue: MessageQueue; bounds: QueueBounds; from: number }>,
-  letGo: (number: number) => void,
-): Readonly<{ hasRoom: boolean; gone: number }> {
-  if (message.bytes > bounds.bytes) return NO_ROOM;
-  if (bounds.whenFull === 'dropNewest' && isFullFor(queue, bounds, message)) return NO_ROOM;
-  let gone = 0;
+  discard: (number: number) => void,
+): Readonly<{ hasSpace: boolean; dropped: number }> {
+  if (message.bytes > bounds.bytes) return NO_SPACE;
+  if (bounds.whenFull === 'dropNewest' && isFullFor(queue, bounds, message)) return NO_SPACE;
+  let dropped = 0;
   while (isFullFor(queue, bounds, message)) {
     const oldest = queue.from(from);
-    gone += 1;
-    if (oldest === null) return { hasRoom: false, gone };
-    letGo(oldest.number);
+    dropped += 1;
+    if (oldest === null) return { hasSpace: false, dropped };
+    discard(oldest.number);
   }
-  return gone === 0 ? ROOM : { hasRoom: true, gone };
+  return dropped === 0 ? HAS_SPACE : { hasSpace: true, dropped };
 }
 
-const ROOM = { hasRoom: true, gone: 0 } as const;
-const NO_ROOM = { hasRoom: false, gone: 1 } as const;
+const HAS_SPACE = { hasSpace: true, dropped: 0 } as const;
+const NO_SPACE = { hasSpace: false, dropped: 1 } as const;

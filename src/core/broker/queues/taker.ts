@@ -8,49 +8,49 @@
  *
  * Source: MQTT 5.0 §4.8.2.
  */
-import type { Delivery, Marks, Passing } from '../operations/delivery.ts';
+import type { Delivery, DeliveryFlags, TransientDelivery } from '../operations/delivery.ts';
 import type { Message, Qos } from '../operations/message.ts';
 import type { Consumer } from './consumer.ts';
-import type { Stock } from './stock.ts';
+import type { DispatchQueue } from './stock.ts';
 
-export interface Taker {
+export interface GroupMember {
   readonly clientId: string;
   /** True if both servers know the member, so that an operation can move messages to it permanently. */
   readonly isDurable: boolean;
   /** The connection that receives the messages; null if there is none. */
   readonly consumer: Consumer | null;
   /** The messages it has; null if it was never in a group. */
-  readonly membership: Membership | null;
+  readonly groupDeliveries: MemberDeliveries | null;
   /** True if a connection of this server delivers from it. */
   readonly isAttached: boolean;
   /** True if it is on the list of members with something new (see ready.ts). */
   isReady: boolean;
   /** Its own messages, which are in no group's queue. */
-  readonly queue: Readonly<{ add(message: Message, marks: Marks): unknown }>;
+  readonly queue: Readonly<{ add(message: Message, flags: DeliveryFlags): unknown }>;
   /** Its own messages with QoS 0, kept for a client that reads slowly. */
-  readonly owed: Passing[];
+  readonly pendingQos0: TransientDelivery[];
   /** Passes on a message with QoS 0 if the client is reading at the moment. */
-  pass(passing: Passing): void;
+  sendTransient(transient: TransientDelivery): void;
 }
 
 /** Owns unacked deliveries: the dispatcher of a group or of a declared queue. */
-export interface Lender {
+export interface DeliveryOwner {
   /** Adds a member that has connected. */
-  attach(taker: Taker, consumer: Consumer): void;
-  /** Removes a member whose connection has ended. Its messages stay unacked until `takeBack`. */
-  detach(taker: Taker): void;
+  attach(member: GroupMember, consumer: Consumer): void;
+  /** Removes a member whose connection has ended. Its messages stay unacked until `requeueUnacked`. */
+  detach(member: GroupMember): void;
   /** Call this when a connected member may have capacity. */
-  offer(taker: Taker): void;
+  offer(member: GroupMember): void;
   /** Settles a message that the member has acknowledged. */
-  settle(lent: Lent): void;
+  settle(unacked: UnackedDelivery): void;
   /** Settles a message that the member has refused. */
-  refuse(lent: Lent, why: string): void;
+  refuse(unacked: UnackedDelivery, why: string): void;
   /** Requeues the unacked messages of a member whose connection has ended. `isLost`: it did not disconnect cleanly. */
-  takeBack(lents: readonly Returned[], isLost: boolean): void;
+  requeueUnacked(deliveries: readonly RequeuedDelivery[], isLost: boolean): void;
 }
 
 /** An unacked message of a member whose connection has ended. */
-export type Returned = Readonly<{ lent: Lent; wasSent: boolean }>;
+export type RequeuedDelivery = Readonly<{ unacked: UnackedDelivery; wasSent: boolean }>;
 
 /**
  * `'lent'`: with QoS 1, the message is sent without further steps. For other messages, an operation must be committed
@@ -61,30 +61,30 @@ export type Returned = Readonly<{ lent: Lent; wasSent: boolean }>;
 type Stage = 'lent' | 'handing' | 'taking' | 'done';
 
 /** A message that a member has, or will have when an operation is committed. */
-export class Lent {
-  readonly lender: Lender;
-  readonly taker: Taker;
+export class UnackedDelivery {
+  readonly owner: DeliveryOwner;
+  readonly member: GroupMember;
   readonly delivery: Delivery;
   /** True if it was or may have been sent before, to this member or another. */
-  readonly isDup: boolean;
+  readonly isRedelivery: boolean;
   stage: Stage;
   /** The queue that contains the message. */
-  readonly stock: Stock<Lent>;
+  readonly source: DispatchQueue<UnackedDelivery>;
   readonly number: number;
   /** Its index among the member's unsettled messages; null if it has none. */
   slot: number | null = null;
 
   constructor(
-    parts: Readonly<{ lender: Lender; taker: Taker; delivery: Delivery; isDup: boolean; stage: Stage }>,
-    stock: Stock<Lent>,
+    fields: Readonly<{ owner: DeliveryOwner; member: GroupMember; delivery: Delivery; isRedelivery: boolean; stage: Stage }>,
+    source: DispatchQueue<UnackedDelivery>,
     number: number,
   ) {
-    this.lender = parts.lender;
-    this.taker = parts.taker;
-    this.delivery = parts.delivery;
-    this.isDup = parts.isDup;
-    this.stage = parts.stage;
-    this.stock = stock;
+    this.owner = fields.owner;
+    this.member = fields.member;
+    this.delivery = fields.delivery;
+    this.isRedelivery = fields.isRedelivery;
+    this.stage = fields.stage;
+    this.source = source;
     this.number = number;
   }
 
@@ -92,7 +92,7 @@ export class Lent {
   endPending(): void {
     if (this.stage !== 'handing' && this.stage !== 'taking') return;
     this.stage = 'done';
-    if (this.taker.membership !== null) this.taker.membership.pending -= 1;
+    if (this.member.groupDeliveries !== null) this.member.groupDeliveries.pending -= 1;
   }
 }
 
@@ -100,23 +100,23 @@ export class Lent {
 const KEPT_SLOTS = 256;
 
 /** A member's unacked deliveries, and their owners. */
-export class Membership {
+export class MemberDeliveries {
   /** Ordered by when each last gave a message, most recent last. */
-  readonly lenders = new Set<Lender>();
+  readonly owners = new Set<DeliveryOwner>();
   /**
    * Owners that found no capacity for a message, with QoS 0 (`'passing'`) or higher (`'kept'`). The one waiting
    * longest comes first.
    */
-  readonly #wanting = { passing: new Set<Lender>(), kept: new Set<Lender>() };
+  readonly #blocked = { passing: new Set<DeliveryOwner>(), kept: new Set<DeliveryOwner>() };
   /** Number of messages that the member gets when an operation is committed. */
   pending = 0;
   /**
    * Messages with QoS 1, sent or not, each in a slot. Slots are reused, so a message that comes and goes
-   * allocates nothing (see `NumberTable`).
+   * allocates nothing (see `IntMap`).
    */
-  #open: (Lent | null)[] = [];
+  #slots: (UnackedDelivery | null)[] = [];
   #freeSlots: number[] = [];
-  #waiting: Lent[] = [];
+  #waiting: UnackedDelivery[] = [];
 
   /** Number of messages assigned but not sent yet. */
   get waiting(): number {
@@ -124,79 +124,79 @@ export class Membership {
   }
 
   /** Moves an owner that gives a message to the end, so that the others come first next time. */
-  turn(lender: Lender): void {
-    if (this.lenders.size < 2) return;
-    this.lenders.delete(lender);
-    this.lenders.add(lender);
+  rotate(owner: DeliveryOwner): void {
+    if (this.owners.size < 2) return;
+    this.owners.delete(owner);
+    this.owners.add(owner);
   }
 
   /** True if an owner is waiting for the member to have capacity. */
-  get isWanted(): boolean {
-    return this.#wanting.passing.size + this.#wanting.kept.size > 0;
+  get hasBlockedOwners(): boolean {
+    return this.#blocked.passing.size + this.#blocked.kept.size > 0;
   }
 
   /** Registers an owner that has a message but found no capacity. */
-  want(lender: Lender, granted: Qos): void {
-    this.#wanting[granted === 0 ? 'passing' : 'kept'].add(lender);
+  addBlocked(owner: DeliveryOwner, granted: Qos): void {
+    this.#blocked[granted === 0 ? 'passing' : 'kept'].add(owner);
   }
 
   /** Removes an owner that is not waiting any more. */
-  unwant(lender: Lender): void {
-    this.#wanting.passing.delete(lender);
-    this.#wanting.kept.delete(lender);
+  removeBlocked(owner: DeliveryOwner): void {
+    this.#blocked.passing.delete(owner);
+    this.#blocked.kept.delete(owner);
   }
 
   /**
    * Removes and returns the next owner for whose message there is capacity now; null if there is none. The caller must
    * offer the capacity to it.
    */
-  takeWanting(consumer: Consumer): Lender | null {
-    const { passing, kept } = this.#wanting;
-    for (const [lenders, granted] of [
+  takeUnblocked(consumer: Consumer): DeliveryOwner | null {
+    const { passing, kept } = this.#blocked;
+    for (const [owners, granted] of [
       [kept, 1],
       [passing, 0],
     ] as const) {
-      const [lender] = lenders;
-      if (lender === undefined || !consumer.hasRoom(granted)) continue;
-      lenders.delete(lender);
-      return lender;
+      const [owner] = owners;
+      if (owner === undefined || !consumer.hasCapacity(granted)) continue;
+      owners.delete(owner);
+      return owner;
     }
     return null;
   }
 
-  lend(lent: Lent): void {
-    lent.slot = this.#freeSlots.pop() ?? this.#open.length;
-    this.#open[lent.slot] = lent;
-    this.#waiting.push(lent);
+  assign(unacked: UnackedDelivery): void {
+    unacked.slot = this.#freeSlots.pop() ?? this.#slots.length;
+    this.#slots[unacked.slot] = unacked;
+    this.#waiting.push(unacked);
   }
 
   /** Returns the next message to send; null if there is none. */
-  take(): Lent | null {
+  take(): UnackedDelivery | null {
     return this.#waiting.shift() ?? null;
   }
 
   /** Frees the slot of a message that the member has settled. */
-  close(lent: Lent): void {
-    if (lent.slot === null || this.#open[lent.slot] !== lent) return;
-    this.#open[lent.slot] = null;
-    this.#freeSlots.push(lent.slot);
-    lent.slot = null;
-    if (this.#freeSlots.length === this.#open.length && this.#open.length > KEPT_SLOTS) {
-      this.#open = [];
+  acknowledge(unacked: UnackedDelivery): void {
+    if (unacked.slot === null || this.#slots[unacked.slot] !== unacked) return;
+    this.#slots[unacked.slot] = null;
+    this.#freeSlots.push(unacked.slot);
+    unacked.slot = null;
+    if (this.#freeSlots.length === this.#slots.length && this.#slots.length > KEPT_SLOTS) {
+      this.#slots = [];
       this.#freeSlots = [];
     }
   }
 
   /** Returns the unsettled messages when the member's connection ends. */
-  end(): readonly Returned[] {
+  takeUnacked(): readonly RequeuedDelivery[] {
     const unsent = new Set(this.#waiting);
-    const open = this.#open
-      .filter((lent) => lent !== null)
-      .map((lent) => ({ lent, wasSent: !unsent.has(lent) }));
-    for (const { lent } of open) lent.slot = null;
-    this.#open = [];
+    const remaining = this.#slots
+      .filter((unacked) => unacked !== null)
+      .map((unacked) => ({ unacked, wasSent: !unsent.has(unacked) }));
+    for (const { unacked } of remaining) unacked.slot = null;
+    this.#slots = [];
     this.#freeSlots = [];
     this.#waiting = [];
-    return open;
+    return remaining;
   }
 }

@@ -3,36 +3,36 @@
  * are sorted. So large numbers of messages are sorted by the digits of a key instead of by comparison, which takes a
  * tenth of the time.
  */
-import type { Place } from '../operations/message.ts';
+import type { OpId } from '../operations/message.ts';
 
-type Placed = Readonly<{ place: Place }>;
+type WithOpId = Readonly<{ opId: OpId }>;
 
 /** Fewer messages are sorted just as fast by comparison: in a few milliseconds. */
 const MANY = 10_000;
 const DIGITS = 65_536;
 
 /** Returns a new array. */
-export function inOrderOfPublication<T extends Placed>(messages: readonly T[]): readonly T[] {
+export function inOrderOfPublication<T extends WithOpId>(messages: readonly T[]): readonly T[] {
   if (messages.length < MANY) return byComparing(messages);
   let [firstSeq, lastSeq, lastIndex] = [Infinity, 0, 0];
-  for (const { place } of messages) {
-    if (place.seq < firstSeq) firstSeq = place.seq;
-    if (place.seq > lastSeq) lastSeq = place.seq;
-    if (place.index > lastIndex) lastIndex = place.index;
+  for (const { opId } of messages) {
+    if (opId.seq < firstSeq) firstSeq = opId.seq;
+    if (opId.seq > lastSeq) lastSeq = opId.seq;
+    if (opId.index > lastIndex) lastIndex = opId.index;
   }
   const perEntry = lastIndex + 1;
   const end = (lastSeq - firstSeq + 1) * perEntry;
   if (end > Number.MAX_SAFE_INTEGER) return byComparing(messages);
   const keys = new Float64Array(messages.length);
   let at = 0;
-  for (const { place } of messages) keys[at++] = (place.seq - firstSeq) * perEntry + place.index;
+  for (const { opId } of messages) keys[at++] = (opId.seq - firstSeq) * perEntry + opId.index;
   let sorted = { messages, keys };
   for (let unit = 1; unit < end; unit *= DIGITS) sorted = byDigit(sorted, unit);
   return sorted.messages;
 }
 
-const byComparing = <T extends Placed>(messages: readonly T[]): readonly T[] =>
-  messages.toSorted(({ place: a }, { place: b }) => a.seq - b.seq || a.index - b.index);
+const byComparing = <T extends WithOpId>(messages: readonly T[]): readonly T[] =>
+  messages.toSorted(({ opId: a }, { opId: b }) => a.seq - b.seq || a.index - b.index);
 
 type Keyed<T> = Readonly<{ messages: readonly T[]; keys: Float64Array<ArrayBuffer> }>;
 

@@ -8,66 +8,66 @@
  * address. A client that is disconnected misses messages with QoS 0. So for these, the replay extends to the time when
  * the client reconnected. Source: MQTT-3.3.1-6 of 3.1.1; MQTT 5.0 §3.3.1.3.
  */
-import { lowerQos, NOWHERE, type Message, type Place, type Qos } from '../operations/message.ts';
-import type { RecallPiece } from '../operations/op.ts';
+import { lowerQos, NO_OP_ID, type Message, type OpId, type Qos } from '../operations/message.ts';
+import type { ReplayBatch } from '../operations/op.ts';
 
 /**
  * The state of a replay for one filter. It still has to deliver the messages published after `after`, up to `through`,
- * or up to `passingThrough` if they are sent with QoS 0.
+ * or up to `qos0Through` if they are sent with QoS 0.
  */
-export type Recall = Readonly<{ filter: string; after: Place; through: Place; passingThrough: Place }>;
+export type RetainedReplay = Readonly<{ filter: string; after: OpId; through: OpId; qos0Through: OpId }>;
 
-export const isAfter = (a: Place, b: Place): boolean =>
+export const isAfter = (a: OpId, b: OpId): boolean =>
   a.seq > b.seq || (a.seq === b.seq && a.index > b.index);
 
-const isSame = (a: Place, b: Place): boolean => a.seq === b.seq && a.index === b.index;
+const isSame = (a: OpId, b: OpId): boolean => a.seq === b.seq && a.index === b.index;
 
 /** The replays of one session, one for each filter. */
-export class Recalls {
-  readonly #byFilter = new Map<string, Recall>();
+export class RetainedReplays {
+  readonly #byFilter = new Map<string, RetainedReplay>();
 
   get isEmpty(): boolean {
     return this.#byFilter.size === 0;
   }
 
-  all(): Iterable<Recall> {
+  all(): Iterable<RetainedReplay> {
     return this.#byFilter.values();
   }
 
   /** The replay to continue next; null if there is none. */
-  get first(): Recall | null {
-    for (const recall of this.all()) return recall;
+  get first(): RetainedReplay | null {
+    for (const replay of this.all()) return replay;
     return null;
   }
 
   /** Starts a replay. One in progress for the same filter starts again. */
-  begin(filter: string, through: Place): void {
-    this.restore({ filter, after: NOWHERE, through, passingThrough: through });
+  begin(filter: string, through: OpId): void {
+    this.restore({ filter, after: NO_OP_ID, through, qos0Through: through });
   }
 
-  restore(recall: Recall): void {
-    this.#byFilter.set(recall.filter, recall);
+  restore(replay: RetainedReplay): void {
+    this.#byFilter.set(replay.filter, replay);
   }
 
   /**
    * Returns the replay that the batch belongs to; null if it is complete or has been restarted since the batch was
    * made.
    */
-  of({ filter, through }: RecallPiece): Recall | null {
-    const recall = this.#byFilter.get(filter) ?? null;
-    return recall !== null && isSame(recall.through, through) ? recall : null;
+  forBatch({ filter, through }: ReplayBatch): RetainedReplay | null {
+    const replay = this.#byFilter.get(filter) ?? null;
+    return replay !== null && isSame(replay.through, through) ? replay : null;
   }
 
-  /** Extends all replays for QoS 0 to `place`, where the client has reconnected. */
-  cameBack(place: Place): void {
-    for (const recall of this.all()) this.restore({ ...recall, passingThrough: place });
+  /** Extends all replays for QoS 0 to `opId`, where the client has reconnected. */
+  onReconnect(opId: OpId): void {
+    for (const replay of this.all()) this.restore({ ...replay, qos0Through: opId });
   }
 
   /** Records that a batch was delivered. */
-  cameTo(recall: Recall, after: Place | null): void {
-    if (after === null) this.end(recall.filter);
+  advance(replay: RetainedReplay, after: OpId | null): void {
+    if (after === null) this.end(replay.filter);
     // Two successive connections of a client may have made the same batch.
-    else if (isAfter(after, recall.after)) this.#byFilter.set(recall.filter, { ...recall, after });
+    else if (isAfter(after, replay.after)) this.#byFilter.set(replay.filter, { ...replay, after });
   }
 
   /** Ends the replay of a subscription that is gone. */
@@ -77,6 +77,6 @@ export class Recalls {
 }
 
 /** True if the message is part of the replay. `granted`: QoS of the subscription. */
-export const isOf = ({ place, qos }: Message, recall: Recall, granted: Qos): boolean =>
-  isAfter(place, recall.after) &&
-  !isAfter(place, lowerQos(qos, granted) === 0 ? recall.passingThrough : recall.through);
+export const isPartOfReplay = ({ opId, qos }: Message, replay: RetainedReplay, granted: Qos): boolean =>
+  isAfter(opId, replay.after) &&
+  !isAfter(opId, lowerQos(qos, granted) === 0 ? replay.qos0Through : replay.through);

@@ -4,10 +4,10 @@
  * Source: MQTT-3.3.1-5 to MQTT-3.3.1-11; MQTT 5.0 §3.3.2.3.3.
  */
 import { ByteReader, ByteWriter } from '../../../base/index.ts';
-import { keyOf } from '../checkpoint/keys.ts';
-import type { Ledger } from '../checkpoint/ledger.ts';
+import { stateKey } from '../checkpoint/keys.ts';
+import type { CheckpointTracker } from '../checkpoint/ledger.ts';
 import { decodeContent, encodeContent } from '../operations/content-codec.ts';
-import { Message, type Place } from '../operations/message.ts';
+import { Message, type OpId } from '../operations/message.ts';
 import { TopicTree } from '../topics/topic-tree.ts';
 import { inOrderOfPublication } from './publication-order.ts';
 
@@ -21,27 +21,27 @@ export type RetainedBounds = Readonly<{
 }>;
 
 /** What the limits need to know of a new retained message. `bytes`: size of payload and properties. */
-export type Retaining = Readonly<{ address: string; bytes: number; publisher: string }>;
+export type RetainedCandidate = Readonly<{ address: string; bytes: number; publisher: string }>;
 
 /** `publisher`: the client that published the message; null if unknown. */
-type Kept = Readonly<{ message: Message; publisher: string | null }>;
+type RetainedEntry = Readonly<{ message: Message; publisher: string | null }>;
 
-export class Retained {
-  readonly #messages = new TopicTree<Kept>();
+export class RetainedStore {
+  readonly #messages = new TopicTree<RetainedEntry>();
   #bytes = 0;
   /** Number of messages by publisher. */
   readonly #byPublisher = new Map<string, number>();
   /** Messages with an expiry time, and the position of the current round through them. */
   readonly #expiring = new Set<Message>();
-  #round = this.#expiring.values();
+  #expiryCursor = this.#expiring.values();
   /** Messages that no checkpoint has stored. */
-  readonly #fresh = new Set<Kept>();
+  readonly #fresh = new Set<RetainedEntry>();
   /** Messages stored under keys of their own, which they share with queues. */
   readonly #shared = new Set<Message>();
-  readonly #ledger: Ledger;
+  readonly #checkpoints: CheckpointTracker;
 
-  constructor(ledger: Ledger) {
-    this.#ledger = ledger;
+  constructor(checkpoints: CheckpointTracker) {
+    this.#checkpoints = checkpoints;
   }
 
   get count(): number {
@@ -58,21 +58,21 @@ export class Retained {
    * another one uses its space. Call this before proposing. Messages proposed but not yet applied are not
    * counted, so the limits may be exceeded by these.
    */
-  excess({ address, bytes, publisher }: Retaining, bounds: RetainedBounds): keyof RetainedBounds | null {
-    const former = this.#messages.get(address);
-    if (former === undefined && this.count >= bounds.messages) return 'messages';
-    const freed = former === undefined ? 0 : sizeOf(former.message);
+  exceededLimit({ address, bytes, publisher }: RetainedCandidate, bounds: RetainedBounds): keyof RetainedBounds | null {
+    const previous = this.#messages.get(address);
+    if (previous === undefined && this.count >= bounds.messages) return 'messages';
+    const freed = previous === undefined ? 0 : sizeOf(previous.message);
     if (this.#bytes - freed + address.length + bytes > bounds.bytes) return 'bytes';
-    const isOwn = former?.publisher === publisher;
+    const isOwn = previous?.publisher === publisher;
     return !isOwn && (this.#byPublisher.get(publisher) ?? 0) >= bounds.perClient ? 'perClient' : null;
   }
 
   /** Replaces the retained message of the address. An empty payload deletes it. */
   set(message: Message, publisher: string | null): void {
-    this.#take(message.address);
+    this.#remove(message.address);
     if (message.payload.length === 0) return;
     this.#fresh.add(this.#put(message, publisher));
-    this.#ledger.began({ message, bytes: message.bytes });
+    this.#checkpoints.trackUnstored({ message, bytes: message.bytes });
   }
 
   /** True if any retained message has an expiry time. */
@@ -87,10 +87,10 @@ export class Retained {
   expired(now: number, count: number): readonly string[] {
     const found: string[] = [];
     for (let left = Math.min(count, this.#expiring.size); left > 0; left -= 1) {
-      let next = this.#round.next();
+      let next = this.#expiryCursor.next();
       if (next.done === true) {
-        this.#round = this.#expiring.values();
-        next = this.#round.next();
+        this.#expiryCursor = this.#expiring.values();
+        next = this.#expiryCursor.next();
       }
       if (next.value?.hasExpired(now) === true) found.push(next.value.address);
     }
@@ -99,33 +99,33 @@ export class Retained {
 
   /** Deletes the address' message if it has expired at `at` (pair time). */
   expire(address: string, at: number): void {
-    if (this.#messages.get(address)?.message.hasExpired(at) === true) this.#take(address);
+    if (this.#messages.get(address)?.message.hasExpired(at) === true) this.#remove(address);
   }
 
-  #take(address: string): void {
-    const former = this.#messages.get(address);
-    if (former === undefined) return;
-    const { message } = former;
+  #remove(address: string): void {
+    const previous = this.#messages.get(address);
+    if (previous === undefined) return;
+    const { message } = previous;
     this.#messages.delete(address);
     this.#bytes -= sizeOf(message);
-    this.#count(former, -1);
+    this.#count(previous, -1);
     this.#expiring.delete(message);
-    if (this.#fresh.delete(former)) {
-      this.#ledger.gone({ message, bytes: message.bytes });
+    if (this.#fresh.delete(previous)) {
+      this.#checkpoints.untrackUnstored({ message, bytes: message.bytes });
       return;
     }
-    this.#ledger.drop(keyOf('retained', message.place));
-    if (this.#shared.delete(message)) this.#ledger.bodies.release(message.place);
+    this.#checkpoints.drop(stateKey('retained', message.opId));
+    if (this.#shared.delete(message)) this.#checkpoints.bodies.release(message.opId);
   }
 
   /** Restores a message from the stored state. */
-  restore(place: Place, { message, publisher }: StoredRetained): void {
-    const kept = message ?? this.#ledger.bodies.get(place);
+  restore(opId: OpId, { message, publisher }: StoredRetained): void {
+    const kept = message ?? this.#checkpoints.bodies.get(opId);
     this.#put(kept, publisher);
     if (message === null) this.#shared.add(kept);
   }
 
-  #put(message: Message, publisher: string | null): Kept {
+  #put(message: Message, publisher: string | null): RetainedEntry {
     const kept = { message, publisher };
     this.#messages.set(message.address, kept);
     this.#bytes += sizeOf(message);
@@ -134,7 +134,7 @@ export class Retained {
     return kept;
   }
 
-  #count({ publisher }: Kept, change: 1 | -1): void {
+  #count({ publisher }: RetainedEntry, change: 1 | -1): void {
     if (publisher === null) return;
     const count = (this.#byPublisher.get(publisher) ?? 0) + change;
     if (count === 0) this.#byPublisher.delete(publisher);
@@ -155,7 +155,7 @@ export class Retained {
   }
 
   /** Returns all messages, in no particular order. */
-  all(): Iterable<Kept> {
+  all(): Iterable<RetainedEntry> {
     return this.#messages.all();
   }
 
@@ -163,9 +163,9 @@ export class Retained {
   collect(): void {
     for (const { message, publisher } of this.#fresh) {
       message.compact();
-      const isShared = this.#ledger.storesHolder(message);
+      const isShared = this.#checkpoints.storeHolder(message);
       if (isShared) this.#shared.add(message);
-      this.#ledger.put(keyOf('retained', message.place), retainedValue(publisher, isShared ? null : message));
+      this.#checkpoints.put(stateKey('retained', message.opId), retainedValue(publisher, isShared ? null : message));
     }
     this.#fresh.clear();
   }
@@ -183,13 +183,13 @@ export function retainedValue(publisher: string | null, message: Message | null)
   const size = message === null ? 0 : message.address.length + message.bytes;
   const writer = new ByteWriter(64 + size).text(publisher ?? '');
   if (message !== null) encodeContent(writer, message);
-  return writer.taken();
+  return writer.take();
 }
 
-export function retainedFrom(place: Place, value: Buffer): StoredRetained {
+export function retainedFrom(opId: OpId, value: Buffer): StoredRetained {
   const reader = new ByteReader(value);
   const publisher = reader.text();
-  const message = reader.left === 0 ? null : new Message(place, decodeContent(reader));
+  const message = reader.left === 0 ? null : new Message(opId, decodeContent(reader));
   message?.compact();
   return { publisher: publisher === '' ? null : publisher, message };
 }

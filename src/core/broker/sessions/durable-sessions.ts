@@ -2,29 +2,29 @@
  * The sessions that both servers keep. Only committed operations create, fill, settle and end them, and
  * checkpoints store them. `durable-queue.ts` describes how their queues are stored.
  */
-import { present } from '../../../base/index.ts';
-import { keyOf, queueValue } from '../checkpoint/keys.ts';
-import type { Ledger } from '../checkpoint/ledger.ts';
-import { type DeclaredQueue, readerOf } from '../operations/declared-queue.ts';
-import type { Place } from '../operations/message.ts';
+import { required } from '../../../base/index.ts';
+import { stateKey, queueValue } from '../checkpoint/keys.ts';
+import type { CheckpointTracker } from '../checkpoint/ledger.ts';
+import { type DeclaredQueue, readerClientId } from '../operations/declared-queue.ts';
+import type { OpId } from '../operations/message.ts';
 import { NEVER_EXPIRES } from '../operations/op.ts';
 import { DurableQueue } from '../queues/durable-queue.ts';
-import type { Handshakes } from './handshakes.ts';
+import type { Qos2State } from './handshakes.ts';
 import { SessionOrder } from './session-order.ts';
 import { Session } from './session.ts';
-import { handshakesValue, type SessionTerms, sessionValue, type StoredSession } from './stored-session.ts';
+import { qos2Value, type SessionSettings, sessionValue, type StoredSession } from './stored-session.ts';
 
 export class DurableSessions {
   readonly #byClient = new Map<string, Session>();
   readonly #order = new SessionOrder();
   /** Sessions with changes for the next checkpoint. */
-  readonly #touched = new Set<Session>();
-  readonly #ledger: Ledger;
+  readonly #dirty = new Set<Session>();
+  readonly #checkpoints: CheckpointTracker;
   #detachedCount = 0;
   #declaredCount = 0;
 
-  constructor(ledger: Ledger) {
-    this.#ledger = ledger;
+  constructor(checkpoints: CheckpointTracker) {
+    this.#checkpoints = checkpoints;
   }
 
   /** Number of clients' sessions. */
@@ -45,33 +45,33 @@ export class DurableSessions {
     return this.#byClient.values();
   }
 
-  /** The sessions that began after `place`, in order. */
-  behind(place: Place): Iterable<Session> {
-    return this.#order.behind(place);
+  /** The sessions that began after `opId`, in order. */
+  after(opId: OpId): Iterable<Session> {
+    return this.#order.after(opId);
   }
 
-  begin(terms: SessionTerms, place: Place): Session {
-    const session = this.#put(terms, place, new DurableQueue(place, this.#ledger));
-    this.changed(session);
+  begin(settings: SessionSettings, opId: OpId): Session {
+    const session = this.#put(settings, opId, new DurableQueue(opId, this.#checkpoints));
+    this.markChanged(session);
     return session;
   }
 
   /** Starts the session from which the active server reads a declared queue. */
-  beginReader(declared: DeclaredQueue, place: Place): Session {
-    const session = this.begin(readerTerms(declared), place);
+  beginReader(declared: DeclaredQueue, opId: OpId): Session {
+    const session = this.begin(readerSettings(declared), opId);
     this.#declare(session, declared);
     return session;
   }
 
   restoreReader(declared: DeclaredQueue, queue: DurableQueue): Session {
-    const session = this.restore({ ...readerTerms(declared), subscriptions: [], recalls: [] }, queue);
+    const session = this.restore({ ...readerSettings(declared), subscriptions: [], replays: [] }, queue);
     this.#declare(session, declared);
     return session;
   }
 
   restore(stored: StoredSession, queue: DurableQueue): Session {
-    const session = this.#put(stored, queue.place, queue);
-    for (const recall of stored.recalls) session.recalls.restore(recall);
+    const session = this.#put(stored, queue.opId, queue);
+    for (const replay of stored.replays) session.replays.restore(replay);
     session.unsentFrom = queue.next;
     session.isStored = true;
     session.wasStored = true;
@@ -79,90 +79,90 @@ export class DurableSessions {
   }
 
   /** Records that the session's subscriptions or settings have changed. */
-  changed(session: Session): void {
+  markChanged(session: Session): void {
     session.isStored = false;
-    this.#touched.add(session);
+    this.#dirty.add(session);
   }
 
   /** Records when the client disconnected (pair time, ms); null if it has reconnected. */
-  detached(session: Session, at: number | null): void {
+  setDetachedAt(session: Session, at: number | null): void {
     this.#countDetached(session, -1);
     session.detachedAt = at;
     this.#countDetached(session, 1);
-    this.changed(session);
+    this.markChanged(session);
   }
 
-  restoreHandshakes(session: Session, handshakes: Handshakes): void {
-    session.handshakes = handshakes;
-    handshakes.wasStored = true;
+  restoreQos2(session: Session, qos2: Qos2State): void {
+    session.qos2 = qos2;
+    qos2.wasStored = true;
   }
 
   /** Settles a message. With QoS 2, its number is kept until `complete`. */
   settle(session: Session, number: number): void {
-    if (session.queue.remove(number)?.qos === 2) this.#shaken(session).releasing.add(number);
+    if (session.queue.remove(number)?.qos === 2) this.#qos2ForChange(session).releasing.add(number);
   }
 
   complete(session: Session, numbers: readonly number[]): void {
-    const { releasing } = this.#shaken(session);
+    const { releasing } = this.#qos2ForChange(session);
     for (const number of numbers) releasing.delete(number);
   }
 
   assign(session: Session, through: number): void {
-    const { assignedThrough } = session.handshakes;
-    if (through > assignedThrough) this.#shaken(session).assignedThrough = through;
+    const { assignedThrough } = session.qos2;
+    if (through > assignedThrough) this.#qos2ForChange(session).assignedThrough = through;
   }
 
   /** Returns false if a message with this identifier was received before. Source: MQTT-4.3.3-2. */
   receive(session: Session, packetId: number): boolean {
-    if (session.handshakes.received.has(packetId)) return false;
-    this.#shaken(session).received.add(packetId);
+    if (session.qos2.received.has(packetId)) return false;
+    this.#qos2ForChange(session).received.add(packetId);
     return true;
   }
 
   /** Returns false if the identifier is unknown. */
   release(session: Session, packetId: number): boolean {
-    return session.handshakes.received.has(packetId) && this.#shaken(session).received.delete(packetId);
+    return session.qos2.received.has(packetId) && this.#qos2ForChange(session).received.delete(packetId);
   }
 
   end(session: Session): void {
-    const place = placeOf(session);
-    if (session.handshakes.wasStored) this.#ledger.drop(keyOf('handshakes', place));
+    const opId = sessionOpId(session);
+    if (session.qos2.wasStored) this.#checkpoints.drop(stateKey('handshakes', opId));
     session.queue.end();
-    if (session.wasStored) this.#ledger.drop(keyOf(kindOf(session), place));
+    if (session.wasStored) this.#checkpoints.drop(stateKey(sessionKeyKind(session), opId));
     if (session.declared !== null) this.#declaredCount -= 1;
-    this.#touched.delete(session);
+    this.#dirty.delete(session);
     this.#byClient.delete(session.clientId);
-    this.#order.delete(place);
+    this.#order.delete(opId);
     this.#countDetached(session, -1);
   }
 
   /** Adds the changes since the last checkpoint to the checkpoint tracker. */
   collect(): void {
-    for (const session of this.#touched) this.#collectOne(session);
-    this.#touched.clear();
+    for (const session of this.#dirty) this.#collectOne(session);
+    this.#dirty.clear();
   }
 
   #collectOne(session: Session): void {
-    const place = placeOf(session);
-    if (!session.isStored) this.#ledger.put(keyOf(kindOf(session), place), valueOf(session));
-    this.#collectHandshakes(session.handshakes, place);
+    const opId = sessionOpId(session);
+    if (!session.isStored) this.#checkpoints.put(stateKey(sessionKeyKind(session), opId), sessionKeyValue(session));
+    this.#collectQos2(session.qos2, opId);
     session.isStored = true;
     session.wasStored = true;
   }
 
-  #collectHandshakes(handshakes: Handshakes, place: Place): void {
-    if (handshakes.isStored) return;
-    handshakes.isStored = true;
-    const key = keyOf('handshakes', place);
-    if (!handshakes.isEmpty) this.#ledger.put(key, handshakesValue(handshakes));
-    else if (handshakes.wasStored) this.#ledger.drop(key);
-    handshakes.wasStored = !handshakes.isEmpty;
+  #collectQos2(qos2: Qos2State, opId: OpId): void {
+    if (qos2.isStored) return;
+    qos2.isStored = true;
+    const key = stateKey('handshakes', opId);
+    if (!qos2.isEmpty) this.#checkpoints.put(key, qos2Value(qos2));
+    else if (qos2.wasStored) this.#checkpoints.drop(key);
+    qos2.wasStored = !qos2.isEmpty;
   }
 
-  #put(terms: SessionTerms, place: Place, queue: DurableQueue): Session {
-    const session = new Session(terms, place, queue);
-    this.#byClient.set(terms.clientId, session);
-    this.#order.add(session, place);
+  #put(settings: SessionSettings, opId: OpId, queue: DurableQueue): Session {
+    const session = new Session(settings, opId, queue);
+    this.#byClient.set(settings.clientId, session);
+    this.#order.add(session, opId);
     this.#countDetached(session, 1);
     return session;
   }
@@ -177,15 +177,15 @@ export class DurableSessions {
   }
 
   /** Returns the session's QoS 2 state for a change. */
-  #shaken(session: Session): Handshakes {
-    session.handshakes.isStored = false;
-    this.#touched.add(session);
-    return session.handshakes;
+  #qos2ForChange(session: Session): Qos2State {
+    session.qos2.isStored = false;
+    this.#dirty.add(session);
+    return session.qos2;
   }
 }
 
-const readerTerms = ({ name, terms: { bounds } }: DeclaredQueue): SessionTerms => ({
-  clientId: readerOf(name),
+const readerSettings = ({ name, settings: { bounds } }: DeclaredQueue): SessionSettings => ({
+  clientId: readerClientId(name),
   user: null,
   bounds,
   expirySeconds: NEVER_EXPIRES,
@@ -193,18 +193,18 @@ const readerTerms = ({ name, terms: { bounds } }: DeclaredQueue): SessionTerms =
 });
 
 /** The kind of key under which the session is stored. */
-export const kindOf = ({ declared }: Session): 'queue' | 'session' =>
+export const sessionKeyKind = ({ declared }: Session): 'queue' | 'session' =>
   declared === null ? 'session' : 'queue';
 
-export const valueOf = (session: Session): Buffer =>
+export const sessionKeyValue = (session: Session): Buffer =>
   session.declared === null
     ? sessionValue(storedSession(session))
     : queueValue(session.declared, NO_FAILURES);
 
 const NO_FAILURES: ReadonlyMap<number, number> = new Map();
 
-export const placeOf = (session: Session): Place =>
-  present(session.place, `the place of ${session.clientId}`);
+export const sessionOpId = (session: Session): OpId =>
+  required(session.opId, `the place of ${session.clientId}`);
 
 const storedSession = (session: Session): StoredSession => ({
   clientId: session.clientId,
@@ -213,5 +213,5 @@ const storedSession = (session: Session): StoredSession => ({
   expirySeconds: session.expirySeconds,
   detachedAt: session.detachedAt,
   subscriptions: [...session.subscriptions.values()],
-  recalls: [...session.recalls.all()],
+  replays: [...session.replays.all()],
 });

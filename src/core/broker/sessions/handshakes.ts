@@ -7,13 +7,13 @@
  * subscribers when it arrives, and only its packet identifier is kept until the client releases it. Method A
  * would keep the whole message until then, and deliver it one round trip later.
  */
-export type StoredHandshakes = Readonly<{
+export type StoredQos2State = Readonly<{
   assignedThrough: number;
   received: Iterable<number>;
   releasing: Iterable<number>;
 }>;
 
-export class Handshakes {
+export class Qos2State {
   /** Packet identifiers of messages that the client has sent and not released yet. */
   readonly received: Set<number>;
   /**
@@ -32,7 +32,7 @@ export class Handshakes {
   /** True if the stored state has a key for it. */
   wasStored = false;
 
-  constructor(stored: StoredHandshakes = { assignedThrough: 0, received: [], releasing: [] }) {
+  constructor(stored: StoredQos2State = { assignedThrough: 0, received: [], releasing: [] }) {
     this.assignedThrough = stored.assignedThrough;
     this.received = new Set(stored.received);
     this.releasing = new Set(stored.releasing);

@@ -2,7 +2,7 @@
  * Sessions in the order in which they began. A listing can continue after any op ID without going through all sessions
  * before it.
  */
-import type { Place } from '../operations/message.ts';
+import type { OpId } from '../operations/message.ts';
 import type { Session } from './session.ts';
 
 /** Minimum number of gaps before the array is compacted. */
@@ -10,17 +10,17 @@ const GAPS_MIN = 1_000;
 
 export class SessionOrder {
   /** Has gaps where sessions have ended. */
-  #slots: { readonly place: Place; session: Session | null }[] = [];
+  #slots: { readonly opId: OpId; session: Session | null }[] = [];
   #gaps = 0;
 
   /** Adds a session, which must have begun after all others. */
-  add(session: Session, place: Place): void {
-    this.#slots.push({ place, session });
+  add(session: Session, opId: OpId): void {
+    this.#slots.push({ opId, session });
   }
 
-  delete(place: Place): void {
-    const slot = this.#slots[this.#indexBehind(place) - 1];
-    if (slot === undefined || slot.session === null || isBehind(place, slot.place)) return;
+  delete(opId: OpId): void {
+    const slot = this.#slots[this.#indexAfter(opId) - 1];
+    if (slot === undefined || slot.session === null || isAfter(opId, slot.opId)) return;
     slot.session = null;
     this.#gaps += 1;
     if (this.#gaps < GAPS_MIN || this.#gaps * 2 < this.#slots.length) return;
@@ -29,36 +29,36 @@ export class SessionOrder {
   }
 
   /**
-   * Returns the sessions that began after `place`; null: all. Sessions may start and end during the
+   * Returns the sessions that began after `opId`; null: all. Sessions may start and end during the
    * iteration.
    */
-  *behind(place: Place | null): Generator<Session> {
+  *after(opId: OpId | null): Generator<Session> {
     let slots = this.#slots;
-    let at = place === null ? 0 : this.#indexBehind(place);
-    for (let last = place; ;) {
+    let at = opId === null ? 0 : this.#indexAfter(opId);
+    for (let last = opId; ;) {
       if (slots !== this.#slots) {
         slots = this.#slots;
-        at = last === null ? 0 : this.#indexBehind(last);
+        at = last === null ? 0 : this.#indexAfter(last);
       }
       const slot = slots[at];
       if (slot === undefined) return;
       at += 1;
-      last = slot.place;
+      last = slot.opId;
       if (slot.session !== null) yield slot.session;
     }
   }
 
-  /** The index of the first session that began after `place`. */
-  #indexBehind(place: Place): number {
+  /** The index of the first session that began after `opId`. */
+  #indexAfter(opId: OpId): number {
     let [low, high] = [0, this.#slots.length];
     while (low < high) {
       const middle = (low + high) >> 1;
       const slot = this.#slots[middle];
-      if (slot !== undefined && !isBehind(slot.place, place)) low = middle + 1;
+      if (slot !== undefined && !isAfter(slot.opId, opId)) low = middle + 1;
       else high = middle;
     }
     return low;
   }
 }
 
-const isBehind = (a: Place, b: Place): boolean => a.seq > b.seq || (a.seq === b.seq && a.index > b.index);
+const isAfter = (a: OpId, b: OpId): boolean => a.seq > b.seq || (a.seq === b.seq && a.index > b.index);

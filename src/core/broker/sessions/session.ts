@@ -4,28 +4,28 @@
  * with its connection.
  */
 import type { DeclaredQueue } from '../operations/declared-queue.ts';
-import type { Passing } from '../operations/delivery.ts';
-import type { Place } from '../operations/message.ts';
+import type { TransientDelivery } from '../operations/delivery.ts';
+import type { OpId } from '../operations/message.ts';
 import { NEVER_EXPIRES } from '../operations/op.ts';
 import type { QueueBounds } from '../operations/queue-bounds.ts';
 import type { Subscription } from '../operations/subscription.ts';
 import type { Consumer } from '../queues/consumer.ts';
 import type { MessageQueue } from '../queues/queue.ts';
-import { Membership, type Lender, type Taker } from '../queues/taker.ts';
-import { Recalls } from '../retained/recalls.ts';
-import { Handshakes } from './handshakes.ts';
-import type { SessionTerms } from './stored-session.ts';
+import { MemberDeliveries, type DeliveryOwner, type GroupMember } from '../queues/taker.ts';
+import { RetainedReplays } from '../retained/recalls.ts';
+import { Qos2State } from './handshakes.ts';
+import type { SessionSettings } from './stored-session.ts';
 
-export class Session implements Taker {
+export class Session implements GroupMember {
   readonly clientId: string;
   /** The ID of the operation that started the session; null if it is not durable. */
-  readonly place: Place | null;
+  readonly opId: OpId | null;
   /** Keyed by name (see `nameOf`). */
   readonly subscriptions = new Map<string, Subscription>();
   readonly queue: MessageQueue;
-  readonly recalls = new Recalls();
+  readonly replays = new RetainedReplays();
   /** Unused in a session that is not durable, because its unfinished handshakes end with the connection. */
-  handshakes = new Handshakes();
+  qos2 = new Qos2State();
   /** The queue that the active server reads with this session; null if the session belongs to a client. */
   declared: DeclaredQueue | null = null;
   user: string | null;
@@ -34,7 +34,7 @@ export class Session implements Taker {
   detachedAt: number | null;
 
   /** Its part in shared subscriptions; null if it never had any. */
-  membership: Membership | null = null;
+  groupDeliveries: MemberDeliveries | null = null;
   /** The connection that receives messages from the session's groups; null if there is none. */
   consumer: Consumer | null = null;
 
@@ -49,61 +49,61 @@ export class Session implements Taker {
   isAttached = false;
   /** True if the session is on the list of members with something new. */
   isReady = false;
-  #passing: Passing[] = [];
+  #transient: TransientDelivery[] = [];
   /**
    * QoS 0 messages that wait for a client that reads slowly, oldest first: retained messages for a new
    * subscription, and messages taken out of a group.
    */
-  readonly owed: Passing[] = [];
+  readonly pendingQos0: TransientDelivery[] = [];
 
   /** True if the stored state has the session in its present form. */
   isStored = false;
   /** True if the stored state has the session, in its present form or an older one. */
   wasStored = false;
 
-  constructor(terms: SessionTerms, place: Place | null, queue: MessageQueue) {
-    this.clientId = terms.clientId;
-    this.user = terms.user;
-    this.bounds = terms.bounds;
-    this.expirySeconds = terms.expirySeconds;
-    this.detachedAt = terms.detachedAt;
-    this.place = place;
+  constructor(settings: SessionSettings, opId: OpId | null, queue: MessageQueue) {
+    this.clientId = settings.clientId;
+    this.user = settings.user;
+    this.bounds = settings.bounds;
+    this.expirySeconds = settings.expirySeconds;
+    this.detachedAt = settings.detachedAt;
+    this.opId = opId;
     this.queue = queue;
   }
 
   get isDurable(): boolean {
-    return this.place !== null;
+    return this.opId !== null;
   }
 
   /**
    * Pair time (ms) at which the session expires unless the client reconnects; null if it is connected or the
    * session never expires.
    */
-  get endsAt(): number | null {
+  get expiresAt(): number | null {
     if (this.detachedAt === null || this.expirySeconds === NEVER_EXPIRES) return null;
     return this.detachedAt + this.expirySeconds * 1000;
   }
 
   /** False if the session has no message to deliver, and no subscription that could bring one. */
   get isReceiver(): boolean {
-    const held = this.queue.length + this.owed.length + this.#passing.length;
-    return this.subscriptions.size > 0 || this.membership !== null || held > 0;
+    const held = this.queue.length + this.pendingQos0.length + this.#transient.length;
+    return this.subscriptions.size > 0 || this.groupDeliveries !== null || held > 0;
   }
 
   /** Lets this owner dispatch messages to the session from now on. */
-  join(lender: Lender): void {
-    this.membership ??= new Membership();
-    this.membership.lenders.add(lender);
+  join(owner: DeliveryOwner): void {
+    this.groupDeliveries ??= new MemberDeliveries();
+    this.groupDeliveries.owners.add(owner);
   }
 
-  pass(passing: Passing): void {
-    this.#passing.push(passing);
+  sendTransient(transient: TransientDelivery): void {
+    this.#transient.push(transient);
   }
 
   /** Returns the QoS 0 messages that have arrived since the last call. */
-  takePassing(): readonly Passing[] {
-    const taken = this.#passing;
-    if (taken.length > 0) this.#passing = [];
+  takeTransient(): readonly TransientDelivery[] {
+    const taken = this.#transient;
+    if (taken.length > 0) this.#transient = [];
     return taken;
   }
 }

@@ -3,16 +3,16 @@
  * Source: PROTOCOL.md §1 (state).
  */
 import { ByteReader, ByteWriter } from '../../../base/index.ts';
-import { writeList, encodePlace, list, decodePlace } from '../operations/content-codec.ts';
+import { writeList, encodeOpId, readList, decodeOpId } from '../operations/content-codec.ts';
 import { decodeWill, encodeWill } from '../operations/op-codec.ts';
 import type { Will } from '../operations/op.ts';
 import type { QueueBounds } from '../operations/queue-bounds.ts';
 import { decodeSubscription, encodeSubscription, type Subscription } from '../operations/subscription.ts';
-import type { Recall } from '../retained/recalls.ts';
-import { Handshakes } from './handshakes.ts';
+import type { RetainedReplay } from '../retained/recalls.ts';
+import { Qos2State } from './handshakes.ts';
 
 /** What both servers know of a session apart from its queue. */
-export type SessionTerms = Readonly<{
+export type SessionSettings = Readonly<{
   clientId: string;
   /** The user that the session belongs to; null for an anonymous client. */
   user: string | null;
@@ -23,8 +23,8 @@ export type SessionTerms = Readonly<{
   detachedAt: number | null;
 }>;
 
-export type StoredSession = SessionTerms &
-  Readonly<{ subscriptions: readonly Subscription[]; recalls: readonly Recall[] }>;
+export type StoredSession = SessionSettings &
+  Readonly<{ subscriptions: readonly Subscription[]; replays: readonly RetainedReplay[] }>;
 
 const [REFUSES, IS_DETACHED] = [1, 2] as const;
 
@@ -39,11 +39,11 @@ export function sessionValue(session: StoredSession): Buffer {
     .u32(session.expirySeconds)
     .u64(detachedAt ?? 0);
   writeList(writer, session.subscriptions, (each) => encodeSubscription(writer, each));
-  writeList(writer, session.recalls, ({ filter, after, through, passingThrough }) => {
+  writeList(writer, session.replays, ({ filter, after, through, qos0Through }) => {
     writer.text(filter);
-    for (const place of [after, through, passingThrough]) encodePlace(writer, place);
+    for (const opId of [after, through, qos0Through]) encodeOpId(writer, opId);
   });
-  return writer.taken();
+  return writer.take();
 }
 
 export function sessionFrom(value: Buffer): StoredSession {
@@ -56,12 +56,12 @@ export function sessionFrom(value: Buffer): StoredSession {
   const expirySeconds = reader.u32();
   const since = reader.u64();
   const detachedAt = (bits & IS_DETACHED) === 0 ? null : since;
-  const subscriptions = list(reader, () => decodeSubscription(reader));
-  const recalls = list(reader, () => ({
+  const subscriptions = readList(reader, () => decodeSubscription(reader));
+  const replays = readList(reader, () => ({
     filter: reader.text(),
-    after: decodePlace(reader),
-    through: decodePlace(reader),
-    passingThrough: decodePlace(reader),
+    after: decodeOpId(reader),
+    through: decodeOpId(reader),
+    qos0Through: decodeOpId(reader),
   }));
   return {
     clientId,
@@ -70,7 +70,7 @@ export function sessionFrom(value: Buffer): StoredSession {
     expirySeconds,
     detachedAt,
     subscriptions,
-    recalls,
+    replays,
   };
 }
 
@@ -79,7 +79,7 @@ export type StoredWill = Readonly<{ clientId: string; will: Will; dueAt: number 
 export function willValue({ clientId, will, dueAt }: StoredWill): Buffer {
   const writer = new ByteWriter(64 + will.payload.length).text(clientId);
   encodeWill(writer, will);
-  return writer.u64(dueAt === null ? 0 : 1 + dueAt).taken();
+  return writer.u64(dueAt === null ? 0 : 1 + dueAt).take();
 }
 
 export function willFrom(value: Buffer): StoredWill {
@@ -91,17 +91,17 @@ export function willFrom(value: Buffer): StoredWill {
   return { clientId, will, dueAt: due === 0 ? null : due - 1 };
 }
 
-export function handshakesValue({ assignedThrough, received, releasing }: Handshakes): Buffer {
+export function qos2Value({ assignedThrough, received, releasing }: Qos2State): Buffer {
   const writer = new ByteWriter(64).u64(assignedThrough).u32(received.size);
   for (const packetId of received) writer.u16(packetId);
   writer.u32(releasing.size);
   for (const number of releasing) writer.u64(number);
-  return writer.taken();
+  return writer.take();
 }
 
-export function handshakesFrom(value: Buffer): Handshakes {
+export function qos2From(value: Buffer): Qos2State {
   const reader = new ByteReader(value);
   const assignedThrough = reader.u64();
-  const received = list(reader, () => reader.u16());
-  return new Handshakes({ assignedThrough, received, releasing: list(reader, () => reader.u64()) });
+  const received = readList(reader, () => reader.u16());
+  return new Qos2State({ assignedThrough, received, releasing: readList(reader, () => reader.u64()) });
 }

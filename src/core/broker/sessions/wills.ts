@@ -3,15 +3,15 @@
  * When the client has disconnected, its will is due at a time that both servers know. Source: MQTT-3.1.2-8,
  * MQTT-3.1.2-10; MQTT 5.0 §3.1.3.2.2.
  */
-import { keyOf } from '../checkpoint/keys.ts';
-import type { Ledger } from '../checkpoint/ledger.ts';
-import type { Place } from '../operations/message.ts';
+import { stateKey } from '../checkpoint/keys.ts';
+import type { CheckpointTracker } from '../checkpoint/ledger.ts';
+import type { OpId } from '../operations/message.ts';
 import type { Will } from '../operations/op.ts';
 import { type StoredWill, willValue } from './stored-session.ts';
 
 export type HeldWill = StoredWill &
   Readonly<{
-    place: Place;
+    opId: OpId;
     /**
      * The entry with which another server took over and found the client disconnected. The client was lost
      * with its server and may come back. Null: it is connected, or disconnected while its server was running.
@@ -27,18 +27,18 @@ export class Wills {
   readonly #held = new Map<string, HeldWill>();
   /** Wills whose stored form is missing or out of date, and whether there is a stored form. */
   readonly #fresh = new Map<string, boolean>();
-  readonly #ledger: Ledger;
+  readonly #checkpoints: CheckpointTracker;
 
-  constructor(ledger: Ledger) {
-    this.#ledger = ledger;
+  constructor(checkpoints: CheckpointTracker) {
+    this.#checkpoints = checkpoints;
   }
 
-  set(place: Place, clientId: string, will: Will): void {
+  set(opId: OpId, clientId: string, will: Will): void {
     this.take(clientId);
     // A copy, because a will outlives the journal entry it came with.
     const [payload, properties] = [Buffer.from(will.payload), Buffer.from(will.properties)];
     this.#held.set(clientId, {
-      place,
+      opId,
       clientId,
       will: { ...will, payload, properties },
       dueAt: null,
@@ -47,10 +47,10 @@ export class Wills {
     this.#fresh.set(clientId, false);
   }
 
-  restore(place: Place, stored: StoredWill): void {
+  restore(opId: OpId, stored: StoredWill): void {
     // A will without a delay of its own waits only if its client was lost with its server.
     const isLost = stored.dueAt !== null && stored.will.delaySeconds === 0;
-    this.#held.set(stored.clientId, { place, ...stored, lostSince: isLost ? UNKNOWN : null });
+    this.#held.set(stored.clientId, { opId, ...stored, lostSince: isLost ? UNKNOWN : null });
   }
 
   get(clientId: string): HeldWill | null {
@@ -61,7 +61,7 @@ export class Wills {
    * Makes the will due at `dueAt` (pair time) because its client has disconnected. Has no effect if there is
    * no will or it is already due.
    */
-  await(clientId: string, dueAt: number): void {
+  schedule(clientId: string, dueAt: number): void {
     const held = this.#held.get(clientId);
     if (held === undefined || held.dueAt !== null) return;
     this.#held.set(clientId, { ...held, dueAt });
@@ -72,12 +72,12 @@ export class Wills {
    * The same for a client that was lost with its server. `seq`: the entry with which the next server took
    * over.
    */
-  lose(clientId: string, dueAt: number, seq: number): void {
+  scheduleAfterFailover(clientId: string, dueAt: number, seq: number): void {
     const held = this.#held.get(clientId);
     const isLost = held?.dueAt === null || held?.lostSince === UNKNOWN;
-    this.await(clientId, dueAt);
-    const awaited = this.#held.get(clientId);
-    if (isLost && awaited !== undefined) this.#held.set(clientId, { ...awaited, lostSince: seq });
+    this.schedule(clientId, dueAt);
+    const scheduled = this.#held.get(clientId);
+    if (isLost && scheduled !== undefined) this.#held.set(clientId, { ...scheduled, lostSince: seq });
   }
 
   /** Removes and returns the client's will; null if it has none. */
@@ -87,7 +87,7 @@ export class Wills {
     this.#held.delete(clientId);
     const wasStored = this.#fresh.get(clientId) ?? true;
     this.#fresh.delete(clientId);
-    if (wasStored) this.#ledger.drop(keyOf('will', held.place));
+    if (wasStored) this.#checkpoints.drop(stateKey('will', held.opId));
     return held.will;
   }
 
@@ -99,7 +99,7 @@ export class Wills {
   collect(): void {
     for (const clientId of this.#fresh.keys()) {
       const held = this.#held.get(clientId);
-      if (held !== undefined) this.#ledger.put(keyOf('will', held.place), willValue(held));
+      if (held !== undefined) this.#checkpoints.put(stateKey('will', held.opId), willValue(held));
     }
     this.#fresh.clear();
   }

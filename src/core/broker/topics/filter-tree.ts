@@ -7,22 +7,22 @@
  */
 import {
   ALL,
-  allows,
+  levelMatches,
   hasChildren,
   isHash,
-  isWild,
+  isWildcard,
   levelAt,
   LevelTree,
   nextLevel,
   NO,
   type LevelNode,
-  type Open,
+  type PendingNode,
 } from './level-tree.ts';
 
 /** Most filters have one subscriber. A map for it would take more memory than everything else. */
-type Subscribers<S, V> = Sole<S, V> | Map<S, V>;
+type Subscribers<S, V> = SingleSubscriber<S, V> | Map<S, V>;
 
-class Sole<S, V> {
+class SingleSubscriber<S, V> {
   readonly subscriber: S;
   value: V;
 
@@ -63,14 +63,14 @@ export class FilterTree<S, V> {
   set(filter: string, subscriber: S, value: V): boolean {
     const node = this.#tree.at(filter);
     const { item } = node;
-    if (item instanceof Sole && item.subscriber === subscriber) {
+    if (item instanceof SingleSubscriber && item.subscriber === subscriber) {
       item.value = value;
       return false;
     }
     if (item instanceof Map) {
       const before = item.size;
       if (item.set(subscriber, value).size === before) return false;
-    } else if (item === undefined) node.item = new Sole(subscriber, value);
+    } else if (item === undefined) node.item = new SingleSubscriber(subscriber, value);
     else
       node.item = new Map([
         [item.subscriber, item.value],
@@ -85,12 +85,12 @@ export class FilterTree<S, V> {
     const node = this.#tree.find(filter);
     const item = node?.item;
     if (node === undefined || item === undefined) return false;
-    if (item instanceof Sole) {
+    if (item instanceof SingleSubscriber) {
       if (item.subscriber !== subscriber) return false;
       this.#tree.delete(filter);
     } else {
       if (!item.delete(subscriber)) return false;
-      if (item.size === 1) for (const [last, value] of item) node.item = new Sole(last, value);
+      if (item.size === 1) for (const [last, value] of item) node.item = new SingleSubscriber(last, value);
     }
     this.#size -= 1;
     return true;
@@ -110,18 +110,18 @@ export class FilterTree<S, V> {
   match(address: string, visit: (subscriber: S, value: V) => void): void {
     const { root } = this.#tree;
     const isReserved = address.startsWith('$');
-    let open: Open<Subscribers<S, V>> | null = { node: root, at: 0, rest: null };
-    while (open !== null) {
-      const { node, at }: Open<Subscribers<S, V>> = open;
-      open = open.rest;
+    let pending: PendingNode<Subscribers<S, V>> | null = { node: root, at: 0, rest: null };
+    while (pending !== null) {
+      const { node, at }: PendingNode<Subscribers<S, V>> = pending;
+      pending = pending.rest;
       const from = this.#tree.startBelow(node);
       for (const child of candidates(node, address, at)) {
         this.#visited += 1;
-        if (node === root && isReserved && isWild(child.path, 0)) continue;
+        if (node === root && isReserved && isWildcard(child.path, 0)) continue;
         const next = follow(child.path, from, address, at);
         if (next === NO) continue;
-        if ((next === ALL || next > address.length) && child.item !== undefined) tell(child.item, visit);
-        if (hasChildren(child)) open = { node: child, at: next, rest: open };
+        if ((next === ALL || next > address.length) && child.item !== undefined) visitAll(child.item, visit);
+        if (hasChildren(child)) pending = { node: child, at: next, rest: pending };
       }
     }
   }
@@ -145,20 +145,20 @@ function candidates<T>({ children }: LevelNode<T>, address: string, at: number):
 function follow(filter: string, from: number, address: string, at: number): number {
   while (from <= filter.length) {
     if (isHash(filter, from)) return ALL;
-    if (!allows(filter, from, address, at)) return NO;
+    if (!levelMatches(filter, from, address, at)) return NO;
     from = nextLevel(filter, from);
     at = nextLevel(address, at);
   }
   return at;
 }
 
-function tell<S, V>(subscribers: Subscribers<S, V>, visit: (subscriber: S, value: V) => void): void {
-  if (subscribers instanceof Sole) visit(subscribers.subscriber, subscribers.value);
+function visitAll<S, V>(subscribers: Subscribers<S, V>, visit: (subscriber: S, value: V) => void): void {
+  if (subscribers instanceof SingleSubscriber) visit(subscribers.subscriber, subscribers.value);
   else for (const [subscriber, value] of subscribers) visit(subscriber, value);
 }
 
 /** Checks one filter against one address, by the same rules as the tree. */
-export function matches(filter: string, address: string): boolean {
+export function topicMatches(filter: string, address: string): boolean {
   if (address.startsWith('$') && (filter.startsWith('+') || filter.startsWith('#'))) return false;
   const wanted = filter.split('/');
   const levels = address.split('/');

@@ -5,7 +5,7 @@
  * depends only on the paths and not on the order of changes. Nothing is recursive, so a path may have any
  * number of levels.
  */
-import { present } from '../../../base/index.ts';
+import { required } from '../../../base/index.ts';
 
 const SLASH = 47;
 const PLUS = 43;
@@ -41,7 +41,7 @@ export class LevelNode<T> {
  * A node whose children may match, and the position in the other text from which on levels are still to be
  * compared. `ALL`: everything below matches.
  */
-export type Open<T> = Readonly<{ node: LevelNode<T>; at: number; rest: Open<T> | null }>;
+export type PendingNode<T> = Readonly<{ node: LevelNode<T>; at: number; rest: PendingNode<T> | null }>;
 
 /** Used in place of a position: everything that follows matches, or nothing does. */
 export const ALL = -1;
@@ -64,7 +64,7 @@ export class LevelTree<T> {
 
   /** Returns the node at which the path ends. It may have no item. */
   find(path: string): LevelNode<T> | undefined {
-    return this.#lineTo(path)?.node;
+    return this.#ancestryOf(path)?.node;
   }
 
   /**
@@ -90,36 +90,36 @@ export class LevelTree<T> {
 
   /** Deletes the path's item and returns it. */
   delete(path: string): T | undefined {
-    const line = this.#lineTo(path);
-    const former = line?.node.item;
-    if (line === undefined || former === undefined) return undefined;
-    const { node, parent, grandparent } = line;
+    const ancestry = this.#ancestryOf(path);
+    const previous = ancestry?.node.item;
+    if (ancestry === undefined || previous === undefined) return undefined;
+    const { node, parent, grandparent } = ancestry;
     node.item = undefined;
     if (node.children === NONE) {
       remove(parent, node, this.startBelow(parent));
       this.#nodes -= 1;
       this.#join(parent, grandparent);
     } else this.#join(node, parent);
-    return former;
+    return previous;
   }
 
   /**
    * Returns the node at which a path ends, its parent and its grandparent. The root takes the place of
    * missing ancestors.
    */
-  #lineTo(path: string): Line<T> | undefined {
-    let line: Line<T> = { node: this.root, parent: this.root, grandparent: this.root };
-    for (let from = 0; from <= path.length; from = line.node.path.length + 1) {
-      const child = childAt(line.node, path, from);
+  #ancestryOf(path: string): Ancestry<T> | undefined {
+    let ancestry: Ancestry<T> = { node: this.root, parent: this.root, grandparent: this.root };
+    for (let from = 0; from <= path.length; from = ancestry.node.path.length + 1) {
+      const child = childAt(ancestry.node, path, from);
       if (child === undefined || sharedEnd(child.path, path, from) !== child.path.length) return undefined;
-      line = { node: child, parent: line.node, grandparent: line.parent };
+      ancestry = { node: child, parent: ancestry.node, grandparent: ancestry.parent };
     }
-    return line;
+    return ancestry;
   }
 
   /** Inserts a node between a parent and its child, at the level of the child's path that ends at `end`. */
   #split(parent: LevelNode<T>, child: LevelNode<T>, end: number): LevelNode<T> {
-    const between = new LevelNode<T>(ownText(child.path.slice(0, end)));
+    const between = new LevelNode<T>(copyText(child.path.slice(0, end)));
     this.#nodes += 1;
     between.children = [child];
     replace(parent, child, between, this.startBelow(parent));
@@ -130,12 +130,12 @@ export class LevelTree<T> {
   #join(node: LevelNode<T>, parent: LevelNode<T>): void {
     if (node === this.root || node.item !== undefined || sizeOf(node.children) !== 1) return;
     const [only] = childrenOf(node);
-    replace(parent, node, present(only, 'the only child'), this.startBelow(parent));
+    replace(parent, node, required(only, 'the only child'), this.startBelow(parent));
     this.#nodes -= 1;
   }
 }
 
-type Line<T> = Readonly<{ node: LevelNode<T>; parent: LevelNode<T>; grandparent: LevelNode<T> }>;
+type Ancestry<T> = Readonly<{ node: LevelNode<T>; parent: LevelNode<T>; grandparent: LevelNode<T> }>;
 
 export const childrenOf = <T>({ children }: LevelNode<T>): Iterable<LevelNode<T>> =>
   children instanceof Map ? children.values() : children;
@@ -166,7 +166,7 @@ export const isHash = (path: string, from: number): boolean =>
   from === path.length - 1 && path.charCodeAt(from) === HASH;
 
 /** True if the level that begins at `from` is a wildcard. */
-export const isWild = (filter: string, from: number): boolean => isPlus(filter, from) || isHash(filter, from);
+export const isWildcard = (filter: string, from: number): boolean => isPlus(filter, from) || isHash(filter, from);
 
 /**
  * The start of the level after the one that begins at `from`. It is greater than the length if there is none.
@@ -174,7 +174,7 @@ export const isWild = (filter: string, from: number): boolean => isPlus(filter, 
 export const nextLevel = (path: string, from: number): number => levelEnd(path, from) + 1;
 
 /** True if filter and address both have a level there and the filter's matches. */
-export function allows(filter: string, from: number, address: string, at: number): boolean {
+export function levelMatches(filter: string, from: number, address: string, at: number): boolean {
   if (from > filter.length || at > address.length) return false;
   return isPlus(filter, from) || isSameLevel(filter, from, address, at);
 }
@@ -212,10 +212,10 @@ const sizeOf = <T>(children: Children<T>): number =>
 
 function add<T>(parent: LevelNode<T>, child: LevelNode<T>, from: number): void {
   const { children } = parent;
-  if (children instanceof Map) children.set(ownText(levelAt(child.path, from)), child);
+  if (children instanceof Map) children.set(copyText(levelAt(child.path, from)), child);
   else if (children.length < FEW) parent.children = ranked([...children, child], from);
   else
-    parent.children = new Map([...children, child].map((each) => [ownText(levelAt(each.path, from)), each]));
+    parent.children = new Map([...children, child].map((each) => [copyText(levelAt(each.path, from)), each]));
 }
 
 function remove<T>(parent: LevelNode<T>, child: LevelNode<T>, from: number): void {
@@ -238,5 +238,5 @@ const ranked = <T>(children: LevelNode<T>[], from: number): LevelNode<T>[] =>
 const rank = (path: string, from: number): number => (isHash(path, from) ? 0 : isPlus(path, from) ? 2 : 1);
 
 /** Copies a text. A slice would keep the whole path in memory that it was cut from, which may have 64 KiB. */
-const ownText = (text: string): string =>
+const copyText = (text: string): string =>
   text.length < 2 ? text : [text.slice(0, 1), text.slice(1)].join('');

@@ -5,17 +5,17 @@
  */
 import {
   ALL,
-  allows,
+  levelMatches,
   childrenOf,
   hasChildren,
   isHash,
-  isWild,
+  isWildcard,
   levelAt,
   LevelTree,
   nextLevel,
   NO,
   type LevelNode,
-  type Open,
+  type PendingNode,
 } from './level-tree.ts';
 
 /** Items must not be undefined. */
@@ -45,37 +45,37 @@ export class TopicTree<T> {
   /** Returns the address' previous item. The tree keeps a reference to `address`. */
   set(address: string, item: T): T | undefined {
     const node = this.#tree.at(address);
-    const former = node.item;
+    const previous = node.item;
     node.item = item;
-    if (former === undefined) this.#size += 1;
-    return former;
+    if (previous === undefined) this.#size += 1;
+    return previous;
   }
 
   /** Returns the address' previous item. */
   delete(address: string): T | undefined {
-    const former = this.#tree.delete(address);
-    if (former !== undefined) this.#size -= 1;
-    return former;
+    const previous = this.#tree.delete(address);
+    if (previous !== undefined) this.#size -= 1;
+    return previous;
   }
 
   /** Returns the items in no particular order. */
   matching(filter: string): T[] {
     const { root } = this.#tree;
     const found: T[] = [];
-    let open: Open<T> | null = { node: root, at: 0, rest: null };
-    while (open !== null) {
-      const { node, at }: Open<T> = open;
-      open = open.rest;
+    let pending: PendingNode<T> | null = { node: root, at: 0, rest: null };
+    while (pending !== null) {
+      const { node, at }: PendingNode<T> = pending;
+      pending = pending.rest;
       const from = this.#tree.startBelow(node);
       for (const child of candidates(node, filter, at)) {
         this.#visited += 1;
         // A wildcard in the first level does not match a level that starts with `$`.
-        if (node === root && isWild(filter, 0) && child.path.startsWith('$')) continue;
+        if (node === root && isWildcard(filter, 0) && child.path.startsWith('$')) continue;
         const next = at === ALL ? ALL : follow(filter, at, child.path, from);
         if (next === NO) continue;
         const isEnd = next === ALL || next > filter.length || isHash(filter, next);
         if (isEnd && child.item !== undefined) found.push(child.item);
-        if (next <= filter.length && hasChildren(child)) open = { node: child, at: next, rest: open };
+        if (next <= filter.length && hasChildren(child)) pending = { node: child, at: next, rest: pending };
       }
     }
     return found;
@@ -83,10 +83,10 @@ export class TopicTree<T> {
 
   /** Returns the items in no particular order. The tree must not change during the iteration. */
   *all(): Iterable<T> {
-    const open = [this.#tree.root];
-    for (let node = open.pop(); node !== undefined; node = open.pop()) {
+    const pending = [this.#tree.root];
+    for (let node = pending.pop(); node !== undefined; node = pending.pop()) {
       if (node.item !== undefined) yield node.item;
-      for (const child of childrenOf(node)) open.push(child);
+      for (const child of childrenOf(node)) pending.push(child);
     }
   }
 }
@@ -94,7 +94,7 @@ export class TopicTree<T> {
 /** The children that may match the filter from the level at `at` on. */
 function candidates<T>(node: LevelNode<T>, filter: string, at: number): Iterable<LevelNode<T>> {
   const { children } = node;
-  if (!(children instanceof Map) || at === ALL || isWild(filter, at)) return childrenOf(node);
+  if (!(children instanceof Map) || at === ALL || isWildcard(filter, at)) return childrenOf(node);
   const child = children.get(levelAt(filter, at));
   return child === undefined ? [] : [child];
 }
@@ -106,7 +106,7 @@ function candidates<T>(node: LevelNode<T>, filter: string, at: number): Iterable
 function follow(filter: string, at: number, address: string, from: number): number {
   while (from <= address.length) {
     if (isHash(filter, at)) return ALL;
-    if (!allows(filter, at, address, from)) return NO;
+    if (!levelMatches(filter, at, address, from)) return NO;
     at = nextLevel(filter, at);
     from = nextLevel(address, from);
   }

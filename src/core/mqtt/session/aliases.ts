@@ -36,7 +36,7 @@ export class InboundAliases {
 }
 
 /** `isNew`: the packet must contain the topic name too. */
-export type Alias = Readonly<{ number: number; isNew: boolean }>;
+export type TopicAlias = Readonly<{ number: number; isNew: boolean }>;
 
 /** The aliases that this server sets, for the topics it sent last. */
 export class OutboundAliases {
@@ -49,7 +49,7 @@ export class OutboundAliases {
   }
 
   /** Returns the alias for the next message of this topic; null if the client accepts none. */
-  of(topic: string): Alias | null {
+  of(topic: string): TopicAlias | null {
     if (this.#max === 0) return null;
     const known = this.#numbers.get(topic);
     if (known !== undefined) return { number: known, isNew: false };
@@ -59,7 +59,7 @@ export class OutboundAliases {
   }
 
   /** Records that a message was sent with the alias. */
-  sent(topic: string, { number, isNew }: Alias): void {
+  sent(topic: string, { number, isNew }: TopicAlias): void {
     if (isNew && this.#numbers.size >= this.#max) {
       const [oldest] = this.#numbers.keys();
       if (oldest !== undefined) this.#numbers.delete(oldest);

@@ -5,16 +5,16 @@
 import { unexpected } from '../faults.ts';
 import type { Disconnect } from '../packet.ts';
 import { isServerReason, REASON, type Reason } from '../reasons.ts';
-import type { Client } from './client.ts';
-import type { Effect } from './effect.ts';
+import type { SessionClient } from './client.ts';
+import type { SessionEffect } from './effect.ts';
 import type { SessionLimits } from './parts.ts';
 
 /** Throws `MqttViolation`. */
-export function departure(
-  { connect }: Client,
+export function handleDisconnect(
+  { connect }: SessionClient,
   { reason, expirySeconds }: Disconnect,
   { sessionExpirySecondsMax }: SessionLimits,
-): Effect {
+): SessionEffect {
   // Such a session can't be kept any more, because parts of it were left out from the start.
   if (connect.expirySeconds === 0 && expirySeconds !== null && expirySeconds > 0)
     throw unexpected(5, '3.14.2.2.2', 'a session expiry in DISCONNECT although CONNECT had none');
@@ -30,7 +30,7 @@ export function departure(
  * Returns the reason to send to a connected client when its connection is closed. DISCONNECT has no code for
  * a wrong password. Source: MQTT 5.0 §3.14.2.1.
  */
-export const disconnectReason = (reason: Reason): Reason => {
+export const disconnectCode = (reason: Reason): Reason => {
   if (reason === REASON.badUserNameOrPassword) return REASON.notAuthorized;
   return isServerReason('disconnect', reason) ? reason : REASON.unspecifiedError;
 };

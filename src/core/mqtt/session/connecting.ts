@@ -2,35 +2,35 @@
  * From CONNECT to CONNACK: what the client asks for, what it gets, and how it is refused. Source: MQTT 3.1.1
  * §3.1, §3.2; MQTT 5.0 §3.1, §3.2.
  */
-import type { Op, Outcome, QueueBounds } from '../../broker/index.ts';
+import type { Op, OpOutcome, QueueBounds } from '../../broker/index.ts';
 import { MqttViolation, unexpected } from '../faults.ts';
 import type { ConnackProperties } from '../packet-writer.ts';
 import type { Authentication, Connect } from '../packet.ts';
-import type { Permissions } from '../permissions.ts';
-import { saysText } from '../property-reader.ts';
+import type { TopicPermissions } from '../permissions.ts';
+import { isMarkedUtf8 } from '../property-reader.ts';
 import { isServerReason, REASON, type Reason } from '../reasons.ts';
 import { excessOf } from '../topics.ts';
 import { isUtf8 } from '../utf8.ts';
-import { fitting, type Client } from './client.ts';
-import type { Answer, Terms } from './effect.ts';
+import { ifWithinSize, type SessionClient } from './client.ts';
+import type { ClientReply, NegotiatedSettings } from './effect.ts';
 import { cappedExpiry } from './expiry.ts';
-import { offered } from './offers.ts';
+import { capabilityProperties } from './offers.ts';
 import type { SessionLimits } from './parts.ts';
 
-type Close = Extract<Answer, { type: 'close' }>;
+type Close = Extract<ClientReply, { type: 'close' }>;
 
 /** How long a server that takes over waits for a client without a keep-alive before it publishes its will. */
-const PATIENCE_MS = 60_000;
+const FAILOVER_DELAY_MS = 60_000;
 
 /** Refuses the connection. `text`: for the log. */
-export function refusal(
-  client: Client,
+export function refuseConnect(
+  client: SessionClient,
   reason: Reason,
   { code, text, reasonString }: Readonly<{ code: string; text: string; reasonString?: string }>,
 ): Close {
   const properties = reasonString === undefined ? {} : { reasonString };
-  const lastWord = fitting(client, client.writer.refusal(reason, properties));
-  return { type: 'close', lastWord, code, text };
+  const finalBytes = ifWithinSize(client, client.writer.refusal(reason, properties));
+  return { type: 'close', finalBytes, code, text };
 }
 
 /** Returns the reason to send to a client that is waiting for its CONNACK. */
@@ -42,16 +42,16 @@ export const connackReason = (reason: Reason): Reason =>
  * assigned one, but in MQTT 3.1.1 they can't have a durable session. MQTT 3.1 always requires a client ID
  * (§3.1 there). Source: MQTT-3.1.3-8; MQTT-3.1.3-6 of both.
  */
-export const lacksIdentifier = (
+export const isClientIdMissing = (
   { level, isV31, clientId, isClean }: Connect,
-  { offers }: SessionLimits,
-): boolean => clientId === '' && (!offers.isNaming || (level === 4 && (isV31 || !isClean)));
+  { capabilities }: SessionLimits,
+): boolean => clientId === '' && (!capabilities.assignsClientIds || (level === 4 && (isV31 || !isClean)));
 
 /** Source: MQTT 5.0 §3.1.3.2.3. Throws `MqttViolation`. */
 export function checkWill({ level, will }: Connect, { topic }: Pick<SessionLimits, 'topic'>): void {
   const excess = will === null ? null : excessOf(will.address, topic);
   if (excess !== null) throw new MqttViolation('LS_MQTT_TOPIC', REASON.topicNameInvalid, excess, level);
-  if (will === null || !saysText(will.properties) || isUtf8(will.payload)) return;
+  if (will === null || !isMarkedUtf8(will.properties) || isUtf8(will.payload)) return;
   const what = 'a will message that is marked as UTF-8 but is not valid UTF-8';
   throw unexpected(5, '3.1.3.2.3', what, REASON.payloadFormatInvalid);
 }
@@ -75,17 +75,17 @@ export const sessionExpiryOf = (
 ): number => Math.min(expirySeconds, sessionExpirySecondsMax);
 
 /** Returns the operation to propose for a client that may connect, and the settings of its connection. */
-export function opening(
-  { connect }: Client,
-  { user, mustBeClean }: Permissions,
+export function openSessionOp(
+  { connect }: SessionClient,
+  { user, mustBeClean }: TopicPermissions,
   { limits, queue }: Readonly<{ limits: SessionLimits; queue: QueueBounds }>,
-): Readonly<{ op: Extract<Op, { type: 'openSession' }>; terms: Terms }> {
+): Readonly<{ op: Extract<Op, { type: 'openSession' }>; settings: NegotiatedSettings }> {
   const { level, clientId, isClean, will, receiveMax } = connect;
   // One and a half times the keep-alive: MQTT-3.1.2-24, MQTT5-3.1.2-22.
-  const silenceMsMax = keepAliveOf(connect, limits) * 1500;
-  const patienceMs = silenceMsMax === 0 ? PATIENCE_MS : silenceMsMax;
+  const keepAliveTimeoutMs = keepAliveOf(connect, limits) * 1500;
+  const failoverDelayMs = keepAliveTimeoutMs === 0 ? FAILOVER_DELAY_MS : keepAliveTimeoutMs;
   return {
-    terms: { level, silenceMsMax, receiveMax },
+    settings: { level, keepAliveTimeoutMs, receiveMax },
     op: {
       type: 'openSession',
       clientId,
@@ -97,7 +97,7 @@ export function opening(
         will === null
           ? null
           : {
-              patienceMs,
+              failoverDelayMs,
               ...will,
               expirySeconds: cappedExpiry(will.expirySeconds, limits.messageExpirySecondsMax),
             },
@@ -107,8 +107,8 @@ export function opening(
 
 /** Returns the CONNACK for an accepted client. Source: MQTT-3.2.2-1 to MQTT-3.2.2-3; MQTT 5.0 §3.2.2.3. */
 export function connack(
-  client: Client,
-  { isPresent }: Pick<Extract<Outcome, { type: 'opened' }>, 'isPresent'>,
+  client: SessionClient,
+  { isPresent }: Pick<Extract<OpOutcome, { type: 'opened' }>, 'isPresent'>,
   { limits, authentication }: Readonly<{ limits: SessionLimits; authentication: Authentication | null }>,
 ): Buffer {
   const { connect, writer } = client;
@@ -119,8 +119,8 @@ export function connack(
     ...(expirySeconds === connect.expirySeconds ? {} : { expirySeconds }),
     ...(limits.receiveMax === 0xffff ? {} : { receiveMax: limits.receiveMax }),
     packetSizeMax: limits.packetSizeMax,
-    ...offered(limits.offers),
-    ...(client.isNamedHere ? { assignedClientId: connect.clientId } : {}),
+    ...capabilityProperties(limits.capabilities),
+    ...(client.isIdAssigned ? { assignedClientId: connect.clientId } : {}),
     ...(limits.aliasMax === 0 ? {} : { aliasMax: limits.aliasMax }),
     ...(keepAliveSeconds === connect.keepAliveSeconds ? {} : { keepAliveSeconds }),
     ...(responseInformation === null ? {} : { responseInformation }),

@@ -1,31 +1,31 @@
 /** The effects that `MqttSession` requests from its caller, and what it gets back. */
-import type { Content, Op, QueueRefusal, SharedFilter, Subscription } from '../../broker/index.ts';
-import type { Level } from '../packet.ts';
+import type { MessageContent, Op, QueueRefusal, SharedFilter, Subscription } from '../../broker/index.ts';
+import type { ProtocolLevel } from '../packet.ts';
 import type { Reason } from '../reasons.ts';
 
 /** What to send to the client. */
-export type Answer = Readonly<
+export type ClientReply = Readonly<
   /** Send immediately. */
   | { type: 'reply'; bytes: Buffer }
   /**
    * Send `finalBytes`, if any, then close the connection as after a network failure. `text`: what the client
    * did, for the log.
    */
-  | { type: 'close'; lastWord: Buffer | null; code: string; text: string }
+  | { type: 'close'; finalBytes: Buffer | null; code: string; text: string }
 >;
 
 /** The answer to a message whatever the outcome is. Without one, the outcome decides. */
-export type Verdict = Reason | QueueRefusal;
+export type AckVerdict = Reason | QueueRefusal;
 
 /**
  * The answer to send once an operation is committed. The proposer keeps it and returns it with the outcome.
  */
-export type Ask = Readonly<
-  | { type: 'puback'; packetId: number; verdict: Verdict | null }
+export type PendingAck = Readonly<
+  | { type: 'puback'; packetId: number; verdict: AckVerdict | null }
   /**
    * `isRepeat`: the message was received before, in a session that is not durable. It is not published again.
    */
-  | { type: 'pubrec'; packetId: number; verdict: Verdict | null; isRepeat: boolean }
+  | { type: 'pubrec'; packetId: number; verdict: AckVerdict | null; isRepeat: boolean }
   /**
    * `isKnown`: the identifier is known, as far as this connection can tell. For a durable session, the
    * outcome decides.
@@ -37,16 +37,16 @@ export type Ask = Readonly<
 >;
 
 /** The settings of a connection, as agreed in CONNECT and CONNACK. */
-export type Terms = Readonly<{
-  level: Level;
+export type NegotiatedSettings = Readonly<{
+  level: ProtocolLevel;
   /** Time without packets after which the client counts as lost; 0: never. */
-  silenceMsMax: number;
+  keepAliveTimeoutMs: number;
   /** How many unacknowledged messages with QoS 1 and 2 the client accepts. */
   receiveMax: number;
 }>;
 
-export type Effect =
-  | Answer
+export type SessionEffect =
+  | ClientReply
   | Readonly<
       | { type: 'nothing' }
       /**
@@ -62,16 +62,16 @@ export type Effect =
           willTopic: string | null;
         }
       /** Propose the operation and call `opened` when it is committed. Process no packets until then. */
-      | { type: 'open'; op: Extract<Op, { type: 'openSession' }>; terms: Terms }
+      | { type: 'open'; op: Extract<Op, { type: 'openSession' }>; settings: NegotiatedSettings }
       /** Propose the operation. If there is a `pendingAck`, call `committed` when the operation is committed. */
-      | { type: 'propose'; op: Op; ask: Ask | null }
+      | { type: 'propose'; op: Op; pendingAck: PendingAck | null }
       /** Send a message with QoS 0 to all connected subscribers. `from`: see the operation `publish`. */
-      | { type: 'pass'; content: Content; from: string | null }
+      | { type: 'pass'; content: MessageContent; from: string | null }
       /**
        * Subscribe a session that only this server knows, effective immediately. Send the answer and the
        * retained messages after a commit round.
        */
-      | { type: 'subscribeLocal'; subscriptions: readonly Subscription[]; ask: Ask }
+      | { type: 'subscribeLocal'; subscriptions: readonly Subscription[]; pendingAck: PendingAck }
       /**
        * Unsubscribe immediately. After a commit round, ask for the answer, and pass on which subscriptions
        * existed.
@@ -79,7 +79,7 @@ export type Effect =
       | {
           type: 'unsubscribeLocal';
           filters: readonly SharedFilter[];
-          ask: Extract<Ask, { type: 'unsuback' }>;
+          pendingAck: Extract<PendingAck, { type: 'unsuback' }>;
         }
       /** PUBACK: the client has accepted the message sent with QoS 1 under this packet identifier. */
       | { type: 'settle'; packetId: number }

@@ -1,14 +1,14 @@
 /**
- * The protocol state of one client. `MqttSession` takes the client's packets and returns what to do (`Effect`).
+ * The protocol state of one client. `MqttSession` takes the client's packets and returns what to do (`SessionEffect`).
  * `DeliveryEncoder` turns messages into packets. The other files each handle one kind of packet.
  */
-export { type Answer, type Ask, type Effect, type Terms } from './effect.ts';
-export { type Outgoing } from './outgoing.ts';
+export { type ClientReply, type PendingAck, type SessionEffect, type NegotiatedSettings } from './effect.ts';
+export { type DeliveryEncoder } from './outgoing.ts';
 export {
-  type AuthAnswer,
-  type Exchange,
-  type Mechanisms,
+  type AuthResult,
+  type AuthExchange,
+  type AuthMechanisms,
   type SessionLimits,
-  type SessionParts,
+  type MqttSessionDeps,
 } from './parts.ts';
 export { MqttSession } from './session.ts';

@@ -3,11 +3,11 @@
  * than it accepts. Source: MQTT 3.1.1 §3.3; MQTT 5.0 §3.3.
  */
 import type { Delivery, Message } from '../../broker/index.ts';
-import { encodePublish, publishSize, type PublishContent, type PublishMarks } from '../publish.ts';
+import { encodePublish, publishSize, type PublishContent, type PublishHeader } from '../publish.ts';
 import { withoutPrefix } from '../topic-prefix.ts';
 import { REASON } from '../reasons.ts';
 import { OutboundAliases } from './aliases.ts';
-import type { Client } from './client.ts';
+import type { SessionClient } from './client.ts';
 import { secondsLeft } from './expiry.ts';
 import type { SessionLimits } from './parts.ts';
 
@@ -15,13 +15,13 @@ import type { SessionLimits } from './parts.ts';
 const OWN_PIECE_BYTES = 16 * 1024;
 
 /** `packetId`: 0 with QoS 0. `isDup`: the message was or may have been sent before. */
-export type Sent = Readonly<{ packetId: number; isDup: boolean }>;
+export type SendInfo = Readonly<{ packetId: number; isDup: boolean }>;
 
-export class Outgoing {
-  readonly #client: Client;
+export class DeliveryEncoder {
+  readonly #client: SessionClient;
   readonly #aliases: OutboundAliases;
 
-  constructor(client: Client, { aliasMax }: Pick<SessionLimits, 'aliasMax'>) {
+  constructor(client: SessionClient, { aliasMax }: Pick<SessionLimits, 'aliasMax'>) {
     this.#client = client;
     this.#aliases = new OutboundAliases(Math.min(client.connect.aliasMax, aliasMax));
   }
@@ -32,19 +32,19 @@ export class Outgoing {
    */
   fits(delivery: Delivery): boolean {
     if (this.#client.connect.packetSizeMax === null) return true;
-    return this.#isShort(this.#seen(delivery.message), marksOf(delivery, { packetId: 1, isDup: false }, 0));
+    return this.#isWithinSize(this.#clientView(delivery.message), headerOf(delivery, { packetId: 1, isDup: false }, 0));
   }
 
   /** Returns the packet of a message that fits, in pieces that must not be modified. `now`: pair time. */
-  publish(delivery: Delivery, sent: Sent, now: number): readonly Uint8Array[] {
-    const message = this.#seen(delivery.message);
-    const marks = marksOf(delivery, sent, now);
+  publish(delivery: Delivery, sent: SendInfo, now: number): readonly Uint8Array[] {
+    const message = this.#clientView(delivery.message);
+    const header = headerOf(delivery, sent, now);
     const alias = this.#aliases.of(message.address);
     // A message may fit only without the alias. The packet that introduces an alias is longer, and so is one
     // whose topic is shorter than an alias.
-    if (alias === null || !this.#isShort(message, { ...marks, alias })) return this.#written(message, marks);
+    if (alias === null || !this.#isWithinSize(message, { ...header, alias })) return this.#encode(message, header);
     this.#aliases.sent(message.address, alias);
-    return this.#written(message, { ...marks, alias });
+    return this.#encode(message, { ...header, alias });
   }
 
   /** `isKnown`: a message was sent under this packet identifier. */
@@ -54,26 +54,26 @@ export class Outgoing {
   }
 
   /** Returns the message with its topic as the client knows it. Usually this is the message itself. */
-  #seen(message: Message): PublishContent {
+  #clientView(message: Message): PublishContent {
     const { topicPrefix } = this.#client;
     if (topicPrefix === '') return message;
     const { address, payload, properties } = message;
     return { address: withoutPrefix(address, topicPrefix), payload, properties };
   }
 
-  #isShort(message: PublishContent, marks: PublishMarks): boolean {
+  #isWithinSize(message: PublishContent, header: PublishHeader): boolean {
     const { packetSizeMax } = this.#client.connect;
-    return packetSizeMax === null || publishSize(this.#client.writer.level, message, marks) <= packetSizeMax;
+    return packetSizeMax === null || publishSize(this.#client.writer.level, message, header) <= packetSizeMax;
   }
 
-  #written(message: PublishContent, marks: PublishMarks): readonly Uint8Array[] {
+  #encode(message: PublishContent, header: PublishHeader): readonly Uint8Array[] {
     const { writer } = this.#client;
-    if (message.payload.length < OWN_PIECE_BYTES) return [writer.publish(message, marks)];
-    return [encodePublish(writer.level, message, marks, false), message.payload];
+    if (message.payload.length < OWN_PIECE_BYTES) return [writer.publish(message, header)];
+    return [encodePublish(writer.level, message, header, false), message.payload];
   }
 }
 
-const marksOf = ({ message, qos, isRetained, ids }: Delivery, sent: Sent, now: number): PublishMarks => ({
+const headerOf = ({ message, qos, isRetained, ids }: Delivery, sent: SendInfo, now: number): PublishHeader => ({
   qos,
   packetId: sent.packetId,
   isRetained,

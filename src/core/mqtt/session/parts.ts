@@ -2,12 +2,12 @@
  * The dependencies of `MqttSession`: this server's limits, and the mechanisms with which clients prove their
  * identity.
  */
-import type { Content, QueueBounds, QueueRefusal, RetainedBounds, Retaining } from '../../broker/index.ts';
-import type { Permissions } from '../permissions.ts';
-import type { PublishCopies } from '../publish-copies.ts';
+import type { MessageContent, QueueBounds, QueueRefusal, RetainedBounds, RetainedCandidate } from '../../broker/index.ts';
+import type { TopicPermissions } from '../permissions.ts';
+import type { PublishCache } from '../publish-copies.ts';
 import type { Reason } from '../reasons.ts';
 import type { TopicLimits } from '../topics.ts';
-import type { Offers } from './offers.ts';
+import type { Capabilities } from './offers.ts';
 
 /** Limits of this server, which it announces to clients of MQTT 5. */
 export type SessionLimits = Readonly<{
@@ -27,11 +27,11 @@ export type SessionLimits = Readonly<{
   /** Per client. */
   subscriptionsMax: number;
   retained: RetainedBounds;
-  offers: Offers;
+  capabilities: Capabilities;
 }>;
 
 /** Checks the limits for retained messages, as far as this server knows them. See `Broker.retainedExcess`. */
-export type RetainedExcess = (retaining: Retaining, bounds: RetainedBounds) => keyof RetainedBounds | null;
+export type RetainedExcess = (candidate: RetainedCandidate, bounds: RetainedBounds) => keyof RetainedBounds | null;
 
 /**
  * Logs that something was refused without closing the connection. `text` continues a sentence
@@ -39,37 +39,37 @@ export type RetainedExcess = (retaining: Retaining, bounds: RetainedBounds) => k
  */
 export type Warn = (code: string, text: string) => void;
 
-export type AuthAnswer = Readonly<
+export type AuthResult = Readonly<
   /** The client must answer. */
   | { type: 'continue'; data: Buffer }
   /**
    * The client has proven its identity, and `permissions` now apply to it. `data`: the last message to it;
    * null if there is none.
    */
-  | { type: 'accepted'; data: Buffer | null; permissions: Permissions }
+  | { type: 'accepted'; data: Buffer | null; permissions: TopicPermissions }
   /** `text`: for the log. */
   | { type: 'refused'; reason: Reason; code: string; text: string }
 >;
 
 /** An authentication in progress. It ends with any answer except `continue`. */
-export interface Exchange {
+export interface AuthExchange {
   /** `data`: sent by the client; null: it has sent nothing yet. */
-  step(data: Buffer | null): AuthAnswer;
+  step(data: Buffer | null): AuthResult;
 }
 
-export type ClientOfExchange = Readonly<{ clientId: string; isAgain: boolean; willTopic: string | null }>;
+export type AuthClient = Readonly<{ clientId: string; isReauthentication: boolean; willTopic: string | null }>;
 
 /** Enhanced authentication. Source: MQTT 5.0 §4.12. */
-export interface Mechanisms {
+export interface AuthMechanisms {
   /**
-   * Starts to authenticate a client. Returns null if the method is not supported. `isAgain`: the client is
+   * Starts to authenticate a client. Returns null if the method is not supported. `isReauthentication`: the client is
    * already connected and must prove its identity again. `willTopic`: null if it has no will or is already
    * connected.
    */
-  begin(method: string, client: ClientOfExchange): Exchange | null;
+  begin(method: string, client: AuthClient): AuthExchange | null;
 }
 
-export type SessionParts = Readonly<{
+export type MqttSessionDeps = Readonly<{
   /** The client ID to assign if the client sends none. */
   spareClientId: string;
   /** The client's topics are below this prefix: see `topic-prefix.ts`. Empty: there is no prefix. */
@@ -77,16 +77,16 @@ export type SessionParts = Readonly<{
   /** The limits of the session's queue. */
   queue: QueueBounds;
   limits: SessionLimits;
-  mechanisms: Mechanisms;
+  mechanisms: AuthMechanisms;
   retainedExcess: RetainedExcess;
   /**
    * Returns true if there is no disk space for more messages. Publishers of MQTT 5 are told. Those of MQTT
    * 3.1.1 can't be told, so they are paused before their messages get here.
    */
-  lacksRoom: () => boolean;
+  isDiskFull: () => boolean;
   /** Returns why a queue could not keep this message; null if nothing speaks against it. */
-  queueRefusal: (content: Content) => QueueRefusal | null;
+  queueRefusal: (content: MessageContent) => QueueRefusal | null;
   warn: Warn;
   /** Cache for packets that go to many clients; null: none. */
-  copies: PublishCopies | null;
+  publishCache: PublishCache | null;
 }>;

@@ -2,23 +2,23 @@
  * Checks a client's message against the limits for retained messages. Source: MQTT 3.1.1 §3.3.1.3;
  * MQTT 5.0 §3.3.1.3.
  */
-import { mqttFaults } from '../faults.ts';
-import type { SessionParts } from './parts.ts';
+import { mqttErrors } from '../faults.ts';
+import type { MqttSessionDeps } from './parts.ts';
 
-type Kept = Readonly<{ address: string; payload: Uint8Array; properties: Uint8Array; isRetained: boolean }>;
+type RetainableMessage = Readonly<{ address: string; payload: Uint8Array; properties: Uint8Array; isRetained: boolean }>;
 
 /**
  * Returns the reason for a refusal, for the log. Null if the message may be retained, or has no retain flag.
  */
-export function retainedFault(
+export function retainLimitError(
   clientId: string,
-  { address, payload, properties, isRetained }: Kept,
-  { limits, retainedExcess }: Pick<SessionParts, 'limits' | 'retainedExcess'>,
+  { address, payload, properties, isRetained }: RetainableMessage,
+  { limits, retainedExcess }: Pick<MqttSessionDeps, 'limits' | 'retainedExcess'>,
 ): string | null {
   // An empty message deletes the retained one.
   if (!isRetained || payload.length === 0) return null;
-  const retaining = { address, bytes: payload.length + properties.length, publisher: clientId };
-  const excess = retainedExcess(retaining, limits.retained);
+  const candidate = { address, bytes: payload.length + properties.length, publisher: clientId };
+  const excess = retainedExcess(candidate, limits.retained);
   if (excess === null) return null;
   const { messages, bytes, perClient } = limits.retained;
   const texts = {
@@ -26,5 +26,5 @@ export function retainedFault(
     bytes: `mqtt.retainedSizeMax is ${bytes} bytes`,
     perClient: `mqtt.retainedPerClientMax is ${perClient}`,
   } as const;
-  return mqttFaults.LS_MQTT_RETAINED(texts[excess]);
+  return mqttErrors.LS_MQTT_RETAINED(texts[excess]);
 }

@@ -5,7 +5,7 @@
  */
 import { isIPv4, isIPv6, SocketAddress } from 'node:net';
 
-export type Endpoint = Readonly<{ address: string; port: number }>;
+export type IpEndpoint = Readonly<{ address: string; port: number }>;
 
 export type ProxyHeader = Readonly<
   /** The bytes so far may be the start of a header. */
@@ -15,11 +15,11 @@ export type ProxyHeader = Readonly<
    * `bytes`: the length of the header; the client's own bytes follow. `source`: the client's address. Null if
    * the connection is the balancer's own (LOCAL, UNKNOWN), or if the client has no IP address.
    */
-  | { kind: 'header'; bytes: number; source: Endpoint | null }
+  | { kind: 'header'; bytes: number; source: IpEndpoint | null }
 >;
 
 const SIGNATURE = Buffer.from('0d0a0d0a000d0a515549540a', 'hex');
-const WORD = Buffer.from('PROXY ', 'latin1');
+const V1_PREFIX = Buffer.from('PROXY ', 'latin1');
 /** The longest line, with both addresses in full. Source: §2.1. */
 const LINE_BYTES_MAX = 107;
 const FIXED_BYTES = 16;
@@ -35,13 +35,13 @@ const refused = (why: string): ProxyHeader => ({ kind: 'refused', why });
 /** Reads the header from all bytes received since the start of the connection. */
 export function readProxyHeader(bytes: Buffer): ProxyHeader {
   if (begins(bytes, SIGNATURE)) return bytes.length < FIXED_BYTES ? MORE : binary(bytes);
-  if (begins(bytes, WORD)) return bytes.length < WORD.length ? MORE : line(bytes);
+  if (begins(bytes, V1_PREFIX)) return bytes.length < V1_PREFIX.length ? MORE : line(bytes);
   return refused('it does not start with one');
 }
 
 /** Detects a header where none is expected. No packet of MQTT, TLS or HTTP starts like this. */
 export const beginsWithProxyHeader = (bytes: Buffer): boolean =>
-  bytes.length > 1 && (begins(bytes, SIGNATURE) || begins(bytes, WORD));
+  bytes.length > 1 && (begins(bytes, SIGNATURE) || begins(bytes, V1_PREFIX));
 
 /** Compares as many bytes as both have. */
 function begins(bytes: Buffer, mark: Buffer): boolean {
@@ -107,8 +107,8 @@ function line(bytes: Buffer): ProxyHeader {
   if (protocol === 'UNKNOWN') return { kind: 'header', bytes: length, source: null };
   const isAddress = protocol === 'TCP4' ? isIPv4 : protocol === 'TCP6' ? isIPv6 : null;
   if (isAddress === null) return refused('its protocol is unknown');
-  const isWhole = [from, to].every(isAddress) && [fromPort, toPort].every(isPort) && more.length === 0;
-  if (!isWhole) return refused("its addresses can't be read");
+  const isValid = [from, to].every(isAddress) && [fromPort, toPort].every(isPort) && more.length === 0;
+  if (!isValid) return refused("its addresses can't be read");
   return { kind: 'header', bytes: length, source: { address: shortAddress(from), port: Number(fromPort) } };
 }
 

@@ -8,9 +8,9 @@ import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls';
 import { errorCode, errorText, type Clock, type Log } from '../../../base/index.ts';
-import type { CertificateEnd } from '../../../core/doctor/index.ts';
+import type { CertificateExpiry } from '../../../core/doctor/index.ts';
 import { readdir } from '../../side/index.ts';
-import { NetFault, netFaults } from '../faults.ts';
+import { NetError, netErrors } from '../faults.ts';
 import type { TlsOptions } from '../options.ts';
 import { chainOf, missingIssuer, whyNotFirst, withoutIssuer, type CertificateList } from './chain.ts';
 import { certificatesIn, pemFile, whyDamaged } from './pem-file.ts';
@@ -22,10 +22,10 @@ export type CertificateSet = Readonly<{
   /** By host name in lower case. `*.example.org` covers every host directly below. */
   byHost: ReadonlyMap<string, SecureContext>;
   /** Expiry date of each certificate, and of each authority for clients. */
-  ends: readonly CertificateEnd[];
+  expiries: readonly CertificateExpiry[];
 }>;
 
-export type CertificatesParts = Readonly<{
+export type CertificatesDeps = Readonly<{
   options: TlsOptions;
   /** The section of the profile, for messages; `tls` by default. */
   section?: string;
@@ -40,43 +40,43 @@ export type CertificatesParts = Readonly<{
 }>;
 
 /** Number of log lines in one turn of the event loop. */
-const TOLD_AT_A_TIME = 20;
+const LOG_LINES_PER_TURN = 20;
 
 /** The profile key that names a file. */
 type Key = 'certificateFile' | 'keyFile' | 'clientCaFile' | 'sniDirectory';
 
 export class Certificates {
-  readonly #parts: CertificatesParts;
+  readonly #deps: CertificatesDeps;
   #current: CertificateSet;
   /** The reading in progress. There is one at a time, because otherwise an older one could finish last. */
   #reading: Promise<unknown> = Promise.resolve();
 
-  private constructor(parts: CertificatesParts, current: CertificateSet) {
-    this.#parts = parts;
+  private constructor(deps: CertificatesDeps, current: CertificateSet) {
+    this.#deps = deps;
     this.#current = current;
   }
 
   /**
-   * Logs which certificates were read, and warns of those that are not valid today. Rejects with `NetFault`
+   * Logs which certificates were read, and warns of those that are not valid today. Rejects with `NetError`
    * LS_TLS_FILE.
    */
-  static async read(parts: CertificatesParts): Promise<Certificates> {
-    return new Certificates(parts, await setFrom(parts));
+  static async read(deps: CertificatesDeps): Promise<Certificates> {
+    return new Certificates(deps, await setFrom(deps));
   }
 
-  /** Replaced after each successful `reread`. */
+  /** Replaced after each successful `reload`. */
   get current(): CertificateSet {
     return this.#current;
   }
 
   get clientCertificates(): TlsOptions['clientCertificates'] {
-    return this.#parts.options.clientCertificates;
+    return this.#deps.options.clientCertificates;
   }
 
   /** Reads the files again for new connections. Rejects like `read`, and then nothing changes. Safe to repeat. */
-  reread(): Promise<void> {
+  reload(): Promise<void> {
     const reading = this.#reading.then(async () => {
-      this.#current = await setFrom({ ...this.#parts, isStart: false });
+      this.#current = await setFrom({ ...this.#deps, isStart: false });
     });
     this.#reading = reading.catch(() => undefined);
     return reading;
@@ -92,71 +92,71 @@ export function contextFor({ byHost }: CertificateSet, host: string): SecureCont
   return byHost.get(name) ?? byHost.get(name.replace(/^[^.]+/, '*')) ?? null;
 }
 
-async function setFrom(parts: CertificatesParts): Promise<CertificateSet> {
+async function setFrom(deps: CertificatesDeps): Promise<CertificateSet> {
   try {
-    return await setIn(parts);
+    return await setIn(deps);
   } catch (error) {
-    if (!(error instanceof BadFile)) throw error;
+    if (!(error instanceof CertificateFileError)) throw error;
     const { key, file, message } = error;
-    throw new NetFault('LS_TLS_FILE', netFaults.LS_TLS_FILE(`${sectionOf(parts)}.${key}`, file, message));
+    throw new NetError('LS_TLS_FILE', netErrors.LS_TLS_FILE(`${sectionOf(deps)}.${key}`, file, message));
   }
 }
 
-const sectionOf = ({ section = 'tls' }: CertificatesParts): string => section;
+const sectionOf = ({ section = 'tls' }: CertificatesDeps): string => section;
 
-async function setIn(parts: CertificatesParts): Promise<CertificateSet> {
-  const { options } = parts;
+async function setIn(deps: CertificatesDeps): Promise<CertificateSet> {
+  const { options } = deps;
   const [certificate, key, clientCa] = await Promise.all([
     contentOf('certificateFile', options.certificateFile, options),
     contentOf('keyFile', options.keyFile, options),
     options.clientCertificates === 'none' ? null : contentOf('clientCaFile', options.clientCaFile, options),
   ]);
-  const told: Told[] = [];
-  const judged = (name: Key, file: string, content: Buffer): Told => {
+  const loaded: LoadedFile[] = [];
+  const load = (name: Key, file: string, content: Buffer): LoadedFile => {
     const why = whyDamaged(content);
-    const one = { key: name, file, certificates: judgedList(name, file, content), why };
-    if (why !== null) refuse(parts, one, why);
-    told.push(one);
+    const one = { key: name, file, certificates: parseCertificates(name, file, content), why };
+    if (why !== null) refuse(deps, one, why);
+    loaded.push(one);
     return one;
   };
-  if (clientCa !== null) judged('clientCaFile', options.clientCaFile, clientCa);
+  if (clientCa !== null) load('clientCaFile', options.clientCaFile, clientCa);
   const common: SecureContextOptions = {
     minVersion: options.minVersion,
     ...(options.keyPassphrase === '' ? {} : { passphrase: options.keyPassphrase }),
     ...(clientCa === null ? {} : { ca: clientCa }),
   };
-  const own = judged('certificateFile', options.certificateFile, certificate);
+  const own = load('certificateFile', options.certificateFile, certificate);
   const usual = { ...common, cert: inOrder(own.certificates, certificate), key };
-  contextOf(parts, { key: 'keyFile', file: options.keyFile, certificate: own }, usual);
+  contextOf(deps, { key: 'keyFile', file: options.keyFile, certificate: own }, usual);
   const byHost = new Map<string, SecureContext>();
   // One file after the other: there may be thousands, and each takes a millisecond from the connected clients.
-  for await (const { host, file, keyFile, cert, key: hostKey } of hostsIn(parts)) {
-    const of = judged('sniDirectory', file, cert);
+  for await (const { host, file, keyFile, cert, key: hostKey } of hostsIn(deps)) {
+    const of = load('sniDirectory', file, cert);
     const context = { ...common, cert: inOrder(of.certificates, cert), key: hostKey };
-    byHost.set(host, contextOf(parts, { key: 'sniDirectory', file: keyFile, certificate: of }, context));
+    byHost.set(host, contextOf(deps, { key: 'sniDirectory', file: keyFile, certificate: of }, context));
   }
-  for (const [n, each] of told.entries()) {
-    if (n % TOLD_AT_A_TIME === TOLD_AT_A_TIME - 1) await nextTurn();
-    tell(parts, each);
+  for (const [n, each] of loaded.entries()) {
+    if (n % LOG_LINES_PER_TURN === LOG_LINES_PER_TURN - 1) await nextTurn();
+    logFile(deps, each);
   }
-  return { usual, byHost, ends: told.flatMap(endsOf) };
+  return { usual, byHost, expiries: loaded.flatMap(expiriesOf) };
 }
 
 type HostFiles = Readonly<{ host: string; file: string; keyFile: string; cert: Buffer; key: Buffer }>;
 
-async function* hostsIn(parts: CertificatesParts): AsyncGenerator<HostFiles> {
-  const { options } = parts;
+async function* hostsIn(deps: CertificatesDeps): AsyncGenerator<HostFiles> {
+  const { options } = deps;
   const { sniDirectory: directory } = options;
   if (directory === '') return;
   const names = await readdir(directory).catch((error: unknown) => {
-    throw new BadFile('sniDirectory', directory, reasonOf(error));
+    throw new CertificateFileError('sniDirectory', directory, reasonOf(error));
   });
   const present = new Set(names);
   for (const name of names) {
     const meant = name.replace(/\.(?:crt|cer|cert|pem)(?:\.txt)?$/i, '.crt');
     // Other files, such as ca.pem, are not meant for the server.
     if (present.has(meant) || !/^.+\..+\.crt$/.test(meant)) continue;
-    warn(parts, { key: 'sniDirectory', file: join(directory, name) }, `it must have the name ${meant}`);
+    warn(deps, { key: 'sniDirectory', file: join(directory, name) }, `it must have the name ${meant}`);
   }
   for (const name of names.filter((each) => each.endsWith('.crt')).sort()) {
     const file = join(directory, name);
@@ -171,15 +171,15 @@ async function contentOf(key: Key, file: string, { keyPassphrase }: TlsOptions):
   try {
     return await pemFile(file, keyPassphrase);
   } catch (error) {
-    throw new BadFile(key, file, reasonOf(error));
+    throw new CertificateFileError(key, file, reasonOf(error));
   }
 }
 
-function judgedList(key: Key, file: string, content: Buffer): CertificateList {
+function parseCertificates(key: Key, file: string, content: Buffer): CertificateList {
   try {
     return certificatesIn(content);
   } catch (error) {
-    throw new BadFile(key, file, reasonOf(error));
+    throw new CertificateFileError(key, file, reasonOf(error));
   }
 }
 
@@ -194,11 +194,11 @@ function inOrder(certificates: CertificateList, content: Buffer): Buffer {
   return Buffer.from([...chain, ...others].map(String).join(''));
 }
 
-type KeyPlace = Readonly<{ key: Key; file: string; certificate: Told }>;
+type KeyFileRef = Readonly<{ key: Key; file: string; certificate: LoadedFile }>;
 
 function contextOf(
-  parts: CertificatesParts,
-  { key, file, certificate }: KeyPlace,
+  deps: CertificatesDeps,
+  { key, file, certificate }: KeyFileRef,
   options: SecureContextOptions,
 ): SecureContext {
   let context: SecureContext;
@@ -206,26 +206,26 @@ function contextOf(
     context = createSecureContext(options);
   } catch (error) {
     const why = certificate.why ?? (isMismatch(error) ? whyNotFirst(certificate.certificates) : null);
-    if (why !== null) throw new BadFile(certificate.key, certificate.file, why);
-    throw new BadFile(key, file, whyNot(error));
+    if (why !== null) throw new CertificateFileError(certificate.key, certificate.file, why);
+    throw new CertificateFileError(key, file, whyNot(error));
   }
   // OpenSSL compares key and certificate only if both are of the same kind, for example RSA.
   if (!isKeyOf(certificate.certificates[0], options))
-    refuse(parts, { key, file }, OTHER_KEY, ', so TLS clients are refused');
+    refuse(deps, { key, file }, OTHER_KEY, ', so TLS clients are refused');
   return context;
 }
 
-type FilePlace = Readonly<{ key: Key; file: string }>;
+type FileRef = Readonly<{ key: Key; file: string }>;
 
 /** Refuses the file, or only warns while the server starts. */
-function refuse(parts: CertificatesParts, place: FilePlace, why: string, consequence = ''): void {
-  if (parts.isStart !== true) throw new BadFile(place.key, place.file, why);
-  warn(parts, place, `${why}${consequence}`);
+function refuse(deps: CertificatesDeps, ref: FileRef, why: string, consequence = ''): void {
+  if (deps.isStart !== true) throw new CertificateFileError(ref.key, ref.file, why);
+  warn(deps, ref, `${why}${consequence}`);
 }
 
-function warn(parts: CertificatesParts, { key, file }: FilePlace, why: string): void {
-  const text = netFaults.LS_TLS_FILE(`${sectionOf(parts)}.${key}`, file, why);
-  parts.log.say({ level: 'warn', code: 'LS_TLS_FILE', text });
+function warn(deps: CertificatesDeps, { key, file }: FileRef, why: string): void {
+  const text = netErrors.LS_TLS_FILE(`${sectionOf(deps)}.${key}`, file, why);
+  deps.log.write({ level: 'warn', code: 'LS_TLS_FILE', text });
 }
 
 const OTHER_KEY = 'the key does not belong to the certificate';
@@ -252,29 +252,29 @@ function whyNot(error: unknown): string {
 }
 
 /** `why`: a problem with the file that does not stop a server from starting; null if there is none. */
-type Told = FilePlace & Readonly<{ certificates: CertificateList; why: string | null }>;
+type LoadedFile = FileRef & Readonly<{ certificates: CertificateList; why: string | null }>;
 
 /**
  * The first certificate in each file is the subject; the others have signed it. In `clientCaFile`, each is a
  * subject.
  */
-const subjectsOf = ({ key, certificates }: Told): readonly X509Certificate[] =>
+const subjectsOf = ({ key, certificates }: LoadedFile): readonly X509Certificate[] =>
   key === 'clientCaFile' ? certificates : certificates.slice(0, 1);
 
-const endsOf = (told: Told): CertificateEnd[] =>
-  subjectsOf(told).map(({ subject, validTo }) => ({
-    file: told.file,
+const expiriesOf = (loaded: LoadedFile): CertificateExpiry[] =>
+  subjectsOf(loaded).map(({ subject, validTo }) => ({
+    file: loaded.file,
     name: subject.split('\n').join(', '),
     until: Date.parse(validTo),
   }));
 
-function tell(parts: CertificatesParts, told: Told): void {
-  const { clock, log } = parts;
-  const { key, file, certificates } = told;
-  const where = `${sectionOf(parts)}.${key}`;
+function logFile(deps: CertificatesDeps, loaded: LoadedFile): void {
+  const { clock, log } = deps;
+  const { key, file, certificates } = loaded;
+  const where = `${sectionOf(deps)}.${key}`;
   for (const why of missing(key, certificates))
-    log.say({ level: 'warn', code: 'LS_TLS_CHAIN', text: netFaults.LS_TLS_CHAIN(where, file, why) });
-  for (const { subject, validFrom, validTo } of subjectsOf(told)) {
+    log.write({ level: 'warn', code: 'LS_TLS_CHAIN', text: netErrors.LS_TLS_CHAIN(where, file, why) });
+  for (const { subject, validFrom, validTo } of subjectsOf(loaded)) {
     const [from, to] = [Date.parse(validFrom), Date.parse(validTo)];
     const now = clock.wall();
     const until = new Date(to).toISOString().slice(0, 10);
@@ -285,11 +285,11 @@ function tell(parts: CertificatesParts, told: Told): void {
           ? `is not valid before ${new Date(from).toISOString()}`
           : null;
     if (why !== null) {
-      const text = netFaults.LS_TLS_TIME(where, file, why);
-      log.say({ level: 'warn', code: 'LS_TLS_TIME', text });
+      const text = netErrors.LS_TLS_TIME(where, file, why);
+      log.write({ level: 'warn', code: 'LS_TLS_TIME', text });
     } else if (key !== 'clientCaFile') {
       const name = subject.split('\n').join(', ');
-      log.say({ level: 'info', text: `TLS certificate in use: ${name}, valid until ${until} (${file})` });
+      log.write({ level: 'info', text: `TLS certificate in use: ${name}, valid until ${until} (${file})` });
     }
   }
 }
@@ -309,7 +309,7 @@ function missing(key: Key, certificates: CertificateList): string[] {
 }
 
 /** Thrown for a file that can't be used. The caller adds the section of the profile. */
-class BadFile extends Error {
+class CertificateFileError extends Error {
   readonly key: Key;
   readonly file: string;
 

@@ -4,18 +4,18 @@
  * Source: RFC 7468, RFC 5280.
  */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
-import { savedText, whyNotRead } from '../../../base/index.ts';
+import { decodeText, whyUnreadable } from '../../../base/index.ts';
 import { readFile, stat } from '../../side/index.ts';
 import type { CertificateList } from './chain.ts';
 
 /** Reads the file as PEM. Rejects with an error whose message is meant to follow the file's name. */
 export async function pemFile(file: string, passphrase: string): Promise<Buffer> {
-  const why = whyNotRead(await stat(file));
+  const why = whyUnreadable(await stat(file));
   if (why !== null) throw new Error(why);
   const bytes = await readFile(file);
   // Binary files start with a sequence whose length takes more than one byte. No text starts like that.
   return Buffer.from(
-    bytes[0] === 0x30 && (bytes[1] ?? 0) > 0x80 ? fromBinary(bytes, passphrase) : inLines(savedText(bytes)),
+    bytes[0] === 0x30 && (bytes[1] ?? 0) > 0x80 ? fromBinary(bytes, passphrase) : inLines(decodeText(bytes)),
   );
 }
 

@@ -8,9 +8,9 @@ import { constants } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { createServer, type Server, type TLSSocket } from 'node:tls';
 import { beginsWithProxyHeader } from '../proxy/proxy-header.ts';
-import { endsOf } from '../../tls-port/index.ts';
+import { connectionKey } from '../../tls-port/index.ts';
 import { contextFor, type Certificates, type CertificateSet } from './certificates.ts';
-import { Turnstile } from './turnstile.ts';
+import { HandshakeLimiter } from './turnstile.ts';
 
 /** The first byte of a client that uses MQTT without TLS. */
 const MQTT_CONNECT = 0x10;
@@ -19,19 +19,19 @@ const PLAIN_MQTT =
 
 export type TlsEvents = Readonly<{
   /** `certificateName`: the verified certificate's common name. */
-  passed: (secured: TLSSocket, certificateName: string | null) => void;
+  accepted: (secured: TLSSocket, certificateName: string | null) => void;
   /** The connection starts with a load balancer's header instead. It is still open. */
   proxied: () => void;
   /** The handshake failed, and the connection is being closed. */
   failed: (why: string) => void;
   /** The client's certificate was not accepted. The connection is still open. */
-  distrusted: (why: string) => void;
+  untrusted: (why: string) => void;
 }>;
 
-export class TlsGate {
+export class TlsAcceptor {
   readonly #certificates: Certificates;
   readonly #handshakeMs: number;
-  readonly #turnstile = new Turnstile();
+  readonly #limiter = new HandshakeLimiter();
   #server: Readonly<{ of: CertificateSet; server: Server }> | null = null;
   /**
    * Handshakes in progress, by the addresses and ports of both ends, because a TLS server does not report
@@ -44,7 +44,7 @@ export class TlsGate {
     this.#handshakeMs = handshakeMs;
   }
 
-  enter(socket: Socket, events: TlsEvents): void {
+  accept(socket: Socket, events: TlsEvents): void {
     // Nothing is spent on clients that send nothing, and many clients don't all get their handshakes in the same turn.
     socket.once('readable', () => {
       const first = socket.read() as Buffer | null; // no encoding is set
@@ -52,23 +52,23 @@ export class TlsGate {
       if (beginsWithProxyHeader(first)) return events.proxied();
       socket.unshift(first);
       const isMqtt = first[0] === MQTT_CONNECT;
-      const told = isMqtt ? { ...events, failed: () => events.failed(PLAIN_MQTT) } : events;
-      this.#turnstile.pass(() => this.#begin(socket, told));
+      const handlers = isMqtt ? { ...events, failed: () => events.failed(PLAIN_MQTT) } : events;
+      this.#limiter.enqueue(() => this.#begin(socket, handlers));
     });
   }
 
   #begin(socket: Socket, events: TlsEvents): void {
     if (socket.destroyed) return;
-    const ends = endsOf(socket);
-    this.#pending.set(ends, events);
+    const key = connectionKey(socket);
+    this.#pending.set(key, events);
     socket.once('close', () => {
-      if (this.#pending.get(ends) === events) this.#pending.delete(ends);
+      if (this.#pending.get(key) === events) this.#pending.delete(key);
     });
     // Passes the socket to a TLS server that does not listen. Source: Node's manual, tls.Server, event `connection`.
-    this.#present().emit('connection', socket);
+    this.#currentServer().emit('connection', socket);
   }
 
-  #present(): Server {
+  #currentServer(): Server {
     const { current } = this.#certificates;
     if (this.#server?.of !== current) this.#server = { of: current, server: this.#serverFor(current) };
     return this.#server.server;
@@ -90,9 +90,9 @@ export class TlsGate {
       if (events === null) return void secured.destroy();
       // The next owner of the socket does not listen for errors yet.
       secured.on('error', () => undefined);
-      const fault = this.#faultOf(secured);
-      if (fault === null) events.passed(secured, nameOf(secured));
-      else events.distrusted(fault);
+      const error = this.#certificateErrorOf(secured);
+      if (error === null) events.accepted(secured, nameOf(secured));
+      else events.untrusted(error);
     });
     server.on('tlsClientError', (error, secured) => {
       const why = whyFailed(error);
@@ -102,9 +102,9 @@ export class TlsGate {
   }
 
   #take(secured: Socket): TlsEvents | null {
-    const ends = endsOf(secured);
-    const events = this.#pending.get(ends) ?? null;
-    this.#pending.delete(ends);
+    const key = connectionKey(secured);
+    const events = this.#pending.get(key) ?? null;
+    this.#pending.delete(key);
     return events;
   }
 
@@ -112,14 +112,14 @@ export class TlsGate {
    * Checks first whether there is a certificate, because OpenSSL treats a resumed session without one as
    * authorized.
    */
-  #faultOf(secured: TLSSocket): string | null {
+  #certificateErrorOf(secured: TLSSocket): string | null {
     const { clientCertificates } = this.#certificates;
     if (clientCertificates === 'none') return null;
     const isShown = secured.getPeerX509Certificate() !== undefined;
     if (!isShown) return clientCertificates === 'required' ? 'sent no certificate' : null;
     if (secured.authorized) return null;
     const name = commonNames(secured).join(', ');
-    return `sent a certificate (for ${JSON.stringify(name)}) that is not accepted: ${distrust(secured)}`;
+    return `sent a certificate (for ${JSON.stringify(name)}) that is not accepted: ${whyUntrusted(secured)}`;
   }
 }
 
@@ -136,7 +136,7 @@ function commonNames(secured: TLSSocket): string[] {
   return [subject?.CN ?? []].flat();
 }
 
-function distrust(secured: TLSSocket): string {
+function whyUntrusted(secured: TLSSocket): string {
   // The types say Error, but it is OpenSSL's code.
   const code = String(secured.authorizationError);
   switch (code) {

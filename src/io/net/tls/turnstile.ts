@@ -7,21 +7,21 @@
 /** A handshake with RSA of 2048 bits takes about 0.5 ms. 16 of them take 8 ms, far less than any heartbeat interval. */
 const PER_TURN = 16;
 
-export class Turnstile {
+export class HandshakeLimiter {
   #waiting: (() => void)[] = [];
-  #isTurning = false;
+  #isScheduled = false;
 
-  /** Calls `act` later, never within this call, and in the order of arrival. */
-  pass(act: () => void): void {
-    this.#waiting.push(act);
-    if (this.#isTurning) return;
-    this.#isTurning = true;
-    setImmediate(() => this.#turn());
+  /** Calls `handshake` later, never within this call, and in the order of arrival. */
+  enqueue(handshake: () => void): void {
+    this.#waiting.push(handshake);
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    setImmediate(() => this.#runBatch());
   }
 
-  #turn(): void {
-    for (const act of this.#waiting.splice(0, PER_TURN)) act();
-    this.#isTurning = this.#waiting.length > 0;
-    if (this.#isTurning) setImmediate(() => this.#turn());
+  #runBatch(): void {
+    for (const handshake of this.#waiting.splice(0, PER_TURN)) handshake();
+    this.#isScheduled = this.#waiting.length > 0;
+    if (this.#isScheduled) setImmediate(() => this.#runBatch());
   }
 }

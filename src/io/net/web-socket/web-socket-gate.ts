@@ -7,7 +7,7 @@ import { createServer, type IncomingMessage, type Server } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { WebSocketServer, type WebSocket } from 'ws';
-import { awaitEnd } from '../farewell.ts';
+import { closeWhenFlushed } from '../farewell.ts';
 import { acceptsAnyPath } from '../options.ts';
 import { beginsWithProxyHeader } from '../proxy/proxy-header.ts';
 
@@ -17,14 +17,14 @@ const HEADER_BYTES_MAX = 16 * 1024;
 const TLS_HANDSHAKE = 0x16;
 
 export type WebSocketEvents = Readonly<{
-  passed: (webSocket: WebSocket) => void;
+  accepted: (webSocket: WebSocket) => void;
   /** The connection starts with a load balancer's header instead of a request. It is still open. */
   proxied: () => void;
   /** The client was sent an answer, and its connection is being closed. */
   refused: (why: string) => void;
 }>;
 
-export type WebSocketGateOptions = Readonly<{
+export type WebSocketAcceptorOptions = Readonly<{
   path: string;
   /** Sub-protocols of which clients must name one, in order of preference. */
   subProtocols: readonly string[];
@@ -32,14 +32,14 @@ export type WebSocketGateOptions = Readonly<{
   messageBytesMax: number;
 }>;
 
-export class WebSocketGate {
+export class WebSocketAcceptor {
   readonly #path: string;
   readonly #subProtocols: readonly string[];
   readonly #http: Server;
   readonly #upgrader: WebSocketServer;
   readonly #pending = new WeakMap<Duplex, WebSocketEvents>();
 
-  constructor({ path, subProtocols, messageBytesMax }: WebSocketGateOptions) {
+  constructor({ path, subProtocols, messageBytesMax }: WebSocketAcceptorOptions) {
     this.#path = path;
     this.#subProtocols = subProtocols;
     this.#upgrader = new WebSocketServer({
@@ -55,7 +55,7 @@ export class WebSocketGate {
       // Otherwise the request's body would stay unread and block the connection.
       request.resume();
       const head = ['426 Upgrade Required', 'Upgrade: websocket'];
-      sayLast(request.socket, head, 'This port is for MQTT over WebSocket.');
+      respondAndClose(request.socket, head, 'This port is for MQTT over WebSocket.');
     });
     this.#http.on('clientError', (error: NodeJS.ErrnoException, socket) => this.#noHttp(error, socket));
     this.#http.on('upgrade', (request: IncomingMessage, socket, head: Buffer) =>
@@ -63,7 +63,7 @@ export class WebSocketGate {
     );
   }
 
-  enter(socket: Socket, events: WebSocketEvents): void {
+  accept(socket: Socket, events: WebSocketEvents): void {
     this.#pending.set(socket, events);
     // Passes the socket to an HTTP server that does not listen. Source: Node's manual, http.Server, event `connection`.
     this.#http.emit('connection', socket);
@@ -75,7 +75,7 @@ export class WebSocketGate {
     const { socket } = request;
     const events = this.#pending.get(duplex);
     const [path] = (request.url ?? '').split('?');
-    const offered = (request.headers['sec-websocket-protocol'] ?? '').split(',').map((word) => word.trim());
+    const offered = (request.headers['sec-websocket-protocol'] ?? '').split(',').map((name) => name.trim());
     if (path !== this.#path && !acceptsAnyPath(this.#path))
       return this.#refuse(socket, '404 Not Found', `the path is ${this.#path}, not ${this.#shown(path)}`);
     if (!this.#subProtocols.some((name) => offered.includes(name)))
@@ -84,7 +84,7 @@ export class WebSocketGate {
         '400 Bad Request',
         `it did not offer the sub-protocol ${this.#subProtocols.join(' or ')} [MQTT-6.0.0-3]`,
       );
-    this.#upgrader.handleUpgrade(request, socket, head, (webSocket) => events?.passed(webSocket));
+    this.#upgrader.handleUpgrade(request, socket, head, (webSocket) => events?.accepted(webSocket));
   }
 
   /** Makes text from strangers safe for a log line: short, and without control characters. */
@@ -112,7 +112,7 @@ export class WebSocketGate {
 
   #refuse(socket: Duplex, status: string, why: string): void {
     this.#pending.get(socket)?.refused(why);
-    sayLast(socket, [status], why);
+    respondAndClose(socket, [status], why);
   }
 }
 
@@ -120,7 +120,7 @@ export class WebSocketGate {
  * Sends a last answer and discards everything that follows. If the socket were closed with unread bytes, the
  * kernel would reset the connection, and the answer would be lost.
  */
-function sayLast(socket: Duplex, head: readonly string[], why: string): void {
+function respondAndClose(socket: Duplex, head: readonly string[], why: string): void {
   const body = `${why}\n`;
   const fields = [
     'Connection: close',
@@ -134,5 +134,5 @@ function sayLast(socket: Duplex, head: readonly string[], why: string): void {
     .on('data', () => undefined)
     .resume();
   socket.end([`HTTP/1.1 ${head.join('\r\n')}`, ...fields, '', body].join('\r\n'));
-  awaitEnd(socket, () => socket.writableLength);
+  closeWhenFlushed(socket, () => socket.writableLength);
 }

@@ -6,9 +6,9 @@
 import type { Socket } from 'node:net';
 import type { WebSocket } from 'ws';
 import type { ByteStream, StreamEvents, Transport } from '../../../ports/index.ts';
-import { awaitEnd } from '../farewell.ts';
-import { Outgoing } from '../outgoing.ts';
-import type { Client } from '../socket-stream.ts';
+import { closeWhenFlushed } from '../farewell.ts';
+import { WriteCoalescer } from '../outgoing.ts';
+import type { StreamClient } from '../socket-stream.ts';
 
 /** Source: RFC 6455 §7.4.1. */
 const CLOSE = { normal: 1000, unsupportedData: 1003 } as const;
@@ -20,14 +20,14 @@ export class WebSocketStream implements ByteStream {
   readonly route: ByteStream['route'];
   readonly #webSocket: WebSocket;
   readonly #socket: Socket;
-  readonly #outgoing: Outgoing;
+  readonly #coalescer: WriteCoalescer;
   readonly #violated: (why: string) => void;
 
   /**
    * `socket` carries `webSocket`. `violated` is called with the rule that the client broke, while the
    * connection is being closed.
    */
-  constructor(webSocket: WebSocket, socket: Socket, client: Client, violated: (why: string) => void) {
+  constructor(webSocket: WebSocket, socket: Socket, client: StreamClient, violated: (why: string) => void) {
     this.transport = client.transport;
     this.remote = client.remote;
     this.certificateName = client.certificateName;
@@ -35,7 +35,7 @@ export class WebSocketStream implements ByteStream {
     this.#webSocket = webSocket;
     this.#socket = socket;
     this.#violated = violated;
-    this.#outgoing = new Outgoing((pieces) => {
+    this.#coalescer = new WriteCoalescer((pieces) => {
       if (webSocket.readyState !== webSocket.OPEN) return;
       socket.cork();
       for (const piece of pieces) webSocket.send(piece);
@@ -44,7 +44,7 @@ export class WebSocketStream implements ByteStream {
   }
 
   /** `closed` is called once, after all other events. */
-  tell(events: StreamEvents): void {
+  setHandlers(events: StreamEvents): void {
     const webSocket = this.#webSocket;
     webSocket.on('message', (data, isBinary) => {
       if (!isBinary) this.#refuseText();
@@ -63,11 +63,11 @@ export class WebSocketStream implements ByteStream {
   }
 
   write(bytes: Uint8Array): void {
-    this.#outgoing.put(bytes);
+    this.#coalescer.write(bytes);
   }
 
   backlog(): number {
-    return this.#outgoing.bytes + this.#webSocket.bufferedAmount;
+    return this.#coalescer.bytes + this.#webSocket.bufferedAmount;
   }
 
   pause(): void {
@@ -79,7 +79,7 @@ export class WebSocketStream implements ByteStream {
   }
 
   end(): void {
-    this.#outgoing.flush();
+    this.#coalescer.flush();
     // Reads until the client answers. If the socket were closed with unread bytes, the kernel would reset the
     // connection, and the last message would be lost.
     this.#webSocket.resume();
@@ -88,7 +88,7 @@ export class WebSocketStream implements ByteStream {
   }
 
   destroy(): void {
-    this.#outgoing.clear();
+    this.#coalescer.clear();
     this.#webSocket.terminate();
   }
 
@@ -101,6 +101,6 @@ export class WebSocketStream implements ByteStream {
   }
 
   #closeSoon(): void {
-    awaitEnd(this.#socket, () => this.#webSocket.bufferedAmount);
+    closeWhenFlushed(this.#socket, () => this.#webSocket.bufferedAmount);
   }
 }

@@ -5,12 +5,12 @@
  */
 import type { Clock } from '../../../base/index.ts';
 import type { Broker, Op } from '../../../core/broker/index.ts';
-import { Deadlines } from '../deadlines.ts';
-import type { Departure } from './departure.ts';
-import { DoubtedWills } from './doubted-wills.ts';
+import { OfflineTimers } from '../deadlines.ts';
+import type { Disconnection } from './departure.ts';
+import { FailoverWills } from './doubted-wills.ts';
 import type { PairClock } from '../pair-clock.ts';
 
-export type AbsenteesParts = Readonly<{
+export type WillsAndExpiryDeps = Readonly<{
   broker: Broker;
   clock: Clock;
   pairClock: PairClock;
@@ -20,36 +20,36 @@ export type AbsenteesParts = Readonly<{
   isConnected: (clientId: string) => boolean;
 }>;
 
-export class Absentees {
-  readonly #parts: AbsenteesParts;
-  readonly #wills: Deadlines;
-  readonly #ends: Deadlines;
-  readonly #doubted: DoubtedWills;
+export class WillsAndExpiry {
+  readonly #deps: WillsAndExpiryDeps;
+  readonly #willTimers: OfflineTimers;
+  readonly #expiryTimers: OfflineTimers;
+  readonly #failoverWills: FailoverWills;
   /**
    * Clients that left during a drain, when nothing may be proposed. They are handled after an `undrain`, or
    * by the next active server.
    */
-  #later: (() => void)[] = [];
+  #deferred: (() => void)[] = [];
 
-  constructor(parts: AbsenteesParts) {
-    const { clock, pairClock } = parts;
-    this.#parts = parts;
-    this.#doubted = new DoubtedWills(parts.broker);
-    this.#wills = new Deadlines(clock, pairClock, (clientId) => this.#fireWill(clientId));
-    this.#ends = new Deadlines(clock, pairClock, (clientId) => this.#endSession(clientId));
+  constructor(deps: WillsAndExpiryDeps) {
+    const { clock, pairClock } = deps;
+    this.#deps = deps;
+    this.#failoverWills = new FailoverWills(deps.broker);
+    this.#willTimers = new OfflineTimers(clock, pairClock, (clientId) => this.#fireWill(clientId));
+    this.#expiryTimers = new OfflineTimers(clock, pairClock, (clientId) => this.#endSession(clientId));
   }
 
-  departed(clientId: string, departure: Departure): void {
-    const at = this.#parts.pairClock.now();
-    if (this.#parts.isDraining()) this.#later.push(() => this.#departed(clientId, departure, at));
-    else this.#departed(clientId, departure, at);
+  disconnected(clientId: string, disconnection: Disconnection): void {
+    const at = this.#deps.pairClock.now();
+    if (this.#deps.isDraining()) this.#deferred.push(() => this.#disconnected(clientId, disconnection, at));
+    else this.#disconnected(clientId, disconnection, at);
   }
 
   /** Cancels the timers of a client that is about to open a session. */
-  returned({ clientId, isClean }: Readonly<{ clientId: string; isClean: boolean }>): void {
-    const { broker } = this.#parts;
-    this.#wills.callOff(clientId);
-    this.#ends.callOff(clientId);
+  reconnected({ clientId, isClean }: Readonly<{ clientId: string; isClean: boolean }>): void {
+    const { broker } = this.#deps;
+    this.#willTimers.cancel(clientId);
+    this.#expiryTimers.cancel(clientId);
     // A will waits no longer than its session, which ends here. Without a durable session the will ends with the
     // connection. If it still exists, the other server lost that connection and the client has come to us.
     if (isClean && broker.sessionOf(clientId) !== null && broker.willOf(clientId) !== null)
@@ -60,74 +60,74 @@ export class Absentees {
    * Called before the CONNECT of a client is proposed. Returns what to do after that. If the client was here
    * under another name, it is not dead, so its old will is removed.
    */
-  recognise(op: Extract<Op, { type: 'openSession' }>): () => void {
-    const former = this.#doubted.formerOf(op);
+  matchPreviousId(op: Extract<Op, { type: 'openSession' }>): () => void {
+    const previous = this.#failoverWills.previousIdOf(op);
     return () => {
-      if (former === null) return;
-      this.#wills.callOff(former);
-      this.#parts.propose({ type: 'dropWill', clientId: former }, null);
+      if (previous === null) return;
+      this.#willTimers.cancel(previous);
+      this.#deps.propose({ type: 'dropWill', clientId: previous }, null);
     };
   }
 
-  /** This server has become active: see `DoubtedWills`. */
+  /** This server has become active: see `FailoverWills`. */
   claimed(): void {
-    this.#doubted.look();
-    this.awaitAll();
+    this.#failoverWills.scan();
+    this.scheduleAll();
   }
 
   /** Starts the timers for all clients that are not connected here. */
-  awaitAll(): void {
-    const { broker, isConnected } = this.#parts;
+  scheduleAll(): void {
+    const { broker, isConnected } = this.#deps;
     for (const { clientId, dueAt } of broker.dueWills())
-      if (!isConnected(clientId)) this.#wills.set(clientId, dueAt);
-    for (const { clientId, endsAt } of broker.endingSessions())
-      if (!isConnected(clientId)) this.#ends.set(clientId, endsAt);
+      if (!isConnected(clientId)) this.#willTimers.set(clientId, dueAt);
+    for (const { clientId, endsAt } of broker.expiringSessions())
+      if (!isConnected(clientId)) this.#expiryTimers.set(clientId, endsAt);
   }
 
   /** Called after a drain that led to no switchover. */
   undrained(): void {
-    for (const depart of this.#later.splice(0)) depart();
-    this.awaitAll();
+    for (const callback of this.#deferred.splice(0)) callback();
+    this.scheduleAll();
   }
 
   /** This server is no longer active. */
   clear(): void {
-    this.#wills.clear();
-    this.#ends.clear();
-    this.#doubted.clear();
-    this.#later = [];
+    this.#willTimers.clear();
+    this.#expiryTimers.clear();
+    this.#failoverWills.clear();
+    this.#deferred = [];
   }
 
-  #departed(clientId: string, { isDurable, expirySeconds, will }: Departure, at: number): void {
-    const { propose } = this.#parts;
+  #disconnected(clientId: string, { isDurable, expirySeconds, will }: Disconnection, at: number): void {
+    const { propose } = this.#deps;
     if (will === 'forgotten') propose({ type: 'dropWill', clientId }, null);
     if (will === 'at once') propose({ type: 'fireWill', clientId, at }, null);
     if (isDurable)
-      propose({ type: 'closeSession', clientId, at, expirySeconds }, () => this.#await(clientId));
+      propose({ type: 'closeSession', clientId, at, expirySeconds }, () => this.#schedule(clientId));
   }
 
-  #await(clientId: string): void {
-    const { broker, isConnected } = this.#parts;
+  #schedule(clientId: string): void {
+    const { broker, isConnected } = this.#deps;
     if (isConnected(clientId)) return;
     const dueAt = broker.willOf(clientId)?.dueAt ?? null;
-    if (dueAt !== null) this.#wills.set(clientId, dueAt);
-    const endsAt = broker.sessionOf(clientId)?.endsAt ?? null;
-    if (endsAt !== null) this.#ends.set(clientId, endsAt);
+    if (dueAt !== null) this.#willTimers.set(clientId, dueAt);
+    const endsAt = broker.sessionOf(clientId)?.expiresAt ?? null;
+    if (endsAt !== null) this.#expiryTimers.set(clientId, endsAt);
   }
 
   /** Publishes a will. During a drain, it stays for the next active server or until `undrained`. */
   #fireWill(clientId: string): void {
-    const { broker, propose, pairClock, isDraining } = this.#parts;
+    const { broker, propose, pairClock, isDraining } = this.#deps;
     if (isDraining()) return;
-    if (this.#doubted.isOutdated(clientId)) return propose({ type: 'dropWill', clientId }, null);
+    if (this.#failoverWills.isOutdated(clientId)) return propose({ type: 'dropWill', clientId }, null);
     const address = broker.willOf(clientId)?.will.address ?? null;
     propose({ type: 'fireWill', clientId, at: pairClock.now() }, () => {
-      if (address !== null) this.#doubted.published(address);
+      if (address !== null) this.#failoverWills.published(address);
     });
   }
 
   #endSession(clientId: string): void {
-    const { broker, propose, isDraining } = this.#parts;
+    const { broker, propose, isDraining } = this.#deps;
     const detachedAt = broker.sessionOf(clientId)?.detachedAt ?? null;
     if (detachedAt === null || isDraining()) return;
     // Source: MQTT 5.0 §3.1.3.2.2: a will waits no longer than its session.

@@ -3,26 +3,26 @@
  * acknowledgements that arrive together become one proposal. Source: MQTT 3.1.1 §4.3, §4.4; MQTT 5.0 §4.3,
  * §4.4, §4.9; PROTOCOL.md §2 Ack.
  */
-import type { Delivery, Passing, Qos, Session } from '../../../core/broker/index.ts';
-import type { Outgoing, Terms, Window, WindowTerms } from '../../../core/mqtt/index.ts';
+import type { Delivery, TransientDelivery, Qos, Session } from '../../../core/broker/index.ts';
+import type { DeliveryEncoder, NegotiatedSettings, InflightWindow, WindowSettings } from '../../../core/mqtt/index.ts';
 import type { Connection } from '../connection.ts';
-import { Recaller } from './recaller.ts';
-import type { MqttSurroundings } from './surroundings.ts';
+import { RetainedSender } from './recaller.ts';
+import type { MqttContext } from './surroundings.ts';
 
-export type DelivererParts = Readonly<{
+export type DelivererDeps = Readonly<{
   connection: Connection;
-  around: MqttSurroundings;
+  context: MqttContext;
   session: Session;
-  outgoing: Outgoing;
-  terms: Terms;
+  encoder: DeliveryEncoder;
+  settings: NegotiatedSettings;
 }>;
 
 export class Deliverer {
   readonly session: Session;
-  readonly #parts: DelivererParts;
-  readonly #window: Window;
-  readonly #windowTerms: WindowTerms;
-  readonly #recaller: Recaller;
+  readonly #deps: DelivererDeps;
+  readonly #window: InflightWindow;
+  readonly #windowSettings: WindowSettings;
+  readonly #retainedSender: RetainedSender;
   /** Numbers of messages that the client has acknowledged, to be settled in one proposal. */
   #settled: number[] = [];
   /** Packet identifiers that get a PUBREL when this is committed. */
@@ -32,22 +32,22 @@ export class Deliverer {
   /** A QoS 2 message is waiting for its assignment. */
   #isAssigning = false;
 
-  constructor(parts: DelivererParts) {
-    const { around, session, outgoing, terms } = parts;
-    this.#parts = parts;
+  constructor(deps: DelivererDeps) {
+    const { context, session, encoder, settings } = deps;
+    this.#deps = deps;
     this.session = session;
-    this.#windowTerms = {
-      level: terms.level,
+    this.#windowSettings = {
+      level: settings.level,
       inFlightMax: this.#inFlightMax,
-      fits: (delivery) => outgoing.fits(delivery),
+      fits: (delivery) => encoder.fits(delivery),
     };
-    this.#window = around.windowOf(session, this.#windowTerms);
-    this.#recaller = new Recaller({
-      around,
+    this.#window = context.windowOf(session, this.#windowSettings);
+    this.#retainedSender = new RetainedSender({
+      context,
       session,
       isRead: (through) =>
-        !this.#parts.connection.isBacklogged && session.owed.length === 0 && this.#window.hasSent(through),
-      brought: () => this.deliver(),
+        !this.#deps.connection.isBacklogged && session.pendingQos0.length === 0 && this.#window.hasSent(through),
+      onQueued: () => this.deliver(),
     });
   }
 
@@ -56,30 +56,30 @@ export class Deliverer {
    * MQTT-4.4.0-1.
    */
   begin(): void {
-    const { around, outgoing } = this.#parts;
-    for (const packetId of this.#window.releasing()) this.#write(outgoing.pubrel(packetId, true));
-    around.broker.lending.consume(this.session, {
-      hasRoom: (granted) => this.#hasRoom(granted),
-      fits: (delivery) => outgoing.fits(delivery),
+    const { context, encoder } = this.#deps;
+    for (const packetId of this.#window.releasing()) this.#write(encoder.pubrel(packetId, true));
+    context.broker.groupDispatch.consume(this.session, {
+      hasCapacity: (granted) => this.#hasCapacity(granted),
+      fits: (delivery) => encoder.fits(delivery),
     });
     this.deliver();
   }
 
   /** Stops sending. */
   end(): void {
-    this.#recaller.end();
-    this.#window.end(this.#windowTerms);
+    this.#retainedSender.end();
+    this.#window.end(this.#windowSettings);
   }
 
   /** Sends what is ready, as far as the client reads and acknowledges. */
   deliver(): void {
-    if (!this.#parts.connection.isOpen) return;
-    const { around } = this.#parts;
-    const now = around.pairClock.now();
-    this.#recaller.go();
-    this.#deliverOwed(now);
-    this.#deliverPassing(now);
-    while (!this.#parts.connection.isBacklogged) {
+    if (!this.#deps.connection.isOpen) return;
+    const { context } = this.#deps;
+    const now = context.pairClock.now();
+    this.#retainedSender.sendNext();
+    this.#deliverDeferred(now);
+    this.#deliverTransient(now);
+    while (!this.#deps.connection.isBacklogged) {
       const next = this.#window.next(now);
       if (next === null) break;
       if ('assignThrough' in next) {
@@ -90,23 +90,23 @@ export class Deliverer {
     }
     this.#drop();
     // Nobody acknowledges messages that were left out, so check here whether more can follow.
-    this.#recaller.go();
+    this.#retainedSender.sendNext();
     this.#reserve();
-    around.broker.lending.offer(this.session);
+    context.broker.groupDispatch.offer(this.session);
   }
 
   /** Handles a PUBACK. */
   settle(packetId: number): void {
-    const taken = this.#window.settle(packetId);
-    if (typeof taken === 'number') this.#settled.push(taken);
-    else if (taken !== null) this.#parts.around.broker.lending.settle(taken);
+    const acked = this.#window.settle(packetId);
+    if (typeof acked === 'number') this.#settled.push(acked);
+    else if (acked !== null) this.#deps.context.broker.groupDispatch.settle(acked);
   }
 
   /** Handles a PUBACK that refuses the message. A declared queue keeps it as a dead letter. */
   refuse(packetId: number, why: string): void {
-    const taken = this.#window.settle(packetId);
-    if (typeof taken === 'number') this.#settled.push(taken);
-    else if (taken !== null) this.#parts.around.broker.lending.refuse(taken, `a client answered ${why}`);
+    const acked = this.#window.settle(packetId);
+    if (typeof acked === 'number') this.#settled.push(acked);
+    else if (acked !== null) this.#deps.context.broker.groupDispatch.refuse(acked, `a client answered ${why}`);
   }
 
   /** Handles a PUBREC. Unknown packet identifiers are answered too, so that the client can release them. */
@@ -114,7 +114,7 @@ export class Deliverer {
     const number = this.#window.release(packetId);
     if (number !== null) this.#settled.push(number);
     if (number !== null || this.#isReleasing(packetId)) this.#released.push(packetId);
-    else this.#write(this.#parts.outgoing.pubrel(packetId, false));
+    else this.#write(this.#deps.encoder.pubrel(packetId, false));
   }
 
   /** Handles a PUBREC that refuses the message. No PUBREL follows. Source: MQTT 5.0 §4.3.3. */
@@ -134,63 +134,63 @@ export class Deliverer {
   /** Proposes the acknowledgements since the last call. */
   flush(): void {
     const { clientId, isDurable } = this.session;
-    if (this.#settled.length > 0 || this.#released.length > 0) this.#settleTaken();
+    if (this.#settled.length > 0 || this.#released.length > 0) this.#settleAcked();
     if (this.#completed.length === 0) return;
     const numbers = this.#completed;
     this.#completed = [];
-    if (isDurable) this.#parts.around.proposeLater({ type: 'complete', clientId, numbers }, null);
+    if (isDurable) this.#deps.context.proposeLater({ type: 'complete', clientId, numbers }, null);
   }
 
   /** Source: MQTT5-3.3.4-9: the lower limit applies, that of the server or that of the client. */
   get #inFlightMax(): number {
-    const { around, terms } = this.#parts;
-    return Math.min(around.options.inFlightMax, terms.receiveMax);
+    const { context, settings } = this.#deps;
+    return Math.min(context.options.inFlightMax, settings.receiveMax);
   }
 
-  #hasRoom(granted: Qos): boolean {
-    const { membership } = this.session;
-    if (!this.#parts.connection.isOpen || this.#parts.connection.isBacklogged || membership === null)
+  #hasCapacity(granted: Qos): boolean {
+    const { groupDeliveries } = this.session;
+    if (!this.#deps.connection.isOpen || this.#deps.connection.isBacklogged || groupDeliveries === null)
       return false;
-    return granted === 0 ? membership.pending < this.#inFlightMax : this.#window.hasRoom();
+    return granted === 0 ? groupDeliveries.pending < this.#inFlightMax : this.#window.hasCapacity();
   }
 
   /** Sends messages that wait until the client reads. Source: MQTT-3.3.1-6. */
-  #deliverOwed(now: number): void {
-    const { owed } = this.session;
+  #deliverDeferred(now: number): void {
+    const { pendingQos0 } = this.session;
     let done = 0;
-    for (const passing of owed) {
-      if (this.#parts.connection.isBacklogged) break;
+    for (const transient of pendingQos0) {
+      if (this.#deps.connection.isBacklogged) break;
       done += 1;
-      this.#pass(passing, now);
+      this.#sendTransient(transient, now);
     }
-    owed.splice(0, done);
+    pendingQos0.splice(0, done);
   }
 
   /** Sends QoS 0 messages. A client that does not read in time misses them. */
-  #deliverPassing(now: number): void {
-    for (const passing of this.session.takePassing())
-      if (!this.#parts.connection.isBacklogged) this.#pass(passing, now);
+  #deliverTransient(now: number): void {
+    for (const transient of this.session.takeTransient())
+      if (!this.#deps.connection.isBacklogged) this.#sendTransient(transient, now);
   }
 
-  #pass({ message, isRetained, ids }: Passing, now: number): void {
+  #sendTransient({ message, isRetained, ids }: TransientDelivery, now: number): void {
     const delivery = { message, qos: 0, isRetained, ids } as const;
-    if (message.hasExpired(now) || !this.#parts.outgoing.fits(delivery)) return;
+    if (message.hasExpired(now) || !this.#deps.encoder.fits(delivery)) return;
     this.#send(delivery, { packetId: 0, isDup: false }, now);
   }
 
-  #send(delivery: Delivery, sent: Parameters<Outgoing['publish']>[1], now: number): void {
-    const { around, outgoing, connection } = this.#parts;
-    const { traffic } = around;
+  #send(delivery: Delivery, sent: Parameters<DeliveryEncoder['publish']>[1], now: number): void {
+    const { context, encoder, connection } = this.#deps;
+    const { traffic } = context;
     traffic.packetsOut += 1;
     traffic.messagesOut += 1;
     traffic.payloadOut += delivery.message.payload.length;
-    for (const piece of outgoing.publish(delivery, sent, now)) connection.write(piece);
+    for (const piece of encoder.publish(delivery, sent, now)) connection.write(piece);
   }
 
   /** Writes one packet. */
   #write(bytes: Uint8Array): void {
-    const { around, connection } = this.#parts;
-    around.traffic.packetsOut += 1;
+    const { context, connection } = this.#deps;
+    context.traffic.packetsOut += 1;
     connection.write(bytes);
   }
 
@@ -199,10 +199,10 @@ export class Deliverer {
    * (PROTOCOL.md §2 Ack; REASONS.md C4).
    */
   #assign(through: number): void {
-    const { around } = this.#parts;
-    if (this.#isAssigning || around.isHoldingBack()) return;
+    const { context } = this.#deps;
+    if (this.#isAssigning || context.isThrottling()) return;
     this.#isAssigning = true;
-    around.propose({ type: 'assign', clientId: this.session.clientId, through }, () => {
+    context.propose({ type: 'assign', clientId: this.session.clientId, through }, () => {
       this.#isAssigning = false;
       this.deliver();
     });
@@ -210,19 +210,19 @@ export class Deliverer {
 
   /**
    * Reserves numbers for messages from groups. The session itself does not use these numbers, whichever
-   * server is active: see `Window`.
+   * server is active: see `InflightWindow`.
    */
   #reserve(): void {
-    const { around } = this.#parts;
-    if (around.isHoldingBack()) return;
+    const { context } = this.#deps;
+    if (context.isThrottling()) return;
     const count = this.#window.toReserve();
     if (count === 0) return;
     const { clientId } = this.session;
-    around.propose({ type: 'reserve', clientId, count }, (outcome) => {
+    context.propose({ type: 'reserve', clientId, count }, (outcome) => {
       if (outcome.type !== 'reserved') return;
       this.#window.reserved(outcome.from, count);
       // The client may have connected again meanwhile.
-      around.broker.lending.offer(this.session);
+      context.broker.groupDispatch.offer(this.session);
       this.deliver();
     });
   }
@@ -231,8 +231,8 @@ export class Deliverer {
    * Settles acknowledged messages. A PUBREL is sent only when it is committed that its message will not be
    * sent again. Source: MQTT-4.3.3-1.
    */
-  #settleTaken(): void {
-    const { around } = this.#parts;
+  #settleAcked(): void {
+    const { context } = this.#deps;
     const { clientId, isDurable } = this.session;
     const numbers = this.#settled;
     const released = this.#released;
@@ -241,36 +241,36 @@ export class Deliverer {
     this.#released = [];
     if (isDurable) {
       const op = { type: 'settle', clientId, numbers } as const;
-      if (released.length === 0) around.proposeLater(op, () => this.#recaller.go());
+      if (released.length === 0) context.proposeLater(op, () => this.#retainedSender.sendNext());
       else
-        around.propose(op, () => {
+        context.propose(op, () => {
           this.#sendReleases(released);
-          this.#recaller.go();
+          this.#retainedSender.sendNext();
         });
       return;
     }
-    for (const number of numbers) around.broker.settleLocal(this.session, number);
+    for (const number of numbers) context.broker.settleLocal(this.session, number);
     this.#sendReleases(released);
   }
 
   /** Removes messages that the client will not get, because they have expired or are too large for it. */
   #drop(): void {
-    const { around } = this.#parts;
-    if (around.isHoldingBack()) return;
-    const goesOn = this.#window.hasDroppedMany;
+    const { context } = this.#deps;
+    if (context.isThrottling()) return;
+    const hasMore = this.#window.hasDroppedMany;
     const numbers = this.#window.takeDropped();
     if (numbers.length === 0) return;
     const { clientId, isDurable } = this.session;
     const op = { type: 'drop', clientId, numbers } as const;
-    if (isDurable && goesOn) around.propose(op, () => this.deliver());
-    else if (isDurable) around.proposeLater(op, () => this.#recaller.go());
-    else for (const number of numbers) around.broker.settleLocal(this.session, number);
-    if (!isDurable && goesOn) around.clock.soon(() => this.deliver());
+    if (isDurable && hasMore) context.propose(op, () => this.deliver());
+    else if (isDurable) context.proposeLater(op, () => this.#retainedSender.sendNext());
+    else for (const number of numbers) context.broker.settleLocal(this.session, number);
+    if (!isDurable && hasMore) context.clock.soon(() => this.deliver());
   }
 
   #sendReleases(packetIds: readonly number[]): void {
-    if (!this.#parts.connection.isOpen) return;
-    for (const packetId of packetIds) this.#write(this.#parts.outgoing.pubrel(packetId, true));
+    if (!this.#deps.connection.isOpen) return;
+    for (const packetId of packetIds) this.#write(this.#deps.encoder.pubrel(packetId, true));
   }
 
   #isReleasing(packetId: number): boolean {

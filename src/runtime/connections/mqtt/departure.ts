@@ -4,7 +4,7 @@
  */
 import type { Op } from '../../../core/broker/index.ts';
 
-export type Departure = Readonly<{
+export type Disconnection = Readonly<{
   /** True if the client has a durable session. */
   isDurable: boolean;
   /** How long the session is kept; null if CONNECT determines this. */
@@ -13,33 +13,33 @@ export type Departure = Readonly<{
   will: 'none' | 'forgotten' | 'at once' | 'in its time';
 }>;
 
-export type Farewell = Readonly<{
+export type DisconnectOptions = Readonly<{
   will: 'forgotten' | 'kept';
   /** The last session expiry that the client has sent; null if there is none. */
   expirySeconds: number | null;
 }>;
 
 /** For a client that left without a DISCONNECT. */
-export const WITHOUT_FAREWELL: Farewell = { will: 'kept', expirySeconds: null };
+export const WITHOUT_DISCONNECT: DisconnectOptions = { will: 'kept', expirySeconds: null };
 
 /** `isDurable`: the session is durable; null if the CONNECT is not committed yet. */
-export function departureOf(
+export function disconnectionOf(
   op: Extract<Op, { type: 'openSession' }>,
   isDurable: boolean | null,
-  { will, expirySeconds }: Farewell,
-): Departure {
+  { will, expirySeconds }: DisconnectOptions,
+): Disconnection {
   const mayBeDurable = isDurable ?? (op.expirySeconds > 0 || !op.isClean);
   const expiry = mayBeDurable ? (expirySeconds ?? op.expirySeconds) : 0;
-  return { isDurable: mayBeDurable, expirySeconds, will: fateOf(op.will, will, expiry) };
+  return { isDurable: mayBeDurable, expirySeconds, will: willActionOf(op.will, will, expiry) };
 }
 
 /** A will waits no longer than its session. */
-function fateOf(
-  held: Extract<Op, { type: 'openSession' }>['will'],
-  said: Farewell['will'],
+function willActionOf(
+  will: Extract<Op, { type: 'openSession' }>['will'],
+  requested: DisconnectOptions['will'],
   expirySeconds: number,
-): Departure['will'] {
-  if (held === null) return 'none';
-  if (said === 'forgotten') return said;
-  return held.delaySeconds === 0 || expirySeconds === 0 ? 'at once' : 'in its time';
+): Disconnection['will'] {
+  if (will === null) return 'none';
+  if (requested === 'forgotten') return requested;
+  return will.delaySeconds === 0 || expirySeconds === 0 ? 'at once' : 'in its time';
 }

@@ -1,6 +1,6 @@
 /**
  * Wills after a failover, of clients that were connected to the failed server. Such a client may not be dead: most
- * return within seconds, some under another name. So the will waits (see `Absentees`), and is not published
+ * return within seconds, some under another name. So the will waits (see `WillsAndExpiry`), and is not published
  * in these cases:
  *
  *   1. The client returns under its name.
@@ -17,7 +17,7 @@
  */
 import type { Broker, Op, Will } from '../../../core/broker/index.ts';
 
-export class DoubtedWills {
+export class FailoverWills {
   readonly #broker: Broker;
   /** The clients, by the topic and text of their wills. */
   readonly #clients = new Map<string, string[]>();
@@ -29,14 +29,14 @@ export class DoubtedWills {
   }
 
   /** Called when this server has become active and this is committed. */
-  look(): void {
+  scan(): void {
     this.clear();
     for (const { clientId, will, lostSince } of this.#broker.dueWills()) {
       if (lostSince === null) continue;
       const key = keyOf(will);
-      const alike = this.#clients.get(key);
-      if (alike === undefined) this.#clients.set(key, [clientId]);
-      else alike.push(clientId);
+      const sameWill = this.#clients.get(key);
+      if (sameWill === undefined) this.#clients.set(key, [clientId]);
+      else sameWill.push(clientId);
     }
   }
 
@@ -44,12 +44,12 @@ export class DoubtedWills {
    * Returns the previous name of this client; null if none is known. Must be called before its CONNECT is
    * committed.
    */
-  formerOf({ clientId, will }: Extract<Op, { type: 'openSession' }>): string | null {
+  previousIdOf({ clientId, will }: Extract<Op, { type: 'openSession' }>): string | null {
     // A client that returns under its name gets its own will back.
     if (will === null || this.#clients.size === 0 || this.#broker.willOf(clientId) !== null) return null;
-    const alike = this.#clients.get(keyOf(will)) ?? [];
-    for (let former = alike.pop(); former !== undefined; former = alike.pop())
-      if (this.#isDoubted(former)) return former;
+    const sameWill = this.#clients.get(keyOf(will)) ?? [];
+    for (let previous = sameWill.pop(); previous !== undefined; previous = sameWill.pop())
+      if (this.#isPending(previous)) return previous;
     return null;
   }
 
@@ -59,8 +59,8 @@ export class DoubtedWills {
     if (held === null || held.lostSince === null || !held.will.isRetained) return false;
     const { address } = held.will;
     const newest = this.#broker.retainedAt(address);
-    if (newest === null || newest.place.seq <= held.lostSince) return false;
-    return newest.place.seq !== this.#published.get(address);
+    if (newest === null || newest.opId.seq <= held.lostSince) return false;
+    return newest.opId.seq !== this.#published.get(address);
   }
 
   /** Records that the last applied entry has published a will on this topic. */
@@ -74,7 +74,7 @@ export class DoubtedWills {
   }
 
   /** The client may have returned since, or its will may have been published. */
-  #isDoubted(clientId: string): boolean {
+  #isPending(clientId: string): boolean {
     const held = this.#broker.willOf(clientId);
     return held !== null && held.dueAt !== null && held.lostSince !== null;
   }

@@ -2,11 +2,11 @@
  * The codes of the DISCONNECT for clients whose connection the server ends. Source: MQTT 5.0 §3.14.2.1, §4.11, §4.13.
  */
 import { REASON, type Reason } from '../../../core/mqtt/index.ts';
-import type { Ending } from '../ending.ts';
+import type { DisconnectReason } from '../ending.ts';
 
-type Told = Exclude<Ending['type'], 'lost'>;
+type ServerInitiated = Exclude<DisconnectReason['type'], 'lost'>;
 
-export const ENDING_REASONS: Readonly<Record<Told, Reason>> = {
+export const DISCONNECT_CODES: Readonly<Record<ServerInitiated, Reason>> = {
   serverStops: REASON.serverShuttingDown,
   // "Use another server" for now, because it may not be permanent.
   movedToPeer: REASON.useAnotherServer,

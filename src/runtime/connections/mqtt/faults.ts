@@ -1,6 +1,6 @@
 /** Log texts for errors of MQTT clients, except for protocol violations, which are in core/mqtt. */
 
-export const mqttConnectionFaults = {
+export const mqttConnectionErrors = {
   LS_CONNECT_TIMEOUT: (ms: number) =>
     `sent no CONNECT within ${ms} ms (mqtt.connectTimeout). Check that it is an MQTT client and that its network works`,
   LS_KEEP_ALIVE: (ms: number) =>

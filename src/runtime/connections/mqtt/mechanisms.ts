@@ -2,54 +2,54 @@
 import { SCRAM_METHOD } from '../../../core/access/index.ts';
 import {
   REASON,
-  type AuthAnswer,
-  type Exchange,
-  type Mechanisms,
+  type AuthResult,
+  type AuthExchange,
+  type AuthMechanisms,
   type Reason,
 } from '../../../core/mqtt/index.ts';
-import type { Identity, Refusal, ScramConversation } from '../../access/index.ts';
-import type { Entered, Entrance } from '../entrance.ts';
-import type { Login } from '../login.ts';
+import type { ClientIdentity, LoginRefusal, ScramLogin } from '../../access/index.ts';
+import type { Admitted, ClientAdmission } from '../entrance.ts';
+import type { ClientLogin } from '../login.ts';
 
 /** Source: MQTT 5.0 §3.2.2.2. */
-export const REFUSAL_REASONS: Readonly<Record<Refusal['reason'], Reason>> = {
+export const REFUSAL_REASONS: Readonly<Record<LoginRefusal['reason'], Reason>> = {
   badCredentials: REASON.badUserNameOrPassword,
   notAuthorized: REASON.notAuthorized,
   busy: REASON.serverBusy,
 };
 
 /** `login`: the login of the connection, which gets the client's identity. */
-export const mechanismsFor = (entrance: Entrance, login: Login): Mechanisms => ({
-  begin: (method, { clientId, isAgain, willTopic }) => {
+export const mechanismsFor = (clientAdmission: ClientAdmission, login: ClientLogin): AuthMechanisms => ({
+  begin: (method, { clientId, isReauthentication, willTopic }) => {
     if (method !== SCRAM_METHOD) return null;
-    return exchangeOf(entrance.access.beginScram(clientId), (found) =>
-      login.entered(isAgain ? entrance.enterAgain(found, login.identity) : entrance.enter(found, willTopic)),
+    return exchangeOf(clientAdmission.access.beginScramLogin(clientId), (identity) =>
+      login.setIdentity(isReauthentication ? clientAdmission.reauthenticate(identity, login.identity) : clientAdmission.admit(identity, willTopic)),
     );
   },
 });
 
 const exchangeOf = (
-  scram: ScramConversation,
-  enter: (identity: Identity) => Entered | Refusal,
-): Exchange => ({
+  scram: ScramLogin,
+  admit: (identity: ClientIdentity) => Admitted | LoginRefusal,
+): AuthExchange => ({
   // The client must start. Without data, there is nothing to answer.
-  step: (said): AuthAnswer => {
-    const answer = scram.step(said ?? Buffer.alloc(0));
-    switch (answer.type) {
+  step: (data): AuthResult => {
+    const response = scram.step(data ?? Buffer.alloc(0));
+    switch (response.type) {
       case 'challenge':
-        return { type: 'continue', data: answer.data };
+        return { type: 'continue', data: response.data };
       case 'refused':
-        return refused(answer.refusal);
+        return refused(response.refusal);
       case 'admitted': {
-        const entry = enter(answer.identity);
-        if (entry.type === 'refused') return refused(entry);
-        return { type: 'accepted', data: answer.data, permissions: entry.permissions };
+        const result = admit(response.identity);
+        if (result.type === 'refused') return refused(result);
+        return { type: 'accepted', data: response.data, permissions: result.permissions };
       }
     }
   },
 });
 
-const refused = ({ reason, code, text }: Refusal): AuthAnswer => ({
+const refused = ({ reason, code, text }: LoginRefusal): AuthResult => ({
   type: 'refused',
   reason: REFUSAL_REASONS[reason],
   code,

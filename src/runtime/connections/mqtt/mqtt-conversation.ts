@@ -3,13 +3,13 @@
  * bytes. An answer that depends on the state leaves only after that state is committed. Source: PROTOCOL.md
  * §2 Ack; MQTT 3.1.1 §4; MQTT 5.0 §4.
  */
-import { assert, present, unreachable } from '../../../base/index.ts';
+import { assert, required, unreachable } from '../../../base/index.ts';
 import {
-  nameOf,
+  subscriptionKey,
   wantsRetained,
-  type Content,
+  type MessageContent,
   type Op,
-  type Outcome,
+  type OpOutcome,
   type Subscription,
 } from '../../../core/broker/index.ts';
 import {
@@ -18,56 +18,56 @@ import {
   MqttViolation,
   pairsPassed,
   reasonName,
-  type Answer,
-  type Ask,
-  type Effect,
+  type ClientReply,
+  type PendingAck,
+  type SessionEffect,
   type Packet,
 } from '../../../core/mqtt/index.ts';
 import type { Connection } from '../connection.ts';
-import type { Conversation } from '../conversation.ts';
-import type { Ending, Fault, Parting } from '../ending.ts';
+import type { ProtocolHandler } from '../conversation.ts';
+import type { DisconnectReason, ConnectionError, CloseAction } from '../ending.ts';
 import { Deliverer } from './deliverer.ts';
-import { departureOf, WITHOUT_FAREWELL, type Farewell } from './departure.ts';
-import { ENDING_REASONS } from './endings.ts';
-import { mqttConnectionFaults } from './faults.ts';
+import { disconnectionOf, WITHOUT_DISCONNECT, type DisconnectOptions } from './departure.ts';
+import { DISCONNECT_CODES } from './endings.ts';
+import { mqttConnectionErrors } from './faults.ts';
 import { mechanismsFor, REFUSAL_REASONS } from './mechanisms.ts';
-import { OwnOrder } from './own-order.ts';
-import { Parked } from './parked.ts';
-import type { MqttSurroundings } from './surroundings.ts';
+import { OperationSequencer } from './own-order.ts';
+import { BlockedPublishes } from './parked.ts';
+import type { MqttContext } from './surroundings.ts';
 
-type Opening = Extract<Effect, { type: 'open' }>;
+type Opening = Extract<SessionEffect, { type: 'open' }>;
 
 /**
  * If a client has published nothing for this long, its next message can share a journal entry with others.
  */
-const SELDOM_MS = 50;
+const INFREQUENT_MS = 50;
 
-export class MqttConversation implements Conversation {
+export class MqttHandler implements ProtocolHandler {
   readonly #connection: Connection;
-  readonly #around: MqttSurroundings;
+  readonly #context: MqttContext;
   readonly #peerReference: (connection: Connection) => string | null;
   readonly #decoder: Decoder;
   readonly #protocol: MqttSession;
   /** The operation for the client's CONNECT; null if it has no name yet. */
   #opening: Opening['op'] | null = null;
   #deliverer: Deliverer | null = null;
-  readonly #parked: Parked;
-  readonly #order = new OwnOrder();
-  #farewell: Farewell = WITHOUT_FAREWELL;
+  readonly #blockedPublishes: BlockedPublishes;
+  readonly #sequencer = new OperationSequencer();
+  #disconnectOptions: DisconnectOptions = WITHOUT_DISCONNECT;
   /** Number of answers that the client is waiting for. */
-  #unanswered = 0;
+  #pendingAcks = 0;
   /** The client has left, and gets only these answers. */
-  #isAnswering = false;
+  #isSendingLastAcks = false;
   #publishedAt = -Infinity;
 
   constructor(
     connection: Connection,
-    around: MqttSurroundings,
+    context: MqttContext,
     peerReference: (connection: Connection) => string | null,
   ) {
-    const { options, limits, queue, copies, entrance, random } = around;
+    const { options, limits, queue, publishCache, clientAdmission, random } = context;
     this.#connection = connection;
-    this.#around = around;
+    this.#context = context;
     this.#peerReference = peerReference;
     this.#decoder = new Decoder(options.packetSizeMax);
     this.#protocol = new MqttSession({
@@ -75,44 +75,44 @@ export class MqttConversation implements Conversation {
       topicPrefix: connection.listener.topicPrefix,
       queue,
       limits,
-      mechanisms: mechanismsFor(entrance, connection.login),
-      retainedExcess: (retaining, bounds) => around.broker.retainedExcess(retaining, bounds),
-      lacksRoom: () => around.lacksRoom(),
-      queueRefusal: around.queueRefusal,
-      warn: (code, text) => around.warn(connection, { code, text }),
-      copies,
+      mechanisms: mechanismsFor(clientAdmission, connection.login),
+      retainedExcess: (candidate, bounds) => context.broker.retainedExcess(candidate, bounds),
+      isDiskFull: () => context.isDiskFull(),
+      queueRefusal: context.queueRefusal,
+      warn: (code, text) => context.warn(connection, { code, text }),
+      publishCache,
     });
-    this.#parked = new Parked(around.parked, options.backlogSizeMax);
+    this.#blockedPublishes = new BlockedPublishes(context.blockedPublishes, options.backlogSizeMax);
   }
 
   get mustWait(): boolean {
     return (
-      this.#protocol.mustWait || this.#order.mustWait || (this.#parked.isFull && this.#around.lacksRoom())
+      this.#protocol.mustWait || this.#sequencer.mustWait || (this.#blockedPublishes.isFull && this.#context.isDiskFull())
     );
   }
 
-  get held(): number {
-    return this.#decoder.held + this.#parked.bytes;
+  get bufferedBytes(): number {
+    return this.#decoder.bufferedBytes + this.#blockedPublishes.bytes;
   }
 
-  take(bytes: Buffer): void {
+  receive(bytes: Buffer): void {
     this.#decoder.push(bytes);
   }
 
   read(): void {
     const connection = this.#connection;
     try {
-      this.#enter();
+      this.#admit();
       while (connection.isOpen && !connection.mustWait) {
-        const effect = this.#order.take() ?? this.#step();
+        const effect = this.#sequencer.take() ?? this.#step();
         if (effect === null) break;
-        if (!this.#order.holds(effect)) this.#obey(effect);
+        if (!this.#sequencer.holds(effect)) this.#execute(effect);
       }
     } catch (failure) {
       if (!(failure instanceof MqttViolation)) throw failure;
       if (!connection.isOpen) return;
-      const fault = { code: failure.code, text: failure.message };
-      connection.end({ lastWord: this.#protocol.violated(failure), fault });
+      const error = { code: failure.code, text: failure.message };
+      connection.end({ finalBytes: this.#protocol.violated(failure), error });
     }
     this.#deliverer?.flush();
   }
@@ -125,26 +125,26 @@ export class MqttConversation implements Conversation {
    * Returns the client's last packet. If the client did nothing wrong, it is at most told which server to use.
    * Otherwise it is told what was wrong, if its MQTT version supports this.
    */
-  partingAt(ending: Ending): Parting {
-    switch (ending.type) {
+  closeActionFor(reason: DisconnectReason): CloseAction {
+    switch (reason.type) {
       case 'lost':
-        return this.#lastAnswers();
+        return this.#closeAfterAcks();
       case 'serverStops':
       case 'takenOver':
       case 'sessionEnded':
       case 'disconnected':
-        return { lastWord: this.#protocol.farewell(ENDING_REASONS[ending.type]), fault: null };
+        return { finalBytes: this.#protocol.disconnectPacket(DISCONNECT_CODES[reason.type]), error: null };
       case 'movedToPeer': {
-        const place = this.#peerReference(this.#connection);
-        return { lastWord: this.#protocol.farewell(ENDING_REASONS.movedToPeer, place), fault: null };
+        const serverReference = this.#peerReference(this.#connection);
+        return { finalBytes: this.#protocol.disconnectPacket(DISCONNECT_CODES.movedToPeer, serverReference), error: null };
       }
       case 'silent':
-        return this.#silent(ending.ms);
+        return this.#closeForTimeout(reason.ms);
       case 'accessRevoked':
       case 'stalled':
-        return this.#blame(ending.type, ending.fault);
+        return this.#closeWithError(reason.type, reason.error);
       default:
-        return unreachable(ending);
+        return unreachable(reason);
     }
   }
 
@@ -153,41 +153,41 @@ export class MqttConversation implements Conversation {
    * stays for the next one.
    */
   ended(): void {
-    this.#parked.clear();
+    this.#blockedPublishes.clear();
     this.#deliverer?.end();
     if (this.#opening === null) return;
     const isDurable = this.#deliverer?.session.isDurable ?? null;
-    const departure = departureOf(this.#opening, isDurable, this.#farewell);
-    this.#around.absentees.departed(this.#opening.clientId, departure);
+    const disconnection = disconnectionOf(this.#opening, isDurable, this.#disconnectOptions);
+    this.#context.willsAndExpiry.disconnected(this.#opening.clientId, disconnection);
   }
 
   /**
    * Sends the remaining acknowledgements to a client that has left, if it can still receive them. Source:
    * MQTT 3.1.1 §4.3.
    */
-  #lastAnswers(): Parting {
-    this.#isAnswering = this.#unanswered > 0;
-    return { lastWord: this.#isAnswering ? 'answers' : Buffer.alloc(0), fault: null };
+  #closeAfterAcks(): CloseAction {
+    this.#isSendingLastAcks = this.#pendingAcks > 0;
+    return { finalBytes: this.#isSendingLastAcks ? 'answers' : Buffer.alloc(0), error: null };
   }
 
-  #blame(why: 'accessRevoked' | 'stalled' | 'silent', fault: Fault): Parting {
-    const reasonString = `the client ${fault.text}`;
-    return { lastWord: this.#protocol.lastWord(ENDING_REASONS[why], { reasonString }), fault };
+  #closeWithError(why: 'accessRevoked' | 'stalled' | 'silent', error: ConnectionError): CloseAction {
+    const reasonString = `the client ${error.text}`;
+    return { finalBytes: this.#protocol.errorPacket(DISCONNECT_CODES[why], { reasonString }), error };
   }
 
-  #silent(ms: number): Parting {
+  #closeForTimeout(ms: number): CloseAction {
     if (this.#opening !== null)
-      return this.#blame('silent', { code: 'LS_KEEP_ALIVE', text: mqttConnectionFaults.LS_KEEP_ALIVE(ms) });
-    const text = mqttConnectionFaults.LS_CONNECT_TIMEOUT(ms);
-    return { lastWord: null, fault: { code: 'LS_CONNECT_TIMEOUT', text } };
+      return this.#closeWithError('silent', { code: 'LS_KEEP_ALIVE', text: mqttConnectionErrors.LS_KEEP_ALIVE(ms) });
+    const text = mqttConnectionErrors.LS_CONNECT_TIMEOUT(ms);
+    return { finalBytes: null, error: { code: 'LS_CONNECT_TIMEOUT', text } };
   }
 
   /** Returns the effect of the next packet; null if it has not arrived yet. */
-  #step(): Effect | null {
+  #step(): SessionEffect | null {
     const packet = this.#next();
     if (packet === null) return null;
-    this.#around.traffic.packetsIn += 1;
-    return this.#protocol.step(packet, this.#around.pairClock.now());
+    this.#context.traffic.packetsIn += 1;
+    return this.#protocol.step(packet, this.#context.pairClock.now());
   }
 
   /**
@@ -196,22 +196,22 @@ export class MqttConversation implements Conversation {
    * is space. Other packets are processed normally.
    */
   #next(): Packet | null {
-    const lacksRoom = this.#around.lacksRoom();
-    if (!lacksRoom && !this.#parked.isEmpty) return this.#parked.take();
+    const isDiskFull = this.#context.isDiskFull();
+    if (!isDiskFull && !this.#blockedPublishes.isEmpty) return this.#blockedPublishes.take();
     for (;;) {
       const packet = this.#decoder.next();
-      const mustPark = lacksRoom && packet?.type === 'publish' && packet.qos !== 0;
-      if (!mustPark || this.#protocol.level === 5) return packet;
-      this.#parked.add(packet);
-      if (this.#parked.isFull) return null;
+      const mustBlock = isDiskFull && packet?.type === 'publish' && packet.qos !== 0;
+      if (!mustBlock || this.#protocol.level === 5) return packet;
+      this.#blockedPublishes.add(packet);
+      if (this.#blockedPublishes.isFull) return null;
     }
   }
 
-  #obey(effect: Effect): void {
+  #execute(effect: SessionEffect): void {
     switch (effect.type) {
       case 'reply':
       case 'close':
-        return this.#answer(effect);
+        return this.#reply(effect);
       case 'nothing':
         return;
       case 'authenticate':
@@ -219,20 +219,20 @@ export class MqttConversation implements Conversation {
       case 'open':
         return this.#open(effect);
       case 'propose':
-        return this.#propose(effect.op, effect.ask);
+        return this.#propose(effect.op, effect.pendingAck);
       case 'pass':
-        if (this.#hasComeBack(effect.content)) return;
+        if (this.#hasLooped(effect.content)) return;
         // Messages for a declared queue must be stored on both servers.
-        if (this.#around.broker.isCollected(effect.content.address))
+        if (this.#context.broker.isRoutedToQueue(effect.content.address))
           return this.#propose({ type: 'publish', ...effect.content, from: effect.from }, null);
         this.#countIn(effect.content);
-        this.#around.broker.pass(effect.content, effect.from);
+        this.#context.broker.publishTransient(effect.content, effect.from);
         return;
       case 'subscribeLocal':
         return this.#subscribeLocal(effect);
       case 'unsubscribeLocal': {
-        const existed = this.#around.broker.unsubscribeLocal(this.#attached().session, effect.filters);
-        return this.#propose({ type: 'barrier' }, { ...effect.ask, existed });
+        const existed = this.#context.broker.unsubscribeLocal(this.#attached().session, effect.filters);
+        return this.#propose({ type: 'barrier' }, { ...effect.pendingAck, existed });
       }
       case 'settle':
         return this.#attached().settle(effect.packetId);
@@ -245,34 +245,34 @@ export class MqttConversation implements Conversation {
       case 'complete':
         return this.#attached().complete(effect.packetId);
       case 'depart':
-        return this.#leave(effect);
+        return this.#onDisconnect(effect);
       default:
         return unreachable(effect);
     }
   }
 
-  #answer(answer: Answer): void {
-    if (answer.type === 'reply') {
-      this.#write(answer.bytes);
+  #reply(reply: ClientReply): void {
+    if (reply.type === 'reply') {
+      this.#write(reply.bytes);
       return;
     }
-    this.#connection.end({ lastWord: answer.lastWord, fault: answer });
+    this.#connection.end({ finalBytes: reply.finalBytes, error: reply });
   }
 
-  #propose(given: Op, ask: Ask | null): void {
+  #propose(given: Op, pendingAck: PendingAck | null): void {
     const op = this.#adapted(given);
     if (op.type === 'publish' || op.type === 'receive') this.#countIn(op);
     const sys = op.type === 'subscribe' ? this.#sysOf(op.subscriptions) : [];
-    this.#order.proposed(op);
-    if (ask !== null) this.#unanswered += 1;
-    const done = (outcome: Outcome): void => {
-      const goesOn = this.#order.committed(op);
-      if (ask !== null) this.#committed(ask, outcome);
-      this.#tellSys(sys);
-      if (goesOn) this.#connection.read();
+    this.#sequencer.proposed(op);
+    if (pendingAck !== null) this.#pendingAcks += 1;
+    const done = (outcome: OpOutcome): void => {
+      const shouldContinue = this.#sequencer.committed(op);
+      if (pendingAck !== null) this.#committed(pendingAck, outcome);
+      this.#sendSys(sys);
+      if (shouldContinue) this.#connection.read();
     };
-    if (op.type === 'publish' && this.#isSeldom()) this.#around.proposeWithOthers(op, done);
-    else this.#around.propose(op, done);
+    if (op.type === 'publish' && this.#isInfrequent()) this.#context.proposeBatched(op, done);
+    else this.#context.propose(op, done);
   }
 
   /**
@@ -281,27 +281,27 @@ export class MqttConversation implements Conversation {
    */
   #adapted(op: Op): Op {
     if (op.type !== 'publish' && op.type !== 'receive') return op;
-    if (this.#hasComeBack(op)) return { type: 'barrier' };
-    const isTimed = this.#around.broker.isCollected(op.address);
-    return isTimed ? { arrivedAt: this.#around.pairClock.now(), ...op } : op;
+    if (this.#hasLooped(op)) return { type: 'barrier' };
+    const isTimed = this.#context.broker.isRoutedToQueue(op.address);
+    return isTimed ? { arrivedAt: this.#context.pairClock.now(), ...op } : op;
   }
 
-  #hasComeBack({ properties }: Pick<Content, 'properties'>): boolean {
+  #hasLooped({ properties }: Pick<MessageContent, 'properties'>): boolean {
     const passed = pairsPassed(properties);
-    return passed.length > 0 && passed.includes(this.#around.pair());
+    return passed.length > 0 && passed.includes(this.#context.pair());
   }
 
   /** Returns true if the client publishes rarely. Must be called once per message. */
-  #isSeldom(): boolean {
-    const now = this.#around.clock.now();
-    const isSeldom = now - this.#publishedAt >= SELDOM_MS;
+  #isInfrequent(): boolean {
+    const now = this.#context.clock.now();
+    const isInfrequent = now - this.#publishedAt >= INFREQUENT_MS;
     this.#publishedAt = now;
-    return isSeldom;
+    return isInfrequent;
   }
 
-  #countIn({ payload }: Pick<Content, 'payload'>): void {
-    this.#around.traffic.messagesIn += 1;
-    this.#around.traffic.payloadIn += payload.length;
+  #countIn({ payload }: Pick<MessageContent, 'payload'>): void {
+    this.#context.traffic.messagesIn += 1;
+    this.#context.traffic.payloadIn += payload.length;
   }
 
   /**
@@ -311,26 +311,26 @@ export class MqttConversation implements Conversation {
   #sysOf(subscriptions: readonly Subscription[]): readonly Subscription[] {
     const { session } = this.#attached();
     const wanted = subscriptions.filter((each) =>
-      wantsRetained(each, !session.subscriptions.has(nameOf(each))),
+      wantsRetained(each, !session.subscriptions.has(subscriptionKey(each))),
     );
     return [...new Map(wanted.map((each) => [each.filter, each])).values()];
   }
 
-  #tellSys(subscriptions: readonly Subscription[]): void {
+  #sendSys(subscriptions: readonly Subscription[]): void {
     if (!this.#connection.isOpen) return;
-    const { broker } = this.#around;
+    const { broker } = this.#context;
     for (const each of subscriptions)
-      for (const content of this.#around.sysMatching(each.filter))
-        broker.passTo(this.#attached().session, content, each);
+      for (const content of this.#context.sysMatching(each.filter))
+        broker.sendTransientTo(this.#attached().session, content, each);
   }
 
-  #committed(ask: Ask, outcome: Outcome): void {
-    this.#unanswered -= 1;
-    if (this.#connection.isOpen) return this.#answer(this.#protocol.committed(ask, outcome));
-    if (!this.#isAnswering) return;
-    const answer = this.#protocol.committed(ask, outcome);
-    if (answer.type === 'reply') this.#write(answer.bytes);
-    if (this.#unanswered === 0) this.#connection.hangUp();
+  #committed(pendingAck: PendingAck, outcome: OpOutcome): void {
+    this.#pendingAcks -= 1;
+    if (this.#connection.isOpen) return this.#reply(this.#protocol.committed(pendingAck, outcome));
+    if (!this.#isSendingLastAcks) return;
+    const reply = this.#protocol.committed(pendingAck, outcome);
+    if (reply.type === 'reply') this.#write(reply.bytes);
+    if (this.#pendingAcks === 0) this.#connection.endStream();
   }
 
   #authenticate({
@@ -338,92 +338,92 @@ export class MqttConversation implements Conversation {
     userName,
     password,
     willTopic,
-  }: Extract<Effect, { type: 'authenticate' }>): void {
-    this.#connection.login.ask({ clientId, userName, password }, willTopic);
-    this.#enter();
+  }: Extract<SessionEffect, { type: 'authenticate' }>): void {
+    this.#connection.login.authenticate({ clientId, userName, password }, willTopic);
+    this.#admit();
   }
 
   /** Accepts the client or tells it why not, unless this server currently accepts nothing from clients. */
-  #enter(): void {
-    if (!this.#connection.isOpen || this.#around.isHoldingBack()) return;
-    const found = this.#connection.login.take();
+  #admit(): void {
+    if (!this.#connection.isOpen || this.#context.isThrottling()) return;
+    const found = this.#connection.login.takeResult();
     if (found === null) return;
-    if (found.type === 'entered') return this.#obey(this.#protocol.admitted(found.permissions));
+    if (found.type === 'entered') return this.#execute(this.#protocol.admitted(found.permissions));
     const { reason, code, text } = found;
-    this.#answer(this.#protocol.refused({ reason: REFUSAL_REASONS[reason], code, text }));
+    this.#reply(this.#protocol.refused({ reason: REFUSAL_REASONS[reason], code, text }));
   }
 
   #open(opening: Opening): void {
-    const { op, terms } = opening;
+    const { op, settings } = opening;
     if (!this.#connection.isOpen) return;
     // A client can return before everything from its last connection was processed.
-    this.#around.clients.get(op.clientId)?.readFirst();
-    const former = this.#around.clients.get(op.clientId);
-    if (former !== null && former.isLeaving) return former.afterwards(() => this.#open(opening));
+    this.#context.clients.get(op.clientId)?.readFirst();
+    const previous = this.#context.clients.get(op.clientId);
+    if (previous !== null && previous.isLeaving) return previous.afterClose(() => this.#open(opening));
     this.#opening = op;
     // Source: MQTT-3.1.4-2, MQTT5-3.1.4-3: a client that connects again ends its previous connection.
     this.#connection.claim(op.clientId);
-    this.#around.absentees.returned(op);
-    const recognised = this.#around.absentees.recognise(op);
-    this.#around.proposeInCrowd(op, (outcome) => {
+    this.#context.willsAndExpiry.reconnected(op);
+    const dropPreviousWill = this.#context.willsAndExpiry.matchPreviousId(op);
+    this.#context.proposeConnect(op, (outcome) => {
       if (!this.#connection.isOpen) return;
       assert(outcome.type === 'opened', 'a CONNECT opens a session');
-      this.#connection.allowSilence(terms.silenceMsMax);
+      this.#connection.setKeepAliveTimeout(settings.keepAliveTimeoutMs);
       this.#attach(opening, outcome);
       this.#connection.read();
     });
-    recognised();
+    dropPreviousWill();
   }
 
   /** Sends the CONNACK, then messages that the client has not fully acknowledged, then new ones. */
-  #attach({ op, terms }: Opening, opened: Extract<Outcome, { type: 'opened' }>): void {
-    const { broker } = this.#around;
+  #attach({ op, settings }: Opening, opened: Extract<OpOutcome, { type: 'opened' }>): void {
+    const { broker } = this.#context;
     const session = opened.isDurable ? broker.attach(op.clientId) : broker.openLocal(op.clientId, op.queue);
     const connack = this.#protocol.opened(opened, session);
     this.#deliverer = new Deliverer({
       connection: this.#connection,
-      around: this.#around,
+      context: this.#context,
       session,
-      outgoing: this.#protocol.outgoing(),
-      terms,
+      encoder: this.#protocol.createEncoder(),
+      settings,
     });
     this.#connection.attach(session, {
-      protocol: terms.level === 5 ? 'MQTT 5' : 'MQTT 3',
-      keepAliveSeconds: terms.silenceMsMax / 1500,
+      protocol: settings.level === 5 ? 'MQTT 5' : 'MQTT 3',
+      keepAliveSeconds: settings.keepAliveTimeoutMs / 1500,
     });
-    this.#answer(connack);
-    this.#around.traffic.connects += 1;
+    this.#reply(connack);
+    this.#context.traffic.connects += 1;
     if (this.#connection.isOpen) this.#deliverer.begin();
   }
 
-  #subscribeLocal({ subscriptions, ask }: Extract<Effect, { type: 'subscribeLocal' }>): void {
-    const { broker } = this.#around;
+  #subscribeLocal({ subscriptions, pendingAck }: Extract<SessionEffect, { type: 'subscribeLocal' }>): void {
+    const { broker } = this.#context;
     const { session } = this.#attached();
     const through = broker.appliedSeq;
     const sys = this.#sysOf(subscriptions);
     const wanted = broker.subscribeLocal(session, subscriptions);
-    this.#unanswered += 1;
-    this.#around.propose({ type: 'barrier' }, (outcome) => {
-      this.#committed(ask, outcome);
+    this.#pendingAcks += 1;
+    this.#context.propose({ type: 'barrier' }, (outcome) => {
+      this.#committed(pendingAck, outcome);
       if (!this.#connection.isOpen) return;
-      broker.bringRetained(session, wanted, through);
-      this.#tellSys(sys);
+      broker.replayRetained(session, wanted, through);
+      this.#sendSys(sys);
     });
   }
 
-  #leave(farewell: Farewell): void {
+  #onDisconnect(disconnectOptions: DisconnectOptions): void {
     this.#deliverer?.flush();
-    this.#farewell = farewell;
-    this.#connection.end(this.#lastAnswers());
+    this.#disconnectOptions = disconnectOptions;
+    this.#connection.end(this.#closeAfterAcks());
   }
 
   /** Writes one packet. */
   #write(bytes: Buffer): void {
-    this.#around.traffic.packetsOut += 1;
+    this.#context.traffic.packetsOut += 1;
     this.#connection.write(bytes);
   }
 
   #attached(): Deliverer {
-    return present(this.#deliverer, 'the session of a connected client');
+    return required(this.#deliverer, 'the session of a connected client');
   }
 }

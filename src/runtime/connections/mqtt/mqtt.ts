@@ -1,96 +1,96 @@
 /** The MQTT protocol in one server: the data that its connections share, and the clients that are offline. */
 import type { Session } from '../../../core/broker/index.ts';
-import { PublishCopies, Window, type SessionParts, type WindowTerms } from '../../../core/mqtt/index.ts';
-import { SysTopics, type PairSight, type SysSnapshot } from '../../sys/index.ts';
+import { PublishCache, InflightWindow, type MqttSessionDeps, type WindowSettings } from '../../../core/mqtt/index.ts';
+import { SysPublisher, type SysPairView, type SysSnapshot } from '../../sys/index.ts';
 import type { Connection } from '../connection.ts';
 import type { Protocol } from '../conversation.ts';
-import type { Surroundings } from '../surroundings.ts';
-import { Absentees } from './absentees.ts';
-import { LongSessions } from './long-sessions.ts';
-import { MqttConversation } from './mqtt-conversation.ts';
-import { boundsOf, limitsOf, type MqttOptions } from './options.ts';
-import { PIECES } from './recaller.ts';
-import type { MqttSurroundings, PieceSizes } from './surroundings.ts';
+import type { ConnectionContext } from '../surroundings.ts';
+import { WillsAndExpiry } from './absentees.ts';
+import { SessionExpiryCap } from './long-sessions.ts';
+import { MqttHandler } from './mqtt-conversation.ts';
+import { boundsOf, sessionLimitsOf, type MqttOptions } from './options.ts';
+import { REPLAY_BATCH } from './recaller.ts';
+import type { MqttContext, ReplayBatchLimits } from './surroundings.ts';
 
-export type MqttParts = Readonly<{
+export type MqttProtocolDeps = Readonly<{
   options: MqttOptions;
   /** Returns the label of this pair (see `pairLabel`). Messages that have passed it are not published again. */
   pair: () => string;
   /** Returns `host:port` under which this client reaches the other server; null if not known. */
   peerReference: (connection: Connection) => string | null;
-  self: SelfKnowledge;
-  queueRefusal: SessionParts['queueRefusal'];
+  self: SysInfoSource;
+  queueRefusal: MqttSessionDeps['queueRefusal'];
   /** Size of the batches in which subscribers get retained messages. Normally the default. */
-  pieces?: PieceSizes;
+  replayBatch?: ReplayBatchLimits;
 }>;
 
 /** The server's own topics, except for those of the client side. */
-export type SelfKnowledge = Readonly<{
+export type SysInfoSource = Readonly<{
   version: string;
   heapBytes: () => number;
   /** Null if not known. */
-  pair: () => PairSight | null;
+  pair: () => SysPairView | null;
 }>;
 
-/** Makes the entry for `ConnectionsParts.protocols`. */
-export const speakMqtt =
-  (parts: MqttParts) =>
-  (around: Surroundings): Protocol =>
-    new Mqtt(parts, around);
+/** Makes the entry for `ConnectionsDeps.protocols`. */
+export const mqttProtocol =
+  (deps: MqttProtocolDeps) =>
+  (context: ConnectionContext): Protocol =>
+    new MqttProtocol(deps, context);
 
-class Mqtt implements Protocol {
-  readonly #parts: MqttParts;
-  readonly #around: MqttSurroundings;
-  readonly #sys: SysTopics;
-  readonly #longSessions: LongSessions;
+class MqttProtocol implements Protocol {
+  readonly #deps: MqttProtocolDeps;
+  readonly #context: MqttContext;
+  readonly #sys: SysPublisher;
+  readonly #expiryCap: SessionExpiryCap;
   readonly #began: number;
   #heapMaximum = 0;
   /**
    * The windows of sessions. Those of durable sessions are kept while their clients are offline. The key is
    * the session itself, because a new session with the same name starts numbering at 0.
    */
-  #windows = new WeakMap<Session, Window>();
+  #windows = new WeakMap<Session, InflightWindow>();
 
-  constructor(parts: MqttParts, around: Surroundings) {
-    const { options, pair, pieces, queueRefusal } = parts;
-    const { clock, broker } = around;
-    this.#parts = parts;
+  constructor(deps: MqttProtocolDeps, context: ConnectionContext) {
+    const { options, pair, replayBatch, queueRefusal } = deps;
+    const { clock, broker } = context;
+    this.#deps = deps;
     this.#began = clock.now();
-    this.#sys = new SysTopics({
+    this.#sys = new SysPublisher({
       clock,
       intervalMs: options.sysInterval,
       snapshot: () => this.#snapshot(),
       publish: (changed) => {
-        for (const content of changed) broker.pass(content, null);
-        around.deliverReady();
+        for (const content of changed) broker.publishTransient(content, null);
+        context.deliverReady();
       },
     });
-    const isConnected = (clientId: string): boolean => around.clients.get(clientId) !== null;
-    const absentees = new Absentees({ ...around, isConnected });
-    this.#longSessions = new LongSessions({
-      ...around,
+    const isConnected = (clientId: string): boolean => context.clients.get(clientId) !== null;
+    const willsAndExpiry = new WillsAndExpiry({ ...context, isConnected });
+    this.#expiryCap = new SessionExpiryCap({
+      ...context,
       secondsMax: options.sessionExpiryMax,
       isConnected,
-      departed: (clientId, departure) => absentees.departed(clientId, departure),
+      disconnected: (clientId, disconnection) => willsAndExpiry.disconnected(clientId, disconnection),
     });
-    this.#around = {
-      ...around,
+    this.#context = {
+      ...context,
       options,
       pair,
       queueRefusal,
-      limits: limitsOf(options),
+      limits: sessionLimitsOf(options),
       queue: boundsOf(options),
-      copies: new PublishCopies(),
-      pieces: pieces ?? PIECES,
-      parked: { bytes: 0 },
-      absentees,
-      windowOf: (session, terms) => this.#windowOf(session, terms),
+      publishCache: new PublishCache(),
+      replayBatch: replayBatch ?? REPLAY_BATCH,
+      blockedPublishes: { bytes: 0 },
+      willsAndExpiry,
+      windowOf: (session, settings) => this.#windowOf(session, settings),
       sysMatching: (filter) => this.#sys.matching(filter),
     };
   }
 
-  converse(connection: Connection): MqttConversation {
-    return new MqttConversation(connection, this.#around, this.#parts.peerReference);
+  createHandler(connection: Connection): MqttHandler {
+    return new MqttHandler(connection, this.#context, this.#deps.peerReference);
   }
 
   begin(): void {
@@ -98,39 +98,39 @@ class Mqtt implements Protocol {
   }
 
   claimed(): void {
-    this.#around.absentees.claimed();
-    this.#longSessions.shorten();
+    this.#context.willsAndExpiry.claimed();
+    this.#expiryCap.shorten();
   }
 
   undrained(): void {
-    this.#around.absentees.undrained();
+    this.#context.willsAndExpiry.undrained();
   }
 
   delivered(): void {
-    this.#around.copies.clear();
+    this.#context.publishCache.clear();
   }
 
   end(): void {
     this.#windows = new WeakMap();
-    this.#around.absentees.clear();
-    this.#longSessions.clear();
+    this.#context.willsAndExpiry.clear();
+    this.#expiryCap.clear();
     this.#sys.stop();
   }
 
-  #windowOf(session: Session, terms: WindowTerms): Window {
-    const former = this.#windows.get(session);
-    if (former !== undefined) {
-      former.begin(terms);
-      return former;
+  #windowOf(session: Session, settings: WindowSettings): InflightWindow {
+    const previous = this.#windows.get(session);
+    if (previous !== undefined) {
+      previous.begin(settings);
+      return previous;
     }
-    const window = new Window(session, terms);
+    const window = new InflightWindow(session, settings);
     this.#windows.set(session, window);
     return window;
   }
 
   #snapshot(): SysSnapshot {
-    const { broker, clients, clock, traffic } = this.#around;
-    const { self } = this.#parts;
+    const { broker, clients, clock, traffic } = this.#context;
+    const { self } = this.#deps;
     const stats = broker.stats();
     const heap = self.heapBytes();
     this.#heapMaximum = Math.max(this.#heapMaximum, heap);

@@ -139,7 +139,7 @@ export const mqttOptions = {
 export type MqttOptions = Options<typeof mqttOptions>;
 
 /** Returns the limits for clients, some of which they are told. */
-export const limitsOf = (options: MqttOptions): SessionLimits => ({
+export const sessionLimitsOf = (options: MqttOptions): SessionLimits => ({
   packetSizeMax: options.packetSizeMax,
   receiveMax: options.receiveMax,
   aliasMax: options.topicAliasMax,
@@ -153,10 +153,10 @@ export const limitsOf = (options: MqttOptions): SessionLimits => ({
     bytes: options.retainedSizeMax,
     perClient: options.retainedPerClientMax,
   },
-  offers: {
+  capabilities: {
     qosMax: options.qosMax === 0 ? 0 : options.qosMax === 1 ? 1 : 2,
     isRetainAvailable: options.retainAvailable,
-    isNaming: !options.clientIdRequired,
+    assignsClientIds: !options.clientIdRequired,
   },
 });
 

@@ -5,13 +5,13 @@
  * MQTT-3.3.1-8 of 3.1.1; MQTT 5.0 §3.3.1.3 (Retain Handling), §4.6.
  */
 import type { Op } from '../../../core/broker/index.ts';
-import type { Effect } from '../../../core/mqtt/index.ts';
+import type { SessionEffect } from '../../../core/mqtt/index.ts';
 
-export class OwnOrder {
+export class OperationSequencer {
   /** Numbers of operations that were proposed but not committed yet. */
   #messages = 0;
   #subscriptions = 0;
-  #held: Effect | null = null;
+  #held: SessionEffect | null = null;
 
   /** An operation of this client is waiting, so all later ones must wait too. */
   get mustWait(): boolean {
@@ -30,20 +30,20 @@ export class OwnOrder {
   }
 
   /** Returns false if the effect may happen now. Otherwise keeps it until its turn, and returns true. */
-  holds(effect: Effect): boolean {
+  holds(effect: SessionEffect): boolean {
     if (!this.#isEarly(effect)) return false;
     this.#held = effect;
     return true;
   }
 
   /** Returns the waiting effect once; null if there is none. Call it only if `mustWait` is false. */
-  take(): Effect | null {
+  take(): SessionEffect | null {
     const held = this.#held;
     this.#held = null;
     return held;
   }
 
-  #isEarly({ type }: Effect): boolean {
+  #isEarly({ type }: SessionEffect): boolean {
     if (type === 'subscribeLocal' || type === 'unsubscribeLocal') return this.#messages > 0;
     return type === 'pass' && this.#subscriptions > 0;
   }

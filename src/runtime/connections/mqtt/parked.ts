@@ -14,7 +14,7 @@ const ALL_BYTES_MAX = 64 * 1024 * 1024;
 /** Memory for a message in addition to its payload. */
 const MESSAGE_BYTES = 256;
 
-export class Parked {
+export class BlockedPublishes {
   readonly #all: { bytes: number };
   readonly #bytesMax: number;
   #messages: Message[] = [];

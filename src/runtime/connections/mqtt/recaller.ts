@@ -7,111 +7,111 @@
 import type { Cancel } from '../../../base/index.ts';
 import {
   isFullFor,
-  isOf,
-  type Place,
+  isPartOfReplay,
+  type OpId,
   type Qos,
-  type Recall,
-  type RecallPiece,
+  type RetainedReplay,
+  type ReplayBatch,
   type Session,
 } from '../../../core/broker/index.ts';
-import type { MqttSurroundings, PieceSizes } from './surroundings.ts';
+import type { MqttContext, ReplayBatchLimits } from './surroundings.ts';
 
-export const PIECES: PieceSizes = { messages: 500, bytes: 256 * 1024, found: 50_000 };
+export const REPLAY_BATCH: ReplayBatchLimits = { messages: 500, bytes: 256 * 1024, prefetch: 50_000 };
 
 /**
  * Progress through the topics of one replay. Those before `at` are done. `isComplete`: no more topics follow.
  */
-type Walk = Readonly<{ filter: string; through: Place; addresses: readonly string[]; isWhole: boolean }> & {
+type ReplayCursor = Readonly<{ filter: string; through: OpId; addresses: readonly string[]; isComplete: boolean }> & {
   at: number;
 };
 
-export type RecallerParts = Readonly<{
-  around: MqttSurroundings;
+export type RetainedSenderDeps = Readonly<{
+  context: MqttContext;
   session: Session;
   /** Returns true if the client has space and everything below this number in its queue was sent. */
   isRead: (through: number) => boolean;
   /** Called when there is something new to deliver. */
-  brought: () => void;
+  onQueued: () => void;
 }>;
 
-export class Recaller {
-  readonly #parts: RecallerParts;
-  #walk: Walk | null = null;
-  #isOver = false;
-  #isUnderWay = false;
+export class RetainedSender {
+  readonly #deps: RetainedSenderDeps;
+  #cursor: ReplayCursor | null = null;
+  #isStopped = false;
+  #isRunning = false;
   #cancel: Cancel | null = null;
   /** The messages of the last batch have lower numbers in the queue. */
-  #broughtThrough = 0;
+  #queuedThrough = 0;
 
-  constructor(parts: RecallerParts) {
-    this.#parts = parts;
+  constructor(deps: RetainedSenderDeps) {
+    this.#deps = deps;
   }
 
   end(): void {
-    this.#isOver = true;
-    this.#walk = null;
+    this.#isStopped = true;
+    this.#cursor = null;
     this.#cancel?.();
   }
 
   /** Sends the next batch, if the client is ready. */
-  go(): void {
-    const { session, around, isRead } = this.#parts;
-    const recall = session.recalls.first;
-    if (recall === null || this.#isOver || this.#isUnderWay || !isRead(this.#broughtThrough)) return;
-    if (session.isDurable && around.isHoldingBack()) return;
-    const piece = this.#cut(recall);
-    if (piece === null) return;
-    this.#isUnderWay = true;
+  sendNext(): void {
+    const { session, context, isRead } = this.#deps;
+    const replay = session.replays.first;
+    if (replay === null || this.#isStopped || this.#isRunning || !isRead(this.#queuedThrough)) return;
+    if (session.isDurable && context.isThrottling()) return;
+    const batch = this.#nextBatch(replay);
+    if (batch === null) return;
+    this.#isRunning = true;
     if (session.isDurable) {
-      around.propose({ type: 'recall', clientId: session.clientId, ...piece }, () => this.#goOn());
+      context.propose({ type: 'recall', clientId: session.clientId, ...batch }, () => this.#proceed());
       return;
     }
-    around.broker.recallLocal(session, piece);
-    this.#broughtThrough = session.queue.next;
+    context.broker.replayLocal(session, batch);
+    this.#queuedThrough = session.queue.next;
     // Let other clients have their turn before this batch is sent, unless it is being sent already, and
     // before the next batch.
-    this.#cancel = around.clock.after(0, () => this.#goOn());
+    this.#cancel = context.clock.after(0, () => this.#proceed());
   }
 
-  #goOn(): void {
-    const { session, brought } = this.#parts;
-    if (this.#isOver) return;
-    this.#isUnderWay = false;
-    this.#broughtThrough = session.queue.next;
-    brought();
+  #proceed(): void {
+    const { session, onQueued } = this.#deps;
+    if (this.#isStopped) return;
+    this.#isRunning = false;
+    this.#queuedThrough = session.queue.next;
+    onQueued();
   }
 
   /** Cuts the next batch. Returns null if the queue has no space, because its messages come first. */
-  #cut(recall: Recall): RecallPiece | null {
-    const { broker, pairClock, pieces } = this.#parts.around;
-    const { queue, bounds, subscriptions } = this.#parts.session;
+  #nextBatch(replay: RetainedReplay): ReplayBatch | null {
+    const { broker, pairClock, replayBatch } = this.#deps.context;
+    const { queue, bounds, subscriptions } = this.#deps.session;
     const filled = { length: queue.length, bytes: queue.bytes };
     const now = pairClock.now();
-    const { filter, through } = recall;
+    const { filter, through } = replay;
     const granted = subscriptions.get(filter)?.qos ?? 0;
-    const walk = this.#walkOf(recall, granted);
+    const cursor = this.#cursorOf(replay, granted);
     const addresses: string[] = [];
-    let { after } = recall;
+    let { after } = replay;
     let bytes = 0;
-    while (addresses.length < pieces.messages && bytes < pieces.bytes) {
-      const address = walk.addresses[walk.at];
+    while (addresses.length < replayBatch.messages && bytes < replayBatch.bytes) {
+      const address = cursor.addresses[cursor.at];
       if (address === undefined) {
-        this.#walk = null;
-        return { filter, through, addresses, after: walk.isWhole ? null : after };
+        this.#cursor = null;
+        return { filter, through, addresses, after: cursor.isComplete ? null : after };
       }
       const found = broker.retainedAt(address);
-      const message = found !== null && isOf(found, recall, granted) ? found : null;
-      const comes = message !== null && !message.hasExpired(now);
+      const message = found !== null && isPartOfReplay(found, replay, granted) ? found : null;
+      const isIncluded = message !== null && !message.hasExpired(now);
       // A message that is larger than the whole queue is dropped later.
-      if (comes && granted > 0 && message.qos > 0 && message.bytes <= bounds.bytes) {
+      if (isIncluded && granted > 0 && message.qos > 0 && message.bytes <= bounds.bytes) {
         if (isFullFor(filled, bounds, message)) break;
         filled.length += 1;
         filled.bytes += message.bytes;
       }
-      walk.at += 1;
+      cursor.at += 1;
       if (message === null) continue;
-      after = message.place;
-      if (!comes) continue;
+      after = message.opId;
+      if (!isIncluded) continue;
       addresses.push(address);
       bytes += address.length + message.bytes;
     }
@@ -123,14 +123,14 @@ export class Recaller {
    * Returns the progress of this replay. Starts a new one if another server, connection or subscription
    * started the replay, or if the known topics are used up.
    */
-  #walkOf(recall: Recall, granted: Qos): Walk {
-    const { filter, through } = recall;
-    const former = this.#walk;
-    const isIts = former?.filter === filter && former.through === through;
-    if (isIts && (former.isWhole || former.at < former.addresses.length)) return former;
-    const { broker, pieces } = this.#parts.around;
-    const addresses = broker.retainedAddresses(recall, granted, pieces.found);
-    const isWhole = addresses.length < pieces.found;
-    return (this.#walk = { filter, through, addresses, isWhole, at: 0 });
+  #cursorOf(replay: RetainedReplay, granted: Qos): ReplayCursor {
+    const { filter, through } = replay;
+    const previous = this.#cursor;
+    const isSame = previous?.filter === filter && previous.through === through;
+    if (isSame && (previous.isComplete || previous.at < previous.addresses.length)) return previous;
+    const { broker, replayBatch } = this.#deps.context;
+    const addresses = broker.retainedAddresses(replay, granted, replayBatch.prefetch);
+    const isComplete = addresses.length < replayBatch.prefetch;
+    return (this.#cursor = { filter, through, addresses, isComplete, at: 0 });
   }
 }

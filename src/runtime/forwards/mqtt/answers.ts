@@ -1,10 +1,10 @@
 /** What the reason codes of another MQTT broker mean for a forward. */
 import { REASON, REASONS, type Connack, type ServerAck } from '../../../core/mqtt/index.ts';
-import type { Trouble } from '../../../core/forwards/index.ts';
+import type { ForwardFailure } from '../../../core/forwards/index.ts';
 import type { Forward } from '../../../core/forwards/options.ts';
 
 /** Reason codes after which the same message or connection may work later. Source: MQTT 5.0 §2.4. */
-const LATER: readonly number[] = [
+const TEMPORARY: readonly number[] = [
   REASON.serverUnavailable,
   REASON.serverBusy,
   REASON.serverShuttingDown,
@@ -21,7 +21,7 @@ const LATER: readonly number[] = [
 ];
 
 /** Reason codes that confirm a message, even if nobody has subscribed there. */
-const TAKEN: readonly number[] = [REASON.success, REASON.noMatchingSubscribers];
+const CONFIRMED: readonly number[] = [REASON.success, REASON.noMatchingSubscribers];
 /** Reason codes that refuse the message itself. */
 const REFUSED: readonly number[] = [
   REASON.notAuthorized,
@@ -56,7 +56,7 @@ const ADVICE: Readonly<Record<number, string>> = {
   [REASON.serverMoved]: 'Enter the new address in `to`.',
 };
 
-const said = (packet: 'connack' | 'puback' | 'disconnect', code: number, reasonString: string): string => {
+const reasonText = (packet: 'connack' | 'puback' | 'disconnect', code: number, reasonString: string): string => {
   const name = REASONS[packet].get(code) ?? `reason 0x${code.toString(16)}`;
   return reasonString === '' ? name : `${name}, ${reasonString.replaceAll(/\p{C}+/gu, ' ')}`;
 };
@@ -66,13 +66,13 @@ export function whyNotAccepted(
   where: string,
   { code, reasonString, qosMax }: Connack,
   { mqtt }: Forward,
-): Trouble | null {
+): ForwardFailure | null {
   const reason = connectReason(code);
-  const isTemporary = LATER.includes(reason) && reason !== REASON.serverMoved;
+  const isTemporary = TEMPORARY.includes(reason) && reason !== REASON.serverMoved;
   if (reason !== REASON.success)
     return {
       kind: isTemporary ? 'later' : 'setUp',
-      why: `${where} refuses the connection (${said('connack', reason, reasonString)})`,
+      why: `${where} refuses the connection (${reasonText('connack', reason, reasonString)})`,
       todo: ADVICE[reason] ?? (isTemporary ? '' : 'Compare this forward with what the other broker allows.'),
     };
   if (qosMax >= Number(mqtt.qos)) return null;
@@ -81,22 +81,22 @@ export function whyNotAccepted(
   return { kind: 'setUp', why: `${where} does not support QoS ${mqtt.qos}`, todo };
 }
 
-export const disconnectedBy = (
+export const disconnectFailure = (
   where: string,
   { reason, reasonString }: Pick<ServerAck, 'reason' | 'reasonString'>,
-): Trouble => ({
-  kind: LATER.includes(reason) ? 'later' : 'unclear',
-  why: `${where} closed the connection (${said('disconnect', reason, reasonString)})`,
-  todo: LATER.includes(reason) ? (ADVICE[reason] ?? '') : '',
+): ForwardFailure => ({
+  kind: TEMPORARY.includes(reason) ? 'later' : 'unclear',
+  why: `${where} closed the connection (${reasonText('disconnect', reason, reasonString)})`,
+  todo: TEMPORARY.includes(reason) ? (ADVICE[reason] ?? '') : '',
 });
 
 /** Returns null if the PUBACK or PUBREC confirms its message. */
-export function whyNotConfirmed(where: string, { reason, reasonString }: ServerAck): Trouble | null {
-  if (TAKEN.includes(reason)) return null;
-  const why = said('puback', reason, reasonString);
+export function whyNotConfirmed(where: string, { reason, reasonString }: ServerAck): ForwardFailure | null {
+  if (CONFIRMED.includes(reason)) return null;
+  const why = reasonText('puback', reason, reasonString);
   if (REFUSED.includes(reason)) return { kind: 'message', why, todo: '' };
   // A quota may apply to one topic only.
-  const kind = reason === REASON.quotaExceeded ? 'unavailable' : LATER.includes(reason) ? 'later' : 'unclear';
-  const trouble = { kind, why: `${where} refuses a message (${why})`, todo: '' } as const;
-  return kind === 'later' ? { ...trouble, isPause: true } : trouble;
+  const kind = reason === REASON.quotaExceeded ? 'unavailable' : TEMPORARY.includes(reason) ? 'later' : 'unclear';
+  const failure = { kind, why: `${where} refuses a message (${why})`, todo: '' } as const;
+  return kind === 'later' ? { ...failure, isPause: true } : failure;
 }

@@ -3,92 +3,92 @@
  * into packets.
  */
 import { errorText, type Clock } from '../../../base/index.ts';
-import { DIALECTS, hiding, type Trouble } from '../../../core/forwards/index.ts';
+import { CLOUD_LIMITS, secretRedactor, type ForwardFailure } from '../../../core/forwards/index.ts';
 import {
   connectPacket,
   DISCONNECT,
   MqttViolation,
   ServerDecoder,
-  type Level,
+  type ProtocolLevel,
   type ServerPacket,
 } from '../../../core/mqtt/index.ts';
-import type { ByteStream, Credentials, Forwarding, Target } from '../../../ports/index.ts';
-import { guarded } from '../guarded.ts';
+import type { ByteStream, ForwardCredentials, Forwarding, ForwardTarget } from '../../../ports/index.ts';
+import { guardCallback } from '../guarded.ts';
 
 /** Messages that the other broker may send before they are acknowledged. */
-export const RECEIVE_MAX = 100;
+export const FORWARD_RECEIVE_MAX = 100;
 /** The longest packet that the journal takes. */
 const PACKET_MAX = 32 * 1024 * 1024;
 
 /** The client ID of a forward, the same for both servers. `pair`: the label of the pair. */
-export const clientIdOf = ({ name, forward }: Target, pair: string): string =>
+export const forwardClientId = ({ name, forward }: ForwardTarget, pair: string): string =>
   forward.mqtt.clientId === '' ? `lockstep-${pair}-${name}` : forward.mqtt.clientId;
 
 /** The host with its port, for display. */
 export const hostOf = (address: string): string =>
   /^[^:]+:\/\/(?:[^@/]*@)?([^/?#]*)/.exec(address)?.[1] ?? address;
 
-export type BrokerConnectionParts = Readonly<{
-  target: Target;
+export type BrokerConnectionDeps = Readonly<{
+  target: ForwardTarget;
   forwarding: Pick<Forwarding, 'dial' | 'credentials'>;
   clock: Clock;
-  level: Level;
+  level: ProtocolLevel;
   clientId: string;
   /** The broker forgets the session of this client. */
   isClean: boolean;
   /** False: the session ends with the connection. */
   isDurable: boolean;
-  /** As in `KnownBroker`. */
+  /** As in `RemoteCapabilities`. */
   isBridge: boolean;
   /** The CONNECT is sent when this is done. */
   beforeConnect?: () => Promise<void>;
 }>;
 
-export type BrokerEvents = Readonly<{
+export type BrokerConnectionEvents = Readonly<{
   /** Its reason string is short, and does not contain the password. */
-  packet: (packet: ServerPacket) => void;
+  onPacket: (onPacket: ServerPacket) => void;
   /** Everything that had arrived was passed on, or the network accepts more. */
-  quiet: () => void;
+  onIdle: () => void;
   /**
    * The connection could not be opened, or the broker has ended it. Called once, and last. The failure is `unclear`
    * if the broker has closed it without a DISCONNECT.
    */
-  over: (trouble: Trouble) => void;
+  onClosed: (failure: ForwardFailure) => void;
   /** An unexpected error has occurred, here or in one of these functions. */
-  failed: (error: unknown) => void;
+  onError: (error: unknown) => void;
 }>;
 
 export class BrokerConnection {
-  readonly #parts: BrokerConnectionParts;
-  readonly #events: BrokerEvents;
+  readonly #deps: BrokerConnectionDeps;
+  readonly #events: BrokerConnectionEvents;
   readonly #decoder: ServerDecoder;
   readonly #where: string;
   #stream: ByteStream | null = null;
   /** Hides the password in a text of the broker. */
-  #shown = hiding([]);
-  #isOver = false;
+  #redact = secretRedactor([]);
+  #isStopped = false;
   /** Time of the last packet from here. */
   wroteAt = 0;
   /** Time at which the password expires, if it is a token (ms of the wall clock). */
-  endsAt = Infinity;
+  expiresAt = Infinity;
 
-  constructor(parts: BrokerConnectionParts, events: BrokerEvents) {
-    this.#parts = parts;
+  constructor(deps: BrokerConnectionDeps, events: BrokerConnectionEvents) {
+    this.#deps = deps;
     this.#events = events;
-    this.#decoder = new ServerDecoder(PACKET_MAX, parts.level);
-    this.#where = hostOf(parts.target.address);
-    this.#open().catch(events.failed);
+    this.#decoder = new ServerDecoder(PACKET_MAX, deps.level);
+    this.#where = hostOf(deps.target.address);
+    this.#open().catch(events.onError);
   }
 
   /** The keep-alive that the CONNECT names. */
   get keepAliveSeconds(): number {
-    const { keepAlive, dialect } = this.#parts.target.forward.mqtt;
-    return Math.min(Math.floor(keepAlive / 1000), DIALECTS[dialect].keepAliveSecondsMax);
+    const { keepAlive, dialect } = this.#deps.target.forward.mqtt;
+    return Math.min(Math.floor(keepAlive / 1000), CLOUD_LIMITS[dialect].keepAliveSecondsMax);
   }
 
   write(bytes: Uint8Array): void {
-    if (this.#isOver) return;
-    this.wroteAt = this.#parts.clock.now();
+    if (this.#isStopped) return;
+    this.wroteAt = this.#deps.clock.now();
     this.#stream?.write(bytes);
   }
 
@@ -106,62 +106,62 @@ export class BrokerConnection {
   /** Sends a DISCONNECT. `onClosed` is not called any more. */
   end(): void {
     this.write(DISCONNECT);
-    this.#isOver = true;
+    this.#isStopped = true;
     this.#stream?.end();
   }
 
   /** Closes without a DISCONNECT, so that the broker publishes the will. */
   destroy(): void {
-    this.#isOver = true;
+    this.#isStopped = true;
     this.#stream?.destroy();
   }
 
   async #open(): Promise<void> {
-    const { target, forwarding, beforeConnect } = this.#parts;
+    const { target, forwarding, beforeConnect } = this.#deps;
     const credentials = await forwarding.credentials(target);
-    if ('kind' in credentials) return this.#ends(credentials);
+    if ('kind' in credentials) return this.#fail(credentials);
     const { password } = credentials;
     // A password is binary data in MQTT, so a broker may print it in any of these forms.
     if (password !== null)
-      this.#shown = hiding((['utf8', 'base64', 'hex'] as const).map((form) => password.toString(form)));
-    const { failed } = this.#events;
-    const closed = guarded(() => this.#closed(), failed);
+      this.#redact = secretRedactor((['utf8', 'base64', 'hex'] as const).map((form) => password.toString(form)));
+    const { onError } = this.#events;
+    const closed = guardCallback(() => this.#closed(), onError);
     const stream = await forwarding.dial(target, {
-      data: guarded((bytes: Buffer) => this.#take(bytes), failed),
-      drained: guarded(() => this.#tellQuiet(), failed),
+      data: guardCallback((bytes: Buffer) => this.#onData(bytes), onError),
+      drained: guardCallback(() => this.#emitIdle(), onError),
       ended: closed,
       closed,
     });
-    if ('kind' in stream) return this.#ends(stream);
-    if (this.#isOver) return stream.destroy();
+    if ('kind' in stream) return this.#fail(stream);
+    if (this.#isStopped) return stream.destroy();
     this.#stream = stream;
-    this.endsAt = credentials.endsAt ?? Infinity;
+    this.expiresAt = credentials.expiresAt ?? Infinity;
     await beforeConnect?.();
     this.write(this.#connect(credentials));
   }
 
-  #connect({ user, password }: Credentials): Buffer {
-    const { target, level, clientId, isClean, isBridge, isDurable } = this.#parts;
+  #connect({ user, password }: ForwardCredentials): Buffer {
+    const { target, level, clientId, isClean, isBridge, isDurable } = this.#deps;
     const { mqtt } = target.forward;
     return connectPacket({
       ...{ level, clientId, isClean, isBridge, user, password },
       keepAliveSeconds: this.keepAliveSeconds,
       will:
-        mqtt.status !== '' && DIALECTS[mqtt.dialect].hasWill ? { topic: mqtt.status, payload: '0' } : null,
+        mqtt.status !== '' && CLOUD_LIMITS[mqtt.dialect].hasWill ? { topic: mqtt.status, payload: '0' } : null,
       packetSizeMax: PACKET_MAX,
-      receiveMax: RECEIVE_MAX,
+      receiveMax: FORWARD_RECEIVE_MAX,
       ...(isDurable ? {} : { expirySeconds: 0 }),
     });
   }
 
-  #take(bytes: Buffer): void {
+  #onData(bytes: Buffer): void {
     this.#decoder.push(bytes);
     try {
       for (let packet = this.#decoder.next(); packet !== null; packet = this.#decoder.next()) {
-        if (this.#isOver) return;
-        this.#events.packet(
+        if (this.#isStopped) return;
+        this.#events.onPacket(
           'reasonString' in packet && packet.reasonString !== ''
-            ? { ...packet, reasonString: this.#shown(packet.reasonString) }
+            ? { ...packet, reasonString: this.#redact(packet.reasonString) }
             : packet,
         );
       }
@@ -172,22 +172,22 @@ export class BrokerConnection {
         failure.code === 'LS_MQTT_PACKET_SIZE'
           ? `announced a packet of more than ${PACKET_MAX / 1024 ** 2} MiB, which a forward can't receive`
           : errorText(failure);
-      return this.#ends({ kind: 'later', why: `${this.#where} ${what}`, todo: '' });
+      return this.#fail({ kind: 'later', why: `${this.#where} ${what}`, todo: '' });
     }
-    this.#tellQuiet();
+    this.#emitIdle();
   }
 
-  #tellQuiet(): void {
-    if (!this.#isOver) this.#events.quiet();
+  #emitIdle(): void {
+    if (!this.#isStopped) this.#events.onIdle();
   }
 
   #closed(): void {
-    this.#ends({ kind: 'unclear', why: `${this.#where} closed the connection`, todo: '' });
+    this.#fail({ kind: 'unclear', why: `${this.#where} closed the connection`, todo: '' });
   }
 
-  #ends(trouble: Trouble): void {
-    if (this.#isOver) return;
+  #fail(failure: ForwardFailure): void {
+    if (this.#isStopped) return;
     this.destroy();
-    this.#events.over(trouble);
+    this.#events.onClosed(failure);
   }
 }

@@ -1,18 +1,18 @@
 /** The capabilities of the remote broker that a forward has learned, for its next connections. */
-import { DIALECTS } from '../../../core/forwards/index.ts';
+import { CLOUD_LIMITS } from '../../../core/forwards/index.ts';
 import type { Forward } from '../../../core/forwards/options.ts';
-import type { Connack, Level } from '../../../core/mqtt/index.ts';
+import type { Connack, ProtocolLevel } from '../../../core/mqtt/index.ts';
 import { refusesVersion } from './answers.ts';
 
-export class KnownBroker {
+export class RemoteCapabilities {
   /** The version to use. */
-  level: Level;
+  level: ProtocolLevel;
   /** With MQTT 3.1.1, sets Mosquitto's bridge flag, so that the broker does not send this client's messages back. */
   isBridge: boolean;
   #takeovers = 0;
 
   constructor({ mqtt: { version, dialect }, back }: Forward) {
-    this.level = version === '5' && DIALECTS[dialect].hasMqtt5 ? 5 : 4;
+    this.level = version === '5' && CLOUD_LIMITS[dialect].hasMqtt5 ? 5 : 4;
     this.isBridge = back.from.length > 0 && dialect === 'plain';
   }
 

@@ -2,23 +2,23 @@
  * The session of a forward's queue, with QoS 1 for all messages. Some may have been queued with QoS 2, before the
  * forward was changed because the other broker does not support it.
  */
-import type { Queued, Session } from '../../../core/broker/index.ts';
+import type { QueuedMessage, Session } from '../../../core/broker/index.ts';
 import type { WindowSession } from '../../../core/mqtt/index.ts';
 
-export function loweredSession({ queue, unsentFrom }: Session): WindowSession {
-  const lowered = (queued: Queued | null): Queued | null => {
+export function qos1Session({ queue, unsentFrom }: Session): WindowSession {
+  const withQos1 = (queued: QueuedMessage | null): QueuedMessage | null => {
     if (queued === null || queued.qos === 1) return queued;
     const { number, message, isRetained, ids } = queued;
     return { number, message, isRetained, ids, qos: 1 };
   };
   return {
     isDurable: true,
-    handshakes: { assignedThrough: 0, releasing: [] },
-    membership: null,
+    qos2: { assignedThrough: 0, releasing: [] },
+    groupDeliveries: null,
     unsentFrom,
     queue: {
-      from: (number) => lowered(queue.from(number)),
-      get: (number) => lowered(queue.get(number)),
+      from: (number) => withQos1(queue.from(number)),
+      get: (number) => withQos1(queue.get(number)),
       get next() {
         return queue.next;
       },

@@ -3,7 +3,7 @@
  * server of the pair. So after a takeover the broker continues the same session.
  */
 import type { Cancel } from '../../../base/index.ts';
-import { DIALECTS, type Trouble } from '../../../core/forwards/index.ts';
+import { CLOUD_LIMITS, type ForwardFailure } from '../../../core/forwards/index.ts';
 import type { Forward } from '../../../core/forwards/options.ts';
 import {
   packetWriter,
@@ -14,101 +14,101 @@ import {
   type ServerPacket,
 } from '../../../core/mqtt/index.ts';
 import type { Forwarding } from '../../../ports/index.ts';
-import type { Link, LinkParts, OpenLink } from '../link.ts';
-import { disconnectedBy, whyNotAccepted } from './answers.ts';
-import { BrokerConnection, clientIdOf, hostOf } from './broker-connection.ts';
-import { KnownBroker } from './known-broker.ts';
-import { Publications } from './publications.ts';
-import { Receiver } from './receiver.ts';
-import { Sender } from './sender.ts';
-import { Unreleased } from './unreleased.ts';
-import { Subscriptions } from './subscriptions.ts';
+import type { ForwardLink, ForwardLinkDeps, LinkOpener } from '../link.ts';
+import { disconnectFailure, whyNotAccepted } from './answers.ts';
+import { BrokerConnection, forwardClientId, hostOf } from './broker-connection.ts';
+import { RemoteCapabilities } from './known-broker.ts';
+import { PublishEncoder } from './publications.ts';
+import { ForwardReceiver } from './receiver.ts';
+import { ForwardSender } from './sender.ts';
+import { UnreleasedPacketIds } from './unreleased.ts';
+import { RemoteSubscriptions } from './subscriptions.ts';
 
-const LOOK_MS = 1_000;
+const CHECK_MS = 1_000;
 /** Part of the lifetime of a token after which a new one is used. */
 const RENEWED_PART = 0.8;
 /** Part of the keep-alive after which a ping is sent. */
 const PING_PART = 0.7;
 /** Distance of the packet identifier of a SUBSCRIBE from those of messages. */
-const FAR = 32_768;
+const SUBSCRIBE_ID_OFFSET = 32_768;
 /** Pause before filters that the broker has refused are requested again. */
 const RESUBSCRIBE_MS = 60_000;
 /** Mosquitto's default for `max_inflight_messages`. */
 const MOSQUITTO_IN_FLIGHT = 20;
 
-export type MqttLinkParts = Readonly<{
+export type MqttLinkDeps = Readonly<{
   forwarding: Pick<Forwarding, 'dial' | 'credentials'>;
   forward: Forward;
   /** True while no messages can be stored. */
-  lacksRoom: () => boolean;
+  isDiskFull: () => boolean;
 }>;
 
 /** Returns the opener for the links of one forward. */
-export function mqttLinks(mqttParts: MqttLinkParts): OpenLink {
-  const broker = new KnownBroker(mqttParts.forward);
-  let unreleased: Unreleased | undefined;
-  return (parts) => new MqttLink(parts, mqttParts, broker, (unreleased ??= new Unreleased(parts.reader)));
+export function mqttLinkOpener(mqttDeps: MqttLinkDeps): LinkOpener {
+  const broker = new RemoteCapabilities(mqttDeps.forward);
+  let unreleased: UnreleasedPacketIds | undefined;
+  return (deps) => new MqttForwardLink(deps, mqttDeps, broker, (unreleased ??= new UnreleasedPacketIds(deps.reader)));
 }
 
-class MqttLink implements Link {
-  readonly #parts: LinkParts;
-  readonly #mqttParts: MqttLinkParts;
-  readonly #broker: KnownBroker;
-  readonly #unreleased: Unreleased;
+class MqttForwardLink implements ForwardLink {
+  readonly #deps: ForwardLinkDeps;
+  readonly #mqttDeps: MqttLinkDeps;
+  readonly #broker: RemoteCapabilities;
+  readonly #unreleased: UnreleasedPacketIds;
   /** The other broker, for display. */
   readonly #where: string;
   readonly #writer: PacketWriter;
   readonly #connection: BrokerConnection;
   #timer: Cancel = () => undefined;
   /** Time of the request that waits for an answer; null if there is none. */
-  #askedAt: number | null;
+  #requestedAt: number | null;
   #pingMs = Infinity;
   /** Time of the wall clock (ms) after which a new token is used. */
   #renewAt = Infinity;
   /** Null until the other broker has accepted this server. */
-  #publications: Publications | null = null;
-  #receiver: Receiver | null = null;
+  #encoder: PublishEncoder | null = null;
+  #receiver: ForwardReceiver | null = null;
   /** Null unless a SUBACK is expected. */
-  #subscriptions: Subscriptions | null = null;
+  #subscriptions: RemoteSubscriptions | null = null;
   /** The filters that the broker has refused, and when they are requested again. */
   #refused: Readonly<{ filters: readonly string[]; againAt: number }> | null = null;
   /** What the session had subscribed to before this connection; null if that is not known. */
   #subscribed: string | null = null;
   /** Null until messages may be sent. */
-  #sender: Sender | null = null;
-  #isOver = false;
+  #sender: ForwardSender | null = null;
+  #isStopped = false;
 
-  constructor(parts: LinkParts, mqttParts: MqttLinkParts, broker: KnownBroker, unreleased: Unreleased) {
-    const { target, clock, pair, startsClean, failed } = parts;
+  constructor(deps: ForwardLinkDeps, mqttDeps: MqttLinkDeps, broker: RemoteCapabilities, unreleased: UnreleasedPacketIds) {
+    const { target, clock, pair, startsClean, onError } = deps;
     const { level, isBridge } = broker;
-    this.#parts = parts;
-    this.#mqttParts = mqttParts;
+    this.#deps = deps;
+    this.#mqttDeps = mqttDeps;
     this.#broker = broker;
     this.#unreleased = unreleased;
     this.#where = hostOf(target.address);
-    const plain = { isV31: false, packetSizeMax: null, wantsProblemInformation: false, copies: null };
+    const plain = { isV31: false, packetSizeMax: null, wantsProblemInformation: false, publishCache: null };
     this.#writer = packetWriter({ level, ...plain });
-    this.#askedAt = clock.now();
+    this.#requestedAt = clock.now();
     this.#connection = new BrokerConnection(
       {
-        ...{ target, clock, level, isBridge, forwarding: mqttParts.forwarding },
-        clientId: clientIdOf(target, pair),
+        ...{ target, clock, level, isBridge, forwarding: mqttDeps.forwarding },
+        clientId: forwardClientId(target, pair),
         isClean: startsClean,
         isDurable: true,
-        beforeConnect: () => this.#doubtSubscriptions(),
+        beforeConnect: () => this.#forgetSubscriptions(),
       },
       {
-        packet: (packet) => this.#heard(packet),
-        quiet: () => this.deliver(),
-        over: (trouble) => this.#lost(trouble),
-        failed,
+        onPacket: (packet) => this.#onPacket(packet),
+        onIdle: () => this.deliver(),
+        onClosed: (failure) => this.#lost(failure),
+        onError,
       },
     );
-    this.#look();
+    this.#scheduleCheck();
   }
 
   deliver(): void {
-    this.#receiver?.goOn();
+    this.#receiver?.proceed();
     this.#sender?.deliver();
   }
 
@@ -118,8 +118,8 @@ class MqttLink implements Link {
   }
 
   close(): void {
-    if (this.#isOver) return;
-    this.#tellStatus('0');
+    if (this.#isStopped) return;
+    this.#publishStatus('0');
     this.#finish();
     this.#connection.end();
   }
@@ -128,113 +128,113 @@ class MqttLink implements Link {
    * A CONNECT can start a new session without subscriptions. If its CONNACK is lost, the next one says that a session
    * is present. So both servers forget the subscriptions until a CONNACK has arrived.
    */
-  async #doubtSubscriptions(): Promise<void> {
-    const { memory } = this.#parts;
-    this.#subscribed = memory.content.subscribed;
-    if (this.#subscribed !== null && !this.#isOver) await memory.change({ subscribed: null });
+  async #forgetSubscriptions(): Promise<void> {
+    const { metadata } = this.#deps;
+    this.#subscribed = metadata.content.subscribed;
+    if (this.#subscribed !== null && !this.#isStopped) await metadata.update({ subscribed: null });
   }
 
   /** Identifies the subscriptions that the forward needs. */
-  get #wanted(): string {
-    const { address, forward } = this.#parts.target;
+  get #subscriptionsKey(): string {
+    const { address, forward } = this.#deps.target;
     return JSON.stringify([address, forward.back.qos, forward.back.from]);
   }
 
-  #heard(packet: ServerPacket): void {
+  #onPacket(packet: ServerPacket): void {
     // Any packet answers a ping.
-    if (this.#sender !== null) this.#askedAt = null;
+    if (this.#sender !== null) this.#requestedAt = null;
     switch (packet.type) {
       case 'connack':
-        return this.#answered(packet);
+        return this.#onConnack(packet);
       case 'suback':
-        return this.#granted(packet.reasons);
+        return this.#onSuback(packet.reasons);
       case 'publish':
       case 'pubrel':
-        return this.#receiver?.take(packet);
+        return this.#receiver?.onPacket(packet);
       case 'puback':
       case 'pubrec':
       case 'pubcomp':
-        return this.#sender?.answered(packet);
+        return this.#sender?.onAck(packet);
       case 'disconnect':
-        return this.#disconnected(packet);
+        return this.#onDisconnect(packet);
       case 'pingresp':
         return;
     }
   }
 
-  #answered(connack: Connack): void {
-    const { startsClean, target, memory, connected } = this.#parts;
-    if (this.#publications !== null) return;
+  #onConnack(connack: Connack): void {
+    const { startsClean, target, metadata, onConnected } = this.#deps;
+    if (this.#encoder !== null) return;
     const isSessionKept = connack.isPresent || connack.code !== REASON.success;
-    if (isSessionKept && this.#subscribed !== null) void memory.change({ subscribed: this.#subscribed });
+    if (isSessionKept && this.#subscribed !== null) void metadata.update({ subscribed: this.#subscribed });
     if (this.#broker.fallsBack(connack)) return this.#end(null);
-    const trouble = whyNotAccepted(this.#where, connack, target.forward);
-    if (trouble !== null) return this.#end(trouble);
-    connected(!connack.isPresent && !startsClean);
+    const failure = whyNotAccepted(this.#where, connack, target.forward);
+    if (failure !== null) return this.#end(failure);
+    onConnected(!connack.isPresent && !startsClean);
     // The next connection starts a durable session. In MQTT 3.1.1, this one ends with its connection.
     if (startsClean) this.#end(null);
     else this.#accepted(connack);
   }
 
   #accepted(connack: Connack): void {
-    const { target, clock, reader, propose, lost } = this.#parts;
+    const { target, clock, reader, propose, onMessagesLost } = this.#deps;
     const { mqtt } = target.forward;
-    const { endsAt, keepAliveSeconds } = this.#connection;
+    const { expiresAt, keepAliveSeconds } = this.#connection;
     const { level } = this.#writer;
-    this.#renewAt = clock.wall() + (endsAt - clock.wall()) * RENEWED_PART;
+    this.#renewAt = clock.wall() + (expiresAt - clock.wall()) * RENEWED_PART;
     // 0 means that the broker needs no pings. Source: MQTT 5.0 §3.1.2.10.
     this.#pingMs = (connack.keepAliveSeconds ?? keepAliveSeconds) * 1000 * PING_PART || Infinity;
-    const dialect = DIALECTS[mqtt.dialect];
-    this.#publications = new Publications({ link: this.#parts, level, dialect, terms: connack });
-    this.#receiver = new Receiver({
-      link: this.#parts,
-      lacksRoom: this.#mqttParts.lacksRoom,
+    const limits = CLOUD_LIMITS[mqtt.dialect];
+    this.#encoder = new PublishEncoder({ link: this.#deps, level, limits, connack });
+    this.#receiver = new ForwardReceiver({
+      link: this.#deps,
+      isDiskFull: this.#mqttDeps.isDiskFull,
       writer: this.#writer,
       write: (bytes) => this.#connection.write(bytes),
       pause: (isPaused) => this.#connection.pause(isPaused),
     });
-    const { clientId, handshakes } = reader;
+    const { clientId, qos2 } = reader;
     if (!connack.isPresent) {
       // A broker that starts a new session may use the packet identifiers of earlier messages for new ones.
-      for (const packetId of handshakes.received) propose({ type: 'release', clientId, packetId }, null);
-      const { size } = handshakes.releasing;
+      for (const packetId of qos2.received) propose({ type: 'release', clientId, packetId }, null);
+      const { size } = qos2.releasing;
       if (size > 0)
-        lost(
+        onMessagesLost(
           `${this.#where} has lost the session of this pair, and with it perhaps up to ${size} of the last messages that it had confirmed. Enable persistence there`,
         );
     }
     // Before MQTT 5, each SUBSCRIBE brings all retained messages again.
-    const isSubscribed = connack.isPresent && this.#subscribed === this.#wanted;
-    if (!isSubscribed && this.#subscribe(new Subscriptions(target, level))) return;
-    this.#parts.subscribed(null);
-    this.#begin();
+    const isSubscribed = connack.isPresent && this.#subscribed === this.#subscriptionsKey;
+    if (!isSubscribed && this.#subscribe(new RemoteSubscriptions(target, level))) return;
+    this.#deps.onSubscribed(null);
+    this.#startSending();
   }
 
   /** A refused filter holds up neither the other filters nor outgoing messages. */
-  #granted(reasons: readonly number[]): void {
-    const { target, clock, memory, subscribed } = this.#parts;
+  #onSuback(reasons: readonly number[]): void {
+    const { target, clock, metadata, onSubscribed } = this.#deps;
     const { from, back } = target.forward;
     const subscriptions = this.#subscriptions;
     if (subscriptions === null) return;
-    const trouble = subscriptions.answered(reasons);
+    const failure = subscriptions.onSuback(reasons);
     if (this.#subscribe(subscriptions)) return;
     const filters = subscriptions.refused;
-    if (from.length === 0 && filters.length === back.from.length) return this.#end(trouble);
+    if (from.length === 0 && filters.length === back.from.length) return this.#end(failure);
     const isFirst = this.#refused === null;
-    this.#refused = trouble === null ? null : { filters, againAt: clock.now() + RESUBSCRIBE_MS };
-    subscribed(trouble);
-    if (trouble === null) void memory.change({ subscribed: this.#wanted });
-    if (isFirst) this.#begin();
+    this.#refused = failure === null ? null : { filters, againAt: clock.now() + RESUBSCRIBE_MS };
+    onSubscribed(failure);
+    if (failure === null) void metadata.update({ subscribed: this.#subscriptionsKey });
+    if (isFirst) this.#startSending();
   }
 
   /** Sends the next SUBSCRIBE. Returns false if there is none. */
-  #subscribe(subscriptions: Subscriptions): boolean {
-    const { reader, clock } = this.#parts;
+  #subscribe(subscriptions: RemoteSubscriptions): boolean {
+    const { reader, clock } = this.#deps;
     const first = reader.queue.from(0)?.number ?? reader.queue.next;
-    const packet = subscriptions.packet(((first + FAR) % 0xffff) + 1);
+    const packet = subscriptions.packet(((first + SUBSCRIBE_ID_OFFSET) % 0xffff) + 1);
     this.#subscriptions = packet === null ? null : subscriptions;
     if (packet === null) return false;
-    this.#askedAt = clock.now();
+    this.#requestedAt = clock.now();
     this.#connection.write(packet);
     return true;
   }
@@ -244,107 +244,107 @@ class MqttLink implements Link {
    * one at a time is safe with every setting there.
    */
   get #unannouncedMax(): number {
-    const { mqtt, isInFlightMaxSet } = this.#parts.target.forward;
+    const { mqtt, isInFlightMaxSet } = this.#deps.target.forward;
     if (this.#writer.level === 5 || mqtt.qos === '1') return Infinity;
     return isInFlightMaxSet === true ? MOSQUITTO_IN_FLIGHT : 1;
   }
 
   /** Sends messages once all proposals of earlier links are committed. */
-  #begin(): void {
-    this.#askedAt = null;
-    this.#parts.propose({ type: 'barrier' }, () => {
-      const publications = this.#publications;
-      if (this.#isOver || publications === null) return;
-      const { forward } = this.#parts.target;
-      const dialect = DIALECTS[forward.mqtt.dialect];
-      const rates = [forward.rateMax, dialect.rateMax].filter((rate) => rate > 0);
-      this.#sender = new Sender({
-        link: this.#parts,
+  #startSending(): void {
+    this.#requestedAt = null;
+    this.#deps.propose({ type: 'barrier' }, () => {
+      const encoder = this.#encoder;
+      if (this.#isStopped || encoder === null) return;
+      const { forward } = this.#deps.target;
+      const limits = CLOUD_LIMITS[forward.mqtt.dialect];
+      const rates = [forward.rateMax, limits.rateMax].filter((rate) => rate > 0);
+      this.#sender = new ForwardSender({
+        link: this.#deps,
         where: this.#where,
-        publications,
+        encoder,
         writer: this.#writer,
         inFlightMax: Math.min(
           forward.inFlightMax,
-          publications.receiveMax,
-          dialect.inFlightMax,
+          encoder.receiveMax,
+          limits.inFlightMax,
           this.#unannouncedMax,
         ),
         unreleased: forward.mqtt.qos === '2' ? this.#unreleased : null,
         rateMax: rates.length === 0 ? 0 : Math.min(...rates),
-        dialect,
+        limits,
         write: (bytes) => this.#connection.write(bytes),
         backlog: () => this.#connection.backlog,
-        end: (trouble) => this.#end(trouble),
+        end: (failure) => this.#end(failure),
       });
-      this.#tellStatus('1');
+      this.#publishStatus('1');
       this.deliver();
     });
   }
 
-  #disconnected(packet: Extract<ServerPacket, { type: 'disconnect' }>): void {
+  #onDisconnect(packet: Extract<ServerPacket, { type: 'disconnect' }>): void {
     if (packet.reason !== REASON.sessionTakenOver || !this.#broker.isContested())
-      return this.#lost(disconnectedBy(this.#where, packet));
-    const clientId = clientIdOf(this.#parts.target, this.#parts.pair);
+      return this.#lost(disconnectFailure(this.#where, packet));
+    const clientId = forwardClientId(this.#deps.target, this.#deps.pair);
     const why = `another client connects to ${this.#where} with the client ID ${clientId}`;
     this.#end({ kind: 'setUp', why, todo: 'Set mqtt.clientId to a client ID that no other client has.' });
   }
 
-  #lost(trouble: Trouble): void {
-    if (trouble.kind !== 'unclear') return this.#end(trouble);
-    if (this.#sender !== null) return this.#end(this.#sender.closed(trouble));
-    if (this.#publications !== null) return this.#end(trouble);
+  #lost(failure: ForwardFailure): void {
+    if (failure.kind !== 'unclear') return this.#end(failure);
+    if (this.#sender !== null) return this.#end(this.#sender.onClosed(failure));
+    if (this.#encoder !== null) return this.#end(failure);
     // It is not clear whether MQTT 5 is the reason. The older version can't show which pairs a message has passed.
     const todo =
       this.#broker.level === 5 ? 'If that broker does not know MQTT 5, set mqtt.version: 3.1.1.' : '';
-    this.#end({ ...trouble, todo });
+    this.#end({ ...failure, todo });
   }
 
   /** Publishes at the other broker whether this forward is connected. */
-  #tellStatus(payload: '0' | '1'): void {
-    const { status } = this.#parts.target.forward.mqtt;
-    if (status !== '' && this.#sender !== null && this.#publications !== null)
-      this.#connection.write(this.#publications.status(status, payload));
+  #publishStatus(payload: '0' | '1'): void {
+    const { status } = this.#deps.target.forward.mqtt;
+    if (status !== '' && this.#sender !== null && this.#encoder !== null)
+      this.#connection.write(this.#encoder.status(status, payload));
   }
 
   /** Once a second. Pings, renews the token, repeats refused filters, and ends the connection after a timeout. */
-  #look(): void {
-    const { clock, target } = this.#parts;
-    this.#timer = clock.after(LOOK_MS, () => {
+  #scheduleCheck(): void {
+    const { clock, target } = this.#deps;
+    this.#timer = clock.after(CHECK_MS, () => {
       // An answer to a ping comes after those to messages, which may take long on a slow line.
-      const trouble = this.#sender?.isBusy === true ? this.#sender.whyStuck() : this.#whySilent();
-      if (trouble !== null) return this.#end(this.#sender === null ? trouble : this.#sender.closed(trouble));
+      const failure = this.#sender?.isBusy === true ? this.#sender.ackTimeoutFailure() : this.#responseTimeout();
+      if (failure !== null) return this.#end(this.#sender === null ? failure : this.#sender.onClosed(failure));
       if (clock.wall() >= this.#renewAt) {
         this.#renewAt = Infinity;
         void this.#sender?.drain().then(() => this.#end(null));
       }
       if (this.#refused !== null && this.#subscriptions === null && clock.now() >= this.#refused.againAt)
-        this.#subscribe(new Subscriptions(target, this.#writer.level, this.#refused.filters));
-      if (this.#askedAt === null && clock.now() - this.#connection.wroteAt >= this.#pingMs) {
-        this.#askedAt = clock.now();
+        this.#subscribe(new RemoteSubscriptions(target, this.#writer.level, this.#refused.filters));
+      if (this.#requestedAt === null && clock.now() - this.#connection.wroteAt >= this.#pingMs) {
+        this.#requestedAt = clock.now();
         this.#connection.write(PINGREQ);
       }
-      this.#look();
+      this.#scheduleCheck();
     });
   }
 
-  #whySilent(): Trouble | null {
-    const { clock, target } = this.#parts;
+  #responseTimeout(): ForwardFailure | null {
+    const { clock, target } = this.#deps;
     const { ackTimeout } = target.forward;
-    if (this.#askedAt === null || clock.now() - this.#askedAt <= ackTimeout) return null;
+    if (this.#requestedAt === null || clock.now() - this.#requestedAt <= ackTimeout) return null;
     return { kind: 'later', why: `${this.#where} has not responded for ${ackTimeout / 1000} s`, todo: '' };
   }
 
-  #end(trouble: Trouble | null): void {
-    if (this.#isOver) return;
+  #end(failure: ForwardFailure | null): void {
+    if (this.#isStopped) return;
     this.#finish();
     this.#connection.destroy();
-    this.#parts.over(trouble);
+    this.#deps.onClosed(failure);
   }
 
   #finish(): void {
     this.#sender?.end();
-    this.#receiver?.end();
-    this.#isOver = true;
+    this.#receiver?.stop();
+    this.#isStopped = true;
     this.#timer();
   }
 }

@@ -3,65 +3,65 @@
  * from the numbers in the queue, which both servers know. So after a takeover the other broker recognises a message
  * with QoS 2 that it already has. Source: MQTT 3.1.1 §4.3, §4.4; MQTT 5.0 §4.3, §4.4, §4.9.
  */
-import type { Queued } from '../../../core/broker/index.ts';
-import type { Dialect, Trouble } from '../../../core/forwards/index.ts';
-import { REASON, Window, type PacketWriter, type ServerAck } from '../../../core/mqtt/index.ts';
-import { CatchUp } from '../catch-up.ts';
-import type { LinkParts } from '../link.ts';
-import { Rate } from '../rate.ts';
+import type { QueuedMessage } from '../../../core/broker/index.ts';
+import type { CloudLimits, ForwardFailure } from '../../../core/forwards/index.ts';
+import { REASON, InflightWindow, type PacketWriter, type ServerAck } from '../../../core/mqtt/index.ts';
+import { BacklogThrottle } from '../catch-up.ts';
+import type { ForwardLinkDeps } from '../link.ts';
+import { RateLimiter } from '../rate.ts';
 import { whyNotConfirmed } from './answers.ts';
-import { loweredSession } from './lowered-session.ts';
-import type { Publications } from './publications.ts';
-import { Unanswered, type Sent } from './unanswered.ts';
-import type { Unreleased } from './unreleased.ts';
+import { qos1Session } from './lowered-session.ts';
+import type { PublishEncoder } from './publications.ts';
+import { InflightPublishes, type InflightPublish } from './unanswered.ts';
+import type { UnreleasedPacketIds } from './unreleased.ts';
 
 /** Maximum number of bytes that wait for the network. */
 const BACKLOG_MAX = 1024 * 1024;
 /** Messages in one turn of the event loop. Clients wait for the end of a turn, and new ones get in one by one. */
 const TURN_MAX = 50;
 /** A throttled forward waits until it may send this many messages, or all that are left. They share one write. */
-const PORTION = 30;
+const THROTTLED_BATCH = 30;
 /** A broker that ends the connection because of a message does so within this time. */
 const SUSPECT_MS = 2_000;
 /** A large message gets more time to be confirmed, for lines that carry at least this many bytes per millisecond. */
-const SLOWEST = 10;
+const BYTES_PER_MS_MIN = 10;
 
 /** The next message, which may have to wait because of its size. */
-type Ready = Readonly<{ queued: Queued; packetId: number; packet: Uint8Array }>;
+type PreparedPublish = Readonly<{ queued: QueuedMessage; packetId: number; packet: Uint8Array }>;
 
-export type SenderParts = Readonly<{
-  link: LinkParts;
+export type ForwardSenderDeps = Readonly<{
+  link: ForwardLinkDeps;
   /** The other broker, for display. */
   where: string;
-  publications: Publications;
+  encoder: PublishEncoder;
   writer: PacketWriter;
   inFlightMax: number;
   /** Null if messages are sent with QoS 1. */
-  unreleased: Unreleased | null;
+  unreleased: UnreleasedPacketIds | null;
   /** Messages per second; 0: no limit. */
   rateMax: number;
-  dialect: Pick<Dialect, 'rateSizeMax' | 'inFlightSizeMax'>;
+  limits: Pick<CloudLimits, 'rateSizeMax' | 'inFlightSizeMax'>;
   write: (bytes: Uint8Array) => void;
   backlog: () => number;
   /** Ends the link. Null: it only has to connect again. */
-  end: (trouble: Trouble | null) => void;
+  end: (failure: ForwardFailure | null) => void;
 }>;
 
-export class Sender {
-  readonly #parts: SenderParts;
-  readonly #window: Window;
-  readonly #rate: Rate;
-  readonly #sizeRate: Rate;
-  readonly #catchUp: CatchUp;
-  #ready: Ready | null = null;
-  readonly #sent = new Unanswered();
+export class ForwardSender {
+  readonly #deps: ForwardSenderDeps;
+  readonly #window: InflightWindow;
+  readonly #rateLimiter: RateLimiter;
+  readonly #byteRateLimiter: RateLimiter;
+  readonly #throttle: BacklogThrottle;
+  #ready: PreparedPublish | null = null;
+  readonly #sent = new InflightPublishes();
   /** Since when the oldest of them has been the oldest. */
   #oldestSince = 0;
   /**
    * How many messages may be in flight. It starts at one and rises with each message that is taken. So it is clear
    * which message ends connections, and few are repeated if the line is bad.
    */
-  #pace = 1;
+  #slowStartMax = 1;
   /** Numbers in the queue for the next proposal: taken by the broker, complete, and expired. */
   #settled: number[] = [];
   #completed: number[] = [];
@@ -78,26 +78,26 @@ export class Sender {
   #isRewinding = false;
   /** The time of the next `deliver` that is due without a commit or an answer. */
   #wakesAt = Infinity;
-  #isResting = false;
-  #rested: (() => void)[] = [];
-  #isOver = false;
+  #isDraining = false;
+  #drainWaiters: (() => void)[] = [];
+  #isStopped = false;
 
   /** Everything that earlier links have proposed must be committed. */
-  constructor(parts: SenderParts) {
-    const { link, publications, rateMax, writer } = parts;
+  constructor(deps: ForwardSenderDeps) {
+    const { link, encoder, rateMax, writer } = deps;
     const { reader } = link;
-    this.#parts = parts;
-    this.#rate = new Rate(rateMax);
-    this.#sizeRate = new Rate(parts.dialect.rateSizeMax);
-    this.#catchUp = new CatchUp(link);
-    if (!this.#isExact) this.#completed.push(...reader.handshakes.releasing);
-    this.#window = new Window(this.#isExact ? reader : loweredSession(reader), {
+    this.#deps = deps;
+    this.#rateLimiter = new RateLimiter(rateMax);
+    this.#byteRateLimiter = new RateLimiter(deps.limits.rateSizeMax);
+    this.#throttle = new BacklogThrottle(link);
+    if (!this.#isQos2) this.#completed.push(...reader.qos2.releasing);
+    this.#window = new InflightWindow(this.#isQos2 ? reader : qos1Session(reader), {
       level: writer.level,
       inFlightMax: link.target.forward.inFlightMax,
       fits: (delivery) => {
         // Only messages of this queue are in the window.
-        const queued = delivery as Queued;
-        return !link.retries.isDelayed(queued) && publications.whyNot(queued) === null;
+        const queued = delivery as QueuedMessage;
+        return !link.retries.isDelayed(queued) && encoder.whyRefused(queued) === null;
       },
     });
     this.#releaseAll(this.#window.releasing());
@@ -115,55 +115,55 @@ export class Sender {
   deliver(): void {
     if (this.#isDue) return;
     this.#isDue = true;
-    this.#parts.link.clock.soon(() => {
+    this.#deps.link.clock.soon(() => {
       this.#isDue = false;
-      if (!this.#isOver) this.#deliverNow();
+      if (!this.#isStopped) this.#deliverNow();
     });
   }
 
   #deliverNow(): void {
-    const { link, backlog } = this.#parts;
+    const { link, backlog } = this.#deps;
     // At pair time 0, nothing has expired.
     const now = link.target.forward.expired === 'send' ? 0 : link.now();
     const { queue } = link.reader;
-    const allowed = this.#catchUp.room();
-    const room = allowed < Math.min(PORTION, queue.length - this.#repeatable) ? 0 : allowed;
+    const allowed = this.#throttle.allowance();
+    const capacity = allowed < Math.min(THROTTLED_BATCH, queue.length - this.#repeatable) ? 0 : allowed;
     const planned = this.#planned();
-    if (this.#isOver) return;
+    if (this.#isStopped) return;
     let sent = 0;
     while (
-      sent < Math.min(room, planned) &&
-      this.#sent.size < Math.min(this.#pace, this.#parts.inFlightMax) &&
+      sent < Math.min(capacity, planned) &&
+      this.#sent.size < Math.min(this.#slowStartMax, this.#deps.inFlightMax) &&
       this.#repeatable < link.target.forward.inFlightMax &&
       backlog() < BACKLOG_MAX &&
-      this.#isInRate(this.#rate, 1)
+      this.#isWithinRateLimit(this.#rateLimiter, 1)
     ) {
       this.#ready ??= this.#next(now);
-      if (this.#ready === null || !this.#isInSize(this.#ready.packet.length)) break;
+      if (this.#ready === null || !this.#isWithinSizeLimits(this.#ready.packet.length)) break;
       if (this.#releaseSkipped(this.#ready.queued.number)) break;
       this.#send(this.#ready);
       this.#ready = null;
       sent += 1;
     }
-    if (sent === room && queue.length > this.#sent.size) this.#deliverAfter(this.#catchUp.waitMs(PORTION));
+    if (sent === capacity && queue.length > this.#sent.size) this.#deliverAfter(this.#throttle.waitMs(THROTTLED_BATCH));
     if (sent === TURN_MAX || this.#window.hasDroppedMany) this.deliver();
     const leftOut = this.#window.takeDropped();
     this.#leaveOut(leftOut);
     if (leftOut.length > 0 && link.retries.isActive) this.deliver();
     this.#propose();
-    if (this.#isResting && this.#sent.size === 0) for (const settle of this.#rested.splice(0)) settle();
+    if (this.#isDraining && this.#sent.size === 0) for (const settle of this.#drainWaiters.splice(0)) settle();
   }
 
-  /** Returns how many messages may be sent in this turn. After a failure, `Retries` decides which ones. */
+  /** Returns how many messages may be sent in this turn. After a failure, `MessageRetryPolicy` decides which ones. */
   #planned(): number {
-    const { link, end } = this.#parts;
-    if (this.#isResting || this.#isRewinding) return 0;
+    const { link, end } = this.#deps;
+    if (this.#isDraining || this.#isRewinding) return 0;
     if (!link.retries.isActive) return TURN_MAX;
     if (this.#ready !== null) return 1;
     if (this.#sent.size > 0 || this.#isAssigning || link.isHoldingBack()) return 0;
     this.#unclear = [];
     const plan = link.retries.plan(this.#window.cursor);
-    if (plan.type === 'stop') end(plan.trouble);
+    if (plan.type === 'stop') end(plan.failure);
     else if (plan.type === 'wait') this.#deliverAfter(plan.ms);
     else if (plan.from >= this.#window.cursor) {
       this.#window.cursor = plan.from;
@@ -182,63 +182,63 @@ export class Sender {
 
   /** Sends nothing more. Fulfils when everything is acknowledged, or the link has ended. */
   drain(): Promise<void> {
-    this.#isResting = true;
+    this.#isDraining = true;
     return new Promise((resolve) => {
-      this.#rested.push(resolve);
+      this.#drainWaiters.push(resolve);
       this.deliver();
     });
   }
 
   end(): void {
-    if (this.#isOver) return;
+    if (this.#isStopped) return;
     this.#propose();
-    this.#isOver = true;
-    for (const settle of this.#rested.splice(0)) settle();
+    this.#isStopped = true;
+    for (const settle of this.#drainWaiters.splice(0)) settle();
   }
 
-  answered(ack: ServerAck): void {
+  onAck(ack: ServerAck): void {
     const { type, packetId } = ack;
     if (type === 'pubcomp') {
       const number = this.#window.complete(packetId);
       if (number !== null) this.#completed.push(number);
-      this.#parts.unreleased?.completed(packetId);
+      this.#deps.unreleased?.completed(packetId);
       return this.#forget(packetId);
     }
-    const { where, unreleased } = this.#parts;
-    const trouble = whyNotConfirmed(where, ack);
+    const { where, unreleased } = this.#deps;
+    const failure = whyNotConfirmed(where, ack);
     if (unreleased !== null) unreleased.isOverQuota = ack.reason === REASON.quotaExceeded;
-    if (trouble === null) this.#taken(type, packetId);
-    else this.#refused(type, packetId, trouble);
+    if (failure === null) this.#onConfirmed(type, packetId);
+    else this.#refused(type, packetId, failure);
   }
 
   /**
    * The broker has closed the connection, or it is not responding. A message in flight may be the reason. Returns why
    * the forward must back off; null if it connects again now.
    */
-  closed(trouble: Trouble): Trouble | null {
-    const { retries } = this.#parts.link;
+  onClosed(failure: ForwardFailure): ForwardFailure | null {
+    const { retries } = this.#deps.link;
     const unconfirmed = this.#sent.messages();
     const [first, last] = [unconfirmed[0], unconfirmed.at(-1)];
     const { oldest } = this.#sent;
-    if (first === undefined || last === undefined || oldest === undefined) return trouble;
-    const isSuspect = trouble.kind === 'unclear' && this.#waitedMs(oldest) < SUSPECT_MS;
+    if (first === undefined || last === undefined || oldest === undefined) return failure;
+    const isSuspect = failure.kind === 'unclear' && this.#waitedMs(oldest) < SUSPECT_MS;
     if (this.#sent.size > 1) {
-      if (!isSuspect) return trouble;
+      if (!isSuspect) return failure;
       retries.isolate(first.number, last.number);
       return null;
     }
-    if (!isSuspect && trouble.kind !== 'timeout') return trouble;
+    if (!isSuspect && failure.kind !== 'timeout') return failure;
     // The broker may have the message, so with QoS 2, the next connection releases its packet identifier.
-    if (retries.failed(first, trouble)) this.#parts.link.refused([first.number], trouble.why);
+    if (retries.onFailed(first, failure)) this.#deps.link.onRefused([first.number], failure.why);
     return retries.stop;
   }
 
   /** Returns a reason to end the link if the broker has not answered for too long. */
-  whyStuck(): Trouble | null {
-    const { link, where } = this.#parts;
+  ackTimeoutFailure(): ForwardFailure | null {
+    const { link, where } = this.#deps;
     const { ackTimeout } = link.target.forward;
     const { oldest } = this.#sent;
-    const extraMs = (oldest?.queued?.message.bytes ?? 0) / SLOWEST;
+    const extraMs = (oldest?.queued?.message.bytes ?? 0) / BYTES_PER_MS_MIN;
     if (oldest === undefined || this.#waitedMs(oldest) <= ackTimeout + extraMs) return null;
     return {
       kind: 'timeout',
@@ -253,17 +253,17 @@ export class Sender {
   }
 
   /** True if messages are sent with QoS 2. */
-  get #isExact(): boolean {
-    return this.#parts.link.target.forward.mqtt.qos === '2';
+  get #isQos2(): boolean {
+    return this.#deps.link.target.forward.mqtt.qos === '2';
   }
 
   /** How long the broker has kept the oldest message waiting. The broker handles messages in order. */
-  #waitedMs(oldest: Sent): number {
-    return this.#parts.link.clock.now() - Math.max(oldest.at, this.#oldestSince);
+  #waitedMs(oldest: InflightPublish): number {
+    return this.#deps.link.clock.now() - Math.max(oldest.at, this.#oldestSince);
   }
 
-  #taken(type: ServerAck['type'], packetId: number): void {
-    const { link } = this.#parts;
+  #onConfirmed(type: ServerAck['type'], packetId: number): void {
+    const { link } = this.#deps;
     const number = type === 'puback' ? this.#window.settle(packetId) : this.#window.release(packetId);
     if (type === 'puback') this.#forget(packetId);
     else {
@@ -272,40 +272,40 @@ export class Sender {
     }
     if (typeof number !== 'number') return;
     this.#settled.push(number);
-    if (!this.#isExact) this.#unsettled += 1;
-    this.#pace += 1;
-    link.took(1);
-    link.retries.accepted(number);
+    if (!this.#isQos2) this.#unsettled += 1;
+    this.#slowStartMax += 1;
+    link.onConfirmed(1);
+    link.retries.onAccepted(number);
     if (this.#unclear.length > 0)
       for (const failed of this.#unclear.splice(0)) link.retries.failedAmongOthers(failed);
   }
 
-  #refused(type: ServerAck['type'], packetId: number, trouble: Trouble): void {
+  #refused(type: ServerAck['type'], packetId: number, failure: ForwardFailure): void {
     const queued = this.#sent.get(packetId)?.queued;
     if (queued === undefined || queued === null) return;
     if (type === 'puback') this.#window.settle(packetId);
     else this.#window.refuse(packetId);
-    this.#parts.unreleased?.completed(packetId);
+    this.#deps.unreleased?.completed(packetId);
     this.#forget(packetId);
-    if (this.#parts.link.retries.failed(queued, trouble)) this.#setAside([queued.number], trouble.why);
-    else if (trouble.kind === 'unclear') this.#unclear.push(queued.number);
+    if (this.#deps.link.retries.onFailed(queued, failure)) this.#setAside([queued.number], failure.why);
+    else if (failure.kind === 'unclear') this.#unclear.push(queued.number);
   }
 
   #setAside(numbers: readonly number[], why: string): void {
-    this.#parts.link.refused(numbers, why);
+    this.#deps.link.onRefused(numbers, why);
     // The broker does not have them, so their packet identifiers need no PUBREL.
-    if (this.#isExact) this.#completed.push(...numbers);
+    if (this.#isQos2) this.#completed.push(...numbers);
   }
 
   #propose(): void {
-    const { reader, target, propose, proposeLater, expired, isHoldingBack } = this.#parts.link;
+    const { reader, target, propose, proposeLater, onExpired, isHoldingBack } = this.#deps.link;
     if (isHoldingBack()) return;
     const { clientId, queue } = reader;
     const [settled, released] = [this.#settled, this.#released];
     this.#settled = [];
     this.#released = [];
     // A message that was queued with QoS 2 and sent with QoS 1 has no second half.
-    if (!this.#isExact)
+    if (!this.#isQos2)
       for (const number of settled) if (queue.get(number)?.qos === 2) this.#completed.push(number);
     const settle = { type: 'settle', clientId, numbers: settled } as const;
     // A PUBREL is sent when it is committed that its message will not be sent again. Source: MQTT-4.3.3-1.
@@ -315,13 +315,13 @@ export class Sender {
       const { inFlightMax } = target.forward;
       const isUrgent = this.#repeatable > inFlightMax / 2 && this.#unsettled > inFlightMax / 4;
       (isUrgent ? propose : proposeLater)(settle, () => {
-        if (!this.#isExact) this.#unsettled -= settled.length;
+        if (!this.#isQos2) this.#unsettled -= settled.length;
         this.deliver();
       });
     }
     if (this.#completed.length > 0)
       proposeLater({ type: 'complete', clientId, numbers: this.#completed.splice(0) }, null);
-    if (this.#expired.length > 0) expired(this.#expired.splice(0));
+    if (this.#expired.length > 0) onExpired(this.#expired.splice(0));
   }
 
   /**
@@ -329,7 +329,7 @@ export class Sender {
    * A skipped message may then arrive twice. So with MQTT 5, they are released only if the broker is over its quota.
    */
   #releaseSkipped(next: number): boolean {
-    const { unreleased, inFlightMax, writer } = this.#parts;
+    const { unreleased, inFlightMax, writer } = this.#deps;
     if (unreleased === null || (writer.level === 5 && !unreleased.isOverQuota)) return false;
     const skipped = unreleased.except(next, inFlightMax).filter((id) => this.#sent.get(id) === undefined);
     this.#releaseAll(skipped);
@@ -338,36 +338,36 @@ export class Sender {
 
   #releaseAll(packetIds: Iterable<number>): void {
     for (const packetId of packetIds) {
-      this.#sent.set(packetId, { queued: null, at: this.#parts.link.clock.now(), bytes: 0 });
+      this.#sent.set(packetId, { queued: null, at: this.#deps.link.clock.now(), bytes: 0 });
       this.#release(packetId);
     }
   }
 
   #release(packetId: number): void {
-    const { write, writer } = this.#parts;
-    if (!this.#isOver) write(writer.pubrel(packetId, REASON.success));
+    const { write, writer } = this.#deps;
+    if (!this.#isStopped) write(writer.pubrel(packetId, REASON.success));
   }
 
   /** Null if no message may be sent now. */
-  #next(now: number): Ready | null {
+  #next(now: number): PreparedPublish | null {
     const next = this.#window.next(now);
     if (next === null) return null;
     if ('assignThrough' in next) {
       this.#assign(next.assignThrough);
       return null;
     }
-    const queued = next.delivery as Queued; // Only messages of this queue are in the window.
-    return { queued, packetId: next.packetId, packet: this.#parts.publications.packet(queued, next) };
+    const queued = next.delivery as QueuedMessage; // Only messages of this queue are in the window.
+    return { queued, packetId: next.packetId, packet: this.#deps.encoder.packet(queued, next) };
   }
 
-  #send({ queued, packetId, packet }: Ready): void {
-    const { link, write } = this.#parts;
+  #send({ queued, packetId, packet }: PreparedPublish): void {
+    const { link, write } = this.#deps;
     const now = link.clock.now();
     this.#sent.set(packetId, { queued, at: now, bytes: packet.length });
-    this.#parts.unreleased?.sent(packetId);
-    this.#catchUp.sent(1);
-    this.#rate.sent(now, 1);
-    this.#sizeRate.sent(now, packet.length);
+    this.#deps.unreleased?.sent(packetId);
+    this.#throttle.recordSent(1);
+    this.#rateLimiter.sent(now, 1);
+    this.#byteRateLimiter.sent(now, packet.length);
     // The next link marks it as a repetition.
     link.reader.unsentFrom = Math.max(link.reader.unsentFrom, queued.number + 1);
     write(packet);
@@ -375,12 +375,12 @@ export class Sender {
 
   /** Handles messages that the window leaves out: they have expired, or the broker would not take them. */
   #leaveOut(numbers: readonly number[]): void {
-    const { link, publications } = this.#parts;
+    const { link, encoder } = this.#deps;
     const aside = new Map<string, number[]>();
     for (const number of numbers) {
       const queued = link.reader.queue.get(number);
       if (queued === null || link.retries.isDelayed(queued)) continue;
-      const why = publications.whyNot(queued);
+      const why = encoder.whyRefused(queued);
       if (why === null) this.#expired.push(number);
       else aside.set(why, [...(aside.get(why) ?? []), number]);
     }
@@ -389,7 +389,7 @@ export class Sender {
 
   /** Messages with QoS 2 are sent for the first time only when both servers know that they may be in flight. */
   #assign(through: number): void {
-    const { reader, propose, isHoldingBack } = this.#parts.link;
+    const { reader, propose, isHoldingBack } = this.#deps.link;
     if (this.#isAssigning || isHoldingBack()) return;
     this.#isAssigning = true;
     propose({ type: 'assign', clientId: reader.clientId, through }, () => {
@@ -399,22 +399,22 @@ export class Sender {
   }
 
   /** Returns false if a packet of this size would exceed a limit of the other broker. */
-  #isInSize(size: number): boolean {
-    const { inFlightSizeMax } = this.#parts.dialect;
+  #isWithinSizeLimits(size: number): boolean {
+    const { inFlightSizeMax } = this.#deps.limits;
     const isTooMuch = this.#sent.size > 0 && this.#sent.bytes + size > inFlightSizeMax;
-    return !isTooMuch && this.#isInRate(this.#sizeRate, size);
+    return !isTooMuch && this.#isWithinRateLimit(this.#byteRateLimiter, size);
   }
 
   /** Returns false if this much more would exceed the rate. */
-  #isInRate(rate: Rate, more: number): boolean {
-    const { clock } = this.#parts.link;
-    if (rate.allows(clock.now(), more)) return true;
-    this.#deliverAfter(rate.waitMs(clock.now()));
+  #isWithinRateLimit(rateLimiter: RateLimiter, more: number): boolean {
+    const { clock } = this.#deps.link;
+    if (rateLimiter.allows(clock.now(), more)) return true;
+    this.#deliverAfter(rateLimiter.waitMs(clock.now()));
     return false;
   }
 
   #deliverAfter(ms: number): void {
-    const { clock } = this.#parts.link;
+    const { clock } = this.#deps.link;
     const at = clock.now() + ms;
     if (at >= this.#wakesAt - 1) return;
     this.#wakesAt = at;
@@ -425,6 +425,6 @@ export class Sender {
   }
 
   #forget(packetId: number): void {
-    if (this.#sent.delete(packetId)) this.#oldestSince = this.#parts.link.clock.now();
+    if (this.#sent.delete(packetId)) this.#oldestSince = this.#deps.link.clock.now();
   }
 }

@@ -1,17 +1,17 @@
 /** Subscribes to the topics of `back.from`, with as many packets as the other broker needs. */
-import { DIALECTS, type Trouble } from '../../../core/forwards/index.ts';
-import { subscribePacket, type Level } from '../../../core/mqtt/index.ts';
-import type { Target } from '../../../ports/index.ts';
+import { CLOUD_LIMITS, type ForwardFailure } from '../../../core/forwards/index.ts';
+import { subscribePacket, type ProtocolLevel } from '../../../core/mqtt/index.ts';
+import type { ForwardTarget } from '../../../ports/index.ts';
 import { hostOf } from './broker-connection.ts';
 
-export class Subscriptions {
-  readonly #target: Target;
-  readonly #level: Level;
+export class RemoteSubscriptions {
+  readonly #target: ForwardTarget;
+  readonly #level: ProtocolLevel;
   /** Those that the broker has not answered yet. */
   #filters: readonly string[];
   readonly refused: string[] = [];
 
-  constructor(target: Target, level: Level, filters: readonly string[] = target.forward.back.from) {
+  constructor(target: ForwardTarget, level: ProtocolLevel, filters: readonly string[] = target.forward.back.from) {
     this.#target = target;
     this.#level = level;
     this.#filters = filters;
@@ -20,13 +20,13 @@ export class Subscriptions {
   /** Returns the next SUBSCRIBE; null if all filters are answered. */
   packet(packetId: number): Buffer | null {
     const qos = this.#target.forward.back.qos === '2' ? 2 : 1;
-    return this.#filters.length === 0 ? null : subscribePacket(this.#level, packetId, this.#asked, qos);
+    return this.#filters.length === 0 ? null : subscribePacket(this.#level, packetId, this.#requested, qos);
   }
 
   /** Handles a SUBACK. Returns null if the broker has granted all filters so far. */
-  answered(reasons: readonly number[]): Trouble | null {
-    this.refused.push(...this.#asked.filter((_, n) => (reasons[n] ?? Infinity) > 2));
-    this.#filters = this.#filters.slice(this.#asked.length);
+  onSuback(reasons: readonly number[]): ForwardFailure | null {
+    this.refused.push(...this.#requested.filter((_, n) => (reasons[n] ?? Infinity) > 2));
+    this.#filters = this.#filters.slice(this.#requested.length);
     if (this.refused.length === 0) return null;
     return {
       kind: 'setUp',
@@ -35,7 +35,7 @@ export class Subscriptions {
     };
   }
 
-  get #asked(): readonly string[] {
-    return this.#filters.slice(0, DIALECTS[this.#target.forward.mqtt.dialect].filtersMax);
+  get #requested(): readonly string[] {
+    return this.#filters.slice(0, CLOUD_LIMITS[this.#target.forward.mqtt.dialect].filtersMax);
   }
 }

@@ -1,20 +1,20 @@
 /**
  * The PUBLISH packets in flight, which the other broker has not fully acknowledged, by packet identifier and in order.
- * A Map would keep every message alive until a major garbage collection: see `NumberTable`.
+ * A Map would keep every message alive until a major garbage collection: see `IntMap`.
  */
-import { NumberTable } from '../../../base/index.ts';
-import type { Queued } from '../../../core/broker/index.ts';
+import { IntMap } from '../../../base/index.ts';
+import type { QueuedMessage } from '../../../core/broker/index.ts';
 
 /** `queued`: null if the broker has the message, and only the handshake is not complete. */
-export type Sent = Readonly<{ queued: Queued | null; at: number; bytes: number }>;
+export type InflightPublish = Readonly<{ queued: QueuedMessage | null; at: number; bytes: number }>;
 
 /** `sent`: null once it is answered. */
-type Place = { sent: Sent | null };
+type Slot = { sent: InflightPublish | null };
 
-export class Unanswered {
-  readonly #byPacketId = new NumberTable<Place>();
+export class InflightPublishes {
+  readonly #byPacketId = new IntMap<Slot>();
   /** Oldest first. The first slot is never empty. */
-  readonly #order: Place[] = [];
+  readonly #slots: Slot[] = [];
   #bytes = 0;
 
   get size(): number {
@@ -26,37 +26,37 @@ export class Unanswered {
     return this.#bytes;
   }
 
-  get oldest(): Sent | undefined {
-    return this.#order[0]?.sent ?? undefined;
+  get oldest(): InflightPublish | undefined {
+    return this.#slots[0]?.sent ?? undefined;
   }
 
   /** The messages that the broker has not confirmed, oldest first. */
-  messages(): Queued[] {
-    return this.#order.flatMap(({ sent }) => sent?.queued ?? []);
+  messages(): QueuedMessage[] {
+    return this.#slots.flatMap(({ sent }) => sent?.queued ?? []);
   }
 
-  get(packetId: number): Sent | undefined {
+  get(packetId: number): InflightPublish | undefined {
     return this.#byPacketId.get(packetId)?.sent ?? undefined;
   }
 
   /** A packet identifier that is already there keeps its slot. */
-  set(packetId: number, sent: Sent): void {
-    const place = this.#byPacketId.get(packetId) ?? { sent: null };
-    if (place.sent === null) this.#order.push(place);
-    this.#bytes += sent.bytes - (place.sent?.bytes ?? 0);
-    place.sent = sent;
-    this.#byPacketId.set(packetId, place);
+  set(packetId: number, sent: InflightPublish): void {
+    const slot = this.#byPacketId.get(packetId) ?? { sent: null };
+    if (slot.sent === null) this.#slots.push(slot);
+    this.#bytes += sent.bytes - (slot.sent?.bytes ?? 0);
+    slot.sent = sent;
+    this.#byPacketId.set(packetId, slot);
   }
 
   /** Returns true if it was the oldest. */
   delete(packetId: number): boolean {
-    const place = this.#byPacketId.get(packetId);
-    if (place === undefined) return false;
-    const wasOldest = place === this.#order[0];
-    this.#bytes -= place.sent?.bytes ?? 0;
-    place.sent = null;
+    const slot = this.#byPacketId.get(packetId);
+    if (slot === undefined) return false;
+    const wasOldest = slot === this.#slots[0];
+    this.#bytes -= slot.sent?.bytes ?? 0;
+    slot.sent = null;
     this.#byPacketId.delete(packetId);
-    while (this.#order[0]?.sent === null) this.#order.shift();
+    while (this.#slots[0]?.sent === null) this.#slots.shift();
     return wasOldest;
   }
 }

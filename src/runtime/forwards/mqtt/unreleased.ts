@@ -6,18 +6,18 @@
 import type { Session } from '../../../core/broker/index.ts';
 import { packetIdOf } from '../../../core/mqtt/index.ts';
 
-type Reader = Pick<Session, 'queue' | 'handshakes' | 'unsentFrom'>;
+type Reader = Pick<Session, 'queue' | 'qos2' | 'unsentFrom'>;
 
-export class Unreleased {
+export class UnreleasedPacketIds {
   readonly #queue: Reader['queue'];
   readonly #packetIds = new Set<number>();
   /** True if the broker's last answer was that its quota is exceeded. */
   isOverQuota = false;
 
   /** Starts with all messages that an earlier active server may have sent. */
-  constructor({ queue, handshakes, unsentFrom }: Reader) {
+  constructor({ queue, qos2, unsentFrom }: Reader) {
     this.#queue = queue;
-    const through = Math.min(unsentFrom, handshakes.assignedThrough);
+    const through = Math.min(unsentFrom, qos2.assignedThrough);
     for (const { number } of queue.since(0)) {
       if (number >= through) break;
       this.#packetIds.add(packetIdOf(number));

@@ -1,9 +1,9 @@
 /** Names the files that hold the profiles. */
 import type { JSX } from 'preact';
-import { Facts } from '../../parts/index.ts';
+import { FactList } from '../../parts/index.ts';
 import type { ServerName } from '../../state.ts';
 import { profiles } from './edits.ts';
 
-export const Files = ({ servers }: Readonly<{ servers: readonly ServerName[] }>): JSX.Element => (
-  <Facts rows={servers.map((server) => [server, profiles.value[server]?.file ?? null])} />
+export const ProfileFiles = ({ servers }: Readonly<{ servers: readonly ServerName[] }>): JSX.Element => (
+  <FactList rows={servers.map((server) => [server, profiles.value[server]?.file ?? null])} />
 );

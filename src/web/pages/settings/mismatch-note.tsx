@@ -4,9 +4,9 @@
  */
 import type { JSX } from 'preact';
 import { Button } from '../../parts/index.ts';
-import { whyNot } from '../../session.ts';
+import { whyForbidden } from '../../session.ts';
 import { SERVERS } from '../../state.ts';
-import { edits, mismatches, type } from './edits.ts';
+import { edits, mismatches, applyEdit } from './edits.ts';
 
 export function MismatchNote(): JSX.Element | null {
   const found = mismatches.value.filter((one) => !edits.value.some(({ key }) => key === one.key));
@@ -17,14 +17,14 @@ export function MismatchNote(): JSX.Element | null {
         <b>The files of the two servers differ where they must match.</b> Somebody has edited one of them, or
         a server has failed while it was saving. Choose the right value, and then save it for both.
       </div>
-      {found.map(({ key, place, values }) => (
-        <div key={`${place} ${key}`} class="bar">
+      {found.map(({ key, scope, values }) => (
+        <div key={`${scope} ${key}`} class="bar">
           <code>{key}</code>
           {SERVERS.map((server) => (
             <Button
               key={server}
-              why={whyNot('decide')}
-              press={() => type({ key, place, value: values[server] })}
+              why={whyForbidden('decide')}
+              press={() => applyEdit({ key, place: scope, value: values[server] })}
             >
               {values[server] === '' ? 'empty' : values[server]}, as on the {server}
             </Button>

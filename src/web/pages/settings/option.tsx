@@ -1,40 +1,40 @@
 /** One option of the profile: its meaning, and a field for each server or one for both. */
 import type { JSX } from 'preact';
-import { whyNot } from '../../session.ts';
-import { SERVERS, sight } from '../../state.ts';
-import { sentence } from '../../words.ts';
+import { whyForbidden } from '../../session.ts';
+import { SERVERS, latestPair } from '../../state.ts';
+import { asSentence } from '../../words.ts';
 import {
   edits,
-  faults,
-  placesOf,
+  editIssues,
+  serversIn,
   profiles,
   savedValue,
   settingAt,
   shownValue,
-  type,
-  unread,
-  type Place,
-  type Setting,
+  applyEdit,
+  loadErrors,
+  type EditScope,
+  type WebSetting,
 } from './edits.ts';
 
-export function Option({ setting }: Readonly<{ setting: Setting }>): JSX.Element {
+export function OptionRow({ setting }: Readonly<{ setting: WebSetting }>): JSX.Element {
   const { key, meaning, isShared } = setting;
-  const places: readonly Place[] = isShared ? ['both'] : SERVERS;
-  const fault = faults.value.get(key);
+  const scopes: readonly EditScope[] = isShared ? ['both'] : SERVERS;
+  const issue = editIssues.value.get(key);
   const isChanged = edits.value.some((edit) => edit.key === key);
-  const look =
-    fault !== undefined ? 'faulty' : isChanged ? 'changed' : waiting(key).length > 0 ? 'waits' : '';
+  const className =
+    issue !== undefined ? 'faulty' : isChanged ? 'changed' : waiting(key).length > 0 ? 'waits' : '';
   const why = whyFixed(setting);
-  const under = underText(setting, fault, why);
+  const under = underText(setting, issue, why);
   return (
-    <div class={`option ${isShared ? 'one' : ''} ${look}`}>
+    <div class={`option ${isShared ? 'one' : ''} ${className}`}>
       <div>
         <code>{key}</code>
         <p class="meaning">{meaning}</p>
       </div>
       <div class="values">
-        {places.map((place) => (
-          <Value key={place} setting={setting} place={place} isFixed={why !== null} />
+        {scopes.map((scope) => (
+          <Value key={scope} setting={setting} scope={scope} isFixed={why !== null} />
         ))}
         {under === '' ? null : (
           <p class="under" id={`${key} under`}>
@@ -48,28 +48,28 @@ export function Option({ setting }: Readonly<{ setting: Setting }>): JSX.Element
 
 function Value({
   setting,
-  place,
+  scope,
   isFixed,
-}: Readonly<{ setting: Setting; place: Place; isFixed: boolean }>): JSX.Element {
+}: Readonly<{ setting: WebSetting; scope: EditScope; isFixed: boolean }>): JSX.Element {
   const { key, choices } = setting;
-  const value = shownValue(key, place);
-  const where = place === 'both' ? 'both servers' : place;
-  const isSilent = placesOf(place).every((server) => profiles.value[server] === undefined);
+  const value = shownValue(key, scope);
+  const where = scope === 'both' ? 'both servers' : scope;
+  const isSilent = serversIn(scope).every((server) => profiles.value[server] === undefined);
   if (isFixed || isSilent)
     return (
       <p class="fixed">
         <span class="where">{where}</span>
-        {isSilent ? silence(place) : value === '' ? '–' : value}
+        {isSilent ? placeholder(scope) : value === '' ? '–' : value}
       </p>
     );
   const common = {
-    id: `${place} ${key}`,
+    id: `${scope} ${key}`,
     'aria-label': `${key}, ${where}`,
     'aria-describedby': `${key} under`,
-    'aria-invalid': faults.value.has(key),
+    'aria-invalid': editIssues.value.has(key),
     value,
   };
-  const set = (typed: string): void => type({ key, place, value: typed });
+  const set = (typed: string): void => applyEdit({ key, place: scope, value: typed });
   return (
     <label>
       <span class="where">{where}</span>
@@ -95,20 +95,20 @@ function Value({
 }
 
 /** The servers are asked one by one, so an answer may still come. */
-function silence(place: Place): string {
-  const servers = placesOf(place);
-  if (servers.every((server) => sight.value?.[server] === null)) return 'not responding';
-  return servers.every((server) => unread.value[server] !== undefined) ? 'not known' : '…';
+function placeholder(scope: EditScope): string {
+  const servers = serversIn(scope);
+  if (servers.every((server) => latestPair.value?.[server] === null)) return 'not responding';
+  return servers.every((server) => loadErrors.value[server] !== undefined) ? 'not known' : '…';
 }
 
 /** Returns why the setting can't be changed here now; null if it can. */
-function whyFixed({ key, isShared, writtenAs }: Setting): string | null {
+function whyFixed({ key, isShared, writtenAs }: WebSetting): string | null {
   for (const server of SERVERS) {
     const own = settingAt(profiles.value, server, key);
     if (own !== undefined && own.whyFixed !== null) return `It ${own.whyFixed}.`;
   }
   // The page says so once for all settings.
-  if (whyNot('decide') !== null) return '';
+  if (whyForbidden('decide') !== null) return '';
   const silent = SERVERS.find((server) => profiles.value[server] === undefined);
   return silent !== undefined && (isShared || writtenAs !== null)
     ? `This must match on both servers, and the value of the ${silent} is not known.`
@@ -120,16 +120,16 @@ const waiting = (key: string) =>
   SERVERS.filter((server) => (settingAt(profiles.value, server, key)?.running ?? null) !== null);
 
 function underText(
-  { key, isShared, writtenAs, wanted, choices }: Setting,
-  fault: string | undefined,
+  { key, isShared, writtenAs, wanted, choices }: WebSetting,
+  issue: string | undefined,
   why: string | null,
 ): string {
   const changed = edits.value.filter((edit) => edit.key === key);
-  const was = changed.map(({ place }) => {
-    const value = savedValue(key, place);
-    return `${place === 'both' ? 'It was' : `The ${place} had`} ${valueText(value)}.`;
+  const was = changed.map(({ place: scope }) => {
+    const value = savedValue(key, scope);
+    return `${scope === 'both' ? 'It was' : `The ${scope} had`} ${valueText(value)}.`;
   });
-  if (fault !== undefined) return [sentence(fault), ...was].join(' ');
+  if (issue !== undefined) return [asSentence(issue), ...was].join(' ');
   const values = SERVERS.map((server) => settingAt(profiles.value, server, key)?.value);
   const isDifferent = isShared && values.every((value) => value !== undefined) && values[0] !== values[1];
   return [

@@ -7,17 +7,17 @@ import type { JSX } from 'preact';
 import { activeIn } from '../../active.ts';
 import { post } from '../../api.ts';
 import { Button, Dialog } from '../../parts/index.ts';
-import { whyNot } from '../../session.ts';
-import { isOld, otherOf, SERVERS, sight, type ServerName } from '../../state.ts';
+import { whyForbidden } from '../../session.ts';
+import { isStale, otherOf, SERVERS, latestPair, type ServerName } from '../../state.ts';
 import { clientsText } from '../../words.ts';
 import { profiles } from './edits.ts';
-import { hinted } from '../../hinted.ts';
+import { withInstanceHint } from '../../hinted.ts';
 
 const BACK_MS_MAX = 120_000;
 
 export function RestartNote(): JSX.Element | null {
-  const asked = useSignal<ServerName | null>(null);
-  const found = sight.value;
+  const restartTarget = useSignal<ServerName | null>(null);
+  const pair = latestPair.value;
   const waiting = SERVERS.filter((server) =>
     profiles.value[server]?.settings.some(({ running }) => running !== null),
   );
@@ -26,18 +26,18 @@ export function RestartNote(): JSX.Element | null {
       running === null ? [] : [key],
     ),
   );
-  if (found === null || (waiting.length === 0 && asked.value === null)) return null;
-  const active = activeIn(found);
+  if (pair === null || (waiting.length === 0 && restartTarget.value === null)) return null;
+  const active = activeIn(pair);
   const standby = otherOf(active);
   const next = waiting.includes(standby) ? standby : active;
   const why =
-    whyNot('run') ??
-    (isOld.value ? 'Unavailable while the servers are not responding' : null) ??
+    whyForbidden('run') ??
+    (isStale.value ? 'Unavailable while the servers are not responding' : null) ??
     // Older releases do not report it.
-    (found[next]?.isStartedAgain === false
+    (pair[next]?.isStartedAgain === false
       ? `The ${next} was started by hand. Stop it there, and start it again`
       : null) ??
-    (next === active && found.verdict.word !== 'PROTECTED'
+    (next === active && pair.verdict.word !== 'PROTECTED'
       ? 'Unavailable until the pair is protected again'
       : null);
   return (
@@ -54,35 +54,35 @@ export function RestartNote(): JSX.Element | null {
               : `The ${standby} takes over.`}
           </div>
           <div class="bar">
-            <Button why={why} press={() => (asked.value = next)}>
+            <Button why={why} press={() => (restartTarget.value = next)}>
               Restart the {next} …
             </Button>
           </div>
         </section>
       )}
-      {asked.value === null ? null : (
-        <Restart server={asked.value} isActive={asked.value === active} close={() => (asked.value = null)} />
+      {restartTarget.value === null ? null : (
+        <RestartDialog server={restartTarget.value} isActive={restartTarget.value === active} close={() => (restartTarget.value = null)} />
       )}
     </>
   );
 }
 
-function Restart({
+function RestartDialog({
   server,
   isActive,
   close,
 }: Readonly<{ server: ServerName; isActive: boolean; close: () => void }>): JSX.Element {
   // Fixed when the dialog opens, because the roles change during the restart.
   const { value: cost } = useSignal(costOf(server, isActive));
-  const pid = sight.value?.[server]?.pid;
-  const former = useSignal(pid);
+  const pid = latestPair.value?.[server]?.pid;
+  const previousPid = useSignal(pid);
   const run = async (): Promise<string> => {
-    former.value = pid;
+    previousPid.value = pid;
     await post('/restart', { why: 'settings changed in the web console' }, { on: server });
     await new Promise((resolve) => setTimeout(resolve, BACK_MS_MAX));
-    return hinted(`The ${server} is not back yet. Check its console: journalctl -u lockstep`);
+    return withInstanceHint(`The ${server} is not back yet. Check its console: journalctl -u lockstep`);
   };
-  const isDone = pid !== undefined && pid !== former.value;
+  const isDone = pid !== undefined && pid !== previousPid.value;
   return (
     <Dialog
       title={`Restart the ${server}?`}
@@ -98,6 +98,6 @@ function Restart({
 
 function costOf(server: ServerName, isActive: boolean): string {
   if (!isActive) return 'Clients notice nothing. Until it is back, the pair is not protected.';
-  const clients = sight.value?.[server]?.clients ?? 0;
+  const clients = latestPair.value?.[server]?.clients ?? 0;
   return `${clients === 0 ? 'No client is connected.' : `This disconnects ${clientsText(clients)}, and the ${otherOf(server)} takes over.`} No message is lost. Until it is back, the pair is not protected.`;
 }

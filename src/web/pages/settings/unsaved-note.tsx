@@ -6,58 +6,58 @@ import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { get } from '../../api.ts';
 import { Button, Dialog } from '../../parts/index.ts';
-import { whyNot } from '../../session.ts';
+import { whyForbidden } from '../../session.ts';
 import { SERVERS } from '../../state.ts';
-import { dateText } from '../../words.ts';
+import { localDateText } from '../../words.ts';
 import {
-  discard,
+  discardEdits,
   edits,
-  faults,
+  editIssues,
   isChecking,
   leftToDo,
-  load,
+  loadProfiles,
   profiles,
   savedValue,
-  sent,
-  type Edit,
+  sendEdits,
+  type SettingEdit,
 } from './edits.ts';
-import { Files } from './files.tsx';
+import { ProfileFiles } from './files.tsx';
 
-type Rival = Readonly<{ edit: Edit; theirs: string }>;
-type Conflict = Readonly<{ at: number; who: string; rivals: readonly Rival[] }>;
+type ConflictingEdit = Readonly<{ edit: SettingEdit; theirs: string }>;
+type Conflict = Readonly<{ at: number; who: string; conflicting: readonly ConflictingEdit[] }>;
 
 export function UnsavedNote(): JSX.Element {
   const isReviewing = useSignal(false);
   const conflict = useSignal<Conflict | null>(null);
   const now = conflict.value;
   const count = edits.value.length;
-  const wrong = [...faults.value].filter(([key]) => key !== '').map(([key]) => key);
-  const general = faults.value.get('');
+  const wrong = [...editIssues.value].filter(([key]) => key !== '').map(([key]) => key);
+  const general = editIssues.value.get('');
   const why =
-    whyNot('decide') ??
-    (faults.value.size > 0 ? 'Correct the errors first' : isChecking.value ? 'Checking …' : null);
+    whyForbidden('decide') ??
+    (editIssues.value.size > 0 ? 'Correct the errors first' : isChecking.value ? 'Checking …' : null);
 
   /** Returns null once the values are saved, or if another operator saved first, which the next dialog handles. */
   const save = async (): Promise<string | null> => {
     const before = profiles.value;
-    const found = await sent(false);
+    const found = await sendEdits(false);
     if (found.kind === 'done') {
       leftToDo.value = found.notes;
-      await load();
-      discard();
+      await loadProfiles();
+      discardEdits();
       return null;
     }
     if (found.code !== 'LS_PROFILE_CHANGED') return found.why;
-    await load();
-    const rivals = edits.value.flatMap((edit) => {
-      const [former, theirs] = [savedValue(edit.key, edit.place, before), savedValue(edit.key, edit.place)];
-      return former === theirs || theirs === edit.value ? [] : [{ edit, theirs }];
+    await loadProfiles();
+    const conflicting = edits.value.flatMap((edit) => {
+      const [previous, theirs] = [savedValue(edit.key, edit.place, before), savedValue(edit.key, edit.place)];
+      return previous === theirs || theirs === edit.value ? [] : [{ edit, theirs }];
     });
-    conflict.value = { at: Date.now(), who: await lastSaved(), rivals };
+    conflict.value = { at: Date.now(), who: await lastSaved(), conflicting };
     return null;
   };
   return (
-    <section class={`note ${faults.value.size > 0 ? 'bad' : 'care'}`}>
+    <section class={`note ${editIssues.value.size > 0 ? 'bad' : 'care'}`}>
       <div role="status">
         <b>
           {count === 1 ? '1 change is not saved' : `${count} changes are not saved`}
@@ -77,11 +77,11 @@ export function UnsavedNote(): JSX.Element {
         <Button why={why} press={() => (isReviewing.value = true)}>
           Review and save …
         </Button>
-        <Button press={() => discard()}>Discard</Button>
+        <Button press={() => discardEdits()}>Discard</Button>
       </div>
-      {isReviewing.value ? <Review save={save} close={() => (isReviewing.value = false)} /> : null}
+      {isReviewing.value ? <ReviewDialog save={save} close={() => (isReviewing.value = false)} /> : null}
       {now === null || isReviewing.value ? null : (
-        <Choice
+        <ConflictDialog
           key={now.at}
           conflict={now}
           save={save}
@@ -99,61 +99,61 @@ function focus(event: Event, key: string): void {
 }
 
 const title = (count: number): string => (count === 1 ? 'Save 1 setting' : `Save ${count} settings`);
-const placeText = ({ place }: Edit): string => (place === 'both' ? 'both servers' : `the ${place}`);
+const scopeText = ({ place: scope }: SettingEdit): string => (scope === 'both' ? 'both servers' : `the ${scope}`);
 const valueText = (value: string): string => (value === '' ? 'empty' : value);
 
-type Asking = Readonly<{ save: () => Promise<string | null>; close: () => void }>;
+type SaveDialogProps = Readonly<{ save: () => Promise<string | null>; close: () => void }>;
 
-function Review({ save, close }: Asking): JSX.Element {
+function ReviewDialog({ save, close }: SaveDialogProps): JSX.Element {
   // Fixed when the dialog opens, and unchanged even while the values are being saved.
-  const { value: asked } = useSignal(
+  const { value: reviewed } = useSignal(
     edits.value.map((edit) => ({ edit, was: savedValue(edit.key, edit.place) })),
   );
   return (
-    <Dialog title={`${title(asked.length)}?`} act={title(asked.length)} run={save} close={close}>
-      {asked.map(({ edit, was }) => (
+    <Dialog title={`${title(reviewed.length)}?`} act={title(reviewed.length)} run={save} close={close}>
+      {reviewed.map(({ edit, was }) => (
         <div key={`${edit.place} ${edit.key}`}>
           <code>{edit.key}</code>
           <p>
-            <b>{valueText(edit.value)}</b> for {placeText(edit)}. It was {valueText(was)}.
+            <b>{valueText(edit.value)}</b> for {scopeText(edit)}. It was {valueText(was)}.
           </p>
         </div>
       ))}
       <p>The servers use the new values after a restart. Their profiles are in these files:</p>
-      <Files servers={SERVERS} />
+      <ProfileFiles servers={SERVERS} />
     </Dialog>
   );
 }
 
 /** After another operator has saved, asks which value to keep for each setting that both have changed. */
-function Choice({
-  conflict: { who, rivals },
+function ConflictDialog({
+  conflict: { who, conflicting },
   save,
   close,
-}: Asking & Readonly<{ conflict: Conflict }>): JSX.Element {
-  const mine = useSignal<ReadonlyMap<Edit, boolean>>(new Map());
-  const others = edits.value.filter((one) => !rivals.some(({ edit }) => edit === one));
-  const isChosen = rivals.every(({ edit }) => mine.value.has(edit));
-  const choose = (edit: Edit, isMine: boolean): void =>
+}: SaveDialogProps & Readonly<{ conflict: Conflict }>): JSX.Element {
+  const mine = useSignal<ReadonlyMap<SettingEdit, boolean>>(new Map());
+  const others = edits.value.filter((one) => !conflicting.some(({ edit }) => edit === one));
+  const isChosen = conflicting.every(({ edit }) => mine.value.has(edit));
+  const choose = (edit: SettingEdit, isMine: boolean): void =>
     void (mine.value = new Map([...mine.value, [edit, isMine]]));
   const run = async (): Promise<string | null> => {
-    discard(rivals.filter(({ edit }) => mine.value.get(edit) === false).map(({ edit }) => edit));
+    discardEdits(conflicting.filter(({ edit }) => mine.value.get(edit) === false).map(({ edit }) => edit));
     return edits.value.length === 0 ? null : save();
   };
   return (
     <Dialog
       title={
-        rivals.length === 0
+        conflicting.length === 0
           ? 'Not saved yet: other settings have changed'
-          : `Not saved yet: somebody else has changed ${rivals.length} of them`
+          : `Not saved yet: somebody else has changed ${conflicting.length} of them`
       }
-      act={title(others.length + rivals.length)}
+      act={title(others.length + conflicting.length)}
       why={isChosen ? null : 'Choose a value first'}
       run={run}
       close={close}
     >
       <p>{who}</p>
-      {rivals.map(({ edit, theirs }) => (
+      {conflicting.map(({ edit, theirs }) => (
         <fieldset key={`${edit.place} ${edit.key}`}>
           <legend>
             <code>{edit.key}</code>
@@ -197,7 +197,7 @@ async function lastSaved(): Promise<string> {
     .sort((a, b) => b.at - a.at)[0];
   return saved === undefined
     ? 'Somebody has changed the files since you opened this page.'
-    : `${saved.by} last saved settings at ${dateText(saved.at)}.`;
+    : `${saved.by} last saved settings at ${localDateText(saved.at)}.`;
 }
 
 function eventIn(line: string): readonly Readonly<{ at: number; by: string }>[] {

@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
-import { REASON, type Auth, type Exchange, type Mechanisms } from '../../../../src/core/mqtt/index.ts';
+import { REASON, type Auth, type AuthExchange, type AuthMechanisms } from '../../../../src/core/mqtt/index.ts';
 import { connect, disconnect, publish } from '../packets.ts';
 import { bytesOf, fresh, NOW, opened, opOf, permitted, v5, violationOf } from './conversation.ts';
 
 /** Asks for a password in two rounds. Clients that authenticate again must send `again`. */
-function passwords(): Mechanisms & { begun: Parameters<Mechanisms['begin']>[1][] } {
-  const begun: Parameters<Mechanisms['begin']>[1][] = [];
-  const exchange = (password: string): Exchange => ({
+function passwords(): AuthMechanisms & { begun: Parameters<AuthMechanisms['begin']>[1][] } {
+  const begun: Parameters<AuthMechanisms['begin']>[1][] = [];
+  const exchange = (password: string): AuthExchange => ({
     step: (data) => {
       if (data?.toString() === 'hello') return { type: 'continue', data: Buffer.from('?') };
       if (data?.toString() === password)
@@ -19,7 +19,7 @@ function passwords(): Mechanisms & { begun: Parameters<Mechanisms['begin']>[1][]
     begin: (method, client) => {
       if (method !== 'M') return null;
       begun.push(client);
-      return exchange(client.isAgain ? 'again' : 'secret');
+      return exchange(client.isReauthentication ? 'again' : 'secret');
     },
   };
 }
@@ -47,7 +47,7 @@ test('AUTH goes to and fro before CONNACK, which has the method and the last dat
   const mechanisms = passwords();
   const session = fresh({ mechanisms });
   expect(bytesOf(session.step(hello(), NOW))).toBe(`f00a1808${METHOD}1600013f`);
-  expect(mechanisms.begun).toEqual([{ clientId: 'c', isAgain: false, willTopic: null }]);
+  expect(mechanisms.begun).toEqual([{ clientId: 'c', isReauthentication: false, willTopic: null }]);
   expect(session.mustWait).toBe(false);
   const open = session.step(auth(REASON.continueAuthentication, 'secret'), NOW);
   expect(opOf(open)).toMatchObject({ type: 'openSession', clientId: 'c' });
@@ -83,7 +83,7 @@ test('a connected client may prove itself again, with the same method [MQTT5-4.1
   const mechanisms = passwords();
   const session = admitted(mechanisms);
   expect(bytesOf(session.step(auth(REASON.reAuthenticate, 'hello'), NOW))).toBe(`f00a1808${METHOD}1600013f`);
-  expect(mechanisms.begun.at(-1)).toMatchObject({ clientId: 'c', isAgain: true });
+  expect(mechanisms.begun.at(-1)).toMatchObject({ clientId: 'c', isReauthentication: true });
   expect(session.step(publish(), NOW)).toMatchObject({ type: 'propose' });
   expect(bytesOf(session.step(auth(REASON.continueAuthentication, 'again'), NOW))).toBe(
     `f00a0008${METHOD}16000121`,

@@ -23,8 +23,8 @@ import {
 
 /** Returns the CONNACK for a committed CONNECT. */
 function connackOf(packet: Partial<Connect>, more: More & Readonly<{ isPresent?: boolean }> = {}): string {
-  const { isPresent = false, ...parts } = more;
-  const session = fresh(parts);
+  const { isPresent = false, ...deps } = more;
+  const session = fresh(deps);
   session.step(connect(packet), NOW);
   session.admitted(permitted());
   const isDurable = packet.isClean === false;
@@ -106,41 +106,41 @@ test('silence is bounded by one and a half times the keep-alive [MQTT-3.1.2-24],
   };
   expect(open({ keepAliveSeconds: 10 })).toMatchObject({
     type: 'open',
-    terms: { silenceMsMax: 15_000 },
-    op: { will: { patienceMs: 15_000 } },
+    settings: { keepAliveTimeoutMs: 15_000 },
+    op: { will: { failoverDelayMs: 15_000 } },
   });
   expect(open({ keepAliveSeconds: 0 })).toMatchObject({
-    terms: { silenceMsMax: 0 },
-    op: { will: { patienceMs: 60_000 } },
+    settings: { keepAliveTimeoutMs: 0 },
+    op: { will: { failoverDelayMs: 60_000 } },
   });
 });
 
 test('a client of MQTT 5 that wants a longer keep-alive than the server, or none, is told the server’s [5.0 §3.1.2.10, §3.2.2.3.14]', () => {
-  const parts = { limits: { keepAliveSecondsMax: 60 } };
+  const deps = { limits: { keepAliveSecondsMax: 60 } };
   const silence = (packet: Partial<Connect>) => {
-    const session = fresh(parts);
+    const session = fresh(deps);
     session.step(connect(packet), NOW);
     return session.admitted(permitted());
   };
   for (const keepAliveSeconds of [0, 61]) {
-    expect(connackOf({ ...v5, keepAliveSeconds }, parts)).toContain('13003c');
-    expect(silence({ ...v5, keepAliveSeconds })).toMatchObject({ terms: { silenceMsMax: 90_000 } });
+    expect(connackOf({ ...v5, keepAliveSeconds }, deps)).toContain('13003c');
+    expect(silence({ ...v5, keepAliveSeconds })).toMatchObject({ settings: { keepAliveTimeoutMs: 90_000 } });
   }
-  expect(connackOf({ ...v5, keepAliveSeconds: 60 }, parts)).toBe(`2008000005${SIZE}`);
+  expect(connackOf({ ...v5, keepAliveSeconds: 60 }, deps)).toBe(`2008000005${SIZE}`);
   // MQTT 3.1.1 has no such code.
-  expect(silence({ keepAliveSeconds: 61 })).toMatchObject({ terms: { silenceMsMax: 91_500 } });
+  expect(silence({ keepAliveSeconds: 61 })).toMatchObject({ settings: { keepAliveTimeoutMs: 91_500 } });
 });
 
 test('a session is kept no longer than the server keeps sessions, and a client of MQTT 5 is told so [MQTT5-3.1.2-23]', () => {
-  const parts = { limits: { sessionExpirySecondsMax: 100 } };
+  const deps = { limits: { sessionExpirySecondsMax: 100 } };
   const opOfConnect = (packet: Partial<Connect>) => {
-    const session = fresh(parts);
+    const session = fresh(deps);
     session.step(connect(packet), NOW);
     return opOf(session.admitted(permitted()));
   };
   expect(opOfConnect({ ...v5, expirySeconds: 101 })).toMatchObject({ expirySeconds: 100 });
-  expect(connackOf({ ...v5, expirySeconds: 101 }, parts)).toContain('1100000064');
-  expect(connackOf({ ...v5, expirySeconds: 100 }, parts)).toBe(`2008000005${SIZE}`);
+  expect(connackOf({ ...v5, expirySeconds: 101 }, deps)).toContain('1100000064');
+  expect(connackOf({ ...v5, expirySeconds: 100 }, deps)).toBe(`2008000005${SIZE}`);
   expect(opOfConnect({ isClean: false, expirySeconds: NEVER_EXPIRES })).toMatchObject({ expirySeconds: 100 });
 });
 
@@ -178,7 +178,7 @@ test('a client that takes no packet as long as its CONNACK gets none [MQTT5-3.1.
 });
 
 test('before CONNACK a client is sent away for what it did with CONNACK, after it with DISCONNECT, and MQTT 3.1.1 knows the first only', () => {
-  const text = (session: MqttSession, reason: Reason) => session.lastWord(reason)?.toString('hex') ?? null;
+  const text = (session: MqttSession, reason: Reason) => session.errorPacket(reason)?.toString('hex') ?? null;
   expect(text(fresh(), 0x81)).toBe(null);
   const opening = fresh();
   opening.step(connect(v5), NOW);
@@ -189,7 +189,7 @@ test('before CONNACK a client is sent away for what it did with CONNACK, after i
 });
 
 test('a client that did nothing wrong is told so only after its CONNACK: many take a refused CONNECT for good', () => {
-  const text = (session: MqttSession) => session.farewell(0x8e)?.toString('hex') ?? null;
+  const text = (session: MqttSession) => session.disconnectPacket(0x8e)?.toString('hex') ?? null;
   const opening = fresh();
   opening.step(connect(v5), NOW);
   expect([text(fresh()), text(opening), text(connected())]).toEqual([null, null, null]);
@@ -206,7 +206,7 @@ test('a will message that is marked as UTF-8 but is not valid UTF-8 is refused w
   const willOf = (payload: Buffer, properties: Buffer) => {
     const session = fresh();
     const packet = connect({ ...v5, will: { ...will, payload, properties } });
-    return violationOf(() => session.step(packet, NOW)) + (session.lastWord(0x99)?.toString('hex') ?? '');
+    return violationOf(() => session.step(packet, NOW)) + (session.errorPacket(0x99)?.toString('hex') ?? '');
   };
   const isText = Buffer.from('0101', 'hex');
   expect(willOf(Buffer.from([0xff]), isText)).toMatch(/0x99.*2003009900$/);

@@ -2,19 +2,19 @@
 import {
   NEVER_EXPIRES,
   NO_PROPERTIES,
-  type Content,
+  type MessageContent,
   type Session,
 } from '../../../../src/core/broker/index.ts';
-import { Handshakes } from '../../../../src/core/broker/sessions/handshakes.ts';
+import { Qos2State } from '../../../../src/core/broker/sessions/handshakes.ts';
 import {
   MqttSession,
   MqttViolation,
-  type Answer,
+  type ClientReply,
   type Connect,
-  type Effect,
-  type Permissions,
+  type SessionEffect,
+  type TopicPermissions,
   type SessionLimits,
-  type SessionParts,
+  type MqttSessionDeps,
 } from '../../../../src/core/mqtt/index.ts';
 import { connect } from '../packets.ts';
 
@@ -30,10 +30,10 @@ export const limits: SessionLimits = {
   topic: { bytesMax: 65_535, levelsMax: 65_536 },
   subscriptionsMax: 1_000,
   retained: { messages: 1_000, bytes: 1e9, perClient: 1_000 },
-  offers: { qosMax: 2, isRetainAvailable: true, isNaming: true },
+  capabilities: { qosMax: 2, isRetainAvailable: true, assignsClientIds: true },
 };
 
-export type More = Partial<Omit<SessionParts, 'limits'>> & Readonly<{ limits?: Partial<SessionLimits> }>;
+export type More = Partial<Omit<MqttSessionDeps, 'limits'>> & Readonly<{ limits?: Partial<SessionLimits> }>;
 
 export const fresh = ({ limits: changed, ...more }: More = {}): MqttSession =>
   new MqttSession({
@@ -41,9 +41,9 @@ export const fresh = ({ limits: changed, ...more }: More = {}): MqttSession =>
     topicPrefix: '',
     queue: { messages: 5, bytes: 1e9, whenFull: 'dropOldest' },
     mechanisms: { begin: () => null },
-    copies: null,
+    publishCache: null,
     retainedExcess: () => null,
-    lacksRoom: () => false,
+    isDiskFull: () => false,
     queueRefusal: () => null,
     warn: () => undefined,
     ...more,
@@ -51,7 +51,7 @@ export const fresh = ({ limits: changed, ...more }: More = {}): MqttSession =>
   });
 
 /** An anonymous client may do everything. */
-export const permitted = (more: Partial<Permissions> = {}): Permissions => ({
+export const permitted = (more: Partial<TopicPermissions> = {}): TopicPermissions => ({
   user: null,
   mustBeClean: false,
   mayPublish: () => true,
@@ -59,11 +59,11 @@ export const permitted = (more: Partial<Permissions> = {}): Permissions => ({
   ...more,
 });
 
-export type Opened = Pick<Session, 'isDurable' | 'handshakes' | 'subscriptions'>;
+export type Opened = Pick<Session, 'isDurable' | 'qos2' | 'subscriptions'>;
 
 export const opened = (isDurable: boolean, more: Partial<Opened> = {}): Opened => ({
   isDurable,
-  handshakes: new Handshakes(),
+  qos2: new Qos2State(),
   subscriptions: new Map(),
   ...more,
 });
@@ -72,10 +72,10 @@ export const opened = (isDurable: boolean, more: Partial<Opened> = {}): Opened =
 export function connected(
   packet: Partial<Connect> = {},
   more: More &
-    Readonly<{ session?: Partial<Opened>; isPresent?: boolean; permissions?: Partial<Permissions> }> = {},
+    Readonly<{ session?: Partial<Opened>; isPresent?: boolean; permissions?: Partial<TopicPermissions> }> = {},
 ): MqttSession {
-  const { session: had, isPresent = false, permissions, ...parts } = more;
-  const session = fresh(parts);
+  const { session: had, isPresent = false, permissions, ...deps } = more;
+  const session = fresh(deps);
   session.step(connect(packet), NOW);
   session.admitted(permitted(permissions));
   const isDurable = packet.isClean === false;
@@ -86,7 +86,7 @@ export function connected(
 /** The parameters of `connected` for MQTT 5. */
 export const v5 = { level: 5 } as const;
 
-export const content: Content = {
+export const content: MessageContent = {
   address: 't',
   payload: Buffer.from('m'),
   qos: 1,
@@ -106,25 +106,25 @@ export function violationOf(act: () => unknown): string {
   return 'none';
 }
 
-export const opOf = (effect: Effect) =>
+export const opOf = (effect: SessionEffect) =>
   effect.type === 'open' || effect.type === 'propose' ? effect.op : null;
 
 /**
  * Returns the bytes for the client in hexadecimal. For a closed connection, returns the last bytes and the
  * code.
  */
-export const bytesOf = (effect: Effect | Answer): string => {
+export const bytesOf = (effect: SessionEffect | ClientReply): string => {
   if (effect.type === 'reply') return effect.bytes.toString('hex');
-  if (effect.type === 'close') return `${effect.lastWord?.toString('hex') ?? 'none'} ${effect.code}`;
+  if (effect.type === 'close') return `${effect.finalBytes?.toString('hex') ?? 'none'} ${effect.code}`;
   return effect.type;
 };
 
 /** Returns the answer to a packet if its proposed operation has this outcome. */
-export const answerOf = (
+export const responseOf = (
   session: MqttSession,
-  effect: Effect,
+  effect: SessionEffect,
   outcome: Parameters<MqttSession['committed']>[1] = { type: 'applied' },
 ): string =>
-  effect.type === 'propose' && effect.ask !== null
-    ? bytesOf(session.committed(effect.ask, outcome))
+  effect.type === 'propose' && effect.pendingAck !== null
+    ? bytesOf(session.committed(effect.pendingAck, outcome))
     : bytesOf(effect);

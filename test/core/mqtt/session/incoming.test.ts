@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
-import { Handshakes } from '../../../../src/core/broker/sessions/handshakes.ts';
-import { plainSubscription, type Outcome } from '../../../../src/core/broker/index.ts';
+import { Qos2State } from '../../../../src/core/broker/sessions/handshakes.ts';
+import { plainSubscription, type OpOutcome } from '../../../../src/core/broker/index.ts';
 import { ack, asked, publish } from '../packets.ts';
-import { answerOf, connected, content, NOW, opOf, v5, violationOf } from './conversation.ts';
+import { responseOf, connected, content, NOW, opOf, v5, violationOf } from './conversation.ts';
 
-const MATCHED: Outcome = { type: 'published', isMatched: true };
-const UNMATCHED: Outcome = { type: 'published', isMatched: false };
-const REFUSED: Outcome = { type: 'refused' };
+const MATCHED: OpOutcome = { type: 'published', isMatched: true };
+const UNMATCHED: OpOutcome = { type: 'published', isMatched: false };
+const REFUSED: OpOutcome = { type: 'refused' };
 
 const explained = (bytes: string): string => bytes.slice(0, 2) + bytes.slice(4, 10);
 
@@ -16,9 +16,9 @@ test('PUBACK comes with the commit of its message and never at once [MQTT-3.3.4-
   expect(effect).toEqual({
     type: 'propose',
     op: { type: 'publish', ...content, isRetained: true, from: 'c' },
-    ask: { type: 'puback', packetId: 7, verdict: null },
+    pendingAck: { type: 'puback', packetId: 7, verdict: null },
   });
-  expect(answerOf(session, effect, MATCHED)).toBe('40020007');
+  expect(responseOf(session, effect, MATCHED)).toBe('40020007');
 });
 
 test('QoS 0 passes by, but a message to be retained is proposed [MQTT-3.3.1-7]', () => {
@@ -29,7 +29,7 @@ test('QoS 0 passes by, but a message to be retained is proposed [MQTT-3.3.1-7]',
     from: null,
   });
   const retained = connected().step(publish({ qos: 0, packetId: 0, isRetained: true }), NOW);
-  expect(retained).toMatchObject({ type: 'propose', op: { qos: 0, isRetained: true }, ask: null });
+  expect(retained).toMatchObject({ type: 'propose', op: { qos: 0, isRetained: true }, pendingAck: null });
 });
 
 test('QoS 2 of a durable session: the state knows what has come, so every PUBLISH and PUBREL is proposed [MQTT-4.3.3-2]', () => {
@@ -40,13 +40,13 @@ test('QoS 2 of a durable session: the state knows what has come, so every PUBLIS
     const session = connected({ level, isClean: false });
     const received = session.step(publish({ qos: 2 }), NOW);
     expect(opOf(received)).toEqual({ type: 'receive', clientId: 'c', packetId: 7, ...content, qos: 2 });
-    expect(answerOf(session, received, MATCHED)).toBe('50020007');
+    expect(responseOf(session, received, MATCHED)).toBe('50020007');
     expect(session.step(publish({ qos: 2 }), NOW)).toEqual(received);
     const released = session.step(ack('pubrel', 7), NOW);
     expect(opOf(released)).toEqual({ type: 'release', clientId: 'c', packetId: 7 });
-    expect(answerOf(session, released)).toBe('70020007');
+    expect(responseOf(session, released)).toBe('70020007');
     // Unknown identifiers are answered too.
-    expect(answerOf(session, session.step(ack('pubrel', 7), NOW), { type: 'absent' })).toBe(unknown);
+    expect(responseOf(session, session.step(ack('pubrel', 7), NOW), { type: 'absent' })).toBe(unknown);
   }
 });
 
@@ -60,11 +60,11 @@ test('QoS 2 of a clean session: the conversation knows what has come, and a repe
     expect(opOf(first)).toEqual({ type: 'publish', ...content, qos: 2, from: null });
     const again = session.step(publish({ qos: 2, isDup: true }), NOW);
     expect(opOf(again)).toEqual({ type: 'barrier' });
-    expect(answerOf(session, first, MATCHED)).toBe('50020007');
-    expect(answerOf(session, again)).toBe('50020007');
+    expect(responseOf(session, first, MATCHED)).toBe('50020007');
+    expect(responseOf(session, again)).toBe('50020007');
     const release = () => session.step(ack('pubrel', 7), NOW);
     expect(opOf(release())).toEqual({ type: 'barrier' });
-    expect(answerOf(session, release())).toBe(unknown);
+    expect(responseOf(session, release())).toBe(unknown);
     expect(opOf(session.step(publish({ qos: 2 }), NOW))).toMatchObject({ type: 'publish' });
   }
 });
@@ -72,7 +72,7 @@ test('QoS 2 of a clean session: the conversation knows what has come, and a repe
 test('a message that nobody has subscribed to is acknowledged with 0x10 in MQTT 5', () => {
   const answers = (level: 4 | 5, qos: 1 | 2) => {
     const session = connected({ level });
-    return answerOf(session, session.step(publish({ qos }), NOW), UNMATCHED);
+    return responseOf(session, session.step(publish({ qos }), NOW), UNMATCHED);
   };
   expect([answers(5, 1), answers(5, 2), answers(4, 1), answers(4, 2)]).toEqual([
     '4003000710',
@@ -86,10 +86,10 @@ test('a message that a full queue refuses: MQTT 5 says 0x97, MQTT 3.1.1 closes w
   for (const isClean of [true, false])
     for (const qos of [1, 2] as const) {
       const old = connected({ isClean });
-      expect(answerOf(old, old.step(publish({ qos }), NOW), REFUSED)).toBe('none LS_MQTT_REFUSED');
+      expect(responseOf(old, old.step(publish({ qos }), NOW), REFUSED)).toBe('none LS_MQTT_REFUSED');
       const session = connected({ ...v5, isClean });
       const effect = session.step(publish({ qos }), NOW);
-      expect(explained(answerOf(session, effect, REFUSED))).toBe(qos === 1 ? '40000797' : '50000797');
+      expect(explained(responseOf(session, effect, REFUSED))).toBe(qos === 1 ? '40000797' : '50000797');
       // Nothing of it is stored, so the identifier can be used for a new message.
       expect(opOf(session.step(publish({ qos }), NOW))?.type).toBe(
         qos === 2 && !isClean ? 'receive' : 'publish',
@@ -100,14 +100,14 @@ test('a message that a full queue refuses: MQTT 5 says 0x97, MQTT 3.1.1 closes w
 test('a repeat of a message that was refused meanwhile is refused as well', () => {
   const session = connected(v5);
   const [first, repeat] = [session.step(publish({ qos: 2 }), NOW), session.step(publish({ qos: 2 }), NOW)];
-  expect(explained(answerOf(session, first, REFUSED))).toBe('50000797');
-  expect(explained(answerOf(session, repeat))).toBe('50000797');
+  expect(explained(responseOf(session, first, REFUSED))).toBe('50000797');
+  expect(explained(responseOf(session, repeat))).toBe('50000797');
 });
 
 test('a client that may not publish to a topic is told 0x87 in MQTT 5, and that all is well in MQTT 3.1.1 [MQTT-3.3.5-2]', () => {
   const answers = (level: 4 | 5) => {
     const session = connected({ level }, { permissions: { mayPublish: () => false } });
-    return ([0, 1, 2] as const).map((qos) => answerOf(session, session.step(publish({ qos }), NOW)));
+    return ([0, 1, 2] as const).map((qos) => responseOf(session, session.step(publish({ qos }), NOW)));
   };
   expect(answers(4)).toEqual(['nothing', '40020007', '50020007']);
   expect(answers(5).map((bytes) => (bytes === 'nothing' ? bytes : explained(bytes)))).toEqual([
@@ -118,17 +118,17 @@ test('a client that may not publish to a topic is told 0x87 in MQTT 5, and that 
 });
 
 test('a repeat with QoS 2 is answered as such, whatever the client may do by now: its identifier is taken', () => {
-  const handshakes = new Handshakes({ assignedThrough: 0, received: [7], releasing: [] });
+  const qos2 = new Qos2State({ assignedThrough: 0, received: [7], releasing: [] });
   const permissions = { mayPublish: () => false };
-  const session = connected({ ...v5, isClean: false }, { permissions, session: { handshakes } });
-  expect(answerOf(session, session.step(publish({ qos: 2 }), NOW))).toBe('50020007');
+  const session = connected({ ...v5, isClean: false }, { permissions, session: { qos2 } });
+  expect(responseOf(session, session.step(publish({ qos: 2 }), NOW))).toBe('50020007');
 });
 
 // Found by fuzzing: such a message was treated as a repeat, without checking the access rules.
 test('what a client may not publish is never proposed, also where it takes the identifier of a message whose release waits for its commit [MQTT-3.3.5-2]', () => {
-  const handshakes = new Handshakes({ assignedThrough: 0, received: [7], releasing: [] });
+  const qos2 = new Qos2State({ assignedThrough: 0, received: [7], releasing: [] });
   const permissions = { mayPublish: (topic: string) => topic !== 'secret' };
-  const session = connected({ ...v5, isClean: false }, { permissions, session: { handshakes } });
+  const session = connected({ ...v5, isClean: false }, { permissions, session: { qos2 } });
   session.step(ack('pubrel', 7), NOW);
   const proposed = (packet: Parameters<typeof publish>[0]) =>
     opOf(session.step(publish({ qos: 2, ...packet }), NOW))?.type;
@@ -156,8 +156,8 @@ test('a payload that is marked as UTF-8 but is not valid UTF-8: 0x99, or the end
   const payload = Buffer.from([0xff]);
   const packet = (qos: 0 | 1 | 2) => publish({ qos, payload, isText: true });
   const session = connected(v5);
-  expect(explained(answerOf(session, session.step(packet(1), NOW)))).toBe('40000799');
-  expect(explained(answerOf(session, session.step(packet(2), NOW)))).toBe('50000799');
+  expect(explained(responseOf(session, session.step(packet(1), NOW)))).toBe('40000799');
+  expect(explained(responseOf(session, session.step(packet(2), NOW)))).toBe('50000799');
   expect(violationOf(() => session.step(packet(0), NOW))).toContain('0x99');
   expect(session.step(publish({ payload: Buffer.from('ä'), isText: true }), NOW)).toMatchObject({
     type: 'propose',
@@ -195,18 +195,18 @@ test('more messages than the receive maximum before any is acknowledged end the 
   // QoS 0 and repeats don't count.
   session.step(publish({ packetId: 0, qos: 0 }), NOW);
   session.step(publish({ packetId: 2, qos: 2, isDup: true }), NOW);
-  answerOf(session, one, MATCHED);
+  responseOf(session, one, MATCHED);
   session.step(publish({ packetId: 3 }), NOW);
-  answerOf(session, two, MATCHED);
+  responseOf(session, two, MATCHED);
   // After the PUBREC, it waits for the PUBCOMP.
   expect(violationOf(() => session.step(publish({ packetId: 4 }), NOW))).toContain('0x93');
 });
 
 test('PUBCOMP and a PUBREC that refuses make room in the receive maximum again [5.0 §4.9]', () => {
   const session = connected(v5, { limits: { receiveMax: 1 } });
-  answerOf(session, session.step(publish({ packetId: 1, qos: 2 }), NOW), MATCHED);
-  answerOf(session, session.step(ack('pubrel', 1), NOW));
-  answerOf(session, session.step(publish({ packetId: 2, qos: 2 }), NOW), REFUSED);
+  responseOf(session, session.step(publish({ packetId: 1, qos: 2 }), NOW), MATCHED);
+  responseOf(session, session.step(ack('pubrel', 1), NOW));
+  responseOf(session, session.step(publish({ packetId: 2, qos: 2 }), NOW), REFUSED);
   expect(session.step(publish({ packetId: 3 }), NOW)).toMatchObject({ type: 'propose' });
 });
 

@@ -14,7 +14,7 @@ const delivery = (of: Message = message(), more: Partial<Delivery> = {}): Delive
   ...more,
 });
 
-const outgoing = (packet: Partial<Connect> = v5, more: More = {}) => connected(packet, more).outgoing();
+const outgoing = (packet: Partial<Connect> = v5, more: More = {}) => connected(packet, more).createEncoder();
 
 type Sender = ReturnType<typeof outgoing>;
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { plainSubscription } from '../../../../src/core/broker/index.ts';
 import { asked } from '../packets.ts';
-import { answerOf, bytesOf, connected, NOW, opOf, v5 } from './conversation.ts';
+import { responseOf, bytesOf, connected, NOW, opOf, v5 } from './conversation.ts';
 
 const subscribe = (...subscriptions: ReturnType<typeof asked>[]) =>
   ({ type: 'subscribe', packetId: 0x102, subscriptions }) as const;
@@ -21,15 +21,15 @@ test('SUBACK has one code for each filter [MQTT-3.8.4-5] and UNSUBACK the same i
   const session = connected({ isClean: false });
   const subscribed = session.step(subscribe(asked('a', 1), asked('b', 0)), NOW);
   expect(opOf(subscribed)).toMatchObject({ type: 'subscribe', clientId: 'c' });
-  expect(answerOf(session, subscribed)).toBe('900401020100');
+  expect(responseOf(session, subscribed)).toBe('900401020100');
   const unsubscribed = session.step(unsubscribe('a'), NOW);
-  expect(answerOf(session, unsubscribed, { type: 'unsubscribed', existed: [false] })).toBe('b0020003');
+  expect(responseOf(session, unsubscribed, { type: 'unsubscribed', existed: [false] })).toBe('b0020003');
 });
 
 test('UNSUBACK says in MQTT 5 for each filter whether there was such a subscription [MQTT5-3.11.3-1]', () => {
   const session = connected({ ...v5, isClean: false });
   const unsubscribed = session.step(unsubscribe('a', 'b'), NOW);
-  expect(answerOf(session, unsubscribed, { type: 'unsubscribed', existed: [true, false] })).toBe(
+  expect(responseOf(session, unsubscribed, { type: 'unsubscribed', existed: [true, false] })).toBe(
     'b0050003000011',
   );
   const local = connected(v5);
@@ -38,7 +38,7 @@ test('UNSUBACK says in MQTT 5 for each filter whether there was such a subscript
     type: 'unsubscribeLocal',
     filters: [{ filter: 'a', group: null }, { filter: 'b' }],
   });
-  const ask = effect.type === 'unsubscribeLocal' ? { ...effect.ask, existed: [false, true] } : null;
+  const ask = effect.type === 'unsubscribeLocal' ? { ...effect.pendingAck, existed: [false, true] } : null;
   expect(ask === null ? '' : bytesOf(local.committed(ask, { type: 'applied' }))).toBe('b0050003001100');
 });
 
@@ -56,7 +56,7 @@ test('a filter to which the client may not subscribe fails alone: 0x87 in MQTT 5
     const effect = session.step(subscribe(asked('a', 1), asked('b', 0)), NOW);
     expect(opOf(effect)).toMatchObject({ subscriptions: [{ filter: 'a' }] });
     const head = level === 4 ? '90040102' : '9005010200';
-    expect(answerOf(session, effect)).toBe(`${head}01${code}`);
+    expect(responseOf(session, effect)).toBe(`${head}01${code}`);
     const alone = session.step(subscribe(asked('b', 2)), NOW);
     expect(bytesOf(alone)).toBe(`${level === 4 ? '90030102' : '9004010200'}${code}`);
   }
