@@ -67,10 +67,10 @@ export default defineConfig({
         ? [project('long', { include: ['test/long/**/*.test.ts'], testTimeout: 3_600_000 })]
         : []),
     ],
-    // test/ports.ts has ports for four workers.
+    // test/support/free-ports.ts has ports for four workers.
     maxWorkers: availableParallelism() >= 6 ? 4 : 2,
     sequence: { sequencer: SlowestFirst },
     slowTestThreshold: 5_000,
-    reporters: ['./test/summary.ts', './test/watchdog.ts'],
+    reporters: ['./test/support/reporters/summary.ts', './test/support/reporters/watchdog.ts'],
   },
 });

@@ -2,11 +2,11 @@
  * Generates parts of docs/API.md: the roles and every request of the admin API, from the schemas that the server
  * uses for requests and responses. The rest of the page is written by hand.
  */
-import { refusalSchema } from '../src/admin/answers.ts';
+import { refusalSchema } from '../src/admin/schemas.ts';
 import { jsonSchema } from '../src/admin/openapi.ts';
 import { ROLE_MEANINGS } from '../src/admin/roles.ts';
-import type { EndpointSchema } from '../src/admin/order.ts';
-import { endpoints } from '../src/server/orders/orders.ts';
+import type { EndpointSchema } from '../src/admin/endpoint-schema.ts';
+import { endpoints } from '../src/server/api/endpoints.ts';
 
 /** The types that zod writes. */
 type Schema = Readonly<{

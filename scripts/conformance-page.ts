@@ -5,7 +5,7 @@
 import ts from 'typescript';
 import { readFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
-import { coverage, specifications } from '../test/conformance/ledger.ts';
+import { coverage, specifications } from '../test/conformance/coverage.ts';
 import { citationOf, type Version } from '../test/conformance/statement.ts';
 import { CITATION, citationsIn, type Citation } from './tidy/citations.ts';
 import { filesBelow } from './tidy/project.ts';

@@ -7,8 +7,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { connectAsync, type MqttClient } from 'mqtt';
 import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
 import type { ServerName } from '../src/core/pair/index.ts';
-import { openChromium, saveScreenshot } from '../test/system/chromium.ts';
-import { PairUnderTest } from '../test/system/pair.ts';
+import { openChromium, saveScreenshot } from '../test/support/browser/chromium.ts';
+import { PairUnderTest } from '../test/support/processes/pair.ts';
 
 const DIRECTORY = join(import.meta.dirname, '../docs/pictures');
 const MACHINES = ['press-1', 'press-2', 'oven-1', 'oven-2', 'scale-1'];

@@ -4,7 +4,7 @@
  * in scripts/tidy/, and test/scripts/tidy.test.ts makes each of them fail.
  */
 import { projectDirectory } from '../src/profile/index.ts';
-import { coverage } from '../test/conformance/ledger.ts';
+import { coverage } from '../test/conformance/coverage.ts';
 import { bannedNames } from './tidy/banned.ts';
 import { bannedIdioms } from './tidy/idioms.ts';
 import { importDirections, starExports, unusedFiles } from './tidy/imports.ts';

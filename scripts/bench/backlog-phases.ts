@@ -6,7 +6,7 @@
 import { existsSync, statSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { PairUnderTest } from '../../test/system/pair.ts';
+import type { PairUnderTest } from '../../test/support/processes/pair.ts';
 import { aloneRoles, unstartedPair } from './brokers.ts';
 import { publishAll, served, subscribed, takeAll } from './mqtt-load.ts';
 import { memoryMiB, watch } from './processes.ts';

@@ -4,7 +4,7 @@
  */
 import { otherServer, type ServerName } from '../../src/core/pair/index.ts';
 import { pairOptions } from '../../src/core/pair/options.ts';
-import { PairUnderTest, TIMING_MS } from '../../test/system/pair.ts';
+import { PairUnderTest, TIMING_MS } from '../../test/support/processes/pair.ts';
 import type { Roles } from './processes.ts';
 import type { Session } from './session.ts';
 

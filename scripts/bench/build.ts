@@ -1,7 +1,7 @@
 /** Builds the servers to measure. */
 import { spawnSync } from 'node:child_process';
 import { projectDirectory } from '../../src/profile/index.ts';
-import { releasedProgram } from '../../test/system/released.ts';
+import { releasedProgram } from '../../test/support/processes/releases.ts';
 
 /**
  * `name`: identifies the build in the report; null if there is only one. `program`: null for the build of

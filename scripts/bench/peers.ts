@@ -8,7 +8,7 @@ import { promisify } from 'node:util';
 import { projectDirectory } from '../../src/profile/index.ts';
 import type { Subject } from './brokers.ts';
 import { native } from './native.ts';
-import { freePorts } from '../../test/ports.ts';
+import { freePorts } from '../../test/support/free-ports.ts';
 import type { Session } from './session.ts';
 
 /** The names for `--against`, which are also those of the script. */

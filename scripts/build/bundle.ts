@@ -53,9 +53,9 @@ export async function bundle(processes: readonly string[]): Promise<Output[]> {
     // Each command is a file of its own.
     build({ ...program, entryPoints: ['src/cli/main.ts'], splitting: true }),
     // scripts/after-install.mjs uses places.ts.
-    build({ ...program, entryPoints: [...processes, 'src/profile/places.ts'] }),
+    build({ ...program, entryPoints: [...processes, 'src/profile/install-paths.ts'] }),
     build({ ...web, entryPoints: { app: 'src/web/main.tsx' }, target: 'es2022' }),
-    build({ ...web, entryPoints: ['src/web/first.tsx'], platform: 'node', target: 'node20' }),
+    build({ ...web, entryPoints: ['src/web/initial-html.tsx'], platform: 'node', target: 'node20' }),
   ]);
   const outputs = results.flatMap(({ outputFiles }) => outputFiles);
   return [

@@ -5,7 +5,7 @@
  */
 import { otherServer, type ServerName } from '../../src/core/pair/index.ts';
 import type { Capabilities } from './isolate.ts';
-import type { ClockKind, ChaosPair } from './stage.ts';
+import type { ClockKind, ChaosPair } from './chaos-pair.ts';
 
 export type Role = 'active' | 'passive' | 'both';
 

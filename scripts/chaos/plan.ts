@@ -2,9 +2,9 @@
  * Plans one round from a seed: when the faults start, and one to three faults. They happen separately,
  * overlap, or follow directly after the end of the previous one. Pure functions.
  */
-import { SimRandom } from '../../src/simulator/time/sim-random.ts';
+import { SimRandom } from '../../src/verify/simulator/time/sim-random.ts';
 import { KINDS, type KindName, type Role } from './kinds.ts';
-import type { ChaosPairNeeds } from './stage.ts';
+import type { ChaosPairNeeds } from './chaos-pair.ts';
 
 /** While both servers start; under load; while the standby catches up after being away. */
 export const MOMENTS = ['starting', 'load', 'synchronising'] as const;

@@ -11,7 +11,7 @@ import type { Capabilities } from './isolate.ts';
 import { KINDS, serversOf } from './kinds.ts';
 import { Load, type QueueVerdict } from './load.ts';
 import { needsOf, planText, type Plan, type Step } from './plan.ts';
-import { BOTH, ChaosPair, type PairSetup } from './stage.ts';
+import { BOTH, ChaosPair, type PairSetup } from './chaos-pair.ts';
 import { readStore, type StoreContents } from './stores.ts';
 
 export type InjectedFault = Readonly<{

@@ -6,7 +6,7 @@
  */
 import { parseArgs } from 'node:util';
 import { attack, ATTACKED, type AttackTally } from '../../test/fuzz/attack.ts';
-import { PairUnderTest } from '../../test/system/pair.ts';
+import { PairUnderTest } from '../../test/support/processes/pair.ts';
 
 const { values } = parseArgs({
   options: {

@@ -21,7 +21,7 @@ import { parseArgs } from 'node:util';
 import { build } from 'esbuild';
 import type { ServerName } from '../../src/core/pair/index.ts';
 import { projectDirectory } from '../../src/profile/index.ts';
-import { releasedProgram } from '../../test/system/released.ts';
+import { releasedProgram } from '../../test/support/processes/releases.ts';
 import type { LoadReport } from '../bench/load.ts';
 import { native } from '../bench/native.ts';
 import { INSIDE, isolated } from '../chaos/isolate.ts';
@@ -29,7 +29,7 @@ import { directImports } from '../build/direct-imports.ts';
 import { DoctorPart } from './doctor.ts';
 import { fileServer, LEASE_SECONDS, type FileServer, type ShareName } from './file-servers.ts';
 import { image, writeDisk, type Image } from './image.ts';
-import { shareChecks } from './looks.ts';
+import { shareChecks } from './share-checks.ts';
 import { ADDRESS, Machine, wire } from './machines.ts';
 import { other, Pair, RELEASED } from './pair.ts';
 
@@ -76,7 +76,7 @@ async function shippedProgram(folder: string): Promise<string> {
       // Other tools may keep a whole Debian there.
       filter: (path) => !path.endsWith('node_modules/.cache'),
     });
-  // looks.ts runs these parts of the keeper.
+  // share-checks.ts runs these parts of the keeper.
   await build({
     entryPoints: ['share-files', 'flock'].map((name) =>
       join(projectDirectory, `src/io/arbitration/${name}.ts`),

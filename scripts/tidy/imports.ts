@@ -23,10 +23,10 @@ export const AREAS: Readonly<Record<string, Area>> = {
   'core/doctor': { may: ['base', 'core/pair'], packages: [] },
   'core/verdict': { may: ['base', 'core/pair'], packages: [] },
   'core/events': { may: [], packages: [] },
-  'core/triggers': { may: ['base', 'core/events'], packages: [] },
-  'core/forwards': { may: ['base', 'core/access'], packages: [] },
-  'core/services': { may: ['base'], packages: [] },
-  'core/repositories': { may: ['base'], packages: [] },
+  'features/alerts/core': { may: ['base', 'core/events'], packages: [] },
+  'features/forwards/core': { may: ['base', 'core/access'], packages: [] },
+  'features/services/core': { may: ['base'], packages: [] },
+  'features/repositories/core': { may: ['base'], packages: [] },
   'core/mqtt': { may: ['base', 'core/broker'], packages: [] },
   base: { may: [], packages: [] },
   ports: { may: ['base', 'core'], packages: [] },
@@ -55,15 +55,15 @@ export const AREAS: Readonly<Record<string, Area>> = {
       'core/events',
       'core/mqtt',
       'core/pair',
-      'core/triggers',
+      'features/alerts/core',
       'core/verdict',
-      'io/console',
+      'io/log',
       'io/credentials',
       'io/events',
-      'io/forwarding',
+      'features/forwards/io',
       'io/passwords',
-      'io/registry',
-      'io/side',
+      'features/services/io/registry',
+      'io/side-process',
       'io/system',
       'io/witness',
       'client',
@@ -79,7 +79,7 @@ export const AREAS: Readonly<Record<string, Area>> = {
 
 /** Files that are the only ones to import a library, even if their directory may use it. */
 const ONLY_IN: Readonly<Record<string, readonly string[]>> = {
-  xstate: ['core/pair/machine.ts', 'core/pair/setup.ts', 'core/pair/step.ts', 'core/pair/table.ts'],
+  xstate: ['core/pair/machine.ts', 'core/pair/machine-setup.ts', 'core/pair/step.ts', 'core/pair/transition-table.ts'],
   'node:zlib': ['core/replication/entry.ts', 'core/pair/record.ts'],
   // Only hash functions, which are pure.
   'node:crypto': ['core/access/hashes.ts'],
@@ -90,7 +90,7 @@ const ONLY_IN: Readonly<Record<string, readonly string[]>> = {
  * on a single one.
  */
 const PROTOCOL_IN: Readonly<Record<string, readonly string[]>> = {
-  'core/mqtt': ['runtime/connections/mqtt', 'runtime/forwards/mqtt'],
+  'core/mqtt': ['runtime/connections/mqtt', 'features/forwards/runtime/mqtt'],
 };
 
 type Import = Readonly<{ specifier: string; offset: number; file: string | null }>;

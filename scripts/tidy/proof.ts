@@ -1,6 +1,6 @@
 /**
- * Checks that docs/PROOF.md, test/PEERS.md and src/README.md name only what exists: tests, files, functions,
- * faults and checkers. Each scenario of other projects must be in test/PEERS.md once. The pages cite in
+ * Checks that docs/PROOF.md, test/PRIOR-ART.md and src/README.md name only what exists: tests, files, functions,
+ * faults and checkers. Each scenario of other projects must be in test/PRIOR-ART.md once. The pages cite in
  * backticks: `test/a.test.ts: "a title"` (`…` stands for any words), `a/file.ts`, `a/file.ts: aFunction`,
  * `fault: crash, cut`, `chaos: kill`, `checker: nothingLost`, `explore: "a round"`.
  */
@@ -8,7 +8,7 @@ import ts from 'typescript';
 import { lineOf, type Finding, type Project, type Source } from './project.ts';
 
 const PROOF = 'docs/PROOF.md';
-const PEERS = 'test/PEERS.md';
+const PEERS = 'test/PRIOR-ART.md';
 /** A message and a lost lock in the code. */
 const WAYS = 'src/README.md';
 
@@ -26,9 +26,9 @@ export const SCENARIOS: Readonly<Record<string, number>> = {
 
 /** The directory for each kind of name, and the pattern of its declaration. */
 const NAMES: Readonly<Record<string, Readonly<{ in: string; form: (name: string) => RegExp }>>> = {
-  fault: { in: 'src/simulator/faults/', form: (name) => new RegExp(`^  ${name}: \\{`, 'm') },
+  fault: { in: 'src/verify/simulator/faults/', form: (name) => new RegExp(`^  ${name}: \\{`, 'm') },
   chaos: { in: 'scripts/chaos/kinds.ts', form: (name) => new RegExp(`^  ${name}: \\{`, 'm') },
-  checker: { in: 'src/simulator/checkers/', form: (name) => new RegExp(`^export function ${name}\\(`, 'm') },
+  checker: { in: 'src/verify/simulator/checkers/', form: (name) => new RegExp(`^export function ${name}\\(`, 'm') },
 };
 
 export function proofNames(project: Project): Finding[] {
@@ -80,7 +80,7 @@ function functionFaults({ sources }: Project, path: string, name: string): strin
 }
 
 function titleFaults({ sources }: Project, where: string, title: string): string[] {
-  const path = where === 'explore' ? 'src/explorer/rounds.ts' : where;
+  const path = where === 'explore' ? 'src/verify/explorer/rounds.ts' : where;
   const source = sources.find((one) => one.path === path);
   if (source === undefined) return [`${path} does not exist; name a file that does`];
   const words = title.split('…').map((part) => part.replace(/[.*+?^${}()|[\]\\]/g, '\\$&'));

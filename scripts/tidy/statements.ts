@@ -3,7 +3,7 @@
  * test/conformance/not-applicable.ts.
  * Tests must cite only statements that exist.
  */
-import type { StatementCoverage } from '../../test/conformance/ledger.ts';
+import type { StatementCoverage } from '../../test/conformance/coverage.ts';
 import { CITATION, citationsIn } from './citations.ts';
 import { at, lineOf, type Finding, type Project } from './project.ts';
 

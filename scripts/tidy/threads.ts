@@ -1,18 +1,18 @@
 /**
  * Checks that only the journal and the state use Node's thread pool. Nothing else that a server loads may
- * import calls that use it. The side process makes those calls. Source: src/io/side/.
+ * import calls that use it. The side process makes those calls. Source: src/io/side-process/.
  */
 import { dirname, join, normalize } from 'node:path';
 import ts from 'typescript';
 import { at, type Finding, type Project } from './project.ts';
 
-const BEGINNINGS = ['src/server/index.ts', 'src/cli/running/serving.ts'];
+const BEGINNINGS = ['src/server/index.ts', 'src/cli/lifecycle/serve-process.ts'];
 
 /** Files that may use it, with everything they import. */
 const OWNERS: readonly string[] = [
   'src/io/journal/',
   'src/io/store/',
-  'src/io/side/',
+  'src/io/side-process/',
   // These are read before the server runs.
   'src/profile/',
   'src/rescue/restore.ts',
@@ -20,8 +20,8 @@ const OWNERS: readonly string[] = [
   'src/io/net/port-table.ts',
   'src/io/system/open-files.ts',
   // For commands. A server passes its own functions.
-  'src/io/system/foreign-file.ts',
-  'src/io/system/steady-file.ts',
+  'src/io/system/safe-overwrite.ts',
+  'src/io/system/incremental-sync.ts',
   // Sets the permissions of stores when they are opened.
   'src/io/system/private-files.ts',
 ];
@@ -53,7 +53,7 @@ export function takenThreads({ sources }: Project): Finding[] {
           at(
             source,
             offset,
-            `${name} of ${from} takes a thread that the journal needs; import it from src/io/side`,
+            `${name} of ${from} takes a thread that the journal needs; import it from src/io/side-process`,
           ),
         );
     }

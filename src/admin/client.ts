@@ -1,10 +1,10 @@
 /** Sends requests to the admin API of a running server, with the secret of the profile or a token. */
 import type { IncomingMessage } from 'node:http';
 import { parseEvents, type PairEvent } from '../core/events/index.ts';
-import type { ChangeBatch } from './batch.ts';
-import { AdminError, adminErrors } from './faults.ts';
+import type { ChangeBatch } from './batch-header.ts';
+import { AdminError, adminErrors } from './errors.ts';
 import type { OperatorChange } from './operators.ts';
-import type { ApiResponseBody, ApiRequestBody, EndpointSchemas, ApiQuery } from './order.ts';
+import type { ApiResponseBody, ApiRequestBody, EndpointSchemas, ApiQuery } from './endpoint-schema.ts';
 import type { ServerStatus } from './status.ts';
 import { AdminTransport, readResponseText, type AdminAddress, type AdminRequest } from './transport.ts';
 

@@ -3,9 +3,9 @@
  */
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises';
 import * as z from 'zod';
-import { errorSchema } from './answers.ts';
-import { HEALTH_ENDPOINTS } from './health.ts';
-import type { EndpointSchema, EndpointSchemas } from './order.ts';
+import { errorSchema } from './schemas.ts';
+import { HEALTH_ENDPOINTS } from './health-endpoints.ts';
+import type { EndpointSchema, EndpointSchemas } from './endpoint-schema.ts';
 import { ROLE_MEANINGS } from './roles.ts';
 
 /** Describes the data as it is sent, not as the server converts it. */

@@ -1,19 +1,19 @@
 /**
  * Opens the admin API: JSON over HTTPS or HTTP, for `lockstep`, monitoring and other programs. The endpoints come from
- * the server's table. The port also has health endpoints for load balancers (health.ts), `/openapi.json`, and the
- * configurations of peer servers (configuration.ts).
+ * the server's table. The port also has health endpoints for load balancers (health-endpoints.ts), `/openapi.json`, and the
+ * configurations of peer servers (peer-configuration.ts).
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { SecureContextOptions } from 'node:tls';
 import { errorText, type Log } from '../base/index.ts';
 import { keyedServer } from '../io/tls-port/index.ts';
-import { serveConfiguration, type ConfigurationSource } from './configuration.ts';
-import { createRequestAuthenticator, MONITOR_NAME, type AuthenticatorOptions } from './entrance.ts';
-import { AdminError, adminErrors } from './faults.ts';
-import { HEALTH_ENDPOINTS } from './health.ts';
+import { serveConfiguration, type ConfigurationSource } from './peer-configuration.ts';
+import { createRequestAuthenticator, MONITOR_NAME, type AuthenticatorOptions } from './request-authenticator.ts';
+import { AdminError, adminErrors } from './errors.ts';
+import { HEALTH_ENDPOINTS } from './health-endpoints.ts';
 import { openApi } from './openapi.ts';
-import type { ApiRoutes } from './order.ts';
-import { createAdminError, openApiPort, sendJson, type ApiPort } from './order-port.ts';
+import type { ApiRoutes } from './endpoint-schema.ts';
+import { createAdminError, openApiPort, sendJson, type ApiPort } from './api-port.ts';
 import type { ServerStatus } from './status.ts';
 import { ADMIN_KEY, ENTERPRISE_KEY } from './token.ts';
 

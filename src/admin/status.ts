@@ -1,8 +1,8 @@
 /** Defines the status that a server reports. */
 import { serves } from '../core/pair/index.ts';
 import type { ForwardReport, QueueReport, ReportedStatus } from '../core/verdict/index.ts';
-import type { FloatingAddressStatus, ServiceView } from '../runtime/services/index.ts';
-import type { RepositorySummary } from './repositories.ts';
+import type { FloatingAddressStatus, ServiceView } from '../features/services/runtime/index.ts';
+import type { RepositorySummary } from './repository-summary.ts';
 
 export type ServerStatus = ReportedStatus &
   Readonly<{

@@ -3,10 +3,10 @@ import { request, type IncomingMessage, type RequestOptions } from 'node:http';
 import { connect, type TLSSocket } from 'node:tls';
 import { errorCode } from '../base/index.ts';
 import { keyedClient } from '../io/tls-port/index.ts';
-import { BATCH_HEADER, formatBatchHeader, type ChangeBatch } from './batch.ts';
-import { AdminError, adminErrors } from './faults.ts';
-import { KeepAliveConnection } from './kept-connection.ts';
-import { isPlainHttp, isWrongSecret, whyUntrusted } from './strange-tls.ts';
+import { BATCH_HEADER, formatBatchHeader, type ChangeBatch } from './batch-header.ts';
+import { AdminError, adminErrors } from './errors.ts';
+import { KeepAliveConnection } from './keep-alive-connection.ts';
+import { isPlainHttp, isWrongSecret, whyUntrusted } from './tls-errors.ts';
 import { ADMIN_KEY, adminToken, NAME_HEADER } from './token.ts';
 
 /** Credentials of a client that does not know the pair's secret. */

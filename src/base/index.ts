@@ -1,14 +1,14 @@
 /** Basic tools that at least three directories use. This directory imports no other. */
-export { parseQuantity, SIZE_UNITS, TIME_UNITS, parseYesNo } from './amount.ts';
+export { parseQuantity, SIZE_UNITS, TIME_UNITS, parseYesNo } from './parse-quantity.ts';
 export { assert, InternalError, required, unreachable } from './assert.ts';
 export { type Branded } from './brand.ts';
 export { ByteReader, ByteWriter, TruncatedDataError } from './bytes.ts';
 export { type Cancel, type Clock } from './clock.ts';
-export { CodedError } from './coded-fault.ts';
+export { CodedError } from './coded-error.ts';
 export { errorCode, errorText, nullIfMissing } from './errors.ts';
 export { type Log, type LogLevel, type LogLine } from './log.ts';
 export { mountContaining, mountOption, parseMounts, type MountEntry } from './mount-table.ts';
-export { IntMap } from './number-table.ts';
+export { IntMap } from './int-map.ts';
 export {
   findSuspiciousCharacter,
   placeholderIn,
@@ -17,7 +17,7 @@ export {
   trimmedText,
   typedTextIssue,
   typographicQuote,
-} from './odd-character.ts';
+} from './suspicious-character.ts';
 export {
   choice,
   condition,
@@ -38,12 +38,12 @@ export {
   type Relation,
   type ValuesOf,
 } from './option.ts';
-export { addInstanceToHints, systemdUnitOf } from './pair-hints.ts';
+export { addInstanceToHints, systemdUnitOf } from './instance-hints.ts';
 export { type Random } from './random.ts';
-export { ThrottledWarnings } from './rare-warnings.ts';
-export { encodeTextLike, decodeText, TEXT_BYTES_MAX, whyUnreadable } from './saved-text.ts';
+export { ThrottledWarnings } from './throttled-warnings.ts';
+export { encodeTextLike, decodeText, TEXT_BYTES_MAX, whyUnreadable } from './decode-text.ts';
 export { bytesText } from './size-text.ts';
 export { filterWarning, isMqttText, isTopicFilter } from './topic-filter.ts';
-export { shellQuote, shellSplit } from './shell-word.ts';
+export { shellQuote, shellSplit } from './shell-quote.ts';
 export { dateText, minuteText } from './date-text.ts';
 export { putText, textSize } from './utf8.ts';

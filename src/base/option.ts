@@ -17,7 +17,7 @@ type Common = Readonly<{
   /** One or two sentences for operators: what the option does, and which accident it prevents. */
   meaning: string;
   relation: Relation;
-  /** True if the web console may change it. `src/profile/changeable.ts` sets it for whole sections. */
+  /** True if the web console may change it. `src/profile/editable.ts` sets it for whole sections. */
   isChangeable?: boolean;
   /** True if the profile must contain it because there is no sensible default. */
   isRequired: boolean;

@@ -1,5 +1,5 @@
 /** Checks topic filters that people have typed. */
-import { placeholderIn } from './odd-character.ts';
+import { placeholderIn } from './suspicious-character.ts';
 import { textSize } from './utf8.ts';
 
 /** Returns true if MQTT can carry this topic, client ID or user name. Source: MQTT 5.0 §1.5.4. */

@@ -1,7 +1,7 @@
 /** Chooses the server for a command if both servers run on this machine, as with `lockstep pair`. */
 import { isServing } from '../admin/index.ts';
 import { isLoopbackHost } from '../profile/index.ts';
-import { clientsOf, profileOf, type ServerName, type TargetOptions } from './target.ts';
+import { clientsOf, profileOf, type ServerName, type TargetOptions } from './target-options.ts';
 
 /** Time that a frozen server can delay a command, if the other one is not active. */
 const TIMEOUT_MS = 1_000;

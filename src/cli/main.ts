@@ -4,10 +4,10 @@
  * that the system allows too few.
  */
 import { exitCode } from './exit-codes.ts';
-import { cliErrors } from './faults.ts';
+import { cliErrors } from './errors.ts';
 
 try {
-  const { runCommand } = await import('./command.ts');
+  const { runCommand } = await import('./run-command.ts');
   await runCommand();
 } catch (error) {
   const isShort = error instanceof Error && 'code' in error && error.code === 'EMFILE';

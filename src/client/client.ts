@@ -17,7 +17,7 @@ import {
 } from '../core/mqtt/index.ts';
 import { PACKET_MAX, type ServerConnection, type ServerEndpoint } from './connection.ts';
 import { Failover, KEEP_ALIVE_SECONDS, reasonText, type FailoverOptions } from './failover.ts';
-import { FailoverClientError, failoverClientErrors, refusedError } from './faults.ts';
+import { FailoverClientError, failoverClientErrors, refusedError } from './errors.ts';
 
 type Qos = Publish['qos'];
 export type OutgoingMessage = Readonly<{ topic: string; payload: Uint8Array; qos: Qos; isRetained: boolean }>;

@@ -3,7 +3,7 @@ import { connect as connectTcp, type Socket } from 'node:net';
 import { connect as connectTls, TLSSocket, type ConnectionOptions } from 'node:tls';
 import { errorCode, errorText } from '../base/index.ts';
 import { MqttViolation, ServerDecoder, type ServerPacket } from '../core/mqtt/index.ts';
-import { FailoverClientError, failoverClientErrors } from './faults.ts';
+import { FailoverClientError, failoverClientErrors } from './errors.ts';
 
 export type ServerEndpoint = Readonly<{
   /** For people, for example `10.0.0.1:1883`. */

@@ -4,7 +4,7 @@
  */
 import { PINGREQ, REASON, REASONS, type Connack, type ServerPacket } from '../core/mqtt/index.ts';
 import { ServerConnection, type ServerEndpoint } from './connection.ts';
-import { refusedError, type FailoverClientError } from './faults.ts';
+import { refusedError, type FailoverClientError } from './errors.ts';
 
 export type FailoverOptions = Readonly<{
   endpoints: readonly ServerEndpoint[];

@@ -9,7 +9,7 @@ export {
 } from './arbiter.ts';
 export { type ClientNetwork, type LinkStatus } from './client-network.ts';
 export { type Channel, type ChannelEvents } from './channel.ts';
-export { type AsideTarget, type FileContent, type SyncedDirectory, type DirectoryMarker, type SetAsideFile } from './folder.ts';
+export { type AsideTarget, type FileContent, type SyncedDirectory, type DirectoryMarker, type SetAsideFile } from '../features/repositories/ports.ts';
 export { type Gateway } from './gateway.ts';
 export { type Inbox, type TakenFile } from './inbox.ts';
 export { JournalError, type CutTail, type Journal } from './journal.ts';
@@ -30,11 +30,11 @@ export {
   type PutResult,
   type ConnectionTestResult,
   type ForwardTarget,
-} from './forwarding.ts';
-export { type SendResult, type Notifier, type AlertMessage } from './messenger.ts';
+} from '../features/forwards/ports.ts';
+export { type SendResult, type Notifier, type AlertMessage } from '../features/alerts/ports.ts';
 export { type PasswordHashing } from './password-hashing.ts';
-export { type RpcResult, type RpcHandler, type Bytes, type PeerRpc } from './peer-questions.ts';
-export { type InterfaceAddress, type ProgramSpec, type ProgramEvents, type Programs } from './programs.ts';
+export { type RpcResult, type RpcHandler, type Bytes, type PeerRpc } from './peer-rpc.ts';
+export { type InterfaceAddress, type ProgramSpec, type ProgramEvents, type Programs } from '../features/services/ports.ts';
 export { type ServiceRegistry } from './registry.ts';
 export { type OpenFiles, type DiskSpace } from './resources.ts';
 export { type StateChange, type Snapshot, type StateStore } from './state-store.ts';

@@ -4,12 +4,12 @@
  * through its arguments.
  */
 import type * as z from 'zod/mini';
-import { profileErrors, type ProfileIssue } from './faults.ts';
+import { profileErrors, type ProfileIssue } from './errors.ts';
 import { schemaOf } from './schema-of-options.ts';
-import { isOption, profileKeys, profileOptions } from './keys.ts';
+import { isOption, profileKeys, profileOptions } from './collect-options.ts';
 import { type ProfileSource } from './source.ts';
-import { isRecord, valueAt } from './yaml-text.ts';
-import { nearestKey, expectedText } from './words.ts';
+import { isRecord, valueAt } from './parse-yaml.ts';
+import { nearestKey, expectedText } from './describe-option.ts';
 import { foundText, profileIssue } from './issue.ts';
 import { isBelowNames, nodeAt } from './key-tree.ts';
 import { crossKeyIssues } from './cross-key-rules.ts';

@@ -1,12 +1,12 @@
 /** Checks the rules that concern several keys of a profile: timing, secrets, ports and web addresses. */
 import { isIP } from 'node:net';
 import { checkPairOptions, type PairOptions } from '../core/pair/options.ts';
-import { profileErrors, type ProfileIssue } from './faults.ts';
+import { profileErrors, type ProfileIssue } from './errors.ts';
 import { parseHostAndPort } from './host.ts';
 import { schemaOf } from './schema-of-options.ts';
-import { isOption, profileKeysOf, profileOptions, type ProfileKey } from './keys.ts';
+import { isOption, profileKeysOf, profileOptions, type ProfileKey } from './collect-options.ts';
 import { type ProfileSource } from './source.ts';
-import { isRecord, valueAt } from './yaml-text.ts';
+import { isRecord, valueAt } from './parse-yaml.ts';
 import { foundText, profileIssue } from './issue.ts';
 import { nodeAt } from './key-tree.ts';
 

@@ -2,15 +2,15 @@
 import { createHash } from 'node:crypto';
 import { resolve } from 'node:path';
 import { encodeTextLike, decodeText } from '../base/index.ts';
-import { valueAt } from './yaml-text.ts';
-import { profileErrors, type ProfileIssue } from './faults.ts';
+import { valueAt } from './parse-yaml.ts';
+import { profileErrors, type ProfileIssue } from './errors.ts';
 import { validateProfile, type ValidatedSource, type ProfileRequest } from './load.ts';
-import { effectiveValuesIn } from './pair.ts';
-import { isSecret, type EffectiveValues } from './relations.ts';
-import { profileKeys, profileKeysOf, type ProfileKey } from './keys.ts';
+import { effectiveValuesIn } from './compare-pair.ts';
+import { isSecret, type EffectiveValues } from './pair-rules.ts';
+import { profileKeys, profileKeysOf, type ProfileKey } from './collect-options.ts';
 import { optionAt, whyFixed } from './settings.ts';
 import { optionValueText } from './value-text.ts';
-import { redactCredentials } from './without-access.ts';
+import { redactCredentials } from './redact.ts';
 import { applyChanges, type ProfileChange } from './write.ts';
 
 export type ProfileDraft = Readonly<{

@@ -3,17 +3,17 @@
  * the directory whose code uses it. This directory collects the options, reads and checks profiles, and
  * prints options for profiles, the manual and `lockstep options`.
  */
-export { serviceStopMsMax } from '../core/services/options.ts';
+export { serviceStopMsMax } from '../features/services/options.ts';
 export { isLoopbackHost, SHIPPED_SECRET } from './cross-key-rules.ts';
 export { isSection } from './key-tree.ts';
 export { enabledListeners } from '../io/net/options.ts';
-export { resourceConflicts } from './clashes.ts';
+export { resourceConflicts } from './conflicts.ts';
 export { draftProfile, hashOf, type ProfileDraft } from './draft.ts';
-export { profileErrors, InvalidProfileError, type ProfileIssue } from './faults.ts';
+export { profileErrors, InvalidProfileError, type ProfileIssue } from './errors.ts';
 export { parseHostAndPort, hostAndPortText, parseHost, type HostAndPort } from './host.ts';
 export { lockLocation, witnessAddress } from './lock.ts';
-export { WITNESS_PORT } from './options.ts';
-export { configurationNames, cacheConfiguration, readCachedConfiguration, type Configuration } from './layers.ts';
+export { WITNESS_PORT } from './server-options.ts';
+export { configurationNames, cacheConfiguration, readCachedConfiguration, type Configuration } from './enterprise-layers.ts';
 export {
   enterpriseIn,
   validateProfile,
@@ -24,21 +24,21 @@ export {
   whyNoDirectory,
   type ProfileRequest,
 } from './load.ts';
-export { readProfileSummary, type ProfileSummary } from './outline.ts';
-export { pairDifferences, pairWarnings, pairIssues, type ProfileDifference } from './pair.ts';
-export { homeDirectory, installPaths, projectDirectory } from './places.ts';
-export { optionsManual, optionsText, profileText, shortProfileText } from './print.ts';
-export { storePermissionWarnings, securityWarnings, type SecurityWarning } from './weaknesses.ts';
+export { readProfileSummary, type ProfileSummary } from './profile-summary.ts';
+export { pairDifferences, pairWarnings, pairIssues, type ProfileDifference } from './compare-pair.ts';
+export { homeDirectory, installPaths, projectDirectory } from './install-paths.ts';
+export { optionsManual, optionsText, profileText, shortProfileText } from './print-options.ts';
+export { storePermissionWarnings, securityWarnings, type SecurityWarning } from './security-warnings.ts';
 export { addressesIn } from './member.ts';
 export { memberKey, ownMemberKey } from './member-key.ts';
-export { isCollection, pairMismatches, effectiveValuesOf, type PairMismatch, type EffectiveValues } from './relations.ts';
+export { isCollection, pairMismatches, effectiveValuesOf, type PairMismatch, type EffectiveValues } from './pair-rules.ts';
 export { LARGE_FILE_BYTES_MAX, readTextFile } from './text-file.ts';
 export { counterpartOf, optionAt, settingsIn, type ProfileSetting } from './settings.ts';
 export { applyChanges, type ProfileChange } from './write.ts';
-export { isRecord, parseYaml } from './yaml-text.ts';
-export { coerceValue } from './meaning.ts';
-export { redactCredentials } from './without-access.ts';
-export { nearestKey } from './words.ts';
-export { profileKeys, profileOptions, type Profile } from './keys.ts';
+export { isRecord, parseYaml } from './parse-yaml.ts';
+export { coerceValue } from './coerce.ts';
+export { redactCredentials } from './redact.ts';
+export { nearestKey } from './describe-option.ts';
+export { profileKeys, profileOptions, type Profile } from './collect-options.ts';
 export { version } from './version.ts';
 export { SHORT_TIMEOUTS } from '../core/pair/options.ts';

@@ -1,7 +1,7 @@
 /** Builds the report of one issue in a profile, without secrets. */
-import type { ProfileIssue, ProfileErrorCode } from './faults.ts';
-import { isRecord } from './yaml-text.ts';
-import { redactKey, redactCredentials } from './without-access.ts';
+import type { ProfileIssue, ProfileErrorCode } from './errors.ts';
+import { isRecord } from './parse-yaml.ts';
+import { redactKey, redactCredentials } from './redact.ts';
 
 export const profileIssue = (where: string, code: ProfileErrorCode, text: string, key?: string): ProfileIssue => ({
   where,

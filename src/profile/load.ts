@@ -8,15 +8,15 @@ import { access, readdir } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { errorText, required, shellQuote, shellSplit } from '../base/index.ts';
 import { checkSource } from './check.ts';
-import { profileErrors, InvalidProfileError, type ProfileIssue } from './faults.ts';
-import { enterpriseOf, readCachedConfiguration, mergeLayers, type Configuration, type EnterpriseSource } from './layers.ts';
+import { profileErrors, InvalidProfileError, type ProfileIssue } from './errors.ts';
+import { enterpriseOf, readCachedConfiguration, mergeLayers, type Configuration, type EnterpriseSource } from './enterprise-layers.ts';
 import { foreignKind, withLock } from './lock.ts';
 import { isMember, memberSource } from './member.ts';
-import { installPaths, type InstallPaths } from './places.ts';
-import { profileKeysOf, type Profile } from './keys.ts';
+import { installPaths, type InstallPaths } from './install-paths.ts';
+import { profileKeysOf, type Profile } from './collect-options.ts';
 import { readTextFile } from './text-file.ts';
 import { readSource, type ProfileSource } from './source.ts';
-import { isRecord, valueAt } from './yaml-text.ts';
+import { isRecord, valueAt } from './parse-yaml.ts';
 
 /** Timeout for the share's directory, so that a share that hangs doesn't block the check. */
 const SHARE_TIMEOUT_MS = 5_000;

@@ -3,13 +3,13 @@
  * gateway, unless the profile names one.
  */
 import { errorText } from '../base/index.ts';
-import { profileErrors, type ProfileIssue } from './faults.ts';
+import { profileErrors, type ProfileIssue } from './errors.ts';
 import { parseHostAndPort, hostAndPortText, type HostAndPort } from './host.ts';
-import type { Profile } from './keys.ts';
-import { gatewayOptions, lockOptions, WITNESS_PORT } from './options.ts';
+import type { Profile } from './collect-options.ts';
+import { gatewayOptions, lockOptions, WITNESS_PORT } from './server-options.ts';
 import type { ProfileSource } from './source.ts';
-import { expectedText } from './words.ts';
-import { isRecord, valueAt } from './yaml-text.ts';
+import { expectedText } from './describe-option.ts';
+import { isRecord, valueAt } from './parse-yaml.ts';
 
 type LockKind = Profile['lock']['kind'];
 type LockKey = keyof typeof lockOptions;

@@ -3,9 +3,9 @@
  * in here, so that the rest of the program can use one form of profile. They are rejected if the file
  * contains them.
  */
-import { profileErrors, type ProfileIssue } from './faults.ts';
+import { profileErrors, type ProfileIssue } from './errors.ts';
 import type { ProfileSource } from './source.ts';
-import { isRecord, valueAt } from './yaml-text.ts';
+import { isRecord, valueAt } from './parse-yaml.ts';
 
 const SECTIONS: readonly string[] = ['kind', 'registry', 'services', 'store', 'admin', 'log'];
 

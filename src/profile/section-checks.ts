@@ -1,15 +1,15 @@
 /** Runs the checks that listeners, queues and each feature have for their own sections of a profile. */
-import { checkForwards, forwardWarnings } from '../core/forwards/options.ts';
-import { checkRepositories, checkSwaps } from '../core/repositories/options.ts';
-import { checkAddresses, checkRegistry, checkServices } from '../core/services/options.ts';
-import { checkTriggers } from '../core/triggers/options.ts';
+import { checkForwards, forwardWarnings } from '../features/forwards/options.ts';
+import { checkRepositories, checkSwaps } from '../features/repositories/options.ts';
+import { checkAddresses, checkRegistry, checkServices } from '../features/services/options.ts';
+import { checkTriggers } from '../features/alerts/options.ts';
 import { checkListeners } from '../io/net/options.ts';
 import { checkQueues, queueWarnings } from '../runtime/queues/options.ts';
-import { meaningWarning, profileErrors, type ProfileIssue } from './faults.ts';
+import { meaningWarning, profileErrors, type ProfileIssue } from './errors.ts';
 import { schemaOf } from './schema-of-options.ts';
-import { profileOptions, type Profile } from './keys.ts';
+import { profileOptions, type Profile } from './collect-options.ts';
 import { type ProfileSource } from './source.ts';
-import { isRecord, valueAt } from './yaml-text.ts';
+import { isRecord, valueAt } from './parse-yaml.ts';
 import { foundText, profileIssue } from './issue.ts';
 
 export const sectionIssues = (source: ProfileSource): ProfileIssue[] =>

@@ -2,15 +2,15 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { AnyOption } from '../base/index.ts';
 import { nodeAt } from './key-tree.ts';
-import { valueAt } from './yaml-text.ts';
+import { valueAt } from './parse-yaml.ts';
 import { isFatalIssue, profileIn, type ValidatedSource } from './load.ts';
 import { foreignKind } from './lock.ts';
-import { isSecret } from './relations.ts';
-import { isOption, profileKeys, profileKeysOf, type ProfileKey, type Profile } from './keys.ts';
+import { isSecret } from './pair-rules.ts';
+import { isOption, profileKeys, profileKeysOf, type ProfileKey, type Profile } from './collect-options.ts';
 import type { ProfileSource } from './source.ts';
 import { optionValueText } from './value-text.ts';
-import { redactCredentials } from './without-access.ts';
-import { defaultOf, expectedText } from './words.ts';
+import { redactCredentials } from './redact.ts';
+import { defaultOf, expectedText } from './describe-option.ts';
 
 export type ProfileSetting = Readonly<{
   key: string;

@@ -3,7 +3,7 @@
  * is converted to what its author means. It is validated elsewhere.
  */
 import { isMap, isScalar, isSeq, parse, type Document } from 'yaml';
-import { meaningWarning, profileErrors, type ProfileIssue } from './faults.ts';
+import { meaningWarning, profileErrors, type ProfileIssue } from './errors.ts';
 import {
   coerceBound,
   truncatedFilterIssue,
@@ -13,8 +13,8 @@ import {
   listItemOf,
   type RawValue,
   type CoercionIssue,
-} from './meaning.ts';
-import { profileKeys, profileKeysOf, type ProfileKey } from './keys.ts';
+} from './coerce.ts';
+import { profileKeys, profileKeysOf, type ProfileKey } from './collect-options.ts';
 import {
   isRecord,
   otherKeysAt,
@@ -24,7 +24,7 @@ import {
   valueAt,
   type Scalar,
   type Yaml,
-} from './yaml-text.ts';
+} from './parse-yaml.ts';
 
 export type ProfileSource = Readonly<{
   /** Plain values, including those from `--set`. */

@@ -5,10 +5,10 @@
 import { isDeepStrictEqual } from 'node:util';
 import { isAlias, isMap, isScalar, parse, stringify, type Pair, type YAMLMap } from 'yaml';
 import type { AnyOption } from '../base/index.ts';
-import { profileErrors, type ProfileIssue } from './faults.ts';
-import { missingLines } from './print.ts';
+import { profileErrors, type ProfileIssue } from './errors.ts';
+import { missingLines } from './print-options.ts';
 import { optionAt } from './settings.ts';
-import { isRecord, parseYaml, type Yaml } from './yaml-text.ts';
+import { isRecord, parseYaml, type Yaml } from './parse-yaml.ts';
 
 /** `value`: as it would be typed into the file, without quotes. */
 export type ProfileChange = Readonly<{ key: string; value: string }>;

@@ -13,7 +13,7 @@ import { crc32 } from 'node:zlib';
 import * as z from 'zod';
 import { claimId, epoch, pairId, seq } from '../core/pair/index.ts';
 import type { Bytes } from '../ports/index.ts';
-import { RescueError, rescueErrors } from './faults.ts';
+import { RescueError, rescueErrors } from './errors.ts';
 
 const TITLE = Buffer.from('LOCKSTEP BACKUP 1\n');
 /** The first bytes of every backup, complete or not. */

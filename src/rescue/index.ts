@@ -3,7 +3,7 @@
  * a server is running.
  */
 export { archiveOf, BACKUP_START, readArchive, type BackupHead } from './archive.ts';
-export { RescueError, rescueErrors } from './faults.ts';
+export { RescueError, rescueErrors } from './errors.ts';
 export {
   isLaterOp,
   matchesTopicFilter,
@@ -11,5 +11,5 @@ export {
   type SalvagedMessage,
   type SalvageSource,
   type SalvageSummary,
-} from './kept-messages.ts';
+} from './salvage.ts';
 export { restoreBackup } from './restore.ts';

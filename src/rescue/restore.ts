@@ -10,7 +10,7 @@ import type { JournalOptions } from '../io/journal/index.ts';
 import { openStoreRoot } from '../io/store/index.ts';
 import { SystemRandom } from '../io/system/index.ts';
 import { readArchive, type BackupHead } from './archive.ts';
-import { RescueError, rescueErrors } from './faults.ts';
+import { RescueError, rescueErrors } from './errors.ts';
 
 export type RestoreRequest = Readonly<{
   file: string;

@@ -5,12 +5,12 @@
 import type { SecureContextOptions } from 'node:tls';
 import { openAdmin, type ApiPort } from '../admin/index.ts';
 import { version } from '../profile/index.ts';
-import { configurationsOf } from './configurations.ts';
-import { routesOf } from './orders/orders.ts';
-import { serverStatusOf } from './orders/status.ts';
-import { selfSignedCertificate } from './own-certificate.ts';
-import type { ServerContext } from './parts.ts';
-import { openWebServer } from './web/web.ts';
+import { configurationsOf } from './peer-configurations.ts';
+import { routesOf } from './api/endpoints.ts';
+import { serverStatusOf } from './api/status.ts';
+import { selfSignedCertificate } from './self-signed-certificate.ts';
+import type { ServerContext } from './context.ts';
+import { openWebServer } from './web/web-server.ts';
 
 export async function openAdminPorts(server: ServerContext): Promise<readonly ApiPort[]> {
   const { profile, operators, certificates, log } = server;

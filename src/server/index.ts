@@ -1,9 +1,9 @@
 /** Combines a profile and the parts of `io` into a running server. */
 export { examineWithoutServer } from './doctor/index.ts';
 export { checkCertificates } from './clients/listeners.ts';
-export type { Endpoints, ServerClient } from './orders/orders.ts';
-export { runMember } from './member/member.ts';
+export type { Endpoints, ServerClient } from './api/endpoints.ts';
+export { runMember } from '../features/services/server/member/member.ts';
 export { ProfileThread } from './settings/profile-thread.ts';
 export { savePair } from './settings/save-pair.ts';
-export type { InitialPageRenderer } from './web/page-files.ts';
+export type { InitialPageRenderer } from './web/static-files.ts';
 export { runServer, type RunningServer, type ServerRequest } from './server.ts';

@@ -12,7 +12,7 @@ import { isMap, isScalar, isSeq, stringify, type Node } from 'yaml';
 import { shellQuote, shellSplit, text, typedTextIssue } from '../base/index.ts';
 import { ACCESS_MAX, userNameIssue, ruleIssue, ruleArguments, type Rule } from '../core/access/index.ts';
 import { coerceValue, parseYaml, type Profile } from '../profile/index.ts';
-import { setupErrors, SetupError } from './faults.ts';
+import { setupErrors, SetupError } from './errors.ts';
 
 export type NewUser = Readonly<{
   name: string;

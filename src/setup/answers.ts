@@ -4,9 +4,9 @@
  */
 import { errorText, trimmedText, typedTextIssue } from '../base/index.ts';
 import type { ProfileSummary } from '../profile/index.ts';
-import type { SuggestedDefaults } from './alike.ts';
-import { setupErrors, SetupError } from './faults.ts';
-import { floatingHere, floatingIn } from './floating.ts';
+import type { SuggestedDefaults } from './suggested-defaults.ts';
+import { setupErrors, SetupError } from './errors.ts';
+import { floatingHere, floatingIn } from './floating-address.ts';
 import { isHere, type Machine } from './machine.ts';
 import type { PairSeed } from './plan.ts';
 import {

@@ -21,8 +21,8 @@ import {
   WITNESS_PORT,
   parseYaml,
 } from '../profile/index.ts';
-import { setupErrors, SetupError } from './faults.ts';
-import { overwriteFiles } from './files.ts';
+import { setupErrors, SetupError } from './errors.ts';
+import { overwriteFiles } from './write-files.ts';
 import { otherServerName, type PlannedFile, type ServerName } from './plan.ts';
 import { Variables, type Environment } from './variables.ts';
 

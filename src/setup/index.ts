@@ -3,11 +3,11 @@
  * are printed in `cli/`.
  */
 export { parseAccessFile, checkAccessLimits, accessText, starWildcardIssue, unknownNames, type NewUser } from './access-file.ts';
-export { suggestDefaults, type SuggestedDefaults } from './alike.ts';
+export { suggestDefaults, type SuggestedDefaults } from './suggested-defaults.ts';
 export { collectAnswers, checkSeed, checkFloatingFree, type Prompter } from './answers.ts';
-export { setupErrors, SetupError } from './faults.ts';
-export { refuseExisting, writeNewFiles, overwriteFiles, writePrivate } from './files.ts';
-export { floatingIn } from './floating.ts';
+export { setupErrors, SetupError } from './errors.ts';
+export { refuseExisting, writeNewFiles, overwriteFiles, writePrivate } from './write-files.ts';
+export { floatingIn } from './floating-address.ts';
 export { thisMachine } from './machine.ts';
 export {
   parseSeedFile,
@@ -21,8 +21,8 @@ export {
   type PlannedFile,
   type ServerName,
 } from './plan.ts';
-export { checkPorts, freeOffset, listeningAt, PORT_OFFSET_MAX, portsAt } from './ports.ts';
-export { renewedCertificateFiles } from './renewal.ts';
+export { checkPorts, freeOffset, listeningAt, PORT_OFFSET_MAX, portsAt } from './free-ports.ts';
+export { renewedCertificateFiles } from './renew-certificates.ts';
 export { importedProfileText, importMosquittoConf } from './mosquitto/index.ts';
 export { FLAGS, questions, type Answers, type Flag, type InitQuestion } from './questions.ts';
 export { WITNESS_FILE, witnessFile, witnessPairIn } from './witness-file.ts';

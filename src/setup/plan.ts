@@ -10,9 +10,9 @@ import { parse, stringify } from 'yaml';
 import * as z from 'zod';
 import { isLoopbackHost, SHORT_TIMEOUTS, shortProfileText, type Profile } from '../profile/index.ts';
 import { newAuthority, serverCertificate, type IssuedCertificate } from '../io/certificates/index.ts';
-import { setupErrors, SetupError } from './faults.ts';
-import { floatingIn } from './floating.ts';
-import { PORT_OFFSET_MAX, portsAt } from './ports.ts';
+import { setupErrors, SetupError } from './errors.ts';
+import { floatingIn } from './floating-address.ts';
+import { PORT_OFFSET_MAX, portsAt } from './free-ports.ts';
 import { FLAGS, lockFileIn, PAIR_NAME, type Answers } from './questions.ts';
 
 export type ServerName = Profile['server'];

@@ -7,7 +7,7 @@ import { isIP } from 'node:net';
 import { resolve } from 'node:path';
 import { parseYesNo } from '../base/index.ts';
 import { parseHostAndPort, hostAndPortText, parseHost, isLoopbackHost, WITNESS_PORT } from '../profile/index.ts';
-import { floatingFrom } from './floating.ts';
+import { floatingFrom } from './floating-address.ts';
 import { isHere, type Machine } from './machine.ts';
 
 export const FLAGS = [

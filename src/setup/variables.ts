@@ -1,7 +1,7 @@
 /** Reads the environment variables with which a container is set up. Source: docs/CONTAINERS.md. */
 import { errorText, trimmedText } from '../base/index.ts';
 import { readTextFile } from '../profile/index.ts';
-import { setupErrors, SetupError } from './faults.ts';
+import { setupErrors, SetupError } from './errors.ts';
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 

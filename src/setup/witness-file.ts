@@ -3,7 +3,7 @@ import { stringify } from 'yaml';
 import * as z from 'zod';
 import { witnessKey } from '../io/witness-client/index.ts';
 import { parseYaml, type Profile } from '../profile/index.ts';
-import { setupErrors, SetupError } from './faults.ts';
+import { setupErrors, SetupError } from './errors.ts';
 import type { PlannedFile } from './plan.ts';
 
 export const WITNESS_FILE = 'for-witness.yaml';

@@ -1,5 +1,5 @@
 /** Finds the active server, and the state of each server. */
-import type { ResponseTo } from './answers.ts';
+import type { ResponseTo } from './responses.ts';
 
 type Pair = ResponseTo<'GET /pair'>;
 

@@ -1,10 +1,10 @@
 /** Calls the servers' API for the pages. Types come from the server's own table of endpoints. */
 import type { ApiRequestBody } from '../admin/index.ts';
 import type { Endpoints } from '../server/index.ts';
-import type { ResponseTo } from './answers.ts';
+import type { ResponseTo } from './responses.ts';
 import { sessionToken } from './session.ts';
 import { serverOrigin } from './state.ts';
-import { withInstanceHint } from './hinted.ts';
+import { withInstanceHint } from './instance-hint.ts';
 
 type PathOf<M extends string> = {
   [K in keyof Endpoints]: K extends `${M} ${infer P}` ? P : never;

@@ -1,11 +1,11 @@
 /** How long the connected clients would wait after a power cut, for the pages Now and Clients. */
 import type { JSX } from 'preact';
-import type { ResponseTo } from './answers.ts';
+import type { ResponseTo } from './responses.ts';
 import { get, ApiError } from './api.ts';
-import { withInstanceHint } from './hinted.ts';
-import { Card } from './parts/index.ts';
+import { withInstanceHint } from './instance-hint.ts';
+import { Card } from './components/index.ts';
 import { activeServer } from './state.ts';
-import { SLOW_POLL_MS, usePolling } from './use-answer.ts';
+import { SLOW_POLL_MS, usePolling } from './use-polling.ts';
 
 /** The route of the list of clients that would notice a power cut late. */
 export const SLOW_CLIENTS = 'clients//slow';

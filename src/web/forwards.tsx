@@ -2,9 +2,9 @@
 import type { JSX } from 'preact';
 import { forwardNotes, forwardStateText } from '../core/verdict/index.ts';
 import { activeIn } from './active.ts';
-import { StateLabel, Card, DataTable, type TableColumn } from './parts/index.ts';
+import { StateLabel, Card, DataTable, type TableColumn } from './components/index.ts';
 import { isStale, otherOf, type PairResponse, type ServerOverview } from './state.ts';
-import { countText, shortSpanText } from './words.ts';
+import { countText, shortSpanText } from './format.ts';
 
 type Row = NonNullable<ServerOverview['forwards']>[number];
 

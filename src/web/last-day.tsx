@@ -2,9 +2,9 @@
 import type { JSX } from 'preact';
 import { get } from './api.ts';
 import { EventList } from './pages/history.tsx';
-import { TimelineChart, periodOf, Card } from './parts/index.ts';
+import { TimelineChart, periodOf, Card } from './components/index.ts';
 import { HISTORY_MS, historyKey } from './state.ts';
-import { usePolling } from './use-answer.ts';
+import { usePolling } from './use-polling.ts';
 
 const EVENTS = 3;
 

@@ -1,12 +1,12 @@
 /** The clients with the longest queues, for the Now page. */
 import type { JSX } from 'preact';
 import { useRef } from 'preact/hooks';
-import type { ResponseTo } from './answers.ts';
+import type { ResponseTo } from './responses.ts';
 import { get } from './api.ts';
-import { Card, DataTable, type TableColumn } from './parts/index.ts';
+import { Card, DataTable, type TableColumn } from './components/index.ts';
 import { activeServer } from './state.ts';
-import { SLOW_POLL_MS, usePolling } from './use-answer.ts';
-import { countText, localDateText, shortText } from './words.ts';
+import { SLOW_POLL_MS, usePolling } from './use-polling.ts';
+import { countText, localDateText, shortText } from './format.ts';
 
 type Row = NonNullable<ResponseTo<'GET /queues'>['queues']>[number];
 

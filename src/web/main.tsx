@@ -1,14 +1,14 @@
 /** The web console. It replaces the initial HTML, which has the same header and verdict. */
 import { effect } from '@preact/signals';
 import { render, type JSX } from 'preact';
-import { InitialVerdict } from './first-verdict.tsx';
-import { Header, setColours } from './head.tsx';
-import './look.css';
+import { InitialVerdict } from './initial-verdict.tsx';
+import { Header, setColours } from './header.tsx';
+import './styles.css';
 import { WEB_PAGES } from './pages/index.ts';
-import { logInByLink, LoginForm } from './sign-in.tsx';
+import { logInByLink, LoginForm } from './login.tsx';
 import { sessionToken } from './session.ts';
 import { route } from './state.ts';
-import { followPairFeed } from './watch.ts';
+import { followPairFeed } from './pair-feed.ts';
 
 function WebConsole(): JSX.Element {
   const name = route.value.split('/')[0];

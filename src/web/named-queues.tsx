@@ -2,9 +2,9 @@
 import type { JSX } from 'preact';
 import { notCollectedText, queueNotes } from '../core/verdict/index.ts';
 import { activeIn } from './active.ts';
-import { Card, DataTable, type TableColumn } from './parts/index.ts';
+import { Card, DataTable, type TableColumn } from './components/index.ts';
 import { isStale, type PairResponse, type ServerOverview } from './state.ts';
-import { countText, localDateText, shortText } from './words.ts';
+import { countText, localDateText, shortText } from './format.ts';
 
 type Row = NonNullable<ServerOverview['queues']>[number];
 

@@ -1,7 +1,7 @@
 /** The state that all pages share: the last status of the pair, and which page is open. */
 import { computed, signal } from '@preact/signals';
 import { activeIn } from './active.ts';
-import type { ResponseTo } from './answers.ts';
+import type { ResponseTo } from './responses.ts';
 
 export type PairResponse = ResponseTo<'GET /pair'>;
 export type ServerOverview = NonNullable<PairResponse['primary']>;

@@ -1,12 +1,12 @@
 /** Client traffic in the last ten minutes, for the Now page. */
 import type { JSX } from 'preact';
-import type { ResponseTo } from './answers.ts';
+import type { ResponseTo } from './responses.ts';
 import { get, NoResponseError } from './api.ts';
-import { NumberTiles, Card } from './parts/index.ts';
+import { NumberTiles, Card } from './components/index.ts';
 import { activeIn } from './active.ts';
 import { activeServer, SERVERS, latestPair, type ServerName } from './state.ts';
-import { SLOW_POLL_MS, usePolling } from './use-answer.ts';
-import { countText } from './words.ts';
+import { SLOW_POLL_MS, usePolling } from './use-polling.ts';
+import { countText } from './format.ts';
 
 type Trend = ResponseTo<'GET /trends'>['trends'][number];
 const SHOWN_MS = 600_000;

@@ -9,10 +9,10 @@ import { connect, createServer as createRelay, type AddressInfo, type Socket } f
 import { expect, onTestFinished, test } from 'vitest';
 import { AdminClient, openAdmin, type AdminOptions } from '../../src/admin/index.ts';
 import { keyedServer, TlsPort } from '../../src/io/tls-port/index.ts';
-import type { Endpoints } from '../../src/server/orders/orders.ts';
-import { freePort } from '../ports.ts';
-import { adminOptions, authority, SECRET, type Acts } from './admin-rig.ts';
-import { passive } from '../core/verdict/standings.ts';
+import type { Endpoints } from '../../src/server/api/endpoints.ts';
+import { freePort } from '../support/free-ports.ts';
+import { adminOptions, authority, SECRET, type Acts } from '../support/admin-options.ts';
+import { passive } from '../support/samples/server-status.ts';
 
 const askers: string[] = [];
 const acts: Acts = {

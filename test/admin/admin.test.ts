@@ -7,9 +7,9 @@ import { connect, createServer, type AddressInfo } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import { AdminClient, openAdmin, type ApiPort } from '../../src/admin/index.ts';
 import type { LogLine } from '../../src/base/index.ts';
-import type { AccessChange } from '../../src/cli/access/access.ts';
-import type { Endpoints, ServerClient } from '../../src/server/orders/orders.ts';
-import { adminOptions, SECRET, type Acts } from './admin-rig.ts';
+import type { AccessChange } from '../../src/cli/access/active-server.ts';
+import type { Endpoints, ServerClient } from '../../src/server/api/endpoints.ts';
+import { adminOptions, SECRET, type Acts } from '../support/admin-options.ts';
 
 type Rig = Readonly<{
   admin: ApiPort;

@@ -14,9 +14,9 @@ import {
   type ServerStatus,
 } from '../../src/admin/index.ts';
 import { projectDirectory } from '../../src/profile/index.ts';
-import { adminOptions, SECRET } from './admin-rig.ts';
-import { CONNECTED, dropped, ORDERS } from '../forward-sight.ts';
-import { active, alone, healthResult, passive } from '../core/verdict/standings.ts';
+import { adminOptions, SECRET } from '../support/admin-options.ts';
+import { CONNECTED, dropped, ORDERS } from '../support/samples/forward-status.ts';
+import { active, alone, healthResult, passive } from '../support/samples/server-status.ts';
 
 const measured = (status: ServerStatus): MetricsSnapshot => ({
   status,

@@ -1,10 +1,10 @@
 /** Compares the description of the admin API with the server. */
 import { expect, onTestFinished, test } from 'vitest';
 import { openAdmin } from '../../src/admin/index.ts';
-import { endpoints } from '../../src/server/orders/orders.ts';
+import { endpoints } from '../../src/server/api/endpoints.ts';
 import { adminToken } from '../../src/admin/token.ts';
-import { adminOptions, SECRET } from './admin-rig.ts';
-import { active, alone, passive } from '../core/verdict/standings.ts';
+import { adminOptions, SECRET } from '../support/admin-options.ts';
+import { active, alone, passive } from '../support/samples/server-status.ts';
 
 test('every route that is described is there, and takes no other method', async () => {
   const admin = await openAdmin(adminOptions({ 'GET /status': () => passive }));

@@ -5,12 +5,12 @@ import { createServer as createPort, connect, type AddressInfo } from 'node:net'
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { fetchConfiguration, openAdmin } from '../../src/admin/index.ts';
-import { serveConfiguration } from '../../src/admin/configuration.ts';
+import { serveConfiguration } from '../../src/admin/peer-configuration.ts';
 import type { LogLine } from '../../src/base/index.ts';
 import type { Profile } from '../../src/profile/index.ts';
-import { configurationsOf } from '../../src/server/configurations.ts';
-import { scratchDirectory } from '../scratch.ts';
-import { adminOptions } from './admin-rig.ts';
+import { configurationsOf } from '../../src/server/peer-configurations.ts';
+import { scratchDirectory } from '../support/scratch-directory.ts';
+import { adminOptions } from '../support/admin-options.ts';
 
 const HOOK = 'https://chat.example.org/hooks/a-secret-address';
 const FILES = [{ name: 'common.yaml', text: `triggers: { a: { webhook: { url: "${HOOK}" } } }` }];

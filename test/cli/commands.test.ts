@@ -2,11 +2,11 @@
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
-import { withDefaultServer, isForMember, moveServerToFlag } from '../../src/cli/completed.ts';
-import { createProgram } from '../../src/cli/program.ts';
-import { parseServerName } from '../../src/cli/target.ts';
-import { loadServerEnv } from '../../src/cli/this-machine.ts';
-import { scratchDirectory } from '../scratch.ts';
+import { withDefaultServer, isForMember, moveServerToFlag } from '../../src/cli/default-server.ts';
+import { createProgram } from '../../src/cli/commands.ts';
+import { parseServerName } from '../../src/cli/target-options.ts';
+import { loadServerEnv } from '../../src/cli/server-env.ts';
+import { scratchDirectory } from '../support/scratch-directory.ts';
 
 const typed = async (line: string, own?: string): Promise<string> =>
   withDefaultServer(await createProgram(), line.split(' '), own).join(' ');

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { AdminError } from '../../src/admin/index.ts';
 import { exitCode, exitCodes, createProgram } from '../../src/cli/index.ts';
-import { exitCodeOf } from '../../src/cli/faults.ts';
+import { exitCodeOf } from '../../src/cli/errors.ts';
 import { InvalidProfileError, projectDirectory } from '../../src/profile/index.ts';
 
 test('the exit codes of the guide are those of the program, both ways', async () => {

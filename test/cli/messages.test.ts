@@ -2,8 +2,8 @@
 import { Readable } from 'node:stream';
 import { expect, test } from 'vitest';
 import { parseEndpoints } from '../../src/cli/messages/endpoints.ts';
-import { linesOf } from '../../src/cli/messages/lines.ts';
-import { createProgram } from '../../src/cli/program.ts';
+import { linesOf } from '../../src/cli/messages/split-lines.ts';
+import { createProgram } from '../../src/cli/commands.ts';
 
 test.each([
   ['a,b:1884', 'a:1883 b:1884'],

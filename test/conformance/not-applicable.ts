@@ -2,7 +2,7 @@
  * Statements that no server test can cite, each with the reason, and with the server's reaction if a client
  * violates it. If the server can detect a violation, there is a test instead.
  */
-import type { Reasons } from './ledger.ts';
+import type { Reasons } from './coverage.ts';
 
 export const notApplicable: Reasons = {
   'MQTT-2.3.1-2':

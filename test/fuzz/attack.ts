@@ -5,13 +5,13 @@
  * error.
  */
 import { readFile } from 'node:fs/promises';
-import { SimRandom } from '../../src/simulator/time/sim-random.ts';
+import { SimRandom } from '../../src/verify/simulator/time/sim-random.ts';
 import { corpusFrom } from '../core/mqtt/mutations.ts';
-import type { PairUnderTest, ServerUnderTest } from '../system/pair.ts';
-import { ResponseChecker } from './ear.ts';
+import type { PairUnderTest, ServerUnderTest } from '../support/processes/pair.ts';
+import { ResponseChecker } from './response-checker.ts';
 import { RealBystanders } from './real-bystanders.ts';
 import { SocketWire } from './socket-wire.ts';
-import { emptyTotals, FuzzClient, type FuzzTotals } from './talker.ts';
+import { emptyTotals, FuzzClient, type FuzzTotals } from './fuzz-client.ts';
 
 /**
  * The limits are small, so that all of them are reached and old sessions end soon. The timeouts are long,

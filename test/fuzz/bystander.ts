@@ -2,10 +2,10 @@
  * Clients that behave correctly during the fuzzing. They publish and subscribe to their own topics. Each
  * expected message must arrive once and in order. The first error is thrown.
  */
-import type { ReceivedPacket } from '../conformance/harness/judge.ts';
-import { valueIn } from '../conformance/harness/judge.ts';
+import type { ReceivedPacket } from '../conformance/harness/packet-checker.ts';
+import { valueIn } from '../conformance/harness/packet-checker.ts';
 import type { ConnectFields, Packets } from '../conformance/harness/packets.ts';
-import { ResponseChecker } from './ear.ts';
+import { ResponseChecker } from './response-checker.ts';
 import type { MemoryWire } from './memory-wire.ts';
 
 /** All begin with this. */

@@ -3,12 +3,12 @@
  * `FuzzServer` and `ResponseChecker` describe the findings. After each season, all clients leave, and nothing of them may
  * remain. Season n uses seed + n, so it can be repeated alone.
  */
-import { SimRandom } from '../../src/simulator/time/sim-random.ts';
+import { SimRandom } from '../../src/verify/simulator/time/sim-random.ts';
 import { corpusFrom, type Corpus } from '../core/mqtt/mutations.ts';
-import { ResponseChecker } from './ear.ts';
+import { ResponseChecker } from './response-checker.ts';
 import type { MemoryWire } from './memory-wire.ts';
-import { emptyTotals, FuzzClient, type FuzzTotals } from './talker.ts';
-import { FuzzServer } from './world.ts';
+import { emptyTotals, FuzzClient, type FuzzTotals } from './fuzz-client.ts';
+import { FuzzServer } from './fuzz-server.ts';
 
 /** Number of corrupt packets in a season. */
 export const SEASON_PACKETS = 5_000;

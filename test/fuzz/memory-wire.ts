@@ -4,7 +4,7 @@
  * would do later. Exceptions in the server reach the caller.
  */
 import type { ByteStream, ListenerEvents, StreamEvents } from '../../src/ports/index.ts';
-import type { Wire } from './talker.ts';
+import type { Wire } from './fuzz-client.ts';
 
 export class MemoryWire implements ByteStream, Wire {
   readonly transport = 'tcp';

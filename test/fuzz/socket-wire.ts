@@ -1,6 +1,6 @@
 /** The real connection of a fuzzing client. */
 import { connect, type Socket } from 'node:net';
-import type { Wire } from './talker.ts';
+import type { Wire } from './fuzz-client.ts';
 
 export class SocketWire implements Wire {
   readonly #socket: Socket;

@@ -8,12 +8,12 @@
 import { readdirSync, readlinkSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
 import type { ServerName } from '../../src/core/pair/index.ts';
-import { neighbour, isolatedNetwork, type Machine } from '../io/programs/own-network.ts';
-import { scaledTimeout } from '../pace.ts';
-import type { PairUnderTest } from '../system/pair.ts';
-import { ClientProcess } from '../system/program.ts';
-import { freshPair } from '../system/traffic.ts';
-import { defaultTiming } from './shipped.ts';
+import { neighbour, isolatedNetwork, type Machine } from '../support/machines/network-namespace.ts';
+import { scaledTimeout } from '../support/timeout-scale.ts';
+import type { PairUnderTest } from '../support/processes/pair.ts';
+import { ClientProcess } from '../support/processes/client-process.ts';
+import { freshPair } from '../support/processes/traffic.ts';
+import { defaultTiming } from './default-timing.ts';
 
 const HOSTS = { primary: '10.77.0.2', secondary: '10.77.0.3' } as const;
 const MOVING = '10.77.0.10';

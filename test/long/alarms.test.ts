@@ -7,10 +7,10 @@
 import { expect, test } from 'vitest';
 import type { ParsedMail } from 'mailparser';
 import type { ServerName } from '../../src/core/pair/index.ts';
-import { mailServer, type MailServer } from '../system/mail-server.ts';
-import { Backchannel } from '../system/network.ts';
-import type { PairUnderTest } from '../system/pair.ts';
-import { freshPair } from '../system/traffic.ts';
+import { mailServer, type MailServer } from '../support/servers/mail-server.ts';
+import { Backchannel } from '../support/machines/network.ts';
+import type { PairUnderTest } from '../support/processes/pair.ts';
+import { freshPair } from '../support/processes/traffic.ts';
 
 const FLAPS = 20;
 const HALF_MINUTE_MS = 30_000;

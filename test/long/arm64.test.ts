@@ -17,7 +17,7 @@ import { run } from '../../scripts/package/run.ts';
 import { makeNpmPackage, stageTree } from '../../scripts/package/tree.ts';
 import { requestWitnessInfo, witnessKey } from '../../src/io/witness-client/index.ts';
 import { witnessFile } from '../../src/setup/index.ts';
-import { workplace } from '../system/installable.ts';
+import { workplace } from '../support/processes/package-contents.ts';
 
 const QEMU = 'qemu-aarch64-static';
 const mayEmulate = [QEMU, CROSS_COMPILER.CXX, 'micromamba', 'rpmbuild'].every(

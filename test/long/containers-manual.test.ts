@@ -9,11 +9,11 @@ import { basename, join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { makeImage } from '../../scripts/package/image/image.ts';
 import { version } from '../../src/profile/index.ts';
-import { persistentMachine, plug, plugged, createSwitch } from '../io/programs/own-network.ts';
-import { DebianMachine } from '../system/debian.ts';
-import { stagedTree, workplace } from '../system/installable.ts';
-import { HOSTS, mayBoot } from '../system/two-machines.ts';
-import { ManualPage } from './manual.ts';
+import { persistentMachine, plug, plugged, createSwitch } from '../support/machines/network-namespace.ts';
+import { DebianMachine } from '../support/machines/debian.ts';
+import { stagedTree, workplace } from '../support/processes/package-contents.ts';
+import { HOSTS, mayBoot } from '../support/machines/two-machines.ts';
+import { ManualPage } from '../support/manual-page.ts';
 
 const PAGE = new ManualPage('CONTAINERS.md');
 const [FIRST, REAL] = ['A pair in five minutes', 'Two machines and a witness'];

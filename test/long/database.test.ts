@@ -9,10 +9,10 @@ import { existsSync, readdirSync, writeFileSync } from 'node:fs';
 import { cp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { startDatabase, type Database } from '../io/registry/database.ts';
-import { freshPair } from '../system/traffic.ts';
-import { SwitchedNetwork } from './cables.ts';
-import { databaseRegistry, ServiceSite } from './site.ts';
+import { startDatabase, type Database } from '../support/servers/database.ts';
+import { freshPair } from '../support/processes/traffic.ts';
+import { SwitchedNetwork } from './switched-network.ts';
+import { databaseRegistry, ServiceSite } from './service-site.ts';
 
 const SERVICES = ['scan', 'report', 'archive'];
 const isRoot = process.getuid?.() === 0;

@@ -5,11 +5,11 @@
  * @module-tag long
  */
 import { expect, test } from 'vitest';
-import { ConnectedClients } from '../system/client-waits.ts';
-import { mqttJs } from '../system/devices.ts';
-import { PowerCutSite } from '../system/power-cut.ts';
-import { freshPair } from '../system/traffic.ts';
-import { defaultTiming } from './shipped.ts';
+import { ConnectedClients } from '../support/clients/client-waits.ts';
+import { mqttJs } from '../support/clients/device-snippets.ts';
+import { PowerCutSite } from '../support/machines/power-cut.ts';
+import { freshPair } from '../support/processes/traffic.ts';
+import { defaultTiming } from './default-timing.ts';
 
 const RUNS = 5;
 

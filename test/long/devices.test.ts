@@ -8,14 +8,14 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { newAuthority, serverCertificate } from '../../src/io/certificates/index.ts';
-import { scaledTimeout } from '../pace.ts';
-import { scratchDirectory } from '../scratch.ts';
-import { ConnectedClients, type Device } from '../system/client-waits.ts';
-import { BOTH_ROLES, mosquitto, mqttJs, paho, usedBlocks } from '../system/devices.ts';
-import { durableSubscribers } from '../system/manual-clients.ts';
-import { FLOATING, PowerCutSite } from '../system/power-cut.ts';
-import { freshPair } from '../system/traffic.ts';
-import { ManualPage } from './manual.ts';
+import { scaledTimeout } from '../support/timeout-scale.ts';
+import { scratchDirectory } from '../support/scratch-directory.ts';
+import { ConnectedClients, type Device } from '../support/clients/client-waits.ts';
+import { BOTH_ROLES, mosquitto, mqttJs, paho, usedBlocks } from '../support/clients/device-snippets.ts';
+import { durableSubscribers } from '../support/clients/manual-clients.ts';
+import { FLOATING, PowerCutSite } from '../support/machines/power-cut.ts';
+import { freshPair } from '../support/processes/traffic.ts';
+import { ManualPage } from '../support/manual-page.ts';
 import {
   balanced,
   bridge,
@@ -25,8 +25,8 @@ import {
   oneMessage,
   ownCommands,
   pahoC,
-} from './more-devices.ts';
-import { defaultTiming } from './shipped.ts';
+} from '../support/clients/more-device-snippets.ts';
+import { defaultTiming } from './default-timing.ts';
 
 const PASSWORD = 'a-password-of-the-tests';
 const authority = newAuthority('tests');

@@ -7,7 +7,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdir, truncate, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { onTestFinished } from 'vitest';
-import type { TwoMachines } from '../system/two-machines.ts';
+import type { TwoMachines } from '../support/machines/two-machines.ts';
 import { put } from './recipe.ts';
 
 const SIZE = 512 * 2 ** 20;

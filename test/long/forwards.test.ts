@@ -7,12 +7,12 @@
 import { test } from 'vitest';
 import { renewedCertificates } from '../system/forwarding/certificates.ts';
 import { strictClouds } from '../system/forwarding/clouds.ts';
-import { badService, changedTable, killedAlternately, restoredDatabase } from '../system/forwarding/far-faults.ts';
+import { badService, changedTable, killedAlternately, restoredDatabase } from '../system/forwarding/destination-faults.ts';
 import * as faults from '../system/forwarding/pair-faults.ts';
 import { openSite } from '../system/forwarding/site.ts';
 import { overfilled, smallSite, warnedInTime } from '../system/forwarding/small-disk.ts';
 import { twoPairs } from '../system/forwarding/two-pairs.ts';
-import { canMount } from '../system/small-disks.ts';
+import { canMount } from '../support/machines/small-disks.ts';
 
 test('20 rounds of a cut line, a killed server, a frozen one and a switchover lose nothing, and QoS 2 repeats nothing', async () =>
   faults.faultSequence(await openSite(), 20));

@@ -9,11 +9,11 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import type { ServerName } from '../../src/core/pair/index.ts';
-import { checkDelivery } from '../system/clients.ts';
-import { directoryOf, pairWithRepository, repositoriesOn, save } from '../system/folders.ts';
-import type { PairUnderTest } from '../system/pair.ts';
-import { freshPair } from '../system/traffic.ts';
-import { LatencyLoad } from './felt.ts';
+import { checkDelivery } from '../support/clients/mqtt-js.ts';
+import { directoryOf, pairWithRepository, repositoriesOn, save } from '../support/processes/repository-pair.ts';
+import type { PairUnderTest } from '../support/processes/pair.ts';
+import { freshPair } from '../support/processes/traffic.ts';
+import { LatencyLoad } from './client-latency.ts';
 
 const [FOLDERS, FILES_EACH] = [5_000, 20];
 const WATCHES = 1_000;

@@ -5,10 +5,10 @@
  * @module-tag long
  */
 import { expect, test } from 'vitest';
-import { startDatabase } from '../io/registry/database.ts';
-import { freshPair } from '../system/traffic.ts';
-import { SwitchedNetwork } from './cables.ts';
-import { databaseRegistry, pairRegistry, ServiceSite } from './site.ts';
+import { startDatabase } from '../support/servers/database.ts';
+import { freshPair } from '../support/processes/traffic.ts';
+import { SwitchedNetwork } from './switched-network.ts';
+import { databaseRegistry, pairRegistry, ServiceSite } from './service-site.ts';
 
 const MEMBERS = ['m1', 'm2', 'm3', 'm4', 'm5'];
 const SERVICES = ['scan', 'report', 'archive'];

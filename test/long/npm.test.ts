@@ -8,7 +8,7 @@ import { lstat, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { projectDirectory } from '../../src/profile/index.ts';
-import { NpmProject, waitUntilUp, packed } from '../system/npm-folder.ts';
+import { NpmProject, waitUntilUp, packed } from '../support/processes/npm-project.ts';
 
 const SOURCES = {
   'a git URL': async (): Promise<string> => `git+file://${projectDirectory.replace(/\/$/, '')}`,

@@ -10,10 +10,10 @@ import { basename, join } from 'node:path';
 import { promisify } from 'node:util';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { makeDeb } from '../../scripts/package/deb.ts';
-import type { DebianMachine } from '../system/debian.ts';
-import { stagedTree, workplace } from '../system/installable.ts';
-import { HOSTS, mayBoot, TwoMachines } from '../system/two-machines.ts';
-import { ManualPage } from './manual.ts';
+import type { DebianMachine } from '../support/machines/debian.ts';
+import { stagedTree, workplace } from '../support/processes/package-contents.ts';
+import { HOSTS, mayBoot, TwoMachines } from '../support/machines/two-machines.ts';
+import { ManualPage } from '../support/manual-page.ts';
 
 const PAGE = new ManualPage('PAIRS.md');
 const FIRST = new ManualPage('WITNESS.md');

@@ -5,9 +5,9 @@ import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, onTestFailed, onTestFinished } from 'vitest';
 import { otherServer, type ServerName } from '../../src/core/pair/index.ts';
-import type { DebianMachine } from '../system/debian.ts';
-import { TwoMachines } from '../system/two-machines.ts';
-import { ManualPage } from './manual.ts';
+import type { DebianMachine } from '../support/machines/debian.ts';
+import { TwoMachines } from '../support/machines/two-machines.ts';
+import { ManualPage } from '../support/manual-page.ts';
 
 export const PASSWORD = 'one password for all';
 export const SERVICES = new ManualPage('SERVICES.md');

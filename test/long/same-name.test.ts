@@ -5,11 +5,11 @@
  * @module-tag long
  */
 import { expect, test } from 'vitest';
-import { startDatabase } from '../io/registry/database.ts';
-import { TestService, overlaps } from '../system/diary.ts';
-import { Members } from '../system/members.ts';
-import { freshPair } from '../system/traffic.ts';
-import { databaseRegistry, pairRegistry } from './site.ts';
+import { startDatabase } from '../support/servers/database.ts';
+import { TestService, overlaps } from '../support/processes/test-service.ts';
+import { Members } from '../support/processes/members.ts';
+import { freshPair } from '../support/processes/traffic.ts';
+import { databaseRegistry, pairRegistry } from './service-site.ts';
 
 const TIMES = 'heartbeat: 300, lease: 3000';
 

@@ -7,10 +7,10 @@ import { appendFileSync } from 'node:fs';
 import { chmod, mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { startDatabase } from '../io/registry/database.ts';
-import { Members } from '../system/members.ts';
-import { freshPair } from '../system/traffic.ts';
-import { databaseRegistry } from './site.ts';
+import { startDatabase } from '../support/servers/database.ts';
+import { Members } from '../support/processes/members.ts';
+import { freshPair } from '../support/processes/traffic.ts';
+import { databaseRegistry } from './service-site.ts';
 
 const MEMBERS = ['m1', 'm2', 'm3'];
 const FILES = 1_000;

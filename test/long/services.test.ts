@@ -8,12 +8,12 @@ import { chmod, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { otherServer, type ServerName } from '../../src/core/pair/index.ts';
-import { scaledTimeout } from '../pace.ts';
-import { TestService, overlaps } from '../system/diary.ts';
-import type { PairUnderTest } from '../system/pair.ts';
-import { freshPair, Traffic } from '../system/traffic.ts';
-import { canHang, hungMount } from './hung-mount.ts';
-import { defaultTiming } from './shipped.ts';
+import { scaledTimeout } from '../support/timeout-scale.ts';
+import { TestService, overlaps } from '../support/processes/test-service.ts';
+import type { PairUnderTest } from '../support/processes/pair.ts';
+import { freshPair, Traffic } from '../support/processes/traffic.ts';
+import { canHang, hungMount } from '../support/machines/hung-mount.ts';
+import { defaultTiming } from './default-timing.ts';
 
 const BOTH = ['primary', 'secondary'] as const satisfies readonly ServerName[];
 /** `timing.serviceLease` of a new profile, and the second from SIGTERM to SIGKILL. */

@@ -13,11 +13,11 @@ import { basename, join } from 'node:path';
 import mqtt from 'mqtt';
 import { expect, onTestFinished, test } from 'vitest';
 import { parse } from 'yaml';
-import { connect, connected } from '../system/clients.ts';
-import { ClientProcess } from '../system/program.ts';
-import { freshPair } from '../system/traffic.ts';
-import { freePort } from '../ports.ts';
-import { ManualPage } from './manual.ts';
+import { connect, connected } from '../support/clients/mqtt-js.ts';
+import { ClientProcess } from '../support/processes/client-process.ts';
+import { freshPair } from '../support/processes/traffic.ts';
+import { freePort } from '../support/free-ports.ts';
+import { ManualPage } from '../support/manual-page.ts';
 
 const PAGE = new ManualPage('SHARED-STORE.md');
 const STEPS = 'Migrate while both brokers are running';

@@ -5,9 +5,9 @@
  * @module-tag long
  */
 import { expect, test } from 'vitest';
-import { TestService, overlaps } from '../system/diary.ts';
-import { freshPair } from '../system/traffic.ts';
-import { pairRegistry, ServiceSite } from './site.ts';
+import { TestService, overlaps } from '../support/processes/test-service.ts';
+import { freshPair } from '../support/processes/traffic.ts';
+import { pairRegistry, ServiceSite } from './service-site.ts';
 
 const SERVICES = ['scan', 'archive', 'index'];
 const MEMBERS = ['m1', 'm2', 'm3', 'm4'];

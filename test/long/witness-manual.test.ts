@@ -7,9 +7,9 @@
 import { copyFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
-import type { DebianMachine } from '../system/debian.ts';
-import { HOSTS, mayBoot, TwoMachines } from '../system/two-machines.ts';
-import { ManualPage } from './manual.ts';
+import type { DebianMachine } from '../support/machines/debian.ts';
+import { HOSTS, mayBoot, TwoMachines } from '../support/machines/two-machines.ts';
+import { ManualPage } from '../support/manual-page.ts';
 
 const WITNESS = '10.77.0.9';
 const PAGE = new ManualPage('WITNESS.md');

@@ -4,7 +4,7 @@
  * @module-tag long
  */
 import { test } from 'vitest';
-import { WitnessedPair } from '../system/witnessed.ts';
+import { WitnessedPair } from '../support/processes/witnessed-pair.ts';
 
 test('a pair goes on for ten minutes without its witness, and can take over again when it is back', async () => {
   // A busy machine must not make a server count as dead, because without the witness that stops the pair.

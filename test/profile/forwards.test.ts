@@ -6,7 +6,7 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { validateProfile, loadProfile, pairIssues, type Profile } from '../../src/profile/index.ts';
-import { scratchDirectory } from '../scratch.ts';
+import { scratchDirectory } from '../support/scratch-directory.ts';
 
 const HEAD = `server: primary
 pair: { name: test, secret: not-for-anybody-else }

@@ -5,7 +5,7 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { loadProfile, pairIssues, InvalidProfileError, type Profile } from '../../src/profile/index.ts';
-import { scratchDirectory } from '../scratch.ts';
+import { scratchDirectory } from '../support/scratch-directory.ts';
 
 type Server = 'primary' | 'secondary';
 

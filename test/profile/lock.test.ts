@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { validateProfile, loadProfile, pairIssues, witnessAddress } from '../../src/profile/index.ts';
 import type { ProfileRequest } from '../../src/profile/index.ts';
-import { scratchDirectory } from '../scratch.ts';
+import { scratchDirectory } from '../support/scratch-directory.ts';
 
 const rest = (server: string): string =>
   `server: ${server}\npair: { name: a, secret: b }\npeer: { host: 127.0.0.1 }\nstore: { path: s }\n`;

@@ -6,7 +6,7 @@ import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { loadProfile, InvalidProfileError, projectDirectory, type Profile } from '../../src/profile/index.ts';
-import { scratchDirectory } from '../scratch.ts';
+import { scratchDirectory } from '../support/scratch-directory.ts';
 
 const GOOD = `
 server: primary

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { loadProfile, pairIssues, InvalidProfileError, type Profile } from '../../src/profile/index.ts';
 import { queuesFrom } from '../../src/runtime/queues/index.ts';
-import { scratchDirectory } from '../scratch.ts';
+import { scratchDirectory } from '../support/scratch-directory.ts';
 
 type Server = 'primary' | 'secondary';
 

@@ -5,9 +5,9 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { serviceLeaseMs } from '../../src/core/services/index.ts';
+import { serviceLeaseMs } from '../../src/features/services/core/index.ts';
 import { loadProfile, InvalidProfileError, type Profile } from '../../src/profile/index.ts';
-import { scratchDirectory } from '../scratch.ts';
+import { scratchDirectory } from '../support/scratch-directory.ts';
 
 const HEAD = `server: primary
 pair: { name: test, secret: not-for-anybody-else }

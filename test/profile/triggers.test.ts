@@ -6,9 +6,9 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { required } from '../../src/base/index.ts';
-import { AlertPolicy } from '../../src/core/triggers/index.ts';
+import { AlertPolicy } from '../../src/features/alerts/core/index.ts';
 import { validateProfile, loadProfile, InvalidProfileError, type Profile } from '../../src/profile/index.ts';
-import { scratchDirectory } from '../scratch.ts';
+import { scratchDirectory } from '../support/scratch-directory.ts';
 
 const HEAD = `server: primary
 pair: { name: test, secret: not-for-anybody-else }

@@ -3,16 +3,16 @@
  * simulator's clients and its checkers for everything that clients see. Source: PROTOCOL.md §2 Ack.
  */
 import { expect } from 'vitest';
-import { nothingLost } from '../../src/simulator/checkers/nothing-lost.ts';
-import { nothingUnexpected } from '../../src/simulator/checkers/nothing-unexpected.ts';
-import { publisherOrder } from '../../src/simulator/checkers/publisher-order.ts';
-import type { Checker } from '../../src/simulator/checkers/checker.ts';
-import { SimConsumer } from '../../src/simulator/clients/consumer.ts';
-import { SimPublisher } from '../../src/simulator/clients/publisher.ts';
-import type { SimClientDeps } from '../../src/simulator/clients/sim-client.ts';
-import { SimTraffic } from '../../src/simulator/clients/traffic.ts';
-import { SimRandom } from '../../src/simulator/time/sim-random.ts';
-import { LONG_MS, type TestPair } from './two-servers.ts';
+import { nothingLost } from '../../src/verify/simulator/checkers/nothing-lost.ts';
+import { nothingUnexpected } from '../../src/verify/simulator/checkers/nothing-unexpected.ts';
+import { publisherOrder } from '../../src/verify/simulator/checkers/publisher-order.ts';
+import type { Checker } from '../../src/verify/simulator/checkers/checker.ts';
+import { SimConsumer } from '../../src/verify/simulator/clients/consumer.ts';
+import { SimPublisher } from '../../src/verify/simulator/clients/publisher.ts';
+import type { SimClientDeps } from '../../src/verify/simulator/clients/sim-client.ts';
+import { SimTraffic } from '../../src/verify/simulator/clients/traffic.ts';
+import { SimRandom } from '../../src/verify/simulator/time/sim-random.ts';
+import { LONG_MS, type TestPair } from '../support/memory/test-pair.ts';
 
 export class SteadyTraffic {
   readonly #pair: TestPair;

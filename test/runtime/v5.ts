@@ -1,6 +1,6 @@
 /** MQTT 5 clients in memory, whose packets are written and read by the independent library mqtt-packet. */
 import { generate, parser, type IConnectPacket, type Packet } from 'mqtt-packet';
-import type { MemoryClient, ConnectionHarness } from './serving.ts';
+import type { MemoryClient, ConnectionHarness } from '../support/memory/connection-harness.ts';
 
 const VERSION = { protocolVersion: 5 } as const;
 

@@ -5,10 +5,10 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
-import type { Plant } from '../../src/simulator/pair/plant.ts';
-import { PLANTED } from '../../src/simulator/planted/index.ts';
-import * as relieving from '../../src/simulator/planted/relieving.ts';
-import { stepWithResponses } from '../../src/simulator/planted/substitutes.ts';
+import type { Plant } from '../../src/verify/simulator/pair/plant.ts';
+import { PLANTED } from '../../src/verify/simulator/planted/index.ts';
+import * as relieving from '../../src/verify/simulator/planted/relief.ts';
+import { stepWithResponses } from '../../src/verify/simulator/planted/wrappers.ts';
 import { interpret, type LeftOut, ScenarioFailure } from './interpreter/index.ts';
 
 const folder = fileURLToPath(new URL('.', import.meta.url));

@@ -3,7 +3,7 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
-import { builtFile } from '../built.ts';
+import { builtFile } from '../support/built-files.ts';
 
 /** Returns the source files and packages that Node loads with these files of dist/cli. */
 function loadedWith(...commands: readonly string[]): string {

@@ -17,8 +17,8 @@ import { citedRules, rulesIn } from '../../scripts/tidy/rules.ts';
 import { statementLedger } from '../../scripts/tidy/statements.ts';
 import { takenThreads } from '../../scripts/tidy/threads.ts';
 import { projectDirectory } from '../../src/profile/index.ts';
-import type { StatementCoverage } from '../conformance/ledger.ts';
-import { scratchDirectory } from '../scratch.ts';
+import type { StatementCoverage } from '../conformance/coverage.ts';
+import { scratchDirectory } from '../support/scratch-directory.ts';
 
 type Files = Readonly<Record<string, string>>;
 
@@ -89,7 +89,7 @@ test.each<[string, Files, string]>([
   [
     'of a library outside the files that know it',
     { 'src/core/pair/index.ts': "import 'xstate';\n" },
-    'src/core/pair/index.ts:1: xstate may be imported only by core/pair/machine.ts, core/pair/setup.ts, core/pair/step.ts, core/pair/table.ts; use their exports',
+    'src/core/pair/index.ts:1: xstate may be imported only by core/pair/machine.ts, core/pair/machine-setup.ts, core/pair/step.ts, core/pair/transition-table.ts; use their exports',
   ],
   [
     'loaded later',
@@ -99,7 +99,7 @@ test.each<[string, Files, string]>([
   [
     'of a protocol where every protocol is served',
     { 'src/runtime/connections/connections.ts': "import '../../core/mqtt/index.ts';\n" },
-    'src/runtime/connections/connections.ts:1: src/core/mqtt may be imported only by src/runtime/connections/mqtt and src/runtime/forwards/mqtt; the rest of the runtime is for all protocols',
+    'src/runtime/connections/connections.ts:1: src/core/mqtt may be imported only by src/runtime/connections/mqtt and src/features/forwards/runtime/mqtt; the rest of the runtime is for all protocols',
   ],
 ])('an import %s is found', async (_, files, finding) => {
   expect(words(importDirections(await project(files)))).toEqual([finding]);
@@ -188,8 +188,8 @@ test('a call that takes a thread of the journal is found in all that a server re
     }),
   );
   expect(words(found)).toEqual([
-    'src/io/net/index.ts:1: lookup of node:dns takes a thread that the journal needs; import it from src/io/side',
-    'src/io/net/index.ts:3: scrypt of node:crypto takes a thread that the journal needs; import it from src/io/side',
+    'src/io/net/index.ts:1: lookup of node:dns takes a thread that the journal needs; import it from src/io/side-process',
+    'src/io/net/index.ts:3: scrypt of node:crypto takes a thread that the journal needs; import it from src/io/side-process',
   ]);
 });
 
@@ -237,10 +237,10 @@ test('the rules of the protocol page are found by their bold names', async () =>
   ).toBe(names);
 });
 
-/** Returns a PROOF.md, and a PEERS.md that has each scenario once, with these additional lines. */
+/** Returns a PROOF.md, and a PRIOR-ART.md that has each scenario once, with these additional lines. */
 const proof = (...more: readonly string[]): Files => ({
   'docs/PROOF.md': '`src/base/a.ts`\n',
-  'test/PEERS.md': [
+  'test/PRIOR-ART.md': [
     ...Object.entries(SCENARIOS).flatMap(([letter, count]) =>
       Array.from({ length: count }, (_, n) =>
         n === 0 ? `- ${letter}1: no` : `| ${letter}${n + 1} | tried | by |`,
@@ -248,9 +248,9 @@ const proof = (...more: readonly string[]): Files => ({
     ),
     ...more,
   ].join('\n'),
-  'src/simulator/faults/table.ts': 'export const FAULTS = {\n  crash: { weight: 1 },\n};\n',
-  'src/simulator/checkers/nothing-lost.ts': 'export function nothingLost() {}\n',
-  'src/explorer/rounds.ts': "round('the channel is cut', 1);\n",
+  'src/verify/simulator/faults/table.ts': 'export const FAULTS = {\n  crash: { weight: 1 },\n};\n',
+  'src/verify/simulator/checkers/nothing-lost.ts': 'export function nothingLost() {}\n',
+  'src/verify/explorer/rounds.ts': "round('the channel is cut', 1);\n",
   'scripts/chaos/kinds.ts': 'const kinds = {\n  kill: {\n  },\n};\n',
   'test/proof.test.ts':
     "test('one claim (Ack)', f);\ntest.each([1])('claim %i', f);\ntest(`claim of ${n} bytes`, f);\n",
@@ -269,10 +269,10 @@ test.each([
   ['`test/proof.test.ts: "…claim…"`', '"…claim…" matches 3 titles in test/proof.test.ts'],
   ['`test/none.test.ts: "one claim (Ack)"`', 'test/none.test.ts does not exist'],
   ['`test/scenarios/none.txt`', 'test/scenarios/none.txt does not exist'],
-  ['`fault: crash, flood`', 'fault flood is not in src/simulator/faults/'],
+  ['`fault: crash, flood`', 'fault flood is not in src/verify/simulator/faults/'],
   ['`chaos: crash`', 'chaos crash is not in scripts/chaos/kinds.ts'],
-  ['`checker: nothing`', 'checker nothing is not in src/simulator/checkers/'],
-  ['`explore: "a flood"`', '"a flood" matches 0 titles in src/explorer/rounds.ts'],
+  ['`checker: nothing`', 'checker nothing is not in src/verify/simulator/checkers/'],
+  ['`explore: "a flood"`', '"a flood" matches 0 titles in src/verify/explorer/rounds.ts'],
   ['| A2 | twice | by |', 'scenario A2 is listed 2 times'],
   ['| A17 | one too many | by |', 'there is no scenario A17'],
 ])('on a page of proof %s is found', async (line, finding) => {
@@ -291,11 +291,11 @@ test('the ways through the code name only files and functions that there are', a
 test('a page of proof that is missing, or forgets a scenario, is found', async () => {
   expect(words(proofNames(await project()))).toEqual([
     expect.stringContaining('docs/PROOF.md:1: is missing'),
-    expect.stringContaining('test/PEERS.md:1: is missing'),
+    expect.stringContaining('test/PRIOR-ART.md:1: is missing'),
   ]);
   const files = proof();
-  const shorter = (files['test/PEERS.md'] ?? '').replace('| B3 |', '| |');
-  expect(words(proofNames(await project({ ...files, 'test/PEERS.md': shorter })))).toEqual([
+  const shorter = (files['test/PRIOR-ART.md'] ?? '').replace('| B3 |', '| |');
+  expect(words(proofNames(await project({ ...files, 'test/PRIOR-ART.md': shorter })))).toEqual([
     expect.stringContaining('scenario B3 is listed 0 times'),
   ]);
   const untrue = { ...files, 'docs/PROOF.md': '`src/none.ts`\n' };
@@ -321,7 +321,7 @@ test('a link to a missing file or heading is found in pages, error texts and pro
       '![a](docs/none.png)',
       '[a](docs/A.md#comment)',
     ].join('\n'),
-    'src/cli/faults.ts': [
+    'src/cli/errors.ts': [
       `export const a = 'see docs/A.md, "Twice", "Twice" in docs/A.md, or ERRORS.md';`,
       `export const b = 'see docs/A.md, "Once"';`,
       `export const c = 'see "Once" in docs/A.md, or NONE.md';`,
@@ -332,9 +332,9 @@ test('a link to a missing file or heading is found in pages, error texts and pro
     'README.md:2: docs/none.png does not exist',
     'README.md:3: docs/A.md has no heading #comment',
     'docs/A.md:9: docs/A.md has no heading #none',
-    'src/cli/faults.ts:2: docs/A.md has no heading #once',
-    'src/cli/faults.ts:3: docs/A.md has no heading #once',
-    'src/cli/faults.ts:3: NONE.md does not exist',
+    'src/cli/errors.ts:2: docs/A.md has no heading #once',
+    'src/cli/errors.ts:3: docs/A.md has no heading #once',
+    'src/cli/errors.ts:3: NONE.md does not exist',
     'profiles/x/primary/peer.yaml:1: docs/A.md has no heading #once',
     'profiles/x/primary/peer.yaml:2: docs/B.md does not exist',
   ]);

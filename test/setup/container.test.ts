@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 import { witnessKey } from '../../src/io/witness-client/index.ts';
 import { loadProfile, pairIssues, type Profile } from '../../src/profile/index.ts';
 import { newSecrets, witnessPairFrom, writeProfilesFrom } from '../../src/setup/index.ts';
-import { scratchDirectory } from '../scratch.ts';
+import { scratchDirectory } from '../support/scratch-directory.ts';
 
 const SECRET = '000123456789012345678901234567';
 const USUAL = {

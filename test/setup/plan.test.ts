@@ -9,11 +9,11 @@ import { appendFile, mkdir, readdir, readFile, rm, stat, writeFile } from 'node:
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
 import { loadProfile, pairWarnings, pairIssues, securityWarnings, type Profile } from '../../src/profile/index.ts';
-import { refuseExisting, writeNewFiles, overwriteFiles } from '../../src/setup/files.ts';
+import { refuseExisting, writeNewFiles, overwriteFiles } from '../../src/setup/write-files.ts';
 import { parseSeedFile, seedFileText, filesFor, newPair, type PairDirectories } from '../../src/setup/plan.ts';
 import type { Answers } from '../../src/setup/questions.ts';
-import { renewedCertificateFiles } from '../../src/setup/renewal.ts';
-import { scratchDirectory } from '../scratch.ts';
+import { renewedCertificateFiles } from '../../src/setup/renew-certificates.ts';
+import { scratchDirectory } from '../support/scratch-directory.ts';
 
 async function place(): Promise<PairDirectories & { share: string }> {
   const root = await scratchDirectory('setup');

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { isFatalIssue } from '../../src/profile/index.ts';
-import { forms } from '../forms.ts';
+import { forms } from '../support/forms.ts';
 import {
   checked,
   destination,
@@ -17,10 +17,10 @@ import {
   oddQueue,
   profileWith,
   TOKEN,
-} from '../profile/odd-input.ts';
-import { connect, connected } from './clients.ts';
-import type { PairUnderTest } from './pair.ts';
-import { freshPair } from './traffic.ts';
+} from '../support/samples/odd-input.ts';
+import { connect, connected } from '../support/clients/mqtt-js.ts';
+import type { PairUnderTest } from '../support/processes/pair.ts';
+import { freshPair } from '../support/processes/traffic.ts';
 
 const SERVERS = ['primary', 'secondary'] as const;
 const PAGES = ['/status', '/pair', '/metrics', '/events', '/forwards', '/declared-queues', '/profile'];

@@ -11,8 +11,8 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { expect, onTestFinished, test } from 'vitest';
 import type { ServerName } from '../../src/core/pair/index.ts';
-import type { PairUnderTest } from './pair.ts';
-import { freshPair, protectedPair } from './traffic.ts';
+import type { PairUnderTest } from '../support/processes/pair.ts';
+import { freshPair, protectedPair } from '../support/processes/traffic.ts';
 
 const isThere = (program: string): boolean => spawnSync(program, ['--help']).error === undefined;
 const isInstalled = isThere('mosquitto_pub') && isThere('mosquitto_sub');

@@ -8,11 +8,11 @@ import { createServer, type AddressInfo } from 'node:net';
 import { createServer as createWebServer } from 'node:http';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { connect, connected } from './clients.ts';
-import { mailServer, type MailServer } from './mail-server.ts';
-import type { PairUnderTest } from './pair.ts';
-import { FIRST, releasedProgram } from './released.ts';
-import { freshPair } from './traffic.ts';
+import { connect, connected } from '../support/clients/mqtt-js.ts';
+import { mailServer, type MailServer } from '../support/servers/mail-server.ts';
+import type { PairUnderTest } from '../support/processes/pair.ts';
+import { FIRST, releasedProgram } from '../support/processes/releases.ts';
+import { freshPair } from '../support/processes/traffic.ts';
 
 /** Without DOWN, which is true if a busy machine needs a second for a start or a takeover. */
 const TRIGGER = '{ on: verdict, when: { word: [AT RISK, ALONE] }, email: { to: ops@example.org } }';

@@ -10,11 +10,11 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import mqtt, { type MqttClient } from 'mqtt';
 import { expect, onTestFinished, test } from 'vitest';
-import { freePort } from '../ports.ts';
-import { scaledTimeout } from '../pace.ts';
-import type { PairUnderTest } from './pair.ts';
-import { needPrograms } from './tools.ts';
-import { protectedPair } from './traffic.ts';
+import { freePort } from '../support/free-ports.ts';
+import { scaledTimeout } from '../support/timeout-scale.ts';
+import type { PairUnderTest } from '../support/processes/pair.ts';
+import { needPrograms } from '../support/machines/tools.ts';
+import { protectedPair } from '../support/processes/traffic.ts';
 
 const PAGE = readFileSync(new URL('../../docs/PROGRAMS.md', import.meta.url), 'utf8');
 /**

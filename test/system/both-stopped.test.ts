@@ -5,9 +5,9 @@
  */
 import { expect, test } from 'vitest';
 import type { ServerName } from '../../src/core/pair/index.ts';
-import { connect, connected } from './clients.ts';
-import type { PairUnderTest } from './pair.ts';
-import { protectedPair } from './traffic.ts';
+import { connect, connected } from '../support/clients/mqtt-js.ts';
+import type { PairUnderTest } from '../support/processes/pair.ts';
+import { protectedPair } from '../support/processes/traffic.ts';
 
 async function stop(pair: PairUnderTest, name: ServerName): Promise<void> {
   pair.server(name).kill('SIGTERM');

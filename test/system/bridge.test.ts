@@ -11,9 +11,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import mqtt from 'mqtt';
 import { expect, onTestFinished, test } from 'vitest';
-import { freePort } from '../ports.ts';
-import type { PairUnderTest } from './pair.ts';
-import { protectedPair } from './traffic.ts';
+import { freePort } from '../support/free-ports.ts';
+import type { PairUnderTest } from '../support/processes/pair.ts';
+import { protectedPair } from '../support/processes/traffic.ts';
 
 const isInstalled = spawnSync('mosquitto', ['-h']).error === undefined;
 

@@ -6,14 +6,14 @@
  */
 import { connectAsync } from 'mqtt';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
-import type { ResponseOf } from '../../src/cli/target.ts';
+import type { ResponseOf } from '../../src/cli/target-options.ts';
 import type { ServerName } from '../../src/core/pair/index.ts';
-import { isolatedNetwork, type Machine } from '../io/programs/own-network.ts';
-import { closeBrowser, picture, signedIn } from './browser.ts';
-import type { PairUnderTest } from './pair.ts';
-import { ClientProcess } from './program.ts';
-import { RELEASE_0_3, releasedProgram } from './released.ts';
-import { freshPair, protectedPair } from './traffic.ts';
+import { isolatedNetwork, type Machine } from '../support/machines/network-namespace.ts';
+import { closeBrowser, picture, signedIn } from '../support/browser/pages.ts';
+import type { PairUnderTest } from '../support/processes/pair.ts';
+import { ClientProcess } from '../support/processes/client-process.ts';
+import { RELEASE_0_3, releasedProgram } from '../support/processes/releases.ts';
+import { freshPair, protectedPair } from '../support/processes/traffic.ts';
 
 afterAll(closeBrowser);
 

@@ -2,8 +2,8 @@
 import { spawn } from 'node:child_process';
 import { expect, onTestFinished, test } from 'vitest';
 import { projectDirectory } from '../../src/profile/index.ts';
-import { NpmProject, waitUntilUp } from './npm-folder.ts';
-import { ServerUnderTest } from './pair.ts';
+import { NpmProject, waitUntilUp } from '../support/processes/npm-project.ts';
+import { ServerUnderTest } from '../support/processes/pair.ts';
 
 test('the printed commands carry messages through a kill -9, and others need no --on', async () => {
   const folder = await NpmProject.create();

@@ -11,8 +11,8 @@ import { describe, expect, test } from 'vitest';
 import { decodeMark, type ServerName } from '../../src/core/pair/index.ts';
 import { scanEntries } from '../../src/io/journal/scan.ts';
 import { readSegmentHeader } from '../../src/io/journal/segment-header.ts';
-import { filesOfStore, type PairUnderTest } from './pair.ts';
-import { protectedPair, Traffic, type RunningPair } from './traffic.ts';
+import { filesOfStore, type PairUnderTest } from '../support/processes/pair.ts';
+import { protectedPair, Traffic, type RunningPair } from '../support/processes/traffic.ts';
 
 /** Its files can be read quickly. */
 const SMALL = ['journal.segmentSize=1 MiB'];

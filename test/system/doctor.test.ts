@@ -9,9 +9,9 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import type { DoctorReport } from '../../src/core/doctor/index.ts';
 import type { ServerName } from '../../src/core/pair/index.ts';
-import { SECRET } from './pair.ts';
-import { ClientProcess } from './program.ts';
-import { freshPair, protectedPair } from './traffic.ts';
+import { SECRET } from '../support/processes/pair.ts';
+import { ClientProcess } from '../support/processes/client-process.ts';
+import { freshPair, protectedPair } from '../support/processes/traffic.ts';
 
 type Report = DoctorReport & Readonly<{ verdict: string }>;
 

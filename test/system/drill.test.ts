@@ -10,8 +10,8 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import type { ServerName } from '../../src/core/pair/index.ts';
 import { projectDirectory } from '../../src/profile/index.ts';
-import { ServerUnderTest } from './pair.ts';
-import { freshPair, protectedPair } from './traffic.ts';
+import { ServerUnderTest } from '../support/processes/pair.ts';
+import { freshPair, protectedPair } from '../support/processes/traffic.ts';
 
 const BOTH = ['primary', 'secondary'] as const satisfies readonly ServerName[];
 

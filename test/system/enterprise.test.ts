@@ -7,8 +7,8 @@ import { spawn } from 'node:child_process';
 import { mkdir, readFile, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { SECRET, ServerUnderTest, type PairUnderTest } from './pair.ts';
-import { freshPair } from './traffic.ts';
+import { SECRET, ServerUnderTest, type PairUnderTest } from '../support/processes/pair.ts';
+import { freshPair } from '../support/processes/traffic.ts';
 
 const MAIN = new URL('../../dist/cli/main.js', import.meta.url).pathname;
 const ENTERPRISE = ['--kind', 'enterprise'];

@@ -1,12 +1,12 @@
 /**
  * The long rounds of the exploration, each run completely with the built program. The quick ones are in
- * test/explorer/explore.test.ts. Source: PROTOCOL.md §2, §3; docs/PROOF.md.
+ * test/verify/explorer/explore.test.ts. Source: PROTOCOL.md §2, §3; docs/PROOF.md.
  *
  * @module-tag long
  */
 import { expect, test } from 'vitest';
-import { rounds } from '../../src/explorer/index.ts';
-import { ClientProcess } from './program.ts';
+import { rounds } from '../../src/verify/explorer/index.ts';
+import { ClientProcess } from '../support/processes/client-process.ts';
 
 // The largest takes a minute of CPU time, and test machines are often busy.
 const ROUND_MS_MAX = 1_500_000;

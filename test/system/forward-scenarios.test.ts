@@ -6,7 +6,7 @@
 import { test } from 'vitest';
 import { renewedCertificates } from './forwarding/certificates.ts';
 import { strictClouds } from './forwarding/clouds.ts';
-import { badService, changedTable, killedAlternately, restoredDatabase } from './forwarding/far-faults.ts';
+import { badService, changedTable, killedAlternately, restoredDatabase } from './forwarding/destination-faults.ts';
 import {
   blockedStandby,
   bothOff,
@@ -17,7 +17,7 @@ import {
 } from './forwarding/pair-faults.ts';
 import { openSite } from './forwarding/site.ts';
 import { overfilled, smallSite } from './forwarding/small-disk.ts';
-import { canMount } from './small-disks.ts';
+import { canMount } from '../support/machines/small-disks.ts';
 
 test('Mosquitto, PostgreSQL and an HTTP service get everything, whatever happens to the pair and its line', async () => {
   const site = await openSite();

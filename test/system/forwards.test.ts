@@ -4,10 +4,10 @@
  * @module-tag integration
  */
 import { expect, test } from 'vitest';
-import { connect, connected } from './clients.ts';
-import { RemoteMosquitto, RemoteSubscriber } from './far-broker.ts';
-import { LossyRelay } from './forwarding/line.ts';
-import { protectedPair } from './traffic.ts';
+import { connect, connected } from '../support/clients/mqtt-js.ts';
+import { RemoteMosquitto, RemoteSubscriber } from '../support/servers/remote-mosquitto.ts';
+import { LossyRelay } from './forwarding/lossy-relay.ts';
+import { protectedPair } from '../support/processes/traffic.ts';
 
 const forward = (name: string, options: Readonly<Record<string, unknown>>): string =>
   `forwards=${JSON.stringify({ [name]: options })}`;

@@ -9,8 +9,8 @@ import { chmod, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import type { ServerName } from '../../src/core/pair/index.ts';
-import { isolatedNetwork, type Machine } from '../io/programs/own-network.ts';
-import { freshPair } from './traffic.ts';
+import { isolatedNetwork, type Machine } from '../support/machines/network-namespace.ts';
+import { freshPair } from '../support/processes/traffic.ts';
 
 const HOSTS = { primary: '10.77.0.2', secondary: '10.77.0.3' } as const;
 const MOVING = '10.77.0.10';

@@ -5,7 +5,7 @@
  * @module-tag integration
  */
 import { expect, test } from 'vitest';
-import { protectedPair, Traffic } from './traffic.ts';
+import { protectedPair, Traffic } from '../support/processes/traffic.ts';
 
 /** Enough for a new store, but too little for its state. Without root, a disk can't be fuller than this. */
 const ROOM = ['prlimit', '--fsize=8500'];

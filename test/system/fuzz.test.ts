@@ -5,7 +5,7 @@
  */
 import { expect, test } from 'vitest';
 import { attack, ATTACKED } from '../fuzz/attack.ts';
-import { protectedPair } from './traffic.ts';
+import { protectedPair } from '../support/processes/traffic.ts';
 
 const PACKETS = 400;
 

@@ -1,13 +1,13 @@
 /**
- * If a file server hangs, only operations that need it are delayed. Source: src/io/side/.
+ * If a file server hangs, only operations that need it are delayed. Source: src/io/side-process/.
  *
  * @module-tag integration
  */
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
-import { canHang, hungMount } from '../long/hung-mount.ts';
-import { scaledTimeout } from '../pace.ts';
-import { freshPair, Traffic } from './traffic.ts';
+import { canHang, hungMount } from '../support/machines/hung-mount.ts';
+import { scaledTimeout } from '../support/timeout-scale.ts';
+import { freshPair, Traffic } from '../support/processes/traffic.ts';
 
 /** Node has four threads for files. */
 const FOLDERS = 6;

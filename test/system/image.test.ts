@@ -11,11 +11,11 @@ import { gunzipSync } from 'node:zlib';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { makeImage } from '../../scripts/package/image/image.ts';
 import { run } from '../../scripts/package/run.ts';
-import { namespaceInitPid } from '../../src/io/programs/enclosure.ts';
-import { machine, createSwitch, type Plugged } from '../io/programs/own-network.ts';
-import { stagedTree, workplace } from './installable.ts';
-import { ClientProcess } from './program.ts';
-import { mayBoot } from './two-machines.ts';
+import { namespaceInitPid } from '../../src/features/services/io/programs/process-isolation.ts';
+import { machine, createSwitch, type Plugged } from '../support/machines/network-namespace.ts';
+import { stagedTree, workplace } from '../support/processes/package-contents.ts';
+import { ClientProcess } from '../support/processes/client-process.ts';
+import { mayBoot } from '../support/machines/two-machines.ts';
 
 type Descriptor = Readonly<{ digest: string; size: number }>;
 type Config = Readonly<{

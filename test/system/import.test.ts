@@ -9,8 +9,8 @@ import { pbkdf2Sync } from 'node:crypto';
 import { stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import type { PairUnderTest } from './pair.ts';
-import { freshPair, protectedPair } from './traffic.ts';
+import type { PairUnderTest } from '../support/processes/pair.ts';
+import { freshPair, protectedPair } from '../support/processes/traffic.ts';
 
 const isThere = (program: string): boolean => spawnSync(program, ['--help']).error === undefined;
 const isInstalled = isThere('mosquitto_pub') && isThere('mosquitto_passwd');

@@ -9,8 +9,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
-import { TestAuthority } from '../io/certificates/test-authority.ts';
-import { UserEnvironment } from './login.ts';
+import { TestAuthority } from '../support/test-authority.ts';
+import { UserEnvironment } from '../support/processes/user-environment.ts';
 
 const run = promisify(execFile);
 

@@ -6,8 +6,8 @@
  * @module-tag integration
  */
 import { beforeAll, describe, expect, test } from 'vitest';
-import type { DebianMachine } from './debian.ts';
-import { mayBoot, TwoMachines } from './two-machines.ts';
+import type { DebianMachine } from '../support/machines/debian.ts';
+import { mayBoot, TwoMachines } from '../support/machines/two-machines.ts';
 
 const SITE = '10.77.0.10';
 const SITE_6 = 'fd77::10';

@@ -10,9 +10,9 @@ import { dirname, join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import type { ServerName } from '../../src/core/pair/index.ts';
 import { COPY_BYTES } from '../../src/core/pair/record.ts';
-import { scaledTimeout } from '../pace.ts';
-import type { PairUnderTest } from './pair.ts';
-import { freshPair, protectedPair, standalone, Traffic } from './traffic.ts';
+import { scaledTimeout } from '../support/timeout-scale.ts';
+import type { PairUnderTest } from '../support/processes/pair.ts';
+import { freshPair, protectedPair, standalone, Traffic } from '../support/processes/traffic.ts';
 
 /**
  * A STANDALONE server has enough time to get its lock back before it must stop, even if a keeper starts

@@ -6,7 +6,7 @@
 import { appendFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { freshPair } from './traffic.ts';
+import { freshPair } from '../support/processes/traffic.ts';
 
 test('both servers tell what has happened in its order, each still after it has died, and an order with its reason', async () => {
   const pair = await freshPair();

@@ -3,8 +3,8 @@
  * test/long/devices.test.ts, which runs them. Source: docs/DEVICES.md.
  */
 import { expect, test } from 'vitest';
-import { ManualPage } from '../long/manual.ts';
-import { examples, durableSubscribers } from './manual-clients.ts';
+import { ManualPage } from '../support/manual-page.ts';
+import { examples, durableSubscribers } from '../support/clients/manual-clients.ts';
 
 /** A snippet that contains `start` must contain each setting that its client has. */
 const SETTINGS = [

@@ -7,13 +7,13 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { startDatabase } from '../io/registry/database.ts';
-import { scaledTimeout } from '../pace.ts';
-import { authority, certificateSettings } from './certified.ts';
-import { TestService, overlaps, type ServiceRun } from './diary.ts';
-import { Members } from './members.ts';
-import { SECRET, type PairUnderTest } from './pair.ts';
-import { freshPair } from './traffic.ts';
+import { startDatabase } from '../support/servers/database.ts';
+import { scaledTimeout } from '../support/timeout-scale.ts';
+import { authority, certificateSettings } from '../support/processes/pair-certificate.ts';
+import { TestService, overlaps, type ServiceRun } from '../support/processes/test-service.ts';
+import { Members } from '../support/processes/members.ts';
+import { SECRET, type PairUnderTest } from '../support/processes/pair.ts';
+import { freshPair } from '../support/processes/traffic.ts';
 
 const SERVICES = ['scan', 'report', 'archive'] as const;
 const ROUNDS = 4;

@@ -9,8 +9,8 @@ import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { expect, onTestFinished, test } from 'vitest';
 import type { ServerName } from '../../src/core/pair/index.ts';
-import type { PairUnderTest } from './pair.ts';
-import { protectedPair } from './traffic.ts';
+import type { PairUnderTest } from '../support/processes/pair.ts';
+import { protectedPair } from '../support/processes/traffic.ts';
 
 const isInstalled = ['mosquitto_pub', 'mosquitto_sub'].every(
   (program) => spawnSync(program, ['--help']).error === undefined,

@@ -6,10 +6,10 @@ import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { expect, onTestFinished, test } from 'vitest';
-import { connected, checkDelivery, Publisher, Subscriber } from './clients.ts';
-import { startBalancer } from './front.ts';
-import type { PairUnderTest } from './pair.ts';
-import { protectedPair } from './traffic.ts';
+import { connected, checkDelivery, Publisher, Subscriber } from '../support/clients/mqtt-js.ts';
+import { startBalancer } from '../support/servers/tcp-balancer.ts';
+import type { PairUnderTest } from '../support/processes/pair.ts';
+import { protectedPair } from '../support/processes/traffic.ts';
 
 /** Kills the active server, waits for the other one, and starts the first again. */
 async function killActive(pair: PairUnderTest): Promise<void> {

@@ -10,8 +10,8 @@ import { request } from 'node:https';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import type { ServerName } from '../../src/core/pair/index.ts';
-import { authority, certificateSettings } from './certified.ts';
-import { protectedPair } from './traffic.ts';
+import { authority, certificateSettings } from '../support/processes/pair-certificate.ts';
+import { protectedPair } from '../support/processes/traffic.ts';
 
 const PASSWORD = 'a-password-Ünlike-any-other';
 

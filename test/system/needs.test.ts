@@ -7,7 +7,7 @@
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
-import { protectedPair } from './traffic.ts';
+import { protectedPair } from '../support/processes/traffic.ts';
 
 test('another program has the port of the passive: at risk, a switchover changes nothing, and all is well when the port is free', async () => {
   const { pair, active, passive } = await protectedPair();

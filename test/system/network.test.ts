@@ -6,10 +6,10 @@
  */
 import { describe, expect, onTestFinished, test } from 'vitest';
 import type { ServerName } from '../../src/core/pair/index.ts';
-import { scaledTimeout } from '../pace.ts';
-import { Backchannel, GatewayUnderTest } from './network.ts';
-import type { PairUnderTest } from './pair.ts';
-import { freshPair, Traffic } from './traffic.ts';
+import { scaledTimeout } from '../support/timeout-scale.ts';
+import { Backchannel, GatewayUnderTest } from '../support/machines/network.ts';
+import type { PairUnderTest } from '../support/processes/pair.ts';
+import { freshPair, Traffic } from '../support/processes/traffic.ts';
 
 type Network = Readonly<{
   pair: PairUnderTest;

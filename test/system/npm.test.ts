@@ -8,8 +8,8 @@ import { chmod, mkdir, readdir, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { projectDirectory } from '../../src/profile/index.ts';
-import { NpmProject, waitUntilUp, packed } from './npm-folder.ts';
-import { FIRST, releasedProgram } from './released.ts';
+import { NpmProject, waitUntilUp, packed } from '../support/processes/npm-project.ts';
+import { FIRST, releasedProgram } from '../support/processes/releases.ts';
 
 let today = '';
 

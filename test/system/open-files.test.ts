@@ -5,8 +5,8 @@
  */
 import { connect as dial, type Socket } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
-import { connect as connectPacket } from '../../src/simulator/clients/mqtt-bytes.ts';
-import { freshPair, Traffic } from './traffic.ts';
+import { connect as connectPacket } from '../../src/verify/simulator/clients/mqtt-bytes.ts';
+import { freshPair, Traffic } from '../support/processes/traffic.ts';
 
 const FILES = 200;
 

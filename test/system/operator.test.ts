@@ -12,9 +12,9 @@ import type { ServerStatus } from '../../src/admin/index.ts';
 import type { ServerVerdict } from '../../src/core/verdict/index.ts';
 import type { ServerName } from '../../src/core/pair/index.ts';
 import { projectDirectory } from '../../src/profile/index.ts';
-import { scratchDirectory } from '../scratch.ts';
-import { SECRET, ServerUnderTest, type PairUnderTest } from './pair.ts';
-import { freshPair, protectedPair, standalone, Traffic } from './traffic.ts';
+import { scratchDirectory } from '../support/scratch-directory.ts';
+import { SECRET, ServerUnderTest, type PairUnderTest } from '../support/processes/pair.ts';
+import { freshPair, protectedPair, standalone, Traffic } from '../support/processes/traffic.ts';
 
 type Report = Record<ServerName, { verdict: ServerVerdict; status: ServerStatus | null }>;
 

@@ -10,9 +10,9 @@ import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { makeDeb } from '../../scripts/package/deb.ts';
 import { makeRpm } from '../../scripts/package/rpm.ts';
-import { DebianMachine } from './debian.ts';
-import { stagedTree, workplace } from './installable.ts';
-import { mayBoot } from './two-machines.ts';
+import { DebianMachine } from '../support/machines/debian.ts';
+import { stagedTree, workplace } from '../support/processes/package-contents.ts';
+import { mayBoot } from '../support/machines/two-machines.ts';
 
 const VERSIONS = ['1.0.0', '2.0.0'] as const;
 const debOf = (version: string): string => `lockstep_${version}_amd64.deb`;

@@ -9,7 +9,7 @@ import { appendFile, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/pro
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
-import { UserEnvironment } from './login.ts';
+import { UserEnvironment } from '../support/processes/user-environment.ts';
 
 // The first pair has the default ports, so no other program may use these addresses.
 const NETWORK = `127.${100 + (process.pid % 100)}.3`;

@@ -6,10 +6,10 @@
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { forms } from '../forms.ts';
-import { LIST_MS } from './client-waits.ts';
-import { FLOATING, PowerCutSite } from './power-cut.ts';
-import { freshPair } from './traffic.ts';
+import { forms } from '../support/forms.ts';
+import { LIST_MS } from '../support/clients/client-waits.ts';
+import { FLOATING, PowerCutSite } from '../support/machines/power-cut.ts';
+import { freshPair } from '../support/processes/traffic.ts';
 
 /** Connects without a keep-alive and then sends nothing, so that only a reset can end a connection. */
 const CLIENTS = `const [count, ...hosts] = process.argv.slice(1);

@@ -1,8 +1,8 @@
 /** `lockstep profiles check` with the variables of a container. Source: docs/SETUP.md, docs/CONTAINERS.md. */
 import { spawnSync } from 'node:child_process';
 import { expect, test } from 'vitest';
-import { freePort } from '../ports.ts';
-import { scratchDirectory } from '../scratch.ts';
+import { freePort } from '../support/free-ports.ts';
+import { scratchDirectory } from '../support/scratch-directory.ts';
 
 const MAIN = new URL('../../dist/cli/main.js', import.meta.url).pathname;
 

@@ -3,8 +3,8 @@ import { spawn } from 'node:child_process';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { ServerUnderTest, type PairUnderTest } from './pair.ts';
-import { freshPair, protectedPair } from './traffic.ts';
+import { ServerUnderTest, type PairUnderTest } from '../support/processes/pair.ts';
+import { freshPair, protectedPair } from '../support/processes/traffic.ts';
 
 function start(pair: PairUnderTest, command: string, ...words: readonly string[]): ServerUnderTest {
   const child = spawn(process.execPath, pair.arguments(`${command} --on`, 'primary', words), {

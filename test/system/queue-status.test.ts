@@ -8,9 +8,9 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
-import { closeBrowser, picture, signedIn } from './browser.ts';
-import { forwardsSetting, waitForReport, switchOver, until } from './forwarding/watched.ts';
-import { protectedPair } from './traffic.ts';
+import { closeBrowser, picture, signedIn } from '../support/browser/pages.ts';
+import { forwardsSetting, waitForReport, switchOver, until } from './forwarding/operations.ts';
+import { protectedPair } from '../support/processes/traffic.ts';
 
 afterAll(closeBrowser);
 

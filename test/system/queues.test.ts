@@ -1,9 +1,9 @@
 /** Queues with a real pair and real clients. Source: docs/QUEUES.md. */
 import type { MqttClient } from 'mqtt';
 import { expect, onTestFinished, test } from 'vitest';
-import { connect, connected } from './clients.ts';
-import type { PairUnderTest } from './pair.ts';
-import { protectedPair } from './traffic.ts';
+import { connect, connected } from '../support/clients/mqtt-js.ts';
+import type { PairUnderTest } from '../support/processes/pair.ts';
+import { protectedPair } from '../support/processes/traffic.ts';
 
 const QUEUE = '$queue/orders';
 const POISON = 'poison';

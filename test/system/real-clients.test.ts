@@ -7,9 +7,9 @@
  */
 import mqtt from 'mqtt';
 import { expect, onTestFinished, test } from 'vitest';
-import { TestAuthority } from '../io/certificates/test-authority.ts';
-import { connected, checkDelivery, type Stream } from './clients.ts';
-import { LISTENERS } from './pair.ts';
+import { TestAuthority } from '../support/test-authority.ts';
+import { connected, checkDelivery, type Stream } from '../support/clients/mqtt-js.ts';
+import { LISTENERS } from '../support/processes/pair.ts';
 import {
   jsReceiver,
   jsSender,
@@ -20,10 +20,10 @@ import {
   pahoSender,
   type Receiver,
   type Sender,
-} from './real-clients.ts';
-import { needMosquitto } from './tools.ts';
-import { freshPair, type RunningPair } from './traffic.ts';
-import { PairAddresses, type Version } from './two-servers.ts';
+} from '../support/clients/real-clients.ts';
+import { needMosquitto } from '../support/machines/tools.ts';
+import { freshPair, type RunningPair } from '../support/processes/traffic.ts';
+import { PairAddresses, type Version } from '../support/clients/pair-addresses.ts';
 
 const VERSIONS = ['3.1.1', '5'] as const satisfies readonly Version[];
 

@@ -4,9 +4,9 @@
  */
 import { expect, onTestFinished, test } from 'vitest';
 import { required } from '../../src/base/index.ts';
-import type { PairUnderTest } from './pair.ts';
-import { FIRST, RELEASE_0_2, RELEASE_0_3, releasedProgram } from './released.ts';
-import { freshPair, Traffic } from './traffic.ts';
+import type { PairUnderTest } from '../support/processes/pair.ts';
+import { FIRST, RELEASE_0_2, RELEASE_0_3, releasedProgram } from '../support/processes/releases.ts';
+import { freshPair, Traffic } from '../support/processes/traffic.ts';
 
 type Death = Readonly<{ pair: PairUnderTest; traffic: Traffic; freeLock: () => void }>;
 

@@ -6,7 +6,7 @@
 import { chmod, mkdir, open, rename, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { waitForContents, contents, filesAsideOn, directoryOf, pairWithRepository, repositoriesOn, save } from './folders.ts';
+import { waitForContents, contents, filesAsideOn, directoryOf, pairWithRepository, repositoriesOn, save } from '../support/processes/repository-pair.ts';
 
 test('a folder is the same on both servers, follows the role, and loses nothing that anybody wrote', async () => {
   const pair = await pairWithRepository();

@@ -7,12 +7,12 @@ import { writeFileSync } from 'node:fs';
 import { chmod, mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { connect, connected } from './clients.ts';
-import { scaledTimeout } from '../pace.ts';
-import { TestService, overlaps } from './diary.ts';
-import { isolatedNetwork } from '../io/programs/own-network.ts';
-import { FIRST, releasedProgram } from './released.ts';
-import { freshPair } from './traffic.ts';
+import { connect, connected } from '../support/clients/mqtt-js.ts';
+import { scaledTimeout } from '../support/timeout-scale.ts';
+import { TestService, overlaps } from '../support/processes/test-service.ts';
+import { isolatedNetwork } from '../support/machines/network-namespace.ts';
+import { FIRST, releasedProgram } from '../support/processes/releases.ts';
+import { freshPair } from '../support/processes/traffic.ts';
 
 test('a checker of overlaps sees one', () => {
   const words = new Set<string>();

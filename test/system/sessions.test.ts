@@ -7,9 +7,9 @@
 import mqtt, { type MqttClient } from 'mqtt';
 import { expect, onTestFinished, test } from 'vitest';
 import type { ServerName } from '../../src/core/pair/index.ts';
-import { connect, connected, Publisher } from './clients.ts';
-import type { PairUnderTest } from './pair.ts';
-import { protectedPair } from './traffic.ts';
+import { connect, connected, Publisher } from '../support/clients/mqtt-js.ts';
+import type { PairUnderTest } from '../support/processes/pair.ts';
+import { protectedPair } from '../support/processes/traffic.ts';
 
 /** The messages for a client ID, on any of its connections. */
 class Mailbox {

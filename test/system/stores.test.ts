@@ -2,8 +2,8 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { RemoteSubscriber } from './far-broker.ts';
-import { FIRST, journalOf, RELEASE_0_2, RELEASE_0_3, SECOND, THIRD } from './released.ts';
+import { RemoteSubscriber } from '../support/servers/remote-mosquitto.ts';
+import { FIRST, journalOf, RELEASE_0_2, RELEASE_0_3, SECOND, THIRD } from '../support/processes/releases.ts';
 import {
   ABSENT,
   ADOPTED,
@@ -17,7 +17,7 @@ import {
   USER,
 } from './stores/contents.ts';
 import { everythingIn, pairOfStores, readFrom } from './stores/open.ts';
-import { freshPair } from './traffic.ts';
+import { freshPair } from '../support/processes/traffic.ts';
 
 describe.each([FIRST, SECOND, RELEASE_0_2, THIRD, RELEASE_0_3])('the stores of %s', (release) => {
   test('open whole: sessions with their queues, a group, a retained message, a will, users and rules', async () => {

@@ -8,9 +8,9 @@ import { createHash } from 'node:crypto';
 import { readFile, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { Backchannel } from './network.ts';
-import { filesOfStore, type PairUnderTest } from './pair.ts';
-import { freshPair, protectedPair, standalone, Traffic } from './traffic.ts';
+import { Backchannel } from '../support/machines/network.ts';
+import { filesOfStore, type PairUnderTest } from '../support/processes/pair.ts';
+import { freshPair, protectedPair, standalone, Traffic } from '../support/processes/traffic.ts';
 
 /**
  * Small files, and no entries that are also in the state. A server that was away for long therefore needs the

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { otherServer } from '../../src/core/pair/index.ts';
-import { freshPair, protectedPair, Traffic } from './traffic.ts';
+import { freshPair, protectedPair, Traffic } from '../support/processes/traffic.ts';
 
 describe('cold start', () => {
   test.each([[['primary', 'secondary']], [['secondary', 'primary']]] as const)(

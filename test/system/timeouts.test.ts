@@ -5,8 +5,8 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import type { DoctorReport } from '../../src/core/doctor/index.ts';
-import { shippedTimeouts } from './pair.ts';
-import { WitnessedPair } from './witnessed.ts';
+import { shippedTimeouts } from '../support/processes/pair.ts';
+import { WitnessedPair } from '../support/processes/witnessed-pair.ts';
 
 test(
   'doctor knows the pauses of the other server, its disk and the witness',

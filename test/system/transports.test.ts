@@ -12,10 +12,10 @@ import { connect as dialTls, type TLSSocket } from 'node:tls';
 import mqtt, { type MqttClient } from 'mqtt';
 import { expect, onTestFinished, test } from 'vitest';
 import type { ServerName } from '../../src/core/pair/index.ts';
-import { TestAuthority, type IssuedCertificate } from '../io/certificates/test-authority.ts';
-import { connected } from './clients.ts';
-import { LISTENERS, type PairUnderTest } from './pair.ts';
-import { freshPair, protectedPair } from './traffic.ts';
+import { TestAuthority, type IssuedCertificate } from '../support/test-authority.ts';
+import { connected } from '../support/clients/mqtt-js.ts';
+import { LISTENERS, type PairUnderTest } from '../support/processes/pair.ts';
+import { freshPair, protectedPair } from '../support/processes/traffic.ts';
 
 const isInstalled = spawnSync('mosquitto_pub', ['--help']).error === undefined;
 const REASON = isInstalled ? '' : ' (skipped: apt-get install mosquitto-clients)';

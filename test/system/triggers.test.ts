@@ -5,9 +5,9 @@
  * @module-tag integration
  */
 import { expect, onTestFinished, test } from 'vitest';
-import { connect, connected } from './clients.ts';
-import { mailServer, type MailServer } from './mail-server.ts';
-import { freshPair } from './traffic.ts';
+import { connect, connected } from '../support/clients/mqtt-js.ts';
+import { mailServer, type MailServer } from '../support/servers/mail-server.ts';
+import { freshPair } from '../support/processes/traffic.ts';
 
 const settings = (mail: MailServer, trigger: string): string[] => [
   'mail.host=127.0.0.1',

@@ -11,9 +11,9 @@ import { gzipSync } from 'node:zlib';
 import { connectAsync } from 'mqtt';
 import type { Locator, Page } from 'playwright-core';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
-import { closeBrowser, emptyPage, pageAddress, picture, signedIn } from './browser.ts';
-import { measureFirstLoad, fillEventLog } from './first-view.ts';
-import { freshPair, protectedPair } from './traffic.ts';
+import { closeBrowser, emptyPage, pageAddress, picture, signedIn } from '../support/browser/pages.ts';
+import { measureFirstLoad, fillEventLog } from '../support/browser/first-load.ts';
+import { freshPair, protectedPair } from '../support/processes/traffic.ts';
 
 afterAll(closeBrowser);
 

@@ -7,7 +7,7 @@ import { createInterface } from 'node:readline';
 import { expect, onTestFinished, test } from 'vitest';
 import { requestWitnessInfo } from '../../src/io/witness-client/index.ts';
 import { witnessFile, witnessPairIn } from '../../src/setup/index.ts';
-import { scratchDirectory } from '../scratch.ts';
+import { scratchDirectory } from '../support/scratch-directory.ts';
 
 const MAIN = new URL('../../dist/cli/main.js', import.meta.url).pathname;
 

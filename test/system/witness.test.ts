@@ -5,7 +5,7 @@
 import { cp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { WitnessedPair } from './witnessed.ts';
+import { WitnessedPair } from '../support/processes/witnessed-pair.ts';
 
 test('with a witness, the standby replaces a killed server, a dead machine and a frozen server', async () => {
   const site = await WitnessedPair.start();

@@ -2,8 +2,8 @@
 import { h } from 'preact';
 import { renderToString } from 'preact-render-to-string';
 import { expect, test } from 'vitest';
-import { active, passive } from '../core/verdict/standings.ts';
-import { CONNECTED, dropped, ORDERS } from '../forward-sight.ts';
+import { active, passive } from '../support/samples/server-status.ts';
+import { CONNECTED, dropped, ORDERS } from '../support/samples/forward-status.ts';
 import { inBrowser } from './browser.ts';
 
 inBrowser();

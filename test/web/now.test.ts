@@ -2,7 +2,7 @@
 import { h } from 'preact';
 import { renderToString } from 'preact-render-to-string';
 import { expect, test } from 'vitest';
-import { active } from '../core/verdict/standings.ts';
+import { active } from '../support/samples/server-status.ts';
 import { inBrowser } from './browser.ts';
 
 inBrowser();

@@ -2,7 +2,7 @@
 import { h } from 'preact';
 import { renderToString } from 'preact-render-to-string';
 import { expect, test, vi } from 'vitest';
-import { active, passive } from '../core/verdict/standings.ts';
+import { active, passive } from '../support/samples/server-status.ts';
 import { inBrowser } from './browser.ts';
 
 inBrowser();

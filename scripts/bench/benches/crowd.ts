@@ -5,7 +5,7 @@
 import type { Bench } from '../bench.ts';
 import { startedPair, type Subject } from '../brokers.ts';
 import { arrivals } from '../clients.ts';
-import { bareNode } from '../limits/bare.ts';
+import { bareNode } from '../baseline/bare.ts';
 import { isLossless, watchedLoad, type Traffic } from '../load.ts';
 import { watch } from '../processes.ts';
 import type { Cost, Sample } from '../report.ts';

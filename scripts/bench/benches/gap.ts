@@ -3,8 +3,8 @@
  * cause.
  */
 import { otherServer, type ServerName } from '../../../src/core/pair/index.ts';
-import { Backchannel } from '../../../test/system/network.ts';
-import type { PairUnderTest } from '../../../test/system/pair.ts';
+import { Backchannel } from '../../../test/support/machines/network.ts';
+import type { PairUnderTest } from '../../../test/support/processes/pair.ts';
 import type { Bench } from '../bench.ts';
 import { endpoint, endpointsFrom, pairRoles, unstartedPair } from '../brokers.ts';
 import { costOf, isLossless, startLoad } from '../load.ts';

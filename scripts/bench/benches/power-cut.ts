@@ -1,8 +1,8 @@
 /** Measures how long connected clients wait when the machine of the active server loses power. */
 import { SHORT_TIMEOUTS } from '../../../src/core/pair/options.ts';
-import { ConnectedClients, type Device } from '../../../test/system/client-waits.ts';
-import { BOTH_ROLES, mosquitto, mqttJs, paho } from '../../../test/system/devices.ts';
-import { PowerCutSite } from '../../../test/system/power-cut.ts';
+import { ConnectedClients, type Device } from '../../../test/support/clients/client-waits.ts';
+import { BOTH_ROLES, mosquitto, mqttJs, paho } from '../../../test/support/clients/device-snippets.ts';
+import { PowerCutSite } from '../../../test/support/machines/power-cut.ts';
 import type { Bench } from '../bench.ts';
 import { unstartedPair } from '../brokers.ts';
 import type { Session } from '../session.ts';

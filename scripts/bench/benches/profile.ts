@@ -1,7 +1,7 @@
 /** Measures where the servers spend their time. */
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { PairUnderTest, ServerUnderTest } from '../../../test/system/pair.ts';
+import type { PairUnderTest, ServerUnderTest } from '../../../test/support/processes/pair.ts';
 import type { Bench } from '../bench.ts';
 import { endpointsFrom, unstartedPair } from '../brokers.ts';
 import { load } from '../load.ts';

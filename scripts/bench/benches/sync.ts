@@ -4,7 +4,7 @@
  */
 import { rm } from 'node:fs/promises';
 import type { ServerName } from '../../../src/core/pair/index.ts';
-import type { PairUnderTest, ServerUnderTest } from '../../../test/system/pair.ts';
+import type { PairUnderTest, ServerUnderTest } from '../../../test/support/processes/pair.ts';
 import type { Bench } from '../bench.ts';
 import { pairRoles, startedPair } from '../brokers.ts';
 import { costOf, isLossless, startLoad, type LoadReport } from '../load.ts';

@@ -1,7 +1,7 @@
 /** Measures the number of messages per second, for several brokers in one run. */
 import type { Bench } from '../bench.ts';
 import { startedAlone, startedPair, type Subject } from '../brokers.ts';
-import { barePair } from '../limits/bare.ts';
+import { barePair } from '../baseline/bare.ts';
 import { costOf, isLossless, load, type Traffic } from '../load.ts';
 import { startedPeer } from '../peers.ts';
 import { watch } from '../processes.ts';

@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import type { Bench } from '../bench.ts';
 import { pairRoles, startedPair, type Subject } from '../brokers.ts';
 import { costOf, isLossless, load, type Traffic } from '../load.ts';
-import { freePorts } from '../../../test/ports.ts';
+import { freePorts } from '../../../test/support/free-ports.ts';
 import { watch } from '../processes.ts';
 import { sleep, type Point, type Session } from '../session.ts';
 

@@ -2,7 +2,7 @@
 import { FilterTree } from '../../../src/core/broker/topics/filter-tree.ts';
 import { inOrderOfPublication } from '../../../src/core/broker/retained/publication-order.ts';
 import { TopicTree } from '../../../src/core/broker/topics/topic-tree.ts';
-import { filtersOf, lineOf, machineOf, topicsOf, trafficOf, watchers, type Shape } from './plants.ts';
+import { filtersOf, lineOf, machineOf, topicsOf, trafficOf, watchers, type Shape } from './subscriptions.ts';
 
 export const KINDS = ['subscriptions', 'publishes', 'retained'] as const;
 

@@ -3,8 +3,8 @@ import { Option, type Command } from 'commander';
 import { AdminError, adminErrors, LIST_MS_MAX } from '../../admin/index.ts';
 import { minuteText } from '../../base/index.ts';
 import type { Profile } from '../../profile/index.ts';
-import { sendToActive, readFromActive, printRefusal } from './access.ts';
-import { quoteClientId, stripUnprintable } from '../terminal/client-word.ts';
+import { sendToActive, readFromActive, printRefusal } from './active-server.ts';
+import { quoteClientId, stripUnprintable } from '../terminal/quote-client-id.ts';
 import { parseTimeSpan } from '../terminal/duration.ts';
 import { exitCode } from '../exit-codes.ts';
 import { jsonText } from '../terminal/json-text.ts';
@@ -15,7 +15,7 @@ import {
   type BodyOf,
   type ServerName,
   type TargetOptions,
-} from '../target.ts';
+} from '../target-options.ts';
 
 type ClientsPage = ResponseOf<'GET /clients'>;
 type Row = ClientsPage['clients'][number];

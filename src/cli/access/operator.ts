@@ -12,10 +12,10 @@ import {
   type OperatorRole,
 } from '../../admin/index.ts';
 import { generatedPassword, passwordRecord } from '../../io/passwords/index.ts';
-import { sendToActive, readFromActive } from './access.ts';
+import { sendToActive, readFromActive } from './active-server.ts';
 import { exitCode } from '../exit-codes.ts';
 import { readNewPassword } from '../terminal/password.ts';
-import { ownServerCommand, profileOf, type ServerName, type TargetOptions } from '../target.ts';
+import { ownServerCommand, profileOf, type ServerName, type TargetOptions } from '../target-options.ts';
 
 type Target = TargetOptions & Readonly<{ on: ServerName }>;
 type PersonOptions = Target & Readonly<{ role: OperatorRole; passwordStdin: boolean; generate: boolean }>;

@@ -2,9 +2,9 @@
 import type { Command } from 'commander';
 import { InvalidArgumentError } from 'commander';
 import { credentialFrom, generatedPassword } from '../../io/passwords/index.ts';
-import { changeAccess, listAccess } from './access.ts';
+import { changeAccess, listAccess } from './active-server.ts';
 import { readNewPassword } from '../terminal/password.ts';
-import { serverCommand, type ServerName, type TargetOptions } from '../target.ts';
+import { serverCommand, type ServerName, type TargetOptions } from '../target-options.ts';
 
 type PasswordOptions = TargetOptions &
   Readonly<{ password?: boolean; passwordStdin: boolean; generate: boolean; scramIterations?: number }>;

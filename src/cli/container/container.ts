@@ -6,7 +6,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Argument, type Command } from 'commander';
 import { projectDirectory, version } from '../../profile/index.ts';
-import { withProfiles, type TargetOptions } from '../target.ts';
+import { withProfiles, type TargetOptions } from '../target-options.ts';
 
 export function addContainerCommand(program: Command): void {
   const group = program.command('container').description('commands of the container image');

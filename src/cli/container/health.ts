@@ -3,12 +3,12 @@
  * a restart would not help them.
  */
 import { exitCode } from '../exit-codes.ts';
-import { clientsOf, profileOf, parseServerName, type TargetOptions } from '../target.ts';
+import { clientsOf, profileOf, parseServerName, type TargetOptions } from '../target-options.ts';
 import { witnessDirectory } from '../witness/directory.ts';
 
 export async function checkHealth(options: Omit<TargetOptions, 'set'>): Promise<void> {
   const server = process.env['LOCKSTEP_SERVER'];
-  if (server === 'member') return (await import('../running/member.ts')).runForMember(['status']);
+  if (server === 'member') return (await import('../../features/services/cli/member.ts')).runForMember(['status']);
   const state = await (server === undefined ? witnessState() : serverState(server, options));
   console.log(`The ${server ?? 'witness'} is ${state ?? 'not running, or not responding'}`);
   process.exitCode = exitCode(state === null ? 'silent' : 'done');

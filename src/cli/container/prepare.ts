@@ -5,7 +5,7 @@ import { addHostedPair } from '../../io/witness/index.ts';
 import { homeDirectory } from '../../profile/index.ts';
 import { hasProfileVariables, witnessPairFrom, writeProfilesFrom } from '../../setup/index.ts';
 import { exitCode } from '../exit-codes.ts';
-import { CliError, cliErrors } from '../faults.ts';
+import { CliError, cliErrors } from '../errors.ts';
 import { witnessDirectory } from '../witness/directory.ts';
 
 export async function prepareServer(): Promise<void> {

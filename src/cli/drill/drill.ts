@@ -11,11 +11,11 @@ import { errorText } from '../../base/index.ts';
 import type { ServerEndpoint } from '../../client/index.ts';
 import { DrillClient } from '../../drill/index.ts';
 import type { Profile } from '../../profile/index.ts';
-import { injectFailure, resumeFrozen, whyNotLocal, type DrillKind } from './blow.ts';
+import { injectFailure, resumeFrozen, whyNotLocal, type DrillKind } from './inject-failure.ts';
 import { DRILL_TOPICS, drillLogin } from './login.ts';
 import { parseDuration } from '../terminal/duration.ts';
 import { exitCode } from '../exit-codes.ts';
-import { CliError, cliErrors } from '../faults.ts';
+import { CliError, cliErrors } from '../errors.ts';
 import { endpointsOf } from '../messages/endpoints.ts';
 import { exitReasonOf, pairStatus } from '../status/status.ts';
 import {
@@ -26,7 +26,7 @@ import {
   type ServerName,
   type TargetOptions,
   type ServerClient,
-} from '../target.ts';
+} from '../target-options.ts';
 
 const POLL_MS = 50;
 /** Time to publish messages before and after each change. */

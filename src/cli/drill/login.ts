@@ -5,9 +5,9 @@
 import { LIST_MS_MAX } from '../../admin/index.ts';
 import { credentialFrom, generatedPassword } from '../../io/passwords/index.ts';
 import type { Profile } from '../../profile/index.ts';
-import { sendToActive, readFromActive, type AccessChange } from '../access/access.ts';
+import { sendToActive, readFromActive, type AccessChange } from '../access/active-server.ts';
 import { exitCode } from '../exit-codes.ts';
-import { CliError, cliErrors } from '../faults.ts';
+import { CliError, cliErrors } from '../errors.ts';
 
 const USER = 'lockstep-drill';
 export const DRILL_TOPICS = 'lockstep/drill';

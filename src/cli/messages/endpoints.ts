@@ -3,7 +3,7 @@ import { isIPv6 } from 'node:net';
 import type { ConnectionOptions } from 'node:tls';
 import type { ServerEndpoint } from '../../client/index.ts';
 import { parseHostAndPort, hostAndPortText, type HostAndPort, type Profile } from '../../profile/index.ts';
-import { reachableHost } from '../target.ts';
+import { reachableHost } from '../target-options.ts';
 
 const [MQTT_PORT, MQTTS_PORT] = [1883, 8883];
 

@@ -16,8 +16,8 @@ import {
   startClient,
   usageError,
   type ClientFlags,
-} from './client-command.ts';
-import { linesOf, MESSAGE_BYTES_MAX } from './lines.ts';
+} from './client-options.ts';
+import { linesOf, MESSAGE_BYTES_MAX } from './split-lines.ts';
 
 type PubFlags = ClientFlags &
   Readonly<{

@@ -3,8 +3,8 @@ import { Option, type Command } from 'commander';
 import { errorCode } from '../../base/index.ts';
 import { isUtf8, sharedFilter, type Publish } from '../../core/mqtt/index.ts';
 import { exitCode } from '../exit-codes.ts';
-import { CliError, cliErrors } from '../faults.ts';
-import { sanitise } from '../terminal/terminal.ts';
+import { CliError, cliErrors } from '../errors.ts';
+import { sanitise } from '../terminal/sanitise.ts';
 import {
   clientCommand,
   parseCount,
@@ -14,7 +14,7 @@ import {
   startClient,
   usageError,
   type ClientFlags,
-} from './client-command.ts';
+} from './client-options.ts';
 
 type SubFlags = ClientFlags & Readonly<{ topic: readonly string[]; count?: number; json: boolean }>;
 

@@ -2,9 +2,9 @@
 import type { Command } from 'commander';
 import { bytesText } from '../../base/index.ts';
 import { countWithNoun, isQueueReportFull, queueText } from '../../core/verdict/index.ts';
-import { sendToActive, readFromActive, printRefusal } from '../access/access.ts';
+import { sendToActive, readFromActive, printRefusal } from '../access/active-server.ts';
 import { exitCode } from '../exit-codes.ts';
-import { deadLetterLine } from '../forwards/forward-lines.ts';
+import { deadLetterLine } from '../../features/forwards/cli/forward-lines.ts';
 import {
   ownServerCommand,
   profileOf,
@@ -12,9 +12,9 @@ import {
   type BodyOf,
   type ServerName,
   type TargetOptions,
-} from '../target.ts';
-import { requireConfirmation } from '../terminal/asked.ts';
-import { quoteClientId, stripUnprintable } from '../terminal/client-word.ts';
+} from '../target-options.ts';
+import { requireConfirmation } from '../terminal/confirm.ts';
+import { quoteClientId, stripUnprintable } from '../terminal/quote-client-id.ts';
 import { jsonText } from '../terminal/json-text.ts';
 
 type On = TargetOptions & Readonly<{ on: ServerName }>;

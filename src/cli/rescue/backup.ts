@@ -9,7 +9,7 @@ import type { Profile } from '../../profile/index.ts';
 import { BACKUP_START, readArchive } from '../../rescue/index.ts';
 import { bytesText, dateText, minuteText } from '../../base/index.ts';
 import { exitCode } from '../exit-codes.ts';
-import { CliError, cliErrors } from '../faults.ts';
+import { CliError, cliErrors } from '../errors.ts';
 import { refuseForeign } from '../terminal/output-file.ts';
 import {
   clientsOf,
@@ -19,7 +19,7 @@ import {
   type ServerName,
   type TargetOptions,
   type ServerClient,
-} from '../target.ts';
+} from '../target-options.ts';
 
 type BackupOptions = TargetOptions & Readonly<{ on: ServerName; output?: string }>;
 

@@ -4,10 +4,10 @@
  */
 import type { Command } from 'commander';
 import { forceLoss, verdict } from '../../core/verdict/index.ts';
-import { CliError, cliErrors } from '../faults.ts';
+import { CliError, cliErrors } from '../errors.ts';
 import { exitCode } from '../exit-codes.ts';
 import { forcePrompt, forceScreen, lastInSyncAt } from './force-screen.ts';
-import { readMergedEvents } from '../status/kept-events.ts';
+import { readMergedEvents } from '../status/merged-events.ts';
 import { pairStatus } from '../status/status.ts';
 import {
   clientsOf,
@@ -17,8 +17,8 @@ import {
   type ServerName,
   type TargetOptions,
   currentOperator,
-} from '../target.ts';
-import { readLine } from '../terminal/typed-line.ts';
+} from '../target-options.ts';
+import { readLine } from '../terminal/read-line.ts';
 
 type ForceOptions = TargetOptions & Readonly<{ why: string; confirm?: string }>;
 

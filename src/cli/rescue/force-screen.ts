@@ -5,7 +5,7 @@
 import type { ForceLoss } from '../../core/verdict/index.ts';
 import type { PairEvent } from '../../core/events/index.ts';
 import { dateText } from '../../base/index.ts';
-import { otherServer, type ServerName } from '../target.ts';
+import { otherServer, type ServerName } from '../target-options.ts';
 
 const count = (entries: number): string => entries.toLocaleString('en-US');
 

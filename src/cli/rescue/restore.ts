@@ -10,7 +10,7 @@ import { homeDirectory, type Profile, version } from '../../profile/index.ts';
 import { restoreBackup } from '../../rescue/index.ts';
 import { dateText } from '../../base/index.ts';
 import { exitCode } from '../exit-codes.ts';
-import { CliError, cliErrors } from '../faults.ts';
+import { CliError, cliErrors } from '../errors.ts';
 import {
   clientsOf,
   serverCommand,
@@ -18,8 +18,8 @@ import {
   profileOf,
   type ServerName,
   type TargetOptions,
-} from '../target.ts';
-import { ownsItsData } from '../this-machine.ts';
+} from '../target-options.ts';
+import { ownsItsData } from '../server-env.ts';
 
 type RestoreOptions = TargetOptions & Readonly<{ replace: boolean }>;
 

@@ -1,14 +1,14 @@
 /**
  * Publishes messages that were set aside, after counting them and asking for confirmation. The active server
- * remembers which ones it has published; see server/orders/salvage.ts.
+ * remembers which ones it has published; see server/api/salvage.ts.
  */
 import type { Profile } from '../../profile/index.ts';
 import { isLaterOp, salvageMessages, type SalvagedMessage, type SalvageSource } from '../../rescue/index.ts';
-import { sendToActive, readFromActive } from '../access/access.ts';
-import { requireConfirmation } from '../terminal/asked.ts';
+import { sendToActive, readFromActive } from '../access/active-server.ts';
+import { requireConfirmation } from '../terminal/confirm.ts';
 import { exitCode } from '../exit-codes.ts';
-import { CliError, cliErrors } from '../faults.ts';
-import { currentOperator, type ResponseOf, type BodyOf } from '../target.ts';
+import { CliError, cliErrors } from '../errors.ts';
+import { currentOperator, type ResponseOf, type BodyOf } from '../target-options.ts';
 
 /** Limits of one request, whose messages share a journal entry. */
 const [MESSAGES_MAX, BYTES_MAX] = [50, 256 * 1024] as const;

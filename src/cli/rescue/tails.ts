@@ -6,7 +6,7 @@ import { readdir, readFile, stat } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import type { Command } from 'commander';
 import { bytesText } from '../../base/index.ts';
-import { serverCommand, profileOf, type ServerName, type TargetOptions } from '../target.ts';
+import { serverCommand, profileOf, type ServerName, type TargetOptions } from '../target-options.ts';
 
 export type SalvageItem = Readonly<{
   kind: 'tail' | 'store' | 'journal';

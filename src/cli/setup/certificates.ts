@@ -2,7 +2,7 @@
 import { dirname } from 'node:path';
 import type { Command } from 'commander';
 import { renewedCertificateFiles, overwriteFiles } from '../../setup/index.ts';
-import { profileFile, profileOf, withProfiles, type TargetOptions } from '../target.ts';
+import { profileFile, profileOf, withProfiles, type TargetOptions } from '../target-options.ts';
 
 export function addCertificatesCommand(program: Command): void {
   withProfiles(

@@ -12,7 +12,7 @@ import {
   writeNewFiles,
   type ServerName,
 } from '../../setup/index.ts';
-import { profileFile, profileOf, withProfiles, type TargetOptions } from '../target.ts';
+import { profileFile, profileOf, withProfiles, type TargetOptions } from '../target-options.ts';
 
 type ImportOptions = TargetOptions & Readonly<{ directory: string }>;
 const SERVERS = ['primary', 'secondary'] as const;

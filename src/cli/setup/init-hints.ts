@@ -10,7 +10,7 @@ import {
   portsAt,
   type PairSeed,
 } from '../../setup/index.ts';
-import type { NewInstance } from './beside.ts';
+import type { NewInstance } from './instance-planner.ts';
 
 /** The lines of one step. */
 type Step = readonly string[];

@@ -30,10 +30,10 @@ import {
   type Flag,
 } from '../../setup/index.ts';
 import { readTextFile } from '../../profile/index.ts';
-import { InstancePlanner } from './beside.ts';
+import { InstancePlanner } from './instance-planner.ts';
 import { stepsAfterInit, stepsAfterJoin } from './init-hints.ts';
-import { terminalPrompter } from './questioner.ts';
-import { startCommand, defaultDirectories } from '../this-machine.ts';
+import { terminalPrompter } from './prompt.ts';
+import { startCommand, defaultDirectories } from '../server-env.ts';
 
 type InitOptions = Readonly<
   Partial<Record<Flag, string>> & { from?: string; directory?: string; portOffset?: number }

@@ -2,9 +2,9 @@
 import type { Command } from 'commander';
 import { AdminError } from '../../admin/index.ts';
 import { homeDirectory } from '../../profile/index.ts';
-import { CliError, cliErrors } from '../faults.ts';
+import { CliError, cliErrors } from '../errors.ts';
 import { exitCode } from '../exit-codes.ts';
-import { dropPrivileges } from '../servers-user.ts';
+import { dropPrivileges } from '../drop-privileges.ts';
 import {
   clientsOf,
   otherServer,
@@ -17,7 +17,7 @@ import {
   type ServerClient,
   type ServerName,
   type TargetOptions,
-} from '../target.ts';
+} from '../target-options.ts';
 
 type SetOptions = Pick<TargetOptions, 'profile' | 'kind'> & Readonly<{ on: ServerName }>;
 type Changes = BodyOf<'POST /profile'>['changes'];

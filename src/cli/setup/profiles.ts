@@ -12,9 +12,9 @@ import {
   type Profile,
 } from '../../profile/index.ts';
 import { exitCode } from '../exit-codes.ts';
-import { dropPrivileges } from '../servers-user.ts';
+import { dropPrivileges } from '../drop-privileges.ts';
 import { addProfilesSetCommand } from './profiles-set.ts';
-import { clientsOf, profileFile, withProfiles, type ServerName, type TargetOptions } from '../target.ts';
+import { clientsOf, profileFile, withProfiles, type ServerName, type TargetOptions } from '../target-options.ts';
 
 export function addProfilesCommand(program: Command): void {
   const profiles = program.command('profiles').description('check or compare the two profiles of a pair');

@@ -4,10 +4,10 @@ import { eventLine, describeEvent, type PairEvent } from '../../core/events/inde
 import { withOwnInstanceHints } from '../../io/system/index.ts';
 import { dateText } from '../../base/index.ts';
 import { exitCode } from '../exit-codes.ts';
-import { readMergedEvents } from './kept-events.ts';
+import { readMergedEvents } from './merged-events.ts';
 import { escapeUnprintableJson } from '../terminal/json-text.ts';
 import { parseSince } from '../terminal/since.ts';
-import { ownServerCommand, profileOf, type ServerName, type TargetOptions } from '../target.ts';
+import { ownServerCommand, profileOf, type ServerName, type TargetOptions } from '../target-options.ts';
 
 type LogOptions = TargetOptions & Readonly<{ on: ServerName; since: number; orders: boolean; json: boolean }>;
 

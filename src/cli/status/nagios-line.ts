@@ -3,7 +3,7 @@
  * guidelines.
  */
 import { adviceFor, pairVerdict, type PairCondition } from '../../core/verdict/index.ts';
-import { stripUnprintable } from '../terminal/client-word.ts';
+import { stripUnprintable } from '../terminal/quote-client-id.ts';
 import type { PairStatus } from './status-screen.ts';
 
 export const NAGIOS_UNKNOWN = 3;

@@ -5,11 +5,11 @@ import { errorText, systemdUnitOf } from '../../base/index.ts';
 import { pairVerdict, type PairCondition } from '../../core/verdict/index.ts';
 import { loadProfile, enabledListeners, type Profile } from '../../profile/index.ts';
 import { exitCode } from '../exit-codes.ts';
-import { CliError, cliErrors } from '../faults.ts';
+import { CliError, cliErrors } from '../errors.ts';
 import { localPairs, type LocalPair } from '../local-pairs.ts';
-import { clientsOf, type ServerName } from '../target.ts';
+import { clientsOf, type ServerName } from '../target-options.ts';
 import { jsonText } from '../terminal/json-text.ts';
-import { configDirectories, unreadableServerEnv } from '../this-machine.ts';
+import { configDirectories, unreadableServerEnv } from '../server-env.ts';
 import { quickPairStatus } from './status.ts';
 
 type Row = Readonly<{

@@ -6,11 +6,11 @@ import type { Command } from 'commander';
 import { historyOf, observedStates, type PairEvent } from '../../core/events/index.ts';
 import { exitCode } from '../exit-codes.ts';
 import { jsonText } from '../terminal/json-text.ts';
-import { readMergedEvents } from './kept-events.ts';
+import { readMergedEvents } from './merged-events.ts';
 import { parseSince } from '../terminal/since.ts';
 import { writeOutput } from '../terminal/output-file.ts';
 import { reportPage, type AvailabilityReport } from './report-page.ts';
-import { ownServerCommand, profileOf, type ServerName, type TargetOptions } from '../target.ts';
+import { ownServerCommand, profileOf, type ServerName, type TargetOptions } from '../target-options.ts';
 
 type ReportOptions = TargetOptions &
   Readonly<{ on: ServerName; since: number; output?: string; json: boolean }>;

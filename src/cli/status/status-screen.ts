@@ -3,10 +3,10 @@ import type { ServerStatus } from '../../admin/index.ts';
 import { bytesText } from '../../base/index.ts';
 import { lockLabels, type LockLocation } from '../../core/pair/index.ts';
 import { forwardText, queueText, timeOfDay, verdict } from '../../core/verdict/index.ts';
-import type { ServerName } from '../target.ts';
-import { quoteClientId } from '../terminal/client-word.ts';
+import type { ServerName } from '../target-options.ts';
+import { quoteClientId } from '../terminal/quote-client-id.ts';
 import { durationText } from '../terminal/duration.ts';
-import { wrapLines } from '../terminal/wrapped.ts';
+import { wrapLines } from '../terminal/wrap.ts';
 
 export type PairStatus = Readonly<{
   primary: ServerStatus | null;

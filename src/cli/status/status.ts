@@ -10,12 +10,12 @@ import { errorText } from '../../base/index.ts';
 import { adviceFor, outageOf, pairVerdict, wrongSecretAdvice, verdict } from '../../core/verdict/index.ts';
 import { withOwnInstanceHints } from '../../io/system/index.ts';
 import { lockLocation, installPaths, witnessAddress, type Profile } from '../../profile/index.ts';
-import { remoteClients, type RemoteOptions } from './afar.ts';
+import { remoteClients, type RemoteOptions } from './remote.ts';
 import { exitCode, type ExitReason } from '../exit-codes.ts';
 import { jsonText } from '../terminal/json-text.ts';
-import { readMergedEvents } from './kept-events.ts';
+import { readMergedEvents } from './merged-events.ts';
 import { NAGIOS_UNKNOWN, nagiosLine, nagiosText } from './nagios-line.ts';
-import { summaryScreen } from './short-screen.ts';
+import { summaryScreen } from './summary-screen.ts';
 import { statusScreen, type PairStatus } from './status-screen.ts';
 import {
   clientsOf,
@@ -25,9 +25,9 @@ import {
   type ServerName,
   type TargetOptions,
   type ServerClient,
-} from '../target.ts';
-import { listInstances } from '../this-machine.ts';
-import { watchScreen } from '../terminal/watching.ts';
+} from '../target-options.ts';
+import { listInstances } from '../server-env.ts';
+import { watchScreen } from '../terminal/watch-screen.ts';
 
 /** Timeout for a result within two seconds. The rest is for starting this process. */
 const TIMEOUT_MS = 1_000;

@@ -1,7 +1,7 @@
 /** Prints the token for monitors. It only allows reading metrics and status. */
 import type { Command } from 'commander';
 import { readOnlyToken } from '../../admin/index.ts';
-import { serverCommand, profileOf, type ServerName, type TargetOptions } from '../target.ts';
+import { serverCommand, profileOf, type ServerName, type TargetOptions } from '../target-options.ts';
 
 export function addTokenCommand(program: Command): void {
   serverCommand(

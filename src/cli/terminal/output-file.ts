@@ -3,7 +3,7 @@ import { writeFile } from 'node:fs/promises';
 import { errorText } from '../../base/index.ts';
 import { isForeignFile } from '../../io/system/index.ts';
 import { exitCode } from '../exit-codes.ts';
-import { CliError, cliErrors } from '../faults.ts';
+import { CliError, cliErrors } from '../errors.ts';
 
 /** `mark`: matches the start of files that the command writes. */
 export async function refuseForeign(path: string, mark: RegExp): Promise<void> {

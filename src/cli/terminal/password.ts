@@ -3,9 +3,9 @@ import { createInterface, type Interface } from 'node:readline';
 import { Writable } from 'node:stream';
 import { decodeText } from '../../base/index.ts';
 import { passwordIssue } from '../../io/passwords/index.ts';
-import { CliError, cliErrors } from '../faults.ts';
+import { CliError, cliErrors } from '../errors.ts';
 import { exitCode } from '../exit-codes.ts';
-import { readPipedInput } from './piped.ts';
+import { readPipedInput } from './piped-input.ts';
 
 const INPUT_BYTES_MAX = 4096;
 

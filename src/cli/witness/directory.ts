@@ -7,7 +7,7 @@ import { shellQuote } from '../../base/index.ts';
 import { makePrivateDirectory } from '../../io/system/index.ts';
 import { projectDirectory } from '../../profile/index.ts';
 import { exitCode } from '../exit-codes.ts';
-import { CliError, cliErrors } from '../faults.ts';
+import { CliError, cliErrors } from '../errors.ts';
 
 /** The same as in lockstep-witness.service. */
 const MACHINE_DIRECTORY = '/var/lib/lockstep-witness';

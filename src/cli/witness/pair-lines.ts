@@ -1,7 +1,7 @@
 /** Describes the pairs of a witness, for people and for programs. */
 import type { ServerName } from '../../core/pair/index.ts';
 import type { PairSummary } from '../../io/witness/index.ts';
-import { stripUnprintable } from '../terminal/client-word.ts';
+import { stripUnprintable } from '../terminal/quote-client-id.ts';
 import { durationText } from '../terminal/duration.ts';
 
 export type PairRow = Readonly<{

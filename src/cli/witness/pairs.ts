@@ -5,12 +5,12 @@ import { addHostedPair, listHostedPairs, removeHostedPair } from '../../io/witne
 import { isLoopbackHost, readTextFile } from '../../profile/index.ts';
 import { setupErrors, SetupError, witnessFile, witnessPairIn, writePrivate } from '../../setup/index.ts';
 import { exitCode } from '../exit-codes.ts';
-import { CliError, cliErrors } from '../faults.ts';
-import { profileOf, type ServerName, type TargetOptions } from '../target.ts';
-import { loadServerEnv, listInstances } from '../this-machine.ts';
-import { requireConfirmation } from '../terminal/asked.ts';
-import { stripUnprintable } from '../terminal/client-word.ts';
-import { readPipedInput } from '../terminal/piped.ts';
+import { CliError, cliErrors } from '../errors.ts';
+import { profileOf, type ServerName, type TargetOptions } from '../target-options.ts';
+import { loadServerEnv, listInstances } from '../server-env.ts';
+import { requireConfirmation } from '../terminal/confirm.ts';
+import { stripUnprintable } from '../terminal/quote-client-id.ts';
+import { readPipedInput } from '../terminal/piped-input.ts';
 import { jsonText } from '../terminal/json-text.ts';
 import { refuseForeign } from '../terminal/output-file.ts';
 import { witnessStartCommand, prepareForService, witnessDirectory } from './directory.ts';

@@ -1,12 +1,12 @@
 /** Runs the witness in the foreground until a signal stops it. */
 import { errorText } from '../../base/index.ts';
-import { setNonBlocking, openServerLog } from '../../io/console/index.ts';
+import { setNonBlocking, openServerLog } from '../../io/log/index.ts';
 import { startWitness, type WitnessSettings } from '../../io/witness/index.ts';
 import { version } from '../../profile/index.ts';
 import { exitCode } from '../exit-codes.ts';
-import { lockstepCodeOf, exitCodeOf } from '../faults.ts';
-import { stopSignals, onReloadSignal, onSignals } from '../running/signals.ts';
-import { dropPrivileges } from '../servers-user.ts';
+import { lockstepCodeOf, exitCodeOf } from '../errors.ts';
+import { stopSignals, onReloadSignal, onSignals } from '../lifecycle/signals.ts';
+import { dropPrivileges } from '../drop-privileges.ts';
 
 /** Returns the exit code. */
 export async function serveWitness(settings: Omit<WitnessSettings, 'release' | 'log'>): Promise<number> {

@@ -4,7 +4,7 @@
  */
 import { InvalidArgumentError, Option, type Command } from 'commander';
 import { WITNESS_PORT } from '../../profile/index.ts';
-import { withProfiles, type TargetOptions } from '../target.ts';
+import { withProfiles, type TargetOptions } from '../target-options.ts';
 import { prepareForService, witnessDirectory } from './directory.ts';
 import type { DirectoryOption } from './pairs.ts';
 

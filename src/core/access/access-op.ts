@@ -6,11 +6,11 @@
  *     u8 kind, then fields by kind
  *     1 setUser     name, credential (see user.ts)
  *     2 removeUser  name
- *     3 addRule     rule (see rule.ts)
+ *     3 addRule     rule (see acl-rule.ts)
  *     4 removeRule  rule
  */
 import { assert, ByteReader, ByteWriter, unreachable } from '../../base/index.ts';
-import { decodeRule, encodeRule, type Rule } from './rule.ts';
+import { decodeRule, encodeRule, type Rule } from './acl-rule.ts';
 import { decodeCredential, encodeCredential, type Credential } from './user.ts';
 
 export type AccessOp = Readonly<

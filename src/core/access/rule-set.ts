@@ -1,7 +1,7 @@
 /** The set of rules for one user, or for everybody, compiled for checks. */
 import { levelsOf, type Levels } from './filters.ts';
 import { RuleTree } from './rule-tree.ts';
-import type { Rule } from './rule.ts';
+import type { Rule } from './acl-rule.ts';
 
 export type CompiledRule = Readonly<{
   rule: Rule;

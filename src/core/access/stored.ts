@@ -3,10 +3,10 @@
  * or rule. Numbers in keys are big-endian. Source: PROTOCOL.md §1 (state).
  *
  *    16 user  op ID  name, credential (see user.ts)
- *    17 rule  op ID  rule (see rule.ts)
+ *    17 rule  op ID  rule (see acl-rule.ts)
  */
 import { ByteReader, ByteWriter } from '../../base/index.ts';
-import { decodeRule, encodeRule, type Rule } from './rule.ts';
+import { decodeRule, encodeRule, type Rule } from './acl-rule.ts';
 import { decodeCredential, encodeCredential, type User } from './user.ts';
 
 /** Identifies an operation by its position in the journal: its entry's seq and its number within that entry, from 0. */

@@ -7,13 +7,13 @@
  */
 import { assert } from '../../base/index.ts';
 import type { AccessState } from '../access/index.ts';
-import { OpApplier } from './applying.ts';
+import { OpApplier } from './op-applier.ts';
 import { costOf } from './cost.ts';
 import type { KeyChange } from './checkpoint/keys.ts';
 import type { DeclaredQueues } from './declared-queues.ts';
 import { PAGING, type PagingSizes } from './checkpoint/paging.ts';
 import { EMPTY_STATE, type StateReader } from './checkpoint/state-reader.ts';
-import type { GroupDispatch } from './groups/lending.ts';
+import type { GroupDispatch } from './groups/group-dispatch.ts';
 import { type MessageContent, Message, NO_OP_ID, type OpId, type Qos } from './operations/message.ts';
 import { readerClientId } from './operations/declared-queue.ts';
 import { decodeOps } from './operations/op-codec.ts';
@@ -21,10 +21,10 @@ import { type Op, type OpOutcome, opIdCount, type ReplayBatch } from './operatio
 import type { QueueBounds } from './operations/queue-bounds.ts';
 import { type SharedFilter, type Subscription, wantsRetained } from './operations/subscription.ts';
 import type { DropCounter } from './queues/drops.ts';
-import type { GroupMember } from './queues/taker.ts';
+import type { GroupMember } from './queues/unacked-deliveries.ts';
 import { restore } from './restore.ts';
-import { isPartOfReplay, type RetainedReplay } from './retained/recalls.ts';
-import type { RetainedBounds, RetainedCandidate } from './retained/retained.ts';
+import { isPartOfReplay, type RetainedReplay } from './retained/retained-replays.ts';
+import type { RetainedBounds, RetainedCandidate } from './retained/retained-store.ts';
 import { Session } from './sessions/session.ts';
 import type { HeldWill } from './sessions/wills.ts';
 import { digestOf } from './state-digest.ts';

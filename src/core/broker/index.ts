@@ -15,8 +15,8 @@
  */
 export { Broker, type BrokerStats } from './broker.ts';
 export { topicMatches } from './topics/filter-tree.ts';
-export { type Consumer } from './queues/consumer.ts';
-export { UnackedDelivery, type MemberDeliveries, type GroupMember } from './queues/taker.ts';
+export { type Consumer } from './queues/consumer-capacity.ts';
+export { UnackedDelivery, type MemberDeliveries, type GroupMember } from './queues/unacked-deliveries.ts';
 export { type DeclaredQueueView } from './declared-queues.ts';
 export {
   DEAD_LETTER_SETTINGS,
@@ -33,8 +33,8 @@ export { NEVER_EXPIRES, type Op, type OpOutcome, type ReplayBatch, type Will } f
 export { type QueueBounds } from './operations/queue-bounds.ts';
 export { type MessageQueue } from './queues/queue.ts';
 export { PAGING, type PagingSizes } from './checkpoint/paging.ts';
-export { isPartOfReplay, type RetainedReplay } from './retained/recalls.ts';
-export { type RetainedBounds, type RetainedCandidate } from './retained/retained.ts';
+export { isPartOfReplay, type RetainedReplay } from './retained/retained-replays.ts';
+export { type RetainedBounds, type RetainedCandidate } from './retained/retained-store.ts';
 export {
   DROP_REASONS,
   NO_DROPS,
@@ -43,7 +43,7 @@ export {
   type Drops,
   type QueueRefusal,
 } from './queues/drops.ts';
-export { isFullFor } from './queues/room.ts';
+export { isFullFor } from './queues/overflow.ts';
 export { type StateReader, type StoredPair } from './checkpoint/state-reader.ts';
 export { storedMessages } from './stored-messages.ts';
 export { type Session } from './sessions/session.ts';

@@ -4,7 +4,7 @@
  * one server's clock was ahead of the other's.
  */
 import { stateKey, timeValue } from './checkpoint/keys.ts';
-import type { CheckpointTracker } from './checkpoint/ledger.ts';
+import type { CheckpointTracker } from './checkpoint/checkpoint-tracker.ts';
 import { NO_OP_ID } from './operations/message.ts';
 
 export class PairTime {

@@ -15,12 +15,12 @@ import {
   queueFrom,
   timeFrom,
 } from './checkpoint/keys.ts';
-import type { CheckpointTracker } from './checkpoint/ledger.ts';
+import type { CheckpointTracker } from './checkpoint/checkpoint-tracker.ts';
 import type { DeclaredQueues } from './declared-queues.ts';
 import { groupFrom } from './groups/durable-group.ts';
 import type { OpId } from './operations/message.ts';
 import { DurableQueue } from './queues/durable-queue.ts';
-import { retainedFrom } from './retained/retained.ts';
+import { retainedFrom } from './retained/retained-store.ts';
 import type { Session } from './sessions/session.ts';
 import { qos2From, sessionFrom, willFrom } from './sessions/stored-session.ts';
 import type { State } from './state.ts';

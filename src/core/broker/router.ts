@@ -11,9 +11,9 @@ import { lowerQos, type Message, NO_OP_ID, type OpId, type Qos } from './operati
 import { subscriptionKey, type SharedFilter, type Subscription } from './operations/subscription.ts';
 import type { DropCounter } from './queues/drops.ts';
 import type { LocalQueues } from './queues/local-queues.ts';
-import type { ReadyMembers } from './queues/ready.ts';
-import { dropReason, isFullFor, makeSpace } from './queues/room.ts';
-import { RouteCache, type Recipient, type Recipients } from './recipients.ts';
+import type { ReadyMembers } from './queues/ready-members.ts';
+import { dropReason, isFullFor, makeSpace } from './queues/overflow.ts';
+import { RouteCache, type Recipient, type Recipients } from './route-cache.ts';
 import type { Session } from './sessions/session.ts';
 import type { FilterTree } from './topics/filter-tree.ts';
 

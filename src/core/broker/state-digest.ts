@@ -6,7 +6,7 @@ import { ByteWriter } from '../../base/index.ts';
 import { counterValue, stateKey, messageValue, pageKey, timeValue } from './checkpoint/keys.ts';
 import { NO_OP_ID, type OpId } from './operations/message.ts';
 import type { MessageQueue } from './queues/queue.ts';
-import { retainedValue } from './retained/retained.ts';
+import { retainedValue } from './retained/retained-store.ts';
 import { sessionKeyKind, sessionOpId, sessionKeyValue } from './sessions/durable-sessions.ts';
 import { qos2Value, willValue } from './sessions/stored-session.ts';
 import type { State } from './state.ts';

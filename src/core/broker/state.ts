@@ -1,6 +1,6 @@
 /** The parts of the state, which are created together at each load. */
 import { AccessState } from '../access/index.ts';
-import { CheckpointTracker } from './checkpoint/ledger.ts';
+import { CheckpointTracker } from './checkpoint/checkpoint-tracker.ts';
 import type { PagingSizes } from './checkpoint/paging.ts';
 import type { StateReader } from './checkpoint/state-reader.ts';
 import { Groups, type Subscriber } from './groups/groups.ts';
@@ -8,8 +8,8 @@ import type { Subscription } from './operations/subscription.ts';
 import { PairTime } from './pair-time.ts';
 import { DropCounter } from './queues/drops.ts';
 import { LocalQueues } from './queues/local-queues.ts';
-import { ReadyMembers } from './queues/ready.ts';
-import { RetainedStore } from './retained/retained.ts';
+import { ReadyMembers } from './queues/ready-members.ts';
+import { RetainedStore } from './retained/retained-store.ts';
 import { Router } from './router.ts';
 import { DurableSessions } from './sessions/durable-sessions.ts';
 import { Wills } from './sessions/wills.ts';

@@ -40,7 +40,7 @@ export {
   type DoctorReport,
   type LockTestResult,
   type ServerFinding,
-} from './together.ts';
+} from './pair-checks.ts';
 export {
   PAUSE_KINDS,
   parsePauses,
@@ -50,5 +50,5 @@ export {
   type Pauses,
   type Timeouts,
 } from './pauses.ts';
-export { powerCutMs, estimateFailovers, type FailoverEstimate } from './waits.ts';
+export { powerCutMs, estimateFailovers, type FailoverEstimate } from './failover-estimates.ts';
 export { sameWitnessFinding, witnessFindings } from './witness.ts';

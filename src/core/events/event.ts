@@ -1,5 +1,5 @@
 /** An event as it is kept and shown, and as a line of the log file. */
-import { eventTypes, type EventFields, type EventType, type EventField } from './table.ts';
+import { eventTypes, type EventFields, type EventType, type EventField } from './event-types.ts';
 
 /** What happened, without the server that saw it and the time. */
 export type EventPayload = Readonly<{ [T in EventType]: { type: T; fields: EventFields<T> } }[EventType]>;

@@ -5,7 +5,7 @@
  * there is none, that period is unknown.
  */
 import type { PairEvent } from './event.ts';
-import { isTakeoverCause, type TakeoverCause } from './table.ts';
+import { isTakeoverCause, type TakeoverCause } from './event-types.ts';
 
 type ServerName = PairEvent['server'];
 export type TimeRange = Readonly<{ from: number; to: number }>;

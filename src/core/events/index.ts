@@ -18,9 +18,9 @@ export {
   type EventFields,
   type EventType,
   type EventField,
-} from './table.ts';
-export { observedStates, withoutRepeatedVerdicts } from './both-servers.ts';
-export { timelineOf, type TimelineSegment } from './parts.ts';
+} from './event-types.ts';
+export { observedStates, withoutRepeatedVerdicts } from './merge.ts';
+export { timelineOf, type TimelineSegment } from './timeline.ts';
 export {
   historyOf,
   takeoverKind,

@@ -6,7 +6,7 @@
  * MQTT 5.0 §2.1.4.
  */
 import { CLAUSE } from './clauses.ts';
-import { malformed, mqttErrors, MqttViolation } from './faults.ts';
+import { malformed, mqttErrors, MqttViolation } from './errors.ts';
 import { LEVEL, PACKET } from './fields.ts';
 import type { ProtocolLevel, Packet } from './packet.ts';
 import { parsePacket } from './parse.ts';

@@ -12,7 +12,7 @@ export {
   type ConnectPacketFields,
 } from './client-writer.ts';
 export { Decoder, ServerDecoder } from './decoder.ts';
-export { mqttErrors, MqttViolation, type MqttErrorCode } from './faults.ts';
+export { mqttErrors, MqttViolation, type MqttErrorCode } from './errors.ts';
 export {
   type ConnackProperties,
   type DisconnectProperties,
@@ -33,11 +33,11 @@ export {
   type Subscribe,
   type Unsubscribe,
 } from './packet.ts';
-export { pairsPassed, withPair } from './pair-path.ts';
+export { pairsPassed, withPair } from './loop-detection.ts';
 export { type Connack, type ServerAck, type ServerPacket } from './parse-server.ts';
 export { type TopicPermissions } from './permissions.ts';
 export { isMarkedUtf8 } from './property-reader.ts';
-export { PublishCache } from './publish-copies.ts';
+export { PublishCache } from './publish-cache.ts';
 export { encodePublish, publishSize, type PublishContent, type PublishHeader } from './publish.ts';
 export { isFailure, REASON, reasonName, REASONS, type Reason } from './reasons.ts';
 export {
@@ -53,7 +53,7 @@ export {
   type MqttSessionDeps,
   type NegotiatedSettings,
 } from './session/index.ts';
-export { packetIdOf, InflightWindow, type OutboundPublish, type WindowSession, type WindowSettings } from './window.ts';
+export { packetIdOf, InflightWindow, type OutboundPublish, type WindowSession, type WindowSettings } from './inflight-window.ts';
 export { checkTopicFilter, checkTopicName, excessOf, sharedFilter, type TopicLimits } from './topics.ts';
 export { isUtf8 } from './utf8.ts';
 export { packetWriter } from './writer.ts';

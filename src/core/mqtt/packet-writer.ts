@@ -5,7 +5,7 @@
  * §3; MQTT 5.0 §3, MQTT-3.1.2-29, MQTT-3.2.2-19, MQTT-3.2.2-20.
  */
 import type { Authentication, ProtocolLevel } from './packet.ts';
-import type { PublishCache } from './publish-copies.ts';
+import type { PublishCache } from './publish-cache.ts';
 import type { PublishContent, PublishHeader } from './publish.ts';
 import type { Reason } from './reasons.ts';
 

@@ -1,7 +1,7 @@
 /** Parses a CONNECT by the rules of the version that it names. Source: MQTT 3.1.1 §3.1; MQTT 5.0 §3.1. */
 import { NEVER_EXPIRES, NO_PROPERTIES } from '../broker/index.ts';
 import { CLAUSE } from './clauses.ts';
-import { malformed, unexpected } from './faults.ts';
+import { malformed, unexpected } from './errors.ts';
 import { LEVEL, qosOf } from './fields.ts';
 import type { Connect, UnsupportedConnect, ProtocolLevel } from './packet.ts';
 import { PropertySet, readMessageProperties, readProperties } from './property-reader.ts';

@@ -3,7 +3,7 @@
  * forward must also work with servers that use them loosely. Source: MQTT 3.1.1 §3; MQTT 5.0 §3.
  */
 import { CLAUSE } from './clauses.ts';
-import { unexpected } from './faults.ts';
+import { unexpected } from './errors.ts';
 import { PACKET } from './fields.ts';
 import type { Publish } from './packet.ts';
 import { parsePublish } from './parse.ts';

@@ -4,7 +4,7 @@
  */
 import { NO_PROPERTIES, type RetainHandling, type SharedFilter } from '../broker/index.ts';
 import { CLAUSE } from './clauses.ts';
-import { malformed, unexpected } from './faults.ts';
+import { malformed, unexpected } from './errors.ts';
 import { PACKET, qosOf, REQUIRED_FLAGS } from './fields.ts';
 import type { Ack, Auth, Disconnect, ProtocolLevel, Packet, Publish, Subscribe } from './packet.ts';
 import { parseConnect } from './parse-connect.ts';

@@ -3,7 +3,7 @@
  * 5.0 §1.5.
  */
 import { CLAUSE } from './clauses.ts';
-import { malformed, unexpected } from './faults.ts';
+import { malformed, unexpected } from './errors.ts';
 import type { ProtocolLevel } from './packet.ts';
 import { isUtf8 } from './utf8.ts';
 

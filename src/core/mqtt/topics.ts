@@ -8,7 +8,7 @@
  */
 import type { SharedFilter } from '../broker/index.ts';
 import { CLAUSE, type Clause } from './clauses.ts';
-import { malformed, mqttErrors } from './faults.ts';
+import { malformed, mqttErrors } from './errors.ts';
 import type { ProtocolLevel } from './packet.ts';
 
 /** Limits for topic names and filters. */

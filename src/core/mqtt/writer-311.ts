@@ -6,7 +6,7 @@ import { InternalError } from '../../base/index.ts';
 import type { PacketWriter, PacketWriterDeps } from './packet-writer.ts';
 import { encodePublish, type PublishContent, type PublishHeader } from './publish.ts';
 import { isFailure, type Reason, returnCode } from './reasons.ts';
-import { FIRST_BYTE, PINGRESP, shortAck } from './short.ts';
+import { FIRST_BYTE, PINGRESP, shortAck } from './fixed-packets.ts';
 import { varintSize, writeVarint } from './wire.ts';
 
 /** The only failure code of a SUBACK in MQTT 3.1.1. Source: table 3.1 and §3.9.3. */

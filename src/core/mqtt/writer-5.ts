@@ -14,7 +14,7 @@ import type { Authentication } from './packet.ts';
 import { PropertyWriter } from './property-writer.ts';
 import { encodePublish, type PublishContent, type PublishHeader } from './publish.ts';
 import { isFailure, isServerReason, REASON, type Reason } from './reasons.ts';
-import { FIRST_BYTE, PINGRESP, shortAck } from './short.ts';
+import { FIRST_BYTE, PINGRESP, shortAck } from './fixed-packets.ts';
 import { varintSize, writeVarint } from './wire.ts';
 
 const NOTHING: Explanation = {};

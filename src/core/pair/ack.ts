@@ -3,7 +3,7 @@
  * REASONS.md A4, W2.
  */
 import { assert } from '../../base/index.ts';
-import { seq, type InSync, type Seq, type StoreId } from './words.ts';
+import { seq, type InSync, type Seq, type StoreId } from './model.ts';
 
 /**
  * Returns the stores on which an entry must be durable. These are the stores in the last record that this

@@ -4,8 +4,8 @@
  * state. Source: PROTOCOL.md §2 Claim (Order).
  */
 import type { PairFact } from './facts.ts';
-import { isJoinable, type PairContext } from './memory.ts';
-import { as, createStateConfig, does } from './setup.ts';
+import { isJoinable, type PairContext } from './context.ts';
+import { as, createStateConfig, does } from './machine-setup.ts';
 import { reliefOnRefusal } from './relief.ts';
 import { takeLockEffect, becomeActive, claimDecision, claimWritten } from './reactions-claim.ts';
 import { releaseLock } from './reactions-lifecycle.ts';

@@ -17,7 +17,7 @@ import {
   type RecordDraft,
   type ServerName,
   type StoreView,
-} from './words.ts';
+} from './model.ts';
 
 /** Null if it may claim. Otherwise the reason, in words that complete the sentence "… may not serve: ". */
 export type ClaimRefusal = string | null;

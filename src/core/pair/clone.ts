@@ -3,7 +3,7 @@
  * They never count as two. Otherwise an acknowledgement would need only one disk. Source: PROTOCOL.md §2
  * Grow, Consent; REASONS.md A14.
  */
-import type { ArbitrationRecord, StoreId } from './words.ts';
+import type { ArbitrationRecord, StoreId } from './model.ts';
 
 /** Returns true if the store has the id of the store that is active by this record. */
 export const isCloneOfHolder = (store: StoreId, { inSync, holder }: ArbitrationRecord): boolean =>

@@ -12,7 +12,7 @@ import {
   type Mark,
   type RecordDraft,
   type ServerName,
-} from './words.ts';
+} from './model.ts';
 
 /**
  * Returns true if this claim may keep the peer: it must be WAITING and, by the data about its store, could

@@ -18,7 +18,7 @@ import type {
   ShareReading,
   StoreView,
   Version,
-} from './words.ts';
+} from './model.ts';
 
 export type PairFact =
   | { type: 'started' }

@@ -2,7 +2,7 @@
  * Rule Fence: if both servers are active, decides which one continues. Also defines which epochs count as
  * seen. Source: PROTOCOL.md §2 Fence; REASONS.md B7, B8, A12.
  */
-import { epoch, type Epoch, type ReplicationSession, type StoreView } from './words.ts';
+import { epoch, type Epoch, type ReplicationSession, type StoreView } from './model.ts';
 
 /**
  * Decides whether this server stops, if both `mine` and `theirs` are active. If two claims have the same

@@ -14,7 +14,7 @@ import {
   type ShareReading,
   type StoreView,
   type Version,
-} from './words.ts';
+} from './model.ts';
 
 /** Distance between a forced claim and everything seen, so that nothing overlooked comes close. */
 export const FORCE_MARGIN = 1000;

@@ -1,9 +1,9 @@
 /**
- * The messages between the two servers on the backchannel, as plain values. `io/channel` transports them, and
+ * The messages between the two servers on the backchannel, as plain values. `io/backchannel` transports them, and
  * the runtime sends them. Source: PROTOCOL.md §2 (Turn, Grow, Fence, Tail), §3 (broadcasts), §4, §5.
  */
 import type { Release, StoreFormats } from './formats.ts';
-import type { UnmetNeed } from './needs.ts';
+import type { UnmetNeed } from './health.ts';
 import type {
   ArbitrationRecord,
   ClaimId,
@@ -19,7 +19,7 @@ import type {
   StoreId,
   StoreView,
   Version,
-} from './words.ts';
+} from './model.ts';
 
 /** A change of state, as sent to the peer and shown to operators: new state, previous state and reason. */
 export type StateReport = Readonly<{
@@ -64,7 +64,7 @@ export type Hello = Readonly<{
   /** Absent in the first release. */
   release?: Release;
   /**
-   * Subjects of the requests that the sender answers in addition to frames: see `ports/peer-questions.ts`.
+   * Subjects of the requests that the sender answers in addition to frames: see `ports/peer-rpc.ts`.
    */
   answers?: readonly string[];
   /** The address under which clients know the recipient. */

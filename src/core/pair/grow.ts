@@ -11,7 +11,7 @@ import {
   type ServerName,
   type Stamp,
   type StoreId,
-} from './words.ts';
+} from './model.ts';
 
 /** What the joiner reports about itself in this session. */
 export type JoinerProof = Readonly<{

@@ -37,8 +37,8 @@ export {
   type ClockReport,
 } from './frames.ts';
 export { type JoinerProof } from './grow.ts';
-export { type PairContext } from './memory.ts';
-export { checkPassed, NEEDED_TO_CLAIM, type UnmetNeed, type HealthCheck, type Need, type CheckResult } from './needs.ts';
+export { type PairContext } from './context.ts';
+export { checkPassed, NEEDED_TO_CLAIM, type UnmetNeed, type HealthCheck, type Need, type CheckResult } from './health.ts';
 export { claimBasis, isVirgin } from './none.ts';
 export {
   SHARE_BLOCK_BYTES,
@@ -86,7 +86,7 @@ export {
   type PairStep,
   type TimerEffect,
 } from './step.ts';
-export { rowText, transitionTable, type TransitionRow } from './table.ts';
+export { rowText, transitionTable, type TransitionRow } from './transition-table.ts';
 export { highestMark, namesBoth, reliefWait, spentReliefs } from './relief.ts';
 export { stopNoteOf, stopNoteAuthor, reachesEnd, withStopNote, type StopNote } from './stop.ts';
 export { turnOrder } from './turn.ts';
@@ -128,7 +128,7 @@ export {
   type StoreId,
   type StoreView,
   type Version,
-} from './words.ts';
+} from './model.ts';
 export {
   beginWrite,
   nextWrite,
@@ -141,4 +141,4 @@ export {
   type WriteStep,
 } from './write.ts';
 export { whyYield, YIELD_PAUSE_MS, type NeedsReport } from './yield.ts';
-export { withLockLabels, lockLabels, type LockLocation } from './lock-words.ts';
+export { withLockLabels, lockLabels, type LockLocation } from './lock-labels.ts';

@@ -6,7 +6,7 @@ import { takeLockEffect } from './reactions-claim.ts';
 import { contextUpdate } from './reactions-peer.ts';
 import { isOwnRecord } from './reactions-rewrite.ts';
 import { down, FENCED, listens, type GuardArgs } from './serving.ts';
-import { as, cancelRaised, does, raiseLater } from './setup.ts';
+import { as, cancelRaised, does, raiseLater } from './machine-setup.ts';
 
 /**
  * Keeps the lock, or tries to get it back. While the peer is connected, losing the lock causes only a

@@ -3,8 +3,8 @@
  * something happens, and the rules determine whether. It has no IO, no clock and no randomness. A test
  * compares its rows with those of the page, in both directions.
  */
-import { as, does, createMachine, createStateConfig } from './setup.ts';
-import { initialContext, peerState, type PairInput } from './memory.ts';
+import { as, does, createMachine, createStateConfig } from './machine-setup.ts';
+import { initialContext, peerState, type PairInput } from './context.ts';
 import { stepDown } from './reactions-lifecycle.ts';
 import { PASSIVE, PASSIVE_SYNC } from './state-passive.ts';
 import { ACTIVE_SYNC } from './state-active-sync.ts';

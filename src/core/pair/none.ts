@@ -13,7 +13,7 @@ import {
   type ShareReading,
   type StoreView,
   type Version,
-} from './words.ts';
+} from './model.ts';
 
 /** The basis of a claim: the record itself, a substitute for it, or the founding of a pair. */
 export type ClaimBasis = Readonly<

@@ -8,11 +8,11 @@ import { mayKeep, withPeer } from './consent.ts';
 import type { FactOf, PairEffect } from './facts.ts';
 import { seenEpoch } from './fence.ts';
 import { forceClaim } from './force.ts';
-import { isJoinable, type PairContext } from './memory.ts';
+import { isJoinable, type PairContext } from './context.ts';
 import { claimBasis, withRecordSeen, whyNoSubstitute } from './none.ts';
 import { highestEpoch } from './reactions-peer.ts';
-import type { Reaction } from './setup.ts';
-import { version, type ArbitrationRecord } from './words.ts';
+import type { Reaction } from './machine-setup.ts';
+import { version, type ArbitrationRecord } from './model.ts';
 
 /** A server that may take the relief file waits only for a connected peer, which is releasing its lock. */
 export const takeLockEffect = ({ relief, met }: PairContext, isPatient: boolean): PairEffect =>

@@ -4,9 +4,9 @@
  */
 import { required } from '../../base/index.ts';
 import type { PairFact } from './facts.ts';
-import { ownSession, type PairContext } from './memory.ts';
+import { ownSession, type PairContext } from './context.ts';
 import { contextUpdate } from './reactions-peer.ts';
-import type { Reaction } from './setup.ts';
+import type { Reaction } from './machine-setup.ts';
 
 export function offerSession(context: PairContext): Reaction {
   const sessionNumber = context.sessionNumber + 1;

@@ -5,9 +5,9 @@
  */
 import type { PairFact, PairEffect } from './facts.ts';
 import { seenEpoch } from './fence.ts';
-import { activePeerDecision, type PairContext } from './memory.ts';
+import { activePeerDecision, type PairContext } from './context.ts';
 import { isOfAnotherPair } from './none.ts';
-import { epoch, type Epoch, type StateName } from './words.ts';
+import { epoch, type Epoch, type StateName } from './model.ts';
 
 /** Remembers everything that a fact says about the peer. Other facts change nothing. */
 export function contextUpdate(context: PairContext, fact: PairFact): Partial<PairContext> {

@@ -5,11 +5,11 @@
 import { required } from '../../base/index.ts';
 import type { FactOf, PairEffect } from './facts.ts';
 import { growDraft } from './grow.ts';
-import type { PairContext } from './memory.ts';
+import type { PairContext } from './context.ts';
 import { versionOf } from './record.ts';
-import type { Reaction } from './setup.ts';
+import type { Reaction } from './machine-setup.ts';
 import { shrinkDraft } from './shrink.ts';
-import { otherServer, type ArbitrationRecord, type InSync } from './words.ts';
+import { otherServer, type ArbitrationRecord, type InSync } from './model.ts';
 
 /** Returns true if any write attempted in this claim names the peer. Only a *written* shrink ends that. */
 export function needsPeer(context: PairContext): boolean {

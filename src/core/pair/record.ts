@@ -26,7 +26,7 @@ import {
   type ShareReading,
   type Stamp,
   type Version,
-} from './words.ts';
+} from './model.ts';
 
 export const COPY_BYTES = 8192;
 /** Copy 1 begins at 0, and copy 2 directly after it. */

@@ -1,13 +1,13 @@
 /**
  * Rule Refill: an ACTIVE server writes its record again if the witness has lost it, or has an older one. The
  * record can no longer show that the passive has not claimed, so the passive must confirm this first.
- * refilling.ts determines when this happens. Source: PROTOCOL.md §2 Refill; REASONS.md N1 to N3.
+ * refill-steps.ts determines when this happens. Source: PROTOCOL.md §2 Refill; REASONS.md N1 to N3.
  */
 import type { PairFact, PairEffect } from './facts.ts';
 import type { ShareView } from './frames.ts';
-import type { PairContext } from './memory.ts';
+import type { PairContext } from './context.ts';
 import { findsVersion } from './none.ts';
-import { version } from './words.ts';
+import { version } from './model.ts';
 
 type Write = Extract<PairEffect, { type: 'writeRecord' }>;
 

@@ -14,7 +14,7 @@ import {
   type Mark,
   type ShareReading,
   type Version,
-} from './words.ts';
+} from './model.ts';
 
 export type Relief = Readonly<{
   /** The epoch of the claim that this server follows or has taken over from. It names the relief file. */

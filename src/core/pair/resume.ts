@@ -4,8 +4,8 @@
  * reports again what it has. Source: PROTOCOL.md §2 Resume; REASONS.md A12, C2, F4, F5.
  */
 import type { Hello } from './frames.ts';
-import type { PairContext } from './memory.ts';
-import { otherServer, type ClaimId, type Epoch } from './words.ts';
+import type { PairContext } from './context.ts';
+import { otherServer, type ClaimId, type Epoch } from './model.ts';
 
 type Claim = Readonly<{ epoch: Epoch; claimId: ClaimId }>;
 

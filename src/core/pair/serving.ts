@@ -3,10 +3,10 @@
  * serving. Source: PROTOCOL.md §2 Fence; §3.
  */
 import type { PairFact } from './facts.ts';
-import type { PairContext } from './memory.ts';
+import type { PairContext } from './context.ts';
 import { repeatOffer, stepDown } from './reactions-lifecycle.ts';
 import { bothStopWarning, contextUpdate, isFenced } from './reactions-peer.ts';
-import { does } from './setup.ts';
+import { does } from './machine-setup.ts';
 
 /** Remembers what the peer reports and what happens to the lock, and does nothing else. */
 export const listens = does((context, fact) => ({ update: contextUpdate(context, fact) }));

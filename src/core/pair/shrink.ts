@@ -1,9 +1,9 @@
 /**
  * Rule Shrink: drafts the record with which an active server that has lost its peer continues alone. All
- * answers are held back until the record is *written*. shrinking.ts determines when that happens. Source:
+ * answers are held back until the record is *written*. shrink-steps.ts determines when that happens. Source:
  * PROTOCOL.md §2 Shrink; REASONS.md A4, B4.
  */
-import type { ArbitrationRecord, RecordDraft, ServerName, Stamp, StoreId } from './words.ts';
+import type { ArbitrationRecord, RecordDraft, ServerName, Stamp, StoreId } from './model.ts';
 
 /**
  * `record`: the last one that this server has written, or its own unresolved attempt read back. The claim

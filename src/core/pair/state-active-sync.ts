@@ -3,16 +3,16 @@
  * record. Source: PROTOCOL.md §2 Grow, §3.
  */
 import { whyProofFails } from './grow.ts';
-import type { PairContext } from './memory.ts';
+import type { PairContext } from './context.ts';
 import { offerSession, stepDown } from './reactions-lifecycle.ts';
 import { contextUpdate, knowsHigherEpoch, leavesRole } from './reactions-peer.ts';
 import { needsPeer, requireEffect } from './reactions-rewrite.ts';
 import { keepsLock } from './lost-lock.ts';
-import { rewriting } from './rewriting.ts';
+import { rewriting } from './rewrite-steps.ts';
 import { down, FENCED, fenced, listens, offersAnew, type GuardArgs } from './serving.ts';
-import { as, createStateConfig, does } from './setup.ts';
-import { shrinking } from './shrinking.ts';
-import { otherServer } from './words.ts';
+import { as, createStateConfig, does } from './machine-setup.ts';
+import { shrinking } from './shrink-steps.ts';
+import { otherServer } from './model.ts';
 
 const ALONE = 'peer lost, no grow attempted';
 

@@ -7,10 +7,10 @@ import { offerSession, stepDown } from './reactions-lifecycle.ts';
 import { contextUpdate, leavesRole } from './reactions-peer.ts';
 import { mayResumePassive } from './resume.ts';
 import { keepsLock } from './lost-lock.ts';
-import { refilling, refills, refillsLater } from './refilling.ts';
+import { refilling, refills, refillsLater } from './refill-steps.ts';
 import { fenced, listens, offersAnew } from './serving.ts';
-import { as, createStateConfig, does } from './setup.ts';
-import { shrinking } from './shrinking.ts';
+import { as, createStateConfig, does } from './machine-setup.ts';
+import { shrinking } from './shrink-steps.ts';
 
 const shrinks = { target: '#ACTIVE.shrinking', actions: listens } as const;
 

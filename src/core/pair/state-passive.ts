@@ -3,14 +3,14 @@
  * ready to take its place. Source: PROTOCOL.md §2 Grow, Turn, Resume, Relief; §3; §4.3.
  */
 import { binding, locking, opening, resting, saving, writing } from './claim-steps.ts';
-import type { PairContext } from './memory.ts';
+import type { PairContext } from './context.ts';
 import { whyNotTryLock } from './reactions-claim.ts';
 import { releaseLock } from './reactions-lifecycle.ts';
 import { contextUpdate } from './reactions-peer.ts';
 import { saveRecord } from './reactions-rewrite.ts';
 import { reliefAt, reliefOnRead, reliefOnNaming } from './relief.ts';
 import { continuesClaim, mayResumeFollowing } from './resume.ts';
-import { as, createStateConfig, does } from './setup.ts';
+import { as, createStateConfig, does } from './machine-setup.ts';
 import type { PairFact } from './facts.ts';
 
 const listens = does((context, fact) => ({ update: contextUpdate(context, fact) }));

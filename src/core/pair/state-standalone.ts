@@ -1,12 +1,12 @@
 /** STANDALONE: serving alone, with the lock. Source: PROTOCOL.md §3; REASONS.md C3. */
-import { isJoinable, peerState } from './memory.ts';
+import { isJoinable, peerState } from './context.ts';
 import { takeLockEffect, reacquireLockEffects } from './reactions-claim.ts';
 import { stepDown } from './reactions-lifecycle.ts';
 import { knowsHigherEpoch } from './reactions-peer.ts';
 import { isOwnRecord } from './reactions-rewrite.ts';
 import { keepsLock } from './lost-lock.ts';
 import { down, FENCED, fenced, listens } from './serving.ts';
-import { createStateConfig, does } from './setup.ts';
+import { createStateConfig, does } from './machine-setup.ts';
 
 const LOCK_GONE = 'lock lost and not regained within `activeLockReacquisitionInterval`';
 

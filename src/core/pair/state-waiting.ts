@@ -9,7 +9,7 @@ import { releaseLock } from './reactions-lifecycle.ts';
 import { contextUpdate } from './reactions-peer.ts';
 import { isLastTurn, whoseTurn, whyNeitherMayClaim } from './reactions-turn.ts';
 import { whyIncompatible } from './formats.ts';
-import { as, createStateConfig, does } from './setup.ts';
+import { as, createStateConfig, does } from './machine-setup.ts';
 
 const listens = does((context, fact) => ({ update: contextUpdate(context, fact) }));
 const exits = { later: [{ target: 'refused' }], mayNot: [{ target: 'refused' }] };

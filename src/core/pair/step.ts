@@ -6,8 +6,8 @@ import { initialTransition, transition } from 'xstate';
 import { CLAIMING } from './claim-steps.ts';
 import type { PairFact, PairEffect, TimerFact } from './facts.ts';
 import { pairMachine } from './machine.ts';
-import { ownSession, peerState, type PairInput, type PairContext } from './memory.ts';
-import { serves, type ReplicationSession, type StateName } from './words.ts';
+import { ownSession, peerState, type PairInput, type PairContext } from './context.ts';
+import { serves, type ReplicationSession, type StateName } from './model.ts';
 
 /** The complete state of one server of the pair, as plain data that can be stored, compared and continued. */
 export type PairSnapshot = ReturnType<typeof initialTransition<typeof pairMachine>>[0];

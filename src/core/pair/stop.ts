@@ -15,7 +15,7 @@ import {
   type ShareReading,
   type StoreView,
   type Version,
-} from './words.ts';
+} from './model.ts';
 
 /** The note on the share. It is valid only for the record of exactly this version. */
 export type StopNote = Readonly<{ pairId: PairId; lockId: LockId; version: Version; end: JournalEnd }>;

@@ -6,7 +6,7 @@
 import { mayClaim, type ClaimRefusal } from './claim.ts';
 import type { Hello } from './frames.ts';
 import { claimBasis, withRecordSeen } from './none.ts';
-import { isNewer, otherServer, type ServerName, type ShareReading } from './words.ts';
+import { isNewer, otherServer, type ServerName, type ShareReading } from './model.ts';
 
 /**
  * The servers that may claim and can reach the share, in order of their turns, and the reasons why the others

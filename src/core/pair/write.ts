@@ -22,7 +22,7 @@ import {
   type ServerName,
   type ShareReading,
   type Version,
-} from './words.ts';
+} from './model.ts';
 
 export type WriteStart = Readonly<{
   server: ServerName;

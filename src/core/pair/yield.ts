@@ -3,7 +3,7 @@
  * ordinary switchover, and no claim depends on it. To add a reason, let both servers check a need, and add a line
  * to the table here. Source: PROTOCOL.md §2 Yield.
  */
-import { NEEDED_TO_CLAIM, type UnmetNeed, type Need } from './needs.ts';
+import { NEEDED_TO_CLAIM, type UnmetNeed, type Need } from './health.ts';
 
 /**
  * The needs that a server meets and does not meet, according to its own checks. Needs that it can't check are in

@@ -4,7 +4,7 @@
  * PROTOCOL.md §1 (mark), §2 Force.
  */
 import { isNewer, lockLabels, otherServer, type ServerName, type Stamp } from '../pair/index.ts';
-import type { ReportedStatus } from './standing.ts';
+import type { ReportedStatus } from './reported-status.ts';
 
 /** The origin of a stamp. `at`: its time (ms since 1970); null if not known. */
 export type StampSource = Readonly<{

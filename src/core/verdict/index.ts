@@ -31,7 +31,7 @@ export {
   type DropReport,
   type QueueReport,
 } from './queue-report.ts';
-export type { ReportedStatus, SyncReport } from './standing.ts';
+export type { ReportedStatus, SyncReport } from './reported-status.ts';
 export {
   costOfStop,
   dependsOn,

@@ -3,7 +3,7 @@
  * the same answer. Source: PROTOCOL.md §2 Claim.
  */
 import { isNewer, lockLabels, otherServer } from '../pair/index.ts';
-import type { ReportedStatus } from './standing.ts';
+import type { ReportedStatus } from './reported-status.ts';
 
 export type Obstacle = Readonly<{ why: string; todo: string }>;
 

@@ -4,7 +4,7 @@
  * space. Either server can report this about both. Source: PROTOCOL.md §2 Shrink, Yield.
  */
 import { lockLabels, otherServer, serves, type UnmetNeed, type ServerName } from '../pair/index.ts';
-import type { ReportedStatus } from './standing.ts';
+import type { ReportedStatus } from './reported-status.ts';
 
 /** `why` and `todo` are as in a verdict on the pair. */
 export type Outage = Readonly<{ why: string; todo: string }>;

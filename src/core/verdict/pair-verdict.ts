@@ -7,7 +7,7 @@ import { lockLabels, otherServer, serves, type ServerName } from '../pair/index.
 import { obstacleOf, syncProgressText, verdictSentence } from './obstacle.ts';
 import { outageOf, diskFullOutage } from './outage.ts';
 import { verdict, type ServerVerdict } from './verdict.ts';
-import { type ReportedStatus } from './standing.ts';
+import { type ReportedStatus } from './reported-status.ts';
 
 export type PairCondition = 'PROTECTED' | 'AT RISK' | 'ALONE' | 'CATCHING UP' | 'DOWN' | 'NO ANSWER';
 

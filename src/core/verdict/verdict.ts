@@ -6,7 +6,7 @@ import { dateText } from '../../base/index.ts';
 import { otherServer, serves, type UnmetNeed, type ServerName } from '../pair/index.ts';
 import { obstacleOf, syncProgressText } from './obstacle.ts';
 import { outageOf, diskFullOutage } from './outage.ts';
-import type { ReportedStatus } from './standing.ts';
+import type { ReportedStatus } from './reported-status.ts';
 
 /**
  * `protected`: either server can fail without consequences. `alone`: one is active, and its failure stops the

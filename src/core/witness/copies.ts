@@ -3,8 +3,8 @@
  * can be replaced in place on a full disk. Source: PROTOCOL.md §1; REASONS.md A3, W4.
  */
 import { isJsonObject, isNonNegativeInteger, encodeChecksummed, decodeChecksummed } from '../pair/index.ts';
-import { readStored } from './forms.ts';
-import { damagedStored, nothingStored, type StoredPairState } from './words.ts';
+import { readStored } from './parse.ts';
+import { damagedStored, nothingStored, type StoredPairState } from './messages.ts';
 
 /** Space for the longest record and the longest note together. */
 export const WITNESS_COPY_BYTES = 20_480;

@@ -11,7 +11,7 @@ export {
   type FoundCopy,
   type WitnessCopy,
 } from './copies.ts';
-export { endFits, parseWitnessResponse, parseWitnessRequest } from './forms.ts';
+export { endFits, parseWitnessResponse, parseWitnessRequest } from './parse.ts';
 export {
   beatRequest,
   leaseAfter,
@@ -21,7 +21,7 @@ export {
   writeResultOf,
   type WitnessLease,
   type HoldTimes,
-} from './holding.ts';
+} from './witness-lease.ts';
 export {
   holderOf,
   readingOf,
@@ -38,4 +38,4 @@ export {
   type WitnessResponse,
   type WitnessRequest,
   type StoredPairState,
-} from './words.ts';
+} from './messages.ts';

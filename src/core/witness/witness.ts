@@ -15,7 +15,7 @@ import {
   type ShareReading,
   type Version,
 } from '../pair/index.ts';
-import { WITNESS_KNOWS, type WitnessResponse, type WitnessRequest, type StoredPairState } from './words.ts';
+import { WITNESS_KNOWS, type WitnessResponse, type WitnessRequest, type StoredPairState } from './messages.ts';
 
 /** A mark changes with every beat, and the disk may be an SD card. So it is stored only this often. */
 export const MARK_STORED_MS = 3_600_000;

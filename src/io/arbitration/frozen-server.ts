@@ -5,7 +5,7 @@
  * Source: PROTOCOL.md §2 Keeper; REASONS.md M8.
  */
 import { readFileSync, writeSync } from 'node:fs';
-import { arbitrationErrors } from './faults.ts';
+import { arbitrationErrors } from './errors.ts';
 
 /** Set by the program that restarts the server: `scripts/server.sh --daemon` or a service manager's unit. */
 const RESTARTS = 'LOCKSTEP_RESTARTS';

@@ -6,7 +6,7 @@
 import { connect, isIP, type Socket } from 'node:net';
 import { errorCode } from '../../base/index.ts';
 import type { Gateway } from '../../ports/index.ts';
-import { lookup } from '../side/index.ts';
+import { lookup } from '../side-process/index.ts';
 
 export type TcpGatewaySettings = Readonly<{
   /** An IP address or a host name. */

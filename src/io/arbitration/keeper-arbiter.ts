@@ -26,7 +26,7 @@ import type {
   WriteRequest,
 } from '../../ports/index.ts';
 import { isWarmUpEnabled } from '../system/index.ts';
-import { arbitrationErrors } from './faults.ts';
+import { arbitrationErrors } from './errors.ts';
 import {
   lockText,
   readFromKeeper,

@@ -6,7 +6,7 @@
  */
 import { frozenServerKiller } from './frozen-server.ts';
 import { LockKeeper } from './keeper.ts';
-import { warmUpKeeper } from './keeper-rehearsal.ts';
+import { warmUpKeeper } from './keeper-warm-up.ts';
 import { lockText, readToKeeper, type FromKeeper, type KeeperSettings } from './keeper-messages.ts';
 
 /**

@@ -7,7 +7,7 @@ import type { Epoch, Hold, JournalEnd, ServerName, Stamp } from '../../core/pair
 import type { HoldTimes } from '../../core/witness/index.ts';
 import type { LockOutcome, ReadOutcome, WriteOutcome, WriteRequest } from '../../ports/index.ts';
 import { witnessText, type WitnessAccess } from '../witness-client/index.ts';
-import type { ArbitrationErrorCode } from './faults.ts';
+import type { ArbitrationErrorCode } from './errors.ts';
 
 export type WitnessLock = Readonly<{ kind: 'witness' }> & WitnessAccess & HoldTimes;
 

@@ -17,12 +17,12 @@ import {
   type Stamp,
 } from '../../core/pair/index.ts';
 import type { LockOutcome, ReadOutcome, WriteOutcome, WriteRequest } from '../../ports/index.ts';
-import { arbitrationErrors } from './faults.ts';
+import { arbitrationErrors } from './errors.ts';
 import type { FromKeeper, KeeperResponse, KeeperCall, KeeperSettings, ToKeeper } from './keeper-messages.ts';
-import type { LockBackend, BackendCallbacks } from './lock-place.ts';
-import { StoreLock } from './only-keeper.ts';
-import { ShareBackend } from './share-place.ts';
-import { WitnessBackend } from './witness-place.ts';
+import type { LockBackend, BackendCallbacks } from './lock-backend.ts';
+import { StoreLock } from './store-lock.ts';
+import { ShareBackend } from './share-backend.ts';
+import { WitnessBackend } from './witness-backend.ts';
 
 export type LockKeeperContext = Readonly<{
   settings: KeeperSettings;

@@ -7,7 +7,7 @@
 import { constants, type BigIntStats } from 'node:fs';
 import { open, stat, type FileHandle } from 'node:fs/promises';
 import { errorCode } from '../../base/index.ts';
-import { arbitrationErrors, ShareError } from './faults.ts';
+import { arbitrationErrors, ShareError } from './errors.ts';
 import { LOCAL, mountOf, type Mount } from './mount.ts';
 
 const { O_CREAT, O_DIRECT, O_EXCL, O_RDONLY, O_RDWR } = constants;

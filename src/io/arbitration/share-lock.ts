@@ -13,10 +13,10 @@ import {
   type Mark,
   type ShareReading,
 } from '../../core/pair/index.ts';
-import { arbitrationErrors, ShareError } from './faults.ts';
+import { arbitrationErrors, ShareError } from './errors.ts';
 import { tryFlock, unlockNow } from './flock.ts';
 import type { LockFile } from './lock-file.ts';
-import type { LockAttempt } from './lock-place.ts';
+import type { LockAttempt } from './lock-backend.ts';
 import type { ShareFiles } from './share-files.ts';
 
 export type ShareLockDeps = Readonly<{

@@ -5,7 +5,7 @@
 import { rootCertificates } from 'node:tls';
 import { errorText } from '../../base/index.ts';
 import { pemFile } from '../net/index.ts';
-import { readFile } from '../side/index.ts';
+import { readFile } from '../side-process/index.ts';
 
 /** On Debian, Red Hat, SUSE and Alpine. */
 const BUNDLES = [

@@ -1,6 +1,6 @@
 /** Reads a password or token from the first line of a file, whatever program saved it. */
 import { findSuspiciousCharacter, decodeText, whyUnreadable } from '../../base/index.ts';
-import { readFile, stat } from '../side/index.ts';
+import { readFile, stat } from '../side-process/index.ts';
 
 /**
  * Removes trailing white space, because it is invisible in an editor. Rejects with a sentence that names the file,

@@ -7,9 +7,9 @@
 import { join } from 'node:path';
 import { errorText, nullIfMissing, type Log } from '../../base/index.ts';
 import { eventLine, eventTypes, endsCondition, subjectOf, type PairEvent } from '../../core/events/index.ts';
-import { rotatingFile } from '../console/index.ts';
-import { open, stat, utimes } from '../side/index.ts';
-import { eventFileErrors } from './faults.ts';
+import { rotatingFile } from '../log/index.ts';
+import { open, stat, utimes } from '../side-process/index.ts';
+import { eventFileErrors } from './errors.ts';
 
 const NAME = 'events.log';
 /** Two files, with about 200 bytes a line. */

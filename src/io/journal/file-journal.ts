@@ -16,12 +16,12 @@ import {
   type JournalPosition,
 } from '../../core/replication/index.ts';
 import type { CutTail, Journal } from '../../ports/index.ts';
-import { saveCutTail } from './cut-file.ts';
-import { journalErrors, JournalStoppedError, storageErrorReason } from './faults.ts';
+import { saveCutTail } from './cut-tail.ts';
+import { journalErrors, JournalStoppedError, storageErrorReason } from './errors.ts';
 import type { JournalOptions } from './options.ts';
 import { DISK_BLOCK_BYTES, TERMINATOR_BYTES } from './segment-header.ts';
 import { Segment } from './segment.ts';
-import type { SegmentPool } from './spare.ts';
+import type { SegmentPool } from './segment-pool.ts';
 
 const COPY_BYTES = 1024 * 1024;
 /**

@@ -2,10 +2,10 @@
  * Implements the port `Journal` on the disk of one store: segment files, their recovery, and the tails that
  * were cut.
  */
-export { linkCutTails } from './cut-file.ts';
-export { reserveDurably, fsyncDirectory, writeFileDurably } from './durable.ts';
-export { isDiskFullError, JournalCorruptError, journalErrors, JournalStoppedError, remedyFor, storageErrorReason } from './faults.ts';
-export { archivedSegmentStart, readArchivedSegment } from './kept-segment.ts';
+export { linkCutTails } from './cut-tail.ts';
+export { reserveDurably, fsyncDirectory, writeFileDurably } from './fsync.ts';
+export { isDiskFullError, JournalCorruptError, journalErrors, JournalStoppedError, remedyFor, storageErrorReason } from './errors.ts';
+export { archivedSegmentStart, readArchivedSegment } from './archived-segment.ts';
 export { createJournal, openJournal, type JournalOpenResult, type JournalPaths } from './open-journal.ts';
 export { journalOptions, type JournalOptions } from './options.ts';
 export { type TornTail } from './recovery.ts';

@@ -6,13 +6,13 @@ import { makePrivateDirectory } from '../system/index.ts';
 import { seq, type Seq } from '../../core/pair/index.ts';
 import type { JournalPosition } from '../../core/replication/index.ts';
 import type { Journal } from '../../ports/index.ts';
-import { fsyncDirectory } from './durable.ts';
-import { JournalCorruptError } from './faults.ts';
+import { fsyncDirectory } from './fsync.ts';
+import { JournalCorruptError } from './errors.ts';
 import { FileJournal } from './file-journal.ts';
 import type { JournalOptions } from './options.ts';
 import { recoverJournal, type TornTail } from './recovery.ts';
 import { Segment } from './segment.ts';
-import { SegmentPool } from './spare.ts';
+import { SegmentPool } from './segment-pool.ts';
 
 export type JournalPaths = Readonly<{
   directory: string;

@@ -15,10 +15,10 @@ import { join } from 'node:path';
 import { nullIfMissing } from '../../base/index.ts';
 import { seq, type Seq } from '../../core/pair/index.ts';
 import type { JournalPosition } from '../../core/replication/index.ts';
-import { openDurable, fsyncDirectory, writeAll } from './durable.ts';
-import { JournalCorruptError } from './faults.ts';
+import { openDurable, fsyncDirectory, writeAll } from './fsync.ts';
+import { JournalCorruptError } from './errors.ts';
 import { isZero, proofOfCommit } from './scan.ts';
-import { SegmentReader } from './segment-walk.ts';
+import { SegmentReader } from './segment-reader.ts';
 import { Segment, segmentName } from './segment.ts';
 
 /** A tail that was cut because it was never completely written. */

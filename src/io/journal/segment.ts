@@ -8,10 +8,10 @@ import { rename, unlink, type FileHandle } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { seq, type Seq } from '../../core/pair/index.ts';
 import { readEntry, type JournalPosition } from '../../core/replication/index.ts';
-import { createDurable, readAll, fsyncDirectory, writeAll, writeAllBlocking } from './durable.ts';
-import { JournalCorruptError } from './faults.ts';
+import { createDurable, readAll, fsyncDirectory, writeAll, writeAllBlocking } from './fsync.ts';
+import { JournalCorruptError } from './errors.ts';
 import { DISK_BLOCK_BYTES, encodeSegmentHeader, newTerminator, type SegmentHeader } from './segment-header.ts';
-import type { PreparedFile } from './spare.ts';
+import type { PreparedFile } from './segment-pool.ts';
 
 /**
  * Distance between two marks, each of which stores the offset of an entry. A segment of 64 MiB has 1024 of

@@ -6,7 +6,7 @@
  */
 import type { Clock } from '../../base/index.ts';
 import type { OpenFiles } from '../../ports/index.ts';
-import type { AcceptErrorCode } from './faults.ts';
+import type { AcceptErrorCode } from './errors.ts';
 
 export type AcceptLimitsDeps = Readonly<{
   connectionsMax: number;

@@ -8,7 +8,7 @@ import { ThrottledWarnings, type Cancel, type Clock, type Log } from '../../base
 import { checkPassed, type CheckResult } from '../../core/pair/index.ts';
 import type { ByteStream, Listener, ListenerEvents, StreamEvents, Transport } from '../../ports/index.ts';
 import type { AcceptLimits } from './accept-limits.ts';
-import { PendingConnection, endpointText, type HandshakeError } from './arrival.ts';
+import { PendingConnection, endpointText, type HandshakeError } from './pending-connection.ts';
 import {
   acceptErrors,
   handshakeErrors,
@@ -16,16 +16,16 @@ import {
   portInUseText,
   type AcceptErrorCode,
   type HandshakeErrorCode,
-} from './faults.ts';
+} from './errors.ts';
 import type { OpenConnections } from './open-connections.ts';
 import { portsConflict, listeningPorts } from './port-table.ts';
-import { probePort } from './port-trial.ts';
-import { acceptProxyHeader } from './proxy/proxy-gate.ts';
+import { probePort } from './port-probe.ts';
+import { acceptProxyHeader } from './proxy/proxy-acceptor.ts';
 import { beginsWithProxyHeader, shortAddress } from './proxy/proxy-header.ts';
 import { SocketStream } from './socket-stream.ts';
 import type { Certificates } from './tls/certificates.ts';
-import { TlsAcceptor } from './tls/tls-gate.ts';
-import { WebSocketAcceptor, type WebSocketAcceptorOptions } from './web-socket/web-socket-gate.ts';
+import { TlsAcceptor } from './tls/tls-acceptor.ts';
+import { WebSocketAcceptor, type WebSocketAcceptorOptions } from './web-socket/web-socket-acceptor.ts';
 import { WebSocketStream } from './web-socket/web-socket-stream.ts';
 
 /**

@@ -3,7 +3,7 @@
  * profile says so.
  */
 export { Interfaces } from './interfaces.ts';
-export { probePort } from './port-trial.ts';
+export { probePort } from './port-probe.ts';
 export { AcceptLimits, type AcceptLimitsDeps } from './accept-limits.ts';
 export { Certificates, type CertificatesDeps } from './tls/certificates.ts';
 export { pemFile } from './tls/pem-file.ts';
@@ -17,7 +17,7 @@ export {
   type AcceptErrorCode,
   type HandshakeErrorCode,
   type NetErrorCode,
-} from './faults.ts';
+} from './errors.ts';
 export {
   isSecured,
   isWebSocket,

@@ -8,7 +8,7 @@ import { BlockList, isIP } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { errorCode } from '../../base/index.ts';
 import type { LinkStatus } from '../../ports/index.ts';
-import { lookup, readdir, readFile } from '../side/index.ts';
+import { lookup, readdir, readFile } from '../side-process/index.ts';
 
 /** Where the kernel reports on interfaces. Tests use another directory. */
 const SYSTEM = { sys: '/sys/class/net', proc: '/proc/net' };

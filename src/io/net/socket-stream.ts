@@ -4,9 +4,9 @@
  */
 import type { Socket } from 'node:net';
 import type { ByteStream, StreamEvents, Transport } from '../../ports/index.ts';
-import { closeWhenFlushed } from './farewell.ts';
-import { WriteCoalescer } from './outgoing.ts';
-import { pauseSocket, readDirectly, writeDirectly } from './shortcuts.ts';
+import { closeWhenFlushed } from './close-socket.ts';
+import { WriteCoalescer } from './write-coalescer.ts';
+import { pauseSocket, readDirectly, writeDirectly } from './socket-fast-path.ts';
 
 /** Everything known about the client when its stream starts. */
 export type StreamClient = Pick<ByteStream, 'transport' | 'remote' | 'certificateName' | 'route'>;

@@ -16,7 +16,7 @@ import {
   type Credential,
   type ScryptCost,
 } from '../../core/access/index.ts';
-import { pbkdf2 } from '../side/index.ts';
+import { pbkdf2 } from '../side-process/index.ts';
 import { NodeScrypt } from './scrypt.ts';
 
 const PASSWORD_BYTES_MAX = 1024;

@@ -1,7 +1,7 @@
 /** Slow hashes. Each keeps a CPU busy for a while, so the caller must limit how many run at the same time. */
 import { HASH_BYTES, scryptBytes, type ScryptCost } from '../../core/access/index.ts';
 import type { PasswordHashing } from '../../ports/index.ts';
-import { pbkdf2, scrypt } from '../side/index.ts';
+import { pbkdf2, scrypt } from '../side-process/index.ts';
 
 export class NodeScrypt implements PasswordHashing {
   pbkdf2(password: Uint8Array, salt: Uint8Array, iterations: number): Promise<Uint8Array> {

@@ -21,7 +21,7 @@ import {
   type JournalPaths,
 } from '../journal/index.ts';
 import { makePrivateDirectory, PRIVATE_DIRECTORY } from '../system/index.ts';
-import { StoreError, storeErrors } from './faults.ts';
+import { StoreError, storeErrors } from './errors.ts';
 import { readIdentity, writeIdentity } from './identity-file.ts';
 import { openLmdbState } from './lmdb-state.ts';
 import { readVersion, writeVersion, type StoreProgram, type StoreVersion } from './version-file.ts';

@@ -21,7 +21,7 @@ import {
 } from '../../core/pair/index.ts';
 import type { StoreIdentity } from '../../ports/index.ts';
 import { storageErrorReason, writeFileDurably } from '../journal/index.ts';
-import { StoreError, storeErrors } from './faults.ts';
+import { StoreError, storeErrors } from './errors.ts';
 
 const integer = z.int().nonnegative();
 const name = z.string().min(1);

@@ -2,8 +2,8 @@
  * A server's stores on its disk: their identities, their journals, and their states in LMDB. Implements the
  * ports `StoreRoot` and `StateStore`.
  */
-export { restrictStorePermissions } from './closed-root.ts';
-export { StoreError, storeErrors } from './faults.ts';
+export { restrictStorePermissions } from './restrict-permissions.ts';
+export { StoreError, storeErrors } from './errors.ts';
 export { openStoreRoot, type StoreRootDeps } from './file-store-root.ts';
 export { openLmdbState } from './lmdb-state.ts';
 export { ServerLock } from './server-lock.ts';

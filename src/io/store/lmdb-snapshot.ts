@@ -8,7 +8,7 @@ import { ByteWriter } from '../../base/index.ts';
 import type { Seq } from '../../core/pair/index.ts';
 import { putKeyValue } from '../../core/replication/index.ts';
 import type { Snapshot } from '../../ports/index.ts';
-import { StoreError, storeErrors } from './faults.ts';
+import { StoreError, storeErrors } from './errors.ts';
 import { usedBytesIn, freeBytesIn } from './lmdb-space.ts';
 import { appliedSeqIn, FIRST_KEY, META_KEY, decodeStored, type KeyValue } from './stored-key.ts';
 

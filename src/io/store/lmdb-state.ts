@@ -17,7 +17,7 @@ import { keyValuesIn } from '../../core/replication/index.ts';
 import type { StateChange, Snapshot, StateStore } from '../../ports/index.ts';
 import { storageErrorReason } from '../journal/index.ts';
 import { PRIVATE_DIRECTORY, PRIVATE_FILE } from '../system/index.ts';
-import { StoreError, storeErrors } from './faults.ts';
+import { StoreError, storeErrors } from './errors.ts';
 import { FreeList, SHORT_FREE_LIST } from './free-list.ts';
 import { LmdbSnapshot } from './lmdb-snapshot.ts';
 import { usedBytesIn, diskFreeAt, fileBytes, freeBytesIn, pageBytesOf, treeBytes } from './lmdb-space.ts';

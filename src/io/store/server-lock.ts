@@ -8,7 +8,7 @@ import { open, stat, type FileHandle } from 'node:fs/promises';
 import { join } from 'node:path';
 import { storageErrorReason } from '../journal/index.ts';
 import { fileLocks } from '../system/index.ts';
-import { StoreError, storeErrors } from './faults.ts';
+import { StoreError, storeErrors } from './errors.ts';
 
 const BUSY = ['EAGAIN', 'EWOULDBLOCK', 'EACCES'];
 

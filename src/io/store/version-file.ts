@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import * as z from 'zod';
 import { covers, FIRST_FORMATS, type StoreFormats } from '../../core/pair/index.ts';
 import { storageErrorReason, writeFileDurably } from '../journal/index.ts';
-import { StoreError, storeErrors } from './faults.ts';
+import { StoreError, storeErrors } from './errors.ts';
 
 /** The program that opens a store: its version, and the formats that it knows. */
 export type StoreProgram = Readonly<{ program: string; knows: StoreFormats }>;

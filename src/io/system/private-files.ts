@@ -4,7 +4,7 @@
  */
 import { chmod, lstat, mkdir, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { mkdirRecursive } from './made-directory.ts';
+import { mkdirRecursive } from './mkdir.ts';
 
 export const PRIVATE_FILE = 0o600;
 export const PRIVATE_DIRECTORY = 0o700;

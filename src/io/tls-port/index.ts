@@ -2,7 +2,7 @@
  * TLS and plain HTTP on the same port, and TLS with the pair's secret, for the backchannel, the admin API and the
  * witness.
  */
-export { connectionKey } from './ends.ts';
+export { connectionKey } from './connection-key.ts';
 export {
   pskIdentity,
   isSameSecret,

@@ -13,7 +13,7 @@ import {
   type Server as TlsServer,
   type TlsOptions,
 } from 'node:tls';
-import { connectionKey } from './ends.ts';
+import { connectionKey } from './connection-key.ts';
 
 const HANDSHAKE = 22;
 /** Timeout for the first byte, and again for the handshake. */

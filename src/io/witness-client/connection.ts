@@ -3,7 +3,7 @@ import { connect, type TLSSocket } from 'node:tls';
 import { errorCode } from '../../base/index.ts';
 import { keyedClient } from '../tls-port/index.ts';
 import { sharedKeyOf, witnessText, type WitnessAccess } from './access.ts';
-import { WitnessError, witnessErrors } from './faults.ts';
+import { WitnessError, witnessErrors } from './errors.ts';
 import { lineOf, LineReader } from './lines.ts';
 
 type PendingRequest = Readonly<{ answered: (value: unknown) => void; failed: (why: WitnessError) => void }>;

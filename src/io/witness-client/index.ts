@@ -9,8 +9,8 @@ export {
   type PairSummary,
   type WitnessInfo,
   type WitnessInfoResult,
-} from './about.ts';
+} from './info.ts';
 export { sharedKeyOf, witnessKey, witnessText, type WitnessAccess } from './access.ts';
 export { WitnessConnection } from './connection.ts';
-export { WitnessError, witnessErrors, type WitnessErrorCode } from './faults.ts';
+export { WitnessError, witnessErrors, type WitnessErrorCode } from './errors.ts';
 export { jsonIn, lineOf, LineReader, LINE_BYTES_MAX } from './lines.ts';

@@ -29,8 +29,8 @@ import {
   readPairEntry,
   type PairEntry,
 } from './directory.ts';
-import { summaryOf } from './kept-pair.ts';
-import { connectToLocalWitness } from './only-witness.ts';
+import { summaryOf } from './hosted-pair.ts';
+import { connectToLocalWitness } from './directory-lock.ts';
 import { PairCopies } from './pair-copies.ts';
 
 const NAME_BYTES_MAX = 256;

@@ -6,7 +6,7 @@ import { ThrottledWarnings, type Log } from '../../base/index.ts';
 import { WITNESS_KNOWS } from '../../core/witness/index.ts';
 import { SystemClock } from '../system/index.ts';
 import { lineOf, machineId, witnessErrors, type WitnessInfo } from '../witness-client/index.ts';
-import { PairConnections } from './callers.ts';
+import { PairConnections } from './pair-connections.ts';
 import {
   inDirectory,
   pairDirectory,
@@ -17,9 +17,9 @@ import {
   witnessId,
   type PairEntry,
 } from './directory.ts';
-import { WitnessListener } from './entrance.ts';
-import { HostedPair } from './kept-pair.ts';
-import { lockWitnessDirectory } from './only-witness.ts';
+import { WitnessListener } from './witness-listener.ts';
+import { HostedPair } from './hosted-pair.ts';
+import { lockWitnessDirectory } from './directory-lock.ts';
 
 /**
  * `directory` is created if it is missing. An empty `host` means all addresses.

@@ -1,6 +1,6 @@
 /** The interface through which connections check who a client is and what it may do. */
 import type { User } from '../../core/access/index.ts';
-import type { AccessErrorCode } from './faults.ts';
+import type { AccessErrorCode } from './errors.ts';
 
 /** What a client states about itself, and what its certificate states. */
 export type ClientCredentials = Readonly<{

@@ -11,8 +11,8 @@ export {
   type LoginRefusal,
   type ScramLogin,
 } from './access.ts';
-export { AccessController } from './access-gate.ts';
-export { HashSemaphore } from './hash-places.ts';
-export { PasswordVerifier } from './password-checks.ts';
-export { accessErrors, describeClient } from './faults.ts';
+export { AccessController } from './access-controller.ts';
+export { HashSemaphore } from './hash-semaphore.ts';
+export { PasswordVerifier } from './password-verifier.ts';
+export { accessErrors, describeClient } from './errors.ts';
 export { accessOptions, type AccessOptions } from './options.ts';

@@ -13,10 +13,10 @@ import {
 } from '../../core/access/index.ts';
 import type { PasswordHashing } from '../../ports/index.ts';
 import type { LoginResult, ClientCredentials, ClientIdentity, LoginRefusal, ScramResponse, ScramLogin } from './access.ts';
-import { accessErrors, type AccessErrorCode } from './faults.ts';
+import { accessErrors, type AccessErrorCode } from './errors.ts';
 import type { AccessOptions } from './options.ts';
-import type { HashSemaphore } from './hash-places.ts';
-import { PasswordVerifier, type PasswordResult } from './password-checks.ts';
+import type { HashSemaphore } from './hash-semaphore.ts';
+import { PasswordVerifier, type PasswordResult } from './password-verifier.ts';
 
 export type AccessDeps = Readonly<{
   /** Returns the broker's current state, because loading replaces the object. */

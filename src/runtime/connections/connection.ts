@@ -2,7 +2,7 @@
 import type { Session } from '../../core/broker/index.ts';
 import type { ByteStream, Listener, Transport } from '../../ports/index.ts';
 import type { ClientIdentity } from '../access/index.ts';
-import type { DisconnectReason, CloseAction } from './ending.ts';
+import type { DisconnectReason, CloseAction } from './disconnect-reason.ts';
 import type { ClientLogin } from './login.ts';
 
 /** What a client and its protocol have agreed on. `keepAliveSeconds`: 0 for none. */

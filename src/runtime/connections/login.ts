@@ -6,7 +6,7 @@
  * challenge also needs a mechanism in its protocol, as in `mqtt/scram-mechanism.ts`.
  */
 import type { LoginResult, ClientCredentials, ClientIdentity, LoginRefusal } from '../access/index.ts';
-import type { Admitted, ClientAdmission } from './entrance.ts';
+import type { Admitted, ClientAdmission } from './client-admission.ts';
 
 export type ClientLoginDeps = Readonly<{
   clientAdmission: ClientAdmission;

@@ -4,7 +4,7 @@
  */
 import type { Broker, Op, OpOutcome } from '../../core/broker/index.ts';
 import type { Proposals } from '../proposals.ts';
-import { proposeSplit } from './pieces.ts';
+import { proposeSplit } from './split-operation.ts';
 
 type Done = (outcome: OpOutcome) => void;
 type Propose = (op: Op, done: Done | null) => void;

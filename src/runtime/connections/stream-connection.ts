@@ -8,14 +8,14 @@ import type { Session } from '../../core/broker/index.ts';
 import type { ByteStream, StreamEvents, Transport } from '../../ports/index.ts';
 import type { ClientIdentity } from '../access/index.ts';
 import type { Connection, ConnectionInfo } from './connection.ts';
-import type { ProtocolHandler, Protocol } from './conversation.ts';
-import type { DisconnectReason, CloseAction } from './ending.ts';
-import { connectionErrors } from './faults.ts';
-import type { Lane } from './line.ts';
+import type { ProtocolHandler, Protocol } from './protocol-handler.ts';
+import type { DisconnectReason, CloseAction } from './disconnect-reason.ts';
+import { connectionErrors } from './errors.ts';
+import type { Lane } from './work-queue.ts';
 import { ClientLogin } from './login.ts';
-import { KeepAliveTimer } from './silence.ts';
-import { SlowConsumerDetector } from './stall.ts';
-import type { ConnectionContext } from './surroundings.ts';
+import { KeepAliveTimer } from './keep-alive-timer.ts';
+import { SlowConsumerDetector } from './slow-consumer-detector.ts';
+import type { ConnectionContext } from './connection-context.ts';
 
 /**
  * Number of bytes to read ahead while the client has to wait. This way, the end of the connection is noticed,

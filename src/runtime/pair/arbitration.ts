@@ -21,7 +21,7 @@ import {
 } from '../../core/pair/index.ts';
 import type { Arbiter, Gateway, LockOutcome, ReadOutcome } from '../../ports/index.ts';
 import type { Replica } from '../replication/index.ts';
-import type { HealthResults } from './looks.ts';
+import type { HealthResults } from './health-results.ts';
 import { shareHealth, shareHealthAfterLock } from './share-health.ts';
 
 export type ArbitrationDeps = Readonly<{

@@ -21,7 +21,7 @@ import {
   type StateName,
   type TimerFact,
 } from '../../core/pair/index.ts';
-import type { Successor } from './client-switch.ts';
+import type { Successor } from './client-activation.ts';
 import { PairView } from './pair-view.ts';
 import { takeoverDryRun } from './takeover-dry-run.ts';
 import { wirePair, type DriverDeps, type PairComponents } from './wiring.ts';

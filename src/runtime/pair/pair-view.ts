@@ -17,10 +17,10 @@ import {
   type StateName,
 } from '../../core/pair/index.ts';
 import type { Arbitration } from './arbitration.ts';
-import type { ClientActivation } from './client-switch.ts';
-import type { PeerLink } from './link.ts';
-import type { HealthResults } from './looks.ts';
-import type { HelloBuilder } from './self-report.ts';
+import type { ClientActivation } from './client-activation.ts';
+import type { PeerLink } from './peer-link.ts';
+import type { HealthResults } from './health-results.ts';
+import type { HelloBuilder } from './hello-builder.ts';
 
 /** The components that the view reads. */
 export type PairViewSources = Readonly<{

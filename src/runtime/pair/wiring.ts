@@ -17,17 +17,17 @@ import {
 import type { Arbiter, Channel, ClientNetwork, Gateway } from '../../ports/index.ts';
 import type { Replication } from '../replication/replication.ts';
 import { Arbitration } from './arbitration.ts';
-import { ClientActivation, type ClientSide, type Successor } from './client-switch.ts';
-import { ClientNetworkMonitor } from './client-watch.ts';
-import { ClockSkewMonitor } from './clock-difference.ts';
-import { StateLogger } from './console-lines.ts';
-import { PeerLink } from './link.ts';
-import { HealthMonitor } from './lookout.ts';
-import { HealthResults } from './looks.ts';
+import { ClientActivation, type ClientSide, type Successor } from './client-activation.ts';
+import { ClientNetworkMonitor } from './client-network-monitor.ts';
+import { ClockSkewMonitor } from './clock-skew-monitor.ts';
+import { StateLogger } from './state-logger.ts';
+import { PeerLink } from './peer-link.ts';
+import { HealthMonitor } from './health-monitor.ts';
+import { HealthResults } from './health-results.ts';
 import type { PairView, PairViewSources } from './pair-view.ts';
-import { HelloBuilder } from './self-report.ts';
+import { HelloBuilder } from './hello-builder.ts';
 import { Timers } from './timers.ts';
-import { YieldMonitor } from './yielding.ts';
+import { YieldMonitor } from './yield-monitor.ts';
 
 export type DriverDeps = Readonly<{
   me: ServerName;

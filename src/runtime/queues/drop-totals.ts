@@ -4,7 +4,7 @@
  */
 import { DROP_REASONS, NO_DROPS, totalOf, type Broker, type Drops } from '../../core/broker/index.ts';
 import type { BrokerPlugin, ConnectionContext } from '../connections/index.ts';
-import type { ReplicatedMetadata } from '../notes/index.ts';
+import type { ReplicatedMetadata } from '../metadata/index.ts';
 
 /** A server that fails can lose the counts of this time. */
 const SAVE_MS = 100;

@@ -20,10 +20,10 @@ import {
 } from '../../core/pair/index.ts';
 import { readEntries, type Entry } from '../../core/replication/index.ts';
 import type { Store } from '../../ports/index.ts';
-import { DiskTimeout } from './patience.ts';
+import { DiskTimeout } from './disk-timeout.ts';
 import type { Replica } from './replica.ts';
 import { SyncProgressLogger, type SyncView } from './sync-progress.ts';
-import { setAsideMessage, analyseTruncation, truncationMessage } from './tail-story.ts';
+import { setAsideMessage, analyseTruncation, truncationMessage } from './truncation-message.ts';
 
 export type FollowerDeps = Readonly<{
   replica: Replica;

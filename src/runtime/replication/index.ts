@@ -1,5 +1,5 @@
 /** Keeps the two stores in sync: claims, sessions and checkpoints. */
 export { Replication, type ReplicationDeps } from './replication.ts';
 export { type Replica } from './replica.ts';
-export { DISK_RESERVE, type DiskReserve } from './room-watch.ts';
+export { DISK_RESERVE, type DiskReserve } from './disk-space-monitor.ts';
 export { type StoreCopy } from './store-copy.ts';

@@ -1,7 +1,7 @@
 /**
  * The replication of one server, behind the few calls that the pair uses. It always has a replica and checkpoints.
  * It has a claim while the server is active, and a sender or a follower during a session. Frames go out over the
- * pair's link (runtime/pair/link.ts) and come in through its driver. Source: PROTOCOL.md §2 (Ack, Claim, Grow,
+ * pair's link (runtime/pair/peer-link.ts) and come in through its driver. Source: PROTOCOL.md §2 (Ack, Claim, Grow,
  * Fence, Tail), §5.
  */
 import {
@@ -24,13 +24,13 @@ import type { Entry } from '../../core/replication/index.ts';
 import type { DiskSpace, StoreRoot } from '../../ports/index.ts';
 import type { Pipeline } from '../proposals.ts';
 import { Checkpointer, type CheckpointTimes } from './checkpointer.ts';
-import { ClaimWriter, type ClaimWriterDeps, type ClaimSettings, type ClaimTimeouts } from './claim.ts';
+import { ClaimWriter, type ClaimWriterDeps, type ClaimSettings, type ClaimTimeouts } from './claim-writer.ts';
 import { FormatsInUse } from './formats-in-use.ts';
 import { Replica } from './replica.ts';
-import { LowDiskPolicy, type LowDiskHooks } from './room-keeping.ts';
+import { LowDiskPolicy, type LowDiskHooks } from './low-disk-policy.ts';
 import { Follower } from './follower.ts';
 import { journalEndOf, appendJournalEnd } from './journal-end.ts';
-import { ReplicationSender } from './sender.ts';
+import { ReplicationSender } from './replication-sender.ts';
 import { copyOf, type StoreCopy } from './store-copy.ts';
 import type { SyncView } from './sync-progress.ts';
 

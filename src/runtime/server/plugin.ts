@@ -2,7 +2,7 @@
 import type { Log } from '../../base/index.ts';
 import type { Broker, DeclaredQueue } from '../../core/broker/index.ts';
 import type { BrokerPlugin, ConnectionContext } from '../connections/index.ts';
-import type { ReplicatedMetadata } from '../notes/index.ts';
+import type { ReplicatedMetadata } from '../metadata/index.ts';
 import type { QueueDeclarer, DropTotals } from '../queues/index.ts';
 import type { Replication } from '../replication/index.ts';
 

@@ -3,7 +3,7 @@
  * journal or acknowledged. Connected clients get them with QoS 0, and after a failover the other server
  * publishes its own.
  */
-export { LoadAverage } from './load.ts';
-export { type SysPairView, type SysSnapshot } from './contents.ts';
-export { SysPublisher } from './sys-topics.ts';
-export { TrafficCounters } from './traffic.ts';
+export { LoadAverage } from './load-average.ts';
+export { type SysPairView, type SysSnapshot } from './topics.ts';
+export { SysPublisher } from './sys-publisher.ts';
+export { TrafficCounters } from './traffic-counters.ts';

@@ -5,7 +5,7 @@
 import type { Clock } from '../../base/index.ts';
 import type { Session } from '../../core/broker/index.ts';
 import type { Connections } from '../../runtime/connections/index.ts';
-import { addToTopN } from '../first-few.ts';
+import { addToTopN } from '../top-n.ts';
 
 /**
  * Maximum work in one turn, and number of turns for one search: 100 ms together. Counting turns, not their time,

@@ -23,14 +23,14 @@ import {
   type ServerFinding,
 } from '../../core/doctor/index.ts';
 import { otherServer, type HealthCheck, type ServerName } from '../../core/pair/index.ts';
-import { stat } from '../../io/side/index.ts';
+import { stat } from '../../io/side-process/index.ts';
 import type { RpcResult, PeerRpc } from '../../ports/index.ts';
 import { isCollection, pairMismatches, effectiveValuesOf, type Profile, type EffectiveValues } from '../../profile/index.ts';
-import { peerAdminClient } from '../other-server.ts';
-import type { FloatingAddressStatus } from '../../runtime/services/index.ts';
-import { checkForwardReachability } from './forwards.ts';
-import { examineMachine, type MachineReport } from './half.ts';
-import { LockHolder, testLock } from './lock-trial.ts';
+import { peerAdminClient } from '../peer-client.ts';
+import type { FloatingAddressStatus } from '../../features/services/runtime/index.ts';
+import { checkForwardReachability } from '../../features/forwards/server/forward-checks.ts';
+import { examineMachine, type MachineReport } from './machine-checks.ts';
+import { LockHolder, testLock } from './lock-test.ts';
 
 const SUBJECT = 'doctor';
 /** Enough for several checks that may hang for 5 s each, on a busy machine. */

@@ -3,11 +3,11 @@ import type { Log } from '../../base/index.ts';
 import { parseEvents, type EventPayload } from '../../core/events/index.ts';
 import { readEventFile } from '../../io/events/index.ts';
 import { Doctor, type DoctorDeps } from './doctor.ts';
-import { ScheduledChecks } from './rounds.ts';
+import { ScheduledChecks } from './scheduled-checks.ts';
 
 export { examineWithoutServer } from './doctor.ts';
-export { whyNoResets } from './floating-addresses.ts';
-export { PauseMonitor } from './pause-watch.ts';
+export { whyNoResets } from './floating-address-checks.ts';
+export { PauseMonitor } from './pause-monitor.ts';
 
 export type OpenDoctor = Pick<Doctor, 'examine'> & Readonly<{ close: () => void }>;
 

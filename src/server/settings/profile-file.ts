@@ -20,7 +20,7 @@ import {
   type ProfileRequest,
   type ProfileSetting,
 } from '../../profile/index.ts';
-import { SaveError, saveErrorFor } from './unsaved.ts';
+import { SaveError, saveErrorFor } from './save-error.ts';
 
 /** `former`: the value that was replaced. */
 export type ReplacedValue = ProfileChange & Readonly<{ former: string }>;

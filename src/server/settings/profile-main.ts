@@ -1,5 +1,5 @@
 /** The thread that reads and changes the server's profile. */
-import { handleCalls } from '../../io/side/index.ts';
+import { handleCalls } from '../../io/side-process/index.ts';
 import type { ProfileRequest } from '../../profile/index.ts';
 import { ProfileFile } from './profile-file.ts';
 import type { ProfileCall } from './profile-thread.ts';

@@ -3,7 +3,7 @@
  * for which clients would have to wait.
  */
 import { fileURLToPath } from 'node:url';
-import { fileThread, ThreadCalls } from '../../io/side/index.ts';
+import { fileThread, ThreadCalls } from '../../io/side-process/index.ts';
 import type { ProfileRequest } from '../../profile/index.ts';
 import type { ProfileFile } from './profile-file.ts';
 

@@ -13,7 +13,7 @@ import {
   type ProfileIssue,
 } from '../../profile/index.ts';
 import type { ReplacedValue } from './profile-file.ts';
-import { saveErrorFor } from './unsaved.ts';
+import { saveErrorFor } from './save-error.ts';
 
 /** `on`: the server to change. For a value that both share, it can be either. */
 export type PairChange = ProfileChange & Readonly<{ on: ServerName }>;

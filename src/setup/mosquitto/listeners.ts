@@ -6,7 +6,7 @@ import { resolve } from 'node:path';
 import { parseYesNo } from '../../base/index.ts';
 import { profileOptions } from '../../profile/index.ts';
 import type { MosquittoConf, MosquittoSetting } from './conf.ts';
-import type { ImportNote } from './users.ts';
+import type { ImportNote } from './passwords-and-acl.ts';
 
 export type ImportedListenerKind = 'mqtt' | 'mqtts' | 'ws' | 'wss';
 export type ImportedListener = Readonly<{

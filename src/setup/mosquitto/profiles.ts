@@ -4,7 +4,7 @@
  */
 import { isLoopbackHost, shortProfileText } from '../../profile/index.ts';
 import type { ServerName } from '../plan.ts';
-import type { MosquittoImport } from './takeover.ts';
+import type { MosquittoImport } from './mosquitto-import.ts';
 
 type Values = Readonly<Record<string, unknown>>;
 

@@ -4,13 +4,13 @@
  */
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
-import type { ResponseTo } from '../answers.ts';
+import type { ResponseTo } from '../responses.ts';
 import { get, post } from '../api.ts';
-import { TextField, CommandButton, Select, Card, DataTable, PageTitle, type TableColumn } from '../parts/index.ts';
+import { TextField, CommandButton, Select, Card, DataTable, PageTitle, type TableColumn } from '../components/index.ts';
 import type { CurrentUser } from '../session.ts';
-import { usePolling } from '../use-answer.ts';
-import { countText, localDateText } from '../words.ts';
-import { withInstanceHint } from '../hinted.ts';
+import { usePolling } from '../use-polling.ts';
+import { countText, localDateText } from '../format.ts';
+import { withInstanceHint } from '../instance-hint.ts';
 
 type Operator = ResponseTo<'GET /operators'>['operators'][number];
 type AccessPage = ResponseTo<'GET /access'>;

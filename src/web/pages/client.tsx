@@ -1,12 +1,12 @@
 /** One client: how it is connected, why it last disconnected, its session and its subscriptions. */
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
-import type { ResponseTo } from '../answers.ts';
+import type { ResponseTo } from '../responses.ts';
 import { get, post } from '../api.ts';
-import { Button, Dialog, FactList, Card, DataTable, PageTitle, TwoColumns, type TableColumn } from '../parts/index.ts';
+import { Button, Dialog, FactList, Card, DataTable, PageTitle, TwoColumns, type TableColumn } from '../components/index.ts';
 import { whyForbidden } from '../session.ts';
-import { usePolling } from '../use-answer.ts';
-import { countText, localDateText, asSentence, shortText, sizeText } from '../words.ts';
+import { usePolling } from '../use-polling.ts';
+import { countText, localDateText, asSentence, shortText, sizeText } from '../format.ts';
 
 type ClientsResponse = ResponseTo<'GET /clients'>;
 type Row = ClientsResponse['clients'][number];

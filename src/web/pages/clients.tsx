@@ -2,13 +2,13 @@
 import { signal, useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { useEffect } from 'preact/hooks';
-import type { ResponseTo } from '../answers.ts';
+import type { ResponseTo } from '../responses.ts';
 import { get } from '../api.ts';
 import { ClientWaitsCard, SLOW_CLIENTS } from '../client-waits.tsx';
-import { Button, StateLabel, SearchField, Select, Card, DataTable, PageTitle, type TableColumn } from '../parts/index.ts';
+import { Button, StateLabel, SearchField, Select, Card, DataTable, PageTitle, type TableColumn } from '../components/index.ts';
 import { route } from '../state.ts';
-import { SLOW_POLL_MS, usePolling } from '../use-answer.ts';
-import { countText, localDateText, shortText } from '../words.ts';
+import { SLOW_POLL_MS, usePolling } from '../use-polling.ts';
+import { countText, localDateText, shortText } from '../format.ts';
 import { ClientPage } from './client.tsx';
 import { changesBetween, keptOf } from '../sorted-list.ts';
 

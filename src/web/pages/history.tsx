@@ -1,7 +1,7 @@
 /** The History page: how long the pair was protected in the last day, and what happened. */
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
-import type { ResponseTo } from '../answers.ts';
+import type { ResponseTo } from '../responses.ts';
 import { get } from '../api.ts';
 import {
   TimelineChart,
@@ -15,10 +15,10 @@ import {
   Card,
   PageTitle,
   VerdictBadge,
-} from '../parts/index.ts';
+} from '../components/index.ts';
 import { HISTORY_MS, historyKey } from '../state.ts';
-import { usePolling } from '../use-answer.ts';
-import { countText, localDateText, eventTimeText, shortSpanText } from '../words.ts';
+import { usePolling } from '../use-polling.ts';
+import { countText, localDateText, eventTimeText, shortSpanText } from '../format.ts';
 
 type HistoryResponse = ResponseTo<'GET /history'>;
 type Event = HistoryResponse['events'][number];

@@ -10,7 +10,7 @@ import { ClientWaitsCard } from '../client-waits.tsx';
 import { ForwardsCard } from '../forwards.tsx';
 import { LongestQueuesCard } from '../longest-queues.tsx';
 import { NamedQueuesCard } from '../named-queues.tsx';
-import { Button, Dialog, FactList, Card, TwoColumns, VerdictBanner } from '../parts/index.ts';
+import { Button, Dialog, FactList, Card, TwoColumns, VerdictBanner } from '../components/index.ts';
 import { whyForbidden } from '../session.ts';
 import {
   receivedAt,
@@ -23,8 +23,8 @@ import {
   type PairResponse,
   type ServerOverview,
 } from '../state.ts';
-import { clientsText, countText, localDateText, asSentence, sizeText, shortSpanText, timeText } from '../words.ts';
-import { withInstanceHint } from '../hinted.ts';
+import { clientsText, countText, localDateText, asSentence, sizeText, shortSpanText, timeText } from '../format.ts';
+import { withInstanceHint } from '../instance-hint.ts';
 
 /** After this time, this browser has lost both servers, not only the one that it was talking to. */
 const LOST_MS = 8_000;

@@ -2,12 +2,12 @@
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren, JSX } from 'preact';
 import { activeIn } from '../active.ts';
-import type { ResponseTo } from '../answers.ts';
+import type { ResponseTo } from '../responses.ts';
 import { get, post } from '../api.ts';
-import { StateLabel, CommandButton, Select, Card, DataTable, PageTitle, type TableColumn } from '../parts/index.ts';
+import { StateLabel, CommandButton, Select, Card, DataTable, PageTitle, type TableColumn } from '../components/index.ts';
 import { isStale, otherOf, SERVERS, latestPair, type ServerName, type PairResponse, type ServerOverview } from '../state.ts';
-import { usePolling } from '../use-answer.ts';
-import { localDateText } from '../words.ts';
+import { usePolling } from '../use-polling.ts';
+import { localDateText } from '../format.ts';
 
 type Service = NonNullable<ServerOverview['services']>[number];
 type Address = NonNullable<ServerOverview['addresses']>[number];

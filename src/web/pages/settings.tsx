@@ -2,10 +2,10 @@
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { useEffect } from 'preact/hooks';
-import { Button, SearchField, Select, Card, PageTitle } from '../parts/index.ts';
+import { Button, SearchField, Select, Card, PageTitle } from '../components/index.ts';
 import { whyForbidden } from '../session.ts';
 import { SERVERS, latestPair, type ServerName } from '../state.ts';
-import { asSentence } from '../words.ts';
+import { asSentence } from '../format.ts';
 import {
   edits,
   editIssues,

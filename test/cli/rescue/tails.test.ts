@@ -3,7 +3,7 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { listSalvageItems } from '../../../src/cli/rescue/tails.ts';
-import { scratchDirectory } from '../../scratch.ts';
+import { scratchDirectory } from '../../support/scratch-directory.ts';
 
 test('cut tails, stores kept aside and damaged journals are listed with size and reason; the store in use is not', async () => {
   const root = await scratchDirectory('tails');

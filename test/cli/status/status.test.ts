@@ -7,7 +7,7 @@ import { costOfStop, timeOfDay, verdict } from '../../../src/core/verdict/index.
 import { exitReasonOf, pairStatus, quickPairStatus } from '../../../src/cli/status/status.ts';
 import { statusScreen } from '../../../src/cli/status/status-screen.ts';
 import { epoch, seq } from '../../../src/core/pair/index.ts';
-import { active, alone, healthResult, passive, since } from '../../core/verdict/standings.ts';
+import { active, alone, healthResult, passive, since } from '../../support/samples/server-status.ts';
 
 test('ACTIVE and PASSIVE are protected, each by its own word', () => {
   const wanted = { kind: 'protected', word: 'protected', text: 'protected', risks: [] };

@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 import { reportPage } from '../../../src/cli/status/report-page.ts';
 import { reportOf, REPORT_START } from '../../../src/cli/status/report.ts';
 import { writeOutput } from '../../../src/cli/terminal/output-file.ts';
-import { scratchDirectory } from '../../scratch.ts';
+import { scratchDirectory } from '../../support/scratch-directory.ts';
 
 test('a report replaces a former report and an empty file, and nothing else', async () => {
   const directory = await scratchDirectory('output');

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { decodePassword } from '../../../src/cli/terminal/password.ts';
 import { readPasswordFile, readTokenFile } from '../../../src/io/credentials/index.ts';
-import { scratchDirectory } from '../../scratch.ts';
+import { scratchDirectory } from '../../support/scratch-directory.ts';
 
 test.each([
   ['echo', Buffer.from('geheim2\n')],

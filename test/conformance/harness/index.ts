@@ -16,8 +16,8 @@ export {
   type PropertyName,
   type PropertyValue,
 } from './fields.ts';
-export { expectDisconnect, expectRefusal } from './ends.ts';
-export { checkPackets, valueIn, valuesIn, describePacket, type ReceivedPacket } from './judge.ts';
+export { expectDisconnect, expectRefusal } from './expect-close.ts';
+export { checkPackets, valueIn, valuesIn, describePacket, type ReceivedPacket } from './packet-checker.ts';
 export { v3, v5, type ConnectFields, type Packets, type PublishFields } from './packets.ts';
 export { SpecViolation } from './reader.ts';
 export { serve, type TestClient, type TestServer } from './server.ts';

@@ -3,10 +3,10 @@
  * commits entries as soon as they are proposed. Clients send bytes and receive packets, each of which is
  * checked.
  */
-import { ConnectionHarness } from '../../runtime/serving.ts';
-import { ConnectionRules } from './bounds.ts';
+import { ConnectionHarness } from '../../support/memory/connection-harness.ts';
+import { ConnectionRules } from './connection-rules.ts';
 import { hex, type PropertyName, type PropertyValue } from './fields.ts';
-import { checkPackets, valueIn, describePacket, type ReceivedPacket } from './judge.ts';
+import { checkPackets, valueIn, describePacket, type ReceivedPacket } from './packet-checker.ts';
 import type { ConnectFields, Packets } from './packets.ts';
 import type { MqttOptions } from '../../../src/runtime/connections/index.ts';
 

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { isCovered, isMatched, isOverlap, levelsOf } from '../../../src/core/access/filters.ts';
 import { topicMatches } from '../../../src/core/broker/index.ts';
-import { forms } from '../../forms.ts';
+import { forms } from '../../support/forms.ts';
 
 /**
  * One more name and one more level than the filters have, and names that start with $. These cover all

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Rule } from '../../../src/core/access/index.ts';
-import { AclChecker, type AclSubject } from '../../../src/core/access/rights.ts';
+import { AclChecker, type AclSubject } from '../../../src/core/access/acl-checker.ts';
 import { RuleSet } from '../../../src/core/access/rule-set.ts';
 
 const setOf = (rules: readonly Rule[]): RuleSet => {

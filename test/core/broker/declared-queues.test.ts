@@ -15,8 +15,8 @@ import {
   receive,
   subscribe,
   TINY_PAGES,
-} from './entries.ts';
-import { GroupHarness } from './sharing.ts';
+} from '../../support/memory/broker-harness.ts';
+import { GroupHarness } from './group-harness.ts';
 
 const TERMS: QueueSettings = {
   readers: 'clients',

@@ -2,8 +2,8 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { expect, test } from 'vitest';
 import { NEVER_EXPIRES, type Op } from '../../../src/core/broker/index.ts';
-import { Committer, open, openLocally, publish } from './entries.ts';
-import { sharedSubscription } from './sharing.ts';
+import { Committer, open, openLocally, publish } from '../../support/memory/broker-harness.ts';
+import { sharedSubscription } from './group-harness.ts';
 
 setFlagsFromString('--expose-gc');
 const collect = runInNewContext('gc') as () => void;

@@ -14,7 +14,7 @@ import {
   subscribe,
   openLocally,
   capacityFor,
-} from './entries.ts';
+} from '../../support/memory/broker-harness.ts';
 
 const release = (clientId: string, packetId: number): Op => ({ type: 'release', clientId, packetId });
 const assign = (clientId: string, through: number): Op => ({ type: 'assign', clientId, through });

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { Broker, PAGING, plainSubscription, type Session } from '../../../src/core/broker/index.ts';
 import { LocalQueue, LocalQueues } from '../../../src/core/broker/queues/local-queues.ts';
 import { Message } from '../../../src/core/broker/operations/message.ts';
-import { contentOf, Committer, publish, queueOf, capacityFor } from './entries.ts';
+import { contentOf, Committer, publish, queueOf, capacityFor } from '../../support/memory/broker-harness.ts';
 
 const KIB = 1024;
 const message = (bytes: number): Message =>

@@ -20,9 +20,9 @@ import {
   capacityFor,
   subscribe,
   TINY_PAGES,
-} from './entries.ts';
+} from '../../support/memory/broker-harness.ts';
 import { endQueues, op } from './random-ops.ts';
-import { sharedSubscription, textOf } from './sharing.ts';
+import { sharedSubscription, textOf } from './group-harness.ts';
 
 const CLIENTS = ['a', 'b', 'c', 'ü'.repeat(300)];
 

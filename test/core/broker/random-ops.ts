@@ -9,7 +9,7 @@ import {
   type Subscription,
 } from '../../../src/core/broker/index.ts';
 import { accessOp } from '../access/arbitraries.ts';
-import { bytes } from './entries.ts';
+import { bytes } from '../../support/memory/broker-harness.ts';
 
 export const clientId = fc.constantFrom('a', 'b', 'c', 'ü'.repeat(300));
 /** A client, or the server that reads the declared queue `f`. */

@@ -18,8 +18,8 @@ import {
   capacityFor,
   subscribe,
   unsubscribe,
-} from './entries.ts';
-import { sharedSubscription } from './sharing.ts';
+} from '../../support/memory/broker-harness.ts';
+import { sharedSubscription } from './group-harness.ts';
 
 const retain = (address: string, text: string, qos: 0 | 1 = 1) =>
   publish(address, text, { qos, isRetained: true });

@@ -12,7 +12,7 @@ import {
   openLocally,
   capacityFor,
   contentOf,
-} from './entries.ts';
+} from '../../support/memory/broker-harness.ts';
 
 test('+ stands for exactly one level and # for all that follow, also none [MQTT-4.7.1-2, MQTT-4.7.1-3]', () => {
   const pairs: [string, string, boolean][] = [

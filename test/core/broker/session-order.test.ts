@@ -1,7 +1,7 @@
 /** Sessions are listed in the order in which they started. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { Committer, open, openLocally } from './entries.ts';
+import { Committer, open, openLocally } from '../../support/memory/broker-harness.ts';
 
 test('a walk goes on behind any place, whatever sessions end and begin meanwhile', () => {
   fc.assert(

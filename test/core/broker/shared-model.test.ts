@@ -6,8 +6,8 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Qos } from '../../../src/core/broker/index.ts';
-import { publish } from './entries.ts';
-import { GroupHarness, type Packet } from './sharing.ts';
+import { publish } from '../../support/memory/broker-harness.ts';
+import { GroupHarness, type Packet } from './group-harness.ts';
 
 type Kind = Readonly<{ clientId: string; isDurable: boolean; granted: Qos }>;
 

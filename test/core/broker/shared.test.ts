@@ -4,8 +4,8 @@
  */
 import { expect, test } from 'vitest';
 import type { Op, OpOutcome } from '../../../src/core/broker/index.ts';
-import { open, publish, queueOf, capacityFor, subscribe } from './entries.ts';
-import { sharedSubscription, GroupHarness } from './sharing.ts';
+import { open, publish, queueOf, capacityFor, subscribe } from '../../support/memory/broker-harness.ts';
+import { sharedSubscription, GroupHarness } from './group-harness.ts';
 
 /** Returns connected members `a`, `b`, … of the group `g` on `t`. */
 function members(...terms: readonly Parameters<GroupHarness['connect']>[1][]): GroupHarness {

@@ -2,7 +2,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Broker, plainSubscription } from '../../../src/core/broker/index.ts';
-import { Committer, MemoryStore, openLocally, capacityFor } from './entries.ts';
+import { Committer, MemoryStore, openLocally, capacityFor } from '../../support/memory/broker-harness.ts';
 import { endQueues, op } from './random-ops.ts';
 
 const batches = fc.array(fc.array(op, { minLength: 1, maxLength: 6 }), { maxLength: 25 });

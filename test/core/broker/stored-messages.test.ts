@@ -11,7 +11,7 @@ import {
   publish,
   queueOf,
   subscribe,
-} from './entries.ts';
+} from '../../support/memory/broker-harness.ts';
 import { op } from './random-ops.ts';
 
 const textsIn = (store: MemoryStore): string[] =>

@@ -21,7 +21,7 @@ import {
   receive,
   capacityFor,
   subscribe,
-} from './entries.ts';
+} from '../../support/memory/broker-harness.ts';
 import { op } from './random-ops.ts';
 
 const batches = fc.array(fc.array(op, { minLength: 1, maxLength: 6 }), { maxLength: 25 });

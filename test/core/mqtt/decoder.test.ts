@@ -10,7 +10,7 @@ import {
   isMarkedUtf8,
   type ProtocolLevel,
 } from '../../../src/core/mqtt/index.ts';
-import { bytesOf, conversation, cut, decodeAll } from './library.ts';
+import { bytesOf, conversation, cut, decodeAll } from './reference-packets.ts';
 import { violationOf } from './violations.ts';
 
 const versions: readonly (readonly [string, ProtocolLevel])[] = [

@@ -12,7 +12,7 @@ import {
   type ProtocolLevel,
   type Packet,
 } from '../../../src/core/mqtt/index.ts';
-import { SimRandom } from '../../../src/simulator/time/sim-random.ts';
+import { SimRandom } from '../../../src/verify/simulator/time/sim-random.ts';
 import { corpusFrom, mutated, type Corpus } from './mutations.ts';
 
 /** Longer than most valid packets, so that both sides of the limit are tested. */

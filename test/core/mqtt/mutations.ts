@@ -2,8 +2,8 @@
 import fc from 'fast-check';
 import { generate } from 'mqtt-packet';
 import type { ProtocolLevel } from '../../../src/core/mqtt/index.ts';
-import type { SimRandom } from '../../../src/simulator/time/sim-random.ts';
-import { afterConnect, connected, type Pair } from './library.ts';
+import type { SimRandom } from '../../../src/verify/simulator/time/sim-random.ts';
+import { afterConnect, connected, type Pair } from './reference-packets.ts';
 
 export type Corpus = readonly Readonly<{
   level: ProtocolLevel;

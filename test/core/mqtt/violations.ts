@@ -1,6 +1,6 @@
 /** The decoder's errors for invalid bytes. */
 import { MqttViolation } from '../../../src/core/mqtt/index.ts';
-import { decodeAll } from './library.ts';
+import { decodeAll } from './reference-packets.ts';
 
 /** Code, reason and text, as `LS_MQTT_MALFORMED 0x81 sent …`. */
 export function violationOf(hex: string, options: Parameters<typeof decodeAll>[1] = {}): string {

@@ -15,7 +15,7 @@ import {
   type PacketWriterDeps,
 } from '../../../src/core/mqtt/index.ts';
 import { encodePublish, publishSize } from '../../../src/core/mqtt/publish.ts';
-import { bytes, packetId, qosLevel, word } from './library.ts';
+import { bytes, packetId, qosLevel, word } from './reference-packets.ts';
 
 const writer = (level: ProtocolLevel, more: Partial<PacketWriterDeps> = {}): PacketWriter =>
   packetWriter({

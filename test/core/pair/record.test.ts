@@ -14,7 +14,7 @@ import {
   recordFits,
   type BlockContent,
 } from '../../../src/core/pair/record.ts';
-import { recordOf } from './records.ts';
+import { recordOf } from '../../support/samples/records.ts';
 
 const content = (announced: number, recordVersion: number | null, claim?: string): BlockContent => ({
   announced: version(announced),

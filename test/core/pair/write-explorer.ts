@@ -13,7 +13,7 @@ import {
   type CopyReading,
 } from '../../../src/core/pair/record.ts';
 import { beginWrite, nextWrite, type WriteInput, type WriteStep } from '../../../src/core/pair/write.ts';
-import { draftNamed } from './records.ts';
+import { draftNamed } from '../../support/samples/records.ts';
 
 export type Rules = Readonly<{ looksAgain: boolean; looksLast: boolean; announcesInBoth: boolean }>;
 export const soundRules: Rules = { looksAgain: true, looksLast: true, announcesInBoth: true };

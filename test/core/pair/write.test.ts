@@ -15,7 +15,7 @@ import {
   type WriteStart,
 } from '../../../src/core/pair/write.ts';
 import { explore, soundRules } from './write-explorer.ts';
-import { draftNamed, recordOf } from './records.ts';
+import { draftNamed, recordOf } from '../../support/samples/records.ts';
 
 const empty: BlockReading = { kind: 'empty' };
 const good = (announced: number, recordVersion: number | null, isSettled = true): BlockReading => ({

@@ -12,7 +12,7 @@ import {
   readEntries,
   readEntry,
 } from '../../../src/core/replication/index.ts';
-import { bytesOf, SampleEntries } from '../../io/journal/sample-entries.ts';
+import { bytesOf, SampleEntries } from '../../support/samples/entries.ts';
 
 test('entries read back as they were sealed, one behind the other', () => {
   const sample = new SampleEntries();

@@ -9,8 +9,8 @@ import {
   type ForwardReport,
   type QueueReport,
 } from '../../../src/core/verdict/index.ts';
-import { CONNECTED, dropped, ORDERS } from '../../forward-sight.ts';
-import { active, alone, passive } from './standings.ts';
+import { CONNECTED, dropped, ORDERS } from '../../support/samples/forward-status.ts';
+import { active, alone, passive } from '../../support/samples/server-status.ts';
 
 const MINUTE = 60_000;
 const now = CONNECTED.since + 5 * MINUTE;

@@ -17,7 +17,7 @@ import {
   type WitnessInput,
 } from '../../../src/core/witness/index.ts';
 import { END_STORED_MS, MARK_STORED_MS } from '../../../src/core/witness/witness.ts';
-import { draftNamed, recordOf } from '../pair/records.ts';
+import { draftNamed, recordOf } from '../../support/samples/records.ts';
 
 const [P, S] = [1, 2];
 const HOLD: WitnessRequest = { type: 'hold', forMs: 2_500 };

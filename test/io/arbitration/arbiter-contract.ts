@@ -19,8 +19,8 @@ import {
   type Version,
 } from '../../../src/core/pair/index.ts';
 import type { Arbiter, LockOutcome, WriteOutcome, WriteRequest } from '../../../src/ports/index.ts';
-import { draftNamed } from '../../core/pair/records.ts';
-import { scaledTimeout } from '../../pace.ts';
+import { draftNamed } from '../../support/samples/records.ts';
+import { scaledTimeout } from '../../support/timeout-scale.ts';
 
 export type ArbiterPair = Readonly<{
   primary: Arbiter;

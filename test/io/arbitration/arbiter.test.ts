@@ -1,6 +1,6 @@
 /** Runs the same tests for the simulated share and for keeper processes on real files. */
-import { createSimArbiter } from '../../../src/simulator/share/sim-arbiter.ts';
-import { SimShare } from '../../../src/simulator/share/sim-share.ts';
+import { createSimArbiter } from '../../../src/verify/simulator/share/sim-arbiter.ts';
+import { SimShare } from '../../../src/verify/simulator/share/sim-share.ts';
 import { arbiterContract } from './arbiter-contract.ts';
 import { realClock as clock, ShareFixture } from './share-fixture.ts';
 

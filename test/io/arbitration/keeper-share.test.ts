@@ -9,7 +9,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { epoch, seq } from '../../../src/core/pair/index.ts';
 import { mountIn } from '../../../src/io/arbitration/mount.ts';
 import { held, lockAndWrite } from './arbiter-contract.ts';
-import { scaledTimeout } from '../../pace.ts';
+import { scaledTimeout } from '../../support/timeout-scale.ts';
 import { ShareFixture } from './share-fixture.ts';
 
 async function setUp(): Promise<ShareFixture> {

@@ -15,9 +15,9 @@ import { version } from '../../../src/core/pair/index.ts';
 import { KeeperArbiter } from '../../../src/io/arbitration/index.ts';
 import { tryFlock } from '../../../src/io/arbitration/flock.ts';
 import { held, lockAndWrite, presentVersion, request } from './arbiter-contract.ts';
-import { draftNamed } from '../../core/pair/records.ts';
+import { draftNamed } from '../../support/samples/records.ts';
 import type { BrokerSettings } from './broker-process.ts';
-import { scaledTimeout } from '../../pace.ts';
+import { scaledTimeout } from '../../support/timeout-scale.ts';
 import { defaultTiming, ShareFixture } from './share-fixture.ts';
 
 async function setUp(): Promise<ShareFixture> {

@@ -9,8 +9,8 @@ import { epoch, noStamp, seq, storeId, type RecordDraft } from '../../../src/cor
 import { ShareFiles } from '../../../src/io/arbitration/share-files.ts';
 import { ShareLock } from '../../../src/io/arbitration/share-lock.ts';
 import type { Arbiter, LockOutcome } from '../../../src/ports/index.ts';
-import { draftNamed } from '../../core/pair/records.ts';
-import { scaledTimeout } from '../../pace.ts';
+import { draftNamed } from '../../support/samples/records.ts';
+import { scaledTimeout } from '../../support/timeout-scale.ts';
 import { presentVersion, request } from './arbiter-contract.ts';
 import { ShareFixture } from './share-fixture.ts';
 

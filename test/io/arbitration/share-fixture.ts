@@ -6,8 +6,8 @@ import type { Clock, Log, LogLine } from '../../../src/base/index.ts';
 import type { ServerName } from '../../../src/core/pair/index.ts';
 import { COPY_BYTES } from '../../../src/core/pair/record.ts';
 import { KeeperArbiter } from '../../../src/io/arbitration/index.ts';
-import { scaledTimeout } from '../../pace.ts';
-import { builtFile } from '../../built.ts';
+import { scaledTimeout } from '../../support/timeout-scale.ts';
+import { builtFile } from '../../support/built-files.ts';
 
 export const builtKeeper = (): string[] => [process.execPath, builtFile('keeper-main')];
 

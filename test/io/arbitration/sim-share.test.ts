@@ -5,9 +5,9 @@
 import { expect, test } from 'vitest';
 import { version, type ServerName } from '../../../src/core/pair/index.ts';
 import type { Arbiter } from '../../../src/ports/index.ts';
-import { SimClock } from '../../../src/simulator/time/sim-clock.ts';
-import { createSimArbiter } from '../../../src/simulator/share/sim-arbiter.ts';
-import { SimShare } from '../../../src/simulator/share/sim-share.ts';
+import { SimClock } from '../../../src/verify/simulator/time/sim-clock.ts';
+import { createSimArbiter } from '../../../src/verify/simulator/share/sim-arbiter.ts';
+import { SimShare } from '../../../src/verify/simulator/share/sim-share.ts';
 import { held, lockAndWrite, presentVersion, request } from './arbiter-contract.ts';
 
 type Told = {

@@ -9,7 +9,7 @@ import { hold, version, type ServerName, type Version } from '../../../src/core/
 import { readShare, versionOf } from '../../../src/core/pair/record.ts';
 import { ShareFiles } from '../../../src/io/arbitration/share-files.ts';
 import { runWrite, type WriteFiles } from '../../../src/io/arbitration/write-run.ts';
-import { draftNamed } from '../../core/pair/records.ts';
+import { draftNamed } from '../../support/samples/records.ts';
 import { ShareFixture } from './share-fixture.ts';
 
 const ROUNDS = 150;

@@ -2,9 +2,9 @@
 import type { Log, LogLine } from '../../../src/base/index.ts';
 import { FORMATS } from '../../../src/core/pair/index.ts';
 import { SystemClock } from '../../../src/io/system/index.ts';
-import { SimDisk } from '../../../src/simulator/disk/sim-disk.ts';
-import { SimRandom } from '../../../src/simulator/time/sim-random.ts';
-import { scratchDirectory } from '../../scratch.ts';
+import { SimDisk } from '../../../src/verify/simulator/disk/sim-disk.ts';
+import { SimRandom } from '../../../src/verify/simulator/time/sim-random.ts';
+import { scratchDirectory } from '../../support/scratch-directory.ts';
 import type { JournalSizes } from './journal-contract.ts';
 
 export async function freshDirectory(): Promise<string> {

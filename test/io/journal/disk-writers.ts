@@ -10,7 +10,7 @@ import { journalStart } from '../../../src/core/replication/index.ts';
 import { createJournal } from '../../../src/io/journal/index.ts';
 import { openLmdbState, openStoreRoot } from '../../../src/io/store/index.ts';
 import { SystemRandom } from '../../../src/io/system/index.ts';
-import { SampleEntries } from './sample-entries.ts';
+import { SampleEntries } from '../../support/samples/entries.ts';
 import { PAIR, sampleRecord } from '../store/store-contract.ts';
 
 const [, , what = '', directory = ''] = process.argv;

@@ -25,7 +25,7 @@ import { createJournal, openJournal, segmentName, type JournalPaths } from '../.
 import { freshDirectory } from './disk-fixture.ts';
 import { everything, expectBytes } from './journal-contract.ts';
 import { freshLocation, opened, SEGMENT, segmentsIn } from './journal-fixture.ts';
-import { bytesOf, SampleEntries } from './sample-entries.ts';
+import { bytesOf, SampleEntries } from '../../support/samples/entries.ts';
 
 const HEADER = 4096;
 

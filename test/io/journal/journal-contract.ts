@@ -6,7 +6,7 @@ import { expect, test } from 'vitest';
 import { seq } from '../../../src/core/pair/index.ts';
 import { readEntries, type JournalPosition } from '../../../src/core/replication/index.ts';
 import { JournalError, type Journal } from '../../../src/ports/index.ts';
-import { bytesOf, SampleEntries } from './sample-entries.ts';
+import { bytesOf, SampleEntries } from '../../support/samples/entries.ts';
 
 export type JournalBench = Readonly<{
   journal: Journal;

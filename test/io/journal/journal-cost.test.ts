@@ -12,7 +12,7 @@ import { createJournal } from '../../../src/io/journal/index.ts';
 import { DISK_BLOCK_BYTES, TERMINATOR_BYTES } from '../../../src/io/journal/segment-header.ts';
 import type { Journal } from '../../../src/ports/index.ts';
 import { freshDirectory } from './disk-fixture.ts';
-import { bytesOf, SampleEntries } from './sample-entries.ts';
+import { bytesOf, SampleEntries } from '../../support/samples/entries.ts';
 
 /** Large enough for a single file. */
 const SEGMENT = 16 * 1024 * 1024;

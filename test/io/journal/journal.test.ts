@@ -5,9 +5,9 @@ import { FORMATS, pairId, storeId } from '../../../src/core/pair/index.ts';
 import { journalStart } from '../../../src/core/replication/index.ts';
 import { createJournal, openJournal } from '../../../src/io/journal/index.ts';
 import type { Journal } from '../../../src/ports/index.ts';
-import { SimJournal } from '../../../src/simulator/disk/sim-journal.ts';
-import { JournalContent } from '../../../src/simulator/disk/journal-content.ts';
-import { StateContent } from '../../../src/simulator/disk/state-content.ts';
+import { SimJournal } from '../../../src/verify/simulator/disk/sim-journal.ts';
+import { JournalContent } from '../../../src/verify/simulator/disk/journal-content.ts';
+import { StateContent } from '../../../src/verify/simulator/disk/state-content.ts';
 import { freshDirectory, simDisk } from './disk-fixture.ts';
 import { journalContract } from './journal-contract.ts';
 

@@ -15,7 +15,7 @@ import type { Journal } from '../../../src/ports/index.ts';
 import { freshDirectory } from './disk-fixture.ts';
 import { everything, expectBytes } from './journal-contract.ts';
 import { freshLocation, opened, SEGMENT, segmentsIn } from './journal-fixture.ts';
-import { bytesOf, SampleEntries } from './sample-entries.ts';
+import { bytesOf, SampleEntries } from '../../support/samples/entries.ts';
 
 const inode = async (place: JournalPaths, name: string): Promise<number> =>
   (await stat(join(place.directory, name))).ino;

@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { AcceptLimits } from '../../../src/io/net/index.ts';
 import { FILES_RESERVED } from '../../../src/io/net/accept-limits.ts';
-import { SimClock } from '../../../src/simulator/time/sim-clock.ts';
+import { SimClock } from '../../../src/verify/simulator/time/sim-clock.ts';
 import { closed, KINDS, kindText, openPort, portOf, until, type PortUnderTest } from './listener-fixture.ts';
 
 const ALL = KINDS.map((kind) => [kindText(kind), kind] as const);

@@ -6,7 +6,7 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { Interfaces } from '../../../src/io/net/index.ts';
-import { scratchDirectory } from '../../scratch.ts';
+import { scratchDirectory } from '../../support/scratch-directory.ts';
 
 type Card = Readonly<{ link: boolean; isHardware?: boolean; below?: readonly string[] }>;
 

@@ -14,7 +14,7 @@ import {
 } from '../../../src/io/net/index.ts';
 import { SystemClock } from '../../../src/io/system/index.ts';
 import type { ByteStream, StreamEvents, Transport } from '../../../src/ports/index.ts';
-import { TestAuthority, type IssuedCertificate } from '../certificates/test-authority.ts';
+import { TestAuthority, type IssuedCertificate } from '../../support/test-authority.ts';
 
 export type Kind = Readonly<{ name: ListenerKind; transport: Transport; isProxied: boolean }>;
 

@@ -9,7 +9,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { Certificates } from '../../../src/io/net/index.ts';
 import { SystemClock } from '../../../src/io/system/index.ts';
 import { NO_TLS } from './listener-fixture.ts';
-import { TestAuthority } from '../certificates/test-authority.ts';
+import { TestAuthority } from '../../support/test-authority.ts';
 
 let turn = 0;
 const madeIn = new Map<number, number>();

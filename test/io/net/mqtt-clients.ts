@@ -11,7 +11,7 @@ import { Broker } from '../../../src/core/broker/index.ts';
 import { SystemClock, SystemRandom } from '../../../src/io/system/index.ts';
 import { Connections, mqttProtocol, type MqttOptions } from '../../../src/runtime/connections/index.ts';
 import { portOf } from './listener-fixture.ts';
-import { accessTo, defaultOptions, ManualProposals } from '../../runtime/serving.ts';
+import { accessTo, defaultOptions, ManualProposals } from '../../support/memory/connection-harness.ts';
 
 /** The client side on a real port. Proposals are committed at the end of the turn. */
 export async function serve(

@@ -18,7 +18,7 @@ import {
   type Kind,
   type PortUnderTest,
 } from './listener-fixture.ts';
-import { TestAuthority } from '../certificates/test-authority.ts';
+import { TestAuthority } from '../../support/test-authority.ts';
 
 const TLS: Kind = { name: 'mqtts', transport: 'tls', isProxied: false };
 

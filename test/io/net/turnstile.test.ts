@@ -1,8 +1,8 @@
 /**
- * Heartbeats are sent in time, however many TLS clients connect at once. Source: src/io/net/tls/turnstile.ts.
+ * Heartbeats are sent in time, however many TLS clients connect at once. Source: src/io/net/tls/handshake-limiter.ts.
  */
 import { expect, test } from 'vitest';
-import { HandshakeLimiter } from '../../../src/io/net/tls/turnstile.ts';
+import { HandshakeLimiter } from '../../../src/io/net/tls/handshake-limiter.ts';
 
 test('few pass at each turn of the event loop, in their order, those who come meanwhile behind the others', async () => {
   const turnstile = new HandshakeLimiter();

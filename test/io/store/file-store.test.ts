@@ -12,7 +12,7 @@ import { openStoreRoot } from '../../../src/io/store/index.ts';
 import { SystemRandom } from '../../../src/io/system/index.ts';
 import type { Store, StoreRoot } from '../../../src/ports/index.ts';
 import { freshDirectory, LogList, program, smallJournal } from '../journal/disk-fixture.ts';
-import { bytesOf, SampleEntries } from '../journal/sample-entries.ts';
+import { bytesOf, SampleEntries } from '../../support/samples/entries.ts';
 import { PAIR, sampleRecord } from './store-contract.ts';
 
 const rootAt = (path: string, log = new LogList()): StoreRoot =>

@@ -9,8 +9,8 @@ import { expect, onTestFinished, test } from 'vitest';
 import { openLmdbState } from '../../../src/io/store/index.ts';
 import { seq } from '../../../src/core/pair/index.ts';
 import type { StateStore } from '../../../src/ports/index.ts';
-import { SimState } from '../../../src/simulator/disk/sim-state.ts';
-import { StateContent } from '../../../src/simulator/disk/state-content.ts';
+import { SimState } from '../../../src/verify/simulator/disk/sim-state.ts';
+import { StateContent } from '../../../src/verify/simulator/disk/state-content.ts';
 import { freshDirectory, simDisk } from '../journal/disk-fixture.ts';
 import { entriesOf, stateStoreContract } from './state-store-contract.ts';
 

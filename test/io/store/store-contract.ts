@@ -14,7 +14,7 @@ import {
 } from '../../../src/core/pair/index.ts';
 import type { Store, StoreRoot } from '../../../src/ports/index.ts';
 import { expectBytes, everything } from '../journal/journal-contract.ts';
-import { bytesOf, SampleEntries } from '../journal/sample-entries.ts';
+import { bytesOf, SampleEntries } from '../../support/samples/entries.ts';
 import { entriesOf } from './state-store-contract.ts';
 
 export type StoreBench = Readonly<{

@@ -2,7 +2,7 @@
 import { expect, test, vi } from 'vitest';
 import type { Clock } from '../../../src/base/index.ts';
 import { SystemClock } from '../../../src/io/system/index.ts';
-import { SimClock } from '../../../src/simulator/time/sim-clock.ts';
+import { SimClock } from '../../../src/verify/simulator/time/sim-clock.ts';
 
 const CLOCKS: readonly (readonly [string, () => { clock: Clock; run: (ms: number) => Promise<void> }])[] = [
   [

@@ -3,7 +3,7 @@ import { appendFile, chmod, chown, mkdir, readdir, stat, writeFile } from 'node:
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { seq } from '../../../src/core/pair/index.ts';
-import { rotatingFile } from '../../../src/io/console/index.ts';
+import { rotatingFile } from '../../../src/io/log/index.ts';
 import { openStoreRoot } from '../../../src/io/store/index.ts';
 import { SystemRandom } from '../../../src/io/system/index.ts';
 import { freshDirectory, LogList, program, smallJournal } from '../journal/disk-fixture.ts';

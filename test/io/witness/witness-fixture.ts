@@ -7,10 +7,10 @@ import type { ServerName } from '../../../src/core/pair/index.ts';
 import type { WitnessAccess } from '../../../src/io/witness-client/index.ts';
 import { pairDirectory } from '../../../src/io/witness/directory.ts';
 import { addHostedPair, startWitness, witnessKey, type RunningWitness } from '../../../src/io/witness/index.ts';
-import { scaledTimeout } from '../../pace.ts';
-import { freePorts } from '../../ports.ts';
-import { StallingRelay } from './cable.ts';
-import { InProcessKeeper } from './near-keeper.ts';
+import { scaledTimeout } from '../../support/timeout-scale.ts';
+import { freePorts } from '../../support/free-ports.ts';
+import { StallingRelay } from './stalling-relay.ts';
+import { InProcessKeeper } from './in-process-keeper.ts';
 
 export const PAIR = { name: 'plant-a', key: witnessKey('the-secret-of-plant-a') };
 

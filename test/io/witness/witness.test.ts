@@ -8,8 +8,8 @@ import { expect, onTestFinished, test } from 'vitest';
 import { epoch, seq, version } from '../../../src/core/pair/index.ts';
 import { keyedClient, derivePsk } from '../../../src/io/tls-port/index.ts';
 import { sharedKeyOf, WitnessConnection, type WitnessAccess } from '../../../src/io/witness-client/index.ts';
-import { PAIR_CONNECTIONS_MAX } from '../../../src/io/witness/callers.ts';
-import { HANDSHAKES_MAX } from '../../../src/io/witness/entrance.ts';
+import { PAIR_CONNECTIONS_MAX } from '../../../src/io/witness/pair-connections.ts';
+import { HANDSHAKES_MAX } from '../../../src/io/witness/witness-listener.ts';
 import {
   addHostedPair,
   requestWitnessInfo,
@@ -20,7 +20,7 @@ import {
   startWitness,
   witnessKey,
 } from '../../../src/io/witness/index.ts';
-import { scaledTimeout } from '../../pace.ts';
+import { scaledTimeout } from '../../support/timeout-scale.ts';
 import { held, lockAndWrite, request } from '../arbitration/arbiter-contract.ts';
 import { PAIR, WitnessFixture } from './witness-fixture.ts';
 

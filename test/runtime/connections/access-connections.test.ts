@@ -16,7 +16,7 @@ import {
   type ConnectionHarnessDeps,
   subscribePacket,
   type MemoryClient,
-} from '../serving.ts';
+} from '../../support/memory/connection-harness.ts';
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 const SALT = Buffer.from('a salt of 16 byt');

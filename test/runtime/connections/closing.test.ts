@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { Broker, plainSubscription } from '../../../src/core/broker/index.ts';
-import { ConnectionHarness, type ConnectionHarnessDeps } from '../serving.ts';
+import { ConnectionHarness, type ConnectionHarnessDeps } from '../../support/memory/connection-harness.ts';
 import {
   bytesOf,
   connect,

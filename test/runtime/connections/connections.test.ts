@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { Broker, NO_PROPERTIES } from '../../../src/core/broker/index.ts';
-import { MemoryStore } from '../../core/broker/entries.ts';
+import { MemoryStore } from '../../support/memory/broker-harness.ts';
 import {
   connectPacket,
   disconnectPacket,
@@ -10,7 +10,7 @@ import {
   subscribePacket,
   unsubscribePacket,
   MemoryClient,
-} from '../serving.ts';
+} from '../../support/memory/connection-harness.ts';
 
 async function serving(options: ConstructorParameters<typeof ConnectionHarness>[0] = {}): Promise<ConnectionHarness> {
   const server = new ConnectionHarness(options);

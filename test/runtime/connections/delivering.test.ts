@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { Broker } from '../../../src/core/broker/index.ts';
-import { ConnectionHarness, type MemoryClient } from '../serving.ts';
+import { ConnectionHarness, type MemoryClient } from '../../support/memory/connection-harness.ts';
 import {
   ack,
   connect,

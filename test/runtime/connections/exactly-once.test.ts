@@ -15,7 +15,7 @@ import {
   ServerPacketDecoder,
   subscribe,
   type SimServerPacket,
-} from '../../../src/simulator/clients/mqtt-bytes.ts';
+} from '../../../src/verify/simulator/clients/mqtt-bytes.ts';
 import {
   connectPacket,
   qos2Packet,
@@ -27,8 +27,8 @@ import {
   pubrelPacket,
   ConnectionHarness,
   subscribePacket,
-} from '../serving.ts';
-import { MemoryStore } from '../../core/broker/entries.ts';
+} from '../../support/memory/connection-harness.ts';
+import { MemoryStore } from '../../support/memory/broker-harness.ts';
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 

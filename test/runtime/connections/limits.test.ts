@@ -1,7 +1,7 @@
 /** The limits for each client: topics, subscriptions, retained messages, and unacknowledged messages. */
 import { expect, test } from 'vitest';
 import { Broker } from '../../../src/core/broker/index.ts';
-import { MemoryStore } from '../../core/broker/entries.ts';
+import { MemoryStore } from '../../support/memory/broker-harness.ts';
 import {
   connectPacket,
   qos2Packet,
@@ -9,7 +9,7 @@ import {
   ConnectionHarness,
   subscribePacket,
   unsubscribePacket,
-} from '../serving.ts';
+} from '../../support/memory/connection-harness.ts';
 import * as v5 from '../v5.ts';
 import { receivedBy } from '../v5.ts';
 

@@ -9,11 +9,11 @@ import { checkPassed } from '../../../src/core/pair/index.ts';
 import type { ListenerEvents } from '../../../src/ports/index.ts';
 import type { ClientPermissions } from '../../../src/runtime/access/index.ts';
 import { Connections } from '../../../src/runtime/connections/index.ts';
-import type { Protocol } from '../../../src/runtime/connections/conversation.ts';
-import type { ConnectionContext } from '../../../src/runtime/connections/surroundings.ts';
-import { SimClock } from '../../../src/simulator/time/sim-clock.ts';
-import { SimRandom } from '../../../src/simulator/time/sim-random.ts';
-import { accessTo, defaultOptions, ManualProposals, MemoryClient } from '../serving.ts';
+import type { Protocol } from '../../../src/runtime/connections/protocol-handler.ts';
+import type { ConnectionContext } from '../../../src/runtime/connections/connection-context.ts';
+import { SimClock } from '../../../src/verify/simulator/time/sim-clock.ts';
+import { SimRandom } from '../../../src/verify/simulator/time/sim-random.ts';
+import { accessTo, defaultOptions, ManualProposals, MemoryClient } from '../../support/memory/connection-harness.ts';
 
 /**
  * The client sends its name, and then topics. An empty message is published to each topic, and the topic is

@@ -15,7 +15,7 @@ import {
   subscribePacket,
   unsubscribePacket,
   type MemoryClient,
-} from '../serving.ts';
+} from '../../support/memory/connection-harness.ts';
 
 /** All microtasks have run. */
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));

@@ -1,6 +1,6 @@
 /** Clients of a listener with a prefix: they use `lamp`, and all others see `office/lamp`. */
 import { expect, test } from 'vitest';
-import { ConnectionHarness, type MemoryClient } from '../serving.ts';
+import { ConnectionHarness, type MemoryClient } from '../../support/memory/connection-harness.ts';
 import * as v5 from '../v5.ts';
 import { receivedBy } from '../v5.ts';
 

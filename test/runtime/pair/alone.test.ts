@@ -3,9 +3,9 @@
  * Claim, Shrink, Force, Tail, §3, §4.
  */
 import { describe, expect, test } from 'vitest';
-import { defaultTiming as timing } from '../../../src/simulator/pair/sim-pair.ts';
+import { defaultTiming as timing } from '../../../src/verify/simulator/pair/sim-pair.ts';
 import { SteadyTraffic } from '../steady-traffic.ts';
-import { LONG_MS, TestPair } from '../two-servers.ts';
+import { LONG_MS, TestPair } from '../../support/memory/test-pair.ts';
 
 describe('only the server that was alone last serves alone again (Claim)', () => {
   test.each([

@@ -6,9 +6,9 @@
 import { expect, test } from 'vitest';
 import { hold, version, type PairFact } from '../../../src/core/pair/index.ts';
 import type { LockOutcome, WriteOutcome } from '../../../src/ports/index.ts';
-import { HealthResults } from '../../../src/runtime/pair/looks.ts';
+import { HealthResults } from '../../../src/runtime/pair/health-results.ts';
 import { Arbitration } from '../../../src/runtime/pair/arbitration.ts';
-import { SimClock } from '../../../src/simulator/time/sim-clock.ts';
+import { SimClock } from '../../../src/verify/simulator/time/sim-clock.ts';
 import { reading, record, store } from '../../core/pair/samples.ts';
 
 /** An arbitration whose arbiter answers when the test says so. */

@@ -4,8 +4,8 @@
  */
 import { expect, test } from 'vitest';
 import { otherServer, type ServerName } from '../../../src/core/pair/index.ts';
-import { firstRelease, CURRENT_RELEASE, type SimRelease } from '../../../src/simulator/pair/sim-release.ts';
-import { LONG_MS, TestPair } from '../two-servers.ts';
+import { firstRelease, CURRENT_RELEASE, type SimRelease } from '../../../src/verify/simulator/pair/sim-release.ts';
+import { LONG_MS, TestPair } from '../../support/memory/test-pair.ts';
 
 const BOTH_TODAY: Readonly<Record<ServerName, SimRelease>> = { primary: CURRENT_RELEASE, secondary: CURRENT_RELEASE };
 const SERVERS: readonly ServerName[] = ['primary', 'secondary'];

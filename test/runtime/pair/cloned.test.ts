@@ -3,7 +3,7 @@
  * Source: PROTOCOL.md §2 Grow, Consent; REASONS.md A14.
  */
 import { expect, test } from 'vitest';
-import { TestPair } from '../two-servers.ts';
+import { TestPair } from '../../support/memory/test-pair.ts';
 
 /** Restores the secondary's machine from an image of the primary's, and starts it. */
 async function cloned(): Promise<TestPair> {

@@ -3,9 +3,9 @@
  * does not count as dead. Source: PROTOCOL.md §2 Ack, Shrink, Claim, §4.
  */
 import { describe, expect, test } from 'vitest';
-import { defaultTiming as timing } from '../../../src/simulator/pair/sim-pair.ts';
+import { defaultTiming as timing } from '../../../src/verify/simulator/pair/sim-pair.ts';
 import { SteadyTraffic } from '../steady-traffic.ts';
-import { LONG_MS, TestPair } from '../two-servers.ts';
+import { LONG_MS, TestPair } from '../../support/memory/test-pair.ts';
 
 describe('who missed writes never serves without them (Claim)', () => {
   test.each(['frozen', 'cut off'] as const)(

@@ -1,8 +1,8 @@
 /** Failures while a server joins under load. Source: PROTOCOL.md §2 Grow, Turn, Claim, §5. */
 import { expect, test } from 'vitest';
-import { defaultMqtt as mqtt, defaultTiming as timing } from '../../../src/simulator/pair/sim-pair.ts';
+import { defaultMqtt as mqtt, defaultTiming as timing } from '../../../src/verify/simulator/pair/sim-pair.ts';
 import { SteadyTraffic } from '../steady-traffic.ts';
-import { LONG_MS, TestPair } from '../two-servers.ts';
+import { LONG_MS, TestPair } from '../../support/memory/test-pair.ts';
 
 /** A pair without its passive. The server that returns needs a delta, or everything. */
 async function withoutPassive(lacks: 'a delta' | 'everything'): Promise<[TestPair, SteadyTraffic]> {

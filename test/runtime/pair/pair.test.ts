@@ -3,8 +3,8 @@
  * PROTOCOL.md §2 to §5.
  */
 import { expect, test } from 'vitest';
-import { defaultTiming as timing } from '../../../src/simulator/pair/sim-pair.ts';
-import { LONG_MS, TestPair } from '../two-servers.ts';
+import { defaultTiming as timing } from '../../../src/verify/simulator/pair/sim-pair.ts';
+import { LONG_MS, TestPair } from '../../support/memory/test-pair.ts';
 
 // Starting ------------------------------------------------------------------------------------------------------------------------
 

@@ -3,7 +3,7 @@
  * active. Source: PROTOCOL.md §2 Claim; REASONS.md G1.
  */
 import { expect, test } from 'vitest';
-import { TestPair } from '../two-servers.ts';
+import { TestPair } from '../../support/memory/test-pair.ts';
 
 const HELD = 'Secondary Server does not serve: the port for clients is in use by another program';
 

@@ -1,7 +1,7 @@
 /** A message for a queue is refused, queued, confirmed, a dead letter, or counted as dropped. Source: docs/QUEUES.md. */
 import { expect, test } from 'vitest';
 import { Broker, NO_PROPERTIES, type MessageContent, type Op } from '../../../src/core/broker/index.ts';
-import { ReplicatedMetadata } from '../../../src/runtime/notes/index.ts';
+import { ReplicatedMetadata } from '../../../src/runtime/metadata/index.ts';
 import {
   DropTotals,
   queuesFrom,
@@ -9,8 +9,8 @@ import {
   createExpirySweep,
   type QueueOptions,
 } from '../../../src/runtime/queues/index.ts';
-import { SimClock } from '../../../src/simulator/time/sim-clock.ts';
-import { qos2Packet, publishPacket, ConnectionHarness, subscribePacket } from '../serving.ts';
+import { SimClock } from '../../../src/verify/simulator/time/sim-clock.ts';
+import { qos2Packet, publishPacket, ConnectionHarness, subscribePacket } from '../../support/memory/connection-harness.ts';
 
 const USUAL = { from: [], messagesMax: 1e6, sizeMax: 1e9, whenFull: 'refuse', failuresMax: 20 } as const;
 

@@ -6,11 +6,11 @@ import { expect, test } from 'vitest';
 import { Broker } from '../../../src/core/broker/index.ts';
 import { seq } from '../../../src/core/pair/index.ts';
 import { Replica } from '../../../src/runtime/replication/replica.ts';
-import { SimStoreRoot } from '../../../src/simulator/disk/sim-store.ts';
+import { SimStoreRoot } from '../../../src/verify/simulator/disk/sim-store.ts';
 import { LogList, simDisk } from '../../io/journal/disk-fixture.ts';
-import { bytesOf, SampleEntries } from '../../io/journal/sample-entries.ts';
+import { bytesOf, SampleEntries } from '../../support/samples/entries.ts';
 import { realClock } from '../../io/arbitration/share-fixture.ts';
-import { bodyOf, publish } from '../../core/broker/entries.ts';
+import { bodyOf, publish } from '../../support/memory/broker-harness.ts';
 
 test('after a pause very much may be committed at once: each turn applies a few entries, and none is left out', async () => {
   const turns: (() => void)[] = [];

@@ -9,12 +9,12 @@ import { seq } from '../../../src/core/pair/index.ts';
 import type { Entry } from '../../../src/core/replication/index.ts';
 import { Checkpointer, type CheckpointTimes } from '../../../src/runtime/replication/checkpointer.ts';
 import { Replica } from '../../../src/runtime/replication/replica.ts';
-import type { SimDisk } from '../../../src/simulator/disk/sim-disk.ts';
-import { SimStoreRoot } from '../../../src/simulator/disk/sim-store.ts';
+import type { SimDisk } from '../../../src/verify/simulator/disk/sim-disk.ts';
+import { SimStoreRoot } from '../../../src/verify/simulator/disk/sim-store.ts';
 import { LogList, simDisk } from '../../io/journal/disk-fixture.ts';
-import { bytesOf, SampleEntries } from '../../io/journal/sample-entries.ts';
+import { bytesOf, SampleEntries } from '../../support/samples/entries.ts';
 import { realClock } from '../../io/arbitration/share-fixture.ts';
-import { bodyOf, open, publish, capacityFor, subscribe, TINY_PAGES } from '../../core/broker/entries.ts';
+import { bodyOf, open, publish, capacityFor, subscribe, TINY_PAGES } from '../../support/memory/broker-harness.ts';
 
 const TIMES: CheckpointTimes = { intervalMs: 1e6, bytesMax: 1e9, freshBytesMax: 10_000 };
 const MESSAGE = 'm'.repeat(1000);

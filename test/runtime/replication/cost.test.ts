@@ -7,8 +7,8 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { required } from '../../../src/base/index.ts';
 import { decodeOps } from '../../../src/core/broker/index.ts';
 import { readEntries } from '../../../src/core/replication/index.ts';
-import { SimJournal } from '../../../src/simulator/disk/sim-journal.ts';
-import { TestPair } from '../two-servers.ts';
+import { SimJournal } from '../../../src/verify/simulator/disk/sim-journal.ts';
+import { TestPair } from '../../support/memory/test-pair.ts';
 
 const MESSAGES = 1_000;
 const PAYLOAD_BYTES = 256;

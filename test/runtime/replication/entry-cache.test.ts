@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import type { Entry } from '../../../src/core/replication/index.ts';
 import { EntryCache } from '../../../src/runtime/replication/entry-cache.ts';
-import { SampleEntries } from '../../io/journal/sample-entries.ts';
+import { SampleEntries } from '../../support/samples/entries.ts';
 
 const entriesOf = (count: number): Entry[] => {
   const samples = new SampleEntries();

@@ -16,11 +16,11 @@ import {
 } from '../../../src/core/pair/index.ts';
 import { Replica } from '../../../src/runtime/replication/replica.ts';
 import { Follower } from '../../../src/runtime/replication/follower.ts';
-import { SimStoreRoot } from '../../../src/simulator/disk/sim-store.ts';
+import { SimStoreRoot } from '../../../src/verify/simulator/disk/sim-store.ts';
 import { LogList, simDisk } from '../../io/journal/disk-fixture.ts';
-import { bytesOf, SampleEntries } from '../../io/journal/sample-entries.ts';
+import { bytesOf, SampleEntries } from '../../support/samples/entries.ts';
 import { realClock } from '../../io/arbitration/share-fixture.ts';
-import { recordOf } from '../../core/pair/records.ts';
+import { recordOf } from '../../support/samples/records.ts';
 
 /**
  * Returns a follower whose journal has a claim and a tail that the active server does not have, and its

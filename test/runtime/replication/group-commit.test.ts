@@ -1,15 +1,15 @@
-/** What is proposed while the disk writes, and what waits for more operations. Source: src/runtime/replication/batches.ts; PROTOCOL.md §2 Ack. */
+/** What is proposed while the disk writes, and what waits for more operations. Source: src/runtime/replication/group-commit.ts; PROTOCOL.md §2 Ack. */
 import { expect, test } from 'vitest';
 import { required, type Clock } from '../../../src/base/index.ts';
 import { Broker, decodeOps, type Op } from '../../../src/core/broker/index.ts';
 import { claimId, epoch } from '../../../src/core/pair/index.ts';
-import { ClaimWriter } from '../../../src/runtime/replication/claim.ts';
+import { ClaimWriter } from '../../../src/runtime/replication/claim-writer.ts';
 import type { Entry } from '../../../src/core/replication/index.ts';
 import { Replica } from '../../../src/runtime/replication/replica.ts';
-import { SimStoreRoot } from '../../../src/simulator/disk/sim-store.ts';
-import type { SimDisk } from '../../../src/simulator/disk/sim-disk.ts';
+import { SimStoreRoot } from '../../../src/verify/simulator/disk/sim-store.ts';
+import type { SimDisk } from '../../../src/verify/simulator/disk/sim-disk.ts';
 import { LogList, simDisk } from '../../io/journal/disk-fixture.ts';
-import { publish } from '../../core/broker/entries.ts';
+import { publish } from '../../support/memory/broker-harness.ts';
 
 /** Time and turns that pass when the test says so. */
 class Turns implements Clock {

@@ -16,11 +16,11 @@ import {
 } from '../../../src/core/pair/index.ts';
 import { putKeyValue } from '../../../src/core/replication/index.ts';
 import { Replication } from '../../../src/runtime/replication/index.ts';
-import { SimStoreRoot } from '../../../src/simulator/disk/sim-store.ts';
-import type { SimDisk } from '../../../src/simulator/disk/sim-disk.ts';
+import { SimStoreRoot } from '../../../src/verify/simulator/disk/sim-store.ts';
+import type { SimDisk } from '../../../src/verify/simulator/disk/sim-disk.ts';
 import { LogList, simDisk } from '../../io/journal/disk-fixture.ts';
 import { realClock } from '../../io/arbitration/share-fixture.ts';
-import { recordOf } from '../../core/pair/records.ts';
+import { recordOf } from '../../support/samples/records.ts';
 
 const record = recordOf(7);
 const session = (number: number): ReplicationSession => ({

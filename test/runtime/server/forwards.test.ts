@@ -1,16 +1,16 @@
 /**
- * The wiring of queues and forwards, on two whole simulated servers. `test/runtime/forwards/` tests the forwards
+ * The wiring of queues and forwards, on two whole simulated servers. `test/features/forwards/runtime/` tests the forwards
  * themselves. Source: src/runtime/server/.
  */
 import { expect, test } from 'vitest';
 import type { Forwarding, OutboundMessage, StreamEvents } from '../../../src/ports/index.ts';
-import { NO_FORWARDING } from '../../../src/simulator/pair/no-forwarding.ts';
-import type { SimPairOptions } from '../../../src/simulator/pair/sim-pair.ts';
-import { secondRelease, CURRENT_RELEASE } from '../../../src/simulator/pair/sim-release.ts';
-import { forwardWith } from '../../forwards.ts';
-import { SimRemoteBroker } from '../forwards/far-broker.ts';
-import { MemoryStream } from '../forwards/wire.ts';
-import { LONG_MS, TestPair } from '../two-servers.ts';
+import { NO_FORWARDING } from '../../../src/verify/simulator/pair/no-forwarding.ts';
+import type { SimPairOptions } from '../../../src/verify/simulator/pair/sim-pair.ts';
+import { secondRelease, CURRENT_RELEASE } from '../../../src/verify/simulator/pair/sim-release.ts';
+import { forwardWith } from '../../support/samples/forward-options.ts';
+import { SimRemoteBroker } from '../../features/forwards/runtime/remote-broker.ts';
+import { MemoryStream } from '../../features/forwards/runtime/wire.ts';
+import { LONG_MS, TestPair } from '../../support/memory/test-pair.ts';
 
 const ANONYMOUS: Forwarding = {
   ...NO_FORWARDING,

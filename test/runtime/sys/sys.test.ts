@@ -1,7 +1,7 @@
 /** The topics of the active server below `$SYS/`. */
 import { expect, test } from 'vitest';
 import { LoadAverage, type SysPairView } from '../../../src/runtime/sys/index.ts';
-import { pubackPacket, publishPacket, ConnectionHarness, subscribePacket, type MemoryClient } from '../serving.ts';
+import { pubackPacket, publishPacket, ConnectionHarness, subscribePacket, type MemoryClient } from '../../support/memory/connection-harness.ts';
 import * as v5 from '../v5.ts';
 import { receivedBy } from '../v5.ts';
 

@@ -1,10 +1,10 @@
 /** Commands for clients, time and the contents of stores. */
 import type { Command } from './command.ts';
-import { line } from './consoles.ts';
-import { copyIn, storesText } from './looks.ts';
+import { line } from './logs.ts';
+import { copyIn, storesText } from './dumps.ts';
 import { LONG_MS, ScenarioFailure, type Scene } from './scene.ts';
 import type { ServerName } from '../../../src/core/pair/index.ts';
-import { SERVERS } from '../../../src/simulator/pair/sim-pair.ts';
+import { SERVERS } from '../../../src/verify/simulator/pair/sim-pair.ts';
 
 export const clientCommands: readonly Command[] = [
   // The start of most scenarios: both servers started, ACTIVE/PASSIVE, and clients connected. The output

@@ -1,12 +1,12 @@
 /**
  * The clients of a scenario: a publisher that numbers its messages and repeats each until it is acknowledged,
- * and consumers of everything. The checkers use their records (`simulator/clients/traffic.ts`).
+ * and consumers of everything. The checkers use their records (`verify/simulator/clients/traffic.ts`).
  */
 import type { ServerName } from '../../../src/core/pair/index.ts';
-import { SimClient, type SimClientDeps } from '../../../src/simulator/clients/sim-client.ts';
-import type { ConsumerLog, SentMessage, SimTraffic } from '../../../src/simulator/clients/traffic.ts';
-import { SimRandom } from '../../../src/simulator/time/sim-random.ts';
-import type { SimPair } from '../../../src/simulator/pair/sim-pair.ts';
+import { SimClient, type SimClientDeps } from '../../../src/verify/simulator/clients/sim-client.ts';
+import type { ConsumerLog, SentMessage, SimTraffic } from '../../../src/verify/simulator/clients/traffic.ts';
+import { SimRandom } from '../../../src/verify/simulator/time/sim-random.ts';
+import type { SimPair } from '../../../src/verify/simulator/pair/sim-pair.ts';
 
 /** `at`: the only server that it knows; null to use whichever is active. */
 export function clientDeps(

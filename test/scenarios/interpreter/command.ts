@@ -4,7 +4,7 @@
  * true, the scenario fails.
  */
 import type { ServerName } from '../../../src/core/pair/index.ts';
-import { SERVERS } from '../../../src/simulator/pair/sim-pair.ts';
+import { SERVERS } from '../../../src/verify/simulator/pair/sim-pair.ts';
 import { ScenarioFailure, type Scene } from './scene.ts';
 
 export type Command = Readonly<

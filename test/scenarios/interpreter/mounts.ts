@@ -1,13 +1,13 @@
 /**
  * Manipulates a server's view for one scenario: it can see another share, or get damaged frames. Both use
- * plants (`simulator/pair/plant.ts`), so the shipped parts are unaware of them.
+ * plants (`verify/simulator/pair/plant.ts`), so the shipped parts are unaware of them.
  */
 import type { ServerName } from '../../../src/core/pair/index.ts';
 import type { Frame } from '../../../src/core/pair/index.ts';
 import type { Channel } from '../../../src/ports/index.ts';
-import type { Plant } from '../../../src/simulator/pair/plant.ts';
-import { createSimArbiter } from '../../../src/simulator/share/sim-arbiter.ts';
-import { SimShare } from '../../../src/simulator/share/sim-share.ts';
+import type { Plant } from '../../../src/verify/simulator/pair/plant.ts';
+import { createSimArbiter } from '../../../src/verify/simulator/share/sim-arbiter.ts';
+import { SimShare } from '../../../src/verify/simulator/share/sim-share.ts';
 
 /** All bytes of a share, as in a snapshot of the file server. */
 export type ShareCopy = Readonly<{ primary: Buffer | null; secondary: Buffer | null; mark: Buffer }>;

@@ -1,7 +1,7 @@
 /** Faults of the channel between the two servers, the gateway, the client ports and the share. */
 import { required } from '../../../src/base/index.ts';
 import type { Command } from './command.ts';
-import { blocksText, locksText, recordInFull } from './looks.ts';
+import { blocksText, locksText, recordInFull } from './dumps.ts';
 import { copyOfShare, restoreShare } from './mounts.ts';
 
 export const outsideCommands: readonly Command[] = [

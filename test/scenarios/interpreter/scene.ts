@@ -5,16 +5,16 @@
  */
 import { required } from '../../../src/base/index.ts';
 import { serves, type PairOptions, type ServerName } from '../../../src/core/pair/index.ts';
-import { allCheckers, LATE, type Checker } from '../../../src/simulator/checkers/index.ts';
-import { SimTraffic } from '../../../src/simulator/clients/traffic.ts';
-import { nothingPlanted, type Plant } from '../../../src/simulator/pair/plant.ts';
-import type { StoreContent } from '../../../src/simulator/disk/sim-disk.ts';
-import type { SimMachine } from '../../../src/simulator/pair/sim-machine.ts';
-import { defaultTiming, SERVERS, SimPair, type LockKind } from '../../../src/simulator/pair/sim-pair.ts';
+import { allCheckers, LATE, type Checker } from '../../../src/verify/simulator/checkers/index.ts';
+import { SimTraffic } from '../../../src/verify/simulator/clients/traffic.ts';
+import { nothingPlanted, type Plant } from '../../../src/verify/simulator/pair/plant.ts';
+import type { StoreContent } from '../../../src/verify/simulator/disk/sim-disk.ts';
+import type { SimMachine } from '../../../src/verify/simulator/pair/sim-machine.ts';
+import { defaultTiming, SERVERS, SimPair, type LockKind } from '../../../src/verify/simulator/pair/sim-pair.ts';
 import type { ServerCore } from '../../../src/runtime/server/index.ts';
 import { clientDeps, listOf, ScenarioConsumer, ScenarioPublisher } from './clients.ts';
-import { Logs, line } from './consoles.ts';
-import { recordText } from './looks.ts';
+import { Logs, line } from './logs.ts';
+import { recordText } from './dumps.ts';
 import { Mounts, type ShareCopy } from './mounts.ts';
 
 /** Longer than any timeout of the pair. */
@@ -28,7 +28,7 @@ export class ScenarioFailure extends Error {}
 
 export type InvariantViolation = Readonly<{ promise: string; what: string }>;
 
-/** The guarantee of `checkers/named-hold-all.ts`. */
+/** The guarantee of `verify/simulator/checkers/in-sync-stores-complete.ts`. */
 const NAMED_HOLD_ALL = 'every store in the record has all committed entries';
 
 /** Valid reasons for a process to stop. Source: PROTOCOL.md §2 Ack (a failed disk is never retried). */

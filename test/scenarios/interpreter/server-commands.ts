@@ -1,9 +1,9 @@
 /** Faults of the servers, their disks and stores, and commands of their operators. */
 import { required } from '../../../src/base/index.ts';
 import { mayForce, type ServerName } from '../../../src/core/pair/index.ts';
-import type { StoreContent } from '../../../src/simulator/disk/sim-disk.ts';
-import { JournalContent } from '../../../src/simulator/disk/journal-content.ts';
-import { StateContent } from '../../../src/simulator/disk/state-content.ts';
+import type { StoreContent } from '../../../src/verify/simulator/disk/sim-disk.ts';
+import { JournalContent } from '../../../src/verify/simulator/disk/journal-content.ts';
+import { StateContent } from '../../../src/verify/simulator/disk/state-content.ts';
 import type { Command } from './command.ts';
 import { ScenarioFailure, type Scene } from './scene.ts';
 
@@ -76,7 +76,7 @@ export const serverCommands: readonly Command[] = [
     form: 'force <server> because <text>',
     shows: (scene, words) => {
       const { pair, replication } = scene.server(words.server);
-      // As `server/orders/switchover.ts` does before it tells the pair.
+      // As `server/api/switchover.ts` does before it tells the pair.
       const refusal =
         pair.state === 'WAITING'
           ? mayForce(replication.replica.view(), pair.peerServes)

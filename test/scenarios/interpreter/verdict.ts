@@ -3,9 +3,9 @@
  * guarantee is a failure.
  */
 import type { Command } from './command.ts';
-import { line } from './consoles.ts';
+import { line } from './logs.ts';
 import { listOf } from './clients.ts';
-import { holdersOf, recordText, storesEqual } from './looks.ts';
+import { holdersOf, recordText, storesEqual } from './dumps.ts';
 import { ScenarioFailure, type Scene } from './scene.ts';
 
 /** Time until both sides have applied everything, and clients have reconnected. */

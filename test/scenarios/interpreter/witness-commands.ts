@@ -1,8 +1,8 @@
 /** Faults of the witness, in a transcript that has the command `use a witness`. */
 import { required } from '../../../src/base/index.ts';
 import { nothingStored, type StoredPairState } from '../../../src/core/witness/index.ts';
-import { witnessOf } from '../../../src/simulator/faults/witness.ts';
-import { SimWitness } from '../../../src/simulator/witness/sim-witness.ts';
+import { witnessOf } from '../../../src/verify/simulator/faults/witness.ts';
+import { SimWitness } from '../../../src/verify/simulator/witness/sim-witness.ts';
 import type { Command } from './command.ts';
 import { demand } from './expectations.ts';
 import type { Scene } from './scene.ts';

@@ -3,8 +3,8 @@ import { expect, test } from 'vitest';
 import { SHORT_TIMEOUTS } from '../../../src/core/pair/index.ts';
 import type { RpcResult } from '../../../src/ports/index.ts';
 import { ClientWaits, type ClientWaitsDeps } from '../../../src/server/clients/client-waits.ts';
-import { disconnectPacket, ConnectionHarness } from '../../runtime/serving.ts';
-import { EndpointHarness } from '../orders/given.ts';
+import { disconnectPacket, ConnectionHarness } from '../../support/memory/connection-harness.ts';
+import { EndpointHarness } from '../api/endpoint-harness.ts';
 
 const profile = {
   ...{ server: 'primary', timing: SHORT_TIMEOUTS, lock: { kind: 'witness' }, peer: { host: '10.0.0.2' } },

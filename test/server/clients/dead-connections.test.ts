@@ -6,7 +6,7 @@ import type { LogLine } from '../../../src/base/index.ts';
 import { OpenConnections } from '../../../src/io/net/index.ts';
 import type { Bytes } from '../../../src/ports/index.ts';
 import { DeadConnections } from '../../../src/server/clients/dead-connections.ts';
-import { SimClock } from '../../../src/simulator/time/sim-clock.ts';
+import { SimClock } from '../../../src/verify/simulator/time/sim-clock.ts';
 
 /** A standby that has read these lines, and then takes over. */
 async function afterTakeover(lines: string, whyNot: string | null = null) {

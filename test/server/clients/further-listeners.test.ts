@@ -11,8 +11,8 @@ import { SystemClock } from '../../../src/io/system/index.ts';
 import { loadProfile } from '../../../src/profile/index.ts';
 import { createClientListeners } from '../../../src/server/clients/listeners.ts';
 import { peerReference } from '../../../src/server/clients/peer-reference.ts';
-import { TestAuthority } from '../../io/certificates/test-authority.ts';
-import { scratchDirectory } from '../../scratch.ts';
+import { TestAuthority } from '../../support/test-authority.ts';
+import { scratchDirectory } from '../../support/scratch-directory.ts';
 
 const SECRET_PATHS = ['certificateFile', 'keyFile'] as const;
 

@@ -4,16 +4,16 @@ import { connect, createServer, type AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { AdminClient, openAdmin, type ChangeBatch } from '../../../src/admin/index.ts';
-import type { AccessChange } from '../../../src/cli/access/access.ts';
-import { createProgram } from '../../../src/cli/program.ts';
+import type { AccessChange } from '../../../src/cli/access/active-server.ts';
+import { createProgram } from '../../../src/cli/commands.ts';
 import { parseEvents, historyOf, type EventPayload, type PairEvent } from '../../../src/core/events/index.ts';
 import { readEventFile, openEventFile } from '../../../src/io/events/index.ts';
 import { AccessBatches } from '../../../src/server/operators/access-batches.ts';
-import type { Endpoints } from '../../../src/server/orders/orders.ts';
-import { SimClock } from '../../../src/simulator/time/sim-clock.ts';
-import { adminOptions, SECRET, type Acts } from '../../admin/admin-rig.ts';
-import { passive } from '../../core/verdict/standings.ts';
-import { scratchDirectory } from '../../scratch.ts';
+import type { Endpoints } from '../../../src/server/api/endpoints.ts';
+import { SimClock } from '../../../src/verify/simulator/time/sim-clock.ts';
+import { adminOptions, SECRET, type Acts } from '../../support/admin-options.ts';
+import { passive } from '../../support/samples/server-status.ts';
+import { scratchDirectory } from '../../support/scratch-directory.ts';
 
 /** On this machine, as far as the command knows. */
 const PROCESSORS = 6;
@@ -22,8 +22,8 @@ vi.mock('node:os', async (original) => ({
   ...(await original<typeof import('node:os')>()),
   availableParallelism: () => PROCESSORS,
 }));
-vi.mock('../../../src/io/side/index.ts', async (original) => ({
-  ...(await original<typeof import('../../../src/io/side/index.ts')>()),
+vi.mock('../../../src/io/side-process/index.ts', async (original) => ({
+  ...(await original<typeof import('../../../src/io/side-process/index.ts')>()),
   useSideProcess: () => ({ end: () => undefined }),
   scrypt: async () => Buffer.alloc(32),
   pbkdf2: async () => {

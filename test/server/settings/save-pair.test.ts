@@ -22,10 +22,10 @@ import {
   type PairChange,
   type ProfileEditor,
 } from '../../../src/server/settings/save-pair.ts';
-import { adminOptions, type Acts } from '../../admin/admin-rig.ts';
-import { scratchDirectory } from '../../scratch.ts';
-import { EndpointHarness } from '../orders/given.ts';
-import { builtFile } from '../../built.ts';
+import { adminOptions, type Acts } from '../../support/admin-options.ts';
+import { scratchDirectory } from '../../support/scratch-directory.ts';
+import { EndpointHarness } from '../api/endpoint-harness.ts';
+import { builtFile } from '../../support/built-files.ts';
 
 type Server = 'primary' | 'secondary';
 

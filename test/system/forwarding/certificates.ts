@@ -2,13 +2,13 @@
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import { freePort } from '../../ports.ts';
-import { scratchDirectory } from '../../scratch.ts';
-import { checkDelivery } from '../clients.ts';
-import { RemoteMosquitto, RemoteSubscriber } from '../far-broker.ts';
-import { protectedPair } from '../traffic.ts';
-import { LossyRelay } from './line.ts';
-import { waitUntilEmpty, EXACT, exactPublisher, forwardsSetting, inboxOf, waitForStatus, until } from './watched.ts';
+import { freePort } from '../../support/free-ports.ts';
+import { scratchDirectory } from '../../support/scratch-directory.ts';
+import { checkDelivery } from '../../support/clients/mqtt-js.ts';
+import { RemoteMosquitto, RemoteSubscriber } from '../../support/servers/remote-mosquitto.ts';
+import { protectedPair } from '../../support/processes/traffic.ts';
+import { LossyRelay } from './lossy-relay.ts';
+import { waitUntilEmpty, EXACT, exactPublisher, forwardsSetting, inboxOf, waitForStatus, until } from './operations.ts';
 
 const NEW_KEY = '-newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes';
 

@@ -6,10 +6,10 @@ import { once } from 'node:events';
 import { createServer, type Socket } from 'node:net';
 import { generate, parser, type IPublishPacket, type Packet } from 'mqtt-packet';
 import { expect, onTestFinished } from 'vitest';
-import { freePort } from '../../ports.ts';
-import { connect, connected } from '../clients.ts';
-import { protectedPair } from '../traffic.ts';
-import { waitUntilEmpty, asideOf, forwardsSetting, until } from './watched.ts';
+import { freePort } from '../../support/free-ports.ts';
+import { connect, connected } from '../../support/clients/mqtt-js.ts';
+import { protectedPair } from '../../support/processes/traffic.ts';
+import { waitUntilEmpty, asideOf, forwardsSetting, until } from './operations.ts';
 
 const KIB = 1024;
 /** The time until a cloud confirms a message. */

@@ -2,10 +2,10 @@
 import { join } from 'node:path';
 import { expect } from 'vitest';
 import { otherServer, type ServerName } from '../../../src/core/pair/index.ts';
-import { connect, connected, checkDelivery, type Publisher } from '../clients.ts';
-import { RemoteSubscriber } from '../far-broker.ts';
+import { connect, connected, checkDelivery, type Publisher } from '../../support/clients/mqtt-js.ts';
+import { RemoteSubscriber } from '../../support/servers/remote-mosquitto.ts';
 import { EXACT_CLIENT, waitForAcks, receivedBy, expectAllForwarded, startPublisher, routeOffice, WINDOW, type Site } from './site.ts';
-import { failOver, inboxOf, kill, waitForReport, SERVERS, waitForStatus, sleep, switchOver, until } from './watched.ts';
+import { failOver, inboxOf, kill, waitForReport, SERVERS, waitForStatus, sleep, switchOver, until } from './operations.ts';
 
 const cut = ({ lines }: Site, lost?: 'answers'): void =>
   Object.values(lines).forEach((line) => line.cut(lost));

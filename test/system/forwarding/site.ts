@@ -6,15 +6,15 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect } from 'vitest';
 import type { ServerName } from '../../../src/core/pair/index.ts';
-import { startDatabase, type Database } from '../../io/registry/database.ts';
-import { scaledTimeout } from '../../pace.ts';
-import { checkDelivery, type Publisher } from '../clients.ts';
-import { RemoteMosquitto, RemoteSubscriber } from '../far-broker.ts';
-import type { PairUnderTest } from '../pair.ts';
-import { nssWrapper } from '../tools.ts';
-import { freshPair } from '../traffic.ts';
-import { LossyRelay } from './line.ts';
-import { HttpReceiver } from './service.ts';
+import { startDatabase, type Database } from '../../support/servers/database.ts';
+import { scaledTimeout } from '../../support/timeout-scale.ts';
+import { checkDelivery, type Publisher } from '../../support/clients/mqtt-js.ts';
+import { RemoteMosquitto, RemoteSubscriber } from '../../support/servers/remote-mosquitto.ts';
+import type { PairUnderTest } from '../../support/processes/pair.ts';
+import { nssWrapper } from '../../support/machines/tools.ts';
+import { freshPair } from '../../support/processes/traffic.ts';
+import { LossyRelay } from './lossy-relay.ts';
+import { HttpReceiver } from './http-receiver.ts';
 import {
   AHEAD_MAX,
   waitUntilEmpty,
@@ -25,7 +25,7 @@ import {
   inboxOf,
   SERVERS,
   until,
-} from './watched.ts';
+} from './operations.ts';
 
 /** `inFlightMax` of the forwards to the Mosquitto. */
 export const WINDOW = 100;

@@ -1,12 +1,12 @@
 /** The line is down, and the disks of the pair are too small for what is published. Needs root. */
 import { writeFile } from 'node:fs/promises';
 import { expect, onTestFinished } from 'vitest';
-import { connected, checkDelivery, Publisher } from '../clients.ts';
-import { RemoteMosquitto, RemoteSubscriber } from '../far-broker.ts';
-import type { PairUnderTest } from '../pair.ts';
-import { smallDisks, type SmallDisks } from '../small-disks.ts';
-import { freshPair } from '../traffic.ts';
-import { LossyRelay } from './line.ts';
+import { connected, checkDelivery, Publisher } from '../../support/clients/mqtt-js.ts';
+import { RemoteMosquitto, RemoteSubscriber } from '../../support/servers/remote-mosquitto.ts';
+import type { PairUnderTest } from '../../support/processes/pair.ts';
+import { smallDisks, type SmallDisks } from '../../support/machines/small-disks.ts';
+import { freshPair } from '../../support/processes/traffic.ts';
+import { LossyRelay } from './lossy-relay.ts';
 import {
   waitUntilEmpty,
   EXACT,
@@ -17,7 +17,7 @@ import {
   waitForStatus,
   sleep,
   until,
-} from './watched.ts';
+} from './operations.ts';
 
 const MIB = 1024 * 1024;
 const MESSAGE_BYTES = 50_000;

@@ -10,8 +10,8 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import mqtt, { type IClientOptions, type IPublishPacket, type MqttClient } from 'mqtt';
 import type { ServerName, StoreFormats } from '../../../src/core/pair/index.ts';
-import { connected } from '../clients.ts';
-import type { PairUnderTest } from '../pair.ts';
+import { connected } from '../../support/clients/mqtt-js.ts';
+import type { PairUnderTest } from '../../support/processes/pair.ts';
 
 export const WAITING = Array.from({ length: 25 }, (_, n) => `order ${n + 1}`);
 export const JOBS = Array.from({ length: 12 }, (_, n) => `job ${n + 1}`);

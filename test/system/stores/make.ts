@@ -4,9 +4,9 @@
  */
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
-import { freePort } from '../../ports.ts';
-import { PairUnderTest } from '../pair.ts';
-import { hasForwards, journalOf, releasedProgram } from '../released.ts';
+import { freePort } from '../../support/free-ports.ts';
+import { PairUnderTest } from '../../support/processes/pair.ts';
+import { hasForwards, journalOf, releasedProgram } from '../../support/processes/releases.ts';
 import { fill, FORWARD, QUEUE, SETTINGS } from './contents.ts';
 
 const [commit = ''] = process.argv.slice(2);

@@ -3,8 +3,8 @@ import { execFileSync } from 'node:child_process';
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { MqttClient } from 'mqtt';
-import type { PairUnderTest } from '../pair.ts';
-import { freshPair } from '../traffic.ts';
+import type { PairUnderTest } from '../../support/processes/pair.ts';
+import { freshPair } from '../../support/processes/traffic.ts';
 import { messages, SETTINGS } from './contents.ts';
 
 /**

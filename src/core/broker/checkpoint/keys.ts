@@ -4,11 +4,11 @@
  * Source: PROTOCOL.md §1 (state).
  *
  *     1 message     op ID                     content (see content-codec.ts), of a message with several holders (see
- *                                             bodies.ts)
+ *                                             shared-bodies.ts)
  *     2 session     op ID                     flags (1: refuse when full, 2: disconnected), clientId, user (empty:
  *                                             none), u32 messages, u64 bytes, u32 expirySeconds, u64 detachedAt, list
  *                                             of subscriptions (see subscription.ts), list of replays: filter, op IDs
- *                                             after, through and qos0Through (see recalls.ts)
+ *                                             after, through and qos0Through (see retained-replays.ts)
  *     3 counter     queue's op ID             u64 next: the next number, u64 first: all lower numbers are settled, u32
  *                                             messages, u64 bytes. The op ID is that of the queue's session or group,
  *                                             or of a declared queue

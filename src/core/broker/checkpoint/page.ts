@@ -22,7 +22,7 @@
  *     CACHED    `PageCache` may drop it; a page at the end of a long queue skips this state
  */
 import { required } from '../../../base/index.ts';
-import type { SharedBodies } from './bodies.ts';
+import type { SharedBodies } from './shared-bodies.ts';
 import { LazyChange, type KeyChange } from './keys.ts';
 import { PAGED_HEAD_BYTES, packPage, unpackPage, type PagedMessage } from './stored-page.ts';
 

@@ -11,7 +11,7 @@ import { ByteReader, ByteWriter, required } from '../../../base/index.ts';
 import { decodeContent, encodeContent, readList, writeList } from '../operations/content-codec.ts';
 import { type DeliveryFlags, NO_IDS, type QueuedMessage, type QueuedQos } from '../operations/delivery.ts';
 import { Message, type OpId } from '../operations/message.ts';
-import type { SharedBodies } from './bodies.ts';
+import type { SharedBodies } from './shared-bodies.ts';
 
 const [RETAINED, QOS_2, SHARED, IDS] = [1, 2, 4, 8] as const;
 

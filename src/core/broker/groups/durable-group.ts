@@ -6,13 +6,13 @@
  */
 import { ByteReader, ByteWriter } from '../../../base/index.ts';
 import { type KeyChange, stateKey, queueValue, type StoredQueue } from '../checkpoint/keys.ts';
-import type { CheckpointTracker } from '../checkpoint/ledger.ts';
+import type { CheckpointTracker } from '../checkpoint/checkpoint-tracker.ts';
 import type { DeclaredQueue } from '../operations/declared-queue.ts';
 import type { OpId } from '../operations/message.ts';
 import type { QueueBounds } from '../operations/queue-bounds.ts';
 import type { DurableQueue } from '../queues/durable-queue.ts';
-import { DispatchQueue } from '../queues/stock.ts';
-import type { UnackedDelivery } from '../queues/taker.ts';
+import { DispatchQueue } from '../queues/dispatch-queue.ts';
+import type { UnackedDelivery } from '../queues/unacked-deliveries.ts';
 
 /** Flag: a full queue refuses messages. */
 const REFUSES = 1;

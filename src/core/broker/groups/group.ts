@@ -16,19 +16,19 @@
  * §4.8.2; PROTOCOL.md §1 (state), §2 Ack.
  */
 import { assert, required } from '../../../base/index.ts';
-import type { CheckpointTracker } from '../checkpoint/ledger.ts';
+import type { CheckpointTracker } from '../checkpoint/checkpoint-tracker.ts';
 import type { StoredQueue } from '../checkpoint/keys.ts';
 import type { DeclaredQueue } from '../operations/declared-queue.ts';
 import { deliveryOf, NO_IDS, type QueuedQos } from '../operations/delivery.ts';
 import { type Message, NO_OP_ID, type OpId } from '../operations/message.ts';
 import type { QueueBounds } from '../operations/queue-bounds.ts';
 import { subscriptionKey, type SharedFilter, type Subscription } from '../operations/subscription.ts';
-import { Dispatcher, type DealerContext, type DispatchableGroup } from '../queues/dealer.ts';
+import { Dispatcher, type DealerContext, type DispatchableGroup } from '../queues/dispatcher.ts';
 import { DurableQueue } from '../queues/durable-queue.ts';
 import type { LocalQueues } from '../queues/local-queues.ts';
-import { dropReason, isFullFor, makeSpace } from '../queues/room.ts';
-import { DispatchQueue } from '../queues/stock.ts';
-import type { UnackedDelivery, GroupMember } from '../queues/taker.ts';
+import { dropReason, isFullFor, makeSpace } from '../queues/overflow.ts';
+import { DispatchQueue } from '../queues/dispatch-queue.ts';
+import type { UnackedDelivery, GroupMember } from '../queues/unacked-deliveries.ts';
 import type { Session } from '../sessions/session.ts';
 import { DurableGroup, type StoredGroup } from './durable-group.ts';
 

@@ -4,23 +4,23 @@
  */
 import { required } from '../../../base/index.ts';
 import { opIdText, type StoredQueue } from '../checkpoint/keys.ts';
-import type { CheckpointTracker } from '../checkpoint/ledger.ts';
+import type { CheckpointTracker } from '../checkpoint/checkpoint-tracker.ts';
 import { queueAddress, type DeclaredQueue, QUEUE_PREFIX } from '../operations/declared-queue.ts';
 import type { OpId } from '../operations/message.ts';
 import type { Op } from '../operations/op.ts';
 import { subscriptionKey, type SharedFilter, type Subscription } from '../operations/subscription.ts';
-import type { Consumer } from '../queues/consumer.ts';
-import type { Dispatcher } from '../queues/dealer.ts';
+import type { Consumer } from '../queues/consumer-capacity.ts';
+import type { Dispatcher } from '../queues/dispatcher.ts';
 import type { DropCounter } from '../queues/drops.ts';
 import type { DurableQueue } from '../queues/durable-queue.ts';
 import type { LocalQueues } from '../queues/local-queues.ts';
-import type { ReadyMembers } from '../queues/ready.ts';
-import type { UnackedDelivery } from '../queues/taker.ts';
+import type { ReadyMembers } from '../queues/ready-members.ts';
+import type { UnackedDelivery } from '../queues/unacked-deliveries.ts';
 import { Session } from '../sessions/session.ts';
 import type { FilterTree } from '../topics/filter-tree.ts';
 import type { DurableGroup, StoredGroup } from './durable-group.ts';
 import { Group, type GroupContext } from './group.ts';
-import type { GroupDispatch } from './lending.ts';
+import type { GroupDispatch } from './group-dispatch.ts';
 
 const NO_OPS: readonly Op[] = [];
 

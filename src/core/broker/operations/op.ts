@@ -59,7 +59,7 @@ export type Op = Readonly<
   | { type: 'subscribe'; clientId: string; subscriptions: readonly Subscription[] }
   | { type: 'unsubscribe'; clientId: string; filters: readonly SharedFilter[] }
   /**
-   * A batch of a retained replay (see recalls.ts): the retained messages of these addresses, in this order, as far as
+   * A batch of a retained replay (see retained-replays.ts): the retained messages of these addresses, in this order, as far as
    * they belong to the replay. `through` identifies the replay. `after`: its progress after this batch; null: it is
    * complete.
    */

@@ -10,7 +10,7 @@
  * the operation that began it. Source: PROTOCOL.md §1 (state).
  */
 import { type QueueCounter, counterValue, stateKey, numberInKey, pageKey } from '../checkpoint/keys.ts';
-import type { CheckpointTracker } from '../checkpoint/ledger.ts';
+import type { CheckpointTracker } from '../checkpoint/checkpoint-tracker.ts';
 import { QueuePage } from '../checkpoint/page.ts';
 import type { StoredPair } from '../checkpoint/state-reader.ts';
 import { PagedMessage } from '../checkpoint/stored-page.ts';

@@ -6,7 +6,7 @@
 import type { DeliveryFlags, QueuedMessage } from '../operations/delivery.ts';
 import type { Message } from '../operations/message.ts';
 import { MemoryQueue } from './queue.ts';
-import { QueueTotals } from '../checkpoint/waiting.ts';
+import { QueueTotals } from '../checkpoint/queue-totals.ts';
 
 /**
  * Approximate memory that a message uses in addition to its payload and properties, and that each of its slots in a

@@ -4,12 +4,12 @@
  */
 import { required } from '../../../base/index.ts';
 import { stateKey, queueValue } from '../checkpoint/keys.ts';
-import type { CheckpointTracker } from '../checkpoint/ledger.ts';
+import type { CheckpointTracker } from '../checkpoint/checkpoint-tracker.ts';
 import { type DeclaredQueue, readerClientId } from '../operations/declared-queue.ts';
 import type { OpId } from '../operations/message.ts';
 import { NEVER_EXPIRES } from '../operations/op.ts';
 import { DurableQueue } from '../queues/durable-queue.ts';
-import type { Qos2State } from './handshakes.ts';
+import type { Qos2State } from './qos2-state.ts';
 import { SessionOrder } from './session-order.ts';
 import { Session } from './session.ts';
 import { qos2Value, type SessionSettings, sessionValue, type StoredSession } from './stored-session.ts';

@@ -9,11 +9,11 @@ import type { OpId } from '../operations/message.ts';
 import { NEVER_EXPIRES } from '../operations/op.ts';
 import type { QueueBounds } from '../operations/queue-bounds.ts';
 import type { Subscription } from '../operations/subscription.ts';
-import type { Consumer } from '../queues/consumer.ts';
+import type { Consumer } from '../queues/consumer-capacity.ts';
 import type { MessageQueue } from '../queues/queue.ts';
-import { MemberDeliveries, type DeliveryOwner, type GroupMember } from '../queues/taker.ts';
-import { RetainedReplays } from '../retained/recalls.ts';
-import { Qos2State } from './handshakes.ts';
+import { MemberDeliveries, type DeliveryOwner, type GroupMember } from '../queues/unacked-deliveries.ts';
+import { RetainedReplays } from '../retained/retained-replays.ts';
+import { Qos2State } from './qos2-state.ts';
 import type { SessionSettings } from './stored-session.ts';
 
 export class Session implements GroupMember {

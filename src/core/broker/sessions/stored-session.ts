@@ -8,8 +8,8 @@ import { decodeWill, encodeWill } from '../operations/op-codec.ts';
 import type { Will } from '../operations/op.ts';
 import type { QueueBounds } from '../operations/queue-bounds.ts';
 import { decodeSubscription, encodeSubscription, type Subscription } from '../operations/subscription.ts';
-import type { RetainedReplay } from '../retained/recalls.ts';
-import { Qos2State } from './handshakes.ts';
+import type { RetainedReplay } from '../retained/retained-replays.ts';
+import { Qos2State } from './qos2-state.ts';
 
 /** What both servers know of a session apart from its queue. */
 export type SessionSettings = Readonly<{

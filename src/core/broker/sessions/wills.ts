@@ -4,7 +4,7 @@
  * MQTT-3.1.2-10; MQTT 5.0 §3.1.3.2.2.
  */
 import { stateKey } from '../checkpoint/keys.ts';
-import type { CheckpointTracker } from '../checkpoint/ledger.ts';
+import type { CheckpointTracker } from '../checkpoint/checkpoint-tracker.ts';
 import type { OpId } from '../operations/message.ts';
 import type { Will } from '../operations/op.ts';
 import { type StoredWill, willValue } from './stored-session.ts';

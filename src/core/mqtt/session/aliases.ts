@@ -2,7 +2,7 @@
  * Topic aliases: numbers that replace topic names for the duration of a connection. Source: MQTT 5.0
  * §3.3.2.3.4.
  */
-import { unexpected } from '../faults.ts';
+import { unexpected } from '../errors.ts';
 import type { Publish } from '../packet.ts';
 import { REASON } from '../reasons.ts';
 

@@ -1,6 +1,6 @@
 /** What `MqttSession` knows of its client after the CONNECT. */
 import type { Session } from '../../broker/index.ts';
-import { mqttErrors } from '../faults.ts';
+import { mqttErrors } from '../errors.ts';
 import type { PacketWriter } from '../packet-writer.ts';
 import type { Connect } from '../packet.ts';
 import type { ClientReply } from './effect.ts';

@@ -3,12 +3,12 @@
  * `DeliveryEncoder` turns messages into packets. The other files each handle one kind of packet.
  */
 export { type ClientReply, type PendingAck, type SessionEffect, type NegotiatedSettings } from './effect.ts';
-export { type DeliveryEncoder } from './outgoing.ts';
+export { type DeliveryEncoder } from './delivery-encoder.ts';
 export {
   type AuthResult,
   type AuthExchange,
   type AuthMechanisms,
   type SessionLimits,
   type MqttSessionDeps,
-} from './parts.ts';
+} from './deps.ts';
 export { MqttSession } from './session.ts';

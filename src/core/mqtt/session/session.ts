@@ -10,7 +10,7 @@
  */
 import { assert, required, unreachable } from '../../../base/index.ts';
 import type { OpOutcome } from '../../broker/index.ts';
-import { mqttErrors, unexpected, type MqttViolation } from '../faults.ts';
+import { mqttErrors, unexpected, type MqttViolation } from '../errors.ts';
 import { LEVEL } from '../fields.ts';
 import type { PacketWriter } from '../packet-writer.ts';
 import type { Auth, Authentication, Connect, UnsupportedConnect, ProtocolLevel, Packet, Subscribe } from '../packet.ts';
@@ -18,17 +18,17 @@ import type { TopicPermissions } from '../permissions.ts';
 import { belowPrefix } from '../topic-prefix.ts';
 import { isFailure, REASON, type Reason } from '../reasons.ts';
 import { packetWriter } from '../writer.ts';
-import { AuthHandler, type AuthStep } from './authenticating.ts';
+import { AuthHandler, type AuthStep } from './auth-handler.ts';
 import { replyTo, ifWithinSize, type SessionClient, type ClientSession } from './client.ts';
-import { handleDisconnect, disconnectCode } from './closing.ts';
-import { checkWill, connack, connackReason, isClientIdMissing, openSessionOp, refuseConnect } from './connecting.ts';
+import { handleDisconnect, disconnectCode } from './disconnect.ts';
+import { checkWill, connack, connackReason, isClientIdMissing, openSessionOp, refuseConnect } from './connect.ts';
 import type { ClientReply, PendingAck, SessionEffect } from './effect.ts';
-import { PublishHandler } from './incoming.ts';
-import { DeliveryEncoder } from './outgoing.ts';
-import type { MqttSessionDeps } from './parts.ts';
-import { unsupportedUse } from './offers.ts';
-import { retainLimitError } from './retaining.ts';
-import { withBridgeOptions, SubscribeHandler } from './subscribing.ts';
+import { PublishHandler } from './publish-handler.ts';
+import { DeliveryEncoder } from './delivery-encoder.ts';
+import type { MqttSessionDeps } from './deps.ts';
+import { unsupportedUse } from './capabilities.ts';
+import { retainLimitError } from './retain-limits.ts';
+import { withBridgeOptions, SubscribeHandler } from './subscribe-handler.ts';
 
 type PacketHandlers = Readonly<{ publishHandler: PublishHandler; subscribeHandler: SubscribeHandler }>;
 

@@ -5,7 +5,7 @@
  */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { decodeText, whyUnreadable } from '../../../base/index.ts';
-import { readFile, stat } from '../../side/index.ts';
+import { readFile, stat } from '../../side-process/index.ts';
 import type { CertificateList } from './chain.ts';
 
 /** Reads the file as PEM. Rejects with an error whose message is meant to follow the file's name. */

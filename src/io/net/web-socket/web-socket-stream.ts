@@ -6,8 +6,8 @@
 import type { Socket } from 'node:net';
 import type { WebSocket } from 'ws';
 import type { ByteStream, StreamEvents, Transport } from '../../../ports/index.ts';
-import { closeWhenFlushed } from '../farewell.ts';
-import { WriteCoalescer } from '../outgoing.ts';
+import { closeWhenFlushed } from '../close-socket.ts';
+import { WriteCoalescer } from '../write-coalescer.ts';
 import type { StreamClient } from '../socket-stream.ts';
 
 /** Source: RFC 6455 §7.4.1. */

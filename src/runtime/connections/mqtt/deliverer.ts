@@ -6,8 +6,8 @@
 import type { Delivery, TransientDelivery, Qos, Session } from '../../../core/broker/index.ts';
 import type { DeliveryEncoder, NegotiatedSettings, InflightWindow, WindowSettings } from '../../../core/mqtt/index.ts';
 import type { Connection } from '../connection.ts';
-import { RetainedSender } from './recaller.ts';
-import type { MqttContext } from './surroundings.ts';
+import { RetainedSender } from './retained-sender.ts';
+import type { MqttContext } from './context.ts';
 
 export type DelivererDeps = Readonly<{
   connection: Connection;

@@ -1,6 +1,6 @@
 /** The user's edits, and the settings as loaded from the servers. They are kept when another page is opened. */
 import { computed, signal } from '@preact/signals';
-import type { ResponseTo } from '../../answers.ts';
+import type { ResponseTo } from '../../responses.ts';
 import { get, post, ApiError, NoResponseError } from '../../api.ts';
 import { whyForbidden } from '../../session.ts';
 import { otherOf, SERVERS, latestPair, type ServerName } from '../../state.ts';

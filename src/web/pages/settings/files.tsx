@@ -1,6 +1,6 @@
 /** Names the files that hold the profiles. */
 import type { JSX } from 'preact';
-import { FactList } from '../../parts/index.ts';
+import { FactList } from '../../components/index.ts';
 import type { ServerName } from '../../state.ts';
 import { profiles } from './edits.ts';
 

@@ -3,7 +3,7 @@
  * one, which is then saved to both.
  */
 import type { JSX } from 'preact';
-import { Button } from '../../parts/index.ts';
+import { Button } from '../../components/index.ts';
 import { whyForbidden } from '../../session.ts';
 import { SERVERS } from '../../state.ts';
 import { edits, mismatches, applyEdit } from './edits.ts';

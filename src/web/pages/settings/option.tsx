@@ -2,7 +2,7 @@
 import type { JSX } from 'preact';
 import { whyForbidden } from '../../session.ts';
 import { SERVERS, latestPair } from '../../state.ts';
-import { asSentence } from '../../words.ts';
+import { asSentence } from '../../format.ts';
 import {
   edits,
   editIssues,

@@ -6,12 +6,12 @@ import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { activeIn } from '../../active.ts';
 import { post } from '../../api.ts';
-import { Button, Dialog } from '../../parts/index.ts';
+import { Button, Dialog } from '../../components/index.ts';
 import { whyForbidden } from '../../session.ts';
 import { isStale, otherOf, SERVERS, latestPair, type ServerName } from '../../state.ts';
-import { clientsText } from '../../words.ts';
+import { clientsText } from '../../format.ts';
 import { profiles } from './edits.ts';
-import { withInstanceHint } from '../../hinted.ts';
+import { withInstanceHint } from '../../instance-hint.ts';
 
 const BACK_MS_MAX = 120_000;
 

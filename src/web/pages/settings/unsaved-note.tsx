@@ -5,10 +5,10 @@
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { get } from '../../api.ts';
-import { Button, Dialog } from '../../parts/index.ts';
+import { Button, Dialog } from '../../components/index.ts';
 import { whyForbidden } from '../../session.ts';
 import { SERVERS } from '../../state.ts';
-import { localDateText } from '../../words.ts';
+import { localDateText } from '../../format.ts';
 import {
   discardEdits,
   edits,

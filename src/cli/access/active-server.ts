@@ -1,0 +1,170 @@
+/**
+ * Sends commands and queries to the active server, whichever server the user has named. Also changes and lists users
+ * and rules in this way.
+ */
+import {
+  AdminError,
+  LIST_MS_MAX,
+  userRemovalText,
+  type ChangeBatch,
+  type ApiRefusal,
+  type UserRemovalResult,
+} from '../../admin/index.ts';
+import { required, typedTextIssue } from '../../base/index.ts';
+import { exitCode } from '../exit-codes.ts';
+import { CliError, cliErrors } from '../errors.ts';
+import type { Profile } from '../../profile/index.ts';
+import {
+  clientsOf,
+  profileOf,
+  type ResponseOf,
+  type BodyOf,
+  type ServerClient,
+  type ServerName,
+  type TargetOptions,
+} from '../target-options.ts';
+
+export type AccessChange = BodyOf<'POST /access'>;
+
+/** Makes a change and prints the result. Returns true if it was made. */
+export async function changeAccess(
+  server: ServerName,
+  options: TargetOptions,
+  change: AccessChange,
+  done: string,
+): Promise<boolean> {
+  const report = await requestAccessChange(await profileOf(server, options, 'look'), change);
+  if (report.kind === 'done') {
+    console.log(done);
+    if (report.removed !== undefined) printRemoved(report.removed);
+    warnOfRuleEffect(change, report.rules);
+    return true;
+  }
+  printRefusal(report);
+  return false;
+}
+
+/** Prints why the active server did not do something, and sets the exit code. */
+export function printRefusal({ kind, why, code }: ApiRefusal): void {
+  console.error(`${kind === 'refused' ? 'refused' : 'not confirmed'}: ${why} [${code}]`);
+  process.exitCode = exitCode('refused');
+}
+
+/** Lets several requests use the same connections. */
+type Servers = ReturnType<typeof clientsOf>;
+
+/** Returns the response of the active server. */
+export function requestAccessChange(
+  servers: Profile | Servers,
+  change: AccessChange,
+  batch: ChangeBatch | null = null,
+): Promise<ResponseOf<'POST /access'>> {
+  refuseSuspiciousNames(change);
+  return sendToActive(servers, (client) => client.post('/access', change, { batch }));
+}
+
+/** Refuses new names that clients would not send in this form. Existing ones can still be changed and removed. */
+function refuseSuspiciousNames(change: AccessChange): void {
+  const texts =
+    change.type === 'addUser'
+      ? { 'the name': change.name }
+      : change.type === 'addRule'
+        ? {
+            'the name': change.rule.who,
+            'the filter': change.rule.filter,
+            'the pattern': change.rule.clientId,
+          }
+        : {};
+  for (const [what, text] of Object.entries(texts)) {
+    const why = text === null ? null : typedTextIssue(text);
+    if (why !== null) throw new CliError('LS_CLI_TEXT', cliErrors.LS_CLI_TEXT(what, why), exitCode('usage'));
+  }
+}
+
+export const listAccess = async (server: ServerName, options: TargetOptions): Promise<ResponseOf<'GET /access'>> =>
+  readFromActive(await profileOf(server, options, 'look'), (client) =>
+    client.get('/access', {}, { timeoutMs: LIST_MS_MAX }),
+  );
+
+/** Returns the response of the active server. If none is active, that of the server that was asked. */
+export async function readFromActive<T extends Readonly<{ isServing: boolean }>>(
+  profile: Profile,
+  request: (client: ServerClient) => Promise<T>,
+): Promise<T> {
+  const { own, peer } = clientsOf(profile);
+  const mine = await responseOrError(() => request(own));
+  if (!(mine instanceof AdminError) && mine.isServing) return mine;
+  const other = await responseOrError(() => request(peer));
+  if (!(other instanceof AdminError) && (other.isServing || mine instanceof AdminError)) return other;
+  if (mine instanceof AdminError) throw mine;
+  return mine;
+}
+
+/** Sends a command to both servers in turn, because only the active one accepts it. */
+export async function sendToActive<T extends Readonly<{ kind: string; code?: string }>>(
+  servers: Profile | Servers,
+  request: (client: ServerClient) => Promise<T>,
+): Promise<T> {
+  const { own, peer } = 'own' in servers ? servers : clientsOf(servers);
+  const errors: AdminError[] = [];
+  let standbyRefusal: T | null = null;
+  for (const client of [own, peer]) {
+    const report = await responseOrError(() => request(client));
+    if (report instanceof AdminError) errors.push(report);
+    else if (report.kind === 'refused' && report.code === 'LS_ACCESS_ELSEWHERE') standbyRefusal = report;
+    else return report;
+  }
+  // No server accepted. The error of a server that is responding is more useful than the refusal of the standby.
+  const firstError = errors.find(({ code }) => code !== 'LS_ADMIN_SILENT');
+  if (firstError === undefined && standbyRefusal !== null) return standbyRefusal;
+  throw firstError ?? required(errors.at(-1), 'the error of a server that did not accept the command');
+}
+
+/** Errors after which the other server is asked: this one is not responding, or runs an older release. */
+const UNAVAILABLE_CODES: readonly string[] = ['LS_ADMIN_SILENT', 'LS_ADMIN_OLD', 'LS_ADMIN_NO_TLS'];
+
+/**
+ * Returns the responses of both servers; null for one that is unavailable. If neither can, throws the error of `on`.
+ */
+export async function readFromBoth<T>(
+  on: ServerName,
+  options: TargetOptions,
+  request: (client: ServerClient) => Promise<T>,
+): Promise<Readonly<Record<ServerName, T | null>>> {
+  const { own, peer } = clientsOf(await profileOf(on, options, 'look'));
+  const other = await nullIfUnavailable(() => request(peer));
+  const mine = other === null ? await request(own) : await nullIfUnavailable(() => request(own));
+  return on === 'primary' ? { primary: mine, secondary: other } : { primary: other, secondary: mine };
+}
+
+export async function nullIfUnavailable<T>(request: () => Promise<T>): Promise<T | null> {
+  const response = await responseOrError(request);
+  return response instanceof AdminError ? null : response;
+}
+
+/** Returns the error if that server is unavailable. Throws all others. */
+async function responseOrError<T>(request: () => Promise<T>): Promise<T | AdminError> {
+  try {
+    return await request();
+  } catch (error) {
+    if (error instanceof AdminError && UNAVAILABLE_CODES.includes(error.code)) return error;
+    throw error;
+  }
+}
+
+function printRemoved(removed: UserRemovalResult): void {
+  const { rules, sessions, messages } = removed;
+  if (rules + sessions + messages > 0)
+    console.log(`Also removed: ${userRemovalText(removed)}. A new user with this name starts without them.`);
+}
+
+/**
+ * Warns if a change affects all clients: the first rule denies everything else, and without rules everything is
+ * allowed.
+ */
+function warnOfRuleEffect(change: AccessChange, rules: number): void {
+  if (change.type === 'addRule' && rules === 1)
+    console.log('This is the only rule, so everything that it does not allow is now denied to all clients.');
+  if (change.type === 'removeRule' && rules === 0)
+    console.log('No rules are left, so every client that can connect now has access to all topics.');
+}

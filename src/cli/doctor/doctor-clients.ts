@@ -1,0 +1,22 @@
+/** The doctor's check of the clients: asks the active server how long they would wait after a power cut. */
+import { AdminError, LIST_MS_MAX } from '../../admin/index.ts';
+import { warningFinding, type ServerFinding } from '../../core/doctor/index.ts';
+import type { Profile } from '../../profile/index.ts';
+import { readFromActive } from '../access/active-server.ts';
+
+const UNKNOWN = warningFinding(
+  'clients',
+  "Can't determine how long the connected clients would wait after a power cut: no server is active, or the active one is unreachable or runs an older release.",
+  'Run lockstep doctor on the machine of the active server. If its release is older, upgrade it first.',
+);
+
+export async function clientWaitFindings(profile: Profile): Promise<ServerFinding[]> {
+  const found = await readFromActive(profile, (client) =>
+    client.get('/client-waits', {}, { timeoutMs: LIST_MS_MAX }),
+  ).catch((error: unknown) => {
+    if (error instanceof AdminError) return null;
+    throw error;
+  });
+  const findings = found?.isServing === true ? found.findings : [UNKNOWN];
+  return findings.map((one) => ({ ...one, check: 'clients', on: 'pair' }));
+}

@@ -1,0 +1,94 @@
+/**
+ * `lockstep doctor`: checks whether the pair would work reliably on these machines, and shows what to fix. Source:
+ * docs/DOCTOR.md.
+ */
+import type { Command } from 'commander';
+import { AdminError } from '../../admin/index.ts';
+import { errorText } from '../../base/index.ts';
+import { warningFinding, type DoctorReport, type ServerFinding } from '../../core/doctor/index.ts';
+import { homeDirectory, storePermissionWarnings, securityWarnings, type Profile } from '../../profile/index.ts';
+import { clientWaitFindings } from './doctor-clients.ts';
+import { conflictFindings } from './doctor-pairs.ts';
+import { doctorScreen, doctorVerdict, type DoctorVerdict } from './doctor-screen.ts';
+import { exitCode, type ExitReason } from '../exit-codes.ts';
+import { jsonText } from '../terminal/json-text.ts';
+import { dropPrivileges } from '../drop-privileges.ts';
+import {
+  clientsOf,
+  ownServerCommand,
+  profileFile,
+  profileOf,
+  type ServerName,
+  type TargetOptions,
+} from '../target-options.ts';
+
+type DoctorOptions = TargetOptions & Readonly<{ on: ServerName } & Record<'all' | 'quick' | 'json', boolean>>;
+
+const EXIT_REASONS: Readonly<Record<DoctorVerdict, ExitReason>> = {
+  READY: 'done',
+  'NEARLY READY': 'thoughtful',
+  'NOT READY': 'unfit',
+};
+
+export function addDoctorCommand(program: Command): void {
+  ownServerCommand(program, 'doctor', 'check both machines, the share or the witness, and the network')
+    .option('--all', 'also show the checks that passed', false)
+    .option('--quick', 'check only this machine, in less than a second and without writing anything', false)
+    .option('--json', 'print everything as one JSON object', false)
+    .action(async ({ on, all, quick, json, ...options }: DoctorOptions) => {
+      const warnings = await securityFindings(on, options);
+      const profile = await profileOf(on, options, 'look');
+      const conflicts = await conflictFindings(profile, profileFile(on, options));
+      const found = await runChecks(profile, quick, () => {
+        dropPrivileges(homeDirectory(process.env), null);
+        return profileOf(on, options, 'run').then(() => null, errorText);
+      });
+      const findings = [...found.findings, ...conflicts];
+      const isAlone = findings.some(({ check }) => check === 'server');
+      const waits = quick || isAlone ? [] : await clientWaitFindings(profile);
+      const report = { ...found, findings: [...findings, ...warnings, ...waits] };
+      // Weak secrets and slow clients don't change the verdict, so that scripts that check the exit code
+      // continue to work.
+      const verdict = doctorVerdict({ ...found, findings });
+      const text = json ? jsonText({ verdict, ...report }) : doctorScreen(report, all, verdict);
+      process.stdout.write(`${text}\n`, () => {
+        // A call that hangs on the share must not keep the process running.
+        process.exit(exitCode(EXIT_REASONS[verdict]));
+      });
+    });
+}
+
+/** Checks the profile on this machine, which a running server does not read again. */
+async function securityFindings(on: ServerName, options: TargetOptions): Promise<ServerFinding[]> {
+  const profile = await profileOf(on, options, 'look');
+  const warnings = [
+    ...(await securityWarnings(profile, profileFile(on, options))),
+    ...(await storePermissionWarnings(profile)),
+  ];
+  return warnings.map(({ text }) => {
+    const [what = '', ...todo] = text.split(/(?<=\.) /);
+    // Option keys keep their case.
+    const sentence = what.replace(/^[a-z]+ /, (word) => word.charAt(0).toUpperCase() + word.slice(1));
+    return { on, ...warningFinding('profiles', sentence, todo.join(' ')) };
+  });
+}
+
+/** Runs the checks in the server on this machine or, if none is running, as far as possible in this process. */
+async function runChecks(
+  profile: Profile,
+  isQuick: boolean,
+  whyRefused: () => Promise<string | null>,
+): Promise<DoctorReport> {
+  try {
+    const found = await clientsOf(profile).own.post('/doctor', { isQuick });
+    return found as DoctorReport; // A later release may have further checks.
+  } catch (error) {
+    // The port may belong to another program, or to a release without these checks.
+    const isUnavailable =
+      error instanceof AdminError &&
+      ['LS_ADMIN_SILENT', 'LS_ADMIN_NO_TLS', 'LS_ADMIN_OLD'].includes(error.code);
+    if (!isUnavailable) throw error;
+  }
+  const { examineWithoutServer } = await import('../../server/index.ts');
+  return examineWithoutServer(profile, { isQuick, whyRefused, home: homeDirectory(process.env) });
+}

@@ -1,0 +1,43 @@
+/** Lists things to try once `lockstep pair` has started both servers, with the addresses of this pair. */
+import { installPaths, type Profile } from '../../profile/index.ts';
+import { commandText } from './command-prefix.ts';
+
+export type PairFacts = Readonly<{
+  name: string;
+  /** A link that signs in to the web console; null if there is none. */
+  page: string | null;
+  /** The process ID of the active server. */
+  pid: number;
+}>;
+
+export function pairHints(active: Profile, { name, pid, page }: PairFacts): string[] {
+  const { server, kind, listeners, peer } = active;
+  const typed = (command: string): string => commandText(command, { profile: name, kind });
+  const ports = listeners.mqtt.enabled
+    ? ` and accepts MQTT clients on port ${listeners.mqtt.port}. The standby will use port ${peer.clientPort}`
+    : ', and the other server is the standby';
+  return [
+    '',
+    `The pair is running. ${server} is active${ports}.`,
+    `To see a failover, run each of these in a terminal of its own${installPaths.isCheckout ? `, in ${installPaths.program}` : ''}:`,
+    `  receive        ${typed("sub 'try/#'")}`,
+    `  send           ${typed("pub try/it 'hello {n}' --every 1s")}`,
+    `  kill a server  kill -9 ${pid}`,
+    'The other server takes over, both clients follow it, and no message is missing. Also try:',
+    `  status         ${typed('status')}`,
+    `  switch over    ${typed('switchover')}`,
+    ...(page === null
+      ? []
+      : [
+          `  web console    ${page}`,
+          `                 The link works once. For another: ${typed('web')}`,
+          ...(installPaths.isCheckout && !name.includes('/')
+            ? [
+                `                 Its Settings page saves to profiles/${name}. To undo that: git restore profiles/${name}`,
+              ]
+            : []),
+        ]),
+    'Press Ctrl-C here to stop both.',
+    '',
+  ];
+}

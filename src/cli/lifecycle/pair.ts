@@ -1,0 +1,128 @@
+/**
+ * Runs both servers of a profile as two processes in one terminal, for `lockstep pair` and `npm start`. Ctrl-C
+ * stops both cleanly, the standby first. If a server ends, this is reported and the other continues.
+ */
+import { mkdir } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Command } from 'commander';
+import { mkdirRecursive } from '../../io/system/index.ts';
+import { isServing } from '../../admin/index.ts';
+import { installPaths, type Profile } from '../../profile/index.ts';
+import { exitCode } from '../exit-codes.ts';
+import { commandText } from './command-prefix.ts';
+import { pairHints } from './pair-hints.ts';
+import { startChildServer, type ChildServer } from './child-server.ts';
+import { STOP_SIGNALS, onSignals } from './signals.ts';
+import { clientsOf, profileOf, type ServerName } from '../target-options.ts';
+
+const SERVERS: readonly ServerName[] = ['primary', 'secondary'];
+const POLL_MS = 250;
+
+type PairServer = Readonly<{ profile: Profile; process: ChildServer }>;
+
+export function addPairCommand(program: Command): void {
+  program
+    .command('pair')
+    .description('run both servers of a profile in this terminal')
+    .option('--profile <name>', 'directory in profiles/, or a path that contains a slash', 'haprofile1')
+    .option('--kind <kind>', 'kind of servers: peer or enterprise', 'peer')
+    .action(async (options: { profile: string; kind: string }) => {
+      process.exitCode = await runPair(options.profile, options.kind);
+    });
+}
+
+async function runPair(name: string, kind: string): Promise<number> {
+  const target = { profile: name, kind, set: [] };
+  const profiles = await Promise.all(SERVERS.map((server) => profileOf(server, target, 'look')));
+  for (const { lock } of profiles) if (lock.kind === 'share') await mkdirRecursive(dirname(lock.file), mkdir);
+  const pair = profiles.map((profile) => ({
+    profile,
+    process: startChildServer(profile.server, ['--profile', name, ...(kind === 'peer' ? [] : ['--kind', kind])]),
+  }));
+  const shutdown = { isStopping: false };
+  const removeHandlers = onSignals(
+    STOP_SIGNALS,
+    () => {
+      shutdown.isStopping = true;
+      print('stopping both servers, the standby first; press Ctrl-C again to kill them');
+      void stopAll(pair);
+    },
+    () => {
+      for (const running of pair) running.process.kill();
+    },
+  );
+  for (const running of pair) void reportExit(running, { pair, name, isStopping: () => shutdown.isStopping });
+  void printHintsWhenReady(pair, name);
+  const exits = await Promise.all(pair.map((running) => running.process.exited));
+  removeHandlers();
+  // The user may have started a server again in another terminal.
+  print(shutdown.isStopping ? 'both servers have stopped' : 'both servers of this terminal have stopped');
+  const bad = exits.find(({ code }) => code !== 0);
+  return shutdown.isStopping && bad === undefined ? exitCode('done') : (bad?.code ?? exitCode('fault'));
+}
+
+type PairRun = Readonly<{ pair: readonly PairServer[]; name: string; isStopping: () => boolean }>;
+
+async function reportExit(
+  { process: ended, profile }: PairServer,
+  { pair, name, isStopping }: PairRun,
+): Promise<void> {
+  const { description, code } = await ended.exited;
+  const other = pair.find((running) => running.profile.server !== profile.server);
+  const again = `To start ${profile.server} again, run this in another terminal: ${commandText(`serve ${profile.server}`, { profile: name, kind: profile.kind })}`;
+  const survivorText = other?.process.isRunning() === true ? `; ${other.profile.server} continues` : '';
+  const rest =
+    !isStopping() && (survivorText !== '' || description.startsWith('was killed')) ? `${survivorText}. ${again}` : '';
+  print(`${profile.server} ${description}${rest}`);
+  // Many people who try the shipped profile have another broker on port 1883.
+  if (code === exitCode('busy') && name === 'haprofile1')
+    print(
+      `To use other ports, press Ctrl-C and run ${installPaths.isCheckout ? 'npm start --' : 'lockstep pair'} --profile haprofile2`,
+    );
+}
+
+/** Prints what to try once the pair is ready. Prints nothing if a server has ended before. */
+async function printHintsWhenReady(pair: readonly PairServer[], name: string): Promise<void> {
+  while (pair.every((running) => running.process.isRunning())) {
+    const states = await Promise.all(pair.map(({ profile }) => stateOf(profile)));
+    const active = pair[states.findIndex((state) => state === 'ACTIVE')];
+    if (active !== undefined && states.includes('PASSIVE')) {
+      const facts = { name, pid: active.process.pid, page: await signInLinkOf(active) };
+      for (const line of pairHints(active.profile, facts)) print(line);
+      return;
+    }
+    await sleep(POLL_MS, null, { ref: false });
+  }
+}
+
+/** Null if that server has no web console. */
+const signInLinkOf = async ({ profile }: PairServer): Promise<string | null> =>
+  (
+    await clientsOf(profile)
+      .own.post('/web-link', {})
+      .catch(() => null)
+  )?.url ?? null;
+
+const stateOf = async (profile: Profile): Promise<string | null> =>
+  (
+    await clientsOf(profile)
+      .own.status()
+      .catch(() => null)
+  )?.state ?? null;
+
+/** Stops the standby first, so that it does not take over. */
+async function stopAll(pair: readonly PairServer[]): Promise<void> {
+  const known = await Promise.all(
+    pair.map(async (running) => {
+      const status = await clientsOf(running.profile)
+        .own.status()
+        .catch(() => null);
+      return { running, serving: status !== null && isServing(status) };
+    }),
+  );
+  for (const { running } of known.sort((a, b) => Number(a.serving) - Number(b.serving)))
+    await running.process.stop();
+}
+
+const print = (text: string): void => console.log(`${'pair'.padEnd(9)} | ${text}`);

@@ -1,0 +1,19 @@
+/** Makes a server reload its certificates. Existing connections are not affected. */
+import type { Command } from 'commander';
+import { exitCode } from '../exit-codes.ts';
+import { clientsOf, serverCommand, profileOf, type ServerName, type TargetOptions } from '../target-options.ts';
+
+export function addReloadCommand(program: Command): void {
+  serverCommand(program, 'reload', 'reload the certificates without a restart; run it for both servers')
+    .option('--why <text>', 'reason to log', 'requested by an operator')
+    .action(async (server: ServerName, options: TargetOptions & { why: string }) => {
+      const { own } = clientsOf(await profileOf(server, options, 'look'));
+      const report = await own.post('/reload', { why: options.why });
+      if (report.kind === 'done') {
+        console.log(`${server} has reloaded its certificates; new connections use them`);
+      } else {
+        console.error(`${server} continues with its previous certificates: ${report.why} [${report.code}]`);
+        process.exitCode = exitCode('refused');
+      }
+    });
+}

@@ -1,0 +1,133 @@
+/**
+ * Restarts one server, for example after an upgrade, and waits until the pair is protected. Its service manager
+ * starts it again.
+ */
+import { hostname } from 'node:os';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Command } from 'commander';
+import { isServing, QUICK_MS_MAX, type ServerStatus } from '../../admin/index.ts';
+import { costOfStop } from '../../core/verdict/index.ts';
+import { validateProfile, homeDirectory, InvalidProfileError } from '../../profile/index.ts';
+import { parseDuration } from '../terminal/duration.ts';
+import { exitCode } from '../exit-codes.ts';
+import { CliError, cliErrors } from '../errors.ts';
+import { dropPrivileges } from '../drop-privileges.ts';
+import { exitReasonOf, pairStatus } from '../status/status.ts';
+import {
+  clientsOf,
+  serverCommand,
+  otherServer,
+  profileOf,
+  requestFor,
+  type ServerName,
+  type TargetOptions,
+  type ServerClient,
+} from '../target-options.ts';
+
+const POLL_MS = 100;
+
+type RestartOptions = TargetOptions & Readonly<{ why: string; for: number; anyway: boolean }>;
+
+const IF_OLD = 'stop it with `lockstep stop` and start it as before; it then runs the installed release';
+
+export function addRestartCommand(program: Command): void {
+  serverCommand(program, 'restart', 'restart a server and wait until the pair is protected again')
+    .option('--why <text>', 'reason to log on both servers', 'requested by an operator')
+    .option('--for <time>', 'maximum wait, for example 60s or 5m', parseDuration, 300_000)
+    .option(
+      '--anyway',
+      "restart even if the other server can't take over and clients are disconnected",
+      false,
+    )
+    .action(async (server: ServerName, options: RestartOptions) => {
+      const { own, peer } = clientsOf(await profileOf(server, options, 'look'));
+      const [before, other] = await Promise.all([own.status(), peer.status()]);
+      const cost = before === null ? null : costOfStop(before, other);
+      if (cost !== null && !options.anyway)
+        throw new CliError('LS_CLI_RESTART', cliErrors.LS_CLI_RESTART(cost), exitCode('refused'));
+      // Two machines can have the same name, and each has only the key of its own server.
+      const { LOCKSTEP_SERVER: here = server } = process.env;
+      const isHere = before?.host === hostname() && here === server;
+      if (isHere && !options.anyway) await refuseInvalidProfile(before, options);
+      const startedAt = performance.now();
+      const { pid } = await own.post(
+        '/restart',
+        { why: options.why, isChecked: isHere || options.anyway },
+        { timeoutMs: QUICK_MS_MAX, ifOld: IF_OLD },
+      );
+      const took = (): string => `${((performance.now() - startedAt) / 1000).toFixed(1)} s`;
+      const isInTime = (): boolean => performance.now() - startedAt < options.for;
+
+      const now = await waitForRestart(own, pid, isInTime);
+      if (now === null) throw restartTimeoutError(server, options.for);
+      console.log(`${server} is running again after ${took()}: ${versionText(before, now)}, process ${now.pid}`);
+
+      const pair = await waitUntilProtected(server, own, peer, isInTime);
+      const isProtected = exitReasonOf(pair) === 'done';
+      const serving = [pair[server], pair[otherServer(server)]].find((one) => one !== null && isServing(one));
+      console.log(
+        isProtected
+          ? `The pair is protected after ${took()}; ${serving?.server ?? 'no server'} is active`
+          : `The pair is still not protected after ${took()}. Run lockstep status to see why`,
+      );
+      process.exitCode = exitCode(exitReasonOf(pair));
+    });
+}
+
+/**
+ * Checks the profile and the certificates first if the server runs here. It could not start again if it refused them.
+ */
+async function refuseInvalidProfile(running: ServerStatus, options: RestartOptions): Promise<void> {
+  const { server } = running;
+  const user = dropPrivileges(homeDirectory(process.env), running);
+  try {
+    const profile = await profileOf(server, options, 'run');
+    const { checkCertificates } = await import('../../server/index.ts');
+    await checkCertificates(profile, { write: () => undefined });
+    const { issues } = await validateProfile(requestFor(server, options, 'run'));
+    // The server starts despite the remaining errors, with a warning.
+    if (issues.length > 0) console.error(new InvalidProfileError(issues).message);
+  } catch (error) {
+    const by =
+      user === null ? '' : ` Checked with the permissions of ${user}, the user that runs the server:`;
+    console.error(`The ${server} was not restarted, and continues with its previous profile.${by}`);
+    throw error;
+  }
+}
+
+/** Returns the status of the new process; null if none started in time. */
+async function waitForRestart(
+  own: ServerClient,
+  previousPid: number,
+  isInTime: () => boolean,
+): Promise<ServerStatus | null> {
+  while (isInTime()) {
+    const status = await own.status();
+    if (status !== null && status.pid !== previousPid) return status;
+    await sleep(POLL_MS);
+  }
+  return null;
+}
+
+async function waitUntilProtected(
+  server: ServerName,
+  own: ServerClient,
+  peer: ServerClient,
+  isInTime: () => boolean,
+): ReturnType<typeof pairStatus> {
+  while (true) {
+    const pair = await pairStatus(server, own, peer);
+    if (exitReasonOf(pair) === 'done' || !isInTime()) return pair;
+    await sleep(POLL_MS);
+  }
+}
+
+const versionText = (before: ServerStatus | null, now: ServerStatus): string =>
+  before === null || before.version === now.version
+    ? `version ${now.version}`
+    : `version ${now.version} instead of ${before.version}`;
+
+function restartTimeoutError(server: ServerName, waitedMs: number): CliError {
+  const text = cliErrors.LS_CLI_NOT_BACK(server, Math.round(waitedMs / 1000));
+  return new CliError('LS_CLI_NOT_BACK', text, exitCode('silent'));
+}

@@ -1,0 +1,90 @@
+/** Stops a server cleanly and shows which server is active. */
+import { hostname } from 'node:os';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Command } from 'commander';
+import { isServing, QUICK_MS_MAX } from '../../admin/index.ts';
+import { costOfStop } from '../../core/verdict/index.ts';
+import { serviceStopMsMax } from '../../profile/index.ts';
+import { CliError, cliErrors } from '../errors.ts';
+import { exitCode } from '../exit-codes.ts';
+import {
+  clientsOf,
+  serverCommand,
+  otherServer,
+  profileOf,
+  type ServerName,
+  type TargetOptions,
+  type ServerClient,
+} from '../target-options.ts';
+
+/** Time to stop after the services have ended. Draining has its own, much lower limit. */
+const STOP_SECONDS_MAX = 60;
+/** Longer than any takeover after a clean stop. */
+const TAKEOVER_SECONDS = 5;
+const POLL_MS = 100;
+
+export function addStopCommand(program: Command): void {
+  serverCommand(program, 'stop', 'stop a server cleanly and show which server is active')
+    .option('--why <text>', 'reason to log on both servers', 'requested by an operator')
+    .action(async (server: ServerName, options: TargetOptions & { why: string }) => {
+      const profile = await profileOf(server, options, 'look');
+      const { own, peer } = clientsOf(profile);
+      const status = await own.status();
+      const cost = status === null ? null : costOfStop(status, await peer.status());
+      if (cost !== null) console.log(cost);
+      const { pid } = await own.post('/stop', { why: options.why }, { timeoutMs: QUICK_MS_MAX });
+      // In another container, the same process ID is often in use too.
+      const isLocal = (status?.host ?? hostname()) === hostname() && isRunning(pid);
+      await waitUntilStopped({
+        server,
+        pid,
+        isLocal,
+        own,
+        secondsMax: STOP_SECONDS_MAX + serviceStopMsMax(profile.services) / 1000,
+      });
+      console.log(`${server} has stopped (process ${pid}); ${await describeOtherServer(otherServer(server), peer)}`);
+    });
+}
+
+type StopWait = Readonly<{
+  server: ServerName;
+  pid: number;
+  isLocal: boolean;
+  own: ServerClient;
+  secondsMax: number;
+}>;
+
+/** Waits until the process has ended or, on another machine, until its admin port is closed. */
+async function waitUntilStopped({ server, pid, isLocal, own, secondsMax }: StopWait): Promise<void> {
+  for (let waited = 0; waited < secondsMax * 1000; waited += POLL_MS) {
+    const isAlive = isLocal ? isRunning(pid) : (await own.status()) !== null;
+    if (!isAlive) return;
+    await sleep(POLL_MS);
+  }
+  const text = cliErrors.LS_CLI_STILL_RUNNING(server, pid, secondsMax);
+  throw new CliError('LS_CLI_STILL_RUNNING', text, exitCode('refused'));
+}
+
+function isRunning(pid: number): boolean {
+  try {
+    process.kill(pid, 0);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+async function describeOtherServer(other: ServerName, peer: ServerClient): Promise<string> {
+  let status = await peer.status();
+  for (
+    let waited = 0;
+    status !== null && !isServing(status) && waited < TAKEOVER_SECONDS * 1000;
+    waited += POLL_MS
+  ) {
+    await sleep(POLL_MS);
+    status = await peer.status();
+  }
+  if (status === null) return `${other} is not responding, so no server is active`;
+  const serves = isServing(status) ? 'is active' : 'is not active; check its console';
+  return `${other} ${serves} (${status.state})`;
+}

@@ -1,0 +1,54 @@
+/** Runs one command of `createProgram` and sets the exit code. Errors are printed to stderr. */
+import { inspect } from 'node:util';
+import { CommanderError } from 'commander';
+import { errorCode, errorText, trimmedText } from '../base/index.ts';
+import { nameSourcesOfUncaughtErrors, withSources } from '../io/system/index.ts';
+import { selectPair } from './select-pair.ts';
+import { exitCode } from './exit-codes.ts';
+import { lockstepCodeOf, exitCodeOf } from './errors.ts';
+import { createProgram } from './commands.ts';
+import { withDefaultServer, withDefaultCommand, isForMember, moveServerToFlag, withDemoServer } from './default-server.ts';
+import { sanitiseOutput } from './terminal/sanitise.ts';
+import { unreadableServerEnv } from './server-env.ts';
+
+export async function runCommand(): Promise<void> {
+  sanitiseOutput();
+  nameSourcesOfUncaughtErrors();
+  process.stdout.on('error', (error: NodeJS.ErrnoException) => {
+    // A reader such as `head` may close the pipe early. Servers and `--watch` have handlers of their own.
+    if (error.code !== 'EPIPE' && process.stdout.listenerCount('error') === 1) throw error;
+  });
+  // `docker run --env-file` passes quotes and the line ends of Windows.
+  const { LOCKSTEP_SERVER: serverVariable } = process.env;
+  if (serverVariable !== undefined) process.env['LOCKSTEP_SERVER'] = trimmedText(serverVariable);
+  try {
+    const chosen = await selectPair(process.argv.slice(2), process.env);
+    const own = process.env['LOCKSTEP_SERVER'];
+    const typed = moveServerToFlag(chosen);
+    if (isForMember(typed, own)) {
+      const { runForMember } = await import('../features/services/cli/member.ts');
+      return await runForMember(typed);
+    }
+    const withCommand = withDefaultCommand(typed, own);
+    const isUnset = own === undefined && unreadableServerEnv(process.env) === null;
+    const named = isUnset ? await withDemoServer(await createProgram(withCommand[0]), withCommand) : withCommand;
+    const args = withDefaultServer(await createProgram(withCommand[0]), named, own);
+    const program = await createProgram(withCommand[0]);
+    await program.parseAsync(args, { from: 'user' });
+  } catch (error) {
+    // main.ts reports this.
+    if (errorCode(error) === 'EMFILE') throw error;
+    process.exitCode = reportError(error);
+  }
+}
+
+function reportError(error: unknown): number {
+  // Commander has already printed the error.
+  if (error instanceof CommanderError) return error.exitCode === 0 ? exitCode('done') : exitCode('usage');
+  const code = lockstepCodeOf(error);
+  if (code === null) console.error(withSources(inspect(error)));
+  else if (code === 'LS_PROFILE_REFUSED')
+    console.error(`Nothing was started, because the profile has errors.\n${errorText(error)}`);
+  else console.error(`lockstep: ${errorText(error)} [${code}]`);
+  return exitCodeOf(error);
+}

@@ -1,0 +1,164 @@
+/** Defines the options that name the target of nearly every command: the server and the profile. */
+import { hostname, userInfo } from 'node:os';
+import { join, resolve } from 'node:path';
+import { Argument, Command, InvalidArgumentError, type CommandOptions } from 'commander';
+import { AdminClient, type ApiResponseBody, type ApiRequestBody } from '../admin/index.ts';
+import {
+  serviceStopMsMax,
+  homeDirectory,
+  loadProfile,
+  projectDirectory,
+  type Profile,
+  type ProfileRequest,
+} from '../profile/index.ts';
+import type { Endpoints, ServerClient } from '../server/index.ts';
+import { cliErrors } from './errors.ts';
+import { unreadableServerEnv, listInstances } from './server-env.ts';
+
+export type ServerName = Profile['server'];
+export type { ServerClient };
+export type ResponseOf<K extends keyof Endpoints> = ApiResponseBody<Endpoints[K]['responseSchema']>;
+export type BodyOf<K extends keyof Endpoints> = ApiRequestBody<Endpoints[K]['requestSchema']>;
+export const otherServer = (server: ServerName): ServerName =>
+  server === 'primary' ? 'secondary' : 'primary';
+
+export type TargetOptions = Readonly<{ profile: string; kind: string; set: readonly string[] }>;
+
+/**
+ * Adds a command for one server: `<command> [primary|secondary] [--profile …] [--kind …] [--set …]`.
+ * default-server.ts adds a server that was left out.
+ */
+export const serverCommand = (
+  program: Command,
+  name: string,
+  description: string,
+  options?: CommandOptions,
+): Command =>
+  withProfile(program.command(name, options).description(description))
+    .addArgument(
+      new Argument('[server]', 'primary or secondary; default: the server on this machine').argParser(
+        parseServerName,
+      ),
+    )
+    .option('--on <server>', 'same as the server argument', parseServerName)
+    .hook('preAction', (_, command) => {
+      const [server] = command.processedArgs as (ServerName | undefined)[]; // by its parser
+      const { on = server } = command.opts<{ on?: string }>();
+      if (server === undefined || on !== server) command.error(missingServerText(command));
+    });
+
+/** Adds a command for this machine's server, or for the one given with `--on`. */
+export const ownServerCommand = (program: Command, name: string, description: string): Command =>
+  withProfile(program.command(name).description(description))
+    .option('--on <server>', 'primary or secondary; default: the server on this machine', parseServerName, own())
+    .hook('preAction', (_, command) => {
+      if (command.opts<{ on?: ServerName }>().on === undefined) command.error(missingServerText(command));
+    });
+
+/** Adds a command that only needs the addresses of both servers, which either profile has. */
+export const eitherServerCommand = (program: Command, name: string, description: string): Command =>
+  withProfile(program.command(name).description(description))
+    .option('--on <server>', 'whose profile to read: primary or secondary', parseServerName, own() ?? 'primary')
+    .hook('preAction', (_, command) => {
+      const { servers } = command.opts<{ servers?: string }>();
+      const isNamed = servers !== undefined || command.getOptionValueSource('profile') === 'cli';
+      // Without this check, the command would use the shipped profile instead of this machine's pair.
+      const hasPair = unreadableServerEnv(process.env) !== null || listInstances().length > 0;
+      if (!isNamed && own() === undefined && hasPair) command.error(missingServerText(command));
+    });
+
+function missingServerText(command: Command): string {
+  const name = command.parent?.parent ? `${command.parent.name()} ${command.name()}` : command.name();
+  const isFirstMissing = own() === undefined && typeof listInstances()[0]?.instance === 'string';
+  return cliErrors.LS_CLI_WHICH(name, unreadableServerEnv(process.env), isFirstMissing);
+}
+
+function own(): ServerName | undefined {
+  const name = process.env['LOCKSTEP_SERVER'];
+  return name === 'primary' || name === 'secondary' ? name : undefined;
+}
+
+const withProfile = (command: Command): Command =>
+  withProfiles(command).option(
+    '--set <key=value>',
+    'override an option of the profile for this run; repeatable',
+    collect,
+    [],
+  );
+
+/** For commands that use the profiles of both servers. */
+export const withProfiles = (command: Command): Command =>
+  command
+    // select-pair.ts has already applied it.
+    .option('--pair <name>', 'pair of this machine, as `lockstep pairs` lists it; default: the first')
+    .option(
+      '--profile <name>',
+      'directory in profiles/, or a path that contains a slash',
+      process.env['LOCKSTEP_PROFILE'] ?? 'haprofile1',
+    )
+    .option('--kind <kind>', 'kind of server: peer or enterprise', 'peer');
+
+export function parseServerName(arg: string): ServerName {
+  const name = arg.toLowerCase();
+  if (name === 'primary' || name === 'secondary') return name;
+  throw new InvalidArgumentError(cliErrors.LS_CLI_SERVER(arg));
+}
+
+const collect = (value: string, before: readonly string[]): readonly string[] => [...before, value];
+
+/** Returns `profiles/<name>/<server>/<kind>.yaml`. A name with a slash is a path. */
+export function profileFile(
+  server: ServerName,
+  { profile, kind }: Pick<TargetOptions, 'profile' | 'kind'>,
+): string {
+  return join(profileDirectory(profile), server, `${kind}.yaml`);
+}
+
+export const memberFile = (profile: string): string => join(profileDirectory(profile), 'member.yaml');
+
+const profileDirectory = (profile: string): string =>
+  profile.includes('/') ? resolve(profile) : join(projectDirectory, 'profiles', profile);
+
+export const requestFor = (
+  server: ServerName,
+  options: TargetOptions,
+  purpose: ProfileRequest['purpose'],
+): ProfileRequest => ({
+  file: profileFile(server, options),
+  server,
+  home: homeDirectory(process.env),
+  sets: options.set,
+  purpose,
+});
+
+export const profileOf = (
+  server: ServerName,
+  options: TargetOptions,
+  purpose: ProfileRequest['purpose'],
+): Promise<Profile> => loadProfile(requestFor(server, options, purpose));
+
+/** Returns clients for the admin APIs of both servers, whose addresses are in either profile. */
+export function clientsOf(profile: Profile): { own: ServerClient; peer: ServerClient } {
+  const { admin, pair, peer, services } = profile;
+  const common = { secret: pair.secret, tls: admin.tls, by: currentOperator(), endMs: serviceStopMsMax(services) };
+  return {
+    own: new AdminClient<Endpoints>({ host: reachableHost(admin.host), port: admin.port, ...common }),
+    peer: new AdminClient<Endpoints>({ host: peer.host, port: peer.adminPort, ...common }),
+  };
+}
+
+/** Returns for example `ann@srv-a`, even under sudo. */
+export function currentOperator(): string {
+  const { SUDO_USER } = process.env;
+  if (SUDO_USER !== undefined && SUDO_USER !== '') return `${SUDO_USER}@${hostname()}`;
+  try {
+    return `${userInfo().username}@${hostname()}`;
+  } catch {
+    // A container may run as a user ID without a name.
+    return `${process.getuid?.() ?? 'somebody'}@${hostname()}`;
+  }
+}
+
+/** Returns the loopback address for a server that listens on all addresses. */
+export const reachableHost = (host: string): string =>
+  host === '0.0.0.0' ? '127.0.0.1' : host === '::' ? '::1' : host;

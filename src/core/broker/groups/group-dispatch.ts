@@ -1,0 +1,41 @@
+/**
+ * Dispatches the messages of groups on the active server. It knows which members are connected, which have capacity,
+ * and which one gets the next available message. None of this is replicated. Changes that must be replicated are
+ * returned as operations to propose. Source: MQTT 5.0 §4.8.2.
+ */
+import type { Op } from '../operations/op.ts';
+import type { Consumer } from '../queues/consumer-capacity.ts';
+import type { UnackedDelivery } from '../queues/unacked-deliveries.ts';
+import type { Session } from '../sessions/session.ts';
+
+export interface GroupDispatch {
+  /** Lets the session's client take part in its groups, including those it joins later, until `detach`. */
+  consume(session: Session, consumer: Consumer): void;
+  /** Call this when the client may have capacity for messages of its groups. */
+  offer(session: Session): void;
+  /**
+   * Settles a message after a PUBACK, even one that reports a refusal. No other client gets the message from
+   * now on. Source: MQTT-4.8.2-6.
+   */
+  settle(unacked: UnackedDelivery): void;
+  /**
+   * Settles a message that the client has refused. In a declared queue, it becomes a dead letter. `why`: a
+   * human-readable reason.
+   */
+  refuse(unacked: UnackedDelivery, why: string): void;
+  /**
+   * Gives available messages to the members that have capacity, in turn, and puts those members on the ready list.
+   * `now`: pair time (ms); expired messages are not dispatched. Call `takeOps` afterwards. Returns the cost: the
+   * number of groups visited, counting repeats.
+   */
+  dispatch(now: number): number;
+  /** Drops these expired messages of a declared queue, unless a reader has them. Call `takeOps` afterwards. */
+  expire(name: string, numbers: readonly number[]): void;
+  /** Returns the operations to propose after messages were dispatched or couldn't be. */
+  takeOps(): readonly Op[];
+  /**
+   * Forgets which member has which message. Called when this server stops being active and all sessions are
+   * detached.
+   */
+  reset(): void;
+}

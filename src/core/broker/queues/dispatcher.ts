@@ -1,0 +1,461 @@
+/**
+ * Dispatches a group's messages to its members, and requeues unacked messages for redelivery if a consumer disconnects
+ * or dies. It works on the active server, where the members are connected. The oldest available message goes to the
+ * next member in turn that has capacity:
+ *
+ *     QoS 1   the message stays queued as unacked. When the member's connection ends, it is requeued immediately
+ *     QoS 2   to a durable session: an operation moves it there, and it stays with that session (MQTT-4.8.2-4, -5)
+ *             to another session: it is settled before it is sent, because the session may end at any time and with
+ *             it the knowledge that the message was sent
+ *     QoS 0   it is settled before it is sent, too
+ *
+ * On the standby no member is connected, so this class does nothing there. Source: MQTT 5.0 §4.8.2.
+ */
+import { assert, required } from '../../../base/index.ts';
+import { isDeadLetterQueue } from '../operations/dead-letters.ts';
+import type { DeclaredQueue } from '../operations/declared-queue.ts';
+import { type Delivery, deliveryOf, type QueuedMessage } from '../operations/delivery.ts';
+import { Message, type OpId } from '../operations/message.ts';
+import type { Op } from '../operations/op.ts';
+import type { Subscription } from '../operations/subscription.ts';
+import type { Consumer } from './consumer-capacity.ts';
+import type { DropCounter } from './drops.ts';
+import type { AvailableMessage, DispatchQueue } from './dispatch-queue.ts';
+import { type DeliveryOwner, UnackedDelivery, type RequeuedDelivery, type GroupMember } from './unacked-deliveries.ts';
+
+/**
+ * Maximum number of messages moved to a durable queue at the same time. They are in memory twice until they
+ * arrive.
+ */
+const MIGRATING_MAX = 64;
+
+/**
+ * Maximum number of expired messages settled with one proposal. The next ones follow when it is committed.
+ */
+const EXPIRED_MAX = 1024;
+
+/**
+ * Maximum number of messages set aside as too long for the members that have capacity. Above it, later messages wait
+ * too, because those set aside are checked again and again.
+ */
+const OVERSIZED_MAX = 64;
+
+/** Where a dispatcher gets messages from and whom it gives them to: a group or a declared queue. */
+export interface DispatchableGroup {
+  /** The queue that both servers have; null if there is none at the moment. */
+  readonly durable: Readonly<{ opId: OpId; source: DispatchQueue<UnackedDelivery> }> | null;
+  /** The queue that only the active server has. */
+  readonly local: DispatchQueue<UnackedDelivery>;
+  /** True if the durable queue takes no new messages, because no durable member needs it any more. */
+  readonly isRetired: boolean;
+  /** Number of members, including those that are not connected. */
+  readonly memberCount: number;
+  /** Null if this is a shared subscription. */
+  readonly declared: DeclaredQueue | null;
+  /** The member's subscription. */
+  subscriptionOf(member: GroupMember): Subscription;
+  /** Requeues a message that was taken out for a member but couldn't be delivered. */
+  requeueUnsent(message: Message): void;
+}
+
+/** Receives a dispatcher's notifications of new work. */
+export interface DealerContext {
+  readonly drops: DropCounter;
+  /** The member has something new to deliver. */
+  ready(member: GroupMember): void;
+  /** The dispatcher may have messages to dispatch, and operations to propose as a result. */
+  busy(dispatcher: Dispatcher): void;
+  /** The dispatcher may have operations to propose. */
+  hasOps(dispatcher: Dispatcher): void;
+}
+
+type Failure = Readonly<{ number: number; why: string; isFinal: boolean }>;
+
+/** The member whose turn it is, and what it gets. */
+type Assignment = Readonly<{ member: GroupMember; delivery: Delivery }>;
+
+export class Dispatcher implements DeliveryOwner {
+  readonly #group: DispatchableGroup;
+  readonly #context: DealerContext;
+  /** Members connected to this server. The next in turn for QoS 0 comes first. */
+  readonly #attached = new Map<GroupMember, Consumer>();
+  /** Connected members that may have capacity. The next in turn comes first. */
+  readonly #candidates = new Set<GroupMember>();
+  /** Messages that are too long for the members that have capacity, but perhaps not for others. */
+  #oversized: AvailableMessage<UnackedDelivery>[] = [];
+  /** Numbers in the durable queue to settle with the next proposal. */
+  #settled: number[] = [];
+  #transfers = new Map<GroupMember, number[]>();
+  /** Messages of a declared queue that readers could not process, to report with the next proposal. */
+  #failed: Failure[] = [];
+  /** The pair time at which messages were last dispatched. */
+  #dispatchedAt = 0;
+  /** Numbers in the local queue that are being moved to the durable one, in order. */
+  #migrating: number[] = [];
+
+  constructor(group: DispatchableGroup, context: DealerContext) {
+    this.#group = group;
+    this.#context = context;
+  }
+
+  /** True if members are connected to this server. */
+  get hasConnectedMembers(): boolean {
+    return this.#attached.size > 0;
+  }
+
+  /** Adds a member that has connected. */
+  attach(member: GroupMember, consumer: Consumer): void {
+    this.#attached.set(member, consumer);
+    this.#group.durable?.source.begin();
+    this.#requeueOversized();
+    this.offer(member);
+    // It may need reserved numbers before it can get anything.
+    this.#context.ready(member);
+  }
+
+  /** Removes a member whose connection has ended. Its messages stay unacked until `requeueUnacked`. */
+  detach(member: GroupMember): void {
+    this.#attached.delete(member);
+    this.#candidates.delete(member);
+    member.groupDeliveries?.removeBlocked(this);
+    // A retired queue may have no member left that could get its messages.
+    if (!this.hasConnectedMembers) this.#context.hasOps(this);
+  }
+
+  /**
+   * Removes a session that has unsubscribed. It keeps its unacked messages and has to acknowledge them
+   * (MQTT-3.10.4-3).
+   */
+  onMemberLeft(member: GroupMember): void {
+    this.detach(member);
+    // Messages set aside for another member may have waited for this one.
+    this.#requeueOversized();
+    this.onMessageAdded();
+  }
+
+  /**
+   * Requeues the unacked messages of a member whose connection has ended, so that they are redelivered. This happens
+   * immediately, without waiting for the session to end. Source: MQTT 5.0 §4.8.2.
+   */
+  requeueUnacked(deliveries: readonly RequeuedDelivery[], isLost: boolean): void {
+    if (isLost) this.#recordFailure(deliveries);
+    for (const source of new Set(deliveries.map(({ unacked }) => unacked.source))) {
+      const stillUnacked = deliveries.filter(({ unacked }) => unacked.source === source && source.unackedOf(unacked.number) === unacked);
+      source.requeue(stillUnacked.map(({ unacked, wasSent }) => ({ number: unacked.number, isRedelivery: wasSent || unacked.isRedelivery })));
+    }
+    for (const { unacked } of deliveries) unacked.stage = 'done';
+    this.#context.busy(this);
+  }
+
+  /** Call this when a connected member may have capacity. */
+  offer(member: GroupMember): void {
+    const consumer = this.#attached.get(member);
+    if (consumer === undefined) return;
+    this.#candidates.add(member);
+    member.groupDeliveries?.removeBlocked(this);
+    if (this.#oversized.some(({ queued }) => consumer.fits(this.#deliveryFor(member, queued)))) this.#requeueOversized();
+    this.#context.busy(this);
+  }
+
+  /** Settles a message that a member has acknowledged. */
+  settle(unacked: UnackedDelivery): void {
+    unacked.member.groupDeliveries?.acknowledge(unacked);
+    if (unacked.stage !== 'lent') return;
+    unacked.stage = 'done';
+    this.#finish(unacked.source, unacked.number);
+  }
+
+  /**
+   * Settles a message that a member has refused. A declared queue keeps it as a dead letter. If it is one already,
+   * it stays with the member until the connection ends.
+   */
+  refuse(unacked: UnackedDelivery, why: string): void {
+    const { declared, durable } = this.#group;
+    if (declared === null || unacked.source !== durable?.source) return this.settle(unacked);
+    if (this.#isDeadLetterQueue) return;
+    unacked.member.groupDeliveries?.acknowledge(unacked);
+    if (unacked.stage !== 'lent') return;
+    unacked.stage = 'done';
+    this.#reportFailure({ number: unacked.number, why, isFinal: true });
+  }
+
+  /**
+   * Gives the oldest available message to the next member in turn. Returns false if there is no available message or
+   * no member has capacity.
+   */
+  dispatch(now: number): boolean {
+    this.#dispatchedAt = now;
+    for (let available = this.#peek(); available !== null; available = this.#peek()) {
+      const { source, queued } = available;
+      if (queued.message.hasExpired(now) && !this.#isDeadLetterQueue) {
+        if (this.#settled.length >= EXPIRED_MAX) return false;
+        source.shift(available);
+        this.#dropExpired(source, queued.number);
+        continue;
+      }
+      const assignment = this.#nextAssignment(queued);
+      if (assignment !== null) {
+        source.shift(available);
+        this.#assign(available, assignment);
+        return true;
+      }
+      if (this.#candidates.size === 0 || this.#oversized.length === OVERSIZED_MAX) return false;
+      source.shift(available);
+      this.#holdOversized(available);
+    }
+    return false;
+  }
+
+  /** Drops these expired messages of the durable queue, unless a member has them. */
+  dropExpired(numbers: readonly number[]): void {
+    const { durable } = this.#group;
+    if (durable !== null) for (const number of numbers) this.#dropExpired(durable.source, number);
+  }
+
+  /** Returns the operations to propose. */
+  takeOps(): readonly Op[] {
+    if (this.#group.durable === null) return [];
+    const { opId: group } = this.#group.durable;
+    const ops: Op[] = [];
+    for (const [{ clientId }, numbers] of this.#transfers) ops.push({ type: 'hand', group, clientId, numbers });
+    if (this.#transfers.size > 0) this.#transfers = new Map();
+    if (this.#settled.length > 0) ops.push({ type: 'settleShared', group, numbers: this.#settled });
+    if (this.#settled.length > 0) this.#settled = [];
+    const { declared } = this.#group;
+    if (declared !== null)
+      for (const { number, why, isFinal } of this.#failed.splice(0))
+        ops.push({
+          type: 'fail',
+          name: declared.name,
+          numbers: [number],
+          why,
+          isFinal,
+          at: this.#dispatchedAt,
+        });
+    if (!this.#group.isRetired) this.#proposeMigration(group, ops);
+    else if (!this.hasConnectedMembers) ops.push({ type: 'endShared', group });
+    return ops;
+  }
+
+  /** Call this when the group has a new message. */
+  onMessageAdded(): void {
+    if (this.#candidates.size > 0) this.#context.busy(this);
+  }
+
+  /**
+   * Gives a message with QoS 0 to the next connected member that is reading. If there is none, the message is
+   * dropped.
+   */
+  dispatchTransient(message: Message): void {
+    for (const [member, consumer] of this.#attached) {
+      const delivery = deliveryOf({ message, qos: 0 }, this.#group.subscriptionOf(member));
+      if (!consumer.hasCapacity(0) || !consumer.fits(delivery)) continue;
+      this.#attached.delete(member);
+      this.#attached.set(member, consumer);
+      member.sendTransient(delivery);
+      return this.#context.ready(member);
+    }
+  }
+
+  /** Sends a message that had to be settled first. `queued`: null if the message was already gone. */
+  settled(unacked: UnackedDelivery | null, queued: QueuedMessage | null): void {
+    if (unacked?.stage !== 'taking') return;
+    unacked.endPending();
+    if (queued !== null) this.#deliverSettled(unacked.member, unacked.delivery);
+  }
+
+  /** Removes the oldest message being moved from the local queue, because the durable queue has it now. */
+  onMigrated(): void {
+    const number = this.#migrating.shift();
+    if (number !== undefined) this.#group.local.remove(number);
+    if (this.#migrating.length === 0) this.#context.hasOps(this);
+  }
+
+  /** Call this when the durable queue starts to take new messages. */
+  onDurableQueueStarted(): void {
+    this.#requeueOversized();
+  }
+
+  /** Call this when the durable queue has ended. Messages that were being moved there are requeued. */
+  onDurableQueueEnded(source: DispatchQueue<UnackedDelivery>): void {
+    this.#requeueOversized();
+    this.#group.local.requeue(this.#migrating.map((number) => ({ number, isRedelivery: false })));
+    this.#resetSource(source);
+  }
+
+  /** Forgets all unacked deliveries. Called when this server stops being active. */
+  reset(): void {
+    assert(!this.hasConnectedMembers, 'no client is connected to a server that is no longer active');
+    if (this.#group.durable !== null) this.#resetSource(this.#group.durable.source);
+  }
+
+  get #isDeadLetterQueue(): boolean {
+    const { declared } = this.#group;
+    return declared !== null && isDeadLetterQueue(declared.name);
+  }
+
+  #dropExpired(source: DispatchQueue<UnackedDelivery>, number: number): void {
+    if (!source.markExpired(number)) return;
+    const { declared } = this.#group;
+    if (declared !== null) this.#context.drops.count(declared.name, 'expired', 1);
+    this.#finish(source, number);
+  }
+
+  /** Forgets the messages dispatched from the durable queue, and the operations to propose for it. */
+  #resetSource(source: DispatchQueue<UnackedDelivery>): void {
+    for (const unacked of source.allUnacked()) unacked.endPending();
+    source.reset();
+    this.#oversized = [];
+    this.#settled = [];
+    this.#transfers = new Map();
+    this.#failed = [];
+    this.#migrating = [];
+  }
+
+  /**
+   * Counts a failure for the oldest message that a lost client had. Only that message is treated as a possible cause.
+   */
+  #recordFailure(deliveries: readonly RequeuedDelivery[]): void {
+    const { declared, durable } = this.#group;
+    if (declared === null || declared.settings.failuresMax === 0 || this.#isDeadLetterQueue) return;
+    const sent = deliveries.filter(({ unacked, wasSent }) => wasSent && unacked.source === durable?.source);
+    const number = Math.min(...sent.map(({ unacked }) => unacked.number));
+    if (sent.length > 0)
+      this.#reportFailure({ number, why: 'the connections of its readers were lost', isFinal: false });
+  }
+
+  #reportFailure(failure: Failure): void {
+    this.#failed.push(failure);
+    this.#context.hasOps(this);
+  }
+
+  /**
+   * Returns the next member in turn that can take the message, and what it gets; null if none can take it now. Members
+   * without capacity are skipped until they have capacity again.
+   */
+  #nextAssignment(queued: QueuedMessage): Assignment | null {
+    for (const member of this.#candidates) {
+      const consumer = required(this.#attached.get(member), 'the connection of a member that may have room');
+      const { qos } = this.#group.subscriptionOf(member);
+      if (!consumer.hasCapacity(qos)) {
+        this.#candidates.delete(member);
+        member.groupDeliveries?.addBlocked(this, qos);
+        continue;
+      }
+      const delivery = this.#deliveryFor(member, queued);
+      if (!consumer.fits(delivery)) continue;
+      this.#candidates.delete(member);
+      this.#candidates.add(member);
+      return { member, delivery };
+    }
+    return null;
+  }
+
+  #assign({ source, queued, isRedelivery }: AvailableMessage<UnackedDelivery>, { member, delivery }: Assignment): void {
+    const { number } = queued;
+    const { qos } = delivery;
+    member.groupDeliveries?.rotate(this);
+    if (qos === 1) {
+      const unacked = new UnackedDelivery({ owner: this, member, delivery, isRedelivery, stage: 'lent' }, source, number);
+      source.markUnacked(unacked);
+      member.groupDeliveries?.assign(unacked);
+      return this.#context.ready(member);
+    }
+    if (source === this.#group.local) {
+      source.remove(number);
+      return this.#deliverSettled(member, delivery);
+    }
+    const stage = qos === 2 && member.isDurable ? 'handing' : 'taking';
+    const unacked = new UnackedDelivery({ owner: this, member, delivery, isRedelivery, stage }, source, number);
+    source.markUnacked(unacked);
+    if (member.groupDeliveries !== null) member.groupDeliveries.pending += 1;
+    this.#context.hasOps(this);
+    if (stage === 'taking') this.#settled.push(number);
+    else {
+      const numbers = this.#transfers.get(member);
+      if (numbers === undefined) this.#transfers.set(member, [number]);
+      else numbers.push(number);
+    }
+  }
+
+  /**
+   * Delivers a message that is in no queue of the group any more: with QoS 0, or with QoS 2 to a session that
+   * is not durable.
+   */
+  #deliverSettled(member: GroupMember, delivery: Delivery): void {
+    const { message, qos } = delivery;
+    if (member.consumer === null) {
+      // It was never sent, so another member may get it.
+      if (this.#group.memberCount > 0) this.#group.requeueUnsent(message);
+      return;
+    }
+    if (qos === 0) member.pendingQos0.push(delivery);
+    else member.queue.add(message, { ...delivery, qos });
+    this.#context.ready(member);
+  }
+
+  /**
+   * Handles a message that is too long for all members that have capacity. If it may fit a member that has none or
+   * is disconnected, the message waits. Otherwise it is dropped. Source: MQTT 5.0 §3.1.2.11.4.
+   */
+  #holdOversized(available: AvailableMessage<UnackedDelivery>): void {
+    const { queued } = available;
+    let mayFit = this.#group.memberCount > this.#attached.size;
+    for (const [member, consumer] of this.#attached)
+      mayFit ||= consumer.fits(this.#deliveryFor(member, queued));
+    if (mayFit) this.#oversized.push(available);
+    else this.#finish(available.source, queued.number);
+  }
+
+  #requeueOversized(): void {
+    if (this.#oversized.length === 0) return;
+    for (const source of new Set(this.#oversized.map((available) => available.source))) {
+      const its = this.#oversized.filter((available) => available.source === source);
+      source.requeue(its.map(({ queued, isRedelivery }) => ({ number: queued.number, isRedelivery })));
+    }
+    this.#oversized = [];
+  }
+
+  /** Settles a message that no member will get any more. */
+  #finish(source: DispatchQueue<UnackedDelivery>, number: number): void {
+    if (source !== this.#group.durable?.source) {
+      source.remove(number);
+      return;
+    }
+    source.finish(number);
+    this.#settled.push(number);
+    this.#context.hasOps(this);
+  }
+
+  /** Returns the oldest available message. Those of a retired queue come first. */
+  #peek(): AvailableMessage<UnackedDelivery> | null {
+    const { durable, isRetired, local } = this.#group;
+    const available = durable?.source.peek() ?? null;
+    return available === null && (durable === null || isRetired) ? local.peek() : available;
+  }
+
+  /**
+   * Proposes to move a limited number of messages to the durable queue. The next ones follow when these are
+   * committed.
+   */
+  #proposeMigration(group: OpId, ops: Op[]): void {
+    if (this.#migrating.length > 0) return;
+    for (let available = this.#group.local.peek(); available !== null; available = this.#group.local.peek()) {
+      if (this.#migrating.length === MIGRATING_MAX) return;
+      this.#group.local.shift(available);
+      this.#migrating.push(available.queued.number);
+      ops.push({ type: 'bring', group, ...available.queued.message.content });
+    }
+  }
+
+  /**
+   * A dead letter is delivered without its expiry, and with QoS 1 at most, so that it stays in its queue until the
+   * reader has acknowledged it.
+   */
+  #deliveryFor(member: GroupMember, queued: QueuedMessage): Delivery {
+    const subscription = this.#group.subscriptionOf(member);
+    if (!this.#isDeadLetterQueue) return deliveryOf(queued, subscription);
+    const { opId, content } = queued.message;
+    return deliveryOf({ message: new Message(opId, { ...content, expiresAt: null }), qos: 1 }, subscription);
+  }
+}

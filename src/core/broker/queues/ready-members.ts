@@ -1,0 +1,22 @@
+/** The members that are ready: they have something new to deliver. */
+import type { GroupMember } from './unacked-deliveries.ts';
+
+export class ReadyMembers {
+  #members: GroupMember[] = [];
+
+  /** Has no effect if no client is connected. */
+  add(member: GroupMember): void {
+    if (!member.isAttached || member.isReady) return;
+    member.isReady = true;
+    this.#members.push(member);
+  }
+
+  /** Returns the members added since the last call. */
+  take(): readonly GroupMember[] {
+    if (this.#members.length === 0) return this.#members;
+    const taken = this.#members;
+    this.#members = [];
+    for (const member of taken) member.isReady = false;
+    return taken;
+  }
+}

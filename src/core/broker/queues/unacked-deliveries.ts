@@ -1,0 +1,202 @@
+/**
+ * Tracks the unacked deliveries of each member of a group. A message stays in the group's queue until the member has
+ * settled it. If the member's connection ends first, `Dispatcher.requeueUnacked` requeues the message for redelivery.
+ * Only the active server knows which member has which message. After a failover, all unsettled messages are
+ * redelivered.
+ *
+ *     DispatchQueue ──> UnackedDelivery ──> GroupMember (an MQTT session) ──> MemberDeliveries
+ *
+ * Source: MQTT 5.0 §4.8.2.
+ */
+import type { Delivery, DeliveryFlags, TransientDelivery } from '../operations/delivery.ts';
+import type { Message, Qos } from '../operations/message.ts';
+import type { Consumer } from './consumer-capacity.ts';
+import type { DispatchQueue } from './dispatch-queue.ts';
+
+export interface GroupMember {
+  readonly clientId: string;
+  /** True if both servers know the member, so that an operation can move messages to it permanently. */
+  readonly isDurable: boolean;
+  /** The connection that receives the messages; null if there is none. */
+  readonly consumer: Consumer | null;
+  /** The messages it has; null if it was never in a group. */
+  readonly groupDeliveries: MemberDeliveries | null;
+  /** True if a connection of this server delivers from it. */
+  readonly isAttached: boolean;
+  /** True if it is on the list of members with something new (see ready-members.ts). */
+  isReady: boolean;
+  /** Its own messages, which are in no group's queue. */
+  readonly queue: Readonly<{ add(message: Message, flags: DeliveryFlags): unknown }>;
+  /** Its own messages with QoS 0, kept for a client that reads slowly. */
+  readonly pendingQos0: TransientDelivery[];
+  /** Passes on a message with QoS 0 if the client is reading at the moment. */
+  sendTransient(transient: TransientDelivery): void;
+}
+
+/** Owns unacked deliveries: the dispatcher of a group or of a declared queue. */
+export interface DeliveryOwner {
+  /** Adds a member that has connected. */
+  attach(member: GroupMember, consumer: Consumer): void;
+  /** Removes a member whose connection has ended. Its messages stay unacked until `requeueUnacked`. */
+  detach(member: GroupMember): void;
+  /** Call this when a connected member may have capacity. */
+  offer(member: GroupMember): void;
+  /** Settles a message that the member has acknowledged. */
+  settle(unacked: UnackedDelivery): void;
+  /** Settles a message that the member has refused. */
+  refuse(unacked: UnackedDelivery, why: string): void;
+  /** Requeues the unacked messages of a member whose connection has ended. `isLost`: it did not disconnect cleanly. */
+  requeueUnacked(deliveries: readonly RequeuedDelivery[], isLost: boolean): void;
+}
+
+/** An unacked message of a member whose connection has ended. */
+export type RequeuedDelivery = Readonly<{ unacked: UnackedDelivery; wasSent: boolean }>;
+
+/**
+ * `'lent'`: with QoS 1, the message is sent without further steps. For other messages, an operation must be committed
+ * first. `handing`: it moves the message to the session's own queue, for QoS 2 and a durable session. `taking`: it
+ * settles the message before it is sent, for QoS 0, or for QoS 2 and a session that ends with its connection. `done`:
+ * the member has settled the message, or the message is gone.
+ */
+type Stage = 'lent' | 'handing' | 'taking' | 'done';
+
+/** A message that a member has, or will have when an operation is committed. */
+export class UnackedDelivery {
+  readonly owner: DeliveryOwner;
+  readonly member: GroupMember;
+  readonly delivery: Delivery;
+  /** True if it was or may have been sent before, to this member or another. */
+  readonly isRedelivery: boolean;
+  stage: Stage;
+  /** The queue that contains the message. */
+  readonly source: DispatchQueue<UnackedDelivery>;
+  readonly number: number;
+  /** Its index among the member's unsettled messages; null if it has none. */
+  slot: number | null = null;
+
+  constructor(
+    fields: Readonly<{ owner: DeliveryOwner; member: GroupMember; delivery: Delivery; isRedelivery: boolean; stage: Stage }>,
+    source: DispatchQueue<UnackedDelivery>,
+    number: number,
+  ) {
+    this.owner = fields.owner;
+    this.member = fields.member;
+    this.delivery = fields.delivery;
+    this.isRedelivery = fields.isRedelivery;
+    this.stage = fields.stage;
+    this.source = source;
+    this.number = number;
+  }
+
+  /** Call this when the pending operation for the message is committed or has become impossible. */
+  endPending(): void {
+    if (this.stage !== 'handing' && this.stage !== 'taking') return;
+    this.stage = 'done';
+    if (this.member.groupDeliveries !== null) this.member.groupDeliveries.pending -= 1;
+  }
+}
+
+/** Number of slots kept when all are empty. */
+const KEPT_SLOTS = 256;
+
+/** A member's unacked deliveries, and their owners. */
+export class MemberDeliveries {
+  /** Ordered by when each last gave a message, most recent last. */
+  readonly owners = new Set<DeliveryOwner>();
+  /**
+   * Owners that found no capacity for a message, with QoS 0 (`'passing'`) or higher (`'kept'`). The one waiting
+   * longest comes first.
+   */
+  readonly #blocked = { passing: new Set<DeliveryOwner>(), kept: new Set<DeliveryOwner>() };
+  /** Number of messages that the member gets when an operation is committed. */
+  pending = 0;
+  /**
+   * Messages with QoS 1, sent or not, each in a slot. Slots are reused, so a message that comes and goes
+   * allocates nothing (see `IntMap`).
+   */
+  #slots: (UnackedDelivery | null)[] = [];
+  #freeSlots: number[] = [];
+  #waiting: UnackedDelivery[] = [];
+
+  /** Number of messages assigned but not sent yet. */
+  get waiting(): number {
+    return this.#waiting.length;
+  }
+
+  /** Moves an owner that gives a message to the end, so that the others come first next time. */
+  rotate(owner: DeliveryOwner): void {
+    if (this.owners.size < 2) return;
+    this.owners.delete(owner);
+    this.owners.add(owner);
+  }
+
+  /** True if an owner is waiting for the member to have capacity. */
+  get hasBlockedOwners(): boolean {
+    return this.#blocked.passing.size + this.#blocked.kept.size > 0;
+  }
+
+  /** Registers an owner that has a message but found no capacity. */
+  addBlocked(owner: DeliveryOwner, granted: Qos): void {
+    this.#blocked[granted === 0 ? 'passing' : 'kept'].add(owner);
+  }
+
+  /** Removes an owner that is not waiting any more. */
+  removeBlocked(owner: DeliveryOwner): void {
+    this.#blocked.passing.delete(owner);
+    this.#blocked.kept.delete(owner);
+  }
+
+  /**
+   * Removes and returns the next owner for whose message there is capacity now; null if there is none. The caller must
+   * offer the capacity to it.
+   */
+  takeUnblocked(consumer: Consumer): DeliveryOwner | null {
+    const { passing, kept } = this.#blocked;
+    for (const [owners, granted] of [
+      [kept, 1],
+      [passing, 0],
+    ] as const) {
+      const [owner] = owners;
+      if (owner === undefined || !consumer.hasCapacity(granted)) continue;
+      owners.delete(owner);
+      return owner;
+    }
+    return null;
+  }
+
+  assign(unacked: UnackedDelivery): void {
+    unacked.slot = this.#freeSlots.pop() ?? this.#slots.length;
+    this.#slots[unacked.slot] = unacked;
+    this.#waiting.push(unacked);
+  }
+
+  /** Returns the next message to send; null if there is none. */
+  take(): UnackedDelivery | null {
+    return this.#waiting.shift() ?? null;
+  }
+
+  /** Frees the slot of a message that the member has settled. */
+  acknowledge(unacked: UnackedDelivery): void {
+    if (unacked.slot === null || this.#slots[unacked.slot] !== unacked) return;
+    this.#slots[unacked.slot] = null;
+    this.#freeSlots.push(unacked.slot);
+    unacked.slot = null;
+    if (this.#freeSlots.length === this.#slots.length && this.#slots.length > KEPT_SLOTS) {
+      this.#slots = [];
+      this.#freeSlots = [];
+    }
+  }
+
+  /** Returns the unsettled messages when the member's connection ends. */
+  takeUnacked(): readonly RequeuedDelivery[] {
+    const unsent = new Set(this.#waiting);
+    const remaining = this.#slots
+      .filter((unacked) => unacked !== null)
+      .map((unacked) => ({ unacked, wasSent: !unsent.has(unacked) }));
+    for (const { unacked } of remaining) unacked.slot = null;
+    this.#slots = [];
+    this.#freeSlots = [];
+    this.#waiting = [];
+    return remaining;
+  }
+}

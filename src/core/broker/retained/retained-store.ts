@@ -1,0 +1,195 @@
+/**
+ * Stores the last retained message of each address for later subscribers. An expired message stays until an operation
+ * deletes it, but is not delivered. All of them are in memory, because any new subscription may need any of them.
+ * Source: MQTT-3.3.1-5 to MQTT-3.3.1-11; MQTT 5.0 §3.3.2.3.3.
+ */
+import { ByteReader, ByteWriter } from '../../../base/index.ts';
+import { stateKey } from '../checkpoint/keys.ts';
+import type { CheckpointTracker } from '../checkpoint/checkpoint-tracker.ts';
+import { decodeContent, encodeContent } from '../operations/content-codec.ts';
+import { Message, type OpId } from '../operations/message.ts';
+import { TopicTree } from '../topics/topic-tree.ts';
+import { inOrderOfPublication } from './publication-order.ts';
+
+/** Limits for retained messages. */
+export type RetainedBounds = Readonly<{
+  messages: number;
+  /** Includes topics, payloads and properties. */
+  bytes: number;
+  /** Maximum number of messages of one publisher. */
+  perClient: number;
+}>;
+
+/** What the limits need to know of a new retained message. `bytes`: size of payload and properties. */
+export type RetainedCandidate = Readonly<{ address: string; bytes: number; publisher: string }>;
+
+/** `publisher`: the client that published the message; null if unknown. */
+type RetainedEntry = Readonly<{ message: Message; publisher: string | null }>;
+
+export class RetainedStore {
+  readonly #messages = new TopicTree<RetainedEntry>();
+  #bytes = 0;
+  /** Number of messages by publisher. */
+  readonly #byPublisher = new Map<string, number>();
+  /** Messages with an expiry time, and the position of the current round through them. */
+  readonly #expiring = new Set<Message>();
+  #expiryCursor = this.#expiring.values();
+  /** Messages that no checkpoint has stored. */
+  readonly #fresh = new Set<RetainedEntry>();
+  /** Messages stored under keys of their own, which they share with queues. */
+  readonly #shared = new Set<Message>();
+  readonly #checkpoints: CheckpointTracker;
+
+  constructor(checkpoints: CheckpointTracker) {
+    this.#checkpoints = checkpoints;
+  }
+
+  get count(): number {
+    return this.#messages.size;
+  }
+
+  /** Includes topics, payloads and properties. */
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  /**
+   * Returns the limit that this message would exceed; null if it may be retained. A message that replaces
+   * another one uses its space. Call this before proposing. Messages proposed but not yet applied are not
+   * counted, so the limits may be exceeded by these.
+   */
+  exceededLimit({ address, bytes, publisher }: RetainedCandidate, bounds: RetainedBounds): keyof RetainedBounds | null {
+    const previous = this.#messages.get(address);
+    if (previous === undefined && this.count >= bounds.messages) return 'messages';
+    const freed = previous === undefined ? 0 : sizeOf(previous.message);
+    if (this.#bytes - freed + address.length + bytes > bounds.bytes) return 'bytes';
+    const isOwn = previous?.publisher === publisher;
+    return !isOwn && (this.#byPublisher.get(publisher) ?? 0) >= bounds.perClient ? 'perClient' : null;
+  }
+
+  /** Replaces the retained message of the address. An empty payload deletes it. */
+  set(message: Message, publisher: string | null): void {
+    this.#remove(message.address);
+    if (message.payload.length === 0) return;
+    this.#fresh.add(this.#put(message, publisher));
+    this.#checkpoints.trackUnstored({ message, bytes: message.bytes });
+  }
+
+  /** True if any retained message has an expiry time. */
+  get hasExpiring(): boolean {
+    return this.#expiring.size > 0;
+  }
+
+  /**
+   * Returns the addresses of messages that have expired at `now` (pair time). It checks the next `count`
+   * messages with an expiry time, so repeated calls go round all of them.
+   */
+  expired(now: number, count: number): readonly string[] {
+    const found: string[] = [];
+    for (let left = Math.min(count, this.#expiring.size); left > 0; left -= 1) {
+      let next = this.#expiryCursor.next();
+      if (next.done === true) {
+        this.#expiryCursor = this.#expiring.values();
+        next = this.#expiryCursor.next();
+      }
+      if (next.value?.hasExpired(now) === true) found.push(next.value.address);
+    }
+    return found;
+  }
+
+  /** Deletes the address' message if it has expired at `at` (pair time). */
+  expire(address: string, at: number): void {
+    if (this.#messages.get(address)?.message.hasExpired(at) === true) this.#remove(address);
+  }
+
+  #remove(address: string): void {
+    const previous = this.#messages.get(address);
+    if (previous === undefined) return;
+    const { message } = previous;
+    this.#messages.delete(address);
+    this.#bytes -= sizeOf(message);
+    this.#count(previous, -1);
+    this.#expiring.delete(message);
+    if (this.#fresh.delete(previous)) {
+      this.#checkpoints.untrackUnstored({ message, bytes: message.bytes });
+      return;
+    }
+    this.#checkpoints.drop(stateKey('retained', message.opId));
+    if (this.#shared.delete(message)) this.#checkpoints.bodies.release(message.opId);
+  }
+
+  /** Restores a message from the stored state. */
+  restore(opId: OpId, { message, publisher }: StoredRetained): void {
+    const kept = message ?? this.#checkpoints.bodies.get(opId);
+    this.#put(kept, publisher);
+    if (message === null) this.#shared.add(kept);
+  }
+
+  #put(message: Message, publisher: string | null): RetainedEntry {
+    const kept = { message, publisher };
+    this.#messages.set(message.address, kept);
+    this.#bytes += sizeOf(message);
+    this.#count(kept, 1);
+    if (message.expiresAt !== null) this.#expiring.add(message);
+    return kept;
+  }
+
+  #count({ publisher }: RetainedEntry, change: 1 | -1): void {
+    if (publisher === null) return;
+    const count = (this.#byPublisher.get(publisher) ?? 0) + change;
+    if (count === 0) this.#byPublisher.delete(publisher);
+    else this.#byPublisher.set(publisher, count);
+  }
+
+  /** The retained message of this address; null if there is none. */
+  at(address: string): Message | null {
+    return this.#messages.get(address)?.message ?? null;
+  }
+
+  /**
+   * Returns the matching messages in order of publication. Subscribers get them in this order, on both
+   * servers and after loading.
+   */
+  matching(filter: string): readonly Message[] {
+    return inOrderOfPublication(this.#messages.matching(filter).map(({ message }) => message));
+  }
+
+  /** Returns all messages, in no particular order. */
+  all(): Iterable<RetainedEntry> {
+    return this.#messages.all();
+  }
+
+  /** Adds the changes since the last checkpoint to the checkpoint tracker. */
+  collect(): void {
+    for (const { message, publisher } of this.#fresh) {
+      message.compact();
+      const isShared = this.#checkpoints.storeHolder(message);
+      if (isShared) this.#shared.add(message);
+      this.#checkpoints.put(stateKey('retained', message.opId), retainedValue(publisher, isShared ? null : message));
+    }
+    this.#fresh.clear();
+  }
+}
+
+const sizeOf = ({ address, bytes }: Message): number => address.length + bytes;
+
+/**
+ * `publisher`: the client that published the message; null if unknown. `message`: null if it has a key of its
+ * own.
+ */
+export type StoredRetained = Readonly<{ publisher: string | null; message: Message | null }>;
+
+export function retainedValue(publisher: string | null, message: Message | null): Buffer {
+  const size = message === null ? 0 : message.address.length + message.bytes;
+  const writer = new ByteWriter(64 + size).text(publisher ?? '');
+  if (message !== null) encodeContent(writer, message);
+  return writer.take();
+}
+
+export function retainedFrom(opId: OpId, value: Buffer): StoredRetained {
+  const reader = new ByteReader(value);
+  const publisher = reader.text();
+  const message = reader.left === 0 ? null : new Message(opId, decodeContent(reader));
+  message?.compact();
+  return { publisher: publisher === '' ? null : publisher, message };
+}

@@ -1,0 +1,60 @@
+/**
+ * Builds the timeline of a period, for charts: segments in which the verdict and the active server stayed the same.
+ * Uses the events of both servers, like the history.
+ */
+import type { PairEvent } from './event.ts';
+import { activePeriodsIn, type TimeRange } from './history.ts';
+import type { PAIR_CONDITIONS } from './event-types.ts';
+
+type Condition = (typeof PAIR_CONDITIONS)[number] | 'NO ANSWER';
+
+export type TimelineSegment = TimeRange &
+  Readonly<{
+    /** NO ANSWER: the events don't show it. */
+    word: Condition;
+    /** Null: none. */
+    active: PairEvent['server'] | null;
+  }>;
+
+/** A verdict can follow the state that it is about by this much. */
+const LATE_MS = 1_000;
+
+/** `events`: sorted by time, if possible from before the period. */
+export function timelineOf(events: readonly PairEvent[], period: TimeRange): TimelineSegment[] {
+  const { periods, unknown } = activePeriodsIn(events, period.to);
+  const verdicts = events.flatMap(({ type, at, fields }) =>
+    // The table of events lists the same words.
+    type === 'verdict' && 'word' in fields ? [{ at, word: fields.word as Condition }] : [],
+  );
+  const segments: TimelineSegment[] = [];
+  const add = (segment: TimelineSegment): void => {
+    const [from, to] = [Math.max(segment.from, period.from), Math.min(segment.to, period.to)];
+    const last = segments.at(-1);
+    if (from >= to) return;
+    if (last?.word === segment.word && last.active === segment.active) segments[segments.length - 1] = { ...last, to };
+    else segments.push({ ...segment, from, to });
+  };
+  /** No server was active. */
+  const addGap = (from: number, to: number): void => {
+    const hole = unknown.find((one) => one.from <= from && one.to > from);
+    const known = Math.min(hole?.to ?? from, to);
+    add({ from, to: known, word: 'NO ANSWER', active: null });
+    add({ from: known, to, word: 'DOWN', active: null });
+  };
+  let end: number | null = null;
+  for (const { server: active, from, to } of periods) {
+    if (end !== null) addGap(end, from);
+    let now = {
+      at: from,
+      word: verdicts.findLast(({ at }) => at <= from + LATE_MS)?.word ?? ('NO ANSWER' as const),
+    };
+    for (const next of verdicts.filter(({ at }) => at > from + LATE_MS && at < to)) {
+      add({ from: now.at, to: next.at, word: now.word, active });
+      now = next;
+    }
+    add({ from: now.at, to, word: now.word, active });
+    end = to;
+  }
+  if (end !== null) addGap(end, period.to);
+  return segments;
+}

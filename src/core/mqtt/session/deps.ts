@@ -1,0 +1,92 @@
+/**
+ * The dependencies of `MqttSession`: this server's limits, and the mechanisms with which clients prove their
+ * identity.
+ */
+import type { MessageContent, QueueBounds, QueueRefusal, RetainedBounds, RetainedCandidate } from '../../broker/index.ts';
+import type { TopicPermissions } from '../permissions.ts';
+import type { PublishCache } from '../publish-cache.ts';
+import type { Reason } from '../reasons.ts';
+import type { TopicLimits } from '../topics.ts';
+import type { Capabilities } from './capabilities.ts';
+
+/** Limits of this server, which it announces to clients of MQTT 5. */
+export type SessionLimits = Readonly<{
+  /** The longest packet, in bytes. */
+  packetSizeMax: number;
+  /** Maximum number of unacknowledged messages with QoS 1 and 2 from a client. */
+  receiveMax: number;
+  /** The highest topic alias, in both directions. */
+  aliasMax: number;
+  /** How long a session may outlive its connection. `NEVER_EXPIRES`: no limit. */
+  sessionExpirySecondsMax: number;
+  /** Maximum lifetime of a message; 0: no limit. */
+  messageExpirySecondsMax: number;
+  /** The highest keep-alive; 0: no limit. */
+  keepAliveSecondsMax: number;
+  topic: TopicLimits;
+  /** Per client. */
+  subscriptionsMax: number;
+  retained: RetainedBounds;
+  capabilities: Capabilities;
+}>;
+
+/** Checks the limits for retained messages, as far as this server knows them. See `Broker.retainedExcess`. */
+export type RetainedExcess = (candidate: RetainedCandidate, bounds: RetainedBounds) => keyof RetainedBounds | null;
+
+/**
+ * Logs that something was refused without closing the connection. `text` continues a sentence
+ * that begins with "A client".
+ */
+export type Warn = (code: string, text: string) => void;
+
+export type AuthResult = Readonly<
+  /** The client must answer. */
+  | { type: 'continue'; data: Buffer }
+  /**
+   * The client has proven its identity, and `permissions` now apply to it. `data`: the last message to it;
+   * null if there is none.
+   */
+  | { type: 'accepted'; data: Buffer | null; permissions: TopicPermissions }
+  /** `text`: for the log. */
+  | { type: 'refused'; reason: Reason; code: string; text: string }
+>;
+
+/** An authentication in progress. It ends with any answer except `continue`. */
+export interface AuthExchange {
+  /** `data`: sent by the client; null: it has sent nothing yet. */
+  step(data: Buffer | null): AuthResult;
+}
+
+export type AuthClient = Readonly<{ clientId: string; isReauthentication: boolean; willTopic: string | null }>;
+
+/** Enhanced authentication. Source: MQTT 5.0 §4.12. */
+export interface AuthMechanisms {
+  /**
+   * Starts to authenticate a client. Returns null if the method is not supported. `isReauthentication`: the client is
+   * already connected and must prove its identity again. `willTopic`: null if it has no will or is already
+   * connected.
+   */
+  begin(method: string, client: AuthClient): AuthExchange | null;
+}
+
+export type MqttSessionDeps = Readonly<{
+  /** The client ID to assign if the client sends none. */
+  spareClientId: string;
+  /** The client's topics are below this prefix: see `topic-prefix.ts`. Empty: there is no prefix. */
+  topicPrefix: string;
+  /** The limits of the session's queue. */
+  queue: QueueBounds;
+  limits: SessionLimits;
+  mechanisms: AuthMechanisms;
+  retainedExcess: RetainedExcess;
+  /**
+   * Returns true if there is no disk space for more messages. Publishers of MQTT 5 are told. Those of MQTT
+   * 3.1.1 can't be told, so they are paused before their messages get here.
+   */
+  isDiskFull: () => boolean;
+  /** Returns why a queue could not keep this message; null if nothing speaks against it. */
+  queueRefusal: (content: MessageContent) => QueueRefusal | null;
+  warn: Warn;
+  /** Cache for packets that go to many clients; null: none. */
+  publishCache: PublishCache | null;
+}>;

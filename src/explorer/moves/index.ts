@@ -1,6 +1,0 @@
-/** Determines what can happen next to one server, in the terms of the model. */
-export { MoveBuilder, type Model, type ServerInputs, type TraceStep } from './draft.ts';
-export { readsShare } from './keeper.ts';
-export { counted, isWithinBound } from './ledger.ts';
-export { connected, movesOf, type Group } from './moves.ts';
-export { type Need, type ServerMove } from './server-moves.ts';

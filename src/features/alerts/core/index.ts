@@ -1,0 +1,23 @@
+/**
+ * Alerts: decides which event is reported to whom, when, and with which text. No side effects; the runtime sends them.
+ */
+export { AlertPolicy, EMPTY_ALERT_HISTORY, type AlertHistory, type AlertNotice } from './alert-policy.ts';
+export { escapeEventMarkup, escapeMarkup } from './escape-markup.ts';
+export { triggerConditionText, recipientOf, exactDurationText } from './summary.ts';
+export { MUTE_MS_MAX, MUTES_KEY, parseMutes, mutesText, type Mute, type Mutes } from './mutes.ts';
+export {
+  EMPTY_TRIGGER_RECORD,
+  triggerRecordKey,
+  PENDING_ALERTS_MAX,
+  alertBackoffMs,
+  parseTriggerRecord,
+  triggerRecordText,
+  alertMethodsOf,
+  type AlertResult,
+  type AlertResults,
+  type PendingAlert,
+  type TriggerRecord,
+  type AlertMethod,
+} from './pending-alert.ts';
+export { renderTemplate, singleLine, type TemplateFields } from './template.ts';
+export { alertFieldsOf, type AlertLabels } from './alert-text.ts';

@@ -1,0 +1,51 @@
+/**
+ * Summarises a trigger and its recipients in a few words. Many people can read the list, so it shows no part of an
+ * address or command that could be secret.
+ */
+import type { Condition } from '../../../base/index.ts';
+import type { AlertMethod } from './pending-alert.ts';
+import type { Trigger } from './trigger-options.ts';
+
+/** For example `verdict with word AT RISK or ALONE, for 30 s`. */
+export function triggerConditionText({ on, when, for: lasting }: Trigger): string {
+  const conditions = Object.entries(when).map(([field, condition]) => `${field} ${describeCondition(condition)}`);
+  const event = conditions.length === 0 ? on : `${on} with ${conditions.join(', ')}`;
+  return lasting === 0 ? event : `${event}, for ${exactDurationText(lasting)}`;
+}
+
+function describeCondition(condition: Condition): string {
+  if ('anyOf' in condition) {
+    const last = condition.anyOf.at(-1) ?? '';
+    return condition.anyOf.length < 2 ? last : `${condition.anyOf.slice(0, -1).join(', ')} or ${last}`;
+  }
+  if ('above' in condition) return `above ${condition.above}`;
+  return 'below' in condition ? `below ${condition.below}` : `like ${condition.matches}`;
+}
+
+const UNITS = [
+  [86_400_000, 'd'],
+  [3_600_000, 'h'],
+  [60_000, 'min'],
+  [1_000, 's'],
+  [1, 'ms'],
+] as const;
+
+/** Uses the largest unit that gives a whole number, for example `90 min`. */
+export function exactDurationText(ms: number): string {
+  const [size, unit] = UNITS.find(([one]) => ms >= one && ms % one === 0) ?? [1, 'ms'];
+  return `${ms / size} ${unit}`;
+}
+
+/** Chat programs have a secret in the path of the URL, and SMS gateways get theirs as an argument. */
+export function recipientOf({ email, script, webhook, message }: Trigger, method: AlertMethod): string {
+  switch (method) {
+    case 'email':
+      return email.to.join(', ');
+    case 'script':
+      return script[0] ?? '';
+    case 'webhook':
+      return URL.canParse(webhook.url) ? new URL(webhook.url).host : 'an address';
+    case 'message':
+      return message.topic;
+  }
+}

@@ -1,0 +1,83 @@
+/**
+ * Sends alerts by e-mail through the site's own mail server: plain text, to the addresses in the profile. Text from an
+ * event can't become a header or an address.
+ */
+import { errorText } from '../../../base/index.ts';
+import type { MailOptions } from '../options.ts';
+import type { SendResult, AlertMessage } from '../../../ports/index.ts';
+import { hostname } from 'node:os';
+import { readPasswordFile as passwordIn, trustedAuthorities } from '../../../io/credentials/index.ts';
+
+/** On this port, TLS starts before anything else is sent. Source: RFC 8314 §3.3. */
+const TLS_PORT = 465;
+const MINUTE_MS = 60_000;
+/** Shorter timeouts can cause several copies of one e-mail. Source: RFC 5321 §4.5.3.2. */
+const GREETING_MS = 5 * MINUTE_MS;
+const RESPONSE_MS = 10 * MINUTE_MS;
+const CONNECT_MS = MINUTE_MS;
+
+export async function sendMailAlert(
+  { host, port, tls, user, passwordFile, from, caFile }: MailOptions,
+  { id, to, subject, text }: Extract<AlertMessage, { way: 'email' }>,
+): Promise<SendResult> {
+  const password = passwordFile === '' ? '' : (await passwordIn(passwordFile)).trim();
+  const domain = from.slice(from.indexOf('@') + 1);
+  const machine = hostname();
+  const { createTransport } = await import('nodemailer');
+  const transport = createTransport({
+    host,
+    // Mail relays refuse a greeting without a fully qualified name. Source: RFC 5321 §4.1.1.1.
+    name: machine.includes('.') ? machine : domain,
+    ...(tls === 'none' ? {} : { tls: { ca: await trustedAuthorities(caFile) } }),
+    port,
+    secure: port === TLS_PORT && tls !== 'none',
+    requireTLS: tls === 'required',
+    ignoreTLS: tls === 'none',
+    ...(user === '' ? {} : { auth: { user, pass: password } }),
+    connectionTimeout: CONNECT_MS,
+    greetingTimeout: GREETING_MS,
+    socketTimeout: RESPONSE_MS,
+    disableFileAccess: true,
+    disableUrlAccess: true,
+  });
+  try {
+    const { rejected, rejectedErrors = [] } = await transport.sendMail({
+      from,
+      to: [...to],
+      subject,
+      text,
+      // Mail programs use this ID to recognise a message that arrives twice.
+      messageId: `<${id}@${domain}>`,
+      // Prevents automatic replies. Source: RFC 3834 §5.
+      headers: { 'Auto-Submitted': 'auto-generated' },
+    });
+    if (rejected.length === 0) return { kind: 'sent' };
+    const why = `the mail server accepted it for everyone except ${rejected.join(', ')}`;
+    const left = rejectedErrors
+      .filter((error) => !isPermanent(error))
+      .flatMap(({ recipient }) => recipient ?? []);
+    return left.length === 0 ? { kind: 'refused', why } : { kind: 'failed', why, left };
+  } catch (error) {
+    return { kind: isPermanent(error) ? 'refused' : 'failed', why: whyOf(error) };
+  } finally {
+    transport.close();
+  }
+}
+
+/**
+ * Nodemailer's codes for an error about recipients, sender or text. Any other error, for example of the login
+ * or TLS, may disappear once an operator has fixed the cause.
+ */
+const OF_THE_MESSAGE: readonly unknown[] = ['EENVELOPE', 'EMESSAGE'];
+
+/** The server requires a login, or a better one, whatever the message contains. Source: RFC 4954 §6. */
+const OF_THE_LOGIN: readonly number[] = [530, 534, 535, 538];
+
+function isPermanent(error: unknown): boolean {
+  if (typeof error !== 'object' || error === null) return false;
+  const status: unknown = Reflect.get(error, 'responseCode');
+  const isPermanentStatus = typeof status === 'number' && status >= 500 && !OF_THE_LOGIN.includes(status);
+  return isPermanentStatus && OF_THE_MESSAGE.includes(Reflect.get(error, 'code'));
+}
+
+const whyOf = (error: unknown): string => errorText(error).replaceAll(/\s+/g, ' ').slice(0, 300);

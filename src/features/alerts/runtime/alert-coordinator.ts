@@ -1,0 +1,293 @@
+/**
+ * Coordinates which server alerts the operators: the active server, and each server for events that only it knows
+ * about. If no server is active, each one reports everything about itself, once an hour at most. The servers can't
+ * share a record then, so an alert may be sent twice. Source: docs/ALARMS.md.
+ */
+import type { Cancel, Clock } from '../../../base/index.ts';
+import { eventTypes, type EventPayload, type PairEvent } from '../../../core/events/index.ts';
+import {
+  triggerConditionText,
+  alertFieldsOf,
+  escapeEventMarkup,
+  EMPTY_TRIGGER_RECORD,
+  recipientOf,
+  parseTriggerRecord,
+  triggerRecordText,
+  alertMethodsOf,
+  type AlertResult,
+  type Mute,
+  type Mutes,
+  type PendingAlert,
+  type TriggerRecord,
+  type AlertMethod,
+} from '../core/index.ts';
+import type { MailOptions, Trigger, Triggers } from '../options.ts';
+import type { SendResult, Notifier } from '../../../ports/index.ts';
+import { MailRateLimiter } from './mail-rate-limiter.ts';
+import { addInstanceHints, buildAlertMessage } from './build-message.ts';
+import { sampleAlerts } from './sample-alert.ts';
+import { AlertQueue, type AlertQueueDeps } from './alert-queue.ts';
+
+/** `serving`: clients are accepted here. `following`: the other server is active. `leaderless`: no server is. */
+export type AlertRole = 'serving' | 'following' | 'leaderless';
+
+export type AlertCoordinatorDeps = Readonly<{
+  pair: string;
+  /** The name of a further pair, which is added to the commands that an alert suggests. */
+  instance?: string | undefined;
+  triggers: Triggers;
+  mail: MailOptions;
+  clock: Clock;
+  notifier: Notifier;
+  /** The record of a trigger that both servers keep. */
+  records: Readonly<{
+    read: (trigger: string) => string | null;
+    /** `done` is called when the record is committed. */
+    write: (trigger: string, text: string, done: () => void) => void;
+  }>;
+  /** Publishes with QoS 1. `done` is called when the message is committed. */
+  publish: (topic: string, payload: string, done: () => void) => void;
+  /** Publishes through the other server, if that is active. */
+  publishViaPeer: (topic: string, payload: string) => Promise<SendResult>;
+  /** The mutes in force, by the names of their triggers. */
+  mutes: () => Mutes;
+  /** Everything that currently applies, as events. */
+  activeEvents: () => readonly PairEvent[];
+  /** Reports alerts that could not be sent, for the event log. */
+  emit: (event: EventPayload) => void;
+}>;
+
+/** A trigger of the profile, as this server knows it. */
+export type TriggerStatus = Readonly<{
+  name: string;
+  /** The event and its conditions, in short. */
+  when: string;
+  ways: readonly Readonly<{
+    way: AlertMethod;
+    /** Without anything that may be a secret. */
+    to: string;
+    /** Number of messages that are still to be sent. */
+    owed: number;
+    /** The result of the latest message; null if this server knows of none. */
+    latest: AlertResult | null;
+  }>[];
+  muted: Mute | null;
+}>;
+
+const HOUR_MS = 3_600_000;
+const LEADERLESS_MS = 10_000;
+/**
+ * After a start without a connection to the other server, this one must read the share twice to learn
+ * whether the other is active.
+ */
+const STARTED_MS = 20_000;
+/** A server that becomes active first sees conditions that are just ending, for example that no server was active. */
+const SETTLING_MS = 2_000;
+
+/** An operator is waiting for the test. A real message gets more time. */
+const TEST_TIMEOUT_MS = 30_000;
+const TEST_TIMEOUT_TEXT = `no response within ${TEST_TIMEOUT_MS / 1_000} s: check the address and the port, and whether that port expects TLS from the start`;
+
+export class AlertCoordinator {
+  readonly #deps: AlertCoordinatorDeps;
+  readonly #queues = new Map<string, AlertQueue>();
+  readonly #mailRateLimiter: MailRateLimiter;
+  readonly #startedAt: number;
+  #role: AlertRole | null = null;
+  #observedRole: AlertRole | null = null;
+  #waiting: Cancel = () => undefined;
+  #settling: Cancel = () => undefined;
+
+  constructor(deps: AlertCoordinatorDeps) {
+    this.#deps = deps;
+    this.#startedAt = deps.clock.now();
+    this.#mailRateLimiter = new MailRateLimiter(deps.clock, deps.mail.perHourMax);
+    this.#transition('following');
+  }
+
+  onEvent(event: PairEvent): void {
+    for (const [name, queue] of this.#queues) {
+      // An event about the pair is reported by the other server from now on.
+      if (this.#role === 'following' && !this.#isOwn(name) && queue.matches(event)) this.#drop(name);
+      else queue.onEvent(event);
+    }
+  }
+
+  /** After every step of the pair. */
+  updateRole(role: AlertRole): void {
+    if (role === this.#observedRole) return;
+    this.#observedRole = role;
+    this.#waiting();
+    // No server is active during a takeover either, so that counts only after a while.
+    const { clock } = this.#deps;
+    const waitMs = Math.max(LEADERLESS_MS, this.#startedAt + STARTED_MS - clock.now());
+    if (role === 'leaderless') this.#waiting = clock.after(waitMs, () => this.#transition(role));
+    this.#transition(role === 'leaderless' ? 'following' : role);
+  }
+
+  #transition(role: AlertRole): void {
+    const previous = this.#role;
+    if (role === previous) return;
+    this.#role = role;
+    for (const [name, trigger] of Object.entries(this.#deps.triggers)) {
+      const own = previous === 'serving' ? null : (this.#queues.get(name)?.record ?? null);
+      // The server that reported that no server was active also reports the end of that.
+      if (role === 'following' && own?.memory.isOpen === true) continue;
+      // A server continues to report what only it knows.
+      if (role !== 'serving' && own !== null && this.#isOwn(name)) continue;
+      const served = role === 'following' && this.#isOwn(name) ? this.#openRecord(name) : null;
+      this.#drop(name);
+      if (role === 'serving') this.#queues.set(name, this.#sharedQueue(name, trigger, own));
+      else if (role === 'leaderless') this.#queues.set(name, this.#localQueue(name, trigger));
+      // Only the server that received a command knows about it. The same applies to a service that fails on
+      // the standby.
+      else if (this.#isOwn(name)) {
+        const queue = this.#localQueue(name, trigger, served);
+        this.#queues.set(name, queue);
+        if (served !== null) queue.resume(this.#deps.activeEvents());
+      }
+    }
+    this.#settling();
+    if (role === 'following') return;
+    const begun = [...this.#queues.values()];
+    this.#settling = this.#deps.clock.after(SETTLING_MS, () => {
+      for (const queue of begun) queue.resume(this.#deps.activeEvents());
+    });
+  }
+
+  /**
+   * Returns the record if this server reported something while it was active that still applies here. The
+   * other server can't report the end of it. Null if there is nothing like that.
+   */
+  #openRecord(name: string): TriggerRecord | null {
+    const queue = this.#queues.get(name);
+    if (queue?.record.memory.isOpen !== true) return null;
+    const isActive = this.#deps.activeEvents().some((event) => queue.matches(event));
+    return isActive ? { ...queue.record, owed: [] } : null;
+  }
+
+  #drop(name: string): void {
+    this.#queues.get(name)?.close();
+    this.#queues.delete(name);
+  }
+
+  #isOwn(name: string): boolean {
+    const trigger = this.#deps.triggers[name];
+    return trigger !== undefined && eventTypes[trigger.on].isOwn;
+  }
+
+  /** Called when an operator has muted or unmuted triggers. */
+  mutesChanged(): void {
+    for (const queue of this.#queues.values()) queue.onMutesChanged();
+  }
+
+  /**
+   * Returns all triggers of the profile. Messages that only the other server has sent are included if both
+   * servers keep a record of them.
+   */
+  list(): readonly TriggerStatus[] {
+    const { triggers } = this.#deps;
+    return Object.entries(triggers).map(([name, trigger]) => {
+      const { owed, arrivals } = this.#queues.get(name)?.record ?? this.#storedRecord(name);
+      return {
+        name,
+        when: triggerConditionText(trigger),
+        ways: alertMethodsOf(trigger).map((way) => ({
+          way,
+          to: recipientOf(trigger, way),
+          owed: owed.filter((one) => one.way === way).length,
+          latest: arrivals[way] ?? null,
+        })),
+        muted: this.#muteOf(name),
+      };
+    });
+  }
+
+  #muteOf(name: string): Mute | null {
+    const mutes = this.#deps.mutes();
+    return Object.hasOwn(mutes, name) ? (mutes[name] ?? null) : null;
+  }
+
+  #storedRecord(name: string): TriggerRecord {
+    return parseTriggerRecord(this.#deps.records.read(name) ?? '') ?? EMPTY_TRIGGER_RECORD;
+  }
+
+  close(): void {
+    this.#waiting();
+    this.#settling();
+    for (const name of [...this.#queues.keys()]) this.#drop(name);
+  }
+
+  /**
+   * Sends a sample by every delivery method of this trigger, immediately and without retries. Null if there is no
+   * such trigger.
+   */
+  async sendTest(name: string): Promise<readonly Readonly<{ way: string; delivery: SendResult }>[] | null> {
+    const trigger = Object.hasOwn(this.#deps.triggers, name) ? this.#deps.triggers[name] : undefined;
+    if (trigger === undefined) return null;
+    const { clock } = this.#deps;
+    const timedOut = { kind: 'failed', why: TEST_TIMEOUT_TEXT } as const;
+    return Promise.all(
+      sampleAlerts(name, trigger, clock.wall()).map(async (alert) => {
+        const timeout = new Promise<SendResult>((settle) => clock.after(TEST_TIMEOUT_MS, () => settle(timedOut)));
+        return { way: alert.way, delivery: await Promise.race([this.#send(name, trigger, alert), timeout]) };
+      }),
+    );
+  }
+
+  /** `own`: what this server reported and still has to send from the time when no server was active. */
+  #sharedQueue(name: string, trigger: Trigger, own: TriggerRecord | null): AlertQueue {
+    const { records } = this.#deps;
+    const stored = this.#storedRecord(name);
+    const record = {
+      arrivals: { ...stored.arrivals, ...own?.arrivals },
+      memory: own?.memory.isOpen === true ? own.memory : stored.memory,
+      owed: [...stored.owed, ...(own?.owed ?? [])],
+    };
+    const save: AlertQueueDeps['save'] = (now, done) => records.write(name, triggerRecordText(now), done);
+    return new AlertQueue({ ...this.#queueDeps(name, trigger), save }, record);
+  }
+
+  #localQueue(name: string, trigger: Trigger, record: TriggerRecord | null = null): AlertQueue {
+    const atMostEvery = this.#isOwn(name) ? trigger.atMostEvery : Math.max(trigger.atMostEvery, HOUR_MS);
+    const save: AlertQueueDeps['save'] = (_, done) => this.#deps.clock.soon(done);
+    return new AlertQueue({ ...this.#queueDeps(name, { ...trigger, atMostEvery }), save }, record);
+  }
+
+  #queueDeps(name: string, trigger: Trigger) {
+    const { clock, emit } = this.#deps;
+    return {
+      name,
+      trigger,
+      clock,
+      send: (alert: PendingAlert) => this.#send(name, trigger, alert),
+      onFailed: ({ way }: PendingAlert, outcome: 'waits' | 'lost', why: string) =>
+        emit({ type: 'trigger', fields: { trigger: name, way, outcome, why } }),
+      activeEvents: this.#deps.activeEvents,
+      mutedUntil: () => this.#muteOf(name)?.until ?? null,
+    };
+  }
+
+  #send(name: string, trigger: Trigger, alert: PendingAlert): Promise<SendResult> {
+    const { pair, instance, notifier, publish, publishViaPeer } = this.#deps;
+    const fields = addInstanceHints(instance, alertFieldsOf(alert, { pair, trigger: name }));
+    const chat = addInstanceHints(instance, alertFieldsOf({ ...alert, event: escapeEventMarkup(alert.event) }, { pair, trigger: name }));
+    const message = buildAlertMessage(trigger, alert, { fields, chat });
+    if (message.way === 'message' && this.#role !== 'serving')
+      return publishViaPeer(message.topic, message.payload);
+    if (message.way === 'message')
+      return new Promise((settle) =>
+        publish(message.topic, message.payload, () => settle({ kind: 'sent' })),
+      );
+    if (message.way !== 'email') return notifier.send(message);
+    const allowed = this.#mailRateLimiter.take();
+    if (allowed === 'none')
+      return Promise.resolve({
+        kind: 'refused',
+        why: 'mail.perHourMax e-mails were already sent within the last hour',
+      });
+    return notifier.send(
+      allowed === 'last' ? { ...message, text: `${message.text}\n${this.#mailRateLimiter.limitNotice}\n` } : message,
+    );
+  }
+}

@@ -1,0 +1,68 @@
+/**
+ * Builds the message of an alert for its delivery method: with recipients, programs and addresses from the profile,
+ * and texts that contain the event's details.
+ */
+import { addInstanceToHints, unreachable } from '../../../base/index.ts';
+import { renderTemplate, singleLine, type PendingAlert, type TemplateFields } from '../core/index.ts';
+import type { Trigger } from '../options.ts';
+import type { AlertMessage } from '../../../ports/index.ts';
+
+export type MqttAlert = Readonly<{ way: 'message'; topic: string; payload: string }>;
+
+export function buildAlertMessage(
+  trigger: Trigger,
+  { way, id, event, phase, left }: PendingAlert,
+  {
+    fields,
+    chat,
+  }: Readonly<{ fields: TemplateFields; /** The same without markup. */ chat: TemplateFields }>,
+): AlertMessage | MqttAlert {
+  const { email, script, webhook, message } = trigger;
+  switch (way) {
+    case 'email':
+      return {
+        way,
+        id,
+        to: left === undefined ? email.to : email.to.filter((address) => left.includes(address)),
+        subject: singleLine(renderTemplate(email.subject, fields)),
+        text: renderTemplate(email.text, fields),
+      };
+    case 'script':
+      return {
+        way,
+        command: script,
+        input: `${JSON.stringify({ id, phase, at: event.at, ...fields })}\n`,
+        variables: variablesOf({ phase, ...fields }),
+      };
+    case 'webhook':
+      return {
+        way,
+        id,
+        url: webhook.url,
+        caFile: webhook.caFile,
+        body: JSON.stringify({
+          text: renderTemplate(webhook.text, chat),
+          ...(webhook.body === 'text' ? {} : { id, phase, at: event.at, event: fields }),
+        }),
+      };
+    case 'message':
+      return { way, topic: message.topic, payload: renderTemplate(message.payload, fields) };
+    default:
+      return unreachable(way);
+  }
+}
+
+/** Adds the name of a further pair to the commands that the fields suggest. */
+export const addInstanceHints = (instance: string | undefined, fields: TemplateFields): TemplateFields =>
+  Object.fromEntries(
+    Object.entries(fields).map(([name, value]) => [
+      name,
+      typeof value === 'string' ? addInstanceToHints(instance, value) : value,
+    ]),
+  );
+
+/** For example `LOCKSTEP_SUMMARY`. */
+const variablesOf = (fields: TemplateFields): Record<string, string> =>
+  Object.fromEntries(
+    Object.entries(fields).map(([name, value]) => [`LOCKSTEP_${name.toUpperCase()}`, singleLine(String(value))]),
+  );

@@ -1,0 +1,89 @@
+/**
+ * Opens the triggers of the profile on this server. If the other server has the first release, it stores which messages
+ * are still to be sent, but sends none itself.
+ */
+import type { ReportedStatus } from '../../../core/verdict/index.ts';
+import type { Clock } from '../../../base/index.ts';
+import { serves } from '../../../core/pair/index.ts';
+import { MUTES_KEY, parseMutes, triggerRecordKey, type Mutes } from '../core/index.ts';
+import { SystemNotifier } from '../io/index.ts';
+import { ownInstance } from '../../../io/system/index.ts';
+import type { PeerRpc } from '../../../ports/index.ts';
+import type { Profile } from '../../../profile/index.ts';
+import type { PairDriver } from '../../../runtime/pair/index.ts';
+import type { Replication } from '../../../runtime/replication/index.ts';
+import type { ReplicatedMetadata } from '../../../runtime/metadata/index.ts';
+import { AlertCoordinator, type AlertRole } from '../runtime/index.ts';
+import type { EventRecorder } from '../../../server/monitoring/event-recorder.ts';
+import { createInternalPublish } from '../../../server/internal-publish.ts';
+import { COMMIT_MS_MAX } from '../../../server/commit-timeout.ts';
+
+/** Time after which Lockstep forgets a trigger that is no longer in any profile. */
+const RETENTION_MS = 7 * 86_400_000;
+
+/** Subject of requests in which the standby asks the active server to publish a trigger's message. */
+const SUBJECT = 'told';
+
+type Message = Readonly<{ topic: string; payload: string }>;
+
+export type TriggersDeps = Readonly<{
+  profile: Profile;
+  pair: PairDriver;
+  rpc: PeerRpc;
+  replication: Replication;
+  metadata: ReplicatedMetadata;
+  recorder: EventRecorder;
+  clock: Clock;
+}>;
+
+/** Must be called before the pair starts. */
+export function openTriggers(deps: TriggersDeps): AlertCoordinator {
+  const { profile, pair, rpc, replication, metadata, recorder, clock } = deps;
+  const publish = createInternalPublish(replication);
+  rpc.handle(SUBJECT, (request) => {
+    const { topic, payload } = request as Message; // From `publishThere` of the other server.
+    if (!pair.takesClients) throw new Error('only the active server can publish it');
+    return new Promise((settle) => publish(topic, Buffer.from(payload), () => settle(null)));
+  });
+  const coordinator = new AlertCoordinator({
+    pair: profile.pair.name,
+    instance: ownInstance(),
+    triggers: profile.triggers,
+    mail: profile.mail,
+    clock,
+    notifier: new SystemNotifier(profile.mail),
+    records: {
+      read: (trigger) => metadata.read(triggerRecordKey(trigger)),
+      write: (trigger, text, done) => metadata.write(triggerRecordKey(trigger), text, RETENTION_MS, done),
+    },
+    publish: (topic, payload, done) => publish(topic, Buffer.from(payload), done),
+    publishViaPeer: async (topic, payload) => {
+      const response = await rpc.request(SUBJECT, { topic, payload } satisfies Message, COMMIT_MS_MAX);
+      return response.kind === 'answered' ? { kind: 'sent' } : { kind: 'failed', why: response.why };
+    },
+    activeEvents: () => recorder.conditions,
+    emit: (event) => recorder.emit(event),
+    mutes: () => mutesOf(metadata, clock),
+  });
+  if (Object.keys(profile.triggers).length > 0) metadata.watch(MUTES_KEY, () => coordinator.mutesChanged());
+  return coordinator;
+}
+
+export const mutesOf = (metadata: ReplicatedMetadata, clock: Clock): Mutes =>
+  parseMutes(metadata.read(MUTES_KEY), clock.wall());
+
+export function alertRoleOf({ takesClients, state, peerState }: PairDriver): AlertRole {
+  if (takesClients) return 'serving';
+  // A stopped server has left the pair and no longer knows which server is active, although its programs may take a
+  // while to stop.
+  if (state === 'STOPPED') return 'following';
+  // A server that is active but not accepting clients yet will do so in a moment.
+  return serves(state) || (peerState !== 'DEAD' && serves(peerState)) ? 'following' : 'leaderless';
+}
+
+/**
+ * Returns the role of this server for reports. If it is cut off from the active server, it has nothing to report
+ * about the pair.
+ */
+export const reportingRole = (pair: PairDriver, { lock }: ReportedStatus): AlertRole =>
+  lock.isPeers === true ? 'following' : alertRoleOf(pair);

@@ -1,0 +1,44 @@
+/** Formats forwards and their messages that were set aside, one line each. */
+import { dateText } from '../../../base/index.ts';
+import { forwardText } from '../../../core/verdict/index.ts';
+import { quoteClientId, stripUnprintable } from '../../../cli/terminal/quote-client-id.ts';
+import type { ResponseOf, ServerName } from '../../../cli/target-options.ts';
+
+export type ForwardsListing = ResponseOf<'GET /forwards'>;
+export type ForwardRow = ForwardsListing['forwards'][number];
+type DeadLetterRow = NonNullable<ForwardsListing['aside']>[number];
+
+/** Null if a server is not responding, or runs a release without forwards. */
+export function forwardLines(
+  both: Readonly<Record<ServerName, ForwardsListing | null>>,
+  now: number,
+): string[] {
+  const listings = Object.values(both).flatMap((listing) => listing ?? []);
+  const names = [...new Set(listings.flatMap(({ forwards }) => forwards.map(({ name }) => name)))].sort();
+  if (names.length === 0) return ['the profile has no forwards; docs/FORWARDING.md shows how to add one'];
+  const width = Math.max(...names.map(({ length }) => length));
+  const rowIn = (listing: ForwardsListing | null | undefined, name: string): ForwardRow | null =>
+    listing?.forwards.find((one) => one.name === name) ?? null;
+  const active = listings.find(({ isServing }) => isServing);
+  return names.map((name) => {
+    const row = rowIn(active, name);
+    const state =
+      row !== null
+        ? forwardText(row, now)
+        : active === undefined
+          ? 'no server is active'
+          : 'missing in the profile of the active server';
+    const unreachable = (['primary', 'secondary'] as const).flatMap((server) => {
+      const why = rowIn(both[server], name)?.unreachable ?? null;
+      return why === null ? [] : [`; the ${server} could not take over this forward: ${why}`];
+    });
+    return stripUnprintable(`${name.padEnd(width)}  ${state}${unreachable.join('')}`);
+  });
+}
+
+export const deadLetterLine = ({ at, topic, why, payload, bytes }: DeadLetterRow): string => {
+  // The last character may be cut.
+  const isText = !payload.slice(0, -1).includes('\ufffd');
+  const content = isText ? quoteClientId(payload) : `${bytes} bytes of binary data`;
+  return `${dateText(at)}  ${quoteClientId(topic)}  ${stripUnprintable(why)}  ${content}`;
+};

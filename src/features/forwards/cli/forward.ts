@@ -1,0 +1,218 @@
+/**
+ * The command `forward`: manages forwards, which send messages to other systems. Pauses and messages that were set
+ * aside survive a takeover.
+ */
+import type { Command } from 'commander';
+import { dateText } from '../../../base/index.ts';
+import { countWithNoun } from '../../../core/verdict/index.ts';
+import { sendToActive, readFromBoth, readFromActive, printRefusal } from '../../../cli/access/active-server.ts';
+import { exitCode } from '../../../cli/exit-codes.ts';
+import { CliError, cliErrors } from '../../../cli/errors.ts';
+import {
+  ownServerCommand,
+  profileOf,
+  type ResponseOf,
+  type BodyOf,
+  type ServerName,
+  type TargetOptions,
+} from '../../../cli/target-options.ts';
+import { requireConfirmation } from '../../../cli/terminal/confirm.ts';
+import { quoteClientId, stripUnprintable } from '../../../cli/terminal/quote-client-id.ts';
+import { jsonText } from '../../../cli/terminal/json-text.ts';
+import { parseSince } from '../../../cli/terminal/since.ts';
+import { deadLetterLine, forwardLines, type ForwardRow } from './forward-lines.ts';
+
+type On = TargetOptions & Readonly<{ on: ServerName }>;
+type Json = On & Readonly<{ json: boolean }>;
+type Confirmable = On & Readonly<{ yes: boolean }>;
+
+const YES = ['--yes', 'do it without asking', false] as const;
+/** Timeout for a command that moves messages: a fixed part, and a part for each message. */
+const [MOVE_MS, MOVE_MS_EACH] = [120_000, 1] as const;
+
+export function addForwardCommand(program: Command): void {
+  const group = program
+    .command('forward')
+    .description('manage forwards, which send messages to other systems');
+  ownServerCommand(group, 'list', 'list the forwards with their queues')
+    .option('--json', 'print JSON', false)
+    .action(async ({ on, json, ...options }: Json) => {
+      const listings = await readFromBoth(on, options, (client) => client.get('/forwards'));
+      if (json) return console.log(jsonText(listings));
+      for (const line of forwardLines(listings, Date.now())) console.log(line);
+    });
+  ownServerCommand(
+    group,
+    'try <name>',
+    'connect from both servers, check the login and the permissions, and send nothing',
+  ).action(async (name: string, { on, ...options }: On) => {
+    const reports = await readFromBoth(on, options, (client) => client.post('/forwards', { type: 'try', name }));
+    for (const [server, report] of Object.entries(reports))
+      for (const line of tryLines(report)) console.log(stripUnprintable(`${server}: ${line}`));
+    const isWorking = Object.values(reports).every(
+      (report) => report?.kind === 'done' && report.trouble === null,
+    );
+    if (!isWorking) process.exitCode = exitCode('refused');
+  });
+  for (const [type, done, meaning] of [
+    [
+      'pause',
+      'is paused; its messages are kept',
+      'stop sending and keep the messages, even after a takeover',
+    ],
+    ['resume', 'is no longer paused', 'send again after a pause'],
+  ] as const)
+    ownServerCommand(group, `${type} <name>`, meaning)
+      .option('--why <text>', 'reason to record', 'requested by an operator')
+      .action(async (name: string, { on, why, ...options }: On & Readonly<{ why: string }>) => {
+        const report = await sendToActive(await profileOf(on, options, 'look'), (client) =>
+          client.post('/forwards', { type, name, why }),
+        );
+        if (report.kind === 'done') console.log(`${name} ${done}`);
+        else printRefusal(report);
+      });
+  addQueueCommands(group);
+  ownServerCommand(
+    group,
+    'sql <name>',
+    'print the SQL statements that create the tables of a forward to a database',
+  ).action(async (name: string, { on, ...options }: On) => {
+    const { forwards } = await profileOf(on, options, 'look');
+    const forward = Object.hasOwn(forwards, name) ? forwards[name] : undefined;
+    if (forward === undefined || forward.sql.table === '')
+      throw new CliError(
+        'LS_CLI_FORWARD',
+        cliErrors.LS_CLI_FORWARD(quoteClientId(name), 'forward to a database called'),
+        exitCode('refused'),
+      );
+    const { sqlSchemaFor } = await import('./sql-schema.ts');
+    process.stdout.write(sqlSchemaFor(forward));
+  });
+}
+
+function addQueueCommands(group: Command): void {
+  ownServerCommand(group, 'skip <name>', 'set the oldest queued messages aside, so that newer ones are sent first')
+    .option(
+      '--before <time>',
+      'messages that arrived before this time, for example 2h or 2026-12-18',
+      parseSince,
+    )
+    .option('--count <number>', 'this many', Number)
+    .option(...YES)
+    .action(
+      async (
+        name: string,
+        { on, yes, before, count, ...options }: Confirmable & Readonly<{ before?: number; count?: number }>,
+        command: Command,
+      ) => {
+        if ((before === undefined) === (count === undefined) || !(count === undefined || count >= 1))
+          return command.error('error: add either --before with a time or --count with a number');
+        const { waiting } = await rowOf(name, on, options);
+        const many = Math.min(count ?? 0, waiting);
+        const which =
+          before === undefined
+            ? `the oldest ${many === 1 ? 'one' : many.toLocaleString('en-US')}`
+            : `those from before ${dateText(before)}`;
+        await requireConfirmation(
+          `${name} has ${messagesText(waiting)} queued. This sets ${which} aside. \`lockstep forward aside ${name} --again\` sends them later.`,
+          'setting them aside',
+          { flag: '--yes', isConfirmed: yes },
+        );
+        const oldest = before === undefined ? { count: Math.floor(count ?? 0) } : { before };
+        await sendQueueCommand(on, options, { type: 'skip', name, oldest }, waiting);
+      },
+    );
+  ownServerCommand(group, 'aside <name>', 'list messages that the other system has refused, with the reasons')
+    .option('--again', 'send them again', false)
+    .option('--remove', 'remove them', false)
+    .option('--json', 'print JSON', false)
+    .option(...YES)
+    .action(
+      async (
+        name: string,
+        {
+          on,
+          again,
+          remove,
+          json,
+          yes,
+          ...options
+        }: Json & Confirmable & Readonly<{ again: boolean; remove: boolean }>,
+      ) => {
+        const { aside: count } = await rowOf(name, on, options);
+        if (again) return sendQueueCommand(on, options, { type: 'retry', name }, count);
+        if (count === 0 && !json) return console.log('nothing is set aside');
+        if (remove) {
+          await requireConfirmation(`This removes ${messagesText(count)} set aside for ${name}.`, 'removing them', {
+            flag: '--yes',
+            isConfirmed: yes,
+          });
+          return sendQueueCommand(on, options, { type: 'remove', name }, count);
+        }
+        const { aside = [] } = await readFromActive(await profileOf(on, options, 'look'), (client) =>
+          client.get('/forwards', { aside: name }),
+        );
+        if (json) return console.log(jsonText(aside));
+        for (const message of aside) console.log(deadLetterLine(message));
+        if (count > aside.length) console.log(`These are the oldest of ${count.toLocaleString('en-US')}.`);
+      },
+    );
+  ownServerCommand(group, 'end <name>', 'remove all messages of a forward that is no longer in the profile')
+    .option(...YES)
+    .action(async (name: string, { on, yes, ...options }: Confirmable) => {
+      const { waiting, aside, drops } = await rowOf(name, on, options);
+      // Older releases keep them.
+      const more = aside === 0 || drops === undefined ? '' : `, and ${messagesText(aside)} set aside`;
+      await requireConfirmation(`This removes the queue of ${name} with ${messagesText(waiting)}${more}.`, 'removing it', {
+        flag: '--yes',
+        isConfirmed: yes,
+      });
+      await sendQueueCommand(on, options, { type: 'end', name }, waiting + aside);
+    });
+}
+
+/** Returns the forward as the active server sees it. Rejects if there is none of this name. */
+async function rowOf(name: string, on: ServerName, options: TargetOptions): Promise<ForwardRow> {
+  const { forwards } = await readFromActive(await profileOf(on, options, 'look'), (client) =>
+    client.get('/forwards'),
+  );
+  const row = forwards.find((one) => one.name === name);
+  if (row !== undefined) return row;
+  throw new CliError('LS_CLI_FORWARD', cliErrors.LS_CLI_FORWARD(quoteClientId(name)), exitCode('refused'));
+}
+
+const DONE = { skip: 'set aside', retry: 'queued again', remove: 'removed', end: 'removed with the queue' };
+
+/** `count`: the number of messages that the command may have to move. */
+async function sendQueueCommand(
+  on: ServerName,
+  options: TargetOptions,
+  request: BodyOf<'POST /forward-queue'>,
+  count: number,
+): Promise<void> {
+  const report = await sendToActive(await profileOf(on, options, 'look'), (client) =>
+    client.post('/forward-queue', request, { timeoutMs: MOVE_MS + count * MOVE_MS_EACH }),
+  );
+  if (report.kind !== 'done') return printRefusal(report);
+  const { messages, aside = 0, isFull = false } = report;
+  const including = aside === 0 ? '' : `, including ${messagesText(aside)} set aside`;
+  console.log(`${messagesText(messages)} ${messages === 1 ? 'was' : 'were'} ${DONE[request.type]}${including}`);
+  if (!isFull) return;
+  console.error(
+    request.type === 'skip'
+      ? `There is no space to set more aside, so the other messages stay queued. To make space, run \`lockstep forward aside ${request.name}\` with --again or --remove.`
+      : 'The queue is full, so the other messages stay set aside. Run this command again later.',
+  );
+  process.exitCode = exitCode('refused');
+}
+
+const messagesText = (count: number): string => countWithNoun(count, 'message');
+
+/** Null: that server is not responding. */
+function tryLines(report: ResponseOf<'POST /forwards'> | null): string[] {
+  if (report === null) return ['not responding'];
+  if (report.kind !== 'done') return [report.why];
+  if (report.trouble === null) return ['works', ...(report.warnings ?? []).map((text) => `warning: ${text}`)];
+  const { why, todo } = report.trouble;
+  return [todo === '' ? why : `${why}. Do now: ${todo}`];
+}

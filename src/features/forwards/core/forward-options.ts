@@ -1,0 +1,167 @@
+/** The options of forwards: which messages go to which other system, and how. */
+import {
+  choice,
+  count,
+  flag,
+  list,
+  milliseconds,
+  named,
+  path,
+  size,
+  text,
+  type ValuesOf,
+} from '../../../base/index.ts';
+
+const GIB = 1024 ** 3;
+const DAY_MS = 86_400_000;
+const optional = { isEmptyAllowed: true };
+
+const forwardOption = {
+  from: list('a topic filter', 'Topics whose messages are forwarded, for example `plant/#`.', {
+    countMax: 100,
+  }),
+  to: list(
+    'an address',
+    'Address of the other system: mqtt:// or mqtts://, postgres://, http:// or https://. If there are several, the next one is tried when the current one fails.',
+    { countMax: 8 },
+  ),
+  topic: text(
+    '{{topic}}',
+    'Topic at the other system. {{topic}} is the topic here, {{level.2}} its second level, {{rest.3}} everything from the third level on.',
+  ),
+  user: text('', 'User name for the other system. Empty: none.', optional),
+  passwordFile: path(
+    '',
+    "File with the password, or with the key for `mqtt.login`, readable only by this server's user.",
+    optional,
+  ),
+  certificateFile: path('', 'Certificate that this server presents (PEM). Empty: none.', optional),
+  keyFile: path('', 'Private key of that certificate (PEM).', optional),
+  caFile: path(
+    '',
+    "Certificates of the authorities that may sign the other system's certificate (PEM). Empty: those that this system trusts.",
+    optional,
+  ),
+  retained: choice(
+    'new',
+    ['new', 'all', 'none'] as const,
+    'Retained messages. new: they are forwarded as published. all: also those that exist when the forward is first used. none: they arrive without the retain flag.',
+  ),
+  expired: choice(
+    'auto',
+    ['auto', 'drop', 'send'] as const,
+    'Messages that expire in the queue. drop: they are not sent, so that no old command arrives. send: they are sent, because old readings are still useful. auto: drop for MQTT, otherwise send.',
+  ),
+  inFlightMax: count(
+    100,
+    'Maximum number of messages that the other system has not confirmed yet. If the profile does not set it, HTTP and PostgreSQL get batches of up to 1,000, and MQTT 3.1.1 with QoS 2 has one message in flight. If it is set, MQTT 3.1.1 with QoS 2 has at most 20, because Mosquitto silently drops QoS 2 messages above its `max_inflight_messages`.',
+    {
+      min: 1,
+      max: 10_000,
+    },
+  ),
+  ackTimeout: milliseconds(
+    30_000,
+    'Time after which the connection counts as lost if the other system does not confirm a message.',
+    { min: 1_000, max: 3_600_000 },
+  ),
+  catchUpRate: count(
+    2_000,
+    'Messages per second by which a backlog may shrink while clients publish. A higher rate delays their acknowledgements. 0: no limit.',
+    { min: 0, max: 1_000_000 },
+  ),
+  rateMax: count(0, 'Maximum number of messages per second. 0: no limit.', { min: 0, max: 1_000_000 }),
+  limits: {
+    messagesMax: count(0, 'Maximum number of queued messages. 0: no limit.', { min: 0, max: 4_000_000_000 }),
+    sizeMax: size(10 * GIB, 'Maximum size of all queued messages.', {
+      min: 1024 ** 2,
+      max: 100_000 * GIB,
+    }),
+    ageMax: milliseconds(0, 'Time after which a queued message is dropped. 0: never.', {
+      min: 0,
+      max: 3650 * DAY_MS,
+    }),
+    full: choice(
+      'dropOldest',
+      ['dropOldest', 'dropNewest'] as const,
+      'Messages to drop when a limit is reached. Publishers are never refused.',
+    ),
+  },
+  mqtt: {
+    version: choice(
+      '5',
+      ['5', '3.1.1'] as const,
+      'MQTT version. If the other broker refuses 5, 3.1.1 is used.',
+    ),
+    qos: choice(
+      '1',
+      ['1', '2'] as const,
+      'QoS of all forwarded messages. 1: after a failure, some arrive twice. 2: each arrives once.',
+    ),
+    clientId: text(
+      '',
+      'Client ID at the other broker, the same for both servers. Empty: made from the names of the pair and the forward.',
+      optional,
+    ),
+    keepAlive: milliseconds(60_000, 'Longest time without a packet to the other broker.', {
+      min: 1_000,
+      max: 65_535_000,
+    }),
+    login: choice(
+      'password',
+      ['password', 'sas', 'jwt'] as const,
+      'Password for the other broker. password: the content of `passwordFile`. sas, jwt: a token that is made from the key in `passwordFile` and renewed in time: sas for Azure IoT Hub, jwt for a JSON Web Token.',
+    ),
+    alpn: text('', 'Protocol name for TLS (ALPN), for example x-amzn-mqtt-ca. Empty: none.', optional),
+    dialect: choice(
+      'plain',
+      ['plain', 'aws-iot', 'azure-iot-hub', 'azure-event-grid'] as const,
+      'Cloud service whose limits the forward respects. plain: only the limits that the other broker announces.',
+    ),
+    status: text(
+      '',
+      'Topic at the other broker with the retained payload 1 while this forward is connected, otherwise 0. Empty: none.',
+      optional,
+    ),
+  },
+  back: {
+    from: list('a topic filter', 'Topics of the other broker whose messages are published here.', {
+      countMax: 100,
+    }),
+    topic: text('{{topic}}', 'Topic here for these messages, with the same fields as `topic`.'),
+    qos: choice('1', ['1', '2'] as const, 'QoS with which they are requested.'),
+  },
+  sql: {
+    table: text('', 'Table that gets a row for each message, for example `readings`.', optional),
+    columns: named(
+      text(
+        '',
+        'Value of the column: time, id, topic, level.3, payload, text, json, json.a.b or property.name.',
+      ),
+      'Columns of the table, each with its value.',
+      { countMax: 100 },
+    ),
+    marks: flag(
+      true,
+      'Keep the position in a small table of its own, `lockstep_marks`, so that each message is stored once. false: after a failure, some are stored twice.',
+    ),
+  },
+  http: {
+    body: choice(
+      'batch',
+      ['batch', 'single', 'kafka'] as const,
+      'Content of a request. batch: a JSON list of messages. single: the payload of one message. kafka: records for a REST bridge of Kafka.',
+    ),
+    headersFile: path('', 'File with additional headers, one `Name: value` per line.', optional),
+  },
+} as const;
+
+export const forwardsOption = named(
+  forwardOption,
+  'Forwards of messages to other MQTT brokers, PostgreSQL or HTTP services. Messages wait on both servers while the other system is not available. docs/FORWARDING.md has examples.',
+  { relation: 'same', countMax: 32, hasOwnFiles: true },
+);
+
+/** `isInFlightMaxSet`: true if the profile names that key. It is no part of the profile's values. */
+export type Forward = ValuesOf<typeof forwardOption> & Readonly<{ isInFlightMaxSet?: boolean }>;
+export type Forwards = Readonly<Record<string, Forward>>;

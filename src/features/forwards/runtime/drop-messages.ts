@@ -1,0 +1,54 @@
+/** Drops messages of a forward, or its dead letters, and counts them. */
+import type { Broker, DropReason, Message } from '../../../core/broker/index.ts';
+import type { ForwardLinkDeps } from './forward-link.ts';
+
+/** Number of messages in one operation. */
+const DROPPED_MAX = 1_000;
+
+export type DropMessagesDeps = Readonly<{
+  broker: Pick<Broker, 'queues' | 'attachReader' | 'drops'>;
+  propose: ForwardLinkDeps['propose'];
+}>;
+
+/** The name of a declared queue, and why its messages are dropped. */
+type Drop = Readonly<{ name: string; reason: DropReason }>;
+
+/** `done` is called when they are gone. */
+export function dropMessages(
+  { broker, propose }: DropMessagesDeps,
+  { name, reason }: Drop,
+  numbers: readonly number[],
+  done: (() => void) | null,
+): void {
+  const group = broker.queues.get(name)?.opId;
+  if (group === undefined) return;
+  broker.drops.count(name, reason, numbers.length);
+  const reader = broker.attachReader(name);
+  if (reader === null) return propose({ type: 'settleShared', group, numbers }, done);
+  const { clientId, qos2 } = reader;
+  // The other system may have some of them with QoS 2. Their packet identifiers must still be released.
+  const isPerhapsSent = (number: number): boolean => number < qos2.assignedThrough;
+  propose({ type: 'settle', clientId, numbers: numbers.filter(isPerhapsSent) }, null);
+  propose({ type: 'drop', clientId, numbers: numbers.filter((number) => !isPerhapsSent(number)) }, done);
+}
+
+/**
+ * Drops the oldest messages as long as `shouldDrop` returns true. It also gets the bytes of the earlier ones. Returns
+ * false if there are none. Otherwise `done` is called when they are gone, and there may be more.
+ */
+export function dropOldestMessages(
+  deps: DropMessagesDeps,
+  what: Drop,
+  shouldDrop: (message: Message, bytesBefore: number) => boolean,
+  done: () => void,
+): boolean {
+  const numbers: number[] = [];
+  let bytes = 0;
+  for (const { number, message } of deps.broker.queues.get(what.name)?.queue.since(0) ?? []) {
+    if (numbers.length >= DROPPED_MAX || !shouldDrop(message, bytes)) break;
+    numbers.push(number);
+    bytes += message.bytes;
+  }
+  if (numbers.length > 0) dropMessages(deps, what, numbers, done);
+  return numbers.length > 0;
+}

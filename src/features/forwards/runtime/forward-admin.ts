@@ -1,0 +1,276 @@
+/** The administration of forwards: lists them for operators, and runs their commands. */
+import {
+  deadLetterQueueOf,
+  type MessageQueue,
+  type Op,
+  type QueuedMessage,
+  type DeclaredQueueView,
+} from '../../../core/broker/index.ts';
+import { destinationKindOf, unexpectedFailure } from '../core/index.ts';
+import type { ForwardTarget, ConnectionTestResult } from '../../../ports/index.ts';
+import { requeueDeadLetters, type DropTotals } from '../../../runtime/queues/index.ts';
+import type { ForwardStatus, ForwardState, MoveResult, StandbyForwardsReport, RefusalReason } from './forward-status.ts';
+import { forwardQueueName } from './flow-meter.ts';
+import type { ForwardManager } from './forward-manager.ts';
+import { testMqttConnection } from './mqtt/test-connection.ts';
+
+/** Number of messages that one operation moves. */
+const BATCH_MAX = 1_000;
+/** Upper limit of the bytes that are added to a dead letter, without the name of its queue. */
+const DEAD_LETTER_BYTES = 128;
+
+const NOTHING_MOVED: MoveResult = { messages: 0, isFull: false };
+
+const NOT_ACTIVE = 'this server is not active';
+
+export class ForwardAdmin {
+  readonly #forwards: ForwardManager;
+  readonly #drops: Pick<DropTotals, 'sinceActive' | 'forget'>;
+  /** Why the queues of the forwards are not declared yet; null if they are. */
+  readonly #whyNotDeclared: () => string | null;
+
+  constructor(
+    forwards: ForwardManager,
+    drops: Pick<DropTotals, 'sinceActive' | 'forget'>,
+    whyNotDeclared: () => string | null,
+  ) {
+    this.#forwards = forwards;
+    this.#drops = drops;
+    this.#whyNotDeclared = whyNotDeclared;
+  }
+
+  list(): readonly ForwardStatus[] {
+    const { forwards, broker } = this.#forwards.deps;
+    const names = new Set(Object.keys(forwards));
+    for (const { name, settings } of broker.queues.all())
+      if (settings.readers === 'server') names.add(name.slice(forwardQueueName('').length));
+    return [...names].sort().map((name) => this.#statusOf(name));
+  }
+
+  standbyReport(): StandbyForwardsReport {
+    const { deps, reachability } = this.#forwards;
+    return { disk: deps.disk(), unreachable: Object.fromEntries(reachability.reasons) };
+  }
+
+  /** Gives the standby's report to the active server. Null: there is no standby. */
+  setStandbyReport(report: StandbyForwardsReport | null): void {
+    this.#forwards.standby = report;
+  }
+
+  async pause(name: string, by: string, why: string): Promise<RefusalReason> {
+    const forwarder = this.#forwards.running.get(name);
+    if (forwarder === undefined) return this.#whyNotRunning(name);
+    await this.#forwards.metadataOf(name).update({ pause: { by, why, at: this.#now() } });
+    forwarder.pause();
+    return null;
+  }
+
+  async resume(name: string): Promise<RefusalReason> {
+    const forwarder = this.#forwards.running.get(name);
+    if (forwarder === undefined) return this.#whyNotRunning(name);
+    await this.#forwards.metadataOf(name).update({ pause: null });
+    forwarder.resume();
+    return null;
+  }
+
+  /** Sets the oldest messages aside: those that arrived before `before`, or `count`. */
+  async skip(name: string, what: Readonly<{ before: number } | { count: number }>): Promise<MoveResult> {
+    const forwarder = this.#forwards.running.get(name);
+    const deadLetters = this.#deadLetters(name);
+    if (forwarder === undefined || deadLetters === null) return NOTHING_MOVED;
+    // A link must not send what is about to leave the queue.
+    forwarder.pause();
+    const why = 'an operator skipped it';
+    const fail = { type: 'fail', name: forwardQueueName(name), why, isFinal: true, at: this.#now() } as const;
+    const { bounds } = deadLetters.settings;
+    const space = {
+      messages: bounds.messages - deadLetters.queue.length,
+      bytes: bounds.bytes - deadLetters.queue.bytes,
+    };
+    const hasSpace = (): boolean => space.messages >= 0 && space.bytes >= 0;
+    const messages = await this.#inBatches(
+      forwarder.reader.queue,
+      ({ message }, done) => {
+        if ('count' in what ? done >= what.count : (message.arrivedAt ?? Infinity) >= what.before)
+          return false;
+        space.messages -= 1;
+        space.bytes -= message.bytes + DEAD_LETTER_BYTES + Buffer.byteLength(fail.name);
+        return hasSpace();
+      },
+      (numbers) => ({ ...fail, numbers }),
+    );
+    forwarder.resume();
+    return { messages, isFull: !hasSpace() };
+  }
+
+  /** Requeues the messages that were set aside. */
+  async requeueDeadLetters(name: string): Promise<MoveResult> {
+    const { deps, context } = this.#forwards;
+    const deadLetters = this.#deadLetters(name);
+    if (deadLetters === null) return NOTHING_MOVED;
+    const propose = context.propose.bind(context);
+    // Some may come back in the meantime.
+    const through = deadLetters.queue.next;
+    for (let messages = 0; ;) {
+      const { count, next } = await requeueDeadLetters({ broker: deps.broker, propose }, forwardQueueName(name), through);
+      messages += count;
+      if (next !== 'more') return { messages, isFull: next === 'full' };
+    }
+  }
+
+  /** Removes the messages that were set aside. Returns how many. */
+  async removeDeadLetters(name: string): Promise<number> {
+    const deadLetters = this.#deadLetters(name);
+    if (deadLetters === null) return 0;
+    const { queue, opId: group } = deadLetters;
+    return this.#inBatches(
+      queue,
+      () => true,
+      (numbers) => ({ type: 'settleShared', group, numbers }),
+    );
+  }
+
+  /** Removes the queue of a forward that no profile names, and the messages that were set aside. */
+  async end(name: string): Promise<RefusalReason> {
+    const { deps, isServing } = this.#forwards;
+    if (Object.hasOwn(deps.forwards, name))
+      return `forward ${name} is in the profile. Remove it there in both profiles, and restart the servers first`;
+    if (!isServing) return NOT_ACTIVE;
+    if (deps.broker.queues.get(forwardQueueName(name)) === null) return `there is no forward ${name}`;
+    for (const queue of [deadLetterQueueOf(forwardQueueName(name)), forwardQueueName(name)]) {
+      await this.#commit({ type: 'endQueue', name: queue });
+      this.#drops.forget(queue);
+    }
+    this.#forwards.metadataOf(name).delete();
+    return null;
+  }
+
+  /** Connects as an additional client, checks login and permissions, and sends nothing. */
+  async testConnection(name: string): Promise<ConnectionTestResult> {
+    const { forwards } = this.#forwards.deps;
+    const forward = Object.hasOwn(forwards, name) ? forwards[name] : undefined;
+    const unknown = { kind: 'setUp', why: `the profile has no forward ${name}`, todo: '' } as const;
+    if (forward === undefined) return unknown;
+    const failures: ConnectionTestResult[] = [];
+    // Some systems respond at one of their addresses only.
+    for (const address of forward.to) {
+      const result = await this.#testAddress({ name, forward, address }).catch(unexpectedFailure);
+      if (result.kind === 'works') return result;
+      failures.push(result);
+    }
+    return failures[0] ?? unknown;
+  }
+
+  async #testAddress(target: ForwardTarget): Promise<ConnectionTestResult> {
+    const { deps, context } = this.#forwards;
+    const { forwarding, pair } = deps;
+    switch (destinationKindOf(target.address)) {
+      case 'mqtt': {
+        const failure = await testMqttConnection({ target, pair: pair(), forwarding, clock: context.clock });
+        return failure ?? { kind: 'works', warnings: [] };
+      }
+      case 'sql':
+      case 'http':
+      case null: {
+        const destination = forwarding.batchDestination(target);
+        return destination.test().finally(() => destination.close());
+      }
+    }
+  }
+
+  #statusOf(name: string): ForwardStatus {
+    const { deps, running, reachability, flow, standby } = this.#forwards;
+    const { broker } = deps;
+    const queue = broker.queues.get(forwardQueueName(name))?.queue ?? null;
+    const aside = broker.queues.get(deadLetterQueueOf(forwardQueueName(name)))?.queue.length ?? 0;
+    const forwarder = running.get(name);
+    const pause = this.#forwards.metadataOf(name).content.pause;
+    const oldest = queue?.from(0)?.message ?? null;
+    const state = this.#stateOf(name);
+    const failure = forwarder?.failure ?? null;
+    const whyPaused = pause === null ? '' : `paused by ${pause.by}: ${pause.why}`;
+    const why = {
+      runs: '',
+      waits: failure?.why ?? this.#whyNotDeclared() ?? 'it is connecting',
+      stopped: failure?.why ?? '',
+      paused: whyPaused,
+      leftOver: 'it is in no profile any more',
+      'stands by': '',
+    }[state];
+    const todo = state === 'leftOver' ? `Remove its messages with \`lockstep forward end ${name}\`.` : '';
+    const blocked = Object.entries(standby?.unreachable ?? {}).find(([its]) => its === name)?.[1];
+    const missing = forwarder?.health.missing ?? null;
+    return {
+      name,
+      state,
+      since: state === 'paused' ? (pause?.at ?? 0) : (forwarder?.health.since ?? this.#forwards.since),
+      to: forwarder?.address ?? null,
+      isConnected: forwarder?.health.isReached ?? false,
+      isCollecting: queue !== null,
+      why,
+      todo: todo === '' ? ((failure ?? forwarder?.health.refusal)?.todo ?? '') : todo,
+      waiting: queue?.length ?? 0,
+      waitingBytes: queue?.bytes ?? 0,
+      oldestAt: oldest?.arrivedAt ?? null,
+      rate: flow.rateOf(name),
+      sent: forwarder?.sent ?? 0,
+      dropped: this.#drops.sinceActive(forwardQueueName(name)),
+      aside,
+      roomMs: flow.timeUntilFullMs(name),
+      unreachable: reachability.reasons.get(name) ?? null,
+      ...(blocked === undefined ? {} : { blocked }),
+      ...(missing === null ? {} : { missing }),
+    };
+  }
+
+  #stateOf(name: string): ForwardState {
+    const { deps, running, isServing } = this.#forwards;
+    if (!Object.hasOwn(deps.forwards, name)) return 'leftOver';
+    if (!isServing) return 'stands by';
+    if (this.#forwards.metadataOf(name).content.pause !== null) return 'paused';
+    const forwarder = running.get(name);
+    if (forwarder?.health.isRunning === true) return 'runs';
+    return forwarder?.health.failure?.kind === 'setUp' ? 'stopped' : 'waits';
+  }
+
+  /** Null if there is none, or if this server is not active. */
+  #deadLetters(name: string): DeclaredQueueView | null {
+    const { deps, isServing } = this.#forwards;
+    return isServing ? deps.broker.queues.get(deadLetterQueueOf(forwardQueueName(name))) : null;
+  }
+
+  /**
+   * Takes the oldest messages out of a queue, some at a time, because there may be millions. `shouldTake` gets the
+   * number of those before. Returns how many there were.
+   */
+  async #inBatches(
+    queue: MessageQueue,
+    shouldTake: (queued: QueuedMessage, before: number) => boolean,
+    opFor: (numbers: readonly number[]) => Op,
+  ): Promise<number> {
+    let done = 0;
+    for (;;) {
+      const numbers: number[] = [];
+      for (const queued of queue.since(0)) {
+        if (numbers.length === BATCH_MAX || !shouldTake(queued, done + numbers.length)) break;
+        numbers.push(queued.number);
+      }
+      if (numbers.length === 0) return done;
+      await this.#commit(opFor(numbers));
+      done += numbers.length;
+    }
+  }
+
+  #commit(op: Op): Promise<unknown> {
+    return new Promise((resolve) => this.#forwards.context.propose(op, resolve));
+  }
+
+  #whyNotRunning(name: string): string {
+    if (!Object.hasOwn(this.#forwards.deps.forwards, name)) return `the profile has no forward ${name}`;
+    return this.#whyNotDeclared() ?? NOT_ACTIVE;
+  }
+
+  #now(): number {
+    return this.#forwards.context.pairClock.now();
+  }
+}

@@ -1,0 +1,161 @@
+/** The health of a forward: operators see it, and the log gets a line when it changes. */
+import type { Log } from '../../../base/index.ts';
+import type { MessageQueue } from '../../../core/broker/index.ts';
+import type { ForwardFailure } from '../core/index.ts';
+
+/** For this long, operators see that messages may be missing. */
+const MISSING_MS = 3_600_000;
+/** A forward does not count as running if messages wait and none has left for this long. */
+const STALLED_MS = 15_000;
+
+export type ForwardHealthDeps = Readonly<{
+  /** The name of the forward. */
+  name: string;
+  queue: Pick<MessageQueue, 'from' | 'length'>;
+  log: Log;
+  /** Returns the pair time. */
+  now: () => number;
+}>;
+
+export class ForwardHealth {
+  readonly #deps: ForwardHealthDeps;
+  #isConnected = false;
+  #isStable = false;
+  #failure: ForwardFailure | null = null;
+  /** The problem started while the forward was connected, so a new connection does not show that it is fixed. */
+  #isPersistent = false;
+  #since: number;
+  /** When a message last left the queue. */
+  #progressAt: number;
+  #isLogged = false;
+  #refusal: ForwardFailure | null = null;
+  #missing: Readonly<{ what: string; at: number }> | null = null;
+
+  constructor(deps: ForwardHealthDeps) {
+    this.#deps = deps;
+    this.#since = deps.now();
+    this.#progressAt = this.#since;
+  }
+
+  get isConnected(): boolean {
+    return this.#isConnected;
+  }
+
+  /** True if it is connected, or between two attempts at a system that accepts connections but not the messages. */
+  get isReached(): boolean {
+    const failure = this.#failure;
+    if (this.#isConnected || failure === null) return this.#isConnected;
+    if (failure.kind === 'later') return failure.isPause === true;
+    return this.#isPersistent && this.#deps.queue.length > 0;
+  }
+
+  /** True if messages are leaving, or if it is connected and none wait. */
+  get isRunning(): boolean {
+    return this.#isHealthy && this.#stalledSince === null;
+  }
+
+  /** Why it does not run; null if it does, or if no reason is known yet. */
+  get failure(): ForwardFailure | null {
+    return this.#failure;
+  }
+
+  /** Pair time since which it has been running or not. */
+  get since(): number {
+    const stalledSince = this.#stalledSince;
+    return stalledSince === null
+      ? this.#since
+      : Math.min(stalledSince, this.#isHealthy ? Infinity : this.#since);
+  }
+
+  /** Which messages don't arrive here, or may be missing if that was found a short time ago. */
+  get missing(): string | null {
+    const missing = this.#missing;
+    const isRecent = missing !== null && this.#deps.now() - missing.at < MISSING_MS;
+    const all = [this.#refusal?.why, isRecent ? missing.what : undefined].filter((one) => one !== undefined);
+    return all.length === 0 ? null : all.join('; ');
+  }
+
+  /** Which subscriptions the other broker refuses while the forward continues; null if none. */
+  get refusal(): ForwardFailure | null {
+    return this.#refusal;
+  }
+
+  onSubscribed(refusal: ForwardFailure | null): void {
+    const { name, log } = this.#deps;
+    if (refusal?.why === this.#refusal?.why) return;
+    this.#refusal = refusal;
+    if (refusal === null)
+      return log.write({ level: 'info', text: `Forward ${name} has all its subscriptions now` });
+    const text = `Forward ${name}: ${refusal.why}, so those messages don't arrive here. To do: ${refusal.todo}`;
+    log.write({ level: 'warn', code: 'LS_FORWARD_SUBSCRIPTION', text });
+  }
+
+  /** The other system has lost messages. */
+  reportLoss(code: 'LS_FORWARD_LOST' | 'LS_FORWARD_SESSION', what: string): void {
+    const { name, log, now } = this.#deps;
+    this.#missing = { what, at: now() };
+    log.write({ level: 'warn', code, text: `Forward ${name}: ${what}` });
+  }
+
+  onConnected(): void {
+    const isOpen = this.#isPersistent && (this.#failure?.kind === 'setUp' || this.#deps.queue.length > 0);
+    this.#transition(true, isOpen ? this.#failure : null);
+  }
+
+  /** Messages have left the queue. `isConfirmed`: the other system has taken them. */
+  onProgress(isConfirmed: boolean): void {
+    this.#progressAt = this.#deps.now();
+    if (isConfirmed && (this.#failure !== null || this.#isLogged)) this.#recover();
+  }
+
+  /** Call this now and then once the connection has lasted for a while. */
+  onStable(): void {
+    this.#isStable = true;
+    if (this.#deps.queue.length === 0 || this.isRunning) this.#recover();
+  }
+
+  /** `failure`: null if an operator has ended the connection. `isLogged`: the log should report it by now. */
+  onClosed(failure: ForwardFailure | null, isLogged: boolean): void {
+    const { name, log, now } = this.#deps;
+    const state = this.#isConnected ? "can't send its messages" : 'is not connected';
+    this.#isPersistent = this.#isConnected || (this.#isPersistent && failure?.kind === 'setUp');
+    this.#isStable = false;
+    this.#transition(false, failure);
+    if (failure === null) this.#since = this.#progressAt = now();
+    if (failure === null || !isLogged || this.#isLogged) return;
+    this.#isLogged = true;
+    const { why, todo } = failure;
+    log.write({
+      level: 'warn',
+      code: 'LS_FORWARD_WAITS',
+      text: `Forward ${name} ${state}: ${why}. Its messages wait here${todo === '' ? '' : `. To do: ${todo}`}`,
+    });
+  }
+
+  get #isHealthy(): boolean {
+    return this.#isConnected && this.#failure === null;
+  }
+
+  /** Since when messages wait and none leaves; null if that is not so, or only for a moment. */
+  get #stalledSince(): number | null {
+    const { queue, now } = this.#deps;
+    const oldest = queue.from(0)?.message;
+    const since = oldest === undefined ? Infinity : Math.max(oldest.arrivedAt ?? 0, this.#progressAt);
+    return now() - since >= STALLED_MS ? since : null;
+  }
+
+  #recover(): void {
+    const { name, log } = this.#deps;
+    this.#transition(true, null);
+    if (!this.#isLogged || !this.#isStable) return;
+    this.#isLogged = false;
+    log.write({ level: 'info', text: `Forward ${name} is connected again` });
+  }
+
+  #transition(isConnected: boolean, failure: ForwardFailure | null): void {
+    const wasWell = this.#isHealthy;
+    this.#isConnected = isConnected;
+    this.#failure = failure;
+    if (this.#isHealthy !== wasWell) this.#since = this.#deps.now();
+  }
+}

@@ -1,0 +1,300 @@
+/**
+ * Runs one forward while this server is active: opens links, tries the next address when one fails, backs off, and
+ * drops messages that have waited too long. An error in a link stops only this forward.
+ */
+import { errorText, type Cancel, type Clock, type Log, type Random } from '../../../base/index.ts';
+import type { Message, Session } from '../../../core/broker/index.ts';
+import { CLOUD_LIMITS, kindOfForward, unexpectedFailure, type ForwardFailure } from '../core/index.ts';
+import type { SweptQueue } from '../../../runtime/queues/index.ts';
+import { dropMessages, dropOldestMessages, type DropMessagesDeps } from './drop-messages.ts';
+import { forwardQueueName } from './flow-meter.ts';
+import { guardCallback } from './guard-callback.ts';
+import type { ForwardLink, ForwardLinkDeps, LinkOpener } from './forward-link.ts';
+import type { ForwardMetadata } from './forward-metadata.ts';
+import { MessageRetryPolicy } from './message-retry-policy.ts';
+import { retryBackoffMs } from './retry-backoff.ts';
+import { ForwardHealth } from './forward-health.ts';
+
+/** A connection works if it has lasted this long. A system that refuses every message is noticed sooner. */
+const STABLE_MS = 15_000;
+const CHECK_MS = 10_000;
+
+export type ForwarderDeps = Readonly<{
+  /** Opens a link to each address of the forward. */
+  openLink: LinkOpener;
+  addresses: readonly string[];
+  target: Omit<ForwardLinkDeps['target'], 'address'>;
+  broker: DropMessagesDeps['broker'];
+  metadata: ForwardMetadata;
+  log: Log;
+  clock: Clock;
+  random: Random;
+  /** The epoch of this server's claim, and the last one in which an operator forced the pair. */
+  epochs: () => Readonly<{ current: number; forced: number }>;
+}> &
+  Pick<ForwardLinkDeps, 'pair' | 'now' | 'published' | 'positionOf' | 'propose' | 'proposeLater' | 'isHoldingBack'>;
+
+export class Forwarder {
+  readonly #deps: ForwarderDeps;
+  readonly reader: Session;
+  readonly health: ForwardHealth;
+  readonly #retries: MessageRetryPolicy;
+  #link: ForwardLink | null = null;
+  /** Handles an unexpected error of that link. */
+  #onError: (error: unknown) => void = () => undefined;
+  /** From then on, errors of that link are ignored. */
+  #ignoreLinkErrors: () => void = () => undefined;
+  #address = 0;
+  /** Failures since messages were last taken, or since a connection has lasted. */
+  #failures = 0;
+  /** Until the next attempt, or until the connection has lasted. */
+  #timer: Cancel = () => undefined;
+  #cancelAgeCheck: Cancel;
+  /** The other system allows no connection before this time. */
+  #notBefore = 0;
+  #isStopped = false;
+  #isDraining = false;
+  /** Fulfils when both servers know of the last connection. */
+  #epochSaved: Promise<void> = Promise.resolve();
+  /** False if this server has just made the other system forget its session. */
+  #hasSession = true;
+  /** Messages taken since this server became active. */
+  sent = 0;
+
+  constructor(deps: ForwarderDeps, reader: Session) {
+    const { target, log, now, clock } = deps;
+    this.#deps = deps;
+    this.reader = reader;
+    const { name, forward } = target;
+    const { queue } = reader;
+    this.health = new ForwardHealth({ name, queue, log, now });
+    // A database has one position for all messages, and packet identifiers with QoS 2 must not be used twice.
+    const mayOvertake = kindOfForward(forward) !== 'sql' && forward.mqtt.qos === '1';
+    this.#retries = new MessageRetryPolicy({ name, queue, mayOvertake, now: () => clock.now() });
+    this.#cancelAgeCheck = clock.after(CHECK_MS, () => this.#dropOld());
+    this.resume();
+  }
+
+  /** The address in use, or the next one to try. */
+  get address(): string {
+    const { addresses } = this.#deps;
+    return addresses[this.#address % addresses.length] ?? '';
+  }
+
+  /** Why it does not run; null if it does, or if it is connecting for the first time. */
+  get failure(): ForwardFailure | null {
+    const { isRunning, failure, isConnected } = this.health;
+    if (isRunning || failure !== null || !isConnected) return failure;
+    const why = this.#retries.lastFailure?.why ?? 'the other system has not confirmed the oldest message yet';
+    return { kind: 'later', why, todo: '' };
+  }
+
+  /** Its queue, if expired messages must leave it although no link sends; otherwise null. */
+  get sweptQueue(): SweptQueue | null {
+    const { forward } = this.#deps.target;
+    const { expired } = forward;
+    const isDropping = expired === 'drop' || (expired === 'auto' && kindOfForward(forward) === 'mqtt');
+    if (!isDropping || this.health.isRunning) return null;
+    const { queue, qos2, unsentFrom } = this.reader;
+    // A message with QoS 2 that the other broker may have is still delivered. Source: MQTT5-4.3.3-7.
+    const from = Math.min(unsentFrom, qos2.assignedThrough);
+    return { queue, expire: (numbers) => this.#expire(numbers.filter((number) => number >= from)) };
+  }
+
+  deliver(): void {
+    try {
+      this.#link?.deliver();
+    } catch (error) {
+      this.#onError(error);
+    }
+  }
+
+  /** Finishes what was sent, and sends nothing more until `undrain`. */
+  async drain(): Promise<void> {
+    this.#isDraining = true;
+    await this.#link?.drain().catch(this.#onError);
+  }
+
+  undrain(): void {
+    this.pause();
+    this.#isDraining = false;
+    this.resume();
+  }
+
+  /** Starts, unless an operator has paused the forward. */
+  resume(): void {
+    const isPaused = this.#deps.metadata.content.pause !== null;
+    if (this.#isStopped || this.#isDraining || this.#link !== null || isPaused) return;
+    this.#timer();
+    const { clock } = this.#deps;
+    if (clock.now() >= this.#notBefore) this.#openIfActive();
+    else this.#timer = clock.after(this.#notBefore - clock.now(), () => this.resume());
+  }
+
+  /** Ends the connection until `resume`. */
+  pause(): void {
+    // A CONNECT may be on its way.
+    if (this.#link !== null) this.#delayNextConnect();
+    this.#closeLink();
+    this.#retries.endRound();
+    this.health.onClosed(null, false);
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#cancelAgeCheck();
+    this.pause();
+  }
+
+  /**
+   * A commit shows that this server is still active. One that was frozen would otherwise take the session at the other
+   * system away from the server that has taken over.
+   */
+  #openIfActive(): void {
+    let isWanted = true;
+    this.#timer = () => (isWanted = false);
+    this.#deps.propose({ type: 'barrier' }, () => {
+      if (isWanted) this.#open();
+    });
+  }
+
+  #open(): void {
+    let isCurrent = true;
+    const onError = (error: unknown): void => {
+      if (isCurrent) this.#stopAfter(error);
+    };
+    this.#onError = onError;
+    this.#ignoreLinkErrors = () => (isCurrent = false);
+    guardCallback(() => (this.#link = this.#deps.openLink(this.#linkDeps(onError))), onError)();
+  }
+
+  #linkDeps(onError: ForwardLinkDeps['onError']): ForwardLinkDeps {
+    const { target, metadata, epochs, clock, random } = this.#deps;
+    const { pair, now, published, positionOf, propose, proposeLater, isHoldingBack } = this.#deps;
+    const { current, forced } = epochs();
+    const { epoch } = metadata.content;
+    const startsClean = epoch === 0 || epoch < forced;
+    return {
+      ...{ pair, now, published, positionOf, isHoldingBack, random, metadata, startsClean, onError },
+      target: { ...target, address: this.address },
+      reader: this.reader,
+      retries: this.#retries,
+      clock: {
+        now: () => clock.now(),
+        wall: () => clock.wall(),
+        // A tiny delay can round to no time at all, and the link would then set it again without end.
+        after: (ms, act) => clock.after(Math.ceil(ms), guardCallback(act, onError)),
+        soon: (act) => clock.soon(guardCallback(act, onError)),
+      },
+      propose: (op, done) => propose(op, done && guardCallback(done, onError)),
+      proposeLater: (op, done) => proposeLater(op, done && guardCallback(done, onError)),
+      onConnected: (hasLostSession) => {
+        this.health.onConnected();
+        this.#delayNextConnect();
+        this.#awaitStable();
+        if (epoch !== current) this.#epochSaved = metadata.update({ epoch: current });
+        if (hasLostSession && this.#hasSession) this.#warnOfLostSession();
+        this.#hasSession = !startsClean;
+      },
+      onSubscribed: (refusal) => this.health.onSubscribed(refusal),
+      onMessagesLost: (what) => this.health.reportLoss('LS_FORWARD_LOST', what),
+      onConfirmed: (count) => {
+        this.sent += count;
+        this.#failures = 0;
+        this.health.onProgress(true);
+      },
+      onRefused: (numbers, why) => {
+        const name = forwardQueueName(target.name);
+        propose({ type: 'fail', name, numbers, why, isFinal: true, at: now() }, null);
+        this.health.onProgress(false);
+      },
+      onExpired: (numbers) => this.#expire(numbers),
+      onClosed: (failure) => {
+        this.#forgetLink();
+        if (failure === null) void this.#epochSaved.then(() => this.resume());
+        else this.#backOff(failure);
+      },
+    };
+  }
+
+  #awaitStable(): void {
+    this.#timer();
+    this.#timer = this.#deps.clock.after(STABLE_MS, () => {
+      this.health.onStable();
+      if (this.health.isRunning) this.#failures = 0;
+      this.#awaitStable();
+    });
+  }
+
+  #stopAfter(error: unknown): void {
+    const { target, log } = this.#deps;
+    const failure = unexpectedFailure(error);
+    if (this.health.failure?.why !== failure.why) {
+      const frames =
+        (error instanceof Error ? (error.stack ?? '') : '')
+          .split(errorText(error))
+          .at(-1)
+          ?.match(/^ +at .*/gm) ?? [];
+      const text = [`Forward ${target.name} has stopped: ${failure.why}`, ...frames].join('\n');
+      log.write({ level: 'error', code: 'LS_FORWARD_ERROR', text });
+    }
+    this.#closeLink();
+    this.#backOff(failure);
+  }
+
+  #backOff(failure: ForwardFailure): void {
+    this.#retries.endRound();
+    const rounds = this.#scheduleRetry();
+    this.health.onClosed(failure, failure.kind === 'setUp' || rounds > 1);
+  }
+
+  #expire(numbers: readonly number[]): void {
+    const { name } = this.#deps.target;
+    if (numbers.length > 0) dropMessages(this.#deps, { name: forwardQueueName(name), reason: 'expired' }, numbers, null);
+  }
+
+  #closeLink(): void {
+    const link = this.#link;
+    this.#forgetLink();
+    guardCallback(() => link?.close(), this.#onError)();
+  }
+
+  #delayNextConnect(): void {
+    const { clock, target } = this.#deps;
+    this.#notBefore = clock.now() + CLOUD_LIMITS[target.forward.mqtt.dialect].connectPauseMs;
+  }
+
+  #forgetLink(): void {
+    this.#timer();
+    this.#ignoreLinkErrors();
+    this.#link = null;
+  }
+
+  /** Tries the next address after the backoff. Returns how many times all addresses have failed. */
+  #scheduleRetry(): number {
+    const { addresses, clock, random } = this.#deps;
+    this.#failures += 1;
+    this.#address = (this.#address + 1) % addresses.length;
+    const { isSearching } = this.#retries;
+    const ms = retryBackoffMs({ failures: this.#failures, addresses: addresses.length, isSearching }, random);
+    this.#timer = clock.after(ms, () => this.resume());
+    return Math.floor(this.#failures / addresses.length);
+  }
+
+  #warnOfLostSession(): void {
+    const { from } = this.#deps.target.forward.back;
+    if (from.length > 0)
+      this.health.reportLoss(
+        'LS_FORWARD_SESSION',
+        `${this.address} has kept no messages for this pair while it was not connected. Messages to ${from.join(', ')} may be missing`,
+      );
+  }
+
+  #dropOld(): void {
+    const { clock, target, now } = this.#deps;
+    const { ageMax } = target.forward.limits;
+    const isOld = ({ arrivedAt = Infinity }: Message): boolean => ageMax > 0 && arrivedAt + ageMax <= now();
+    if (!dropOldestMessages(this.#deps, { name: forwardQueueName(target.name), reason: 'age' }, isOld, () => this.#dropOld()))
+      this.#cancelAgeCheck = clock.after(CHECK_MS, () => this.#dropOld());
+  }
+}

@@ -1,0 +1,52 @@
+/** Plugs the forwards into a server: its queues, its journal and its connections. */
+import { required } from '../../../base/index.ts';
+import type { DeclaredQueue } from '../../../core/broker/index.ts';
+import type { Forwards as ForwardOptions } from '../options.ts';
+import { seq } from '../../../core/pair/index.ts';
+import { epochAt } from '../../../core/replication/index.ts';
+import type { Forwarding } from '../../../ports/index.ts';
+import type { ConnectionContext } from '../../../runtime/connections/index.ts';
+import type { PluginHost, ServerPlugin } from '../../../runtime/server/index.ts';
+import { ForwardAdmin } from './forward-admin.ts';
+import { ForwardManager, forwardQueues } from './forward-manager.ts';
+
+export class ForwardsPlugin implements ServerPlugin {
+  readonly queues: readonly DeclaredQueue[];
+  readonly #options: ForwardOptions;
+  readonly #forwarding: Forwarding;
+  #admin: ForwardAdmin | null = null;
+
+  constructor(options: ForwardOptions, forwarding: Forwarding) {
+    this.queues = forwardQueues(options);
+    this.#options = options;
+    this.#forwarding = forwarding;
+  }
+
+  /** What operators see and do. Exists once the server is open. */
+  get admin(): ForwardAdmin {
+    return required(this.#admin, 'the forwards of an open server');
+  }
+
+  attach(context: ConnectionContext, host: PluginHost): ForwardManager {
+    const { broker, replication, metadata, log } = host;
+    const epochOf = (at: number): number => epochAt(replication.replica.store.journal.epochs, seq(at));
+    const forwards = new ForwardManager(
+      {
+        ...{ broker, metadata, log },
+        forwards: this.#options,
+        forwarding: this.#forwarding,
+        pair: host.pairLabel,
+        pairId: () => replication.replica.store.identity.pairId ?? '',
+        positionOf: ({ opId: { seq, index } }) => ({ epoch: epochOf(seq), seq, index }),
+        epochs: () => {
+          const { journal, identity } = replication.replica.store;
+          return { current: journal.last.epoch, forced: identity.recordSeen?.forced.at(-1)?.epoch ?? 0 };
+        },
+        disk: () => replication.disk,
+      },
+      context,
+    );
+    this.#admin = new ForwardAdmin(forwards, host.drops, () => host.declarations.whyNot);
+    return forwards;
+  }
+}

@@ -1,0 +1,240 @@
+/**
+ * Monitors forwards, and reports those that can't send, run out of space or drop messages, and those that have
+ * recovered. Both servers remember what was reported, so that a failover does not report it again.
+ */
+import { minuteText, type Cancel, type Clock } from '../../../base/index.ts';
+import { totalOf, type Drops } from '../../../core/broker/index.ts';
+import { parseEvent, FORWARD_HOURS_MAX, type EventFields, type PairEvent } from '../../../core/events/index.ts';
+import type { Triggers } from '../../alerts/options.ts';
+import { collectsNothing, dropReasonsText, notCollectedText } from '../../../core/verdict/index.ts';
+import type { ForwardAdmin, ForwardStatus } from '../runtime/index.ts';
+import type { ReplicatedMetadata } from '../../../runtime/metadata/index.ts';
+import type { EventRecorder } from '../../../server/monitoring/event-recorder.ts';
+import type { DropMonitor } from '../../../server/monitoring/drop-monitor.ts';
+
+const POLL_MS = 10_000;
+/** Shorter interruptions are not reported. */
+const OUTAGE_MS_MIN = 60_000;
+const HOUR_MS = 3_600_000;
+/** A forward is too slow if its queue is longer than this and has only grown for an hour. */
+const WAITING_USUAL = 10_000;
+/** Forwards that are no longer in any profile are reported once a day. */
+const LEFT_OVER_MS = 24 * HOUR_MS;
+/** Each of these is reported once. */
+const HOURS = [24, 8, 2];
+const METADATA_KEY = 'forwards';
+const RETENTION_MS = 30 * 86_400_000;
+
+type Fields = EventFields<'forward'>;
+
+/** `rank`: number of levels that were passed at the last report. */
+type Reported = Readonly<{ event: PairEvent & { type: 'forward' }; rank: number }>;
+
+/** What this server has seen of a forward since it became active. */
+type Observation = {
+  /** Time since which it has not been running; null if it is. */
+  downSince: number | null;
+  /** Time since which it has been connected while the standby could not connect; otherwise null. */
+  blockedAt: number | null;
+  /** When the queue was last this short, and its length then. */
+  shortest: Readonly<{ at: number; waiting: number }>;
+};
+
+export type ForwardMonitorDeps = Readonly<{
+  triggers: Triggers;
+  forwards: Pick<ForwardAdmin, 'list'>;
+  dropMonitor: Pick<DropMonitor, 'takeForwardDrops'>;
+  metadata: Pick<ReplicatedMetadata, 'read' | 'write'>;
+  recorder: Pick<EventRecorder, 'emit' | 'inherit'>;
+  clock: Clock;
+}>;
+
+export class ForwardMonitor {
+  readonly #deps: ForwardMonitorDeps;
+  readonly #levels: Readonly<Record<'hours' | 'waiting' | 'aside', readonly number[]>>;
+  readonly #reported = new Map<string, Reported>();
+  readonly #observation = new Map<string, Observation>();
+  /** Null if this server is not active. */
+  #timer: Cancel | null = null;
+
+  constructor(deps: ForwardMonitorDeps) {
+    const { triggers } = deps;
+    this.#deps = deps;
+    this.#levels = {
+      hours: [...HOURS, ...triggerThresholds(triggers, 'hours', 'below')],
+      waiting: triggerThresholds(triggers, 'waiting', 'above'),
+      aside: triggerThresholds(triggers, 'aside', 'above'),
+    };
+  }
+
+  /** Must be called after every step of the pair. */
+  update(isServing: boolean): void {
+    if (isServing === (this.#timer !== null)) return;
+    this.#timer?.();
+    this.#timer = null;
+    this.#reported.clear();
+    this.#observation.clear();
+    const { metadata, recorder } = this.#deps;
+    if (isServing) {
+      for (const reported of parseReported(metadata.read(METADATA_KEY))) this.#reported.set(reported.event.fields.forward, reported);
+      this.#schedulePoll();
+    }
+    // Only the active server knows the state of the forwards.
+    recorder.inherit(
+      'forward',
+      Array.from(this.#reported.values(), ({ event }) => event),
+    );
+  }
+
+  #schedulePoll(): void {
+    this.#timer = this.#deps.clock.after(POLL_MS, () => {
+      this.#poll();
+      this.#schedulePoll();
+    });
+  }
+
+  #poll(): void {
+    const { forwards, metadata } = this.#deps;
+    const statuses = forwards.list();
+    const news = statuses.filter((status) => this.#evaluate(status)).length;
+    const ended = [...this.#reported].filter(([name]) => !statuses.some((status) => status.name === name));
+    for (const [name, { event }] of ended) {
+      this.#emit({ ...event.fields, present: 'runs', waiting: 0, aside: 0, dropped: 0, why: '', todo: '' });
+      this.#reported.delete(name);
+    }
+    if (news + ended.length > 0)
+      metadata.write(METADATA_KEY, JSON.stringify([...this.#reported.values()]), RETENTION_MS, () => undefined);
+  }
+
+  /** Returns true if it has reported something. */
+  #evaluate(status: ForwardStatus): boolean {
+    const { name, waiting, aside, roomMs } = status;
+    const now = this.#deps.clock.now();
+    const reported = this.#reported.get(name);
+    const previous = reported?.event.fields ?? null;
+    const observation = this.#observe(status, now);
+    const isSlow = waiting > WAITING_USUAL && now - observation.shortest.at >= HOUR_MS;
+    const drops = this.#deps.dropMonitor.takeForwardDrops(name);
+    const dropped = totalOf(drops);
+    const present = withDrops(conditionOf(status, previous, now - (observation.downSince ?? now)), drops);
+    // A server that has just taken over doesn't know yet how fast the queue grows.
+    const hours =
+      roomMs === null
+        ? (previous?.hours ?? FORWARD_HOURS_MAX)
+        : Math.min(Math.floor(roomMs / HOUR_MS), FORWARD_HOURS_MAX);
+    const isBlocked = now - (observation.blockedAt ?? now) >= OUTAGE_MS_MIN;
+    const notices = [
+      ...(isBlocked ? [`the standby could not take it over: ${status.blocked ?? ''}`] : []),
+      ...(status.missing === undefined ? [] : [status.missing]),
+    ];
+    const isFilling = isSlow || present !== 'runs';
+    const size = { waiting, aside, hours: isFilling ? hours : FORWARD_HOURS_MAX };
+    const [rank, left] = [1, 2].map(
+      (times) => Number(isSlow) + notices.length + this.#rankOf(size, times),
+    ) as [number, number];
+    const isNew =
+      present !== (previous?.present ?? 'runs') || dropped > 0 || isDue(reported, this.#deps.clock.wall());
+    if (!isNew && rank <= (reported?.rank ?? 0) && left >= (reported?.rank ?? 0)) return false;
+    const event = this.#emit({
+      forward: name,
+      present,
+      ...size,
+      since: minuteText(status.since > 0 ? status.since : this.#deps.clock.wall()),
+      dropped,
+      why: [
+        dropped > 0 ? dropReasonsText(drops) : '',
+        whyOf(status, { isSlow, isPassed: rank > notices.length }),
+        ...notices,
+      ]
+        .filter((why) => why !== '')
+        .join('; '),
+      todo: status.todo,
+    });
+    if (present === 'runs' && rank === 0) this.#reported.delete(name);
+    else this.#reported.set(name, { event, rank });
+    return true;
+  }
+
+  #observe({ name, state, waiting, blocked }: ForwardStatus, now: number): Observation {
+    const shortest = { at: now, waiting };
+    const observation = this.#observation.get(name) ?? { downSince: null, blockedAt: null, shortest };
+    this.#observation.set(name, observation);
+    if (state !== 'runs' || waiting <= observation.shortest.waiting) observation.shortest = shortest;
+    observation.downSince = state === 'runs' ? null : (observation.downSince ?? now);
+    observation.blockedAt = state === 'runs' && blocked !== undefined ? (observation.blockedAt ?? now) : null;
+    return observation;
+  }
+
+  #emit(fields: Fields): Reported['event'] {
+    // `emit` returns the event with these fields.
+    return this.#deps.recorder.emit({ type: 'forward', fields }) as Reported['event'];
+  }
+
+  /** Returns how many levels are passed if everything is `times` as bad. */
+  #rankOf({ hours, waiting, aside }: Pick<Fields, 'hours' | 'waiting' | 'aside'>, times: number): number {
+    const above = (levels: readonly number[], value: number): number =>
+      levels.filter((level) => value * times > level).length;
+    return (
+      this.#levels.hours.filter((level) => hours / times < level).length +
+      above(this.#levels.waiting, waiting) +
+      above(this.#levels.aside, aside)
+    );
+  }
+}
+
+/** `downMs`: how long it has not been running. */
+function conditionOf({ state }: ForwardStatus, previous: Fields | null, downMs: number): string {
+  if (state === 'runs') return 'runs';
+  // The reported state stays until the forward is running again.
+  if (previous?.present === 'full') return 'full';
+  if (state === 'waits') return downMs >= OUTAGE_MS_MIN ? 'waits' : (previous?.present ?? 'runs');
+  return state === 'leftOver' ? 'left over' : state;
+}
+
+/** Messages that were only too old don't hide why the forward is not sending. */
+function withDrops(present: string, drops: Drops): string {
+  const old = drops.expired + drops.age;
+  if (totalOf(drops) > old) return 'full';
+  return old > 0 && present === 'runs' ? 'expired' : present;
+}
+
+/** True if a leftover forward must be reported again. */
+const isDue = (reported: Reported | undefined, now: number): boolean =>
+  reported?.event.fields.present === 'left over' && now - reported.event.at >= LEFT_OVER_MS;
+
+/** Empty if nothing needs attention. */
+function whyOf(
+  status: ForwardStatus,
+  { isSlow, isPassed }: Readonly<Record<'isSlow' | 'isPassed', boolean>>,
+): string {
+  const { state, why, aside } = status;
+  if (collectsNothing(status)) return notCollectedText(why);
+  if (state !== 'runs') return why;
+  if (isSlow) return 'messages arrive faster than it can send them';
+  if (!isPassed) return '';
+  return aside > 0
+    ? `${aside} ${aside === 1 ? 'message was' : 'messages were'} refused`
+    : 'many messages are queued';
+}
+
+/** Returns the limits in the triggers. Each is a level, because a trigger needs an event when its limit is passed. */
+const triggerThresholds = (triggers: Triggers, field: keyof Fields, side: 'above' | 'below'): number[] =>
+  Object.values(triggers).flatMap(({ on, when }) => {
+    const condition: Readonly<Record<string, unknown>> | undefined =
+      on === 'forward' ? when[field] : undefined;
+    const level = condition?.[side];
+    return typeof level === 'number' ? [level] : [];
+  });
+
+/** Empty if another release wrote the metadata in a different form. */
+function parseReported(text: string | null): readonly Reported[] {
+  try {
+    const stored = JSON.parse(text ?? '[]') as readonly Reported[]; // Written by `#poll`, perhaps of another release.
+    return stored.flatMap(({ event: written, rank }) => {
+      const event = parseEvent(written);
+      return event?.type === 'forward' ? [{ event, rank }] : [];
+    });
+  } catch {
+    return [];
+  }
+}

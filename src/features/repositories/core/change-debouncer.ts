@@ -1,0 +1,55 @@
+/**
+ * Debounces changes: they are complete once they have stayed the same for a while. This includes removals, because
+ * many programs save a file by removing the old one first. Changes made together are published together.
+ */
+import type { Difference } from './differences.ts';
+import type { ChunkedWork } from './chunked-work.ts';
+
+/**
+ * Factor for the waiting time after which the other changes are published without a file that keeps changing.
+ */
+const MAX_WAIT_FACTOR = 10;
+
+export class ChangeDebouncer {
+  readonly #debounceMs: number;
+  #since = new Map<string, Readonly<{ print: string; at: number }>>();
+  #first: number | null = null;
+  /** Time until the last of the given changes is complete, if nothing else changes. */
+  remainingMs = 0;
+  /** True if a file has kept changing for too long. The other changes are returned without it. */
+  isOverdue = false;
+
+  constructor(debounceMs: number) {
+    this.#debounceMs = debounceMs;
+  }
+
+  /**
+   * Returns the changes to publish now, or none while others are still in progress. `now`: from a monotonic
+   * clock.
+   */
+  *stableChanges(changes: readonly Difference[], now: number): ChunkedWork<readonly Difference[]> {
+    const since = new Map<string, Readonly<{ print: string; at: number }>>();
+    const stable: Difference[] = [];
+    this.remainingMs = 0;
+    for (const change of changes) {
+      yield;
+      const { path, stat } = change;
+      const print = stat === null ? '' : `${stat.print} ${stat.rights}`;
+      const known = this.#since.get(path);
+      const one = known?.print === print ? known : { print, at: now };
+      since.set(path, one);
+      this.remainingMs = Math.max(this.remainingMs, one.at + this.#debounceMs - now);
+      if (now - one.at >= this.#debounceMs) stable.push(change);
+    }
+    this.#since = since;
+    if (changes.length === 0) this.#first = null;
+    else this.#first ??= now;
+    this.isOverdue = this.#first !== null && now - this.#first >= MAX_WAIT_FACTOR * this.#debounceMs;
+    return stable.length === changes.length || this.isOverdue ? stable : [];
+  }
+
+  /** Call this when the returned changes have been published. */
+  reset(): void {
+    this.#first = null;
+  }
+}

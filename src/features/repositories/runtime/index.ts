@@ -1,0 +1,8 @@
+/**
+ * File sync: synchronises directories between both servers.
+ * Source: docs/REPOSITORIES.md.
+ */
+export { Repositories } from './repositories.ts';
+export { RepositoryFileSync } from './repository-file-sync.ts';
+export { type RepositoryView, type RepositoryContext } from './repository-context.ts';
+export { type RepositoryRole } from './role-task.ts';

@@ -1,0 +1,99 @@
+/** Manages services. One that an operator has stopped stays stopped after a takeover. */
+import type { Command } from 'commander';
+import { timeOfDay } from '../../../core/verdict/index.ts';
+import { sendToActive, readFromBoth, printRefusal, nullIfUnavailable } from '../../../cli/access/active-server.ts';
+import { parseDuration } from '../../../cli/terminal/duration.ts';
+import { exitCode } from '../../../cli/exit-codes.ts';
+import { isHeld, WAIT_TEXT, waitUntilHeld } from './service-holds.ts';
+import { jsonText } from '../../../cli/terminal/json-text.ts';
+import {
+  clientsOf,
+  otherServer,
+  ownServerCommand,
+  profileOf,
+  parseServerName,
+  type ServerName,
+  type TargetOptions,
+  currentOperator,
+  type ResponseOf,
+} from '../../../cli/target-options.ts';
+
+type On = TargetOptions & Readonly<{ on: ServerName }>;
+type ServicesListing = ResponseOf<'GET /services'>;
+type ServiceRow = ServicesListing['services'][number];
+
+export function addServiceCommand(program: Command): void {
+  const group = program.command('service').description('manage programs that run on the active server');
+  ownServerCommand(group, 'list', 'list the services and their state on each server')
+    .option('--json', 'print JSON', false)
+    .action(async ({ on, json, ...options }: On & Readonly<{ json: boolean }>) => {
+      const listings = await readFromBoth(on, options, (client) => client.get('/services'));
+      if (json) return console.log(jsonText(listings));
+      for (const line of linesOf(listings)) console.log(line);
+    });
+  for (const [type, done, meaning] of [
+    ['stop', 'stopped', 'stop a service; it stays stopped after a takeover'],
+    ['start', 'started', 'start a service that was stopped, has failed or has finished'],
+  ] as const)
+    ownServerCommand(group, `${type} <name>`, meaning)
+      .option('--why <text>', 'reason to record', 'requested by an operator')
+      .action(async (name: string, { on, why, ...options }: On & Readonly<{ why: string }>) => {
+        const request = { type, name, by: currentOperator(), why };
+        const report = await sendToActive(await profileOf(on, options, 'look'), (client) =>
+          client.post('/services', request),
+        );
+        if (report.kind === 'done') return console.log(`${done} ${name}`);
+        printRefusal(report);
+      });
+  ownServerCommand(group, 'holds <name>', 'check whether this server has a service (exit code 0, otherwise 5)')
+    .option('--wait <time>', WAIT_TEXT, parseDuration, 0)
+    .action(async (name: string, { on, wait, ...options }: On & Readonly<{ wait: number }>) => {
+      const { own, peer } = clientsOf(await profileOf(on, options, 'look'));
+      const row = await waitUntilHeld(name, wait, own, peer);
+      if (isHeld(row)) return console.log(`${on} has ${name}, with token ${row.token}`);
+      console.log(
+        row === undefined ? `${on} has no service ${name}` : `${on} does not have ${name}: ${describeState(row)}`,
+      );
+      process.exitCode = exitCode('refused');
+    });
+  ownServerCommand(group, 'move <name>', 'move a service with `run: one` to another server')
+    .option('--to <server>', 'server of this pair that gets the service', parseServerName)
+    .action(async (name: string, { on, to, ...options }: On & Readonly<{ to?: ServerName }>) => {
+      const { own, peer } = clientsOf(await profileOf(on, options, 'look'));
+      const request = { type: 'move', name, by: currentOperator(), why: 'moved' } as const;
+      const from = { [on]: own, [otherServer(on)]: peer };
+      for (const server of [on, otherServer(on)].filter((one) => one !== to)) {
+        const report = await nullIfUnavailable(
+          () => from[server]?.post('/services', request) ?? Promise.resolve(null),
+        );
+        if (report?.kind === 'done')
+          return console.log(`${server} is releasing ${name}; another server will take it`);
+      }
+      console.error(
+        `${name} was not moved, because no server that could release it has it. To move services that run on the active server, use \`lockstep switchover\``,
+      );
+      process.exitCode = exitCode('refused');
+    });
+}
+
+type Listings = Readonly<Record<ServerName, ServicesListing | null>>;
+
+function linesOf({ primary, secondary }: Listings): string[] {
+  const rows = (listing: ServicesListing | null): readonly ServiceRow[] => listing?.services ?? [];
+  const names = [...new Set([...rows(primary), ...rows(secondary)].map(({ name }) => name))];
+  if (names.length === 0) return ['the profile has no services'];
+  const width = Math.max(...names.map(({ length }) => length));
+  const on = (listing: ServicesListing | null, name: string): string => {
+    const row = rows(listing).find((one) => one.name === name);
+    return listing === null ? 'not responding' : row === undefined ? 'not in its profile' : describeState(row);
+  };
+  return names.map(
+    (name) => `${name.padEnd(width)}  primary: ${on(primary, name)}; secondary: ${on(secondary, name)}`,
+  );
+}
+
+function describeState({ state, since, token, why }: ServiceRow): string {
+  if (state === 'runs')
+    return `running since ${timeOfDay(since)}, token ${token}${why === '' ? '' : `; ${why}`}`;
+  return why === '' ? state : `${state} (${why})`;
+}

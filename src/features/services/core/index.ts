@@ -1,0 +1,27 @@
+/**
+ * Services: programs that run on one of two servers. The decisions here have no side effects;
+ * `features/services/runtime` executes them.
+ */
+export {
+  KILL_AFTER_MS,
+  NO_SERVICES,
+  LEASE_MARGIN_MS,
+  ServiceLease,
+  type LeaseResponse,
+  type LeaseRequest,
+  type ServiceRole,
+} from './service-lease.ts';
+export {
+  ServiceScheduler,
+  type ProcessExit,
+  type ServiceEffect,
+  type ServiceStatus,
+  type ServiceState,
+  type SchedulerInput,
+  type OperatorOverride,
+} from './service-scheduler.ts';
+export { serviceStopMsMax } from './stop-order.ts';
+export { RegistryLease, type RegistryRow } from './registry-lease.ts';
+export { type RegistryOptions } from './registry-options.ts';
+export { type AddressOptions, type Addresses } from './address-options.ts';
+export { serviceLeaseMs, withoutRepositories, type ServiceOptions, type ServiceDefinitions } from './service-options.ts';

@@ -1,0 +1,66 @@
+/**
+ * Programs that run beside this server and never outlive it. Each is killed with its whole process tree when
+ * the server exits or when its permitted time is over. The same applies to addresses of this machine. Source:
+ * docs/SERVICES.md.
+ */
+import type { ProcessExit } from './core/index.ts';
+
+export type ProgramSpec = Readonly<{
+  name: string;
+  /** The program to run or, with `undo`, a command to execute once. Uses absolute paths and no shell. */
+  command: readonly string[];
+  /** The command that reverses `command`; null if `command` is a program that keeps running. */
+  undo: readonly string[] | null;
+  /** Empty: the same user as this server. */
+  user: string;
+  /** In addition to PATH, HOME and LANG. */
+  variables: Readonly<Record<string, string>>;
+}>;
+
+/** An address with its prefix length, and the interface that gets it. */
+export type InterfaceAddress = Readonly<{ name: string; address: string; interface: string }>;
+
+export type ProgramEvents = Readonly<{
+  /**
+   * Programs can be started. `isolationWarning`: why a hidden program could survive; null if none could. Reported again
+   * after `lost`.
+   */
+  ready: (isolationWarning: string | null) => void;
+  started: (name: string) => void;
+  exited: (name: string, exit: ProcessExit) => void;
+  /** The program did not stop when it should. Stopping it will be retried. */
+  stuck: (name: string, why: string) => void;
+  /** A line of the program's output. */
+  output: (name: string, line: string) => void;
+  /**
+   * `is`: `here`, `gone`, `foreign` if another machine has the address too, or `failed` if this machine can't
+   * get it.
+   */
+  address: (name: string, is: string, why: string) => void;
+  /** All programs have been stopped, or will be before `ready` comes again. */
+  lost: (why: string) => void;
+}>;
+
+export interface Programs {
+  /**
+   * First stops the programs that an earlier process of this server has left, and reverses what is left of
+   * `undoable`.
+   */
+  open(
+    given: Readonly<{ undoable: readonly ProgramSpec[]; addresses: readonly InterfaceAddress[] }>,
+    events: ProgramEvents,
+  ): void;
+  /** The time for `until`, from a clock that continues while the machine sleeps. */
+  now(): number;
+  /** Sets the time until which each program may run. Programs without one can't start. */
+  setLeases(until: Readonly<Record<string, number>>): void;
+  /** Sets the time until which this machine has the addresses. It may be reduced. */
+  holdAddresses(until: number): void;
+  start(program: ProgramSpec): void;
+  /** Sends SIGTERM. After `timeoutMs`, kills everything that the program has started. */
+  stop(name: string, timeoutMs: number): void;
+  /** Returns null if the program exited with 0 within `msMax`; otherwise the reason. */
+  healthCheck(program: ProgramSpec, msMax: number): Promise<string | null>;
+  /** Stops all programs. */
+  close(): Promise<void>;
+}

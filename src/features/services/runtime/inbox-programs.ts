@@ -1,0 +1,173 @@
+/**
+ * Adds inbox services to the port `Programs`: a service with a `folder` becomes one, and all others are passed on
+ * to the warden. The files are passed to one of the warden's programs, or published.
+ */
+import { errorText, type Clock, type Log } from '../../../base/index.ts';
+import type { ProcessExit, ServiceOptions, ServiceDefinitions } from '../core/index.ts';
+import type { Inbox, ProgramSpec, ProgramEvents, Programs, TakenFile } from '../../../ports/index.ts';
+import { serviceErrors } from './errors.ts';
+import { InboxService, type FileFailure } from './inbox-service.ts';
+
+export type InboxProgramsDeps = Readonly<{
+  programs: Programs;
+  services: ServiceDefinitions;
+  clock: Clock;
+  inboxOf: (options: ServiceOptions) => Inbox;
+  /** How many bytes a message on this topic may have for clients to accept it. */
+  payloadBytesMax: (topic: string) => number;
+  /** Resolves when the message is committed, which may never happen. */
+  publish: (topic: string, payload: Uint8Array) => Promise<void>;
+  log: Log;
+}>;
+
+type Monitor = {
+  readonly monitor: InboxService;
+  readonly options: ServiceOptions;
+  /** The program as it was started; null while it is not running. */
+  program: ProgramSpec | null;
+  /** Ends the wait for a program, or for a message to be committed. */
+  settle: ((why: string | null) => void) | null;
+  hasCommand: boolean;
+};
+
+const STOPPED = 'it was stopped';
+
+export class InboxPrograms implements Programs {
+  readonly #deps: InboxProgramsDeps;
+  readonly #monitors: ReadonlyMap<string, Monitor>;
+  #events: ProgramEvents | null = null;
+
+  constructor(deps: InboxProgramsDeps) {
+    this.#deps = deps;
+    const inboxServices = Object.entries(deps.services).filter(([, { folder }]) => folder !== '');
+    this.#monitors = new Map(inboxServices.map(([name, options]) => [name, this.#monitor(name, options)]));
+  }
+
+  open(given: Parameters<Programs['open']>[0], events: ProgramEvents): void {
+    this.#events = events;
+    this.#deps.programs.open(given, {
+      ...events,
+      started: (name) => {
+        if (!this.#monitors.has(name)) events.started(name);
+      },
+      exited: (name, exit) => {
+        const monitor = this.#monitors.get(name);
+        if (monitor === undefined) return events.exited(name, exit);
+        monitor.hasCommand = false;
+        monitor.settle?.(exit.code === 0 ? null : exit.why);
+      },
+      lost: (why) => {
+        for (const [name, monitor] of this.#monitors) {
+          monitor.hasCommand = false;
+          this.#stopInbox(name, null);
+        }
+        events.lost(why);
+      },
+    });
+  }
+
+  now(): number {
+    return this.#deps.programs.now();
+  }
+
+  setLeases(until: Readonly<Record<string, number>>): void {
+    this.#deps.programs.setLeases(until);
+    for (const [name] of this.#monitors)
+      if ((until[name] ?? -Infinity) <= this.now())
+        this.#stopInbox(name, { code: null, why: 'this server may no longer run it', by: 'lease' });
+  }
+
+  holdAddresses(until: number): void {
+    this.#deps.programs.holdAddresses(until);
+  }
+
+  start(program: ProgramSpec): void {
+    const monitor = this.#monitors.get(program.name);
+    if (monitor === undefined) return this.#deps.programs.start(program);
+    monitor.program = program;
+    monitor.monitor.start(Number(program.variables['LOCKSTEP_TOKEN']));
+    this.#events?.started(program.name);
+  }
+
+  stop(name: string, timeoutMs: number): void {
+    const monitor = this.#monitors.get(name);
+    if (monitor === undefined || monitor.hasCommand) this.#deps.programs.stop(name, timeoutMs);
+    this.#stopInbox(name, { code: 0, why: STOPPED, by: 'order' });
+  }
+
+  healthCheck(program: ProgramSpec, msMax: number): Promise<string | null> {
+    return this.#deps.programs.healthCheck(program, msMax);
+  }
+
+  close(): Promise<void> {
+    for (const [name] of this.#monitors) this.#stopInbox(name, null);
+    return this.#deps.programs.close();
+  }
+
+  /** `exit`: null if the end need not be reported. */
+  #stopInbox(name: string, exit: ProcessExit | null): void {
+    const monitor = this.#monitors.get(name);
+    if (monitor === undefined || monitor.program === null) return;
+    monitor.program = null;
+    // A program that has a file may finish it. A message that is not committed yet is not waited for.
+    if (!monitor.hasCommand) monitor.settle?.(STOPPED);
+    void monitor.monitor.stop().then(() => {
+      if (exit !== null) this.#events?.exited(name, exit);
+    });
+  }
+
+  #monitor(name: string, options: ServiceOptions): Monitor {
+    const { clock, inboxOf, log } = this.#deps;
+    const inbox = inboxOf(options);
+    const made: Monitor = {
+      options,
+      program: null,
+      settle: null,
+      hasCommand: false,
+      monitor: new InboxService({
+        inbox,
+        clock,
+        handle: (file) => this.#handle(made, inbox, file),
+        failed: (text) =>
+          log.write({
+            level: 'warn',
+            code: 'LS_SERVICE_FOLDER',
+            text: serviceErrors.LS_SERVICE_FOLDER(name, text),
+          }),
+      }),
+    };
+    return made;
+  }
+
+  async #handle(monitor: Monitor, inbox: Inbox, file: TakenFile): Promise<FileFailure | null> {
+    const { options, program } = monitor;
+    if (program === null) return { why: STOPPED, concerns: 'perhaps all' };
+    const outcome = new Promise<string | null>((settle) => (monitor.settle = settle));
+    if (options.topic === '') {
+      monitor.hasCommand = true;
+      this.#deps.programs.start({
+        ...program,
+        command: [...options.command, file.path],
+        variables: { ...program.variables, LOCKSTEP_FILE: file.name },
+      });
+    } else {
+      const topic = `${options.topic.replace(/\/+$/, '')}/${levelOf(file.name)}`;
+      if (file.sizeBytes > this.#deps.payloadBytesMax(topic))
+        return { why: 'it is larger than mqtt.packetSizeMax', concerns: 'never' };
+      const bytes = await inbox.read(file).catch(errorText);
+      if (bytes === null) return { why: 'it is still being written', concerns: 'not finished' };
+      if (typeof bytes === 'string') return { why: `it can't be read: ${bytes}`, concerns: 'this one' };
+      void this.#deps.publish(topic, bytes).then(() => monitor.settle?.(null));
+    }
+    const why = await outcome;
+    monitor.settle = null;
+    return why === null ? null : { why, concerns: 'perhaps all' };
+  }
+}
+
+/**
+ * Makes a file name usable as one level of a topic. MQTT forbids some of these characters there, and some
+ * clients disconnect when they receive the others.
+ */
+const levelOf = (name: string): string =>
+  name.replace(/[%+#/\u0000-\u001f\u007f-\u009f\ufffe\uffff]/g, (one) => encodeURIComponent(one));

@@ -1,0 +1,142 @@
+/**
+ * The inbox service: takes files from a directory, one after the other, and passes each to a program or publishes
+ * it. Each file is processed at least once, and never incomplete.
+ */
+import { errorText, type Cancel, type Clock } from '../../../base/index.ts';
+import type { Inbox, TakenFile } from '../../../ports/index.ts';
+
+const POLL_MS = 500;
+/** After this many failures, a file is set aside. */
+const ATTEMPTS_MAX = 3;
+const RETRY_MS = 5_000;
+
+/** Why a file could not be processed. */
+export type FileFailure = Readonly<{
+  why: string;
+  /**
+   * `perhaps all`: the same may happen to every file, so the others wait until this one is retried. `this
+   * one`: the others don't wait. `never`: the file is not retried. `not finished`: this is no failure, and
+   * the file is taken again later.
+   */
+  concerns: 'perhaps all' | 'this one' | 'never' | 'not finished';
+}>;
+
+export type InboxServiceDeps = Readonly<{
+  inbox: Inbox;
+  clock: Clock;
+  /** Processes a file. Null if that succeeded, otherwise the reason. */
+  handle: (file: TakenFile) => Promise<FileFailure | null>;
+  /** Reports a problem to operators. */
+  failed: (text: string) => void;
+}>;
+
+/** Each start creates a new object, even if the token is the same. */
+type Run = Readonly<{ token: number }>;
+
+export class InboxService {
+  readonly #deps: InboxServiceDeps;
+  /** Null while the service is stopped. */
+  #run: Run | null = null;
+  #next: Cancel | null = null;
+  #work: Promise<void> = Promise.resolve();
+  readonly #attempts = new Map<string, number>();
+  /** The time of the next retry, for each file whose failure doesn't hold up the others. */
+  readonly #retryAt = new Map<string, number>();
+  /** A file that was processed but could not be moved yet. It must not be processed again. */
+  #unsettled: Readonly<{ file: TakenFile; where: 'done' | 'failed' }> | null = null;
+  #lastError = '';
+  #lastMoveError = '';
+
+  constructor(deps: InboxServiceDeps) {
+    this.#deps = deps;
+  }
+
+  start(token: number): void {
+    this.#run = { token };
+    this.#schedulePoll(0);
+  }
+
+  /**
+   * Resolves when the file in progress is finished, or immediately if there is none. A file that was not
+   * processed is taken again, here or on another server.
+   */
+  async stop(): Promise<void> {
+    this.#run = null;
+    this.#next?.();
+    await this.#work;
+  }
+
+  #schedulePoll(ms: number): void {
+    this.#next = this.#deps.clock.after(ms, () => void this.#poll());
+  }
+
+  async #poll(): Promise<void> {
+    const run = this.#run;
+    if (run === null) return;
+    let ms = POLL_MS;
+    try {
+      if (this.#unsettled !== null) await this.#settle(this.#unsettled.file, this.#unsettled.where);
+      const file = await this.#deps.inbox.take(run.token, (name) => this.#isBackingOff(name));
+      // The directory may have taken long to answer, for example on a file server that hung.
+      if (this.#run !== run) return;
+      if (file !== null) {
+        const processed = this.#process(file, run);
+        this.#work = processed.then(
+          () => undefined,
+          () => undefined,
+        );
+        ms = await processed;
+      }
+      this.#lastError = '';
+    } catch (failure) {
+      const why = errorText(failure);
+      if (why !== this.#lastError) this.#deps.failed(why);
+      this.#lastError = why;
+      ms = RETRY_MS;
+    }
+    // The service may have been stopped in the meantime.
+    if (this.#run === run) this.#schedulePoll(ms);
+  }
+
+  /** Processes a file, and returns the pause until the next one. */
+  async #process(file: TakenFile, run: Run): Promise<number> {
+    const { handle, failed, clock } = this.#deps;
+    const { name } = file;
+    const outcome = await handle(file);
+    if (outcome === null) {
+      this.#attempts.delete(name);
+      await this.#settle(file, 'done');
+      return 0;
+    }
+    const { why, concerns } = outcome;
+    if (this.#run !== run || concerns === 'not finished') return 0;
+    const attempts = (this.#attempts.get(name) ?? 0) + 1;
+    this.#attempts.set(name, attempts);
+    if (attempts < ATTEMPTS_MAX && concerns === 'perhaps all') return RETRY_MS;
+    if (attempts < ATTEMPTS_MAX && concerns === 'this one') {
+      this.#retryAt.set(name, clock.now() + RETRY_MS);
+      return 0;
+    }
+    this.#attempts.delete(name);
+    await this.#settle(file, 'failed');
+    failed(`${name} was moved to the directory \`failed\`: ${why}`);
+    return 0;
+  }
+
+  async #settle(file: TakenFile, where: 'done' | 'failed'): Promise<void> {
+    this.#unsettled = { file, where };
+    const why = await this.#deps.inbox.settle(file, where);
+    this.#unsettled = null;
+    // Reported once, not for each file.
+    if (why !== null && this.#lastMoveError === '') this.#deps.failed(why);
+    this.#lastMoveError = why ?? '';
+  }
+
+  #isBackingOff(name: string): boolean {
+    const until = this.#retryAt.get(name);
+    if (until === undefined) return false;
+    if (this.#deps.clock.now() < until) return true;
+    this.#retryAt.delete(name);
+    return false;
+  }
+}

@@ -1,0 +1,126 @@
+/**
+ * The services that this server gets from a registry. It takes services that no server has, renews those that
+ * it has, and gives back those that it no longer wants.
+ */
+import { errorText, type Cancel, type Clock } from '../../../base/index.ts';
+import { RegistryLease } from '../core/index.ts';
+import type { ServiceRegistry } from '../../../ports/index.ts';
+
+export type RegisteredServicesDeps = Readonly<{
+  /** This server's name in the registry. */
+  me: string;
+  services: readonly string[];
+  registry: ServiceRegistry;
+  heartbeatMs: number;
+  leaseMs: number;
+  /** The clock of the programs. */
+  now: () => number;
+  clock: Clock;
+  /** True if the service may run here. */
+  wants: (service: string) => boolean;
+  /** True if a program of the service exists here. */
+  runs: (service: string) => boolean;
+  /** Called when this server has got or lost a service. */
+  changed: () => void;
+  /** Called with the reason if the registry is not responding, and with null when it responds again. */
+  onAvailability: (why: string | null) => void;
+}>;
+
+export class RegisteredServices {
+  readonly #deps: RegisteredServicesDeps;
+  readonly #leases: ReadonlyMap<string, RegistryLease>;
+  #next: Cancel | null = null;
+  #round: Promise<void> = Promise.resolve();
+  #hasJoined = false;
+  #isUnreachable = false;
+  #isClosed = false;
+
+  constructor(deps: RegisteredServicesDeps) {
+    this.#deps = deps;
+    this.#leases = new Map(deps.services.map((service) => [service, new RegistryLease(deps.me, deps.leaseMs)]));
+  }
+
+  start(): void {
+    this.#next = this.#deps.clock.after(this.#deps.heartbeatMs, () => this.start());
+    this.scheduleRound();
+  }
+
+  /** Starts an additional round after the current one. */
+  scheduleRound(): void {
+    this.#round = this.#round.then(() => (this.#isClosed ? undefined : this.#runRound()));
+  }
+
+  /** The token of the service; null if this server does not have it. */
+  token(service: string): number | null {
+    return this.#leases.get(service)?.token(this.#deps.now()) ?? null;
+  }
+
+  until(service: string): number {
+    return this.#leases.get(service)?.until ?? -Infinity;
+  }
+
+  /** The owner at the last read; null if no server has the service. */
+  owner(service: string): string | null {
+    return this.#leases.get(service)?.row?.owner ?? null;
+  }
+
+  /** Gives back services that have ended here and are no longer wanted. */
+  async flush(): Promise<void> {
+    this.scheduleRound();
+    await this.#round;
+  }
+
+  async close(): Promise<void> {
+    this.#next?.();
+    this.#isClosed = true;
+    await this.#deps.registry.close();
+  }
+
+  async #runRound(): Promise<void> {
+    const { registry, services, onAvailability } = this.#deps;
+    try {
+      if (!this.#hasJoined) {
+        const why = await registry.join(services);
+        if (why !== null) throw new Error(why);
+        this.#hasJoined = true;
+      }
+      for (const [service, lease] of this.#leases) await this.#renew(service, lease);
+      const rows = await registry.read();
+      const now = this.#deps.now();
+      for (const [service, lease] of this.#leases)
+        lease.update(rows.get(service) ?? { owner: null, token: 0, beats: 0 }, now);
+      for (const [service, lease] of this.#leases) await this.#acquire(service, lease);
+      if (this.#isUnreachable) onAvailability(null);
+      this.#isUnreachable = false;
+    } catch (failure) {
+      // If a service can't be renewed, its lease ends on its own.
+      if (!this.#isUnreachable) onAvailability(errorText(failure));
+      this.#isUnreachable = true;
+    }
+  }
+
+  async #renew(service: string, lease: RegistryLease): Promise<void> {
+    const { registry, wants, runs, now, changed } = this.#deps;
+    const at = now();
+    const token = lease.token(at);
+    if (token === null) return;
+    if (!wants(service) && !runs(service)) {
+      lease.onLost();
+      await registry.release(service, token);
+    } else if (await registry.renew(service, token)) lease.onRenewed(at, now());
+    else {
+      lease.onLost();
+      changed();
+    }
+  }
+
+  async #acquire(service: string, lease: RegistryLease): Promise<void> {
+    const { registry, wants, runs, now, changed } = this.#deps;
+    const at = now();
+    const row = wants(service) && !runs(service) ? lease.acquirableRow(at) : null;
+    const token = row === null ? null : await registry.acquire(service, row);
+    if (token === null) return;
+    lease.onAcquired(token, at);
+    changed();
+  }
+}

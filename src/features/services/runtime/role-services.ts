@@ -1,0 +1,92 @@
+/**
+ * The services that this server has because of its role. It renews their lease by regular requests to the
+ * other server.
+ * Source: features/services/core/service-lease.ts.
+ */
+import {
+  NO_SERVICES,
+  LEASE_MARGIN_MS,
+  ServiceLease,
+  type LeaseResponse,
+  type LeaseRequest,
+  type ServiceRole,
+} from '../core/index.ts';
+import type { PeerRpc } from '../../../ports/index.ts';
+
+const SUBJECT = 'services';
+/** Number of requests during one lease. */
+const RENEWALS_PER_LEASE = 12;
+
+export type RoleServicesDeps = Readonly<{
+  services: readonly string[];
+  leaseMs: number;
+  rpc: PeerRpc;
+  /** The clock of the programs. */
+  now: () => number;
+  role: () => ServiceRole;
+  /** Services that have a program here; null if that is not known yet. */
+  running: () => readonly string[] | null;
+  changed: () => void;
+}>;
+
+export class RoleServices {
+  readonly #deps: RoleServicesDeps;
+  readonly #lease: ServiceLease;
+  readonly #startedAt: number;
+  #requestedAt = -Infinity;
+  #isRenewing = false;
+
+  /** Must be created before the pair starts. */
+  constructor(deps: RoleServicesDeps) {
+    this.#deps = deps;
+    this.#startedAt = deps.now();
+    this.#lease = new ServiceLease(deps.leaseMs, this.#startedAt);
+    deps.rpc.handle(SUBJECT, (request) => Promise.resolve(this.#handle(request as LeaseRequest))); // Sent by the other server.
+  }
+
+  get token(): number | null {
+    return this.#lease.token;
+  }
+
+  get until(): number {
+    return this.#lease.until;
+  }
+
+  waitsUntil(service: string): number | null {
+    return this.#lease.waitsUntil(service, this.#deps.now());
+  }
+
+  /** Call it at each step of the pair, and often in between. */
+  update(): void {
+    this.#lease.update(this.#deps.role(), this.#deps.now());
+    void this.#renew();
+  }
+
+  #handle(request: LeaseRequest): LeaseResponse {
+    const { services, leaseMs, running, now, changed } = this.#deps;
+    const at = now();
+    // An earlier process of this server may have left programs running. Its warden ends them within a lease.
+    const isUnsure = at - this.#startedAt < leaseMs + LEASE_MARGIN_MS;
+    const response = this.#lease.respond(request, running() ?? (isUnsure ? services : []), at);
+    changed();
+    return response;
+  }
+
+  async #renew(): Promise<void> {
+    const { services, leaseMs, rpc, now, changed } = this.#deps;
+    const at = now();
+    const { token } = this.#lease;
+    const isDue = !this.#isRenewing && at - this.#requestedAt >= leaseMs / RENEWALS_PER_LEASE;
+    if (token === null || services.length === 0 || !isDue) return;
+    this.#requestedAt = at;
+    this.#isRenewing = true;
+    const response = await rpc.request(SUBJECT, { token }, leaseMs / 3);
+    this.#isRenewing = false;
+    const request = { token, at };
+    if (response.kind === 'answered')
+      this.#lease.onResponse(response.value as LeaseResponse, request, now()); // Made by the other server.
+    else if (response.kind === 'unknown') this.#lease.onResponse(NO_SERVICES, request, now());
+    else return;
+    changed();
+  }
+}

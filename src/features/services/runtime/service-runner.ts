@@ -1,0 +1,392 @@
+/**
+ * Runs the services of a profile: carries out the scheduler's effects, and reports the state of each service.
+ * Source: features/services/core, docs/SERVICES.md.
+ */
+import { unreachable, type Cancel, type Clock, type Log } from '../../../base/index.ts';
+import type { EventPayload } from '../../../core/events/index.ts';
+import { checkPassed, type CheckResult } from '../../../core/pair/index.ts';
+import {
+  ServiceScheduler,
+  type Addresses,
+  type ProcessExit,
+  type ServiceRole,
+  type ServiceOptions,
+  type ServiceEffect,
+  type ServiceDefinitions,
+  type ServiceStatus,
+  type SchedulerInput,
+  type OperatorOverride,
+} from '../core/index.ts';
+import type { PeerRpc, ProgramSpec, Programs, ServiceRegistry } from '../../../ports/index.ts';
+import { serviceErrors, type ServiceErrorCode } from './errors.ts';
+import { FloatingAddresses, type FloatingAddressStatus } from './floating-addresses.ts';
+import { nameOfOwner } from './pair-registry.ts';
+import { RegisteredServices } from './registered-services.ts';
+import { ServiceHandover } from './service-handover.ts';
+import { RoleServices } from './role-services.ts';
+
+const POLL_MS = 100;
+
+export type ServiceRunnerDeps = Readonly<{
+  me: string;
+  services: ServiceDefinitions;
+  leaseMs: number;
+  addresses: Addresses;
+  /**
+   * Time without a message from this server after which its addresses are removed. This must happen before
+   * the other server takes over.
+   */
+  addressMs: number;
+  /** True while clients are accepted here. */
+  takesClients: () => boolean;
+  programs: Programs;
+  rpc: PeerRpc;
+  clock: Clock;
+  log: Log;
+  role: () => ServiceRole;
+  /** For services with `run: one`. */
+  registry: Readonly<{ port: ServiceRegistry; name: string; heartbeatMs: number; leaseMs: number }>;
+  /** The operators' overrides for services, as both servers keep them. */
+  overrides: () => Readonly<Record<string, OperatorOverride>>;
+  /** What a service needs and does not have here; null if nothing is missing. */
+  unmetNeedOf: (service: string) => string | null;
+  filesOf: SchedulerInput['filesOf'];
+  emit: (event: EventPayload) => void;
+  /**
+   * Reports whether this server can run the services for which the pair may switch over (rule Yield). Not
+   * called if there are none.
+   */
+  reportHealth?: (result: CheckResult) => void;
+}>;
+
+/** `since`: wall-clock time. */
+export type ServiceView = ServiceStatus &
+  Readonly<{
+    /** For how long no other server can have the service; 0 if this server does not have it. */
+    holdsForMs: number;
+  }>;
+
+export class ServiceRunner {
+  readonly #deps: ServiceRunnerDeps;
+  readonly #role: RoleServices;
+  /** Null if the profile has no such services. */
+  readonly #registered: RegisteredServices | null;
+  readonly #scheduler: ServiceScheduler;
+  #isReady = false;
+  #isDeciding = false;
+  #hasBeenReady = false;
+  #isolationWarning: string | null = null;
+  #whyLost = '';
+  /** Null if the registry is responding, or if none is needed. */
+  registryFailure: string | null = null;
+  readonly handover: ServiceHandover;
+  /** Services that were given up for another server, and until when this one avoids them. */
+  readonly #avoided = new Map<string, number>();
+  #cancelPoll: Cancel | null = null;
+  readonly #addresses: FloatingAddresses;
+
+  constructor(deps: ServiceRunnerDeps) {
+    this.#deps = deps;
+    const { services, programs, rpc, leaseMs, role, registry, clock } = deps;
+    const now = (): number => programs.now();
+    const changed = (): void => {
+      if (this.#cancelPoll !== null) this.#update();
+    };
+    this.#scheduler = new ServiceScheduler(services, now());
+    this.#addresses = new FloatingAddresses(deps);
+    const named = (run: ServiceOptions['run']): string[] =>
+      Object.keys(services).filter((name) => services[name]?.run === run);
+    this.#role = new RoleServices({
+      services: named('active'),
+      leaseMs,
+      rpc,
+      now,
+      role,
+      running: () => (this.#hasBeenReady ? this.#scheduler.running : null),
+      changed,
+    });
+    this.#registered =
+      named('one').length === 0
+        ? null
+        : new RegisteredServices({
+            services: named('one'),
+            me: registry.name,
+            registry: registry.port,
+            heartbeatMs: registry.heartbeatMs,
+            leaseMs: registry.leaseMs,
+            now,
+            clock,
+            wants: (name) => this.#wants(name),
+            runs: (name) => this.#scheduler.running.includes(name),
+            changed,
+            onAvailability: (why) => {
+              this.registryFailure = why;
+              if (why === null) this.#info('The service registry is responding again');
+              else this.#warn('LS_REGISTRY', serviceErrors.LS_REGISTRY(why));
+            },
+          });
+    this.handover = new ServiceHandover({
+      services,
+      rpc,
+      clock,
+      scheduler: this.#scheduler,
+      registered: this.#registered,
+      update: () => this.#update(),
+    });
+  }
+
+  start(): void {
+    const { programs, services, log } = this.#deps;
+    const undoable = Object.entries(services)
+      .filter(([, { down }]) => down.length > 0)
+      .map(([name, options]) => this.#program(name, options, 0));
+    programs.open(
+      { undoable, addresses: this.#addresses.configured },
+      {
+        ready: (isolationWarning) => this.#onReady(isolationWarning),
+        started: (name) => {
+          this.#onStarted(name);
+          this.onTransition();
+        },
+        exited: (name, exit) => {
+          this.#onExited(name, exit);
+          this.onTransition();
+        },
+        stuck: (name, why) => {
+          if (!this.#scheduler.onStuck(name, why)) return;
+          this.#warn('LS_SERVICE_STUCK', serviceErrors.LS_SERVICE_STUCK(name, why));
+          this.#emitEvent(name, 'stuck', why);
+        },
+        output: (name, line) => {
+          if (this.#scheduler.failure(name) === null) log.write({ level: 'info', text: `${name}: ${line}` });
+        },
+        address: (name, is, why) => this.#addresses.report(name, is, why),
+        lost: (why) => {
+          this.#isReady = false;
+          this.#whyLost = why;
+          this.#warn('LS_SERVICE_WARDEN', serviceErrors.LS_SERVICE_WARDEN(why));
+        },
+      },
+    );
+    this.#poll();
+    this.#registered?.start();
+  }
+
+  /** Called at each step of the pair, and of a program. */
+  onTransition(): void {
+    if (this.#cancelPoll !== null) this.#update();
+  }
+
+  get statuses(): readonly ServiceView[] {
+    const [now, wall] = [this.#deps.programs.now(), this.#deps.clock.wall()];
+    return this.#scheduler.statuses(this.#schedulerInput()).map((status) => ({
+      ...status,
+      why: status.state === 'stands by' ? this.#describeOwner(status.name) : status.why,
+      since: Math.round(wall - (now - status.since)),
+      holdsForMs: status.state === 'runs' ? Math.max(0, Math.round(this.#until(status.name) - now)) : 0,
+    }));
+  }
+
+  get addresses(): readonly FloatingAddressStatus[] {
+    return this.#addresses.statuses;
+  }
+
+  /**
+   * Gives up a service so that another server can take it. If none does, this one takes it again. False if
+   * the service is not here.
+   */
+  giveUp(name: string): boolean {
+    if (!this.#isRegistered(name) || !this.#scheduler.running.includes(name)) return false;
+    const { programs, registry } = this.#deps;
+    this.#avoided.set(name, programs.now() + registry.leaseMs);
+    this.#update();
+    return true;
+  }
+
+  async close(): Promise<void> {
+    this.#cancelPoll?.();
+    this.#cancelPoll = null;
+    this.handover.close();
+    await this.#registered?.close();
+    await this.#deps.programs.close();
+  }
+
+  #poll(): void {
+    this.#cancelPoll = this.#deps.clock.after(POLL_MS, () => this.#poll());
+    this.#update();
+  }
+
+  #update(): void {
+    const { programs } = this.#deps;
+    this.#role.update();
+    // This server has switched over, and may become active again at any time.
+    if (this.#role.token === null && this.handover.scope === 'role') this.handover.cancel();
+    programs.setLeases(
+      Object.fromEntries(Object.keys(this.#deps.services).map((name) => [name, this.#until(name)])),
+    );
+    this.#addresses.renew();
+    if (this.#isReady) this.#decide();
+    this.#reportHealth();
+    this.handover.checkStopped();
+  }
+
+  #reportHealth(): void {
+    const { services, reportHealth } = this.#deps;
+    if (reportHealth === undefined || !Object.values(services).some((one) => one.whenFailed === 'switchover'))
+      return;
+    const { failedService } = this.#scheduler;
+    if (failedService === null) reportHealth(checkPassed('no service has failed here'));
+    else
+      reportHealth({
+        isMet: false,
+        value: `service ${failedService.name} has failed here`,
+        why: `service ${failedService.name} has failed too often on the ${this.#deps.me}: ${failedService.why}`,
+        remedy: `fix the cause, then run: lockstep service start ${failedService.name}`,
+      });
+  }
+
+  /**
+   * Repeats until there is nothing left to do. A service without a command starts and ends immediately, and
+   * must not delay the next one.
+   */
+  #decide(): void {
+    // If a service ends while it is being told to, the next call handles that.
+    if (this.#isDeciding) return;
+    this.#isDeciding = true;
+    try {
+      let effects: readonly ServiceEffect[];
+      do {
+        effects = this.#scheduler.decide(this.#deps.programs.now(), this.#schedulerInput());
+        for (const effect of effects) this.#execute(effect);
+      } while (effects.length > 0);
+    } finally {
+      this.#isDeciding = false;
+    }
+  }
+
+  /** For a service that does not follow the active server. */
+  #describeOwner(name: string): string {
+    const owner = this.#registered?.owner(name) ?? null;
+    return owner === null ? '' : `${nameOfOwner(owner)} has it`;
+  }
+
+  #isRegistered(name: string): boolean {
+    return this.#deps.services[name]?.run === 'one';
+  }
+
+  #until(name: string): number {
+    return (this.#isRegistered(name) ? this.#registered?.until(name) : this.#role.until) ?? -Infinity;
+  }
+
+  /** Whether this server should have a service with `run: one`. */
+  #wants(name: string): boolean {
+    const { overrides, services, programs } = this.#deps;
+    const now = programs.now();
+    const override = overrides()[name]?.is ?? (services[name]?.autostart === false ? 'stopped' : 'started');
+    const isAvoided = (this.#avoided.get(name) ?? -Infinity) > now || this.#scheduler.gaveUp(name, now);
+    return this.#isReady && override === 'started' && !isAvoided && this.handover.scope !== 'all';
+  }
+
+  #schedulerInput(): SchedulerInput {
+    return {
+      tokenOf: (name) => {
+        if (this.#isRegistered(name))
+          return this.#wants(name) ? (this.#registered?.token(name) ?? null) : null;
+        return this.handover.scope === null ? this.#role.token : null;
+      },
+      blockerOf: (name) => {
+        const mayStart = this.#isRegistered(name) || this.#role.waitsUntil(name) === null;
+        return mayStart ? this.#deps.unmetNeedOf(name) : 'the other server may still be running it';
+      },
+      overrides: this.#deps.overrides(),
+      filesOf: this.#deps.filesOf,
+    };
+  }
+
+  #execute(effect: ServiceEffect): void {
+    const { programs, services } = this.#deps;
+    const options = services[effect.name];
+    if (options === undefined) return;
+    switch (effect.type) {
+      case 'begin': {
+        if (this.#scheduler.failure(effect.name) === null)
+          this.#info(`Service ${effect.name} is starting here with token ${effect.token}`);
+        const program = this.#program(effect.name, options, effect.token);
+        // A service without a command is only assigned to this server; no program starts.
+        if (isProgram(options)) programs.start(program);
+        else this.#onStarted(effect.name);
+        return;
+      }
+      case 'end':
+        this.#info(`Service ${effect.name} is stopping here: ${effect.why}`);
+        if (isProgram(options)) return programs.stop(effect.name, options.stopTimeout);
+        return this.#onExited(effect.name, { code: 0, why: effect.why, by: 'order' });
+      case 'check': {
+        const program = { ...this.#program(effect.name, options, 0), command: options.check, undo: null };
+        void programs.healthCheck(program, options.checkTimeout).then((why) => {
+          if (why !== null) this.#warn('LS_SERVICE_UNWELL', serviceErrors.LS_SERVICE_UNWELL(effect.name, why));
+          this.#scheduler.onHealthCheck(effect.name, why, programs.now());
+        });
+        return;
+      }
+      default:
+        return unreachable(effect);
+    }
+  }
+
+  #program(name: string, { command, up, down, user }: ServiceOptions, token: number): ProgramSpec {
+    return {
+      name,
+      command: up.length > 0 ? up : command,
+      undo: down.length > 0 ? down : null,
+      user,
+      variables: { LOCKSTEP_SERVICE: name, LOCKSTEP_TOKEN: String(token), LOCKSTEP_SERVER: this.#deps.me },
+    };
+  }
+
+  #onReady(isolationWarning: string | null): void {
+    if (isolationWarning !== null && isolationWarning !== this.#isolationWarning)
+      this.#warn('LS_SERVICE_OPEN', serviceErrors.LS_SERVICE_OPEN(isolationWarning));
+    this.#isolationWarning = isolationWarning;
+    // Programs that the previous warden was running are gone now.
+    for (const name of this.#scheduler.running)
+      this.#onExited(name, { code: null, why: this.#whyLost, by: 'itself' });
+    this.#isReady = this.#hasBeenReady = true;
+    this.#update();
+  }
+
+  #onStarted(name: string): void {
+    this.#scheduler.onStarted(name, this.#deps.programs.now());
+    this.#emitEvent(name, 'runs', '');
+  }
+
+  #onExited(name: string, exit: ProcessExit): void {
+    const previous = this.#scheduler.failure(name);
+    const why = this.#scheduler.onExited(name, exit, this.#deps.programs.now());
+    const isFailed = this.#scheduler.failure(name) !== null;
+    // Repeated failures are reported again only if the reason changes.
+    if (isFailed && previous === why) return;
+    const willRetry = isFailed && this.#scheduler.willRetry(name);
+    this.#info(`Service ${name} has ended here: ${exit.why}`);
+    if (isFailed) this.#warn('LS_SERVICE_FAILED', serviceErrors.LS_SERVICE_FAILED(name, why, willRetry));
+    this.#emitEvent(name, isFailed ? 'failed' : 'ended', why);
+    if (this.#isRegistered(name)) this.#registered?.scheduleRound();
+    this.handover.checkStopped();
+  }
+
+  #emitEvent(service: string, present: string, why: string): void {
+    this.#deps.emit({ type: 'service', fields: { service, present, why } });
+  }
+
+  #info(text: string): void {
+    this.#deps.log.write({ level: 'info', text });
+  }
+
+  #warn(code: ServiceErrorCode, text: string): void {
+    this.#deps.log.write({ level: 'warn', code, text });
+  }
+}
+
+/** True if the service runs a program. Other services are only assigned to a server. */
+const isProgram = ({ command, up, folder }: ServiceOptions): boolean =>
+  command.length > 0 || up.length > 0 || folder !== '';

@@ -1,0 +1,121 @@
+/**
+ * The keeper's backend for a share: it locks the lock file, writes the mark there, and reads and writes the blocks
+ * beside it.
+ * Source: PROTOCOL.md §2 Write, Stop, Keeper.
+ */
+import {
+  encodeNote,
+  type Epoch,
+  type JournalEnd,
+  stopNoteOf,
+  stopNoteAuthor,
+  readShare,
+  type ServerName,
+  type ShareReading,
+  type Stamp,
+  withStopNote,
+} from '../../core/pair/index.ts';
+import type { WriteOutcome, WriteRequest } from '../../ports/index.ts';
+import { arbitrationErrors, describeShareError } from './errors.ts';
+import type { LockAttempt, LockBackend, BackendCheck, BackendCallbacks } from './lock-backend.ts';
+import { ShareFiles } from './share-files.ts';
+import { ShareLock } from './share-lock.ts';
+import { whyNotWritable } from './share-permissions.ts';
+import { runWrite } from './write-run.ts';
+
+export class ShareBackend implements LockBackend {
+  readonly #server: ServerName;
+  readonly #lockFile: string;
+  readonly #keeper: BackendCallbacks;
+  readonly #files: ShareFiles;
+  readonly #lock: ShareLock;
+  #hasWarned = false;
+
+  constructor(server: ServerName, lockFile: string, keeper: BackendCallbacks) {
+    this.#server = server;
+    this.#lockFile = lockFile;
+    this.#keeper = keeper;
+    this.#files = new ShareFiles(server, lockFile);
+    this.#lock = new ShareLock({ files: this.#files, reading: () => this.reading(), moved: keeper.moved });
+  }
+
+  async prepare(): Promise<void> {
+    await this.#files.renewOwnBlock();
+    const { localLocks } = this.#files.mount;
+    if (localLocks === null || this.#hasWarned) return;
+    this.#hasWarned = true;
+    const code = 'LS_LOCK_LOCAL';
+    this.#keeper.warn(code, arbitrationErrors[code](this.#lockFile, localLocks));
+  }
+
+  /** A share that can't be written may still be readable. */
+  async checkHealth(follows?: Epoch): Promise<BackendCheck> {
+    const refused = await this.prepare()
+      .then(() => (follows === undefined ? undefined : this.#files.makeRelief(follows)))
+      .then(
+        () => null,
+        (error: unknown) => this.describeError(error),
+      );
+    const [reading, obstacle] = await Promise.all([
+      this.reading(),
+      whyNotWritable(this.#lockFile, this.#server),
+    ]);
+    return { reading, unwritable: refused ?? obstacle };
+  }
+
+  async reading(): Promise<ShareReading> {
+    const [blocks, mark] = await Promise.all([this.#files.blocks(), this.#files.mark()]);
+    const reading = readShare(blocks.primary, blocks.secondary, mark);
+    const writer = stopNoteAuthor(this.#server, reading);
+    return writer === null ? reading : withStopNote(reading, await this.#files.stopNote(writer));
+  }
+
+  tryLock(relief?: Epoch): Promise<LockAttempt> {
+    return this.#lock.take(relief);
+  }
+
+  async write(request: WriteRequest): Promise<WriteOutcome> {
+    const { hold, isStopped } = this.#keeper;
+    const server = this.#server;
+    const outcome = await runWrite({ start: { ...request, server }, files: this.#files, hold, isStopped });
+    if (outcome.kind === 'written') this.#lock.wrote(outcome.record);
+    return outcome;
+  }
+
+  probe(committed: Stamp): Promise<void> {
+    return this.#lock.probe({ holder: this.#server, stamp: committed, at: new Date().toISOString() });
+  }
+
+  async writeStopNote(end: JournalEnd): Promise<void> {
+    const note = stopNoteOf(this.#server, await this.#record(), end);
+    const bytes = note === null ? null : encodeNote(note);
+    if (bytes !== null) await this.#files.leaveStopNote(bytes);
+  }
+
+  async recordHolder(): Promise<ServerName | null> {
+    const reading = await this.#record();
+    return reading.kind === 'record' ? reading.record.holder : null;
+  }
+
+  unlock(): Promise<void> {
+    return this.#lock.unlock();
+  }
+
+  abandon(): void {
+    this.#lock.abandon();
+  }
+
+  describeError(error: unknown): string {
+    return describeShareError(error, this.#lockFile);
+  }
+
+  describeTimeout(ms: number): string {
+    return arbitrationErrors.LS_LOCK_SHARE_HANGS(this.#lockFile, ms);
+  }
+
+  /** A reading without mark and note. */
+  async #record(): Promise<ShareReading> {
+    const { primary, secondary } = await this.#files.blocks();
+    return readShare(primary, secondary, null);
+  }
+}

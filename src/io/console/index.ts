@@ -1,4 +1,0 @@
-/** Writes a server's log to standard output and to a rotating file, as text or as JSON. */
-export { openServerLog, type ServerLog, type ServerLogOptions } from './console.ts';
-export { setNonBlocking } from './patient-output.ts';
-export { rotatingFile } from './rotating-file.ts';

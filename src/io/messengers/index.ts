@@ -1,2 +1,0 @@
-/** Sends alerts to operators: by e-mail, through a program of their own, or over HTTP. */
-export { SystemNotifier } from './messenger.ts';

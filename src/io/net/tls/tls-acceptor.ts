@@ -1,0 +1,179 @@
+/**
+ * Accepts TLS connections: runs the handshake, and checks the client's certificate. Each reading of the
+ * certificates gets its own TLS server. Existing connections therefore keep theirs, and nothing from an
+ * earlier reading, such as a session ticket, opens a new one.
+ * Source: MQTT 5.0 §5.4.3 (client certificates).
+ */
+import { constants } from 'node:crypto';
+import type { Socket } from 'node:net';
+import { createServer, type Server, type TLSSocket } from 'node:tls';
+import { beginsWithProxyHeader } from '../proxy/proxy-header.ts';
+import { connectionKey } from '../../tls-port/index.ts';
+import { contextFor, type Certificates, type CertificateSet } from './certificates.ts';
+import { HandshakeLimiter } from './handshake-limiter.ts';
+
+/** The first byte of a client that uses MQTT without TLS. */
+const MQTT_CONNECT = 0x10;
+const PLAIN_MQTT =
+  'it uses MQTT without TLS. Turn on TLS in the client, or connect it to the port of listeners.mqtt';
+
+export type TlsEvents = Readonly<{
+  /** `certificateName`: the verified certificate's common name. */
+  accepted: (secured: TLSSocket, certificateName: string | null) => void;
+  /** The connection starts with a load balancer's header instead. It is still open. */
+  proxied: () => void;
+  /** The handshake failed, and the connection is being closed. */
+  failed: (why: string) => void;
+  /** The client's certificate was not accepted. The connection is still open. */
+  untrusted: (why: string) => void;
+}>;
+
+export class TlsAcceptor {
+  readonly #certificates: Certificates;
+  readonly #handshakeMs: number;
+  readonly #limiter = new HandshakeLimiter();
+  #server: Readonly<{ of: CertificateSet; server: Server }> | null = null;
+  /**
+   * Handshakes in progress, by the addresses and ports of both ends, because a TLS server does not report
+   * which socket it was given.
+   */
+  readonly #pending = new Map<string, TlsEvents>();
+
+  constructor(certificates: Certificates, handshakeMs: number) {
+    this.#certificates = certificates;
+    this.#handshakeMs = handshakeMs;
+  }
+
+  accept(socket: Socket, events: TlsEvents): void {
+    // Nothing is spent on clients that send nothing, and many clients don't all get their handshakes in the same turn.
+    socket.once('readable', () => {
+      const first = socket.read() as Buffer | null; // no encoding is set
+      if (first === null) return void socket.destroy();
+      if (beginsWithProxyHeader(first)) return events.proxied();
+      socket.unshift(first);
+      const isMqtt = first[0] === MQTT_CONNECT;
+      const handlers = isMqtt ? { ...events, failed: () => events.failed(PLAIN_MQTT) } : events;
+      this.#limiter.enqueue(() => this.#begin(socket, handlers));
+    });
+  }
+
+  #begin(socket: Socket, events: TlsEvents): void {
+    if (socket.destroyed) return;
+    const key = connectionKey(socket);
+    this.#pending.set(key, events);
+    socket.once('close', () => {
+      if (this.#pending.get(key) === events) this.#pending.delete(key);
+    });
+    // Passes the socket to a TLS server that does not listen. Source: Node's manual, tls.Server, event `connection`.
+    this.#currentServer().emit('connection', socket);
+  }
+
+  #currentServer(): Server {
+    const { current } = this.#certificates;
+    if (this.#server?.of !== current) this.#server = { of: current, server: this.#serverFor(current) };
+    return this.#server.server;
+  }
+
+  #serverFor(set: CertificateSet): Server {
+    const server = createServer({
+      ...set.usual,
+      SNICallback: (host, chosen) => chosen(null, contextFor(set, host) ?? undefined),
+      requestCert: this.#certificates.clientCertificates !== 'none',
+      // The certificate is checked below, where the client's name is still available for the message.
+      rejectUnauthorized: false,
+      handshakeTimeout: this.#handshakeMs,
+      secureOptions: constants.SSL_OP_NO_RENEGOTIATION,
+    });
+    server.on('secureConnection', (secured) => {
+      const events = this.#take(secured);
+      // Without addresses, the connection is already gone.
+      if (events === null) return void secured.destroy();
+      // The next owner of the socket does not listen for errors yet.
+      secured.on('error', () => undefined);
+      const error = this.#certificateErrorOf(secured);
+      if (error === null) events.accepted(secured, nameOf(secured));
+      else events.untrusted(error);
+    });
+    server.on('tlsClientError', (error, secured) => {
+      const why = whyFailed(error);
+      if (why !== null) this.#take(secured)?.failed(why);
+    });
+    return server;
+  }
+
+  #take(secured: Socket): TlsEvents | null {
+    const key = connectionKey(secured);
+    const events = this.#pending.get(key) ?? null;
+    this.#pending.delete(key);
+    return events;
+  }
+
+  /**
+   * Checks first whether there is a certificate, because OpenSSL treats a resumed session without one as
+   * authorized.
+   */
+  #certificateErrorOf(secured: TLSSocket): string | null {
+    const { clientCertificates } = this.#certificates;
+    if (clientCertificates === 'none') return null;
+    const isShown = secured.getPeerX509Certificate() !== undefined;
+    if (!isShown) return clientCertificates === 'required' ? 'sent no certificate' : null;
+    if (secured.authorized) return null;
+    const name = commonNames(secured).join(', ');
+    return `sent a certificate (for ${JSON.stringify(name)}) that is not accepted: ${whyUntrusted(secured)}`;
+  }
+}
+
+/** Null if the certificate has several names, because it is unclear which one counts. */
+function nameOf(secured: TLSSocket): string | null {
+  if (!secured.authorized) return null;
+  const [name, ...more] = commonNames(secured);
+  return name !== undefined && name !== '' && more.length === 0 ? name : null;
+}
+
+function commonNames(secured: TLSSocket): string[] {
+  // Node's types cover neither the empty answer nor a subject with several names.
+  const { subject } = secured.getPeerCertificate() as { subject?: { CN?: string | string[] } };
+  return [subject?.CN ?? []].flat();
+}
+
+function whyUntrusted(secured: TLSSocket): string {
+  // The types say Error, but it is OpenSSL's code.
+  const code = String(secured.authorizationError);
+  switch (code) {
+    case 'CERT_HAS_EXPIRED':
+      return 'it has expired';
+    case 'CERT_NOT_YET_VALID':
+      return 'it is not valid yet';
+    case 'UNABLE_TO_VERIFY_LEAF_SIGNATURE':
+    case 'UNABLE_TO_GET_ISSUER_CERT':
+    case 'UNABLE_TO_GET_ISSUER_CERT_LOCALLY':
+    case 'SELF_SIGNED_CERT_IN_CHAIN':
+    case 'DEPTH_ZERO_SELF_SIGNED_CERT':
+      return 'it was not signed by an authority in tls.clientCaFile';
+    default:
+      return code;
+  }
+}
+
+/** Null if the client closed the connection silently, as port scanners and balancers' health checks do. */
+function whyFailed(error: Error & { code?: string; reason?: string }): string | null {
+  switch (error.code) {
+    case 'ECONNRESET':
+    case 'EPIPE':
+      return null;
+    case 'ERR_SSL_HTTP_REQUEST':
+    case 'ERR_SSL_WRONG_VERSION_NUMBER':
+    case 'ERR_SSL_UNEXPECTED_MESSAGE':
+      return 'it did not send TLS';
+    case 'ERR_SSL_UNSUPPORTED_PROTOCOL':
+      return 'it does not support the TLS version in tls.minVersion or a later one';
+    case 'ERR_SSL_TLSV1_ALERT_UNKNOWN_CA':
+    case 'ERR_SSL_SSLV3_ALERT_BAD_CERTIFICATE':
+    case 'ERR_SSL_SSLV3_ALERT_CERTIFICATE_UNKNOWN':
+      return "it does not trust this server's certificate. Install the certificate of the signing authority on the client";
+    case 'ERR_SSL_SSLV3_ALERT_CERTIFICATE_EXPIRED':
+      return "it considers this server's certificate expired";
+    default:
+      return error.reason ?? error.code ?? error.message;
+  }
+}

@@ -1,9 +1,0 @@
-/** The registry of services in a database, and connections to PostgreSQL. */
-export {
-  DATABASE_KINDS,
-  DatabaseRegistry,
-  registrySchemaSql,
-  type DatabaseKind,
-  type DatabaseSettings,
-} from './database-registry.ts';
-export { postgresClient, type PostgresClient, type TlsFiles } from './postgres-client.ts';

@@ -1,0 +1,132 @@
+/**
+ * Compares both profiles of a pair: finds everything that would prevent either server from starting, and
+ * everything that doesn't match between them, each with its place.
+ */
+import { resolve } from 'node:path';
+import type { AnyOption } from '../base/index.ts';
+import { enabledListeners } from '../io/net/options.ts';
+import { isLoopbackHost } from './cross-key-rules.ts';
+import { valueAt } from './parse-yaml.ts';
+import { profileErrors, type ProfileIssue } from './errors.ts';
+import { validateProfile, type ValidatedSource, type ProfileRequest } from './load.ts';
+import { isCollection, isSecret, pairMismatches, effectiveValue, type PairMismatch, type EffectiveValues } from './pair-rules.ts';
+import { profileKeys, type Profile } from './collect-options.ts';
+
+type ServerName = Profile['server'];
+type Side = ValidatedSource & Readonly<{ home: string }>;
+type NamedSide = Side & Readonly<{ server: ServerName }>;
+
+/**
+ * Returns all errors in both profiles, each with its place. Rejects with `InvalidProfileError` if a file is
+ * missing.
+ */
+export async function pairIssues(
+  fileOf: (server: ServerName) => string,
+  more: Pick<ProfileRequest, 'home' | 'purpose'>,
+): Promise<ProfileIssue[]> {
+  const sideOf = async (server: ServerName): Promise<NamedSide> => ({
+    ...(await validateProfile({ file: fileOf(server), server, sets: [], ...more })),
+    server,
+    home: more.home,
+  });
+  const primary = await sideOf('primary');
+  const secondary = await sideOf('secondary');
+  const own = [...primary.issues, ...secondary.issues];
+  if (!primary.source.isReadable || !secondary.source.isReadable) return own;
+  const [first, second] = [effectiveValuesIn(primary), effectiveValuesIn(secondary)];
+  return [
+    ...own,
+    ...pairMismatches(first, second).map((mismatch) => mismatchIssue(mismatch, primary, secondary)),
+    ...pairMismatches(second, first)
+      // Options that must be the same have been compared already.
+      .filter(({ leaf }) => leaf.option.relation !== 'same' && leaf.option.relation !== 'names')
+      .map((mismatch) => mismatchIssue(mismatch, secondary, primary)),
+  ];
+}
+
+/**
+ * Returns warnings about settings that are valid but usually a mistake: a pair on two machines that accepts
+ * clients only from its own machines.
+ */
+export function pairWarnings(primary: Profile, secondary: Profile): string[] {
+  if (isLoopbackHost(primary.peer.host)) return [];
+  return [primary, secondary].flatMap(({ server, listeners }) => {
+    const open = enabledListeners(listeners);
+    if (open.some(({ host }) => !isLoopbackHost(host))) return [];
+    const keys = open.map(({ name }) => `listeners.${name}.host`).join(', ');
+    return [
+      `clients on other machines can't reach the ${server}, because ${keys} is a loopback address. To listen on all addresses, use "0.0.0.0"`,
+    ];
+  });
+}
+
+function mismatchIssue({ leaf, there, mine, theirs }: PairMismatch, side: Side, other: NamedSide): ProfileIssue {
+  const { key, path, option } = leaf;
+  // Secrets and whole lists are not shown.
+  const shown = (value: unknown): string =>
+    isCollection(option) ? 'others' : isSecret(option) ? 'a text' : JSON.stringify(value);
+  const text = profileErrors.LS_PROFILE_PAIR({
+    key,
+    found: shown(mine),
+    wanted: isCollection(option) ? 'the same ones' : isSecret(option) ? 'the same one' : shown(theirs),
+    other: `${there.key} of the ${other.server}, ${other.source.where(there.path, 'value')}`,
+  });
+  return { where: side.source.where(path, 'value'), code: 'LS_PROFILE_PAIR', text };
+}
+
+/** Contains secrets. */
+export const effectiveValuesIn = (side: Side): EffectiveValues =>
+  Object.fromEntries(profileKeys().map(({ key, path, option }) => [key, valueIn(side, path, option)]));
+
+function valueIn({ source, home }: Side, path: readonly string[], option: AnyOption): unknown {
+  const given = valueAt(source.values, path) ?? (option.isRequired ? undefined : option.default);
+  // A missing lock.file or lock.at has its own error, and so has a different lock.kind.
+  if (given === undefined || (path[0] === 'lock' && given === '')) return undefined;
+  return option.kind === 'text' && option.form === 'path' && typeof given === 'string'
+    ? resolve(home, given)
+    : effectiveValue(option, given);
+}
+
+export type ProfileDifference = Readonly<{
+  key: string;
+  /**
+   * `same`: must be the same in both profiles. `own`: may differ. Otherwise the key in the other profile that
+   * must have this value.
+   */
+  relation: string;
+  /** The values as text, with their places. */
+  sides: readonly Readonly<{ server: ServerName; value: string; where: string }>[];
+}>;
+
+/**
+ * Returns the differences between the two profiles, in the order of the profile. Secrets are not shown.
+ * Rejects as `pairIssues` does.
+ */
+export async function pairDifferences(
+  fileOf: (server: ServerName) => string,
+  home: string,
+): Promise<ProfileDifference[]> {
+  const sides = await Promise.all(
+    (['primary', 'secondary'] as const).map(async (server): Promise<NamedSide> => ({
+      ...(await validateProfile({ file: fileOf(server), server, sets: [], home, purpose: 'look' })),
+      server,
+      home,
+    })),
+  );
+  const effective = sides.map(effectiveValuesIn);
+  return profileKeys()
+    .filter(({ key }) => effective[0]?.[key] !== effective[1]?.[key])
+    .map(({ key, path, option }) => ({
+      key,
+      relation: typeof option.relation === 'string' ? option.relation : option.relation.crosses,
+      sides: sides.map(({ server, source }, n) => ({
+        server,
+        value: isSecret(option)
+          ? 'a secret'
+          : isCollection(option)
+            ? 'a list'
+            : JSON.stringify(effective[n]?.[key] ?? null),
+        where: source.where(path, 'value'),
+      })),
+    }));
+}

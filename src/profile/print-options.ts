@@ -1,0 +1,170 @@
+/**
+ * Prints the options for the manual's page, for `lockstep options`, and for profiles with a comment above
+ * every key. All three use the same definitions.
+ */
+import { parseDocument, stringify } from 'yaml';
+import { isOption, profileKeys, keysBelow, profileOptions, sectionDescriptions, type ProfileKey } from './collect-options.ts';
+import { defaultOf, expectedText } from './describe-option.ts';
+import type { AnyOption, OptionTree } from '../base/index.ts';
+import { nodeAt } from './key-tree.ts';
+import { valueAt } from './parse-yaml.ts';
+import { foreignKind } from './lock.ts';
+
+const WIDTH = 100;
+
+/** `docs/OPTIONS.md`. */
+export function optionsManual(): string {
+  const rows = profileKeys()
+    .flatMap(withNamed)
+    .map(
+      ({ key, option }) =>
+        `| \`${key}\` | ${cell(option.meaning)} | ${cell(expectedText(option))} | ${defaultCell(option)} | ${relationCell(option)} |`,
+    );
+  return [
+    '# Options',
+    '',
+    'All keys of a profile. `npx tsx scripts/docs.ts` generates this page from the options in `src/**/options.ts`; edit them there.',
+    'Relative paths start at `LOCKSTEP_HOME` (default: `run/` in the project directory). Sizes are in bytes or have a unit, for example `64 MiB`. Times may have a unit too, for example `5 s`.',
+    'To change a key for one run only, use `--set`, for example `--set timing.pingInterval=250`.',
+    '',
+    "The last column shows what the value must match in the other server's profile. `lockstep profiles check` compares the two.",
+    '',
+    '| key | meaning | value | default | other profile |',
+    '|---|---|---|---|---|',
+    ...rows,
+    '',
+  ].join('\n');
+}
+
+/** Adds the options below each name that operators choose. */
+function withNamed(leaf: ProfileKey): ProfileKey[] {
+  const { option } = leaf;
+  if (option.kind !== 'named') return [leaf];
+  const path = [...leaf.path, '<name>'];
+  const below = isOption(option.of)
+    ? [{ path, key: path.join('.'), option: option.of }]
+    : keysBelow(option.of, path);
+  return [leaf, ...below.flatMap(withNamed)];
+}
+
+/** The output of `lockstep options`. */
+export const optionsText = (): string =>
+  profileKeys()
+    .flatMap(withNamed)
+    .map(({ key, option }) => [key, ...wrap(describeOption(option), '    ')].join('\n'))
+    .join('\n\n');
+
+/**
+ * Returns a profile with regenerated comments: the values in `source` as written there, and defaults for the
+ * rest. If nothing has changed, the result equals the source. `source` must be a profile that loads.
+ */
+export function profileText(title: string, source: string): string {
+  const given: unknown = parseDocument(source).toJS();
+  const head = wrap(
+    `${title} Each key has a comment that explains it; \`lockstep options\` lists all keys. Relative paths start at LOCKSTEP_HOME (default: run/ in the project directory). Edit only the values: scripts/docs.ts generates the comments.`,
+    '# ',
+  );
+  return `${[...head, ...sectionLines(profileOptions, [], given)].join('\n')}\n`;
+}
+
+/**
+ * Returns a profile that contains only the values in `given`, each with its comment. The others have their
+ * defaults.
+ */
+export function shortProfileText(title: string, given: unknown): string {
+  const head = wrap(
+    `${title} All other keys have their defaults; \`lockstep options\` lists them. Relative paths start at LOCKSTEP_HOME, which is set in server.env.`,
+    '# ',
+  );
+  return `${[...head, ...sectionLines(profileOptions, [], given, true)].join('\n')}\n`;
+}
+
+/**
+ * Returns the lines for a key that a profile doesn't have, with comments and an empty value. `depth`: how many
+ * of its sections the profile has. Empty if operators choose a name that is missing.
+ */
+export function missingLines(path: readonly string[], depth: number): string[] {
+  const above = path.slice(0, depth);
+  const section = nodeAt(above);
+  const given = path.reduceRight<unknown>((below, name) => ({ [name]: below }), '');
+  return section === null || isOption(section) ? [] : sectionLines(section, above, given, true);
+}
+
+function sectionLines(tree: OptionTree, above: readonly string[], given: unknown, isShort = false): string[] {
+  const indent = '  '.repeat(above.length);
+  return Object.entries(tree).flatMap(([name, node]) => {
+    const path = [...above, name];
+    if ((isShort || foreignKind(path, given) !== null) && valueAt(given, path) === undefined) return [];
+    if (isOption(node) && (node.kind === 'named' || node.kind === 'list')) {
+      const value = valueAt(given, path) ?? (node.kind === 'named' ? {} : []);
+      const written = stringify({ [name]: value }, { lineWidth: 0 }).trimEnd();
+      const gap = above.length === 0 ? [''] : [];
+      return [
+        ...gap,
+        ...wrap(describeOption(node), `${indent}# `),
+        ...written.split('\n').map((line) => `${indent}${line}`),
+      ];
+    }
+    if (isOption(node)) {
+      const value = scalarOf(valueAt(given, path)) ?? defaultOf(node) ?? '';
+      const written =
+        node.kind === 'text' || value === '' ? stringify(value, { lineWidth: 0 }).trim() : String(value);
+      const gap = above.length === 0 ? [''] : [];
+      return [...gap, ...wrap(describeOption(node), `${indent}# `), `${indent}${name}: ${written}`];
+    }
+    const heading = above.length === 0 ? ['', ...wrap(sectionDescriptions[name] ?? '', '# ')] : [];
+    return [...heading, `${indent}${name}:`, ...sectionLines(node, path, given, isShort)];
+  });
+}
+
+/** Values of a profile that loads are texts, numbers and flags. */
+const scalarOf = (value: unknown): string | number | boolean | null =>
+  typeof value === 'string' || typeof value === 'number' || typeof value === 'boolean' ? value : null;
+
+/**
+ * Describes an option in one paragraph: its meaning, unit and range, its default, and its relation to the
+ * other profile.
+ */
+function describeOption(option: AnyOption): string {
+  const defaultValue = defaultOf(option);
+  const defaultText = defaultValue === null ? 'Required.' : defaultValue === '' ? 'Default: empty.' : `Default: ${defaultValue}.`;
+  return `${option.meaning} ${capital(expectedText(option))}. ${defaultText}${describeRelation(option)}`;
+}
+
+function describeRelation(option: AnyOption): string {
+  const { relation } = option;
+  if (relation === 'own') return '';
+  if (relation === 'names') return ' Must have the same names on both servers.';
+  return relation === 'same'
+    ? ` Must be the same on both servers${hasOwnFiles(option) ? ', except for the paths of files' : ''}.`
+    : ` Must match the other server's ${relation.crosses}.`;
+}
+
+function relationCell(option: AnyOption): string {
+  const { relation } = option;
+  if (typeof relation !== 'string') return `\`${relation.crosses}\``;
+  const same = hasOwnFiles(option) ? 'the same, except for the paths of files' : 'the same';
+  return { own: '', same, names: 'the same names' }[relation];
+}
+
+const hasOwnFiles = (option: AnyOption): boolean => option.kind === 'named' && option.hasOwnFiles;
+
+const capital = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1);
+const cell = (text: string): string => text.replaceAll('|', '\\|');
+const defaultCell = (option: AnyOption): string => {
+  const defaultValue = defaultOf(option);
+  return defaultValue === null ? 'required' : defaultValue === '' ? 'empty' : `\`${defaultValue.replaceAll('\n', '\\n')}\``;
+};
+
+function wrap(text: string, indent: string): string[] {
+  const lines: string[] = [];
+  let line = '';
+  for (const word of text.split(/\s+/)) {
+    if (line !== '' && indent.length + line.length + 1 + word.length > WIDTH) {
+      lines.push(indent + line);
+      line = '';
+    }
+    line += line === '' ? word : ` ${word}`;
+  }
+  return line === '' ? lines : [...lines, indent + line];
+}

@@ -1,0 +1,80 @@
+/**
+ * Creates security warnings for settings that make a profile less secure than its operator may think: weak secrets,
+ * and files that other users can read. A server logs them but starts anyway.
+ */
+import { stat } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { isLoopbackHost, SHIPPED_SECRET } from './cross-key-rules.ts';
+import { profileErrors, type ProfileErrorCode } from './errors.ts';
+import type { Profile } from './collect-options.ts';
+import { readTextFile } from './text-file.ts';
+
+export type SecurityWarning = Readonly<{ code: ProfileErrorCode; text: string }>;
+
+/** Anyone with a monitoring token can test secrets against it, at hundreds of thousands per second. */
+const SECRET_LENGTH_GOOD = 20;
+const CHARACTERS_GOOD = 8;
+
+/** `file`: the path of the profile. It is checked only if it is on this machine. */
+export async function securityWarnings(profile: Profile, file: string): Promise<SecurityWarning[]> {
+  const { pair, enterprise, tls, mail, registry, forwards } = profile;
+  // A secret from `--set` is not in the file.
+  const written = await readTextFile(file).catch(() => '');
+  const isPrivate = [pair.secret, enterprise.secret].some(
+    (secret) => secret !== '' && secret !== SHIPPED_SECRET && written.includes(secret),
+  );
+  const secretFiles = [
+    ...(isPrivate ? [file] : []),
+    ...[
+      tls.keyFile,
+      mail.passwordFile,
+      registry.passwordFile,
+      ...Object.values(forwards).flatMap((one) => [one.passwordFile, one.keyFile, one.http.headersFile]),
+    ].filter((path) => path !== ''),
+  ];
+  const open = await Promise.all(secretFiles.map(async (path) => ((await isWorldReadable(path)) ? [path] : [])));
+  return [
+    ...weakSecrets(profile),
+    ...[...new Set(open.flat())].map((path): SecurityWarning => ({
+      code: 'LS_PROFILE_READABLE',
+      text: profileErrors.LS_PROFILE_READABLE(path),
+    })),
+  ];
+}
+
+/**
+ * Warns if other users can read the store. A server restricts access to its store at each start. This fails
+ * if another user owns the store, and has not happened yet if an earlier release created it.
+ */
+export async function storePermissionWarnings({ store }: Profile): Promise<SecurityWarning[]> {
+  // Only the store itself is checked, because other files in the directory may be meant for other users.
+  if (!(await isWorldReadable(join(store.path, 'current')))) return [];
+  return [{ code: 'LS_PROFILE_READABLE', text: profileErrors.LS_PROFILE_READABLE(store.path) }];
+}
+
+/** Finds weak secrets, unless only this machine can reach the pair. */
+function weakSecrets({ pair, enterprise, peer, backchannel, admin }: Profile): SecurityWarning[] {
+  const url = /^https?:\/\/([^/:]+)/.exec(enterprise.primaryUrl)?.[1];
+  const hosts = [peer.host, backchannel.host, admin.host, ...(url === undefined ? [] : [url])];
+  if (hosts.every(isLoopbackHost)) return [];
+  const secrets = { 'pair.secret': pair.secret, 'enterprise.secret': enterprise.secret };
+  return Object.entries(secrets)
+    .filter(([, secret]) => secret !== '' && isWeak(secret))
+    .map(([key]) => ({ code: 'LS_PROFILE_WEAK_SECRET', text: profileErrors.LS_PROFILE_WEAK_SECRET(key) }));
+}
+
+const isWeak = (secret: string): boolean =>
+  secret.length < SECRET_LENGTH_GOOD || new Set(secret).size < CHARACTERS_GOOD;
+
+/**
+ * Returns true if every user of the machine can read the file and enter all directories above it. Access by a
+ * group is fine, because a service often has its own.
+ */
+async function isWorldReadable(path: string): Promise<boolean> {
+  const modeOf = async (each: string): Promise<number> => (await stat(each).catch(() => null))?.mode ?? 0;
+  if (((await modeOf(path)) & 0o004) === 0) return false;
+  for (let at = dirname(path); ; at = dirname(at)) {
+    if (((await modeOf(at)) & 0o001) === 0) return false;
+    if (at === dirname(at)) return true;
+  }
+}

@@ -1,0 +1,137 @@
+/**
+ * Salvages messages that a server has set aside and that the pair does not have: from a cut journal tail, or from
+ * a whole store. For a store, it reads only messages from after its history diverged from the current store's,
+ * because the pair has the earlier ones. Source: PROTOCOL.md §2 Tail, Force.
+ */
+import { join } from 'node:path';
+import { topicMatches, storedMessages, type OpId } from '../core/broker/index.ts';
+import { claimId, seq, type ClaimId, type EpochStart } from '../core/pair/index.ts';
+import { claimIdIn, endOf, sharedEpochs } from '../core/replication/index.ts';
+import { JournalCorruptError, archivedSegmentStart, readArchivedSegment } from '../io/journal/index.ts';
+import { readdir, readFile } from '../io/side-process/index.ts';
+import { openLmdbState, StoreError } from '../io/store/index.ts';
+import { isInternalAddress, JournalMessageReader, type JournalMessage } from './journal-message-reader.ts';
+
+/** `claimId` and `place` identify a message permanently, whichever file contains it. */
+export type SalvagedMessage = JournalMessage & Readonly<{ claimId: ClaimId }>;
+
+export type SalvageSummary = Readonly<{
+  /** True if the entries show that clients got acknowledgements for their messages. */
+  isAcknowledged: boolean;
+  times: Readonly<{ first: number; last: number }> | null;
+  /** Number of files that can't be read to the end, plus entries from a newer release. */
+  unreadable: number;
+}>;
+
+export type SalvageSource = Readonly<{ kind: 'tail' | 'store' | 'journal'; path: string }>;
+type BatchHandler = (messages: readonly SalvagedMessage[]) => Promise<void>;
+
+/**
+ * Passes the messages to `take` in batches, in the order of publication. `root`: the directory of the server's
+ * stores.
+ */
+export async function salvageMessages(source: SalvageSource, root: string, take: BatchHandler): Promise<SalvageSummary> {
+  const { kind, path } = source;
+  const files = kind === 'tail' ? [path] : await segmentsIn(kind === 'store' ? join(path, 'journal') : path);
+  const divergedAt = kind === 'tail' ? 0 : await divergenceOf(files, root);
+  const found = new JournalMessageReader();
+  const summary = { isAcknowledged: kind === 'store', damaged: 0 };
+  if (kind === 'store') {
+    const waiting = await onlyInState(path, files, divergedAt).catch((failure: unknown) => {
+      // The journal may still be intact.
+      if (!(failure instanceof StoreError)) throw failure;
+      summary.damaged += 1;
+      return [];
+    });
+    await take(waiting);
+  }
+  for (const file of files) {
+    // The claim that wrote the current entry.
+    let claim: ClaimId | null = null;
+    try {
+      await readArchivedSegment(file, async (entries, start) => {
+        const messages: SalvagedMessage[] = [];
+        for (const entry of entries) {
+          claim = entry.kind === 'claim' ? claimIdIn(entry) : (claim ?? claimAt(start.epochs, entry.seq));
+          if (entry.seq <= divergedAt) continue;
+          // The other server does not have this entry, so it was committed by this server alone.
+          if (kind === 'tail' && entry.committed > start.last.seq) summary.isAcknowledged = true;
+          for (const one of found.read(entry)) messages.push({ ...one, claimId: claim });
+        }
+        await take(messages);
+      });
+    } catch (failure) {
+      if (!(failure instanceof JournalCorruptError)) throw failure;
+      summary.damaged += 1;
+    }
+  }
+  return {
+    isAcknowledged: summary.isAcknowledged,
+    times: found.times,
+    unreadable: summary.damaged + found.unreadable,
+  };
+}
+
+export const matchesTopicFilter = ({ content }: SalvagedMessage, filter: string): boolean =>
+  topicMatches(filter, content.address);
+
+export const isLaterOp = (a: OpId, b: OpId): boolean =>
+  a.seq > b.seq || (a.seq === b.seq && a.index > b.index);
+
+/** Returns queued messages that are still in the state but no longer in the journal. */
+async function onlyInState(path: string, files: readonly string[], divergedAt: number): Promise<SalvagedMessage[]> {
+  const first = files[0] === undefined ? Infinity : (await archivedSegmentStart(files[0])).last.seq;
+  const epochs = (await historyOf(files)).epochs;
+  const state = await openLmdbState(join(path, 'state'));
+  try {
+    const found = new Map<string, SalvagedMessage>();
+    for (const message of storedMessages(state)) {
+      const { opId, address } = message;
+      if (opId.seq <= divergedAt || opId.seq > first || isInternalAddress(address)) continue;
+      message.compact();
+      const { qos, isRetained, expiresAt, payload, properties } = message;
+      found.set(`${opId.seq}.${opId.index}`, {
+        place: opId,
+        content: { address, qos, isRetained, expiresAt, payload, properties },
+        after: null,
+        claimId: claimAt(epochs, opId.seq),
+      });
+    }
+    return [...found.values()].sort((a, b) => (isLaterOp(a.place, b.place) ? 1 : -1));
+  } finally {
+    await state.close();
+  }
+}
+
+/** Returns the last entry that these segments and the current store have in common. */
+async function divergenceOf(files: readonly string[], root: string): Promise<number> {
+  const current = (await readFile(join(root, 'current'), 'utf8').catch(() => '')).trim();
+  if (current === '') return 0;
+  const [kept, live] = [
+    await historyOf(files),
+    await historyOf(await segmentsIn(join(root, current, 'journal'))),
+  ];
+  const shared = sharedEpochs(kept.epochs, live.epochs);
+  return Math.min(
+    endOf(kept.epochs, shared - 1, seq(kept.last)),
+    endOf(live.epochs, shared - 1, seq(live.last)),
+  );
+}
+
+/** The epoch table through the last entry of a journal's segments. */
+async function historyOf(files: readonly string[]): Promise<{ epochs: readonly EpochStart[]; last: number }> {
+  const newest = files.at(-1);
+  if (newest === undefined) return { epochs: [], last: 0 };
+  const { epochs, last } = await readArchivedSegment(newest, () => Promise.resolve());
+  return { epochs, last: last.seq };
+}
+
+const claimAt = (epochs: readonly EpochStart[], at: number): ClaimId =>
+  epochs.findLast((start) => start.firstSeq <= at)?.claimId ?? claimId('none');
+
+/** Returns the segment files, oldest first. */
+const segmentsIn = async (journal: string): Promise<string[]> =>
+  (await readdir(journal).catch(() => []))
+    .filter((name) => /^\d{20}\.seg$/.test(name))
+    .sort()
+    .map((name) => join(journal, name));

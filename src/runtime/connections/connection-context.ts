@@ -1,0 +1,58 @@
+/** The context of a connection: what it, its protocol and plugins need from the server. */
+import type { Clock, Log, Random } from '../../base/index.ts';
+import type { Broker, Op, OpOutcome, Session } from '../../core/broker/index.ts';
+import type { TrafficCounters } from '../sys/index.ts';
+import type { ClientRegistry } from './client-registry.ts';
+import type { Connection } from './connection.ts';
+import type { DisconnectReason, ConnectionError } from './disconnect-reason.ts';
+import type { ClientAdmission } from './client-admission.ts';
+import type { WorkQueue } from './work-queue.ts';
+import type { ConnectionOptions } from './options.ts';
+import type { PairClock } from './pair-clock.ts';
+
+export interface ConnectionContext {
+  readonly broker: Broker;
+  readonly clientAdmission: ClientAdmission;
+  /** The clients of the same protocol. */
+  readonly clients: ClientRegistry;
+  readonly clock: Clock;
+  readonly pairClock: PairClock;
+  readonly random: Random;
+  readonly log: Log;
+  readonly options: ConnectionOptions;
+  readonly traffic: TrafficCounters;
+  /**
+   * Size of what clients sent before they left and is still to be processed, for all connections together.
+   */
+  readonly unprocessed: { bytes: number };
+  /** The queue of connections that have something to process. */
+  readonly readQueue: WorkQueue<() => void>;
+  /**
+   * Calls `done` when the operation is committed and applied, but not if this server stops being active
+   * first.
+   */
+  propose(op: Op, done: ((outcome: OpOutcome) => void) | null): void;
+  /** As in `Proposals`. */
+  proposeBatched(op: Op, done: ((outcome: OpOutcome) => void) | null): void;
+  proposeConnect(op: Op, done: ((outcome: OpOutcome) => void) | null): void;
+  proposeLater(op: Op, done: (() => void) | null): void;
+  /** Returns true while nothing may be accepted from clients: see `Backpressure`. `read` is called afterwards. */
+  isThrottling(): boolean;
+  /** Returns true while nothing may be proposed, because this server is about to stop being active. */
+  isDraining(): boolean;
+  /**
+   * Returns true while messages that must be stored can't be accepted. Everything else can. `read` is called
+   * when this changes.
+   */
+  isDiskFull(): boolean;
+  /** From now on, the connection delivers from this session. */
+  attached(session: Session, connection: Connection): void;
+  /** From now on, this server reads a declared queue. `deliver` is called when there may be new messages. */
+  addReader(reader: Session, deliver: () => void): void;
+  /** Messages may be ready for other connections. */
+  deliverReady(): void;
+  /** Logs a warning. The connection continues. */
+  warn(connection: Connection, error: ConnectionError): void;
+  /** The connection has ended. `reason`: as in `describeDisconnect`. `error`: what to warn about. */
+  closed(connection: Connection, reason: DisconnectReason['type'] | null, error: ConnectionError | null): void;
+}

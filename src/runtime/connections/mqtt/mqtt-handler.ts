@@ -1,0 +1,429 @@
+/**
+ * Handles one MQTT connection: it turns bytes into packets, packets into proposals, and answers into
+ * bytes. An answer that depends on the state leaves only after that state is committed. Source: PROTOCOL.md
+ * §2 Ack; MQTT 3.1.1 §4; MQTT 5.0 §4.
+ */
+import { assert, required, unreachable } from '../../../base/index.ts';
+import {
+  subscriptionKey,
+  wantsRetained,
+  type MessageContent,
+  type Op,
+  type OpOutcome,
+  type Subscription,
+} from '../../../core/broker/index.ts';
+import {
+  Decoder,
+  MqttSession,
+  MqttViolation,
+  pairsPassed,
+  reasonName,
+  type ClientReply,
+  type PendingAck,
+  type SessionEffect,
+  type Packet,
+} from '../../../core/mqtt/index.ts';
+import type { Connection } from '../connection.ts';
+import type { ProtocolHandler } from '../protocol-handler.ts';
+import type { DisconnectReason, ConnectionError, CloseAction } from '../disconnect-reason.ts';
+import { Deliverer } from './deliverer.ts';
+import { disconnectionOf, WITHOUT_DISCONNECT, type DisconnectOptions } from './disconnection.ts';
+import { DISCONNECT_CODES } from './disconnect-codes.ts';
+import { mqttConnectionErrors } from './errors.ts';
+import { mechanismsFor, REFUSAL_REASONS } from './scram-mechanism.ts';
+import { OperationSequencer } from './operation-sequencer.ts';
+import { BlockedPublishes } from './blocked-publishes.ts';
+import type { MqttContext } from './context.ts';
+
+type Opening = Extract<SessionEffect, { type: 'open' }>;
+
+/**
+ * If a client has published nothing for this long, its next message can share a journal entry with others.
+ */
+const INFREQUENT_MS = 50;
+
+export class MqttHandler implements ProtocolHandler {
+  readonly #connection: Connection;
+  readonly #context: MqttContext;
+  readonly #peerReference: (connection: Connection) => string | null;
+  readonly #decoder: Decoder;
+  readonly #protocol: MqttSession;
+  /** The operation for the client's CONNECT; null if it has no name yet. */
+  #opening: Opening['op'] | null = null;
+  #deliverer: Deliverer | null = null;
+  readonly #blockedPublishes: BlockedPublishes;
+  readonly #sequencer = new OperationSequencer();
+  #disconnectOptions: DisconnectOptions = WITHOUT_DISCONNECT;
+  /** Number of answers that the client is waiting for. */
+  #pendingAcks = 0;
+  /** The client has left, and gets only these answers. */
+  #isSendingLastAcks = false;
+  #publishedAt = -Infinity;
+
+  constructor(
+    connection: Connection,
+    context: MqttContext,
+    peerReference: (connection: Connection) => string | null,
+  ) {
+    const { options, limits, queue, publishCache, clientAdmission, random } = context;
+    this.#connection = connection;
+    this.#context = context;
+    this.#peerReference = peerReference;
+    this.#decoder = new Decoder(options.packetSizeMax);
+    this.#protocol = new MqttSession({
+      spareClientId: `auto-${random.id()}`,
+      topicPrefix: connection.listener.topicPrefix,
+      queue,
+      limits,
+      mechanisms: mechanismsFor(clientAdmission, connection.login),
+      retainedExcess: (candidate, bounds) => context.broker.retainedExcess(candidate, bounds),
+      isDiskFull: () => context.isDiskFull(),
+      queueRefusal: context.queueRefusal,
+      warn: (code, text) => context.warn(connection, { code, text }),
+      publishCache,
+    });
+    this.#blockedPublishes = new BlockedPublishes(context.blockedPublishes, options.backlogSizeMax);
+  }
+
+  get mustWait(): boolean {
+    return (
+      this.#protocol.mustWait || this.#sequencer.mustWait || (this.#blockedPublishes.isFull && this.#context.isDiskFull())
+    );
+  }
+
+  get bufferedBytes(): number {
+    return this.#decoder.bufferedBytes + this.#blockedPublishes.bytes;
+  }
+
+  receive(bytes: Buffer): void {
+    this.#decoder.push(bytes);
+  }
+
+  read(): void {
+    const connection = this.#connection;
+    try {
+      this.#admit();
+      while (connection.isOpen && !connection.mustWait) {
+        const effect = this.#sequencer.take() ?? this.#step();
+        if (effect === null) break;
+        if (!this.#sequencer.holds(effect)) this.#execute(effect);
+      }
+    } catch (failure) {
+      if (!(failure instanceof MqttViolation)) throw failure;
+      if (!connection.isOpen) return;
+      const error = { code: failure.code, text: failure.message };
+      connection.end({ finalBytes: this.#protocol.violated(failure), error });
+    }
+    this.#deliverer?.flush();
+  }
+
+  deliver(): void {
+    this.#deliverer?.deliver();
+  }
+
+  /**
+   * Returns the client's last packet. If the client did nothing wrong, it is at most told which server to use.
+   * Otherwise it is told what was wrong, if its MQTT version supports this.
+   */
+  closeActionFor(reason: DisconnectReason): CloseAction {
+    switch (reason.type) {
+      case 'lost':
+        return this.#closeAfterAcks();
+      case 'serverStops':
+      case 'takenOver':
+      case 'sessionEnded':
+      case 'disconnected':
+        return { finalBytes: this.#protocol.disconnectPacket(DISCONNECT_CODES[reason.type]), error: null };
+      case 'movedToPeer': {
+        const serverReference = this.#peerReference(this.#connection);
+        return { finalBytes: this.#protocol.disconnectPacket(DISCONNECT_CODES.movedToPeer, serverReference), error: null };
+      }
+      case 'silent':
+        return this.#closeForTimeout(reason.ms);
+      case 'accessRevoked':
+      case 'stalled':
+        return this.#closeWithError(reason.type, reason.error);
+      default:
+        return unreachable(reason);
+    }
+  }
+
+  /**
+   * Publishes the will, unless the client has sent a DISCONNECT. If this server is no longer active, the will
+   * stays for the next one.
+   */
+  ended(): void {
+    this.#blockedPublishes.clear();
+    this.#deliverer?.end();
+    if (this.#opening === null) return;
+    const isDurable = this.#deliverer?.session.isDurable ?? null;
+    const disconnection = disconnectionOf(this.#opening, isDurable, this.#disconnectOptions);
+    this.#context.willsAndExpiry.disconnected(this.#opening.clientId, disconnection);
+  }
+
+  /**
+   * Sends the remaining acknowledgements to a client that has left, if it can still receive them. Source:
+   * MQTT 3.1.1 §4.3.
+   */
+  #closeAfterAcks(): CloseAction {
+    this.#isSendingLastAcks = this.#pendingAcks > 0;
+    return { finalBytes: this.#isSendingLastAcks ? 'answers' : Buffer.alloc(0), error: null };
+  }
+
+  #closeWithError(why: 'accessRevoked' | 'stalled' | 'silent', error: ConnectionError): CloseAction {
+    const reasonString = `the client ${error.text}`;
+    return { finalBytes: this.#protocol.errorPacket(DISCONNECT_CODES[why], { reasonString }), error };
+  }
+
+  #closeForTimeout(ms: number): CloseAction {
+    if (this.#opening !== null)
+      return this.#closeWithError('silent', { code: 'LS_KEEP_ALIVE', text: mqttConnectionErrors.LS_KEEP_ALIVE(ms) });
+    const text = mqttConnectionErrors.LS_CONNECT_TIMEOUT(ms);
+    return { finalBytes: null, error: { code: 'LS_CONNECT_TIMEOUT', text } };
+  }
+
+  /** Returns the effect of the next packet; null if it has not arrived yet. */
+  #step(): SessionEffect | null {
+    const packet = this.#next();
+    if (packet === null) return null;
+    this.#context.traffic.packetsIn += 1;
+    return this.#protocol.step(packet, this.#context.pairClock.now());
+  }
+
+  /**
+   * Returns the next packet. If disk space is short, MQTT 3.1.1 has no answer that would keep the connection,
+   * and the client could not read any more. So its messages wait here for their acknowledgement until there
+   * is space. Other packets are processed normally.
+   */
+  #next(): Packet | null {
+    const isDiskFull = this.#context.isDiskFull();
+    if (!isDiskFull && !this.#blockedPublishes.isEmpty) return this.#blockedPublishes.take();
+    for (;;) {
+      const packet = this.#decoder.next();
+      const mustBlock = isDiskFull && packet?.type === 'publish' && packet.qos !== 0;
+      if (!mustBlock || this.#protocol.level === 5) return packet;
+      this.#blockedPublishes.add(packet);
+      if (this.#blockedPublishes.isFull) return null;
+    }
+  }
+
+  #execute(effect: SessionEffect): void {
+    switch (effect.type) {
+      case 'reply':
+      case 'close':
+        return this.#reply(effect);
+      case 'nothing':
+        return;
+      case 'authenticate':
+        return this.#authenticate(effect);
+      case 'open':
+        return this.#open(effect);
+      case 'propose':
+        return this.#propose(effect.op, effect.pendingAck);
+      case 'pass':
+        if (this.#hasLooped(effect.content)) return;
+        // Messages for a declared queue must be stored on both servers.
+        if (this.#context.broker.isRoutedToQueue(effect.content.address))
+          return this.#propose({ type: 'publish', ...effect.content, from: effect.from }, null);
+        this.#countIn(effect.content);
+        this.#context.broker.publishTransient(effect.content, effect.from);
+        return;
+      case 'subscribeLocal':
+        return this.#subscribeLocal(effect);
+      case 'unsubscribeLocal': {
+        const existed = this.#context.broker.unsubscribeLocal(this.#attached().session, effect.filters);
+        return this.#propose({ type: 'barrier' }, { ...effect.pendingAck, existed });
+      }
+      case 'settle':
+        return this.#attached().settle(effect.packetId);
+      case 'refuse':
+        return this.#attached().refuse(effect.packetId, reasonName('puback', effect.reason));
+      case 'release':
+        return this.#attached().release(effect.packetId);
+      case 'abandon':
+        return this.#attached().abandon(effect.packetId);
+      case 'complete':
+        return this.#attached().complete(effect.packetId);
+      case 'depart':
+        return this.#onDisconnect(effect);
+      default:
+        return unreachable(effect);
+    }
+  }
+
+  #reply(reply: ClientReply): void {
+    if (reply.type === 'reply') {
+      this.#write(reply.bytes);
+      return;
+    }
+    this.#connection.end({ finalBytes: reply.finalBytes, error: reply });
+  }
+
+  #propose(given: Op, pendingAck: PendingAck | null): void {
+    const op = this.#adapted(given);
+    if (op.type === 'publish' || op.type === 'receive') this.#countIn(op);
+    const sys = op.type === 'subscribe' ? this.#sysOf(op.subscriptions) : [];
+    this.#sequencer.proposed(op);
+    if (pendingAck !== null) this.#pendingAcks += 1;
+    const done = (outcome: OpOutcome): void => {
+      const shouldContinue = this.#sequencer.committed(op);
+      if (pendingAck !== null) this.#committed(pendingAck, outcome);
+      this.#sendSys(sys);
+      if (shouldContinue) this.#connection.read();
+    };
+    if (op.type === 'publish' && this.#isInfrequent()) this.#context.proposeBatched(op, done);
+    else this.#context.propose(op, done);
+  }
+
+  /**
+   * Adds the time to a message that will be forwarded. One that another pair has forwarded back to this one is
+   * acknowledged but not published.
+   */
+  #adapted(op: Op): Op {
+    if (op.type !== 'publish' && op.type !== 'receive') return op;
+    if (this.#hasLooped(op)) return { type: 'barrier' };
+    const isTimed = this.#context.broker.isRoutedToQueue(op.address);
+    return isTimed ? { arrivedAt: this.#context.pairClock.now(), ...op } : op;
+  }
+
+  #hasLooped({ properties }: Pick<MessageContent, 'properties'>): boolean {
+    const passed = pairsPassed(properties);
+    return passed.length > 0 && passed.includes(this.#context.pair());
+  }
+
+  /** Returns true if the client publishes rarely. Must be called once per message. */
+  #isInfrequent(): boolean {
+    const now = this.#context.clock.now();
+    const isInfrequent = now - this.#publishedAt >= INFREQUENT_MS;
+    this.#publishedAt = now;
+    return isInfrequent;
+  }
+
+  #countIn({ payload }: Pick<MessageContent, 'payload'>): void {
+    this.#context.traffic.messagesIn += 1;
+    this.#context.traffic.payloadIn += payload.length;
+  }
+
+  /**
+   * Returns the subscriptions that get the server's own topics as retained messages, once per filter. Must be
+   * called before they are in effect.
+   */
+  #sysOf(subscriptions: readonly Subscription[]): readonly Subscription[] {
+    const { session } = this.#attached();
+    const wanted = subscriptions.filter((each) =>
+      wantsRetained(each, !session.subscriptions.has(subscriptionKey(each))),
+    );
+    return [...new Map(wanted.map((each) => [each.filter, each])).values()];
+  }
+
+  #sendSys(subscriptions: readonly Subscription[]): void {
+    if (!this.#connection.isOpen) return;
+    const { broker } = this.#context;
+    for (const each of subscriptions)
+      for (const content of this.#context.sysMatching(each.filter))
+        broker.sendTransientTo(this.#attached().session, content, each);
+  }
+
+  #committed(pendingAck: PendingAck, outcome: OpOutcome): void {
+    this.#pendingAcks -= 1;
+    if (this.#connection.isOpen) return this.#reply(this.#protocol.committed(pendingAck, outcome));
+    if (!this.#isSendingLastAcks) return;
+    const reply = this.#protocol.committed(pendingAck, outcome);
+    if (reply.type === 'reply') this.#write(reply.bytes);
+    if (this.#pendingAcks === 0) this.#connection.endStream();
+  }
+
+  #authenticate({
+    clientId,
+    userName,
+    password,
+    willTopic,
+  }: Extract<SessionEffect, { type: 'authenticate' }>): void {
+    this.#connection.login.authenticate({ clientId, userName, password }, willTopic);
+    this.#admit();
+  }
+
+  /** Accepts the client or tells it why not, unless this server currently accepts nothing from clients. */
+  #admit(): void {
+    if (!this.#connection.isOpen || this.#context.isThrottling()) return;
+    const found = this.#connection.login.takeResult();
+    if (found === null) return;
+    if (found.type === 'entered') return this.#execute(this.#protocol.admitted(found.permissions));
+    const { reason, code, text } = found;
+    this.#reply(this.#protocol.refused({ reason: REFUSAL_REASONS[reason], code, text }));
+  }
+
+  #open(opening: Opening): void {
+    const { op, settings } = opening;
+    if (!this.#connection.isOpen) return;
+    // A client can return before everything from its last connection was processed.
+    this.#context.clients.get(op.clientId)?.readFirst();
+    const previous = this.#context.clients.get(op.clientId);
+    if (previous !== null && previous.isLeaving) return previous.afterClose(() => this.#open(opening));
+    this.#opening = op;
+    // Source: MQTT-3.1.4-2, MQTT5-3.1.4-3: a client that connects again ends its previous connection.
+    this.#connection.claim(op.clientId);
+    this.#context.willsAndExpiry.reconnected(op);
+    const dropPreviousWill = this.#context.willsAndExpiry.matchPreviousId(op);
+    this.#context.proposeConnect(op, (outcome) => {
+      if (!this.#connection.isOpen) return;
+      assert(outcome.type === 'opened', 'a CONNECT opens a session');
+      this.#connection.setKeepAliveTimeout(settings.keepAliveTimeoutMs);
+      this.#attach(opening, outcome);
+      this.#connection.read();
+    });
+    dropPreviousWill();
+  }
+
+  /** Sends the CONNACK, then messages that the client has not fully acknowledged, then new ones. */
+  #attach({ op, settings }: Opening, opened: Extract<OpOutcome, { type: 'opened' }>): void {
+    const { broker } = this.#context;
+    const session = opened.isDurable ? broker.attach(op.clientId) : broker.openLocal(op.clientId, op.queue);
+    const connack = this.#protocol.opened(opened, session);
+    this.#deliverer = new Deliverer({
+      connection: this.#connection,
+      context: this.#context,
+      session,
+      encoder: this.#protocol.createEncoder(),
+      settings,
+    });
+    this.#connection.attach(session, {
+      protocol: settings.level === 5 ? 'MQTT 5' : 'MQTT 3',
+      keepAliveSeconds: settings.keepAliveTimeoutMs / 1500,
+    });
+    this.#reply(connack);
+    this.#context.traffic.connects += 1;
+    if (this.#connection.isOpen) this.#deliverer.begin();
+  }
+
+  #subscribeLocal({ subscriptions, pendingAck }: Extract<SessionEffect, { type: 'subscribeLocal' }>): void {
+    const { broker } = this.#context;
+    const { session } = this.#attached();
+    const through = broker.appliedSeq;
+    const sys = this.#sysOf(subscriptions);
+    const wanted = broker.subscribeLocal(session, subscriptions);
+    this.#pendingAcks += 1;
+    this.#context.propose({ type: 'barrier' }, (outcome) => {
+      this.#committed(pendingAck, outcome);
+      if (!this.#connection.isOpen) return;
+      broker.replayRetained(session, wanted, through);
+      this.#sendSys(sys);
+    });
+  }
+
+  #onDisconnect(disconnectOptions: DisconnectOptions): void {
+    this.#deliverer?.flush();
+    this.#disconnectOptions = disconnectOptions;
+    this.#connection.end(this.#closeAfterAcks());
+  }
+
+  /** Writes one packet. */
+  #write(bytes: Buffer): void {
+    this.#context.traffic.packetsOut += 1;
+    this.#connection.write(bytes);
+  }
+
+  #attached(): Deliverer {
+    return required(this.#deliverer, 'the session of a connected client');
+  }
+}

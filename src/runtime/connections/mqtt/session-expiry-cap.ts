@@ -1,0 +1,75 @@
+/**
+ * Caps the expiry of sessions that existed before `mqtt.sessionExpiryMax` was reduced. If the client is offline, its
+ * session ends this long after the server became active. The log shows how many sessions are affected,
+ * and when they end. The session of a connected client is shortened when the client connects. There can be a
+ * million sessions, so each turn checks only some.
+ */
+import type { Cancel, Clock, Log } from '../../../base/index.ts';
+import { NEVER_EXPIRES, type Broker } from '../../../core/broker/index.ts';
+import type { Disconnection } from './disconnection.ts';
+
+/** Sessions to check in one turn, and sessions to shorten in one turn, with one operation each. */
+const [CHECKED_MAX, SHORTENED_MAX] = [10_000, 500] as const;
+
+const THROTTLED_RETRY_MS = 100;
+
+export type SessionExpiryCapDeps = Readonly<{
+  broker: Broker;
+  clock: Clock;
+  log: Log;
+  secondsMax: number;
+  isConnected: (clientId: string) => boolean;
+  /** Returns true while nothing may be proposed. */
+  isThrottling: () => boolean;
+  disconnected: (clientId: string, disconnection: Disconnection) => void;
+}>;
+
+export class SessionExpiryCap {
+  readonly #deps: SessionExpiryCapDeps;
+  #cancel: Cancel | null = null;
+
+  constructor(deps: SessionExpiryCapDeps) {
+    this.#deps = deps;
+  }
+
+  /** Called when this server has become active and this is committed. */
+  shorten(): void {
+    this.clear();
+    if (this.#deps.secondsMax < NEVER_EXPIRES) this.#proceed(this.#sessionsOverCap(), 0);
+  }
+
+  /** This server is no longer active. */
+  clear(): void {
+    this.#cancel?.();
+    this.#cancel = null;
+  }
+
+  #proceed(found: Iterator<string | null, void>, before: number): void {
+    const { clock, disconnected, isThrottling, secondsMax } = this.#deps;
+    let shortened = 0;
+    for (let checked = 0; checked < CHECKED_MAX && shortened < SHORTENED_MAX && !isThrottling(); checked += 1) {
+      const { value: clientId, done } = found.next();
+      if (done === true) return this.#logCount(before + shortened);
+      if (clientId === null) continue;
+      disconnected(clientId, { isDurable: true, expirySeconds: secondsMax, will: 'none' });
+      shortened += 1;
+    }
+    const pauseMs = isThrottling() ? THROTTLED_RETRY_MS : 1;
+    this.#cancel = clock.after(pauseMs, () => this.#proceed(found, before + shortened));
+  }
+
+  /** Returns null if the session can stay as it is. */
+  *#sessionsOverCap(): Generator<string | null> {
+    const { broker, isConnected, secondsMax } = this.#deps;
+    for (const { clientId, detachedAt, expirySeconds } of broker.sessions())
+      yield detachedAt !== null && expirySeconds > secondsMax && !isConnected(clientId) ? clientId : null;
+  }
+
+  #logCount(count: number): void {
+    if (count === 0) return;
+    const { clock, log, secondsMax } = this.#deps;
+    const at = new Date(clock.wall() + secondsMax * 1000).toISOString();
+    const text = `${count} sessions of offline clients will expire by ${at}, because mqtt.sessionExpiryMax is ${secondsMax} s; clients that reconnect before then keep their sessions`;
+    log.write({ level: 'info', text });
+  }
+}

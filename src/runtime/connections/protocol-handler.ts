@@ -1,0 +1,62 @@
+/**
+ * The interfaces of a protocol and its handler for each connection. The server handles the stream, timeouts,
+ * permissions and proposals. A protocol handles the bytes, the acknowledgements, and what a client can be told.
+ *
+ * A new protocol plugs in here: implement `Protocol` in a subdirectory, as `mqtt/` does, and add it to
+ * `ConnectionsDeps.protocols` under the name that its listeners have in `Listener.protocol`.
+ */
+import type { Connection } from './connection.ts';
+import type { DisconnectReason, CloseAction } from './disconnect-reason.ts';
+
+/** Handles one connection in its protocol. */
+export interface ProtocolHandler {
+  /** Nothing more of the client may be read until it has an answer or something is free again. */
+  readonly mustWait: boolean;
+  /** Number of bytes that were received but not processed yet. */
+  readonly bufferedBytes: number;
+  /** Receives bytes from the client, and keeps them until `read`. */
+  receive(bytes: Buffer): void;
+  /** Processes the received bytes, as far as `Connection.mustWait` allows. */
+  read(): void;
+  /** Sends what is ready, as far as the client reads and acknowledges. */
+  deliver(): void;
+  /** Returns how to close a connection that is about to end for this reason. */
+  closeActionFor(reason: DisconnectReason): CloseAction;
+  /**
+   * Called when the connection has ended, for any reason. Proposals are discarded if this server is no longer
+   * active.
+   */
+  ended(): void;
+}
+
+/**
+ * A component that runs alongside the clients while this server is active. It implements only the hooks that it
+ * needs.
+ */
+export interface BrokerPlugin {
+  /** The server is becoming active and will open its ports. */
+  begin?(): void;
+  /**
+   * Returns true while nothing may be accepted from clients. Call `Connections.checkBackpressure` if that ends
+   * without a commit.
+   */
+  isThrottling?(): boolean;
+  /** Everything that previous active servers committed is applied. */
+  claimed?(): void;
+  /**
+   * This server is about to switch over. Finish any work that takes only a moment. Clients are served until then.
+   */
+  drain?(): Promise<void>;
+  /** A drain led to no switchover, and clients are served again. */
+  undrained?(): void;
+  /** All ready messages were sent. */
+  delivered?(): void;
+  /** This server is no longer active. */
+  end?(): void;
+}
+
+/** A protocol as used by one server. */
+export interface Protocol extends BrokerPlugin {
+  /** Called for a new connection, before the client has sent anything. */
+  createHandler(connection: Connection): ProtocolHandler;
+}

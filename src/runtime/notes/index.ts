@@ -1,2 +1,0 @@
-/** Replicated metadata: short texts that both servers keep. */
-export { isMetadataMessage, ReplicatedMetadata } from './shared-notes.ts';

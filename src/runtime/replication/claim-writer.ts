@@ -1,0 +1,257 @@
+/**
+ * Writes the journal during one claim. Entries become durable here and on the peer, and only those committed under
+ * rule Ack are applied and acknowledged. Each claim has its own object, which is dropped when this server stops
+ * being active, so late answers have no effect.
+ * Source: PROTOCOL.md §2 Ack, Claim; REASONS.md A4, A7, B4.
+ */
+import { assert, ByteWriter, required, type Cancel, type Clock } from '../../base/index.ts';
+import type { OpOutcome } from '../../core/broker/index.ts';
+import {
+  committedSeq,
+  requiredSet,
+  seq,
+  type ClaimId,
+  type Epoch,
+  type InSync,
+  type Seq,
+  type Stamp,
+  type StoreId,
+} from '../../core/pair/index.ts';
+import { epochAt, openEntry, sealEntry, type Entry } from '../../core/replication/index.ts';
+import { GroupCommit, type SealedBatch, type BatchingHint } from './group-commit.ts';
+import { DiskTimeout } from './disk-timeout.ts';
+import type { Replica } from './replica.ts';
+
+/** `inSync`: the stores that the record of the claim names. */
+export type ClaimSettings = Readonly<{ epoch: Epoch; claimId: ClaimId; inSync: InSync }>;
+
+export type ClaimTimeouts = Readonly<{ ackTimeoutMs: number; diskTimeoutMs: number }>;
+
+export type ClaimWriterDeps = Readonly<{
+  replica: Replica;
+  clock: Clock;
+  times: ClaimTimeouts;
+  batchingHint: BatchingHint;
+  /** True if the other server knows operations of this type (rule Formats). */
+  mayPropose: (operation: string) => boolean;
+  /** Called with new entries, so that they can be sent. They may not be durable anywhere yet. */
+  written: (entries: readonly Entry[]) => void;
+  /** Called when the commit index has advanced. */
+  committed: (stamp: Stamp) => void;
+  /** The peer has not stored an entry for `ackTimeout`. */
+  onAckTimeout: (why: string) => void;
+  diskFailed: (why: string) => void;
+}>;
+
+export class ClaimWriter {
+  readonly #deps: ClaimWriterDeps;
+  readonly #settings: ClaimSettings;
+  readonly #own: StoreId;
+  readonly batches: GroupCommit;
+  readonly #diskTimeout: DiskTimeout;
+  /** The last sealed entry, which the next one follows. */
+  #newest: Readonly<{ seq: Seq; chain: number }>;
+  #required: ReadonlySet<StoreId>;
+  readonly #durable = new Map<StoreId, Seq>();
+  /** Batches passed to the journal and not yet applied, oldest first. */
+  #pending: (SealedBatch | null)[] = [];
+  #head = 0;
+  /** Size of the entries that were sealed and not yet applied. */
+  #bytes = 0;
+  readonly #firstSeq: Seq;
+  #resolveOpened = (): void => undefined;
+  /** Resolves when the claim's first entry is applied, and with it all earlier entries. */
+  readonly opened = new Promise<void>((resolve) => {
+    this.#resolveOpened = resolve;
+  });
+  #peerSince: number | null = null;
+  #watch: Cancel | null = null;
+  #idle: (() => void)[] = [];
+  #isStopped = false;
+
+  /** The journal writer must be idle. */
+  constructor(deps: ClaimWriterDeps, settings: ClaimSettings) {
+    const { replica, clock, times, batchingHint, mayPropose, diskFailed } = deps;
+    const { identity, journal } = replica.store;
+    this.#deps = deps;
+    this.#settings = settings;
+    this.#own = identity.storeId;
+    this.#newest = { seq: journal.last.seq, chain: journal.lastChain };
+    this.#firstSeq = seq(journal.last.seq + 1);
+    this.#required = requiredSet(settings.inSync, []);
+    this.#diskTimeout = new DiskTimeout(clock, times.diskTimeoutMs, diskFailed);
+    this.batches = new GroupCommit({
+      broker: replica.broker,
+      clock,
+      batchingHint,
+      mayPropose,
+      seal: (writer) => {
+        const entry = this.#seal(writer, 'batch');
+        this.#bytes += entry.bytes.length;
+        return entry;
+      },
+      write: (batches) => this.#write(batches),
+    });
+  }
+
+  /**
+   * Runs the last steps of rule Claim: appends and syncs the claim's first entry. The whole journal then counts as
+   * committed and is applied. If `inSync` also names the peer, that happens only once the peer has the journal
+   * (rule Consent). Resolves without waiting for the peer.
+   */
+  async begin(): Promise<void> {
+    const { replica } = this.#deps;
+    const writer = new ByteWriter();
+    openEntry(writer);
+    const entry = this.#seal(writer.raw(Buffer.from(this.#settings.claimId, 'utf8')), 'claim');
+    await replica.append([entry], entry.bytes);
+    this.#stored(entry.seq);
+    await replica.applied();
+    this.#watchAckTimeout();
+  }
+
+  /**
+   * Ends the claim. Nothing more is acknowledged. Written entries stay in the journal, whether or not they are
+   * committed.
+   */
+  end(): void {
+    this.#isStopped = true;
+    this.#watch?.();
+    this.#diskTimeout.stop();
+    this.batches.end();
+    for (const resolve of this.#idle) resolve();
+  }
+
+  /** Updates the required set (rule Ack) from the state machine. */
+  require(confirmed: InSync, attempted: readonly InSync[]): void {
+    this.#required = requiredSet(confirmed, attempted);
+    this.#advance();
+  }
+
+  /** Whether the peer must store entries too before they are committed. */
+  get needsPeer(): boolean {
+    return this.#required.size > 1;
+  }
+
+  /** Records that the peer's store has everything through `through`, as reported in the current session. */
+  peerDurable(store: StoreId, through: Seq): void {
+    const { replica, clock } = this.#deps;
+    this.#durable.set(store, through);
+    this.#peerSince = through >= replica.lastSeq ? null : clock.now();
+    this.#advance();
+  }
+
+  /** Called when a session starts. If the peer is required, it must report what it has within `ackTimeout`. */
+  awaitPeer(): void {
+    if (this.needsPeer) this.#peerSince = this.#deps.clock.now();
+  }
+
+  /** Discards the peer's reports, because the session has ended. */
+  forgetPeer(): void {
+    for (const store of [...this.#durable.keys()]) if (store !== this.#own) this.#durable.delete(store);
+    this.#peerSince = null;
+  }
+
+  /** Size of what was proposed and is not yet applied. */
+  get pendingBytes(): number {
+    return this.#bytes + this.batches.openBytes;
+  }
+
+  /** Closes the open batch and returns the newest entry, even if it has not been written yet. */
+  lastProposed(): Seq {
+    this.batches.close();
+    return this.#newest.seq;
+  }
+
+  ownDurable(): Seq {
+    return this.#durable.get(this.#own) ?? seq(0);
+  }
+
+  /** Resolves when everything proposed so far is committed, or this server is no longer active. */
+  idle(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#idle.push(resolve);
+      this.#settleIdle();
+    });
+  }
+
+  #settleIdle(): void {
+    if (this.#idle.length === 0 || !this.batches.isEmpty || this.#head < this.#pending.length) return;
+    for (const resolve of this.#idle.splice(0)) resolve();
+  }
+
+  #seal(writer: ByteWriter, kind: 'claim' | 'batch'): Entry {
+    const entry = sealEntry(writer, {
+      kind,
+      epoch: this.#settings.epoch,
+      seq: seq(this.#newest.seq + 1),
+      committed: this.#deps.replica.committedSeq,
+      before: this.#newest.chain,
+    });
+    this.#newest = entry;
+    return entry;
+  }
+
+  #write(batches: readonly SealedBatch[]): void {
+    const { replica, clock, written } = this.#deps;
+    const entries = batches.map(({ entry }) => entry);
+    const newest = required(entries.at(-1), 'an entry to write');
+    this.#pending.push(...batches);
+    this.#peerSince ??= clock.now();
+    this.#diskTimeout.start();
+    const bytes = entries.length === 1 ? newest.bytes : Buffer.concat(entries.map((entry) => entry.bytes));
+    const append = replica.append(entries, bytes);
+    written(entries);
+    void append.then(() => {
+      this.#diskTimeout.clear();
+      this.#stored(newest.seq);
+    });
+  }
+
+  /** Records that this server's own store has everything through `through`. */
+  #stored(through: Seq): void {
+    this.#durable.set(this.#own, through);
+    this.batches.written(() => this.#advance());
+  }
+
+  #advance(): void {
+    const { replica, committed } = this.#deps;
+    const through = committedSeq(this.#durable, this.#required);
+    if (this.#isStopped || through <= replica.committedSeq) return;
+    replica.commitThrough(through);
+    committed({ epoch: epochAt(replica.store.journal.epochs, through), seq: through });
+  }
+
+  /** Passes the outcomes of an applied entry to its proposers, in the order of their proposals. */
+  applied(entry: Entry, outcomes: readonly OpOutcome[]): void {
+    if (entry.seq === this.#firstSeq) this.#resolveOpened();
+    const oldest = this.#pending[this.#head];
+    if (oldest?.entry.seq !== entry.seq) return;
+    this.#pending[this.#head] = null;
+    this.#head += 1;
+    this.#bytes -= entry.bytes.length;
+    if (this.#head > 256 && this.#head * 2 > this.#pending.length) {
+      this.#pending = this.#pending.slice(this.#head);
+      this.#head = 0;
+    }
+    assert(outcomes.length === oldest.callbacks.length, 'one outcome for each operation');
+    oldest.callbacks.forEach((done, n) => {
+      const outcome = outcomes[n];
+      if (done !== null && outcome !== undefined) done(outcome);
+    });
+    this.#settleIdle();
+  }
+
+  #watchAckTimeout(): void {
+    if (this.#isStopped) return;
+    const { clock, times, onAckTimeout } = this.#deps;
+    this.#watch = clock.after(times.ackTimeoutMs / 4, () => {
+      const now = clock.now();
+      if (this.needsPeer && this.#peerSince !== null && now - this.#peerSince > times.ackTimeoutMs) {
+        this.#peerSince = null;
+        onAckTimeout(`it has stored nothing for ${times.ackTimeoutMs} ms`);
+      }
+      this.#watchAckTimeout();
+    });
+  }
+}

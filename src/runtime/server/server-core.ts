@@ -1,0 +1,230 @@
+/**
+ * Opens one server from its ports and connects its parts: the broker's state, replication, client connections
+ * and the pair's driver. `server/` passes real ports, and the simulator its own. So the simulator runs the
+ * same wiring as the shipped program.
+ */
+import { required, type Clock, type Log, type Random } from '../../base/index.ts';
+import { Broker, type DeclaredQueue, type PagingSizes } from '../../core/broker/index.ts';
+import { covers, QUEUE_FORMATS, type PairFact, type ServerName, type Stamp } from '../../core/pair/index.ts';
+import type {
+  Arbiter,
+  ArbiterEvents,
+  Channel,
+  ClientNetwork,
+  Gateway,
+  Listener,
+  StoreRoot,
+} from '../../ports/index.ts';
+import type { AccessController } from '../access/index.ts';
+import {
+  Connections,
+  mqttProtocol,
+  type MqttOptions,
+  type MqttProtocolDeps,
+  type ConnectionContext,
+} from '../connections/index.ts';
+import { ReplicatedMetadata } from '../metadata/index.ts';
+import { PairDriver, type DriverDeps } from '../pair/index.ts';
+import { QueueDeclarer, DropTotals, queueRefusals, createExpirySweep } from '../queues/index.ts';
+import { Replication, type ReplicationDeps, type DiskReserve } from '../replication/index.ts';
+import { pairLabel } from './pair-label.ts';
+import type { AttachedPlugin, PluginHost, ServerPlugin } from './plugin.ts';
+
+export type ServerPorts = Readonly<{
+  clock: Clock;
+  random: Random;
+  log: Log;
+  root: StoreRoot;
+  arbiter: (events: ArbiterEvents) => Arbiter;
+  gateway: Gateway;
+  channel: Channel;
+  listeners: readonly Listener[];
+  clientNetwork: ClientNetwork;
+  /** Gets the time that each append to the journal has taken. */
+  appended?: (ms: number) => void;
+}>;
+
+export type ServerSettings = Readonly<{
+  mqtt: MqttOptions;
+  /** Decides who may connect, by the users and rules of this broker. */
+  access: (broker: Broker) => AccessController;
+  clients: Omit<MqttProtocolDeps, 'options' | 'pair' | 'queueRefusal'>;
+  paging: PagingSizes;
+  checkpoint: ReplicationDeps['times']['checkpoint'];
+  diskReserve: DiskReserve;
+  /** The queues to declare while this server is active, besides those of plugins. */
+  queues: readonly DeclaredQueue[];
+  plugins: readonly ServerPlugin[];
+  /** The name of the pair. */
+  pair: string;
+}> &
+  Pick<
+    DriverDeps,
+    | 'me'
+    | 'incarnation'
+    | 'timing'
+    | 'program'
+    | 'formats'
+    | 'answers'
+    | 'addresses'
+    | 'mayFoundAlone'
+    | 'site'
+    | 'step'
+  >;
+
+/** These are only called after the server was opened. */
+export type ServerEvents = Omit<DriverDeps['events'], 'fatal'> &
+  Readonly<{
+    /** This server is active and has committed an entry. */
+    committed?: (stamp: Stamp) => void;
+    /**
+     * The process can't continue, and its store must stay as it is. Called once. `released`: the lock was
+     * released, or the keeper is not responding.
+     */
+    failed: (why: string, released: Promise<void>) => void;
+  }>;
+
+const queuesToDeclare = ({ queues, plugins }: ServerSettings): DeclaredQueue[] => [
+  ...queues,
+  ...plugins
+    .flatMap((plugin) => plugin.queues)
+    .filter(({ name }) => !queues.some((own) => own.name === name)),
+];
+
+export class ServerCore {
+  readonly me: ServerName;
+  readonly broker: Broker;
+  readonly replication: Replication;
+  readonly connections: Connections;
+  readonly metadata: ReplicatedMetadata;
+  readonly declarations: QueueDeclarer;
+  readonly drops: PluginHost['drops'];
+  readonly pair: PairDriver;
+  #hasFailed = false;
+
+  /** Opens the store. `pair.start()` then looks for the other server. */
+  static async open(settings: ServerSettings, ports: ServerPorts, events: ServerEvents): Promise<ServerCore> {
+    const { timing, mqtt, paging, checkpoint, diskReserve, formats } = settings;
+    const { clock, log, root } = ports;
+    // The store opens before the parts that it reports to exist.
+    const late: { server: ServerCore | null } = { server: null };
+    const emit = (fact: PairFact): void => late.server?.pair.emit(fact);
+    const arbiter = ports.arbiter({
+      lockLost: (why) => emit({ type: 'lockLost', why }),
+      lockMoved: () => late.server?.pair.arbitration.lockMoved(),
+    });
+    const broker = new Broker(paging, mqtt.localQueuesSizeMax);
+    const hasQueues = queuesToDeclare(settings).length > 0;
+    const replication = await Replication.open({
+      root,
+      broker,
+      clock,
+      log,
+      formats,
+      initialFormats: hasQueues && covers(formats.knows, QUEUE_FORMATS) ? QUEUE_FORMATS : undefined,
+      appended: ports.appended,
+      times: { ackTimeoutMs: timing.ackTimeout, diskTimeoutMs: timing.diskTimeout, checkpoint },
+      hooks: {
+        emit,
+        send: (frame) => late.server?.pair.send(frame),
+        readShareView: () => late.server?.pair.arbitration.refreshShareView() ?? Promise.resolve({ kind: 'unreachable' }),
+        peer: () => late.server?.pair.peerRelease ?? null,
+        committed: (stamp) => {
+          if (late.server !== null) events.committed?.(stamp);
+          arbiter.committed(stamp);
+        },
+        applied: () => late.server?.connections.applied(),
+      },
+      lowDisk: {
+        bounds: diskReserve,
+        beatMs: Math.min(timing.pingInterval, timing.ackTimeout / 4),
+        onResult: (result) => late.server?.pair.health.record('room', result),
+        isPeerShort: () => late.server?.pair.peerLacks?.some(({ need }) => need === 'room') ?? false,
+      },
+    });
+    late.server = new ServerCore(settings, ports, events, { arbiter, broker, replication });
+    return late.server;
+  }
+
+  private constructor(
+    settings: ServerSettings,
+    ports: ServerPorts,
+    events: ServerEvents,
+    {
+      arbiter,
+      broker,
+      replication,
+    }: Readonly<{ arbiter: Arbiter; broker: Broker; replication: Replication }>,
+  ) {
+    const { me, incarnation, timing, program, formats, answers, addresses, mayFoundAlone, step } = settings;
+    const { clock, random, log, gateway, channel, listeners, clientNetwork } = ports;
+    this.me = me;
+    this.broker = broker;
+    this.replication = replication;
+    const now = (): number => this.connections.now();
+    this.metadata = new ReplicatedMetadata({ broker, proposals: replication.pipeline, clock, now });
+    this.declarations = new QueueDeclarer({
+      queues: queuesToDeclare(settings),
+      broker,
+      clock,
+      log,
+      whyNotRaise: () => replication.formats.whyNotRaise(QUEUE_FORMATS, true),
+      raise: () => replication.formats.raise(QUEUE_FORMATS, true),
+      onReleased: () => this.connections.checkBackpressure(),
+      propose: (op, done) => replication.pipeline.propose(op, done),
+      onDeclared: () => attached.forEach((plugin) => plugin.declared()),
+    });
+    const pair = (): string => pairLabel(settings.pair, replication.replica.store.identity.pairId ?? '');
+    const queueRefusal = queueRefusals(broker, settings.queues);
+    // The connections create these, because they work only while they are open.
+    const late: { drops?: DropTotals } = {};
+    const attached: AttachedPlugin[] = [];
+    const attach = (plugin: ServerPlugin) => (context: ConnectionContext) => {
+      const { metadata, declarations } = this;
+      const drops = required(late.drops, 'the totals of dropped messages');
+      const one = plugin.attach(context, {
+        broker,
+        replication,
+        metadata,
+        declarations,
+        drops,
+        pairLabel: pair,
+        log,
+      });
+      attached.push(one);
+      return one;
+    };
+    this.connections = new Connections({
+      broker,
+      proposals: replication.pipeline,
+      access: settings.access(broker),
+      listeners,
+      clock,
+      random,
+      log,
+      options: settings.mqtt,
+      protocols: { mqtt: mqttProtocol({ options: settings.mqtt, pair, queueRefusal, ...settings.clients }) },
+      plugins: [
+        () => this.declarations,
+        createExpirySweep,
+        (context) => (late.drops = new DropTotals({ ...context, metadata: this.metadata })),
+        ...settings.plugins.map(attach),
+      ],
+    });
+    this.drops = required(late.drops, 'the totals of dropped messages');
+    this.pair = new PairDriver({
+      ...{ me, incarnation, timing, program, formats, answers, addresses, mayFoundAlone, step },
+      ...{ arbiter, gateway, channel, clientNetwork, clock, random, log, replication },
+      site: settings.site,
+      clients: this.connections,
+      events: { ...events, fatal: (why) => this.#fail(why, settings, ports, events) },
+    });
+  }
+
+  #fail(why: string, { timing }: ServerSettings, { clock }: ServerPorts, { failed }: ServerEvents): void {
+    if (this.#hasFailed) return;
+    this.#hasFailed = true;
+    const timeout = new Promise<void>((settle) => clock.after(timing.keeperTimeout * 2, settle));
+    failed(why, Promise.race([this.pair.abandon(why), timeout]));
+  }
+}

@@ -1,2 +1,0 @@
-/** Runs the triggers, which alert operators once about each event, even across a failover. */
-export { AlertCoordinator, type AlertCoordinatorDeps, type AlertRole, type TriggerStatus } from './desk.ts';

@@ -1,0 +1,118 @@
+/**
+ * Creates the settings and ports of a server from its profile: its store, the share or the witness, the
+ * backchannel and the gateway.
+ */
+import { unreachable, type Clock, type Log, type Random } from '../base/index.ts';
+import { PAGING } from '../core/broker/index.ts';
+import { FORMATS, stepPair } from '../core/pair/index.ts';
+import { holdTimes } from '../core/witness/index.ts';
+import { KeeperArbiter, keeperProgram, type LockSettings } from '../io/arbitration/index.ts';
+import { WsChannel, type HttpPeerRpc } from '../io/backchannel/index.ts';
+import { openStoreRoot } from '../io/store/index.ts';
+import { witnessKey } from '../io/witness-client/index.ts';
+import { lockLocation, version, witnessAddress, type Profile } from '../profile/index.ts';
+import { queuesFrom } from '../runtime/queues/index.ts';
+import { DISK_RESERVE } from '../runtime/replication/index.ts';
+import type { ServerPorts, ServerSettings } from '../runtime/server/index.ts';
+import type { PauseMonitor } from './doctor/index.ts';
+import { clientAddressesOf, clientNetworkOf, gatewayAt } from './clients/client-network.ts';
+
+/** Maximum time and number of applied bytes between two checkpoints. */
+const CHECKPOINT = { intervalMs: 5_000, bytesMax: 64 * 1024 * 1024, freshBytesMax: 32 * 1024 * 1024 };
+
+type AdapterContext = Readonly<{ profile: Profile; clock: Clock; random: Random; log: Log }>;
+
+export function channelOf({
+  profile,
+  ...deps
+}: AdapterContext & Readonly<{ rpc: HttpPeerRpc }> & Pick<ServerSettings, 'incarnation'>): WsChannel {
+  const { server, pair, backchannel, peer } = profile;
+  return new WsChannel({
+    ...deps,
+    server,
+    pairName: pair.name,
+    secret: pair.secret,
+    listen: { host: backchannel.host, port: backchannel.port },
+    peer: { host: peer.host, port: peer.port },
+    options: backchannel,
+  });
+}
+
+/** `pauses`: measures the response times of these ports. */
+export function portsOf({
+  profile,
+  pauses,
+  ...deps
+}: AdapterContext &
+  Pick<ServerPorts, 'channel' | 'listeners'> &
+  Readonly<{ pauses?: PauseMonitor }>): ServerPorts {
+  const { server, store, journal, timing, gateway } = profile;
+  const { random, log } = deps;
+  return {
+    ...deps,
+    channel: pauses?.instrument(deps.channel) ?? deps.channel,
+    appended: (ms) => pauses?.record('disk', ms),
+    root: openStoreRoot(store.path, {
+      random,
+      log,
+      journal,
+      program: { program: version, knows: FORMATS.knows },
+    }),
+    arbiter: (events) =>
+      new KeeperArbiter({
+        server,
+        lock: lockOf(profile),
+        storeDirectory: store.path,
+        timing,
+        program: keeperProgram(),
+        events,
+        paused: (kind, ms) => pauses?.record(kind, ms),
+        log,
+      }),
+    gateway: gatewayAt(gateway, timing),
+    clientNetwork: clientNetworkOf(profile),
+  };
+}
+
+function lockOf({ lock, pair, timing }: Profile): LockSettings {
+  const { kind } = lock;
+  switch (kind) {
+    case 'share':
+      return { kind, file: lock.file };
+    case 'witness':
+      return {
+        kind,
+        ...witnessAddress(lock),
+        pair: pair.name,
+        key: witnessKey(pair.secret),
+        ...holdTimes(timing),
+      };
+    default:
+      return unreachable(kind);
+  }
+}
+
+type OwnSettings = Pick<
+  ServerSettings,
+  'incarnation' | 'answers' | 'mayFoundAlone' | 'access' | 'clients' | 'plugins'
+>;
+
+export function settingsOf(profile: Profile, own: OwnSettings): ServerSettings {
+  const { server, timing, mqtt, queues } = profile;
+  return {
+    ...own,
+    pair: profile.pair.name,
+    me: server,
+    timing,
+    mqtt,
+    program: version,
+    formats: FORMATS,
+    step: stepPair,
+    site: lockLocation(profile.lock),
+    addresses: clientAddressesOf(profile),
+    paging: PAGING,
+    checkpoint: CHECKPOINT,
+    diskReserve: { ...DISK_RESERVE, inFlightBytesMax: mqtt.pendingSizeMax + mqtt.packetSizeMax },
+    queues: queuesFrom(queues),
+  };
+}

@@ -1,0 +1,277 @@
+/**
+ * Lists and changes users and rules. A change is replicated like a client's message, and is done once both servers
+ * have it.
+ */
+import * as z from 'zod';
+import {
+  AdminError,
+  adminErrors,
+  listOf,
+  userRemovalText,
+  resultSchema,
+  plainPassword,
+  type RequestContext,
+  type ApiRefusal,
+} from '../../admin/index.ts';
+import { unreachable } from '../../base/index.ts';
+import {
+  ACCESS_MAX,
+  credentialIssue,
+  userNameIssue,
+  ruleIssue,
+  isMosquitto,
+  ruleArguments,
+  type AccessOp,
+  type AccessState,
+  type Credential,
+  type User,
+} from '../../core/access/index.ts';
+import type { Op } from '../../core/broker/index.ts';
+import { serves } from '../../core/pair/index.ts';
+import { credentialFrom } from '../../io/passwords/index.ts';
+import { withCommitTimeout, unconfirmedResult } from '../commit-timeout.ts';
+import { accessApiErrors } from '../errors.ts';
+import { addToTopN } from '../top-n.ts';
+import type { ServerContext } from '../context.ts';
+import { refuseUnlessActive, endpoint, refusedResult } from './admin-endpoint.ts';
+import { hashIfPlain } from './hash-password.ts';
+
+const rule = z.strictObject({
+  effect: z.enum(['allow', 'deny']),
+  who: z.string(),
+  action: z.enum(['publish', 'subscribe', 'both']),
+  filter: z.string(),
+  clientId: z.nullable(z.string()),
+});
+
+/** A pair can have 100,000 users and as many rules, and clients wait while the server lists them all. */
+const FIRST_MAX = 1_000;
+
+export const accessEndpoint = endpoint({
+  role: 'look',
+  meaning: 'Lists users and access rules.',
+  query: { first: `only this many users and rules, up to ${FIRST_MAX}` },
+  responseSchema: z.object({
+    isServing: z.boolean(),
+    counts: z
+      .object({ users: z.number(), rules: z.number() })
+      .optional()
+      .describe('Totals, regardless of the query. Absent in older releases.'),
+    users: listOf(z.object({ name: z.string(), hasPassword: z.boolean(), hasScram: z.boolean() })),
+    rules: listOf(z.object(rule.shape)),
+  }),
+  handle: ({ broker: { access }, pair }, _, { query }) => {
+    const first = query.get('first');
+    const max = first === null ? null : Number(first);
+    if (max !== null && !(max >= 0 && max <= FIRST_MAX))
+      throw new AdminError('LS_ADMIN_BODY', adminErrors.LS_ADMIN_BODY(`first=, up to ${FIRST_MAX}`));
+    return {
+      isServing: serves(pair.state),
+      counts: { users: access.userCount, rules: access.ruleCount },
+      users: byName(access.users(), max).map(({ name, credential }) => ({
+        name,
+        hasPassword: credential.password !== null,
+        hasScram: credential.scram !== null,
+      })),
+      rules: access.rules().slice(0, max ?? Infinity),
+    };
+  },
+});
+
+const isBefore = (a: User, b: User): boolean => a.name < b.name;
+
+/** Finds the first few without sorting all users. */
+function byName(users: readonly User[], max: number | null): readonly User[] {
+  if (max === null) return [...users].sort((a, b) => (isBefore(a, b) ? -1 : 1));
+  const first: User[] = [];
+  for (const user of users) addToTopN(first, user, isBefore, max);
+  return first;
+}
+
+const bytes = z.base64().transform((text): Uint8Array => Buffer.from(text, 'base64'));
+/** A hashed password. `lockstep` hashes it on the machine where it is typed. */
+const record = z.strictObject({
+  password: z.nullable(
+    z.union([
+      z.strictObject({
+        cost: z.strictObject({ logN: z.int(), r: z.int(), p: z.int() }),
+        salt: bytes,
+        hash: bytes,
+      }),
+      z.strictObject({ iterations: z.int(), salt: bytes, hash: bytes }),
+    ]),
+  ),
+  scram: z.nullable(z.strictObject({ iterations: z.int(), salt: bytes, storedKey: bytes, serverKey: bytes })),
+});
+const credential = z.union([record, plainPassword]);
+/** The active server also checks names, filters and credentials. */
+const change = z.discriminatedUnion('type', [
+  z.strictObject({ type: z.literal('addUser'), name: z.string(), credential }),
+  z.strictObject({ type: z.literal('setPassword'), name: z.string(), credential }),
+  z.strictObject({ type: z.literal('removeUser'), name: z.string() }),
+  z.strictObject({ type: z.literal('addRule'), rule }),
+  z.strictObject({ type: z.literal('removeRule'), rule }),
+]);
+type RequestedChange = z.infer<typeof change>;
+type WithHashedPassword<A> = A extends { credential: unknown }
+  ? Omit<A, 'credential'> & Readonly<{ credential: z.infer<typeof record> }>
+  : A;
+type Change = WithHashedPassword<RequestedChange>;
+
+const changed = resultSchema({
+  rules: z.number(),
+  removed: z
+    .object({ rules: z.number(), sessions: z.number(), messages: z.number() })
+    .optional()
+    .describe('What was removed together with a user.'),
+});
+type Report = z.infer<typeof changed>;
+
+export const accessChangeEndpoint = endpoint({
+  role: 'decide',
+  meaning: 'Adds, changes or removes a user or a rule.',
+  requestSchema: change,
+  expectedBody: 'a change of users or rules',
+  responseSchema: changed,
+  needsActive: () => true,
+  // Additions from a file get one event. Each removal gets its own.
+  event: (body, { batch }) =>
+    batch !== null && isAddition(body)
+      ? null
+      : {
+          order: 'access',
+          why: 'name' in body ? `${body.type} ${body.name}` : `${body.type} for ${body.rule.who}`,
+        },
+  handle: async (server, body, context) => {
+    const { batch, principal } = context;
+    const made = await applyChange(server, await withHashedPassword(body, context));
+    if (batch !== null && isAddition(body)) server.batches.recordChange(batch, principal.name, body, made);
+    return made;
+  },
+});
+
+async function withHashedPassword(body: RequestedChange, context: RequestContext): Promise<Change> {
+  if (!('credential' in body)) return body;
+  const made = (password: string): Promise<Credential> =>
+    credentialFrom({ password, isGenerated: false, scramIterations: null });
+  return { ...body, credential: await hashIfPlain(body.credential, context, made) };
+}
+
+const isAddition = ({ type }: Pick<RequestedChange, 'type'>): boolean => type === 'addUser' || type === 'addRule';
+
+/** Users imported from Mosquitto need these, since older releases don't know their hashes. */
+const FOREIGN_FORMATS = { journal: 2, store: 2 };
+
+async function applyChange(server: ServerContext, body: Change): Promise<Report> {
+  const { broker, replication, userRemoval, clock, log } = server;
+  const refusal = refusalOf(body, broker.access);
+  if (body.type === 'removeUser') return removed(server, body.name, refusal);
+  if (refusal !== null) return refusal;
+  const isForeign = 'credential' in body && isMosquitto(body.credential.password);
+  const why = isForeign ? await replication.formats.raise(FOREIGN_FORMATS) : null;
+  if (why !== null) return refusedChange('LS_ACCESS_RELEASES', why);
+  // Checks again whether this server is active, because raising the format can take a while.
+  const notActive = await refuseUnlessActive(server);
+  if (notActive !== null) return notActive;
+  const op = { type: isForeign ? 'adopt' : 'access', change: opOf(body) } as const;
+  const work = async (): Promise<void> => {
+    if (body.type === 'addUser') await userRemoval.endOrphanedSessions(body.name);
+    await propose(server, op);
+  };
+  if ((await withCommitTimeout(clock, work())) === 'unconfirmed') return unconfirmedResult();
+  log.write({ level: 'info', text: `${doneText(body)}, by an operator` });
+  return { kind: 'done', rules: broker.access.ruleCount };
+}
+
+/**
+ * Removes a user. Ends sessions that an interrupted removal may have left behind. `unknown`: the refusal if the user
+ * does not exist.
+ */
+async function removed(server: ServerContext, name: string, unknown: ApiRefusal | null): Promise<Report> {
+  const { broker, userRemoval, clock, log } = server;
+  const ops = unknown === null ? userRemoval.opsFor(name) : [];
+  const work = async (): ReturnType<typeof userRemoval.endSessions> => {
+    await Promise.all(ops.map((op) => propose(server, { type: 'access', change: op })));
+    return userRemoval.endSessions(name);
+  };
+  const ended = await withCommitTimeout(clock, work());
+  if (ended === 'unconfirmed') return unconfirmedResult();
+  if (unknown !== null && ended.sessions === 0) return unknown;
+  const gone = { rules: ops.filter(({ type }) => type === 'removeRule').length, ...ended };
+  log.write({ level: 'info', text: `User ${name} was removed (${userRemovalText(gone)}), by an operator` });
+  return { kind: 'done', rules: broker.access.ruleCount, removed: gone };
+}
+
+/** If another operator has just removed the same thing, the command has succeeded. */
+const propose = ({ replication }: ServerContext, op: Extract<Op, { change: AccessOp }>): Promise<void> =>
+  new Promise((resolve) => replication.pipeline.propose(op, () => resolve()));
+
+function refusalOf(body: Change, state: AccessState): ApiRefusal | null {
+  switch (body.type) {
+    case 'addUser':
+    case 'setPassword':
+      return userRefusal(body, state);
+    case 'removeUser':
+      return state.user(body.name) === null ? refusedChange('LS_ACCESS_NO_USER', body.name) : null;
+    case 'addRule': {
+      const issue = ruleIssue(body.rule);
+      if (issue !== null) return refusedChange('LS_ACCESS_CHANGE', issue);
+      const isFull = state.ruleCount >= ACCESS_MAX.rules && !state.hasRule(body.rule);
+      return isFull ? refusedChange('LS_ACCESS_FULL', `${ACCESS_MAX.rules} rules`) : null;
+    }
+    case 'removeRule':
+      return state.hasRule(body.rule)
+        ? null
+        : refusedChange('LS_ACCESS_NO_RULE', ruleArguments(body.rule).join(' '));
+    default:
+      return unreachable(body);
+  }
+}
+
+function userRefusal(
+  { type, name, credential: made }: Extract<Change, { type: 'addUser' | 'setPassword' }>,
+  state: AccessState,
+): ApiRefusal | null {
+  const inName = userNameIssue(name);
+  if (inName !== null) return refusedChange('LS_ACCESS_CHANGE', `the name ${inName}`);
+  const inCredential = credentialIssue(made);
+  if (inCredential !== null) return refusedChange('LS_ACCESS_CHANGE', inCredential);
+  const isThere = state.user(name) !== null;
+  if (type === 'setPassword') return isThere ? null : refusedChange('LS_ACCESS_NO_USER', name);
+  if (isThere) return refusedChange('LS_ACCESS_USER_THERE', name);
+  return state.userCount >= ACCESS_MAX.users
+    ? refusedChange('LS_ACCESS_FULL', `${ACCESS_MAX.users} users`)
+    : null;
+}
+
+const opOf = (body: Change): AccessOp =>
+  body.type === 'addUser' || body.type === 'setPassword'
+    ? { type: 'setUser', name: body.name, credential: body.credential }
+    : body;
+
+/** Leaves out the credential. */
+function doneText(body: Change): string {
+  switch (body.type) {
+    case 'addUser':
+      return `User ${body.name} was added`;
+    case 'setPassword':
+      return `The password of user ${body.name} was changed`;
+    case 'removeUser':
+      return `User ${body.name} was removed`;
+    case 'addRule':
+      return `A rule was added: ${ruleArguments(body.rule).join(' ')}`;
+    case 'removeRule':
+      return `A rule was removed: ${ruleArguments(body.rule).join(' ')}`;
+    default:
+      return unreachable(body);
+  }
+}
+
+type Code =
+  | 'LS_ACCESS_NO_USER'
+  | 'LS_ACCESS_NO_RULE'
+  | 'LS_ACCESS_USER_THERE'
+  | 'LS_ACCESS_FULL'
+  | 'LS_ACCESS_CHANGE'
+  | 'LS_ACCESS_RELEASES';
+const refusedChange = (code: Code, what: string): ApiRefusal => refusedResult(code, accessApiErrors[code](what));

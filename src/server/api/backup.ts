@@ -1,0 +1,25 @@
+/** Returns a consistent copy of the store with everything acknowledged so far, without interrupting clients. */
+import { version } from '../../profile/index.ts';
+import { archiveOf } from '../../rescue/index.ts';
+import { endpoint } from './admin-endpoint.ts';
+
+export const backupEndpoint = endpoint({
+  // The copy contains the messages of all clients.
+  role: 'decide',
+  meaning: 'Returns a copy of the store, for `lockstep restore`.',
+  responseSchema: 'application/octet-stream',
+  handle: async ({ profile, replication, clock, log }) => {
+    const { pairId, uses, origin, chunks, close } = await replication.copy();
+    log.write({ level: 'info', text: `Creating a backup as of entry ${origin.last.seq}` });
+    const head = {
+      at: clock.wall(),
+      pair: profile.pair.name,
+      server: profile.server,
+      program: version,
+      uses,
+      pairId,
+      origin: { ...origin, epochs: [...origin.epochs] },
+    };
+    return { bytes: archiveOf(head, chunks), close };
+  },
+});

@@ -1,0 +1,104 @@
+/** Lists all endpoints of the admin API. The HTTP port, `lockstep`, `/openapi.json` and the manual use this table. */
+import {
+  BODY_BYTES_MAX,
+  type AdminClient,
+  type ApiResponseBody,
+  type ApiRequestBody,
+  type RequestContext,
+  type ApiRoutes,
+} from '../../admin/index.ts';
+import type { ServerContext } from '../context.ts';
+import { accessChangeEndpoint, accessEndpoint } from './access.ts';
+import { backupEndpoint } from './backup.ts';
+import { clientWaitsEndpoint } from './client-waits.ts';
+import { clientsEndpoint, clientCommandEndpoint } from './clients.ts';
+import { queueCommandEndpoint, declaredQueuesEndpoint } from './declared-queues.ts';
+import { doctorEndpoint } from './doctor.ts';
+import { drillEndpoint } from './drill.ts';
+import { eventsEndpoint } from './events.ts';
+import { forceActiveEndpoint } from './force-active.ts';
+import { forwardCommandEndpoint, forwardQueueEndpoint, forwardsEndpoint } from '../../features/forwards/server/forward-endpoints.ts';
+import { historyEndpoint } from './history.ts';
+import { metricsEndpoint } from './metrics-endpoint.ts';
+import { operatorChangeEndpoint, operatorsEndpoint } from './operators.ts';
+import { profileChangeEndpoint, profileEndpoint, profilePartEndpoint } from './profile.ts';
+import { longestQueuesEndpoint } from './longest-queues.ts';
+import { pairEndpoint, watchEndpoint, webLinkEndpoint } from './pair.ts';
+import { registryEndpoint } from '../../features/services/server/registry-endpoint.ts';
+import { reloadEndpoint } from './reload.ts';
+import { repositoriesEndpoint, repositoryCommandEndpoint } from '../../features/repositories/server/repository-endpoints.ts';
+import { salvageEndpoint, salvageProgressEndpoint } from './salvage.ts';
+import { serviceCommandEndpoint, servicesEndpoint } from '../../features/services/server/service-endpoints.ts';
+import { statusEndpoint } from './status.ts';
+import { restartEndpoint, stopEndpoint } from './stop.ts';
+import { switchoverEndpoint } from './switchover.ts';
+import { trendsEndpoint } from './trends.ts';
+import { triggerMuteEndpoint, triggersEndpoint, triggerTestEndpoint } from '../../features/alerts/server/trigger-endpoints.ts';
+
+export const endpoints = {
+  'GET /status': statusEndpoint,
+  'GET /pair': pairEndpoint,
+  'GET /watch': watchEndpoint,
+  'GET /metrics': metricsEndpoint,
+  'GET /events': eventsEndpoint,
+  'GET /history': historyEndpoint,
+  'GET /trends': trendsEndpoint,
+  'GET /clients': clientsEndpoint,
+  'GET /client-waits': clientWaitsEndpoint,
+  'GET /queues': longestQueuesEndpoint,
+  'GET /declared-queues': declaredQueuesEndpoint,
+  'GET /access': accessEndpoint,
+  'GET /services': servicesEndpoint,
+  'GET /forwards': forwardsEndpoint,
+  'GET /triggers': triggersEndpoint,
+  'GET /repositories': repositoriesEndpoint,
+  'GET /salvage': salvageProgressEndpoint,
+  'GET /operators': operatorsEndpoint,
+  'GET /profile': profileEndpoint,
+  'POST /registry': registryEndpoint,
+  'POST /switchover': switchoverEndpoint,
+  'POST /reload': reloadEndpoint,
+  'POST /restart': restartEndpoint,
+  'POST /trigger-test': triggerTestEndpoint,
+  'POST /triggers': triggerMuteEndpoint,
+  'POST /doctor': doctorEndpoint,
+  'POST /drill': drillEndpoint,
+  'POST /stop': stopEndpoint,
+  'POST /force-active': forceActiveEndpoint,
+  'POST /access': accessChangeEndpoint,
+  'POST /clients': clientCommandEndpoint,
+  'POST /declared-queues': queueCommandEndpoint,
+  'POST /services': serviceCommandEndpoint,
+  'POST /forwards': forwardCommandEndpoint,
+  'POST /forward-queue': forwardQueueEndpoint,
+  'POST /repositories': repositoryCommandEndpoint,
+  'POST /salvage': salvageEndpoint,
+  'POST /backup': backupEndpoint,
+  'POST /operators': operatorChangeEndpoint,
+  'POST /profile': profileChangeEndpoint,
+  'POST /profile-part': profilePartEndpoint,
+  'POST /web-link': webLinkEndpoint,
+} as const;
+
+export type Endpoints = typeof endpoints;
+/** Sends the requests of `lockstep` to a server. */
+export type ServerClient = AdminClient<Endpoints>;
+
+export const routesOf = (server: ServerContext): ApiRoutes =>
+  Object.fromEntries(Object.entries(endpoints).map(([name, endpoint]) => [name, endpoint.route(server)]));
+
+type Handlers = {
+  [K in keyof Endpoints]?: (
+    body: ApiRequestBody<Endpoints[K]['requestSchema']>,
+    context: RequestContext,
+  ) => ApiResponseBody<Endpoints[K]['responseSchema']> | Promise<ApiResponseBody<Endpoints[K]['responseSchema']>>;
+};
+
+/** Returns the routes of a server that supports only some endpoints, with its own implementation of each. */
+export const routesWith = (handlers: Handlers, otherwise: () => never): ApiRoutes =>
+  Object.fromEntries(
+    Object.entries(endpoints).map(([name, endpoint]) => {
+      const handle = (handlers as Record<string, ApiRoutes[string]['handle']>)[name]; // It gets the body of its endpoint.
+      return [name, { ...endpoint, bodyBytesMax: BODY_BYTES_MAX, handle: handle ?? otherwise }];
+    }),
+  );

@@ -1,0 +1,119 @@
+/** Summarises the history of the pair: totals for a period, its parts for a chart, and its events. */
+import * as z from 'zod';
+import { AdminError, adminErrors, listOf, serverNameSchema, timestamp } from '../../admin/index.ts';
+import {
+  historyOf,
+  totalDuration,
+  timelineOf,
+  describeEvent,
+  withoutRepeatedVerdicts,
+  PAIR_CONDITIONS,
+  type PairEvent,
+  type TimeRange,
+} from '../../core/events/index.ts';
+import { endpoint } from './admin-endpoint.ts';
+
+const DAY_MS = 86_400_000;
+const SEGMENTS_MAX = 300;
+const EVENTS_MAX = 100;
+/** Events that are shown only on request, because their consequences are events too. */
+const DETAILS: readonly PairEvent['type'][] = ['state', 'peer', 'lock'];
+
+const word = z.enum([...PAIR_CONDITIONS, 'NO ANSWER']);
+
+const responseSchema = z.object({
+  from: timestamp.describe('Later than `since` if older events are missing.'),
+  to: timestamp,
+  totals: z
+    .object({
+      downMs: z.number().describe('Total time during which no server was active.'),
+      protectedMs: z.number(),
+      unknownMs: z.number(),
+      failovers: z.number(),
+      switchovers: z.number(),
+    })
+    .nullable()
+    .describe('Null: no server was active.'),
+  parts: listOf(z.object({ from: timestamp, to: timestamp, word, active: serverNameSchema.nullable() })),
+  events: listOf(
+    z.object({
+      at: timestamp,
+      type: z.string().describe('As in ALARMS.md, or `interruption`.'),
+      server: serverNameSchema.nullable().describe('The server that reported it.'),
+      word: word.nullable().describe('The verdict, if the event is one.'),
+      text: z.string(),
+    }),
+  ).describe('Newest first.'),
+  missing: z.string().nullable().describe('Why the events of the other server are missing.'),
+});
+
+export const historyEndpoint = endpoint({
+  role: 'look',
+  meaning: 'Returns the history of the pair, from the latest events of both servers.',
+  query: {
+    since: 'milliseconds since 1970; by default a day ago',
+    search: 'only events with this text',
+    details: 'yes: include state changes and lock events',
+  },
+  responseSchema,
+  handle: async ({ clock, events: both }, _, { query }) => {
+    const to = clock.wall();
+    const from = Math.min(to, Number(query.get('since') ?? to - DAY_MS));
+    if (Number.isNaN(from))
+      throw new AdminError('LS_ADMIN_BODY', adminErrors.LS_ADMIN_BODY('since=, in milliseconds since 1970'));
+    const { events, missing } = await both.latest();
+    const wanted = { search: query.get('search') ?? '', hasDetails: query.get('details') === 'yes' };
+    return { ...summariseHistory(events, { from, to }, wanted), missing };
+  },
+});
+
+/** `events`: sorted by time. */
+export function summariseHistory(
+  events: readonly PairEvent[],
+  period: TimeRange,
+  { search, hasDetails }: Readonly<{ search: string; hasDetails: boolean }>,
+): Omit<z.infer<typeof responseSchema>, 'missing'> {
+  const history = historyOf(events, period);
+  const { from, to } = history ?? period;
+  const { interruptions = [], takeovers = [] } = history ?? {};
+  const switchovers = takeovers.filter(({ isOrdered }) => isOrdered).length;
+  const rows = [
+    ...withoutRepeatedVerdicts(events)
+      .filter(({ at, type }) => at >= period.from && (hasDetails || !DETAILS.includes(type)))
+      .map(rowOf),
+    ...interruptions.map((gap) => ({
+      at: gap.from,
+      type: 'interruption',
+      server: null,
+      word: null,
+      text: `No server was active for ${secondsText(gap.to - gap.from)}.`,
+    })),
+  ].filter(({ type, word: verdict, text }) =>
+    `${type} ${verdict ?? ''} ${text}`.toLowerCase().includes(search.toLowerCase()),
+  );
+  return {
+    from,
+    to,
+    totals: history && {
+      downMs: totalDuration(interruptions),
+      protectedMs: history.protectedMs,
+      unknownMs: totalDuration(history.unknown),
+      failovers: takeovers.length - switchovers,
+      switchovers,
+    },
+    parts: timelineOf(events, { from, to }).slice(-SEGMENTS_MAX),
+    events: rows.sort((a, b) => b.at - a.at).slice(0, EVENTS_MAX),
+  };
+}
+
+function rowOf(event: PairEvent): Row {
+  const { at, type, server } = event;
+  if (event.type !== 'verdict')
+    return { at, type, server, word: null, text: `${server}: ${describeEvent(event)}` };
+  const { word: found, why } = event.fields;
+  return { at, type, server, word: found as Row['word'], text: why }; // The table of events lists the same words.
+}
+type Row = z.infer<typeof responseSchema>['events'][number];
+
+const secondsText = (ms: number): string =>
+  ms < 60_000 ? `${Math.max(0.1, Math.round(ms / 100) / 10)} s` : `${Math.round(ms / 60_000)} min`;

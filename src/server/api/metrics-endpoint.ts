@@ -1,0 +1,21 @@
+/** Serves the endpoint `/metrics` for Prometheus. src/admin/metrics.ts defines the metrics. */
+import { metricsText } from '../../admin/index.ts';
+import { readProcessMetrics } from '../monitoring/process-metrics.ts';
+import { endpoint } from './admin-endpoint.ts';
+import { serverStatusOf } from './status.ts';
+
+export const metricsEndpoint = endpoint({
+  role: 'look',
+  meaning: 'Returns the metrics for Prometheus; see MONITORING.md.',
+  responseSchema: 'text/plain; version=0.0.4; charset=utf-8',
+  handle: async (server) => {
+    const counts = server.connections.stats();
+    return metricsText({
+      status: serverStatusOf(server),
+      counts: { ...counts, droppedMessages: counts.droppedMessages + server.dropMonitor.dropped },
+      takeovers: server.takeovers.counts,
+      process: await readProcessMetrics(),
+      now: server.clock.wall(),
+    });
+  },
+});

@@ -1,0 +1,54 @@
+/** Returns the status of both servers, for the web console and for monitors. */
+import * as z from 'zod';
+import { AdminError, adminErrors, serverNameSchema, timestamp } from '../../admin/index.ts';
+import { webAddress } from '../web/addresses.ts';
+import { endpoint } from './admin-endpoint.ts';
+import { statusEndpoint } from './status.ts';
+
+const status = statusEndpoint.responseSchema.nullable().describe('Null: that server is not responding.');
+
+export const pairEndpoint = endpoint({
+  role: 'look',
+  meaning:
+    'Returns the state of the pair in one word, with the reason and the next step, and the status of both servers.',
+  responseSchema: z.object({
+    at: timestamp,
+    from: serverNameSchema,
+    name: z.string(),
+    verdict: z.object({
+      word: z.enum(['PROTECTED', 'AT RISK', 'ALONE', 'CATCHING UP', 'DOWN', 'NO ANSWER']),
+      means: z.string(),
+      why: z.string(),
+      todo: z.string(),
+      since: timestamp,
+    }),
+    primary: status,
+    secondary: status,
+    otherPage: z.string().nullable().describe("Address of the other server's web console."),
+  }),
+  handle: ({ statusFeed }) => statusFeed.current(),
+});
+
+export const watchEndpoint = endpoint({
+  role: 'look',
+  meaning:
+    'Streams the state of the pair each second and after each change, as JSON lines: `{"pair": …}`. Events are sent in between: `{"event": …}`.',
+  responseSchema: 'application/x-ndjson',
+  handle: ({ statusFeed }) => {
+    const found = statusFeed.subscribe();
+    if (found === null) throw new AdminError('LS_ADMIN_VIEWERS', adminErrors.LS_ADMIN_VIEWERS());
+    return found;
+  },
+});
+
+export const webLinkEndpoint = endpoint({
+  role: 'decide',
+  meaning: 'Creates a sign-in link for the web console. It works once and expires after ten minutes.',
+  requestSchema: z.strictObject({}),
+  responseSchema: z.object({ url: z.string().nullable().describe('Null: this server has no web console.') }),
+  handle: ({ profile, webSessions }, _, { principal }) => {
+    const { host, port, address } = profile.web;
+    const url = port === 0 ? null : `${webAddress(host, port, address)}/#in=${webSessions.createLoginLink(principal)}`;
+    return { url };
+  },
+});

@@ -1,0 +1,50 @@
+/** Reports what the queues of forwards and those that clients share have in common. */
+import * as z from 'zod';
+import { timestamp } from '../../admin/index.ts';
+import { deadLetterQueueOf, isSameQueue, type DeclaredQueueView } from '../../core/broker/index.ts';
+import { forwardQueues } from '../../features/forwards/runtime/index.ts';
+import { queuesFrom } from '../../runtime/queues/index.ts';
+import type { ServerContext } from '../context.ts';
+
+export type QueueReportDeps = Pick<ServerContext, 'broker' | 'profile' | 'drops' | 'declarations'>;
+
+const dropTotal = z.object({
+  full: z.number().describe('The queue had reached its limit.'),
+  tooLarge: z.number().describe('The message alone was larger than that limit.'),
+  expired: z.number().describe('The expiry that the publisher set had passed.'),
+  age: z.number().describe('The message was older than `limits.ageMax` of its forward.'),
+  disk: z.number().describe('The disk of a server was nearly full.'),
+  at: timestamp.nullable().describe('When the last one was dropped.'),
+});
+
+export const fillSchema = z
+  .number()
+  .describe('How full the queue is, from 0 to 1, measured against the nearer limit.');
+
+export const queueFacts = {
+  drops: dropTotal.optional().describe('Messages dropped since the queue was created, by reason.'),
+  deadLetterDrops: dropTotal.optional().describe('The same for its dead letters.'),
+  whyNot: z
+    .string()
+    .optional()
+    .describe('Why the queue is not declared yet, or still has its previous settings.'),
+};
+
+/** Returns a function that takes the name of a declared queue. */
+export function queueFactsIn({ broker, profile, drops, declarations: { whyNot } }: QueueReportDeps) {
+  const wanted = whyNot === null ? [] : [...queuesFrom(profile.queues), ...forwardQueues(profile.forwards)];
+  const byName = new Map(wanted.map((queue) => [queue.name, queue]));
+  return (name: string) => {
+    const [found, meant] = [broker.queues.get(name), byName.get(name)];
+    const isPending = meant !== undefined && (found === null || !isSameQueue(found, meant));
+    return {
+      fill: found === null ? 0 : fillOf(found),
+      drops: drops.of(name),
+      deadLetterDrops: drops.of(deadLetterQueueOf(name)),
+      ...(isPending && whyNot !== null ? { whyNot } : {}),
+    };
+  };
+}
+
+const fillOf = ({ queue, settings: { bounds } }: DeclaredQueueView): number =>
+  Math.min(1, Math.max(queue.length / bounds.messages, queue.bytes / bounds.bytes));

@@ -1,0 +1,158 @@
+/**
+ * Publishes messages that a server had set aside, each once. The pair's metadata records the progress. It shares a
+ * journal entry with the messages, so it is correct after any interruption and on either server.
+ */
+import * as z from 'zod';
+import { listOf, opIdSchema, resultSchema, type ApiRefusal } from '../../admin/index.ts';
+import type { Op, OpOutcome, OpId } from '../../core/broker/index.ts';
+import { serves } from '../../core/pair/index.ts';
+import type { ReplicatedMetadata } from '../../runtime/metadata/index.ts';
+import { withCommitTimeout } from '../commit-timeout.ts';
+import { salvageErrors } from '../errors.ts';
+import type { ServerContext } from '../context.ts';
+import { endpoint, recordCommand, refusedResult } from './admin-endpoint.ts';
+
+/** Maximum number of refused messages in the stored progress, which must stay short. */
+const MISSED_MAX = 2_000;
+const TOPIC_BYTES_MAX = 65_535;
+
+type SalvageProgress = Readonly<{ through: OpId | null; missed: readonly OpId[]; published: number }>;
+const NOTHING: SalvageProgress = { through: null, missed: [], published: 0 };
+
+export const salvageProgressEndpoint = endpoint({
+  role: 'look',
+  meaning: 'Shows which messages that were set aside have been published again.',
+  query: { claimId: 'claim whose journal contained the messages' },
+  responseSchema: z.object({ isServing: z.boolean(), through: opIdSchema.nullable(), missed: listOf(opIdSchema) }),
+  handle: ({ pair, metadata }, _, { query }) => {
+    const { through, missed } = readProgress(metadata, query.get('claimId') ?? '');
+    return { isServing: serves(pair.state), through, missed };
+  },
+});
+
+const bytes = z.base64().transform((text): Uint8Array => Buffer.from(text, 'base64'));
+const integer = z.int().nonnegative();
+const message = z.strictObject({
+  // Identifies the message, together with the claim: the ID of its operation in that journal.
+  place: z.strictObject({ seq: integer, index: integer }),
+  topic: z.string(),
+  payload: bytes,
+  qos: z.union([z.literal(0), z.literal(1), z.literal(2)]),
+  isRetained: z.boolean(),
+  // As in a PUBLISH of MQTT 5, without their length.
+  properties: bytes,
+  // Pair time in milliseconds since 1970; null: never.
+  expiresAt: integer.nullable(),
+});
+
+/**
+ * Messages must be in the order of their places. None may be skipped, because the progress counts everything up to the
+ * last place as published.
+ */
+const requestSchema = z.strictObject({
+  claimId: z.string().min(1).max(100),
+  // Only the last messages of a claim have this.
+  endedBy: z.string().nullable(),
+  messages: z.array(message),
+});
+const responseSchema = resultSchema({ published: z.number(), refused: z.number() });
+
+/** Allows for payloads in base64 and for the text around them. */
+const bodyOfMessage = (packetBytes: number): number => 2 * packetBytes + 1024 * 1024;
+
+export const salvageEndpoint = endpoint({
+  role: 'decide',
+  meaning: 'Publishes messages that were set aside.',
+  requestSchema,
+  expectedBody: 'messages to publish',
+  bodyBytesMax: ({ profile }) => bodyOfMessage(profile.mqtt.packetSizeMax),
+  responseSchema,
+  needsActive: () => true,
+  handle: (server, body, { principal }) =>
+    server.changes.serialised('salvage', async () => {
+      const done = await published(server, body);
+      if (done.kind === 'done' && body.endedBy !== null) reportCompletion(server, body.claimId, principal.name);
+      return done;
+    }),
+});
+
+async function published(
+  server: ServerContext,
+  { claimId, messages }: z.infer<typeof requestSchema>,
+): Promise<z.infer<typeof responseSchema>> {
+  const { replication, metadata } = server;
+  const invalid = messages.find(({ topic }) => !isTopic(topic));
+  if (invalid !== undefined)
+    return refusedResult('LS_SALVAGE_TOPIC', salvageErrors.LS_SALVAGE_TOPIC(JSON.stringify(invalid.topic)));
+  if (replication.pipeline.isDiskFull()) return refusedResult('LS_SALVAGE_ROOM', salvageErrors.LS_SALVAGE_ROOM());
+  const progress = readProgress(metadata, claimId);
+  const wanted = messages.filter((one) => isWanted(one.place, progress));
+  const now: SalvageProgress = {
+    through: wanted.reduce((last, one) => laterOf(last, one.place), progress.through),
+    missed: progress.missed.filter((missed) => !wanted.some((one) => isSame(one.place, missed))),
+    published: progress.published + wanted.length,
+  };
+  const progressOp = (what: SalvageProgress): Op => metadata.operation(metadataKey(claimId), JSON.stringify(what), null);
+  const outcomes = wanted.length === 0 ? [] : await commit(server, [progressOp(now), ...wanted.map(opOf)]);
+  if (outcomes === 'unconfirmed') return unconfirmed();
+  // The first outcome belongs to the progress.
+  const lost = wanted.filter((_, n) => outcomes[n + 1]?.type === 'refused').map((one) => one.place);
+  if (lost.length > 0) {
+    const missed = [...now.missed, ...lost].slice(-MISSED_MAX);
+    const corrected = progressOp({ ...now, missed, published: now.published - lost.length });
+    if ((await commit(server, [corrected])) === 'unconfirmed') return unconfirmed();
+  }
+  return { kind: 'done', published: wanted.length - lost.length, refused: lost.length };
+}
+
+function reportCompletion(server: ServerContext, claimId: string, by: string): void {
+  const count = readProgress(server.metadata, claimId).published;
+  const why = `${count} messages that were set aside have been published`;
+  recordCommand(server, { order: 'salvage', why: `claim ${claimId}` }, by, { kind: 'done', why });
+  server.log.write({ level: 'info', text: `Salvage by ${by} is complete: ${why}` });
+}
+
+const commit = (
+  { replication, clock }: ServerContext,
+  ops: readonly Op[],
+): Promise<readonly OpOutcome[] | 'unconfirmed'> =>
+  withCommitTimeout(clock, new Promise((done) => replication.pipeline.proposeTogether(ops, done)));
+
+const metadataKey = (claimId: string): string => `salvage/${claimId}`;
+
+function readProgress(metadata: Pick<ReplicatedMetadata, 'read'>, claimId: string): SalvageProgress {
+  const text = metadata.read(metadataKey(claimId));
+  // `published` has written this.
+  return text === null ? NOTHING : (JSON.parse(text) as SalvageProgress);
+}
+
+const isSame = (a: OpId, b: OpId): boolean => a.seq === b.seq && a.index === b.index;
+const isLater = (a: OpId, b: OpId): boolean => a.seq > b.seq || (a.seq === b.seq && a.index > b.index);
+const laterOf = (a: OpId | null, b: OpId): OpId => (a === null || isLater(b, a) ? b : a);
+
+const isWanted = (one: OpId, { through, missed }: SalvageProgress): boolean =>
+  through === null || isLater(one, through) || missed.some((each) => isSame(each, one));
+
+/** Returns true if a client could publish to the topic. Topics below `$SYS` belong to the broker. */
+const isTopic = (topic: string): boolean =>
+  topic !== '' &&
+  !/^\$SYS(\/|$)/.test(topic) &&
+  !/[+#\u0000]/.test(topic) &&
+  Buffer.byteLength(topic) <= TOPIC_BYTES_MAX;
+
+const opOf = ({ topic, payload, qos, isRetained, properties, expiresAt }: z.infer<typeof message>): Op => ({
+  type: 'publish',
+  address: topic,
+  payload,
+  qos,
+  isRetained,
+  properties,
+  expiresAt,
+  from: null,
+});
+
+const unconfirmed = (): ApiRefusal => ({
+  kind: 'failed',
+  code: 'LS_SALVAGE_UNCONFIRMED',
+  why: salvageErrors.LS_SALVAGE_UNCONFIRMED(),
+});

@@ -1,0 +1,150 @@
+/** Returns the status of this server and what it knows about the pair. */
+import { hostname } from 'node:os';
+import * as z from 'zod';
+import { listOf, repositorySummary, serverNameSchema, timestamp, type ServerStatus } from '../../admin/index.ts';
+import { unresponsivePaths } from '../../io/side-process/index.ts';
+import { version } from '../../profile/index.ts';
+import type { ServerContext } from '../context.ts';
+import { endpoint } from './admin-endpoint.ts';
+import { declaredQueueSchema, queueReportsOf } from './declared-queues.ts';
+import { forwardSchema, forwardReportsOf } from '../../features/forwards/server/forward-endpoints.ts';
+import { repositorySummaryFields } from '../../features/repositories/server/repository-endpoints.ts';
+import { serviceSchema } from '../../features/services/server/service-endpoints.ts';
+
+const stamp = z.object({ epoch: z.number(), seq: z.number() });
+const unmetNeed = z.object({ need: z.string(), why: z.string(), remedy: z.string() });
+const state = z
+  .string()
+  .describe('WAITING, PASSIVE_SYNC, PASSIVE, ACTIVE_SYNC, ACTIVE, STANDALONE or STOPPED.');
+
+export const statusEndpoint = endpoint({
+  role: 'look',
+  meaning: 'Returns the status of this server and what it knows about the pair.',
+  responseSchema: z.object({
+    server: serverNameSchema,
+    state,
+    since: timestamp.describe('When the state last changed.'),
+    activeSince: timestamp.optional().describe('When this server became active, if it is.'),
+    why: z.string(),
+    peer: z.object({
+      state: z.string().describe('As above, or DEAD.'),
+      since: timestamp,
+      stamp: stamp.nullable().optional(),
+      heardAt: timestamp.nullable().optional().describe('When this server last heard from the other one.'),
+      missedHeartbeats: z
+        .number()
+        .optional()
+        .describe('Heartbeats that are missing, if at least two are and the other server is not DEAD yet.'),
+      isStopped: z.boolean().optional().describe('The other server was stopped cleanly.'),
+    }),
+    lock: z.object({
+      isHeld: z.boolean(),
+      kind: z.enum(['share', 'witness']).optional(),
+      path: z.string().describe('The lock file, or the address of the witness.'),
+      reliefFile: z
+        .string()
+        .nullable()
+        .optional()
+        .describe(
+          'The lock is on this file, because the file server still keeps the lock of a lost machine on `path`.',
+        ),
+      isKeeperAlive: z.boolean(),
+      isPeers: z
+        .boolean()
+        .optional()
+        .describe("The other server can't be reached, but the share or the witness shows that it is active."),
+    }),
+    epoch: z.number(),
+    inSync: listOf(serverNameSchema),
+    isNamed: z.boolean(),
+    stamp,
+    floor: stamp.nullable(),
+    lag: z.object({ entries: z.number(), bytes: z.number() }).nullable(),
+    sync: z
+      .object({ percent: z.number(), megabytesPerSecond: z.number(), entriesToGo: z.number() })
+      .nullable(),
+    share: z.object({
+      isReachable: z.boolean(),
+      recordVersion: z.number().nullable(),
+      mark: z.object({ holder: serverNameSchema, stamp, at: z.string() }).nullable().optional(),
+    }),
+    gateway: z.object({ hasEverAnswered: z.boolean(), lastAnswered: z.boolean().nullable() }),
+    looks: listOf(
+      z.object({ ...unmetNeed.shape, isMet: z.boolean().nullable(), value: z.string(), at: timestamp }),
+    ).optional(),
+    peerLacks: listOf(unmetNeed).nullable().optional(),
+    clients: z.number(),
+    queuedMessages: z.number(),
+    version: z.string(),
+    pid: z.number(),
+    host: z.string().optional(),
+    isStartedAgain: z.boolean().optional(),
+    store: z.object({ path: z.string(), storeId: z.string() }),
+    disk: z
+      .object({ free: z.number(), size: z.number() })
+      .optional()
+      .describe('The disk of the store, in bytes.'),
+    lastTakeover: z
+      .object({
+        at: timestamp,
+        unservedMs: z.number().describe('Time during which no server was active.'),
+        clientsBefore: z.number().nullable().describe('Clients that the other server had.'),
+      })
+      .optional()
+      .describe('How this server, which is active, took over from the other one.'),
+    lastEventAt: timestamp.optional().describe('When this server recorded its last event.'),
+    notResponding: listOf(z.object({ what: z.string(), since: timestamp }))
+      .optional()
+      .describe('Paths and host names that are not responding. The store is not included.'),
+    services: listOf(serviceSchema).optional(),
+    addresses: listOf(
+      z.object({
+        name: z.string(),
+        address: z.string(),
+        interface: z.string(),
+        is: z.string(),
+        why: z.string(),
+      }),
+    ).optional(),
+    repositories: listOf(z.object(repositorySummaryFields)).optional(),
+    forwards: listOf(forwardSchema).optional(),
+    queues: listOf(declaredQueueSchema).optional(),
+    pairTime: timestamp
+      .optional()
+      .describe('The current time on the clock by which forwards and queues are dated.'),
+  }),
+  handle: serverStatusOf,
+});
+
+export function serverStatusOf(server: ServerContext): ServerStatus {
+  const { profile, status, services, replication, connections, isStartedAgain } = server;
+  const { views } = server.repositories;
+  const { last } = server.takeovers;
+  const forwards = forwardReportsOf(server);
+  const queues = queueReportsOf(server);
+  const pairTime = forwards.length + queues.length === 0 ? null : connections.knownPairTime();
+  const { lastAt } = server.recorder;
+  const notResponding = unresponsivePaths();
+  const { clients, queuedMessages } = connections.stats();
+  const { disk } = replication;
+  return {
+    ...status.current(),
+    clients,
+    queuedMessages,
+    version,
+    pid: process.pid,
+    host: hostname(),
+    isStartedAgain,
+    store: { path: profile.store.path, storeId: replication.replica.view().storeId },
+    ...(disk === null ? {} : { disk: { free: disk.free, size: disk.total } }),
+    ...(last === null ? {} : { lastTakeover: last }),
+    ...(lastAt === null ? {} : { lastEventAt: lastAt }),
+    ...(notResponding.length === 0 ? {} : { notResponding }),
+    ...(views.length === 0 ? {} : { repositories: views.map(repositorySummary) }),
+    ...(forwards.length === 0 ? {} : { forwards }),
+    ...(queues.length === 0 ? {} : { queues }),
+    ...(pairTime === null ? {} : { pairTime }),
+    ...(services.statuses.length === 0 ? {} : { services: services.statuses }),
+    ...(services.addresses.length === 0 ? {} : { addresses: services.addresses }),
+  };
+}

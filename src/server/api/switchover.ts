@@ -1,0 +1,113 @@
+/** Switches over to the other server. Services stop first. Source: PROTOCOL.md §3. */
+import * as z from 'zod';
+import { resultSchema, serverNameSchema } from '../../admin/index.ts';
+import {
+  withLockLabels,
+  NEEDED_TO_CLAIM,
+  otherServer,
+  type ServerName,
+  type StateName,
+} from '../../core/pair/index.ts';
+import type { ServerContext } from '../context.ts';
+import { doneResult, endpoint, reasonSchema, refusedInThisState } from './admin-endpoint.ts';
+
+const responseSchema = resultSchema({
+  clientsWaitedMs: z.number(),
+  nowServing: serverNameSchema,
+  stuckServices: z.array(z.string()).readonly().optional(),
+});
+type Report = z.infer<typeof responseSchema>;
+
+export const switchoverEndpoint = endpoint({
+  role: 'run',
+  meaning: 'Makes the other server active. Either server accepts this.',
+  requestSchema: reasonSchema.extend({
+    to: serverNameSchema
+      .optional()
+      .describe('The server that should be active. If it is already, nothing is done.'),
+  }),
+  responseSchema,
+  event: ({ why }) => ({ order: 'switchover', why }),
+  handle: (server, { why, to }) => {
+    if (to === undefined) return runSwitchover(server, why);
+    if (isActive(server, to)) return doneResult({ clientsWaitedMs: 0, nowServing: to });
+    // A second click, just after the first one, must not move the clients back.
+    const leadsAway = server.pair.state === (to === server.profile.server ? 'ACTIVE' : 'PASSIVE');
+    return leadsAway
+      ? refusedInThisState(`the ${to} is active, but does not accept clients yet; try again in a moment`)
+      : runSwitchover(server, why);
+  },
+});
+
+const isActive = ({ profile, pair }: Pick<SwitchoverDeps, 'profile' | 'pair'>, server: ServerName): boolean =>
+  server === profile.server ? pair.takesClients : (pair.peerTakesClients ?? pair.peerServes);
+
+/**
+ * How long the other server may be active without accepting clients. Applies if it does not report whether it
+ * accepts them.
+ */
+const SETTLING_MS = 1_000;
+
+type SwitchoverDeps = Pick<ServerContext, 'profile' | 'pair' | 'services' | 'status' | 'clock'>;
+
+/** Also runs switchovers that the pair starts automatically. */
+export async function runSwitchover(server: SwitchoverDeps, why: string): Promise<Report> {
+  const { stuck, undo } = await server.services.handOver();
+  const found = await handOver(server, why);
+  if (found.kind !== 'done') await undo();
+  else if (stuck.length > 0) return { ...found, stuckServices: stuck };
+  return found;
+}
+
+async function handOver({ profile, pair, status, clock }: SwitchoverDeps, why: string): Promise<Report> {
+  const { handoverTimeout, claimTimeout } = profile.timing;
+  const startedAt = clock.now();
+  const previous = pair.state;
+  const isHere = previous === 'PASSIVE';
+  const next = isHere ? profile.server : otherServer(profile.server);
+  if (previous !== 'ACTIVE' && !isHere) return refusedInThisState(whyNotYet(previous, otherServer(profile.server)));
+  const unmet = (isHere ? pair.health.lacks : (pair.peerLacks ?? [])).find(({ need }) =>
+    NEEDED_TO_CLAIM.includes(need),
+  );
+  if (unmet !== undefined) return refusedInThisState(`the ${next} could not take over: ${unmet.why}; ${unmet.remedy}`);
+  pair.requestSwitchover(why);
+  const takesClients = (): boolean => isActive({ profile, pair }, next);
+  let hasLeft = false;
+  let obstacle = '';
+  const isBack = (): boolean => {
+    hasLeft ||= pair.state !== previous;
+    // Keeps the reason of the server that could not become active, whatever happened afterwards.
+    const reported = isHere ? pair.context.why : pair.context.lastReport?.why;
+    const state = isHere ? pair.state : pair.peerState;
+    if (hasLeft && state === 'WAITING' && obstacle === '') obstacle = reported ?? '';
+    return hasLeft && pair.state === previous;
+  };
+  await status.waitUntil(() => takesClients() || isBack(), handoverTimeout * 2 + claimTimeout);
+  const clientsWaitedMs = Math.round(clock.now() - startedAt);
+  // An older server does not report whether it accepts clients. If it can't, it stops immediately and is no longer
+  // active a moment later.
+  if (takesClients() && !isHere && pair.peerTakesClients === null)
+    await status.waitUntil(() => !pair.peerServes, SETTLING_MS);
+  if (takesClients()) return { kind: 'done', clientsWaitedMs, nowServing: next };
+  const { lock, why: own } = status.current();
+  return {
+    kind: 'failed',
+    code: 'LS_SWITCHOVER_FAILED',
+    why: `the ${next} is not active after ${Math.round(clock.now() - startedAt)} ms${obstacle === '' ? '' : ` (${withLockLabels(lock, obstacle)})`}; this server is ${pair.state}: ${own}`,
+  };
+}
+
+/** Explains why this server can't switch over, if it is neither active with a standby nor the standby itself. */
+function whyNotYet(state: StateName, other: ServerName): string {
+  const todo = 'use `lockstep wait protected` to wait until it can';
+  switch (state) {
+    case 'STANDALONE':
+      return `only this server is active, and the ${other} could not take over; ${todo}`;
+    case 'ACTIVE_SYNC':
+      return `the ${other} is not in sync yet; ${todo}`;
+    case 'PASSIVE_SYNC':
+      return `this server is not in sync yet; ${todo}`;
+    default:
+      return `this server is neither the active server nor the standby; \`lockstep status\` shows why`;
+  }
+}

@@ -1,0 +1,66 @@
+/** Lists the parts of a running server that operators' orders use. */
+import type { Clock, Log } from '../base/index.ts';
+import type { Certificates } from '../io/net/index.ts';
+import type { Profile } from '../profile/index.ts';
+import type { ForwardAdmin } from '../features/forwards/runtime/index.ts';
+import type { ReplicatedMetadata } from '../runtime/metadata/index.ts';
+import type { Repositories } from '../features/repositories/runtime/index.ts';
+import type { ServerCore } from '../runtime/server/index.ts';
+import type { AlertCoordinator } from '../features/alerts/runtime/index.ts';
+import type { ClientWaits } from './clients/client-waits.ts';
+import type { UserRemoval } from './clients/user-removal.ts';
+import type { OpenDoctor } from './doctor/index.ts';
+import type { MetadataUpdates } from './metadata-updates.ts';
+import type { AccessBatches } from './operators/access-batches.ts';
+import type { OperatorAccounts } from './operators/operator-accounts.ts';
+import type { ProfileCall, ProfileThread } from './settings/profile-thread.ts';
+import type { ServerServices } from '../features/services/server/services.ts';
+import type { EventRecorder } from './monitoring/event-recorder.ts';
+import type { StatusCollector } from './monitoring/status-collector.ts';
+import type { PairEvents } from './monitoring/pair-events.ts';
+import type { DropMonitor } from './monitoring/drop-monitor.ts';
+import type { ClientQueueMonitor } from './monitoring/client-queue-monitor.ts';
+import type { TakeoverTimer } from './monitoring/takeover-timer.ts';
+import type { Trends } from './monitoring/trends.ts';
+import type { PairStatusFeed } from './web/pair-status-feed.ts';
+import type { WebSessions } from './web/web-sessions.ts';
+
+export type ServerContext = Pick<
+  ServerCore,
+  'broker' | 'replication' | 'connections' | 'declarations' | 'drops' | 'pair'
+> &
+  Readonly<{
+    profile: Profile;
+    /** The file from which it was read, with changes for the next start. */
+    profileFile: Pick<ProfileThread, ProfileCall>;
+    status: StatusCollector;
+    takeovers: TakeoverTimer;
+    events: PairEvents;
+    trends: Trends;
+    metadata: ReplicatedMetadata;
+    changes: MetadataUpdates;
+    recorder: EventRecorder;
+    queueMonitor: Pick<ClientQueueMonitor, 'longest'>;
+    dropMonitor: Pick<DropMonitor, 'dropped' | 'flush'>;
+    services: ServerServices;
+    forwards: ForwardAdmin;
+    repositories: Repositories;
+    triggers: AlertCoordinator;
+    operators: OperatorAccounts;
+    webSessions: WebSessions;
+    statusFeed: PairStatusFeed;
+    clientWaits: Pick<ClientWaits, 'ofEach' | 'summary'>;
+    userRemoval: UserRemoval;
+    batches: AccessBatches;
+    doctor: OpenDoctor;
+    /** Empty if no listener uses TLS. */
+    certificates: readonly Certificates[];
+    /**
+     * True if a service manager or `scripts/server.sh --daemon` starts this server again when it exits for a restart.
+     */
+    isStartedAgain: boolean;
+    /** Stops this server cleanly. `again`: it exits so that it is started again. */
+    stop: (why: string, again: boolean) => Promise<void>;
+    clock: Clock;
+    log: Log;
+  }>;

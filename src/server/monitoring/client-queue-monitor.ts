@@ -1,0 +1,249 @@
+/**
+ * Monitors the queues of clients, and reports clients that don't read their messages, and messages that were dropped.
+ * Checks the lengths of the queues every ten seconds, a few in each turn, instead of counting every message. Only a few
+ * clients are reported, and both servers remember which, so that a failover does not report them again.
+ */
+import { minuteText, type Cancel, type Clock } from '../../base/index.ts';
+import type { Broker, Session } from '../../core/broker/index.ts';
+import { parseEvent, type EventFields, type PairEvent } from '../../core/events/index.ts';
+import type { Triggers } from '../../features/alerts/options.ts';
+import type { ReplicatedMetadata } from '../../runtime/metadata/index.ts';
+import { addToTopN } from '../top-n.ts';
+import type { EventRecorder } from './event-recorder.ts';
+
+const POLL_MS = 10_000;
+/**
+ * Minimum interval for each session. With more than 100,000 sessions, the checks are therefore less frequent and
+ * never use more than a thousandth of a core.
+ */
+const POLL_MS_PER_SESSION = 0.1;
+/** Number of sessions to check in one turn. */
+const SCAN_SLICE = 2_000;
+/**
+ * Maximum number of reported clients. Each keeps its slot for an hour, so this is also the maximum number of new ones
+ * per hour.
+ */
+const SLOTS = 20;
+const SLOT_MS = 3_600_000;
+/** Maximum number of clients to remember until the next check. If there are more, the others get their turn later. */
+const CANDIDATES_MAX = 1_000;
+const WAITING_USUAL = 10_000;
+const DROPPED_MS = 600_000;
+/** Shortens client IDs, which can have 64 KiB. */
+const CLIENT_MAX = 100;
+/** Number of queues in `longest`. */
+const LONGEST_MAX = 10;
+const METADATA_KEY = 'queues';
+const RETENTION_MS = 7 * 86_400_000;
+
+type Size = Readonly<{ waiting: number; bytes: number }>;
+type QueueView = Size & Readonly<{ client: string; session: Session | null }>;
+
+/** A client that was reported. */
+type Reported = Readonly<{
+  event: PairEvent;
+  /**
+   * `rank`: number of levels that were passed at the last report; 0 if the client reads again. `peak`: highest rank
+   * since `at`.
+   */
+  rank: number;
+  peak: number;
+  at: number;
+}>;
+
+export type ClientQueueMonitorDeps = Readonly<{
+  triggers: Triggers;
+  /** Maximum queue of one client. */
+  limits: Readonly<{ messages: number; bytes: number }>;
+  broker: Pick<Broker, 'droppedMessages' | 'sessionOf'>;
+  sessions: () => Iterable<Session>;
+  metadata: Pick<ReplicatedMetadata, 'read' | 'write'>;
+  recorder: Pick<EventRecorder, 'emit' | 'inherit'>;
+  clock: Clock;
+}>;
+
+export class ClientQueueMonitor {
+  readonly #deps: ClientQueueMonitorDeps;
+  /** The levels are not sorted, because only the number of passed ones counts. */
+  readonly #levels: Readonly<Record<keyof Size, readonly number[]>>;
+  readonly #least: Size;
+  readonly #reported = new Map<string, Reported>();
+  /** Queue lengths of clients that were not reported, at the last check. */
+  #previousLengths: ReadonlyMap<string, number> = new Map();
+  #dropped = { before: 0, at: -Infinity };
+  #longest: readonly Session[] | null = null;
+  /** Null if this server is not active. */
+  #timer: Cancel | null = null;
+
+  constructor(deps: ClientQueueMonitorDeps) {
+    const { triggers, limits } = deps;
+    this.#deps = deps;
+    this.#levels = {
+      waiting: [Math.min(WAITING_USUAL, limits.messages / 2), ...triggerThresholds(triggers, 'waiting')],
+      bytes: [limits.bytes / 2, ...triggerThresholds(triggers, 'bytes')],
+    };
+    this.#least = { waiting: Math.min(...this.#levels.waiting), bytes: Math.min(...this.#levels.bytes) };
+  }
+
+  /** Returns the sessions with the longest queues at the last check; null if there was none yet. */
+  get longest(): readonly Session[] | null {
+    return this.#longest;
+  }
+
+  /** Must be called after every step of the pair. */
+  update(isServing: boolean): void {
+    if (isServing === (this.#timer !== null)) return;
+    this.#timer?.();
+    this.#timer = null;
+    this.#longest = null;
+    const { broker, metadata, recorder, clock } = this.#deps;
+    // Only the active server knows the state of its clients.
+    recorder.inherit('queue', []);
+    if (!isServing) return;
+    this.#reported.clear();
+    this.#previousLengths = new Map();
+    for (const reported of parseReported(metadata.read(METADATA_KEY))) this.#reported.set(clientOf(reported), reported);
+    recorder.inherit(
+      'queue',
+      [...this.#reported.values()].filter(({ rank }) => rank > 0).map(({ event }) => event),
+    );
+    this.#dropped = { before: broker.droppedMessages, at: -Infinity };
+    this.#timer = clock.after(POLL_MS, () => void this.#poll());
+  }
+
+  async #poll(): Promise<void> {
+    const { sessions, clock } = this.#deps;
+    const mine = this.#timer;
+    const least = this.#least;
+    const found = new Map<string, QueueView>();
+    let [scanned, many] = [0, 0];
+    let fullest: QueueView | null = null;
+    const longest: Session[] = [];
+    for (const session of sessions()) {
+      scanned += 1;
+      if (scanned % SCAN_SLICE === 0) {
+        await new Promise<void>((resolve) => clock.after(0, resolve));
+        if (this.#timer !== mine) return;
+      }
+      const { length: waiting, bytes } = session.queue;
+      if (waiting > 0) addToTopN(longest, session, isLonger, LONGEST_MAX);
+      // Skips short queues. If a reported client has at most half of the lowest level left, it is reading again.
+      if (waiting * 2 <= least.waiting && bytes * 2 <= least.bytes) continue;
+      if (waiting > least.waiting || bytes > least.bytes) many += 1;
+      // Durable sessions that were reported can be found by name later.
+      const isKnown = !session.isDurable && this.#reported.has(nameOf(session.clientId));
+      if (found.size >= CANDIDATES_MAX && !isKnown) continue;
+      const view = { client: nameOf(session.clientId), waiting, bytes, session };
+      found.set(view.client, view);
+      if (isFull(session) && waiting > (fullest?.waiting ?? 0)) fullest = view;
+    }
+    this.#longest = longest;
+    this.#evaluate(found, many);
+    this.#reportDropped(fullest);
+    this.#timer = clock.after(Math.max(POLL_MS, scanned * POLL_MS_PER_SESSION), () => void this.#poll());
+  }
+
+  #evaluate(found: ReadonlyMap<string, QueueView>, many: number): void {
+    const now = this.#deps.clock.wall();
+    const news: PairEvent[] = [];
+    const emit = (view: QueueView, present: string, reported: Omit<Reported, 'event'>): void => {
+      const event = this.#emit(view, present, many);
+      this.#reported.set(view.client, { ...reported, event });
+      news.push(event);
+    };
+    for (const [client, reported] of this.#reported) {
+      const { peak, at } = reported;
+      const view = found.get(client) ?? this.#viewOf(client);
+      const [rank, left] = [this.#rankOf(view, 1), this.#rankOf(view, 2)];
+      const isOld = now - at >= SLOT_MS;
+      if (rank > reported.rank && (isOld || rank > peak))
+        emit(view, 'grows', { rank, peak: rank, at: isOld ? now : at });
+      else if (left < reported.rank) emit(view, left === 0 ? 'read again' : 'shrinks', { rank: left, peak, at });
+      else if (reported.rank === 0 && isOld) this.#reported.delete(client);
+    }
+    const others = [...found.values()].filter(
+      (view) => !this.#reported.has(view.client) && this.#rankOf(view, 1) > 0,
+    );
+    const grown = others.filter(({ client, waiting }) => waiting >= (this.#previousLengths.get(client) ?? Infinity));
+    grown.sort((a, b) => b.waiting - a.waiting);
+    for (const view of grown.slice(0, Math.max(0, SLOTS - this.#reported.size))) {
+      const rank = this.#rankOf(view, 1);
+      emit(view, 'grows', { rank, peak: rank, at: now });
+    }
+    this.#previousLengths = new Map(others.map(({ client, waiting }) => [client, waiting]));
+    if (news.length > 0)
+      this.#deps.metadata.write(METADATA_KEY, JSON.stringify([...this.#reported.values()]), RETENTION_MS, () => undefined);
+  }
+
+  #emit({ client, waiting, bytes, session }: QueueView, present: string, clients: number): PairEvent {
+    const awaySince = session?.detachedAt ?? null;
+    const since = awaySince === null ? '' : minuteText(awaySince);
+    return this.#deps.recorder.emit({
+      type: 'queue',
+      fields: { client, present, waiting, bytes, since, clients },
+    });
+  }
+
+  #reportDropped(fullest: QueueView | null): void {
+    const { broker, recorder, clock } = this.#deps;
+    const messages = broker.droppedMessages - this.#dropped.before;
+    if (messages <= 0 || clock.now() - this.#dropped.at < DROPPED_MS) return;
+    this.#dropped = { before: broker.droppedMessages, at: clock.now() };
+    recorder.emit({
+      type: 'dropped',
+      fields: { messages, client: fullest?.client ?? '', queue: '', why: '' },
+    });
+  }
+
+  /**
+   * Returns the current queue of a reported client that the check has skipped: it reads again, has disconnected, or
+   * its session has ended.
+   */
+  #viewOf(client: string): QueueView {
+    const session = this.#deps.broker.sessionOf(client);
+    return { client, session, waiting: session?.queue.length ?? 0, bytes: session?.queue.bytes ?? 0 };
+  }
+
+  /** Returns how many levels the queue would pass if it were `times` as large. */
+  #rankOf(size: Size, times: number): number {
+    const passed = (of: keyof Size): number =>
+      this.#levels[of].filter((level) => size[of] * times > level).length;
+    return passed('waiting') + passed('bytes');
+  }
+}
+
+/** Returns the limits in the triggers. Each is a level, because a trigger needs an event when its limit is passed. */
+const triggerThresholds = (triggers: Triggers, field: keyof Size): number[] =>
+  Object.values(triggers).flatMap(({ on, when }) => {
+    const condition = on === 'queue' ? when[field] : undefined;
+    return condition !== undefined && 'above' in condition ? [condition.above] : [];
+  });
+
+/** Returns a short name without control characters, which could affect a terminal. */
+const nameOf = (clientId: string): string =>
+  clientId.slice(0, CLIENT_MAX).replaceAll(/[\p{C}\p{Zl}\p{Zp}]/gu, ' ');
+
+const isLonger = (a: Session, b: Session): boolean => a.queue.length > b.queue.length;
+
+/** Returns true if another message of average length would not fit. */
+function isFull({ queue: { length, bytes }, bounds }: Session): boolean {
+  return length >= bounds.messages || bytes + bytes / Math.max(length, 1) > bounds.bytes;
+}
+
+const clientOf = ({ event }: Reported): string => (event.fields as EventFields<'queue'>).client;
+
+/**
+ * Returns the clients that were reported, from the metadata that both servers have. Empty if another release wrote it
+ * in a different form.
+ */
+function parseReported(text: string | null): readonly Reported[] {
+  try {
+    const stored = JSON.parse(text ?? '[]') as readonly Reported[]; // Written by `#evaluate`, perhaps of another release.
+    return stored.flatMap((reported) => {
+      const event = parseEvent(reported.event);
+      return event?.type === 'queue' ? [{ ...reported, event }] : [];
+    });
+  } catch {
+    return [];
+  }
+}

@@ -1,0 +1,163 @@
+/**
+ * Monitors queues, forwards and their dead letters, and reports the messages that they drop. Both servers remember how
+ * many were reported, so the next active server reports the rest.
+ */
+import type { Cancel, Clock, Log } from '../../base/index.ts';
+import {
+  deadLetterQueueOf,
+  DROP_REASONS,
+  isDeadLetterQueue,
+  NO_DROPS,
+  totalOf,
+  type DropReason,
+  type Drops,
+} from '../../core/broker/index.ts';
+import { countWithNoun, dropReasonsText } from '../../core/verdict/index.ts';
+import { forwardQueueName } from '../../features/forwards/runtime/index.ts';
+import type { ReplicatedMetadata } from '../../runtime/metadata/index.ts';
+import type { DropTotals } from '../../runtime/queues/index.ts';
+import { dropErrors } from '../errors.ts';
+import type { EventRecorder } from './event-recorder.ts';
+
+const POLL_MS = 10_000;
+/** Minimum interval between the reports for one queue, and for one forward. */
+const [QUEUE_MS, FORWARD_MS] = [600_000, 3_600_000] as const;
+
+export type DropMonitorDeps = Readonly<{
+  /** Returns the names of all declared queues. */
+  queues: () => readonly string[];
+  drops: Pick<DropTotals, 'of' | 'sinceActive'>;
+  metadata: Pick<ReplicatedMetadata, 'read' | 'write'>;
+  recorder: Pick<EventRecorder, 'emit'>;
+  clock: Clock;
+  log: Log;
+}>;
+
+type Account = { total: Drops; reported: Drops; reportedAt: number; sinceActive: number };
+
+export class DropMonitor {
+  readonly #deps: DropMonitorDeps;
+  readonly #accounts = new Map<string, Account>();
+  #dropped = 0;
+  /** Null if this server is not active. */
+  #timer: Cancel | null = null;
+
+  constructor(deps: DropMonitorDeps) {
+    this.#deps = deps;
+  }
+
+  /** Messages that queues and all dead letters have dropped in this process. Forwards have counters of their own. */
+  get dropped(): number {
+    if (this.#timer !== null) for (const queue of this.#deps.queues()) this.#accountOf(queue);
+    return this.#dropped;
+  }
+
+  /** Must be called after every step of the pair. */
+  update(isServing: boolean): void {
+    if (isServing === (this.#timer !== null)) return;
+    this.#timer?.();
+    this.#timer = isServing ? this.#deps.clock.after(POLL_MS, () => this.#poll()) : null;
+    this.#accounts.clear();
+    if (isServing) for (const queue of this.#deps.queues()) this.#accountOf(queue);
+  }
+
+  /** Call this before a queue is deleted. Reports what it and its dead letters have dropped since the last report. */
+  flush(queue: string): void {
+    for (const name of [queue, deadLetterQueueOf(queue)]) this.#emit(name, 0);
+  }
+
+  /** Returns the drops that the next event of this forward must report. */
+  takeForwardDrops(forward: string): Drops {
+    return this.#take(forwardQueueName(forward), FORWARD_MS);
+  }
+
+  #poll(): void {
+    const { queues, clock } = this.#deps;
+    const declared = new Set(queues());
+    for (const queue of declared) if (!isForward(queue)) this.#emit(queue, QUEUE_MS);
+    for (const queue of this.#accounts.keys())
+      if (!declared.has(queue)) {
+        // This removes the metadata of a deleted queue.
+        this.#accountOf(queue);
+        this.#accounts.delete(queue);
+      }
+    this.#timer = clock.after(POLL_MS, () => this.#poll());
+  }
+
+  #emit(queue: string, everyMs: number): void {
+    const drops = this.#take(queue, everyMs);
+    const messages = totalOf(drops);
+    if (messages === 0) return;
+    const fields = { messages, client: '', queue, why: dropReasonsText(drops) };
+    this.#deps.recorder.emit({ type: 'dropped', fields });
+  }
+
+  /** Returns the drops since the last report if the next one is due, and logs them. */
+  #take(queue: string, everyMs: number): Drops {
+    const { clock, log } = this.#deps;
+    const account = this.#accountOf(queue);
+    const drops = eachReason((reason) => account.total[reason] - account.reported[reason]);
+    if (totalOf(drops) === 0 || clock.now() - account.reportedAt < everyMs) return NO_DROPS;
+    account.reportedAt = clock.now();
+    this.#save(
+      queue,
+      account,
+      eachReason((reason) => account.total[reason]),
+    );
+    const count = countWithNoun(totalOf(drops), 'message');
+    const text = dropErrors.LS_QUEUE_DROPPED(queue, count, dropReasonsText(drops), remediesFor(queue, drops));
+    log.write({ level: 'warn', code: 'LS_QUEUE_DROPPED', text });
+    return drops;
+  }
+
+  /** Returns the account with the current totals. */
+  #accountOf(queue: string): Account {
+    const { drops, metadata } = this.#deps;
+    const [total, sinceActive] = [drops.of(queue), drops.sinceActive(queue)];
+    const account = this.#accounts.get(queue) ?? {
+      // From `#save`.
+      reported: { ...NO_DROPS, ...(JSON.parse(metadata.read(metadataKey(queue)) ?? '{}') as Partial<Drops>) },
+      ...{ total, reportedAt: -Infinity, sinceActive: 0 },
+    };
+    this.#accounts.set(queue, account);
+    if (!isForward(queue)) this.#dropped += Math.max(0, sinceActive - account.sinceActive);
+    account.sinceActive = sinceActive;
+    account.total = total;
+    // The totals start again if the queue is deleted.
+    const reported = eachReason((reason) => Math.min(account.reported[reason], total[reason]));
+    if (totalOf(reported) < totalOf(account.reported)) this.#save(queue, account, reported);
+    return account;
+  }
+
+  #save(queue: string, account: Account, reported: Drops): void {
+    account.reported = reported;
+    const text = totalOf(reported) === 0 ? '' : JSON.stringify(reported);
+    this.#deps.metadata.write(metadataKey(queue), text, null, () => undefined);
+  }
+}
+
+const metadataKey = (queue: string): string => `reported drops/${queue}`;
+const isForward = (queue: string): boolean => queue.startsWith(forwardQueueName(''));
+
+function eachReason(count: (reason: DropReason) => number): Drops {
+  const drops = { ...NO_DROPS };
+  for (const reason of DROP_REASONS) drops[reason] = count(reason);
+  return drops;
+}
+
+/** Returns what to do, with the keys that apply to this queue. */
+function remediesFor(queue: string, drops: Drops): string {
+  const keys = isForward(queue) ? `forwards.${queue.slice(forwardQueueName('').length)}.limits` : `queues.${queue}`;
+  const owner = queue.slice(deadLetterQueueOf('').length);
+  const letters = isForward(owner)
+    ? `Send them again or remove them with \`lockstep forward aside ${owner.slice(forwardQueueName('').length)}\``
+    : `Read them, or return them with \`lockstep queue return\``;
+  const remedies: Readonly<Record<DropReason, string>> = {
+    full: isDeadLetterQueue(queue) ? letters : `Raise ${keys}.messagesMax or ${keys}.sizeMax`,
+    tooLarge: isDeadLetterQueue(queue) ? 'Publish smaller messages' : `Raise ${keys}.sizeMax`,
+    expired: 'Publish with a longer expiry',
+    age: `Raise ${keys}.ageMax`,
+    disk: 'Free disk space on both servers',
+  };
+  return DROP_REASONS.flatMap((reason) => (drops[reason] > 0 ? [remedies[reason]] : [])).join('. ');
+}

@@ -1,0 +1,179 @@
+/**
+ * Manages the accounts of operators. Both servers store them under one metadata key, so that each knows them even while
+ * no server is active. Only the active server changes them. Source: src/runtime/metadata/replicated-metadata.ts.
+ */
+import {
+  base64,
+  tokenHash,
+  type OperatorAuthenticator,
+  type OperatorChange,
+  type ApiRefusal,
+  type OperatorRole,
+  type Principal,
+} from '../../admin/index.ts';
+import type { Clock, Log } from '../../base/index.ts';
+import { credentialIssue, type ScryptCost, type User } from '../../core/access/index.ts';
+import type { ReplicatedMetadata } from '../../runtime/metadata/index.ts';
+import type { PasswordVerifier } from '../../runtime/access/index.ts';
+import { accessApiErrors } from '../errors.ts';
+import { LoginRateLimiter } from './login-rate-limiter.ts';
+import type { TrustedAddressStore } from './trusted-addresses.ts';
+import type { MetadataUpdates } from '../metadata-updates.ts';
+
+const METADATA_KEY = 'operators';
+/** Limits the length of the stored value. Each operator takes about 200 bytes. */
+const OPERATORS_MAX = 300;
+const FINGERPRINT_LENGTH = 16;
+
+/** An operator in the metadata. */
+type StoredOperator = Readonly<
+  { role: OperatorRole } & (
+    | { password: Readonly<{ cost: ScryptCost; salt: string; hash: string }> }
+    | { tokenHash: string; until: number }
+  )
+>;
+type Operators = Readonly<Record<string, StoredOperator>>;
+type Done = Readonly<{ kind: 'done' }>;
+/** `until`: expiry of the token; null for an operator with a password. */
+type OperatorSummary = Readonly<{ name: string; role: OperatorRole; until: number | null }>;
+type ParsedOperators = Readonly<{ text: string; operators: Operators; users: ReadonlyMap<string, User> }>;
+
+export type OperatorAccountsDeps = Readonly<{
+  metadata: Pick<ReplicatedMetadata, 'read'>;
+  changes: MetadataUpdates;
+  passwordVerifier: PasswordVerifier;
+  trustedAddresses: TrustedAddressStore;
+  /**
+   * Pair time in milliseconds since 1970. Tokens expire by it, so that both servers refuse them at the same time,
+   * whatever their own clocks show.
+   */
+  time: () => number;
+  clock: Clock;
+  log: Log;
+}>;
+
+export class OperatorAccounts implements OperatorAuthenticator {
+  readonly #deps: OperatorAccountsDeps;
+  /** The accounts as last read. The password verifier remembers passwords for these user objects. */
+  #cache: ParsedOperators = { text: '', operators: {}, users: new Map() };
+  readonly #rateLimiter: LoginRateLimiter<User>;
+
+  constructor(deps: OperatorAccountsDeps) {
+    this.#deps = deps;
+    this.#rateLimiter = new LoginRateLimiter({
+      ...deps.trustedAddresses,
+      now: () => deps.clock.now(),
+      // Unknown names are not reported, because there can be any number of them.
+      onLockout: ({ name, address, record }) => {
+        if (record !== null) this.#warn(name, address);
+      },
+    });
+  }
+
+  #warn(name: string, address: string): void {
+    const text = accessApiErrors.LS_OPERATOR_GUESSED(name, address);
+    this.#deps.log.write({ level: 'warn', code: 'LS_OPERATOR_GUESSED', text });
+  }
+
+  get all(): readonly OperatorSummary[] {
+    return Object.entries(this.#read().operators)
+      .map(([name, stored]) => ({ name, role: stored.role, until: 'until' in stored ? stored.until : null }))
+      .sort((a, b) => (a.name < b.name ? -1 : 1));
+  }
+
+  /** Must be called on the active server. */
+  change(change: OperatorChange): Promise<ApiRefusal | Done> {
+    return this.#deps.changes.serialised(METADATA_KEY, () => this.#change(change));
+  }
+
+  byToken(token: string): Principal | null {
+    const hash = tokenHash(token);
+    const now = this.#deps.time();
+    const found = Object.entries(this.#read().operators).find(
+      ([, stored]) => 'tokenHash' in stored && stored.tokenHash === hash && stored.until > now,
+    );
+    return found === undefined ? null : { name: found[0], role: found[1].role };
+  }
+
+  /**
+   * Returns the role of an operator, and a fingerprint that changes with the password or token. Null if there is no
+   * such operator, or if the token has expired.
+   */
+  fingerprintOf(name: string): Readonly<{ role: OperatorRole; mark: string }> | null {
+    const { operators } = this.#read();
+    const stored = Object.hasOwn(operators, name) ? operators[name] : undefined;
+    if (stored === undefined || ('until' in stored && stored.until <= this.#deps.time())) return null;
+    const credential = 'password' in stored ? stored.password.salt + stored.password.hash : stored.tokenHash;
+    return { role: stored.role, mark: tokenHash(credential).slice(0, FINGERPRINT_LENGTH) };
+  }
+
+  async byPassword({
+    name,
+    password,
+    address,
+    isWanted,
+  }: Parameters<OperatorAuthenticator['byPassword']>[0]): Promise<Principal | 'wait' | null> {
+    const user = this.#read().users.get(name) ?? null;
+    const attempt = { name, password, address, record: user };
+    const admission = this.#rateLimiter.begin(attempt);
+    if (admission !== 'try') return admission === 'wait' ? 'wait' : null;
+    const mark = this.fingerprintOf(name)?.mark;
+    const login = { name, password: Buffer.from(password), user, address, isWanted };
+    const outcome = await this.#deps.passwordVerifier.check(login);
+    if (outcome === 'busy') return 'wait';
+    // Reads the operator again, who may have been removed or got another password in the meantime.
+    const current = this.fingerprintOf(name);
+    if (outcome === 'wrong' || current === null || current.mark !== mark) {
+      this.#rateLimiter.recordFailure(attempt);
+      return null;
+    }
+    this.#rateLimiter.recordSuccess(attempt);
+    return { name, role: current.role };
+  }
+
+  async #change(change: OperatorChange): Promise<ApiRefusal | Done> {
+    const { name } = change;
+    const { operators } = this.#read();
+    if (change.type === 'remove' && !Object.hasOwn(operators, name))
+      return refused('LS_OPERATOR_UNKNOWN', accessApiErrors.LS_OPERATOR_UNKNOWN(name));
+    const { [name]: _, ...others } = operators;
+    if (Object.keys(others).length >= OPERATORS_MAX)
+      return refused('LS_ACCESS_FULL', accessApiErrors.LS_ACCESS_FULL(`${OPERATORS_MAX} operators`));
+    const issue =
+      change.type === 'person' ? credentialIssue({ password: change.password, scram: null }) : null;
+    if (issue !== null) return refused('LS_ACCESS_CHANGE', accessApiErrors.LS_ACCESS_CHANGE(issue));
+    const next = change.type === 'remove' ? others : { ...others, [name]: toStored(change) };
+    // An empty text would remove the key.
+    const refusal = await this.#deps.changes.write(METADATA_KEY, JSON.stringify(next));
+    // Forgets a removed operator now, because a new one with the same name could be added before the next read.
+    this.#read();
+    return refusal ?? { kind: 'done' };
+  }
+
+  #read(): ParsedOperators {
+    const text = this.#deps.metadata.read(METADATA_KEY) ?? '{}';
+    if (text === this.#cache.text) return this.#cache;
+    // `#change` has written this, in this release or a newer one.
+    const operators = JSON.parse(text) as Operators;
+    const users = new Map(
+      Object.entries(operators).flatMap(([name, stored]) => {
+        if (!('password' in stored)) return [];
+        const { cost, salt, hash } = stored.password;
+        const password = { cost, salt: Buffer.from(salt, 'base64'), hash: Buffer.from(hash, 'base64') };
+        return [[name, { name, credential: { password, scram: null } }] as const];
+      }),
+    );
+    this.#cache = { text, operators, users };
+    this.#rateLimiter.keepOnly((name) => Object.hasOwn(operators, name));
+    return this.#cache;
+  }
+}
+
+function toStored(change: Exclude<OperatorChange, { type: 'remove' }>): StoredOperator {
+  const { role } = change;
+  if (change.type === 'machine') return { role, tokenHash: change.tokenHash, until: change.until };
+  const { cost, salt, hash } = change.password;
+  return { role, password: { cost, salt: base64(salt), hash: base64(hash) } };
+}
+
+const refused = (code: string, why: string): ApiRefusal => ({ kind: 'refused', code, why });

@@ -1,2 +1,0 @@
-/** Warms up the code of a takeover with temporary stores, before there is a real one. */
-export { warmUpServer, type WarmUpDeps } from './rehearse.ts';

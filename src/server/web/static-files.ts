@@ -1,0 +1,64 @@
+/** Serves the static files of the web console, as `npm run build` made them from src/web. */
+import { createHash } from 'node:crypto';
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { acceptsGzip } from '../../admin/index.ts';
+import { readFile } from '../../io/side-process/index.ts';
+import { ownInstance } from '../../io/system/index.ts';
+import { projectDirectory } from '../../profile/index.ts';
+import type { PairOverview } from './pair-status-feed.ts';
+
+/** `inline`: the code that the page itself contains. `instance`: the name of a further pair. */
+export type InitialPageRenderer = (
+  overview: Pick<PairOverview, 'name' | 'verdict' | 'from' | 'primary' | 'secondary'>,
+  inline: Readonly<{ script: string; styles: string }>,
+  instance?: string,
+) => string;
+
+export type StaticFiles = Readonly<{
+  initialHtml: (overview: Parameters<InitialPageRenderer>[0]) => string;
+  /** The part of a content security policy that allows these scripts and styles, and no others. */
+  policy: string;
+  /** Returns false if there is no such file. */
+  serve: (path: string, request: IncomingMessage, response: ServerResponse) => boolean;
+}>;
+
+const APP = '/app.js';
+
+const hashOf = (text: string | Buffer, encoding: 'hex' | 'base64'): string =>
+  createHash('sha256').update(text).digest(encoding);
+
+/** Loads the console after the first paint, so that it does not delay the verdict. The timer is for hidden tabs. */
+const loaderOf = (address: string): string =>
+  `const load=()=>import('${address}');setTimeout(load,200);new PerformanceObserver(load).observe({type:'paint',buffered:true})`;
+
+export async function loadStaticFiles(directory = join(projectDirectory, 'dist/web')): Promise<StaticFiles> {
+  const plain = await readFile(join(directory, APP));
+  const compressed = await readFile(join(directory, `${APP}.gz`));
+  const script = loaderOf(`${APP}?${hashOf(plain, 'hex').slice(0, 12)}`);
+  // A browser shows nothing until it has the styles, so they are part of the page.
+  const styles = (await readFile(join(directory, 'app.css'))).toString();
+  // Bundled from src/web/initial-html.tsx.
+  const { firstPage } = (await import(pathToFileURL(join(directory, 'first.js')).href)) as {
+    firstPage: InitialPageRenderer;
+  };
+  return {
+    initialHtml: (overview) => firstPage(overview, { script, styles }, ownInstance()),
+    policy: `script-src 'self' 'sha256-${hashOf(script, 'base64')}'; style-src 'sha256-${hashOf(styles, 'base64')}'`,
+    serve: (path, request, response) => {
+      if (path !== APP) return false;
+      const isCompressed = acceptsGzip(request);
+      response.writeHead(200, {
+        'content-type': 'text/javascript; charset=utf-8',
+        // The page names each version, so a browser never needs to ask again.
+        'cache-control': 'public, max-age=31536000, immutable',
+        vary: 'accept-encoding',
+        'x-content-type-options': 'nosniff',
+        ...(isCompressed ? { 'content-encoding': 'gzip' } : {}),
+      });
+      response.end(isCompressed ? compressed : plain);
+      return true;
+    },
+  };
+}

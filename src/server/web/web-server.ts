@@ -1,0 +1,188 @@
+/**
+ * The web server of the web console. It accepts the same requests as the admin port, but only from people who have
+ * signed in. It also serves the page itself.
+ */
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { SecureContextOptions } from 'node:tls';
+import { gzipSync } from 'node:zlib';
+import * as z from 'zod';
+import {
+  AdminError,
+  adminErrors,
+  readJsonBody,
+  BODY_BYTES_MAX,
+  isToken,
+  openApiPort,
+  sendJson,
+  acceptsGzip,
+  type ApiPort,
+  type ApiRoutes,
+  type Principal,
+} from '../../admin/index.ts';
+import { errorText } from '../../base/index.ts';
+import { isSecure } from '../../io/tls-port/index.ts';
+import { isLoopbackHost, type Profile } from '../../profile/index.ts';
+import { webErrors } from '../errors.ts';
+import type { ServerContext } from '../context.ts';
+import { otherPageOf } from './addresses.ts';
+import { loadStaticFiles, type StaticFiles } from './static-files.ts';
+import { proxyRoutes } from './proxy.ts';
+import type { WebSession } from './web-sessions.ts';
+
+/** Interval at which the session of a page that is watching the pair is checked again. */
+const SESSION_CHECK_MS = 5_000;
+
+/** Null if the profile has no web console, or if its port can't be opened. A server runs without it. */
+export async function openWebServer(
+  server: ServerContext,
+  routes: ApiRoutes,
+  certificate: () => SecureContextOptions,
+): Promise<ApiPort | null> {
+  const { profile, log } = server;
+  const { host, port } = profile.web;
+  if (port === 0) return null;
+  try {
+    if (ownPorts(profile).includes(port)) throw new Error('another port of this server has the same number');
+    const front = new WebServer(server, await loadStaticFiles());
+    return await openApiPort({
+      ...profile.web,
+      tls: {},
+      certificate,
+      routes: proxyRoutes(routes, server),
+      authenticate: (request) => front.authenticate(request),
+      intercept: (path, request, response) => front.handle(path, request, response),
+      acceptsPasswords: false,
+      log,
+    });
+  } catch (error) {
+    const text = webErrors.LS_WEB_PORT(`${host}:${port}`, errorText(error));
+    log.write({ level: 'warn', code: 'LS_WEB_PORT', text });
+    return null;
+  }
+}
+
+/** The server's other ports. They are opened later, and the web console must not take one of them. */
+const ownPorts = ({ listeners: { more, ...usual }, backchannel, admin }: Profile): number[] =>
+  [backchannel, admin, ...Object.values(usual), ...Object.values(more)].map(({ port }) => port);
+
+/** Maximum time that the first page waits for the other server. */
+const FIRST_MS_MAX = 50;
+
+const signIn = z.union([
+  z.strictObject({ name: z.string(), password: z.string() }),
+  z.strictObject({ token: z.string() }),
+  z.strictObject({ link: z.string() }),
+]);
+
+type WebServerDeps = Pick<ServerContext, 'profile' | 'webSessions' | 'operators' | 'statusFeed'>;
+
+export class WebServer {
+  readonly #server: WebServerDeps;
+  readonly #files: StaticFiles;
+  readonly #otherPage: string | null;
+
+  constructor(server: WebServerDeps, files: StaticFiles) {
+    this.#server = server;
+    this.#files = files;
+    this.#otherPage = otherPageOf(server.profile);
+  }
+
+  /** Only a session or an operator's token gives access to this port. Pages of other sites have neither. */
+  authenticate({ headers }: IncomingMessage): Principal | null {
+    const [, credential = ''] = /^Bearer +(\S+)$/i.exec(headers.authorization ?? '') ?? [];
+    const { webSessions, operators } = this.#server;
+    const principal = isToken(credential) ? operators.byToken(credential) : webSessions.verify(credential);
+    // The session may be valid, so the page must not sign the user out.
+    if (principal === null && credential !== '' && !webSessions.isReady)
+      throw new AdminError('LS_ADMIN_EARLY', adminErrors.LS_ADMIN_EARLY());
+    return principal;
+  }
+
+  handle(path: string, request: IncomingMessage, response: ServerResponse): boolean | Promise<boolean> {
+    const { method, headers, socket } = request;
+    if (!isSecure(socket) && !isLoopbackHost(socket.localAddress?.replace(/^::ffff:/, ''))) {
+      response.writeHead(308, { location: `https://${headers.host ?? ''}${request.url ?? '/'}` }).end();
+      return true;
+    }
+    // The other server's page sends its requests here while that server is down. Browsers first send a preflight
+    // request, without the session token.
+    if (method === 'OPTIONS' || headers.authorization !== undefined)
+      response.setHeader('access-control-allow-origin', '*');
+    if (method === 'OPTIONS') {
+      const allowed = { 'access-control-allow-headers': 'authorization, content-type' };
+      response.writeHead(204, { ...allowed, 'access-control-max-age': '600' }).end();
+      return true;
+    }
+    if (method === 'POST' && path === '/sign-in') return this.#signIn(request, response);
+    if (method !== 'GET') return false;
+    if (path === '/watch') this.#endWithSession(request, response);
+    if (this.#files.serve(path, request, response)) return true;
+    return path === '/' ? this.#page(request, response) : false;
+  }
+
+  /** A page can watch for hours. Ends its stream soon after the operator is removed or gets a new password. */
+  #endWithSession(request: IncomingMessage, response: ServerResponse): void {
+    const timer = setInterval(() => {
+      if (this.#server.webSessions.isReady && this.authenticate(request) === null) response.destroy();
+    }, SESSION_CHECK_MS);
+    response.once('close', () => clearInterval(timer));
+  }
+
+  async #page(request: IncomingMessage, response: ServerResponse): Promise<boolean> {
+    const text = this.#files.initialHtml(await this.#server.statusFeed.current(FIRST_MS_MAX));
+    const isCompressed = acceptsGzip(request);
+    response.writeHead(200, {
+      'content-type': 'text/html; charset=utf-8',
+      'cache-control': 'no-store',
+      'content-security-policy': `default-src 'none'; ${this.#files.policy}; img-src 'self' data:; connect-src 'self' ${this.#otherPage ?? ''}; base-uri 'none'; form-action 'none'; frame-ancestors 'none'`,
+      'x-content-type-options': 'nosniff',
+      'referrer-policy': 'no-referrer',
+      ...(isCompressed ? { 'content-encoding': 'gzip' } : {}),
+    });
+    response.end(isCompressed ? gzipSync(text) : text);
+    return true;
+  }
+
+  async #signIn(request: IncomingMessage, response: ServerResponse): Promise<boolean> {
+    // Only the server's own page signs people in.
+    const { origin, host = '' } = request.headers;
+    if (origin !== undefined && origin !== `${isSecure(request.socket) ? 'https' : 'http'}://${host}`)
+      throw new AdminError('LS_ADMIN_SITE', adminErrors.LS_ADMIN_SITE());
+    const credentials = signIn.safeParse(await readJsonBody(request, BODY_BYTES_MAX));
+    if (!credentials.success)
+      throw new AdminError('LS_ADMIN_BODY', adminErrors.LS_ADMIN_BODY('name and password, token, or link'));
+    sendJson(response, 200, await this.#createSession(credentials.data, request));
+    return true;
+  }
+
+  async #createSession(credentials: z.infer<typeof signIn>, { socket }: IncomingMessage): Promise<WebSession> {
+    const { webSessions, operators } = this.#server;
+    if ('token' in credentials) {
+      const principal = requireLogin(operators.byToken(credentials.token));
+      // A wall display stays signed in for as long as its token is valid.
+      return { pass: credentials.token, until: Number.MAX_SAFE_INTEGER, ...principal };
+    }
+    if ('link' in credentials) {
+      const principal = webSessions.redeemLoginLink(credentials.link);
+      if (principal === null) throw new AdminError('LS_ADMIN_LINK', adminErrors.LS_ADMIN_LINK());
+      return requireSession(webSessions.issue(principal));
+    }
+    const principal = await operators.byPassword({
+      ...credentials,
+      address: socket.remoteAddress ?? '',
+      isWanted: () => !socket.destroyed,
+    });
+    if (principal === 'wait') throw new AdminError('LS_ADMIN_WAIT', adminErrors.LS_ADMIN_WAIT(credentials.name));
+    return requireSession(webSessions.issue(requireLogin(principal)));
+  }
+}
+
+function requireLogin(principal: Principal | null): Principal {
+  if (principal === null) throw new AdminError('LS_ADMIN_LOGIN', adminErrors.LS_ADMIN_LOGIN());
+  return principal;
+}
+
+function requireSession(session: WebSession | null): WebSession {
+  if (session === null) throw new AdminError('LS_ADMIN_EARLY', adminErrors.LS_ADMIN_EARLY());
+  return session;
+}

@@ -1,0 +1,120 @@
+/**
+ * Issues and verifies the sessions of the web console, which keep operators signed in. A session is valid on both
+ * servers, because both know the key that signs it. It expires after 12 hours, or earlier if the operator is removed or
+ * gets a new password or token. The same applies to links that operators create.
+ */
+import { createHmac, randomBytes } from 'node:crypto';
+import * as z from 'zod';
+import { ROLES, type Principal } from '../../admin/index.ts';
+import { isSameSecret } from '../../io/tls-port/index.ts';
+import type { ReplicatedMetadata } from '../../runtime/metadata/index.ts';
+import type { OperatorAccounts } from '../operators/operator-accounts.ts';
+
+const METADATA_KEY = 'web key';
+const PREFIX = 'lsp_';
+export const WEB_SESSION_MS = 12 * 3_600_000;
+/** Short, because a link is meant for the person who has just requested it. */
+export const LOGIN_LINK_MS = 10 * 60_000;
+const LINKS_MAX = 100;
+
+const claimsSchema = z.object({
+  name: z.string(),
+  role: z.enum(ROLES),
+  until: z.number(),
+  /** From `OperatorAccounts.fingerprintOf`; null for a user who knows the pair's secret. */
+  mark: z.string().nullable(),
+});
+type Claims = z.infer<typeof claimsSchema>;
+export type WebSession = Readonly<{ pass: string; until: number } & Principal>;
+
+export type WebSessionsDeps = Readonly<{
+  /** The pair's secret. */
+  secret: string;
+  metadata: Pick<ReplicatedMetadata, 'read' | 'write'>;
+  operators: Pick<OperatorAccounts, 'fingerprintOf'>;
+  /** Returns the pair time (ms since 1970), which both servers share. */
+  time: () => number;
+}>;
+
+export class WebSessions {
+  readonly #deps: WebSessionsDeps;
+  readonly #links = new Map<string, Readonly<{ principal: Principal; mark: string | null; until: number }>>();
+
+  /** The key was written, and is not committed yet. */
+  #isPreparing = false;
+
+  constructor(deps: WebSessionsDeps) {
+    this.#deps = deps;
+  }
+
+  /**
+   * Creates the random part of the key, which only an active server can do. Without it, a session token would help to
+   * guess a weak pair.secret.
+   */
+  ensureSigningKey(isActive: boolean): void {
+    const { metadata } = this.#deps;
+    const wasPreparing = this.#isPreparing;
+    // Without a commit, the next active server writes it.
+    this.#isPreparing = isActive && !this.isReady;
+    if (wasPreparing || !this.#isPreparing) return;
+    metadata.write(METADATA_KEY, randomBytes(32).toString('hex'), null, () => undefined);
+  }
+
+  /** False while this server does not have the data of the pair, and so knows neither sessions nor operators. */
+  get isReady(): boolean {
+    return this.#deps.metadata.read(METADATA_KEY) !== null;
+  }
+
+  /** Returns a code that signs `principal` in once. */
+  createLoginLink(principal: Principal): string {
+    const now = this.#deps.time();
+    for (const [code, { until }] of this.#links)
+      if (until < now || this.#links.size >= LINKS_MAX) this.#links.delete(code);
+    const code = randomBytes(16).toString('base64url');
+    this.#links.set(code, { principal, mark: this.#fingerprintOf(principal), until: now + LOGIN_LINK_MS });
+    return code;
+  }
+
+  /** Null if the code was used before, is too old, or comes from another server or a former operator. */
+  redeemLoginLink(code: string): Principal | null {
+    const found = this.#links.get(code);
+    this.#links.delete(code);
+    if (found === undefined || found.until < this.#deps.time()) return null;
+    return found.mark === this.#fingerprintOf(found.principal) ? found.principal : null;
+  }
+
+  /** Null if the pair has no key yet, because no server has been active since the last upgrade. */
+  issue(principal: Principal): WebSession | null {
+    const { name, role } = principal;
+    const until = this.#deps.time() + WEB_SESSION_MS;
+    const written: Claims = { name, role, until, mark: this.#fingerprintOf(principal) };
+    const text = Buffer.from(JSON.stringify(written)).toString('base64url');
+    const signature = this.#sign(text);
+    return signature === null ? null : { pass: `${PREFIX}${text}.${signature}`, until, name, role };
+  }
+
+  /** Null if the session is not valid. */
+  verify(token: string): Principal | null {
+    const [, text = '', given = ''] = /^lsp_([\w-]+)\.([\w-]+)$/.exec(token) ?? [];
+    const signature = this.#sign(text);
+    if (text === '' || signature === null || !isSameSecret(given, signature)) return null;
+    // It was written by `issue`, perhaps of another release.
+    const read = claimsSchema.safeParse(JSON.parse(Buffer.from(text, 'base64url').toString('utf8')));
+    if (!read.success || read.data.until < this.#deps.time()) return null;
+    const { name, mark } = read.data;
+    if (mark === null) return { name, role: read.data.role };
+    const operator = this.#deps.operators.fingerprintOf(name);
+    return operator?.mark === mark ? { name, role: operator.role } : null;
+  }
+
+  #fingerprintOf({ name, hasSecret }: Principal): string | null {
+    return hasSecret === true ? null : (this.#deps.operators.fingerprintOf(name)?.mark ?? '');
+  }
+
+  #sign(text: string): string | null {
+    const random = this.#deps.metadata.read(METADATA_KEY);
+    if (random === null) return null;
+    const key = createHmac('sha256', this.#deps.secret).update(`lockstep web 1 ${random}`).digest();
+    return createHmac('sha256', key).update(text).digest('base64url');
+  }
+}

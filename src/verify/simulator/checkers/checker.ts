@@ -1,0 +1,45 @@
+/**
+ * The interface of a checker: the data that it can read, and the events that it can handle. Each handler returns a
+ * violation or null.
+ */
+import type { LogLine } from '../../../base/index.ts';
+import type { Stamp } from '../../../core/pair/index.ts';
+import type { WillClient } from '../clients/will-client.ts';
+import type { QueueLog, QueueReadEvent } from '../clients/queue-log.ts';
+import type { ReceivedMessage, SentMessage, SimTraffic } from '../clients/traffic.ts';
+import type { SimForward } from '../forwards/sim-forward.ts';
+import type { SimPair } from '../pair/sim-pair.ts';
+import type { ServerCore } from '../../../runtime/server/index.ts';
+
+export type CheckerView = Readonly<{
+  pair: SimPair;
+  traffic: SimTraffic;
+  willClients: readonly Pick<WillClient, 'wills'>[];
+  /** The queues that the servers must have declared. */
+  queues: readonly QueueLog[];
+  forwards: readonly SimForward[];
+  /** Returns true if a disk has been full or nearly full in this run. */
+  wasDiskFull: () => boolean;
+}>;
+
+export type InvariantViolation = string | null;
+
+export interface Checker {
+  /** The guarantee that it checks, as a sentence. */
+  readonly guarantee: string;
+  /** A server's state machine has taken a step. */
+  onTransition?(server: ServerCore): InvariantViolation;
+  /** An active server has committed everything through `stamp`. */
+  onCommit?(server: ServerCore, stamp: Stamp): InvariantViolation;
+  onReceived?(onReceived: ReceivedMessage): InvariantViolation;
+  /** A reader of a declared queue has received a message. */
+  onRead?(reading: QueueReadEvent): InvariantViolation;
+  /** A server has logged a line. */
+  onLog?(line: LogLine): InvariantViolation;
+  /** This message with QoS 1 was published while all other clients were silent, and there was time to deliver it. */
+  onQuietPublish?(message: SentMessage): InvariantViolation;
+  /** The faults have stopped, the pair has recovered, and another second has passed for the forwards. */
+  onForwardPoll?(faultsEndedAt: number): InvariantViolation;
+  /** The faults have stopped, the pair has recovered and all queues are empty. */
+  onEnd?(): InvariantViolation;
+}

@@ -1,0 +1,52 @@
+/** The guarantees of the pair, with one checker for each. */
+import type { Checker, CheckerView } from './checker.ts';
+import { atMostOnce } from './at-most-once.ts';
+import { committedEntries } from './committed-entries.ts';
+import { equalStores } from './equal-stores.ts';
+import { exactlyOnce } from './exactly-once.ts';
+import { forwardDeadLetters } from './forward-dead-letters.ts';
+import { forwardInFlight } from './forward-in-flight.ts';
+import { forwardOnce } from './forward-once.ts';
+import { forwardProgress } from './forward-progress.ts';
+import { leavesAtOnce } from './prompt-delivery.ts';
+import { namedHoldAll } from './in-sync-stores-complete.ts';
+import { noDivergence } from './no-divergence.ts';
+import { nothingLost } from './nothing-lost.ts';
+import { nothingUnexpected } from './nothing-unexpected.ts';
+import { oneAcknowledges } from './one-acknowledges.ts';
+import { onlyCommittedApplied } from './only-committed-applied.ts';
+import { onlyNamedServe } from './only-named-serve.ts';
+import { publisherOrder } from './publisher-order.ts';
+import { queueDrains } from './queue-drains.ts';
+import { queueKeepsAll } from './queue-keeps-all.ts';
+import { queueOneReader } from './queue-one-reader.ts';
+import { retainedLast } from './retained-last.ts';
+import { willsPublished } from './wills-published.ts';
+
+export { type Checker } from './checker.ts';
+export { LATE, LATECOMER } from './retained-last.ts';
+
+export const allCheckers = (view: CheckerView): readonly Checker[] => [
+  nothingLost(view),
+  exactlyOnce(view),
+  nothingUnexpected(),
+  publisherOrder(),
+  atMostOnce(),
+  oneAcknowledges(view),
+  committedEntries(view),
+  namedHoldAll(view),
+  onlyCommittedApplied(),
+  onlyNamedServe(view),
+  noDivergence(),
+  retainedLast(view),
+  willsPublished(view),
+  leavesAtOnce(view),
+  queueKeepsAll(view),
+  queueOneReader(view),
+  queueDrains(view),
+  forwardOnce(view),
+  forwardDeadLetters(view),
+  forwardInFlight(view),
+  forwardProgress(view),
+  equalStores(view),
+];

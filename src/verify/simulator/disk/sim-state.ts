@@ -1,0 +1,139 @@
+/**
+ * The state store on a simulated disk. It maps bytes to bytes. Each change happens completely or not at all.
+ * Source: PROTOCOL.md §1 (state), §5.
+ */
+import { assert, ByteWriter } from '../../../base/index.ts';
+import { type Seq } from '../../../core/pair/index.ts';
+import { keyValuesIn, putKeyValue } from '../../../core/replication/index.ts';
+import type { StateChange, Snapshot, StateStore } from '../../../ports/index.ts';
+import type { SimDisk } from './sim-disk.ts';
+import type { SimKeyValue, StateContent } from './state-content.ts';
+
+export class SimState implements StateStore {
+  readonly #disk: SimDisk;
+  readonly #content: StateContent;
+  readonly #run: number;
+  readonly #snapshots = new Set<SimSnapshot>();
+  #readBytes = 0;
+  #isClosed = false;
+  #writing: Promise<unknown> = Promise.resolve();
+
+  constructor(disk: SimDisk, content: StateContent) {
+    this.#disk = disk;
+    this.#content = content;
+    this.#run = disk.run;
+  }
+
+  get appliedSeq(): Seq {
+    return this.#content.appliedSeq;
+  }
+
+  get readBytes(): number {
+    return this.#readBytes;
+  }
+
+  /** The simulated disk only counts the stored data. */
+  readonly reusableBytes = 0;
+
+  get(key: Uint8Array): Buffer | null {
+    this.#assertOpen();
+    return this.#countRead(this.#content.get(key))?.value ?? null;
+  }
+
+  range(from: Uint8Array, to: Uint8Array | null): Iterable<SimKeyValue> {
+    this.#assertOpen();
+    const isIn = ({ key }: SimKeyValue): boolean => key.compare(from) >= 0 && (to === null || key.compare(to) < 0);
+    return this.#content
+      .pairs()
+      .filter(isIn)
+      .map((pair) => this.#countRead(pair));
+  }
+
+  last(from: Uint8Array, through: Uint8Array): SimKeyValue | null {
+    this.#assertOpen();
+    const isIn = ({ key }: SimKeyValue): boolean => key.compare(from) >= 0 && key.compare(through) <= 0;
+    return this.#countRead(this.#content.pairs().findLast(isIn) ?? null);
+  }
+
+  checkpoint(changes: Iterable<StateChange>, appliedSeq: Seq): Promise<void> {
+    assert(appliedSeq >= this.appliedSeq, `a checkpoint at ${appliedSeq} after one at ${this.appliedSeq}`);
+    // Reads the changes as late as possible. They must not include what was applied meanwhile.
+    return this.#write(() => changes, appliedSeq);
+  }
+
+  snapshot(chunkBytes: number): Snapshot {
+    const snapshot = new SimSnapshot(this.#content, chunkBytes, (it) => this.#snapshots.delete(it));
+    this.#snapshots.add(snapshot);
+    return snapshot;
+  }
+
+  install(chunk: Uint8Array): Promise<void> {
+    const pairs = keyValuesIn(Buffer.from(chunk));
+    return this.#write(() => pairs, null);
+  }
+
+  finishInstall(appliedSeq: Seq): Promise<void> {
+    return this.#write(() => [], appliedSeq);
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    await this.#writing;
+    for (const snapshot of this.#snapshots) snapshot.close();
+  }
+
+  #countRead<P extends SimKeyValue | null>(pair: P): P {
+    this.#readBytes += pair?.value.length ?? 0;
+    return pair;
+  }
+
+  #assertOpen(): void {
+    if (this.#isClosed) throw new Error('the state is closed');
+  }
+
+  #write(changes: () => Iterable<StateChange>, appliedSeq: Seq | null): Promise<void> {
+    if (this.#isClosed) return Promise.reject(new Error('the state is closed'));
+    const written = this.#disk.commit(this.#run, () => {
+      this.#content.change(changes());
+      if (appliedSeq !== null) this.#content.appliedSeq = appliedSeq;
+    });
+    this.#writing = written.catch(() => undefined);
+    return written;
+  }
+}
+
+class SimSnapshot implements Snapshot {
+  readonly appliedSeq: Seq;
+  readonly bytes: number;
+  readonly #chunkBytes: number;
+  readonly #pairs: SimKeyValue[];
+  readonly #closed: (self: SimSnapshot) => void;
+  #next = 0;
+  #isClosed = false;
+
+  constructor(content: StateContent, chunkBytes: number, closed: (self: SimSnapshot) => void) {
+    this.#chunkBytes = chunkBytes;
+    this.#closed = closed;
+    this.appliedSeq = content.appliedSeq;
+    this.#pairs = content.pairs();
+    this.bytes = this.#pairs.reduce((sum, { key, value }) => sum + key.length + value.length, 0);
+  }
+
+  next(): Buffer | null {
+    // Null would mean that the snapshot is complete.
+    if (this.#isClosed) throw new Error('the snapshot is closed');
+    const chunk = new ByteWriter();
+    while (chunk.length < this.#chunkBytes) {
+      const pair = this.#pairs[this.#next];
+      if (pair === undefined) break;
+      putKeyValue(chunk, pair.key, pair.value);
+      this.#next += 1;
+    }
+    return chunk.length === 0 ? null : chunk.take();
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#closed(this);
+  }
+}

@@ -1,0 +1,161 @@
+/**
+ * The stores of a simulated server. They are created, opened, swapped and set aside as in `io/store`. There
+ * is one object for each run of the server process, on the same disk. Source: PROTOCOL.md §1, §5.
+ */
+import { assert, required } from '../../../base/index.ts';
+import {
+  covers,
+  FIRST_FORMATS,
+  storeId,
+  type PairId,
+  type StoreFormats,
+  type StoreId,
+} from '../../../core/pair/index.ts';
+import { journalStart, type JournalPosition } from '../../../core/replication/index.ts';
+import type {
+  StoreIdentity,
+  Journal,
+  JournalOrigin,
+  DiskSpace,
+  StateStore,
+  Store,
+  StoreRoot,
+} from '../../../ports/index.ts';
+import { JournalContent } from './journal-content.ts';
+import type { SimDisk } from './sim-disk.ts';
+import { SimJournal } from './sim-journal.ts';
+import { SimState } from './sim-state.ts';
+import { StateContent } from './state-content.ts';
+
+export class SimStoreRoot implements StoreRoot {
+  readonly #disk: SimDisk;
+  readonly #run: number;
+
+  /** For the process that currently uses the disk. */
+  constructor(disk: SimDisk) {
+    this.#disk = disk;
+    this.#run = disk.run;
+  }
+
+  async open(): Promise<Store> {
+    const { stores } = this.#disk;
+    for (const id of stores.keys()) if (id !== this.#disk.current) stores.delete(id);
+    if (this.#disk.current !== null) {
+      await this.#disk.delay(this.#run);
+      await this.#giveUpDamaged(this.#disk.current);
+      return new SimStore(this.#disk, this.#disk.current);
+    }
+    const id = this.#freshId();
+    await this.#make({ storeId: id, pairId: null, isComplete: true, recordSeen: null }, journalStart);
+    await this.#disk.commit(this.#run, () => {
+      this.#disk.current = id;
+    });
+    return new SimStore(this.#disk, id);
+  }
+
+  async begin(origin: JournalOrigin, pairId: PairId): Promise<Store> {
+    const id = this.#freshId();
+    await this.#make({ storeId: id, pairId, isComplete: false, recordSeen: null }, origin);
+    return new SimStore(this.#disk, id);
+  }
+
+  async swap(previous: Store, next: Store, keep: string | null): Promise<void> {
+    assert(next.identity.isComplete, 'an incomplete store never becomes the present one');
+    await next.journal.quiesce();
+    await previous.close();
+    const [old, fresh] = [previous.identity.storeId, next.identity.storeId];
+    await this.#disk.commit(this.#run, () => {
+      this.#disk.current = fresh;
+      this.#disk.stores.delete(old);
+      if (keep !== null) this.#disk.setAside.push({ storeId: old, why: keep });
+    });
+  }
+
+  async abandon(next: Store): Promise<void> {
+    await next.close();
+    await this.#disk.commit(this.#run, () => void this.#disk.stores.delete(next.identity.storeId), {
+      needsSpace: false,
+    });
+  }
+
+  /** As in `FileStore.open`: a damaged journal is set aside, and the store is incomplete from then on. */
+  async #giveUpDamaged(id: StoreId): Promise<void> {
+    const content = this.#disk.contentOf(id);
+    if (!content.journal.isDamaged) return;
+    await this.#disk.commit(this.#run, () => {
+      content.identity = { ...content.identity, isComplete: false };
+      content.journal = new JournalContent(journalStart);
+    });
+  }
+
+  #freshId(): StoreId {
+    return storeId(this.#disk.deps.random.id());
+  }
+
+  #make(identity: StoreIdentity, start: JournalPosition): Promise<void> {
+    const uses = FIRST_FORMATS;
+    const content = { identity, uses, journal: new JournalContent(start), state: new StateContent() };
+    return this.#disk.commit(this.#run, () => {
+      this.#disk.stores.set(identity.storeId, content);
+    });
+  }
+}
+
+class SimStore implements Store {
+  readonly journal: Journal;
+  readonly state: StateStore;
+  readonly #disk: SimDisk;
+  readonly #run: number;
+  #identity: StoreIdentity;
+  #uses: StoreFormats;
+
+  constructor(disk: SimDisk, id: StoreId) {
+    const { identity, uses, journal, state } = required(disk.stores.get(id), `the store ${id}`);
+    this.#disk = disk;
+    this.#run = disk.run;
+    this.#identity = identity;
+    this.#uses = uses;
+    this.journal = new SimJournal(disk, journal);
+    this.state = new SimState(disk, state);
+  }
+
+  get identity(): StoreIdentity {
+    return this.#identity;
+  }
+
+  get uses(): StoreFormats {
+    return this.#uses;
+  }
+
+  async saveUses(uses: StoreFormats): Promise<void> {
+    assert(covers(uses, this.#uses), 'the formats that a store uses never decrease');
+    const content = this.#disk.contentOf(this.#identity.storeId);
+    await this.#disk.commit(this.#run, () => {
+      content.uses = uses;
+    });
+    this.#uses = uses;
+  }
+
+  async saveIdentity(identity: StoreIdentity): Promise<void> {
+    assert(identity.storeId === this.#identity.storeId, 'a storeId never changes');
+    const content = this.#disk.contentOf(identity.storeId);
+    await this.#disk.commit(this.#run, () => {
+      content.identity = identity;
+    });
+    this.#identity = identity;
+  }
+
+  reserveClaim(): Promise<void> {
+    return this.journal.reserve();
+  }
+
+  async diskSpace(): Promise<DiskSpace> {
+    await this.#disk.delay(this.#run);
+    return this.#disk.space;
+  }
+
+  async close(): Promise<void> {
+    await this.journal.close();
+    await this.state.close();
+  }
+}

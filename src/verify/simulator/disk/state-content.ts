@@ -1,0 +1,46 @@
+/** The contents of a state store on a simulated disk: keys and values. */
+import { type Seq, seq } from '../../../core/pair/index.ts';
+import type { StateChange } from '../../../ports/index.ts';
+
+export type SimKeyValue = Readonly<{ key: Buffer; value: Buffer }>;
+
+/** The contents of a state store. */
+export class StateContent {
+  appliedSeq: Seq = seq(0);
+  /** By the key in hexadecimal, which sorts like the bytes. */
+  readonly #pairs = new Map<string, SimKeyValue>();
+  /** Null if it was not needed since the last change. */
+  #sorted: SimKeyValue[] | null = null;
+
+  image(): StateContent {
+    const copy = new StateContent();
+    copy.appliedSeq = this.appliedSeq;
+    copy.change(this.pairs());
+    return copy;
+  }
+
+  /** Size of the stored data. */
+  get bytes(): number {
+    return [...this.#pairs.values()].reduce((sum, { key, value }) => sum + key.length + value.length, 0);
+  }
+
+  change(changes: Iterable<StateChange>): void {
+    const worked = Array.from(changes, ({ key, value }) => ({ key, value }));
+    for (const { key, value } of worked) {
+      const name = Buffer.from(key).toString('hex');
+      if (value === null) this.#pairs.delete(name);
+      else this.#pairs.set(name, { key: Buffer.from(key), value: Buffer.from(value) });
+    }
+    this.#sorted = null;
+  }
+
+  get(key: Uint8Array): SimKeyValue | null {
+    return this.#pairs.get(Buffer.from(key).toString('hex')) ?? null;
+  }
+
+  /** Returns a copy of the list, sorted by key. */
+  pairs(): SimKeyValue[] {
+    this.#sorted ??= [...this.#pairs.entries()].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, pair]) => pair);
+    return [...this.#sorted];
+  }
+}

@@ -1,0 +1,43 @@
+/**
+ * The type of a fault. It affects the pair or its clients at a certain time, and most faults end on their
+ * own.
+ */
+import type { ServerName } from '../../../core/pair/index.ts';
+import type { SimConsumer } from '../clients/consumer.ts';
+import type { WillClient } from '../clients/will-client.ts';
+import type { SimMachine } from '../pair/sim-machine.ts';
+import type { SimPair } from '../pair/sim-pair.ts';
+import type { SimRandom } from '../time/sim-random.ts';
+
+/** A client, as faults see it. */
+export interface FaultTarget {
+  /** Breaks its connection. The client reconnects automatically. */
+  drop(): void;
+}
+
+/** Everything that faults can affect. */
+export type FaultWorld = Readonly<{
+  pair: SimPair;
+  clients: readonly FaultTarget[];
+  consumers: readonly SimConsumer[];
+  willClients: readonly WillClient[];
+  /** Consumers that have disconnected and will return. */
+  away: Set<SimConsumer>;
+}>;
+
+/** The parameters of a fault. */
+export type FaultArgs = Readonly<{
+  world: FaultWorld;
+  pair: SimPair;
+  random: SimRandom;
+  /** The affected server and its machine. */
+  server: ServerName;
+  machine: SimMachine;
+  /**
+   * Ends the fault after a random time: short, about as long as a timeout, or longer than every timeout. Does
+   * nothing once all faults have ended.
+   */
+  later: (end: () => void) => void;
+}>;
+
+export type FaultAction = (args: FaultArgs) => void;

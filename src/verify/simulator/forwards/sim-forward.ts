@@ -1,0 +1,187 @@
+/** One forward of a run: its destination, the faults of that destination, and what the checkers know of both. */
+import type { Clock } from '../../../base/index.ts';
+import type { Broker, DropReason } from '../../../core/broker/index.ts';
+import { forwardQueueName } from '../../../features/forwards/runtime/index.ts';
+import type { QueueAccount } from '../clients/queue-log.ts';
+import { SENSOR_TOPICS, type Sensor } from '../clients/sensor.ts';
+import type { SentMessage } from '../clients/traffic.ts';
+import type { SimRandom } from '../time/sim-random.ts';
+import { BatchEndpoint } from './batch-endpoint.ts';
+import { arrivalOf, SimDestination, isDestinationRefusal, type DestinationOutage } from './destination.ts';
+import type { SimEndpoint } from './endpoint.ts';
+import { MqttEndpoint } from './mqtt-endpoint.ts';
+import type { ForwardPlan } from './plan.ts';
+
+const OUTAGES: readonly DestinationOutage[] = [
+  ...(['unreachable', 'unauthorised', 'busy', 'unavailable', 'silence'] as const),
+  ...(['refuse', 'unclear', 'close'] as const),
+];
+
+/** Average times between two faults of a destination, and maximum durations of a fault. */
+const MEANS_MS = [2_000, 8_000, 30_000];
+const DURATIONS_MS = [300, 5_000, 40_000];
+
+/** Fraction of the destinations at which one topic stays blocked after the faults, if other topics may pass it. */
+const BLOCKED_PART = 0.2;
+
+export type SimForwardDeps = Readonly<{
+  plan: ForwardPlan;
+  sensor: Sensor;
+  clock: Clock;
+  random: SimRandom;
+  /** Adds a line to the story of the run. */
+  report: (text: string) => void;
+  /** Adds a detail to the trace. */
+  note: (text: string) => void;
+}>;
+
+/** The messages in the queue of a forward. */
+export type ForwardBacklog = Readonly<{
+  /** The numbers of those that the destination accepts. */
+  good: readonly number[];
+  /** The lengths of the runs of bad messages. */
+  badRuns: readonly number[];
+}>;
+
+export class SimForward implements QueueAccount {
+  readonly plan: ForwardPlan;
+  /** The name of its queue. */
+  readonly name: string;
+  readonly destination: SimDestination;
+  readonly endpoint: SimEndpoint;
+  readonly #deps: SimForwardDeps;
+  #hasFaults = false;
+  #backlog: Readonly<{ key: string; backlog: ForwardBacklog }> | null = null;
+
+  constructor(deps: SimForwardDeps) {
+    const { plan, sensor, clock, random, note } = deps;
+    const { kind, endpointSettings, refusal } = plan;
+    this.#deps = deps;
+    this.plan = plan;
+    this.name = forwardQueueName(kind);
+    this.destination = new SimDestination(sensor.bad, refusal, (text) => note(`${kind}: ${text}`));
+    this.endpoint =
+      'level' in endpointSettings
+        ? new MqttEndpoint(clock, this.destination, endpointSettings)
+        : new BatchEndpoint(clock, random, this.destination, endpointSettings);
+  }
+
+  get dropReasons(): readonly DropReason[] {
+    const { limits, expired } = this.plan.settings;
+    const dropsExpired = expired === 'drop' || 'level' in this.plan.endpointSettings;
+    return [
+      ...(limits.messagesMax > 0 ? (['full'] as const) : []),
+      ...(limits.ageMax > 0 ? (['age'] as const) : []),
+      ...(dropsExpired && this.#deps.sensor.hasExpiry ? (['expired'] as const) : []),
+      'disk',
+    ];
+  }
+
+  get dropsNewestAt(): number {
+    const { messagesMax, full } = this.plan.settings.limits;
+    return messagesMax > 0 && full === 'dropNewest' ? messagesMax : Infinity;
+  }
+
+  messages(): readonly SentMessage[] {
+    return [...this.#deps.sensor.traffic.messages.values()];
+  }
+
+  isConfirmed(id: string): boolean {
+    return this.destination.stored.has(id);
+  }
+
+  /** Call this only after the faults. */
+  backlogIn({ queues }: Pick<Broker, 'queues'>): ForwardBacklog {
+    const queue = queues.get(this.name)?.queue;
+    const key = `${queue?.next} ${queue?.length}`;
+    if (this.#backlog?.key === key) return this.#backlog.backlog;
+    const good: number[] = [];
+    const runs: number[] = [];
+    let run = 0;
+    for (const { number, message } of queue?.since(0) ?? []) {
+      const arrival = arrivalOf(message.address.slice(message.address.indexOf('/') + 1), message.payload);
+      if (this.destination.isBad(arrival.id)) run += 1;
+      if (!this.destination.accepts(arrival)) continue;
+      good.push(number);
+      runs.push(run);
+      run = 0;
+    }
+    this.#backlog = { key, backlog: { good, badRuns: [...runs, run].filter((length) => length > 0) } };
+    return this.#backlog.backlog;
+  }
+
+  startFaults(): void {
+    const { random, report } = this.#deps;
+    const { settings, endpointSettings, refusal } = this.plan;
+    const { ackTimeout, expired, limits, inFlightMax, isInFlightMaxSet } = settings;
+    const shown = { ackTimeout, expired, ...limits, ...(isInFlightMaxSet ? { inFlightMax } : {}) };
+    report(`forward ${this.plan.kind}: ${JSON.stringify(shown)} to ${JSON.stringify({ ...endpointSettings, refusal })}`);
+    this.#hasFaults = true;
+    this.#next(random.oneOf(MEANS_MS));
+  }
+
+  stopFaults(): void {
+    this.#hasFaults = false;
+    this.destination.responsesToLose = 0;
+    this.destination.blocked = null;
+    this.#setOutage(null);
+    if (!this.plan.isExact && this.#deps.random.chance(BLOCKED_PART)) this.#block();
+  }
+
+  #next(meanMs: number): void {
+    const { clock, random } = this.#deps;
+    clock.after(-Math.log(1 - random.unit()) * meanMs, () => {
+      if (!this.#hasFaults) return;
+      this.#injectFault();
+      this.#next(meanMs);
+    });
+  }
+
+  #injectFault(): void {
+    const { random } = this.#deps;
+    const { destination } = this;
+    const fault = random.oneOf(['outage', 'outage', 'hangUp', 'loseAnswers', 'block'] as const);
+    if (fault === 'hangUp') {
+      this.#report('closes its connections');
+      this.endpoint.disconnect();
+    } else if (fault === 'loseAnswers') {
+      destination.responsesToLose = 1 + random.below(2);
+      this.#report(`loses ${destination.responsesToLose} answers`);
+    } else if (fault === 'block' && destination.blocked === null) {
+      this.#block();
+      this.#later(() => {
+        this.#report('takes all topics');
+        destination.blocked = null;
+      });
+    } else if (fault === 'outage' && destination.outage === null) {
+      this.#setOutage(random.oneOf(OUTAGES.filter((one) => destination.mayRefuseAll || !isDestinationRefusal(one))));
+      this.#later(() => this.#setOutage(null));
+    }
+  }
+
+  #block(): void {
+    const { random } = this.#deps;
+    const response = random.oneOf(['unavailable', 'silence'] as const);
+    const topic = random.oneOf(SENSOR_TOPICS);
+    this.destination.blocked = { topic, response };
+    this.#report(`blocks the topic ${topic}: ${response}`);
+  }
+
+  #setOutage(outage: DestinationOutage | null): void {
+    if (this.destination.outage === outage) return;
+    this.#report(outage === null ? 'is back' : `has an outage: ${outage}`);
+    this.destination.outage = outage;
+    this.endpoint.changed?.();
+  }
+
+  #later(end: () => void): void {
+    const { clock, random } = this.#deps;
+    clock.after(random.unit() * random.oneOf(DURATIONS_MS), () => {
+      if (this.#hasFaults) end();
+    });
+  }
+
+  #report(text: string): void {
+    this.#deps.report(`the destination of ${this.plan.kind} ${text}`);
+  }
+}

@@ -1,0 +1,13 @@
+/** The forwarding port of a server that has no forwards. */
+import type { Forwarding } from '../../../ports/index.ts';
+
+const nothing = (): never => {
+  throw new Error('this server has no forwards');
+};
+
+export const NO_FORWARDING: Forwarding = {
+  dial: nothing,
+  credentials: nothing,
+  batchDestination: nothing,
+  checkReachable: nothing,
+};

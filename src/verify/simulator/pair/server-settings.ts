@@ -1,0 +1,88 @@
+/**
+ * The settings of a simulated server. They are those of the run, with sizes so small that every fault can
+ * coincide with a checkpoint, a page on disk and the end of a segment.
+ */
+import type { Random } from '../../../base/index.ts';
+import type { Broker, DeclaredQueue, PagingSizes } from '../../../core/broker/index.ts';
+import {
+  covers,
+  incarnation,
+  QUEUE_FORMATS,
+  type PairOptions,
+  type ServerName,
+} from '../../../core/pair/index.ts';
+import { AccessController } from '../../../runtime/access/index.ts';
+import type { MqttOptions } from '../../../runtime/connections/index.ts';
+import type { DiskReserve } from '../../../runtime/replication/index.ts';
+import type { ServerSettings } from '../../../runtime/server/index.ts';
+
+/**
+ * Maximum time and number of applied bytes between two checkpoints, low enough to coincide with every fault.
+ */
+const CHECKPOINT = { intervalMs: 2_000, bytesMax: 32 * 1024, freshBytesMax: 8 * 1024 };
+/** Pages are so small, and have so little memory, that most queued messages are not in memory. */
+const PAGING: PagingSizes = { pageMessages: 3, pageBytes: 512, memoryBytes: 2048, cleanupCostMax: 40 };
+
+/** Space for the largest segment that a run can have, and the same again. */
+export const SIM_DISK_SPACE: DiskReserve = { reserveBytes: 128 * 1024, reserveFraction: 1, inFlightBytesMax: 0 };
+
+/** Subscribers get retained messages in pieces so small that a server can fail in between. */
+const PIECES = { messages: 2, bytes: 4096, prefetch: 1000 };
+
+const CLIENTS_SIDE = { host: 'simulated', isAssumed: false };
+
+const hashed = (): Promise<never> => Promise.reject(new Error('no simulated client has a password'));
+
+/** The simulated clients are anonymous, so no password is ever hashed. */
+const anonymousOnly = (broker: Broker): AccessController =>
+  new AccessController({
+    state: () => broker.access,
+    options: { anonymous: 'allow', anonymousName: '', passwordless: 'deny', certificateNames: 'ignore' },
+    hashing: { scrypt: hashed, pbkdf2: hashed },
+    key: new Uint8Array(16),
+    decoyKey: new Uint8Array(16),
+    nonce: () => 'simulated',
+  });
+
+export type SimServerRequest = Readonly<{
+  me: ServerName;
+  timing: PairOptions;
+  mqtt: MqttOptions;
+  queues: readonly DeclaredQueue[];
+  plugins: ServerSettings['plugins'];
+  newPair: boolean;
+}>;
+
+/**
+ * The release of the server's program and the state machine of the pair. A planted bug can replace the
+ * latter.
+ */
+export type SimProgram = Pick<ServerSettings, 'formats' | 'step'>;
+
+export const simSettings = (
+  { me, timing, mqtt, queues, plugins, newPair }: SimServerRequest,
+  { formats, step }: SimProgram,
+  random: Random,
+): ServerSettings => ({
+  ...{ me, timing, mqtt, formats, step },
+  /** Generated when the store is open. */
+  get incarnation() {
+    return incarnation(random.id());
+  },
+  program: 'simulated',
+  answers: () => ['simulated'],
+  addresses: { peer: CLIENTS_SIDE, own: null },
+  mayFoundAlone: newPair,
+  access: anonymousOnly,
+  clients: {
+    peerReference: () => null,
+    replayBatch: PIECES,
+    self: { version: 'simulated', heapBytes: () => 0, pair: () => null },
+  },
+  paging: PAGING,
+  checkpoint: CHECKPOINT,
+  diskReserve: SIM_DISK_SPACE,
+  // Earlier releases have no such settings.
+  ...(covers(formats.knows, QUEUE_FORMATS) ? { queues, plugins } : { queues: [], plugins: [] }),
+  pair: 'simulated',
+});

@@ -1,0 +1,229 @@
+/** Draws the clients of a run: publishers, consumers, readers of queues, and the destinations of forwards. */
+import { LATE, LATECOMER } from '../checkers/index.ts';
+import { SimConsumer } from '../clients/consumer.ts';
+import { WillClient } from '../clients/will-client.ts';
+import { SimPublisher, PUBLISHER_5, PUBLISHERS } from '../clients/publisher.ts';
+import { QueueLog, type QueueReadEvent } from '../clients/queue-log.ts';
+import { QueueReader } from '../clients/queue-reader.ts';
+import { queueClients } from '../clients/queue-clients.ts';
+import { Sensor } from '../clients/sensor.ts';
+import type { SimClientDeps } from '../clients/sim-client.ts';
+import { SimTraffic, type ReceivedMessage } from '../clients/traffic.ts';
+import { SimForward } from '../forwards/sim-forward.ts';
+import type { ForwardsPlan } from '../forwards/sim-forwards.ts';
+import type { SimPair } from '../pair/sim-pair.ts';
+import { SimRandom } from '../time/sim-random.ts';
+import { knowsQueuesAndWitness, type RunPlan } from './run-plan.ts';
+import type { Trace } from './trace.ts';
+
+/** Minimum average time between two messages of a publisher. The maximum is fifty times as long. */
+const FASTEST_MS = 120;
+
+/**
+ * Fractions of runs that have groups of consumers, MQTT 5 clients, and durable consumers that subscribe during
+ * the run.
+ */
+const GROUPS_PART = 0.05;
+const MQTT5_PART = 0.15;
+const LATECOMERS_PART = 0.2;
+
+/** Session expiry. */
+const FOR_EVER = 0xffff_ffff;
+
+export type RunClientOptions = Readonly<{
+  /** Virtual time of the phase with faults. */
+  safetyMs: number;
+  /** True to add groups that receive all messages; null to let the seed decide. */
+  hasGroups: boolean | null;
+  /** True to add MQTT 5 clients that publish and consume; null to let the seed decide. */
+  hasMqtt5: boolean | null;
+  /** Adds debug lines, for reading a single run. */
+  isVerbose: boolean;
+}>;
+
+type RunClientsDeps = Readonly<{
+  pair: SimPair;
+  plan: RunPlan;
+  options: RunClientOptions;
+  /** The run's main random numbers. */
+  random: SimRandom;
+  trace: Trace;
+  onReceived: (received: ReceivedMessage) => void;
+  onRead: (reading: QueueReadEvent) => void;
+  onViolation: (promise: string, what: string) => void;
+}>;
+
+export class RunClients {
+  readonly traffic: SimTraffic;
+  readonly publishers: SimPublisher[] = [];
+  readonly consumers: SimConsumer[] = [];
+  readonly willClients: WillClient[] = [];
+  readonly readers: QueueReader[] = [];
+  readonly queues: QueueLog[] = [];
+  readonly forwards: SimForward[] = [];
+  /** Null if the run has no forwards. */
+  readonly sensor: Sensor | null;
+  /** Consumers that subscribe during the run. */
+  readonly latecomers: { consumer: SimConsumer; afterMs: number }[] = [];
+  /** While true, no client sends pings. */
+  areSilent = false;
+  readonly #deps: RunClientsDeps;
+  readonly #random: SimRandom;
+
+  constructor(deps: RunClientsDeps) {
+    const { queueRandom, forwards } = deps.plan;
+    this.#deps = deps;
+    this.#random = deps.random;
+    this.traffic = new SimTraffic({
+      note: (text) => deps.trace.addToHash(text),
+      received: deps.onReceived,
+      reportViolation: (what) => deps.onViolation('clients see what MQTT promises', what),
+    });
+    this.#addUsualClients();
+    if (queueRandom !== null) this.#addQueues(queueRandom);
+    this.sensor = forwards === null ? null : this.#addForwards(forwards);
+  }
+
+  /** The clients that start with the pair. */
+  get initial(): readonly (SimPublisher | SimConsumer | WillClient | QueueReader)[] {
+    return [...this.publishers, ...this.consumers, ...this.willClients, ...this.readers];
+  }
+
+  /** Creates the consumer that subscribes at the end of the run. */
+  createLateConsumer(): SimConsumer {
+    return new SimConsumer(this.#client(LATE, true), this.traffic);
+  }
+
+  #addUsualClients(): void {
+    for (const name of PUBLISHERS.slice(0, 1 + this.#random.below(PUBLISHERS.length))) {
+      const intervalMs = FASTEST_MS * 50 ** this.#random.unit();
+      const isClean = this.#random.chance(0.5);
+      this.publishers.push(new SimPublisher(this.#client(name, isClean), this.traffic, intervalMs));
+    }
+    for (const qos of [1, 2] as const)
+      this.consumers.push(new SimConsumer(this.#client(`durable${qos}`, false), this.traffic, { qos }));
+    const qos = this.#random.chance(0.5) ? 2 : 1;
+    this.consumers.push(new SimConsumer(this.#client('clean', true), this.traffic, { qos }));
+    this.willClients.push(new WillClient(this.#client('mortal', true), this.traffic));
+    const drawn = { groups: this.#random.chance(GROUPS_PART), mqtt5: this.#random.chance(MQTT5_PART) };
+    if (this.#deps.options.hasGroups ?? drawn.groups) this.#addGroups();
+    if (this.#deps.options.hasMqtt5 ?? drawn.mqtt5) this.#addMqtt5();
+    if (this.#random.chance(LATECOMERS_PART)) this.#addLatecomers();
+  }
+
+  /**
+   * Longer than a run, but shorter than the difference between the clocks. A server that takes over with its
+   * own clock, as in the first release, ends sessions too early.
+   */
+  get #expirySeconds(): number {
+    return this.#deps.plan.older?.journal === 1 ? FOR_EVER : 900;
+  }
+
+  /** Uses durable sessions, with few messages in flight. */
+  #addMqtt5(): void {
+    const client = (clientId: string): SimClientDeps => ({
+      ...this.#client(clientId, false),
+      mqtt5: { receiveMax: 1 + this.#random.below(6), expirySeconds: this.#expirySeconds },
+    });
+    this.publishers.push(
+      new SimPublisher(client(PUBLISHER_5), this.traffic, FASTEST_MS * 20 ** this.#random.unit()),
+    );
+    for (const qos of [1, 2] as const)
+      this.consumers.push(new SimConsumer(client(`durable5-${qos}`), this.traffic, { qos }));
+  }
+
+  /** Durable sessions get retained messages in pieces, and continue after a failover. */
+  #addLatecomers(): void {
+    for (const qos of [1, 2] as const) {
+      const consumer = new SimConsumer(this.#client(`${LATECOMER}${qos}`, false), this.traffic, { qos });
+      this.latecomers.push({ consumer, afterMs: this.#random.below(this.#deps.options.safetyMs) });
+    }
+  }
+
+  #addQueues(random: SimRandom): void {
+    const mayMissQueues = !knowsQueuesAndWitness(this.#deps.plan.older);
+    const { queues, publisher, readers } = queueClients(random, {
+      client: (clientId, isClean) => ({ ...this.#client(clientId, isClean, random), mayMissQueues }),
+      expirySeconds: this.#expirySeconds,
+      traffic: this.traffic,
+      queued: this.#ownTraffic(),
+      read: this.#deps.onRead,
+    });
+    this.queues.push(...queues);
+    this.publishers.push(publisher);
+    this.readers.push(...readers);
+  }
+
+  #addForwards({ random, isLimited, plans, queues }: ForwardsPlan): Sensor {
+    const client = (clientId: string, isClean: boolean): SimClientDeps => ({
+      ...this.#client(clientId, isClean, random),
+      mqtt5: random.chance(0.7) ? { receiveMax: 5, expirySeconds: this.#expirySeconds } : null,
+    });
+    const traffic = this.#ownTraffic();
+    const sensor = new Sensor(client('sensor', random.chance(0.2)), traffic, isLimited);
+    this.publishers.push(sensor.publisher);
+    for (const plan of plans)
+      this.forwards.push(
+        new SimForward({
+          ...{ plan, sensor, clock: this.#deps.pair.clock },
+          random: new SimRandom(random.below(2 ** 32)),
+          report: (text) => this.#deps.trace.addToStory(text),
+          note: (text) => {
+            this.#deps.trace.addToHash(text);
+            if (this.#deps.options.isVerbose) this.#deps.trace.addUnhashed(text);
+          },
+        }),
+      );
+    for (const declared of queues) {
+      const queue = new QueueLog(
+        declared,
+        traffic,
+        () => true,
+        sensor.hasExpiry ? ['full', 'expired'] : ['full'],
+      );
+      this.queues.push(queue);
+      for (let n = random.below(3); n > 0; n -= 1)
+        this.readers.push(
+          new QueueReader(
+            client(`${queue.name}-${n}`, random.chance(0.5)),
+            queue,
+            traffic,
+            this.#deps.onRead,
+          ),
+        );
+    }
+    return sensor;
+  }
+
+  /** Returns a record for messages that the usual consumers don't get. */
+  #ownTraffic(): SimTraffic {
+    return new SimTraffic({
+      note: (text) => this.#deps.trace.addToHash(text),
+      received: () => undefined,
+      reportViolation: (what) => this.#deps.onViolation('readers see what MQTT promises', what),
+    });
+  }
+
+  /** Durable members, one for each QoS that is stored. */
+  #addGroups(): void {
+    for (const qos of [1, 2] as const) {
+      const group = this.traffic.group(`group${qos}`, qos);
+      for (const member of ['a', 'b', 'c'])
+        this.consumers.push(
+          new SimConsumer(this.#client(`${group.name}${member}`, false), this.traffic, { qos, group }),
+        );
+    }
+  }
+
+  #client(clientId: string, isClean: boolean, random = this.#random): SimClientDeps {
+    const { clock, primary, secondary } = this.#deps.pair;
+    return {
+      clientId,
+      isClean,
+      clock,
+      random: new SimRandom(random.below(2 ** 32)),
+      ports: { primary: primary.port, secondary: secondary.port },
+      isSilent: () => this.areSilent,
+    };
+  }
+}

@@ -1,0 +1,89 @@
+/** Draws the plan of a run from its seed: the settings, the kind of lock, the releases, the queues and the forwards. */
+import type { ServerName } from '../../../core/pair/index.ts';
+import { lockNeededBy, type FaultName } from '../faults/index.ts';
+import { drawForwards, type ForwardChoice, type ForwardsPlan } from '../forwards/sim-forwards.ts';
+import { SERVERS, type LockKind } from '../pair/sim-pair.ts';
+import { firstRelease, secondRelease, thirdRelease, CURRENT_RELEASE, type SimRelease } from '../pair/sim-release.ts';
+import { drawSettings, type SimSettings } from '../pair/sim-settings.ts';
+import { SimRandom } from '../time/sim-random.ts';
+
+/** Fraction of runs that have declared queues. */
+const QUEUES_PART = 0.2;
+
+/** Fraction of runs in which one server has an earlier release. */
+const MIXED_PART = 0.1;
+
+/** Fraction of runs with a witness. */
+const WITNESS_PART = 0.25;
+
+/** What the caller can choose instead of the seed. */
+export type RunChoices = Readonly<{
+  /** The faults to use; null to choose them from the seed. */
+  faults: readonly FaultName[] | null;
+  /** True to add declared queues; null to let the seed decide. */
+  hasQueues: boolean | null;
+  /** Null to let the seed decide. Beside a release before 0.3.0, there are none. */
+  forwards: ForwardChoice | null;
+  /** The server with an earlier release; null to let the seed decide. The seed also decides which release. */
+  older: ServerName | null;
+  /** Where the lock is; null to let the faults or the seed decide. Releases before 0.3.0 know only the share. */
+  lock: LockKind | null;
+}>;
+
+/** The server with an earlier release, and the journal format that this release knows. */
+type OlderServer = Readonly<{ server: ServerName; journal: 1 | 2 | 3 }>;
+
+export type RunPlan = Readonly<{
+  settings: SimSettings;
+  lock: LockKind;
+  /** Null if both servers have the current release. */
+  older: OlderServer | null;
+  releases: Readonly<Record<ServerName, SimRelease>>;
+  /** The random numbers for the clients of declared queues; null if the run has no such queues. */
+  queueRandom: SimRandom | null;
+  /** Null if the run has no forwards. */
+  forwards: ForwardsPlan | null;
+}>;
+
+/** `random`: the run's main random numbers. Only the settings use them. */
+export function drawRunPlan(seed: number, random: SimRandom, choices: RunChoices): RunPlan {
+  const settings = drawSettings(random);
+  const lock = drawLock(seed, choices);
+  const drawn = drawOlder(seed, choices.older);
+  const older = lock === 'share' || knowsQueuesAndWitness(drawn) ? drawn : null;
+  const queueRandom = drawQueues(seed, choices.hasQueues);
+  const forwards = knowsQueuesAndWitness(older) ? drawForwards(seed, choices.forwards) : null;
+  return { settings, lock, older, releases: releasesWith(older), queueRandom, forwards };
+}
+
+const RELEASES = { 1: firstRelease, 2: secondRelease, 3: thirdRelease } as const;
+
+/** Chosen with its own random numbers, so that a run has the same faults with and without an older server. */
+function drawOlder(seed: number, given: ServerName | null): OlderServer | null {
+  const random = new SimRandom(seed + 0x5eed);
+  const server = given ?? (random.chance(MIXED_PART) ? random.oneOf(SERVERS) : null);
+  return server === null ? null : { server, journal: random.oneOf([1, 2, 3]) };
+}
+
+export const knowsQueuesAndWitness = (older: OlderServer | null): boolean => older === null || older.journal >= 3;
+
+/** Chosen with its own random numbers, so that the choice changes nothing in a run with a share. */
+function drawLock(seed: number, { lock, faults, older }: RunChoices): LockKind {
+  const needed = new Set(faults?.flatMap((name) => lockNeededBy(name) ?? []));
+  const given = lock ?? (needed.size === 1 ? [...needed][0] : undefined);
+  if (given !== undefined) return given;
+  if (!knowsQueuesAndWitness(drawOlder(seed, older))) return 'share';
+  return new SimRandom(seed + 0x717e55).chance(WITNESS_PART / (1 - MIXED_PART)) ? 'witness' : 'share';
+}
+
+function releasesWith(older: OlderServer | null): Readonly<Record<ServerName, SimRelease>> {
+  const releases = { primary: CURRENT_RELEASE, secondary: CURRENT_RELEASE };
+  if (older !== null) releases[older.server] = RELEASES[older.journal]();
+  return releases;
+}
+
+function drawQueues(seed: number, hasQueues: boolean | null): SimRandom | null {
+  const random = new SimRandom(seed + 0x90e0e);
+  const isDrawn = random.chance(QUEUES_PART);
+  return (hasQueues ?? isDrawn) ? random : null;
+}

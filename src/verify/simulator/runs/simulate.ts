@@ -1,0 +1,388 @@
+/**
+ * Simulates one run of the whole pair with faults from a seed. In the first phase, anything can fail at any time.
+ * In the second, the faults stop, and the pair must recover and empty its queues within a time limit. The same
+ * seed gives exactly the same run.
+ */
+import type { LogLine } from '../../../base/index.ts';
+import type { InvariantViolation } from '../checkers/checker.ts';
+import { allCheckers, type Checker } from '../checkers/index.ts';
+import { SIM_QUEUES } from '../clients/queue-clients.ts';
+import type { Sensor } from '../clients/sensor.ts';
+import { DISK_FAILURES } from '../disk/failures.ts';
+import { FaultInjector, type FaultName } from '../faults/index.ts';
+import { forwardCounts, forwardingTo } from '../forwards/sim-forwards.ts';
+import { nothingPlanted, type Plant } from '../pair/plant.ts';
+import { SERVERS, SimPair, type LockKind } from '../pair/sim-pair.ts';
+import { noScenario, type FaultScenario } from '../planted/index.ts';
+import { SimRandom } from '../time/sim-random.ts';
+import { RunClients, type RunClientOptions } from './run-clients.ts';
+import { drawRunPlan, knowsQueuesAndWitness, type RunChoices, type RunPlan } from './run-plan.ts';
+import { Trace } from './trace.ts';
+
+/**
+ * Maximum time from the end of the last fault until the pair is ACTIVE/PASSIVE with empty queues. It covers
+ * the longest sequence of waits that the settings allow: an operator starts a stopped process (5 s), a dead
+ * machine's lease expires (10 s), a shrink is given up (20 s), a start looks for its peer (5 s), a claim's
+ * turn passes on (6 s), a switchover is given up (10 s), and some time for the queues. In practice it takes
+ * less than 10 s.
+ */
+export const LIVENESS_MS = 60_000;
+
+/**
+ * The phases in which all clients are silent: the wait for data in flight, the timeout for the acknowledgement of
+ * the single message, and the deadline for its delivery. Their sum plus one ping interval is shorter than the
+ * clients' timeout.
+ */
+const QUIET_MS = { before: 200, acknowledged: 800, delivered: 200 };
+
+/** Time for both servers to apply everything after the clients have left. */
+const REST_MS = 5_000;
+
+/** How often the checkers see the forwards while they work off their queues. */
+const POLL_MS = 1_000;
+
+/** The faults after which a forward may drop messages to free space. */
+const FULL_DISKS: readonly FaultName[] = ['diskFull', 'diskRunsOut', 'bothDisksRunOut'];
+
+/**
+ * Valid reasons for a process to stop: a disk that fails, or an operator. A disk that the pair itself has filled
+ * is not a valid reason.
+ */
+const { usedUp: _, ...EXPECTED_DISK_EXITS } = DISK_FAILURES;
+const EXPECTED_EXITS = [
+  ...Object.values(EXPECTED_DISK_EXITS),
+  'the disk has not answered',
+  'stopped by its operator',
+];
+
+export type SimulateOptions = RunChoices &
+  RunClientOptions &
+  Readonly<{
+    plant: Plant;
+    scenario: FaultScenario;
+  }>;
+
+export type RunResult = Readonly<{
+  seed: number;
+  lock: LockKind;
+  /** Null if every guarantee held. */
+  broken: Readonly<{ promise: string; what: string; atMs: number }> | null;
+  hash: string;
+  /** All lines. */
+  trace: readonly string[];
+  /** The lines that explain the result: faults, changes of state, warnings. */
+  story: readonly string[];
+  virtualMs: number;
+  /** Time from the end of the last fault until the pair has recovered and its queues are empty. */
+  healedMs: number;
+  acknowledged: number;
+  delivered: number;
+  faults: Readonly<Partial<Record<FaultName, number>>>;
+  /** How often either server entered each state. */
+  states: Readonly<Record<string, number>>;
+  /** The number of forwards of each kind, and what became of their messages. */
+  forwards: Readonly<Record<string, number>>;
+}>;
+
+export function simulate(seed: number, options: Partial<SimulateOptions> = {}): Promise<RunResult> {
+  return new Simulation(seed, {
+    safetyMs: 120_000,
+    plant: nothingPlanted,
+    faults: null,
+    scenario: noScenario,
+    hasGroups: null,
+    hasMqtt5: null,
+    hasQueues: null,
+    forwards: null,
+    older: null,
+    lock: null,
+    isVerbose: false,
+    ...options,
+  }).run();
+}
+
+class Simulation {
+  readonly #seed: number;
+  readonly #options: SimulateOptions;
+  readonly #pair: SimPair;
+  readonly #trace: Trace;
+  readonly #random: SimRandom;
+  readonly #plan: RunPlan;
+  readonly #checkers: readonly Checker[];
+  readonly #clients: RunClients;
+  readonly #faultInjector: FaultInjector;
+  readonly #states: Record<string, number> = {};
+  #broken: RunResult['broken'] = null;
+  #lastSteps = '';
+
+  constructor(seed: number, options: SimulateOptions) {
+    this.#seed = seed;
+    this.#options = options;
+    this.#random = new SimRandom(seed);
+    this.#plan = drawRunPlan(seed, this.#random, options);
+    const { settings, lock, older, releases, queueRandom, forwards } = this.#plan;
+    this.#trace = new Trace(() => this.#pair.clock.now());
+    this.#pair = new SimPair({
+      seed: this.#random.below(2 ** 32),
+      ...settings,
+      lock,
+      queues: [...(queueRandom === null ? [] : SIM_QUEUES), ...(forwards?.queues ?? [])],
+      forwards: forwards?.settings ?? {},
+      forwarding: (process) => forwardingTo(this.#clients.forwards, process),
+      releases,
+      plant: options.plant,
+      events: {
+        onLog: (line) => this.#onLog(line),
+        onTransition: (server) => {
+          this.#check((checker) => checker.onTransition?.(server));
+          this.#noticeStep();
+        },
+        onCommit: (server, stamp) => {
+          this.#trace.addToHash(`committed ${server.me} ${stamp.epoch}/${stamp.seq}`);
+          for (const queue of this.#clients.queues) queue.update(server.broker, this.#pair.clock.now());
+          this.#check((checker) => checker.onCommit?.(server, stamp));
+        },
+        onExit: (machine, why) => this.#ended(machine.name, why),
+      },
+    });
+    this.#pair.share.kind = new SimRandom(seed + 0x53b).oneOf(['nfs', 'smb']);
+    this.#clients = new RunClients({
+      pair: this.#pair,
+      plan: this.#plan,
+      options,
+      random: this.#random,
+      trace: this.#trace,
+      onReceived: (received) => this.#check((checker) => checker.onReceived?.(received)),
+      onRead: (reading) => this.#check((checker) => checker.onRead?.(reading)),
+      onViolation: (promise, what) => this.#reportViolation(promise, what),
+    });
+    this.#checkers = allCheckers({
+      pair: this.#pair,
+      traffic: this.#clients.traffic,
+      willClients: this.#clients.willClients,
+      // No server declares a queue beside a release before 0.3.0.
+      queues: knowsQueuesAndWitness(older) ? this.#clients.queues : [],
+      forwards: this.#clients.forwards,
+      wasDiskFull: () => FULL_DISKS.some((name) => this.#faultInjector.counts.has(name)),
+    });
+    this.#faultInjector = new FaultInjector(
+      {
+        pair: this.#pair,
+        clients: this.#clients.initial,
+        consumers: [...this.#clients.consumers],
+        willClients: this.#clients.willClients,
+        away: new Set(),
+      },
+      { random: new SimRandom(this.#random.below(2 ** 32)), only: options.faults },
+      (text) => this.#trace.addToStory(text),
+    );
+  }
+
+  async run(): Promise<RunResult> {
+    const failed = (failure: unknown): void => this.#failed(failure);
+    // In a real process, an unhandled rejection ends the process.
+    process.on('unhandledRejection', failed);
+    try {
+      return await this.#runPhases();
+    } finally {
+      process.off('unhandledRejection', failed);
+    }
+  }
+
+  async #runPhases(): Promise<RunResult> {
+    const pair = this.#pair;
+    const { settings, lock, older } = this.#plan;
+    const endScenario = this.#options.scenario(pair, new SimRandom(this.#seed));
+    for (const name of SERVERS) pair.machines[name].start();
+    for (const client of this.#clients.initial) client.start();
+    for (const { consumer, afterMs } of this.#clients.latecomers)
+      pair.clock.after(afterMs, () => consumer.start());
+    this.#trace.addToStory(`settings: ${JSON.stringify(settings)}`);
+    if (older !== null)
+      this.#trace.addToStory(`the ${older.server} has a release with journal format ${older.journal}`);
+    if (lock === 'witness') this.#trace.addToStory('the pair has a witness');
+    this.#faultInjector.start();
+    this.#clients.sensor?.startBursts();
+    for (const forward of this.#clients.forwards) forward.startFaults();
+    await this.#runUntil(() => false, this.#options.safetyMs);
+
+    this.#trace.addToStory('the faults end');
+    this.#faultInjector.stop();
+    endScenario();
+    this.#clients.sensor?.stopBursts();
+    for (const forward of this.#clients.forwards) forward.stopFaults();
+    for (const publisher of this.#clients.publishers) publisher.finish();
+    const since = pair.clock.now();
+    const isHealed = await this.#runUntil(() => this.#hasRecovered(), LIVENESS_MS);
+    const healedMs = pair.clock.now() - since;
+    if (!isHealed)
+      this.#reportViolation('the pair heals', `${LIVENESS_MS} ms after the last fault: ${this.#describeState()}`);
+    await this.#finish(since);
+    return {
+      seed: this.#seed,
+      lock,
+      broken: this.#broken,
+      hash: this.#trace.hash,
+      trace: this.#trace.lines,
+      story: this.#trace.story,
+      virtualMs: pair.clock.now(),
+      healedMs,
+      acknowledged: this.#clients.traffic.acknowledged,
+      delivered: this.#clients.traffic.delivered,
+      faults: Object.fromEntries(this.#faultInjector.counts),
+      states: this.#states,
+      forwards: forwardCounts(this.#clients.forwards, pair.active),
+    };
+  }
+
+  /**
+   * A new client gets the retained messages. Then all clients leave, and the checkers examine what remains.
+   */
+  async #finish(faultsEndedAt: number): Promise<void> {
+    const { publishers, consumers, readers, latecomers, willClients, sensor } = this.#clients;
+    const late = this.#clients.createLateConsumer();
+    late.start();
+    await this.#runUntil(() => false, REST_MS);
+    await this.#publishQuietly();
+    for (const willClient of willClients) willClient.disconnect();
+    await this.#runUntil(() => false, REST_MS);
+    const clients = [
+      ...publishers,
+      ...consumers,
+      ...readers,
+      ...latecomers.map(({ consumer }) => consumer),
+      late,
+    ];
+    for (const client of clients) if (client !== sensor?.publisher) client.stop();
+    if (sensor !== null) await this.#finishForwards(sensor, faultsEndedAt);
+    await this.#runUntil(() => false, REST_MS);
+    // A forward keeps retrying the messages that are left, which takes entries.
+    if (sensor !== null) await this.#runUntil(() => this.#haveAppliedAll(), REST_MS);
+    this.#check((checker) => checker.onEnd?.());
+  }
+
+  /** The forwards deliver their backlogs. Then they get a run of bad messages, with no fault to explain a delay. */
+  async #finishForwards(sensor: Sensor, faultsEndedAt: number): Promise<void> {
+    const isWaiting = (): boolean => {
+      const broker = this.#pair.active?.broker;
+      if (broker === undefined) return true;
+      return this.#clients.forwards.some((forward) => forward.backlogIn(broker).good.length > 0);
+    };
+    const deliver = async (): Promise<void> => {
+      do {
+        if (!(await this.#runUntil(() => this.#hasRecovered(), LIVENESS_MS)))
+          this.#reportViolation('the pair heals', `after it had recovered: ${this.#describeState()}`);
+        await this.#runUntil(() => false, POLL_MS);
+        this.#check((checker) => checker.onForwardPoll?.(faultsEndedAt));
+      } while (this.#broken === null && isWaiting());
+    };
+    await deliver();
+    if (this.#broken !== null) return;
+    this.#trace.addToStory('the sensor publishes a run of bad messages');
+    sensor.publishBadRun();
+    await deliver();
+    sensor.publisher.stop();
+  }
+
+  #haveAppliedAll(): boolean {
+    const [one, other] = SERVERS.map(
+      (name) => this.#pair.machines[name].server?.replication.replica.appliedSeq,
+    );
+    return one === other;
+  }
+
+  /** Publishes one message while no client sends anything else. */
+  async #publishQuietly(): Promise<void> {
+    this.#clients.areSilent = true;
+    await this.#runUntil(() => false, QUIET_MS.before);
+    const message = this.#clients.publishers[0]?.publishOne();
+    await this.#runUntil(() => message?.isAcknowledged === true, QUIET_MS.acknowledged);
+    await this.#runUntil(() => false, QUIET_MS.delivered);
+    if (message !== undefined) this.#check((checker) => checker.onQuietPublish?.(message));
+    this.#clients.areSilent = false;
+  }
+
+  /**
+   * Lets time pass until the condition is true or a guarantee is broken. An exception in a server's code also
+   * counts as broken.
+   */
+  async #runUntil(condition: () => boolean, ms: number): Promise<boolean> {
+    if (this.#broken !== null) return false;
+    try {
+      return await this.#pair.until(() => this.#broken !== null || condition(), ms);
+    } catch (failure) {
+      this.#failed(failure);
+      return false;
+    }
+  }
+
+  #failed(failure: unknown): void {
+    this.#reportViolation('no part fails', failure instanceof Error ? (failure.stack ?? '') : String(failure));
+  }
+
+  #hasRecovered(): boolean {
+    const { states } = this.#pair;
+    if (states !== 'ACTIVE/PASSIVE' && states !== 'PASSIVE/ACTIVE') return false;
+    if (this.#pair.witness?.hasForgotten === true) return false;
+    return this.#clients.publishers.every(({ isDrained }) => isDrained) && this.#queued() === 0;
+  }
+
+  /** Returns the number of messages that wait for durable consumers at the active server, without declared queues. */
+  #queued(): number {
+    const { primary, secondary, states } = this.#pair;
+    const broker = (states.startsWith('ACTIVE') ? primary : secondary).server?.broker;
+    const declared = broker?.queues.all().reduce((sum, { queue }) => sum + queue.length, 0) ?? 0;
+    return (broker?.stats().queuedMessages ?? 0) - declared;
+  }
+
+  #describeState(): string {
+    const waiting = this.#clients.publishers.filter(({ isDrained }) => !isDrained).length;
+    const steps = SERVERS.map((name) => this.#pair.machines[name].server?.pair.step ?? '-').join(' and ');
+    const record = this.#pair.witness?.hasForgotten === true ? 'the witness lacks the record; ' : '';
+    return `${steps}; ${record}${waiting} publishers wait, ${this.#queued()} messages are queued`;
+  }
+
+  #onLog(line: LogLine): void {
+    const { level, text, fields } = line;
+    if (level === 'debug') {
+      if (this.#options.isVerbose) this.#trace.addUnhashed(text);
+      return;
+    }
+    const state = fields?.['state'];
+    if (level === 'info' && state === undefined) this.#trace.addLine(text);
+    else this.#trace.addToStory(text);
+    this.#check((checker) => checker.onLog?.(line));
+    if (typeof state === 'string' && text.startsWith(String(fields?.['server'])))
+      this.#states[state] = (this.#states[state] ?? 0) + 1;
+  }
+
+  #noticeStep(): void {
+    const steps = SERVERS.map((name) => this.#pair.machines[name].server?.pair.step ?? '-').join(' ');
+    if (steps === this.#lastSteps) return;
+    this.#lastSteps = steps;
+    this.#faultInjector.onTransition();
+  }
+
+  /** Starts a process again, as an operator's script would, if it was stopped or its disk has failed. */
+  #ended(name: string, why: string): void {
+    this.#trace.addToStory(`${name}: the process has ended: ${why.split('\n')[0] ?? ''}`);
+    if (!EXPECTED_EXITS.some((reason) => why.includes(reason)))
+      return this.#reportViolation('no part fails', `the ${name} has ended: ${why}`);
+    this.#pair.clock.after(this.#random.unit() * 5_000, () => {
+      for (const server of SERVERS) if (server === name) this.#pair.machines[server].start();
+    });
+  }
+
+  #check(handler: (checker: Checker) => InvariantViolation | undefined): void {
+    for (const checker of this.#checkers) {
+      const what = handler(checker) ?? null;
+      if (what !== null) this.#reportViolation(checker.guarantee, what);
+    }
+  }
+
+  #reportViolation(promise: string, what: string): void {
+    if (this.#broken !== null) return;
+    this.#broken = { promise, what, atMs: this.#pair.clock.now() };
+    this.#trace.addToStory(`BROKEN: ${promise}: ${what}`);
+  }
+}

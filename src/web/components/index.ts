@@ -1,0 +1,7 @@
+/** The components that pages are made of. Each has one style, defined in styles.css. */
+export { Button, Dialog, TextField, SearchField, Select, type DialogAction } from './controls.tsx';
+export { TimelineChart, TimelineLegend, periodOf } from './timeline.tsx';
+export { NumberTiles, type ChartPoint } from './numbers.tsx';
+export { CommandButton } from './command-button.tsx';
+export { EventRows, FactList, StateLabel, Card, DataTable, PageTitle, TwoColumns, type TableColumn } from './tables.tsx';
+export { PairIcon, VerdictBanner, VerdictBadge } from './verdict.tsx';

@@ -1,0 +1,79 @@
+/**
+ * Commands for a pair with two releases. Whichever server is named, the one that supports the command runs
+ * it. Source: docs/VERSIONS.md.
+ */
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { expect, onTestFinished, test } from 'vitest';
+import { openAdmin, type OperatorChange } from '../../../src/admin/index.ts';
+import { sendToActive, readFromActive } from '../../../src/cli/access/active-server.ts';
+import type { Profile } from '../../../src/profile/index.ts';
+import { freePort } from '../../support/free-ports.ts';
+import { adminOptions, SECRET, type Acts } from '../../support/admin-options.ts';
+
+const remove: OperatorChange = { type: 'remove', name: 'ann' };
+
+/** A server with the first release: no TLS, and no operators. */
+async function earlier(): Promise<number> {
+  const server = createServer((_, response) => {
+    response.statusCode = 404;
+    response.end(JSON.stringify({ code: 'LS_ADMIN_PATH', why: 'there is nothing there' }));
+  });
+  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+  onTestFinished(() => void server.close());
+  return (server.address() as AddressInfo).port; // It listens on a port.
+}
+
+async function present(isServing: boolean): Promise<number> {
+  const acts: Acts = {
+    'GET /operators': () => ({ isServing, operators: [] }),
+    'POST /operators': () =>
+      isServing
+        ? { kind: 'done' }
+        : { kind: 'refused', code: 'LS_ACCESS_ELSEWHERE', why: 'ask the other, if it serves' },
+  };
+  const admin = await openAdmin(adminOptions(acts));
+  onTestFinished(() => admin.close());
+  return admin.port;
+}
+
+const profileOf = (own: number, peer: number): Profile =>
+  ({
+    pair: { secret: SECRET },
+    admin: { host: '127.0.0.1', port: own, tls: 'offered' },
+    peer: { host: '127.0.0.1', adminPort: peer },
+    services: {},
+  }) as unknown as Profile;
+
+test('the server that stands by may have an earlier release', async () => {
+  const [old, serving] = [await earlier(), await present(true)];
+  for (const profile of [profileOf(old, serving), profileOf(serving, old)]) {
+    expect(await sendToActive(profile, (client) => client.changeOperators(remove))).toEqual({ kind: 'done' });
+    expect(await readFromActive(profile, (client) => client.get('/operators'))).toMatchObject({
+      isServing: true,
+    });
+  }
+});
+
+test('where the one that serves has an earlier release, that is said, and the other shows what it knows', async () => {
+  const [old, waiting] = [await earlier(), await present(false)];
+  for (const profile of [profileOf(old, waiting), profileOf(waiting, old)]) {
+    await expect(sendToActive(profile, (client) => client.changeOperators(remove))).rejects.toThrow(
+      /Upgrade that server/,
+    );
+    expect(await readFromActive(profile, (client) => client.get('/operators'))).toMatchObject({
+      isServing: false,
+    });
+  }
+});
+
+test('where the other one does not answer, the refusal says where to ask; where neither does, that is said', async () => {
+  const [gone, waiting] = [await freePort(), await present(false)];
+  for (const profile of [profileOf(gone, waiting), profileOf(waiting, gone)])
+    expect(await sendToActive(profile, (client) => client.changeOperators(remove))).toMatchObject({
+      code: 'LS_ACCESS_ELSEWHERE',
+    });
+  await expect(
+    sendToActive(profileOf(gone, gone), (client) => client.changeOperators(remove)),
+  ).rejects.toMatchObject({ code: 'LS_ADMIN_SILENT' });
+});

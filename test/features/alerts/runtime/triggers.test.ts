@@ -1,0 +1,447 @@
+/**
+ * Messages to operators: each is sent once, even if the server that should send it fails, and not too often.
+ * Source: docs/ALARMS.md.
+ */
+import { expect, test } from 'vitest';
+import { subjectOf, type EventPayload, type PairEvent } from '../../../../src/core/events/index.ts';
+import type { Mutes } from '../../../../src/features/alerts/core/index.ts';
+import type { Trigger } from '../../../../src/features/alerts/options.ts';
+import type { SendResult, AlertMessage } from '../../../../src/ports/index.ts';
+import { AlertCoordinator } from '../../../../src/features/alerts/runtime/index.ts';
+import { SimClock } from '../../../../src/verify/simulator/time/sim-clock.ts';
+
+const MINUTE = 60_000;
+const SENT: SendResult = { kind: 'sent' };
+
+const unprotected: Trigger = {
+  on: 'verdict',
+  when: { word: { anyOf: ['AT RISK', 'ALONE', 'DOWN'] } },
+  for: 0,
+  atMostEvery: 10 * MINUTE,
+  whenOver: true,
+  email: { to: ['ops@example.org'], subject: '{{pair}}: {{word}}', text: '{{phase}}{{summary}}' },
+  script: [],
+  webhook: { url: '', caFile: '', body: 'event', text: '' },
+  message: { topic: '', payload: '' },
+};
+
+type Mail = Extract<AlertMessage, { way: 'email' }>;
+
+/**
+ * The triggers of two servers with a common replicated state, and a mail server that answers as the test
+ * says.
+ */
+function pairOfDesks(trigger: Trigger = unprotected, perHourMax = 30) {
+  const clock = new SimClock();
+  const kept = new Map<string, string>();
+  const mails: Mail[] = [];
+  const failures: EventPayload[] = [];
+  let answer: SendResult = SENT;
+  let mutes: Mutes = {};
+  const desks: AlertCoordinator[] = [];
+  const desk = (server: PairEvent['server']) => {
+    const present = new Map<string, PairEvent>();
+    const made = new AlertCoordinator({
+      pair: 'plant-a',
+      triggers: { unprotected: trigger },
+      mail: {
+        host: 'mail',
+        port: 25,
+        tls: 'none',
+        user: '',
+        passwordFile: '',
+        caFile: '',
+        from: 'lockstep@example.org',
+        perHourMax,
+      },
+      clock,
+      notifier: {
+        send: async (outgoing) => {
+          if (outgoing.way === 'email') mails.push(outgoing);
+          return answer;
+        },
+      },
+      records: {
+        read: (name) => kept.get(name) ?? null,
+        write: (name, text, done) =>
+          void clock.after(2, () => {
+            kept.set(name, text);
+            done();
+          }),
+      },
+      publish: (_topic, _payload, done) => done(),
+      publishViaPeer: () => Promise.resolve(SENT),
+      activeEvents: () => [...present.values()],
+      emit: (event) => void failures.push(event),
+      mutes: () => Object.fromEntries(Object.entries(mutes).filter(([, { until }]) => until > clock.wall())),
+    });
+    desks.push(made);
+    const sees = async (happening: EventPayload, ms = 1_000): Promise<void> => {
+      const event: PairEvent = { at: clock.wall(), server, ...happening };
+      present.set(subjectOf(event), event);
+      made.onEvent(event);
+      await clock.run(ms);
+    };
+    const becomes = async (word: string, ms = 1_000, why = 'a reason'): Promise<void> => {
+      const fields = { word, former: 'PROTECTED', means: 'It serves.', why, todo: 'Wait.' };
+      await sees({ type: 'verdict', fields }, ms);
+    };
+    /** The word stays the same, but its reason changes. */
+    const explains = (why: string): void => {
+      for (const [subject, event] of present)
+        if (event.type === 'verdict') present.set(subject, { ...event, fields: { ...event.fields, why } });
+    };
+    return { desk: made, becomes, explains, sees };
+  };
+  return {
+    clock,
+    primary: desk('primary'),
+    secondary: desk('secondary'),
+    failures,
+    /** Mutes a trigger as an operator would; null to end this. Both servers know it. */
+    mute: (forMs: number | null): void => {
+      const mute = { until: clock.wall() + (forMs ?? 0), by: 'ann', why: 'the share is serviced' };
+      mutes = forMs === null ? {} : { unprotected: mute };
+      for (const one of desks) one.mutesChanged();
+    },
+    answers: (now: SendResult) => void (answer = now),
+    /** Returns the messages sent since the last call. */
+    sent: () => mails.splice(0),
+    subjects: () => mails.splice(0).map(({ subject }) => subject),
+  };
+}
+
+test('what goes wrong is told once, and once more when it is over', async () => {
+  const { clock, primary, subjects } = pairOfDesks();
+  primary.desk.updateRole('serving');
+  await primary.becomes('PROTECTED', MINUTE);
+  expect(subjects()).toEqual([]);
+  await primary.becomes('ALONE', 60 * MINUTE);
+  expect(subjects()).toEqual(['plant-a: ALONE']);
+  await primary.becomes('PROTECTED', 60 * MINUTE);
+  expect(subjects()).toEqual(['plant-a: PROTECTED']);
+  await clock.run(24 * 60 * MINUTE);
+  expect(subjects()).toEqual([]);
+});
+
+test('what did not last is not told', async () => {
+  const { primary, subjects } = pairOfDesks({ ...unprotected, for: 30_000 });
+  primary.desk.updateRole('serving');
+  await primary.becomes('ALONE', 20_000);
+  await primary.becomes('PROTECTED', 60 * MINUTE);
+  expect(subjects()).toEqual([]);
+  await primary.becomes('AT RISK', 20_000);
+  await primary.becomes('ALONE', 9_000);
+  expect(subjects()).toEqual([]);
+  await primary.becomes('ALONE', 2_000);
+  expect(subjects()).toEqual(['plant-a: ALONE']);
+});
+
+test('a cable that flaps twenty times in two minutes makes one e-mail, and one that counts when it is over', async () => {
+  const { primary, sent } = pairOfDesks();
+  primary.desk.updateRole('serving');
+  for (let flap = 0; flap < 20; flap += 1) {
+    await primary.becomes('ALONE', 3_000);
+    await primary.becomes('PROTECTED', 3_000);
+  }
+  await primary.becomes('PROTECTED', 60 * MINUTE);
+  expect(sent().map(({ text }) => text)).toEqual([
+    expect.stringMatching(/^ALONE since /),
+    expect.stringMatching(/^over: PROTECTED since .* \(19 times since the last message\)$/),
+  ]);
+});
+
+test('calm does not hide that it has become worse', async () => {
+  const { primary, subjects } = pairOfDesks();
+  primary.desk.updateRole('serving');
+  await primary.becomes('AT RISK');
+  await primary.becomes('DOWN');
+  await primary.becomes('ALONE', MINUTE);
+  expect(subjects()).toEqual(['plant-a: AT RISK', 'plant-a: DOWN']);
+  await primary.becomes('ALONE', 10 * MINUTE);
+  expect(subjects()).toEqual(['plant-a: ALONE']);
+});
+
+test('the mail server says no for now, and the server that should tell dies: the other one tells it, with the same id', async () => {
+  const { clock, primary, secondary, answers, sent, subjects, failures } = pairOfDesks();
+  answers({ kind: 'failed', why: '451 later' });
+  primary.desk.updateRole('serving');
+  secondary.desk.updateRole('following');
+  await primary.becomes('AT RISK', 5 * MINUTE);
+  const tried = sent();
+  // 5 s, 10 s, 20 s, 40 s, 80 s, 160 s.
+  expect(tried).toHaveLength(6);
+  expect(failures).toEqual([
+    { type: 'trigger', fields: { trigger: 'unprotected', way: 'email', outcome: 'waits', why: '451 later' } },
+  ]);
+
+  primary.desk.close();
+  answers(SENT);
+  secondary.desk.updateRole('serving');
+  await clock.run(MINUTE);
+  const [mail, ...more] = sent();
+  expect(more).toEqual([]);
+  expect(mail?.id).toBe(tried[0]?.id);
+  await secondary.becomes('AT RISK', MINUTE);
+  expect(subjects()).toEqual([]);
+});
+
+test('what was told before a failover is not news after it, and that it is over still is', async () => {
+  const { primary, secondary, subjects } = pairOfDesks();
+  primary.desk.updateRole('serving');
+  secondary.desk.updateRole('following');
+  await secondary.becomes('AT RISK');
+  await primary.becomes('AT RISK', MINUTE);
+  expect(subjects()).toEqual(['plant-a: AT RISK']);
+  primary.desk.updateRole('following');
+  secondary.desk.updateRole('serving');
+  await secondary.becomes('PROTECTED', MINUTE);
+  expect(subjects()).toEqual(['plant-a: PROTECTED']);
+});
+
+test('where nobody serves, a server tells that itself, and that it is over when it serves', async () => {
+  const { clock, primary, subjects } = pairOfDesks();
+  await clock.run(MINUTE);
+  primary.desk.updateRole('leaderless');
+  await primary.becomes('DOWN', 5_000);
+  expect(subjects()).toEqual([]);
+  await clock.run(10_000);
+  expect(subjects()).toEqual(['plant-a: DOWN']);
+  await clock.run(60 * MINUTE);
+  primary.desk.updateRole('serving');
+  await primary.becomes('PROTECTED', MINUTE);
+  expect(subjects()).toEqual(['plant-a: PROTECTED']);
+});
+
+test('for the moment of a takeover nobody is told that nobody serves', async () => {
+  const { primary, subjects } = pairOfDesks({ ...unprotected, when: { word: { anyOf: ['DOWN'] } } });
+  primary.desk.updateRole('following');
+  primary.desk.updateRole('leaderless');
+  await primary.becomes('DOWN', 3_000);
+  primary.desk.updateRole('serving');
+  await primary.becomes('ALONE', 60 * MINUTE);
+  expect(subjects()).toEqual([]);
+});
+
+test('what a mail server refuses for good is given up, and said', async () => {
+  const { primary, answers, sent, failures } = pairOfDesks();
+  answers({ kind: 'refused', why: '550 no such user' });
+  primary.desk.updateRole('serving');
+  await primary.becomes('ALONE', 24 * 60 * MINUTE);
+  expect(sent()).toHaveLength(1);
+  expect(failures).toMatchObject([{ fields: { outcome: 'lost', why: '550 no such user' } }]);
+});
+
+test('an hour has so many e-mails and no more, and the last one says so', async () => {
+  const { primary, sent } = pairOfDesks({ ...unprotected, atMostEvery: 0 }, 2);
+  primary.desk.updateRole('serving');
+  for (const _ of [1, 2, 3, 4]) await primary.becomes('ALONE');
+  const texts = sent().map(({ text }) => text);
+  expect(texts).toHaveLength(2);
+  expect(texts[1]).toMatch(/mail\.perHourMax/);
+});
+
+test('what somebody gave as a reason stays text: no further header, no further field', async () => {
+  const { primary, sent } = pairOfDesks({
+    ...unprotected,
+    email: { ...unprotected.email, subject: '{{why}}', text: '{{summary}}' },
+  });
+  primary.desk.updateRole('serving');
+  await primary.becomes('ALONE', 1_000, '";id #\r\nBcc: x@example.org {{todo}}');
+  expect(sent()).toMatchObject([{ to: ['ops@example.org'], subject: '";id # Bcc: x@example.org {{todo}}' }]);
+});
+
+test('what a muted trigger would tell is not told; what still holds when that is over is told then, once', async () => {
+  const { clock, primary, secondary, mute, subjects } = pairOfDesks();
+  primary.desk.updateRole('serving');
+  secondary.desk.updateRole('following');
+  await primary.becomes('PROTECTED', MINUTE);
+  mute(60 * MINUTE);
+  await primary.becomes('DOWN', 10 * MINUTE);
+  await primary.becomes('PROTECTED', 10 * MINUTE);
+  await primary.becomes('ALONE', 39 * MINUTE);
+  expect(subjects()).toEqual([]);
+  await clock.run(2 * MINUTE);
+  expect(subjects()).toEqual(['plant-a: ALONE']);
+  await clock.run(24 * 60 * MINUTE);
+  expect(subjects()).toEqual([]);
+  await primary.becomes('PROTECTED', MINUTE);
+  expect(subjects()).toEqual(['plant-a: PROTECTED']);
+});
+
+test('what came and went while a trigger was muted is told by nobody, also after a failover', async () => {
+  const { clock, primary, secondary, mute, subjects } = pairOfDesks();
+  primary.desk.updateRole('serving');
+  secondary.desk.updateRole('following');
+  mute(60 * MINUTE);
+  await primary.becomes('ALONE', 5 * MINUTE);
+  primary.desk.close();
+  secondary.desk.updateRole('serving');
+  await secondary.becomes('ALONE', 5 * MINUTE);
+  await secondary.becomes('PROTECTED', 24 * 60 * MINUTE);
+  expect(subjects()).toEqual([]);
+  await secondary.becomes('ALONE');
+  expect(subjects()).toEqual(['plant-a: ALONE']);
+  await clock.run(MINUTE);
+});
+
+test('what was told before a trigger was muted is told once more where it still holds, also by the server that took over meanwhile', async () => {
+  const { clock, primary, secondary, mute, subjects } = pairOfDesks();
+  primary.desk.updateRole('serving');
+  secondary.desk.updateRole('following');
+  await primary.becomes('ALONE', MINUTE);
+  expect(subjects()).toEqual(['plant-a: ALONE']);
+  mute(10 * MINUTE);
+  await clock.run(5 * MINUTE);
+  primary.desk.close();
+  await secondary.becomes('ALONE', 10 * MINUTE);
+  // No server was active when it ended.
+  secondary.desk.updateRole('serving');
+  await clock.run(MINUTE);
+  expect(subjects()).toEqual(['plant-a: ALONE']);
+  await clock.run(24 * 60 * MINUTE);
+  expect(subjects()).toEqual([]);
+});
+
+test('that it is over is told to whom it was told before, when the trigger is muted no longer', async () => {
+  const { clock, primary, mute, subjects } = pairOfDesks();
+  primary.desk.updateRole('serving');
+  await primary.becomes('ALONE', MINUTE);
+  mute(60 * MINUTE);
+  await primary.becomes('PROTECTED', 20 * MINUTE);
+  expect(subjects()).toEqual(['plant-a: ALONE']);
+  mute(null);
+  await clock.run(MINUTE);
+  expect(subjects()).toEqual(['plant-a: PROTECTED']);
+});
+
+const failing: Trigger = {
+  ...unprotected,
+  on: 'service',
+  when: { present: { anyOf: ['failed', 'stuck'] } },
+  email: { ...unprotected.email, subject: '{{server}}: {{service}} {{present}}' },
+};
+const service = (present: string, name = 'scan'): EventPayload => ({
+  type: 'service',
+  fields: { service: name, present, why: '' },
+});
+
+test('a service that fails beside the server that serves is told by the server where it is, and its end too', async () => {
+  const { primary, secondary, subjects } = pairOfDesks(failing);
+  primary.desk.updateRole('serving');
+  secondary.desk.updateRole('following');
+  await secondary.sees(service('failed'), MINUTE);
+  expect(subjects()).toEqual(['secondary: scan failed']);
+  await secondary.sees(service('runs'), MINUTE);
+  expect(subjects()).toEqual(['secondary: scan runs']);
+});
+
+test('a service that has failed is no news for any change of who serves, and its end is told', async () => {
+  const { clock, primary, secondary, subjects } = pairOfDesks(failing);
+  primary.desk.updateRole('serving');
+  secondary.desk.updateRole('following');
+  await primary.sees(service('failed'), MINUTE);
+  expect(subjects()).toEqual(['primary: scan failed']);
+  // A healthy service there does not mean that this one is healthy.
+  await secondary.sees(service('runs', 'report'), MINUTE);
+  for (const [next, former] of [
+    [secondary, primary],
+    [primary, secondary],
+    [secondary, primary],
+  ] as const) {
+    former.desk.updateRole('following');
+    next.desk.updateRole('serving');
+    await clock.run(60 * MINUTE);
+  }
+  secondary.desk.updateRole('leaderless');
+  primary.desk.updateRole('leaderless');
+  await clock.run(60 * MINUTE);
+  expect(subjects()).toEqual([]);
+  await primary.sees(service('runs'), MINUTE);
+  expect(subjects()).toEqual(['primary: scan runs']);
+});
+
+test('what the pair is worth is still told by the server that serves alone', async () => {
+  const { primary, secondary, subjects } = pairOfDesks();
+  primary.desk.updateRole('serving');
+  secondary.desk.updateRole('following');
+  await secondary.becomes('AT RISK', 60 * MINUTE);
+  expect(subjects()).toEqual([]);
+  await primary.becomes('AT RISK', MINUTE);
+  expect(subjects()).toEqual(['plant-a: AT RISK']);
+});
+
+test('a list says whom a trigger tells, what has arrived and what waits, and nothing secret', async () => {
+  const { primary, secondary, answers, mute } = pairOfDesks({
+    ...unprotected,
+    for: 90_000,
+    script: ['/etc/lockstep/sms.sh', 'a secret'],
+    webhook: { url: 'https://ann:secret@chat.example.org/hooks/secret', caFile: '', body: 'event', text: '' },
+  });
+  primary.desk.updateRole('serving');
+  secondary.desk.updateRole('following');
+  answers({ kind: 'failed', why: '451 later' });
+  await primary.becomes('ALONE', 2 * MINUTE);
+  mute(MINUTE);
+  for (const { desk } of [primary, secondary]) {
+    const [row, ...more] = desk.list();
+    expect(more).toEqual([]);
+    expect(JSON.stringify(row)).not.toContain('secret"');
+    expect(row).toMatchObject({
+      name: 'unprotected',
+      when: 'verdict with word AT RISK, ALONE or DOWN, for 90 s',
+      ways: [
+        {
+          way: 'email',
+          to: 'ops@example.org',
+          owed: 1,
+          latest: { is: 'waits', why: '451 later', sentAt: null },
+        },
+        { way: 'script', to: '/etc/lockstep/sms.sh' },
+        { way: 'webhook', to: 'chat.example.org' },
+      ],
+      muted: { by: 'ann', why: 'the share is serviced' },
+    });
+  }
+});
+
+test('a server that has just started waits until it can know whether the other one serves', async () => {
+  const { clock, primary, subjects } = pairOfDesks();
+  primary.desk.updateRole('leaderless');
+  await primary.becomes('DOWN', 15_000);
+  expect(subjects()).toEqual([]);
+  // According to the share.
+  primary.desk.updateRole('following');
+  await primary.becomes('ALONE', MINUTE);
+  expect(subjects()).toEqual([]);
+  primary.desk.updateRole('leaderless');
+  await primary.becomes('DOWN', 15_000);
+  expect(subjects()).toEqual(['plant-a: DOWN']);
+  await clock.run(MINUTE);
+});
+
+test('an alarm that waited has the reason that holds by then', async () => {
+  const { clock, primary, sent } = pairOfDesks({
+    ...unprotected,
+    for: MINUTE,
+    email: { ...unprotected.email, text: '{{why}}' },
+  });
+  primary.desk.updateRole('serving');
+  await primary.becomes('DOWN', 10_000, 'the share does not answer');
+  primary.explains('this store lacks messages');
+  await clock.run(2 * MINUTE);
+  expect(sent().map(({ text }) => text)).toEqual(['this store lacks messages']);
+});
+
+test('a recipient who was told to come later gets the mail then, and the others get it once', async () => {
+  const { clock, primary, answers, sent } = pairOfDesks({
+    ...unprotected,
+    email: { ...unprotected.email, to: ['a@example.org', 'b@example.org'] },
+  });
+  primary.desk.updateRole('serving');
+  answers({ kind: 'failed', why: '450', left: ['b@example.org'] });
+  await primary.becomes('ALONE', 2_000);
+  answers({ kind: 'sent' });
+  await clock.run(10 * MINUTE);
+  expect(sent().map(({ to }) => to)).toEqual([['a@example.org', 'b@example.org'], ['b@example.org']]);
+});

@@ -1,0 +1,110 @@
+/** What operators see and do with forwards. */
+import { expect, test } from 'vitest';
+import { REASON } from '../../../../src/core/mqtt/index.ts';
+import type { SimClock } from '../../../../src/verify/simulator/time/sim-clock.ts';
+import { forwardHarness, MINUTE_MS, numbered, publishAll } from './forward-harness.ts';
+
+/** Lets time pass until the promise resolves. */
+async function now<T>(clock: SimClock, promise: Promise<T>): Promise<T> {
+  let isDone = false;
+  void promise.then(() => (isDone = true));
+  expect(await clock.runUntil(() => isDone, 10_000)).toBe(true);
+  return promise;
+}
+
+test('a paused forward keeps its messages, also after a takeover, until it is resumed', async () => {
+  const { clock, remote, pair } = await forwardHarness();
+  await clock.run(1_000);
+  expect(await now(clock, pair.admin.pause('far', 'ann', 'works on the line'))).toBeNull();
+  publishAll(pair, numbered(5));
+  await clock.run(MINUTE_MS);
+  await pair.failOver();
+  await clock.run(MINUTE_MS);
+  expect(pair.admin.list()).toMatchObject([
+    { state: 'paused', why: 'paused by ann: works on the line', waiting: 5 },
+  ]);
+  expect(remote.published).toEqual([]);
+  await now(clock, pair.admin.resume('far'));
+  await clock.run(1_000);
+  expect([remote.published, pair.admin.list()[0]?.state]).toEqual([numbered(5), 'runs']);
+});
+
+test('the oldest messages are skipped, and sent again later', async () => {
+  const { clock, remote, pair } = await forwardHarness({}, (destination) => (destination.isReachable = false));
+  publishAll(pair, numbered(1_500));
+  await clock.run(MINUTE_MS);
+  const before = pair.serving.connections.now();
+  publishAll(pair, numbered(1_000, 1_500));
+  await clock.run(1_000);
+  expect(await now(clock, pair.admin.skip('far', { before }))).toEqual({ messages: 1_500, isFull: false });
+  expect(await now(clock, pair.admin.skip('far', { count: 500 }))).toMatchObject({ messages: 500 });
+  remote.isReachable = true;
+  await clock.run(2 * MINUTE_MS);
+  expect(remote.published).toEqual(numbered(500, 2_000));
+  expect(await now(clock, pair.admin.requeueDeadLetters('far'))).toMatchObject({ messages: 2_000 });
+  await clock.run(MINUTE_MS);
+  expect([remote.published.slice(500), pair.aside()]).toEqual([numbered(2_000), []]);
+});
+
+test('refused messages that are sent again and refused again are set aside once more, or removed', async () => {
+  const { clock, remote, pair } = await forwardHarness();
+  remote.onPublish = ({ topic }) => (topic === 'plant/bad' ? REASON.notAuthorized : REASON.success);
+  publishAll(pair, ['plant/bad=x', ...numbered(2)]);
+  await clock.run(1_000);
+  expect(await now(clock, pair.admin.requeueDeadLetters('far'))).toMatchObject({ messages: 1 });
+  publishAll(pair, numbered(2, 2));
+  await clock.run(1_000);
+  expect(pair.aside()).toEqual(['plant/bad=x']);
+  expect(await now(clock, pair.admin.removeDeadLetters('far'))).toBe(1);
+  expect([pair.aside(), pair.waiting()]).toEqual([[], 0]);
+});
+
+test('a forward that is not in the profile any more keeps its messages until an operator ends it', async () => {
+  const { clock, remote, pair } = await forwardHarness({}, (destination) => (destination.isReachable = false));
+  publishAll(pair, numbered(3));
+  await clock.run(1_000);
+  expect(await now(clock, pair.admin.end('far'))).toContain('is in the profile');
+  await pair.change({});
+  expect(pair.admin.list()).toMatchObject([{ name: 'far', state: 'leftOver', waiting: 3 }]);
+  expect(await now(clock, pair.standbyAdmin().end('far'))).toBe('this server is not active');
+  expect(await now(clock, pair.admin.end('far'))).toBeNull();
+  expect(pair.admin.list()).toEqual([]);
+  expect(await now(clock, pair.admin.end('far'))).toBe('there is no forward far');
+  expect(remote.published).toEqual([]);
+});
+
+test('a try finds out whether the broker accepts this pair, and disturbs nothing', async () => {
+  const { clock, remote, pair } = await forwardHarness();
+  await clock.run(1_000);
+  expect(await now(clock, pair.admin.testConnection('far'))).toEqual({ kind: 'works', warnings: [] });
+  remote.connack = REASON.notAuthorized;
+  expect(await now(clock, pair.admin.testConnection('far'))).toMatchObject({ kind: 'setUp' });
+  remote.isReachable = false;
+  expect(await now(clock, pair.admin.testConnection('far'))).toMatchObject({ kind: 'later' });
+  await clock.run(2 * MINUTE_MS);
+  publishAll(pair, numbered(3));
+  await clock.run(1_000);
+  expect(remote.published).toEqual(numbered(3));
+});
+
+test('the standby tells that it could not reach the other broker', async () => {
+  const { clock, pair } = await forwardHarness({}, undefined, {
+    forwarding: { checkReachable: async () => 'far refuses this server' },
+  });
+  const desk = pair.standbyAdmin();
+  await clock.run(1_000);
+  expect(desk.list()).toMatchObject([{ state: 'stands by', unreachable: 'far refuses this server' }]);
+});
+
+test('messages that are too old are dropped, however many there are', async () => {
+  const { clock, remote, pair } = await forwardHarness({ limits: { ageMax: MINUTE_MS } }, (destination) => {
+    destination.isReachable = false;
+  });
+  publishAll(pair, numbered(5_000));
+  await clock.run(2 * MINUTE_MS);
+  expect([pair.waiting(), pair.admin.list()[0]?.dropped]).toEqual([0, 5_000]);
+  publishAll(pair, numbered(3));
+  remote.isReachable = true;
+  await clock.run(MINUTE_MS);
+  expect(remote.published).toEqual(numbered(3));
+});

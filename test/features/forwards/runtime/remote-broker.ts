@@ -1,0 +1,1 @@
+export { SimRemoteBroker } from '../../../../src/verify/simulator/forwards/sim-remote-broker.ts';

@@ -1,0 +1,1 @@
+export { MemoryStream } from '../../../../src/verify/simulator/forwards/memory-stream.ts';

@@ -1,1 +1,0 @@
-export { SimRemoteBroker } from '../../../src/simulator/forwards/far-broker.ts';

@@ -1,1 +1,0 @@
-export { MemoryStream } from '../../../src/simulator/forwards/wire.ts';

@@ -1,0 +1,72 @@
+/** The queues of the profile are declared once both servers know such queues. Source: PROTOCOL.md §2 Formats. */
+import { expect, test } from 'vitest';
+import { QUEUE_FORMATS } from '../../../src/core/pair/index.ts';
+import { SIM_QUEUES } from '../../../src/verify/simulator/clients/queue-clients.ts';
+import { secondRelease, CURRENT_RELEASE } from '../../../src/verify/simulator/pair/sim-release.ts';
+import { LONG_MS, TestPair } from '../../support/memory/test-pair.ts';
+
+const declaredAt = ({ primary }: TestPair): string[] =>
+  primary.server?.broker.queues.all().map(({ name }) => name) ?? [];
+
+test('with an older server no queue is declared, and the console says why once; after its upgrade they all are (Formats)', async () => {
+  const releases = { primary: CURRENT_RELEASE, secondary: secondRelease() };
+  const pair = await TestPair.startProtected({ releases, queues: SIM_QUEUES });
+  await pair.run(LONG_MS);
+  const waits = pair.lines.filter(({ code }) => code === 'LS_QUEUES_WAIT').map(({ text }) => text);
+  expect(waits.at(-1)).toMatch(/shared, filled: .*does not support this\. Upgrade it/);
+  expect(new Set(waits).size).toBe(waits.length);
+  expect(pair.primary.server?.declarations.whyNot).toContain('does not support this');
+  expect(declaredAt(pair)).toEqual([]);
+  pair.secondary.crash();
+  pair.secondary.install(CURRENT_RELEASE);
+  pair.secondary.start();
+  expect(await pair.until(() => declaredAt(pair).length === SIM_QUEUES.length, LONG_MS)).toBe(true);
+  expect(pair.primary.server?.declarations.whyNot).toBe(null);
+});
+
+test.each([false, true])(
+  'the first message of a new pair reaches its queue (founded alone: %s)',
+  async (newPair) => {
+    const pair = new TestPair({ queues: SIM_QUEUES });
+    pair.primary.start({ newPair });
+    if (!newPair) pair.secondary.start();
+    const client = await pair.client().connect();
+    const packetId = client.publish('first', 'plain/a');
+    expect(await pair.until(() => client.acknowledged.has(packetId), LONG_MS)).toBe(true);
+    expect(pair.primary.server?.broker.queues.get('filled')?.queue.length).toBe(1);
+    expect(pair.codes).not.toContain('primary: LS_QUEUES_WAIT');
+  },
+);
+
+test('the standby of a new pair collects its first message if the active server fails at once', async () => {
+  const pair = new TestPair({ queues: SIM_QUEUES });
+  pair.primary.start();
+  pair.secondary.start();
+  await pair.until(() => pair.secondary.server?.pair.state === 'PASSIVE', LONG_MS);
+  pair.primary.crash();
+  const client = await pair.client().connect();
+  const packetId = client.publish('first', 'plain/a');
+  expect(await pair.until(() => client.acknowledged.has(packetId), LONG_MS)).toBe(true);
+  expect(pair.secondary.server?.broker.queues.get('filled')?.queue.length).toBe(1);
+});
+
+test('a new pair has the format of queues before it writes its first record', async () => {
+  const pair = new TestPair({ queues: SIM_QUEUES });
+  pair.primary.start({ newPair: true });
+  await pair.until(() => pair.primary.server?.pair.step === 'WAITING.writing', LONG_MS);
+  expect(pair.primary.server?.replication.replica.store.uses).toEqual(QUEUE_FORMATS);
+});
+
+test('an older store without the other server serves clients, and says that nothing is collected', async () => {
+  const releases = { primary: secondRelease(), secondary: secondRelease() };
+  const pair = await TestPair.startProtected({ releases, queues: SIM_QUEUES });
+  pair.secondary.crash();
+  await pair.until(() => pair.inSync === 'primary', LONG_MS);
+  pair.primary.crash();
+  pair.primary.install(CURRENT_RELEASE);
+  pair.primary.start();
+  const client = await pair.client().connect();
+  const packetId = client.publish('first', 'plain/a');
+  expect(await pair.until(() => client.acknowledged.has(packetId), LONG_MS)).toBe(true);
+  expect(pair.primary.server?.declarations.whyNot).toContain('not connected');
+});

@@ -1,0 +1,49 @@
+/** Passes a request to a server as HTTP would. The server has only the parts that the request needs. */
+import type { RequestContext } from '../../../src/admin/index.ts';
+import type { EventPayload } from '../../../src/core/events/index.ts';
+import { serves, type StateName } from '../../../src/core/pair/index.ts';
+import type { ResponseOf, BodyOf } from '../../../src/cli/target-options.ts';
+import { endpoints, type Endpoints } from '../../../src/server/api/endpoints.ts';
+import type { ServerContext } from '../../../src/server/context.ts';
+import { dropped } from '../../support/samples/forward-status.ts';
+
+export class EndpointHarness {
+  readonly events: EventPayload[] = [];
+  readonly #server: ServerContext;
+
+  constructor(context: Partial<Record<keyof ServerContext, unknown>>, state: StateName = 'ACTIVE') {
+    this.#server = {
+      profile: { server: 'primary', ...(context.profile as object | undefined) },
+      pair: { state, takesClients: serves(state) },
+      standing: { until: async (isSo: () => boolean) => isSo() },
+      chronicle: { tell: (event: EventPayload) => void this.events.push(event) },
+      declarations: { whyNot: null },
+      drops: { of: () => dropped({}, null), forget: () => undefined },
+      dropWatch: { flush: () => undefined },
+      clientWaits: { ofEach: async () => () => null },
+      log: { say: () => undefined },
+      ...context,
+    } as unknown as ServerContext; // A request that needs another part fails.
+  }
+
+  /** `asked`: the body of a request, or its query string. */
+  async request<K extends keyof Endpoints>(
+    name: K,
+    asked: BodyOf<K> | Readonly<Record<string, string | number | null>>,
+    more: Partial<RequestContext> = {},
+  ): Promise<ResponseOf<K>> {
+    const query = new URLSearchParams();
+    if (name.startsWith('GET'))
+      for (const [key, value] of Object.entries(asked ?? {}))
+        if (value !== null) query.set(key, String(value));
+    const from: RequestContext = {
+      principal: { name: 'ann', role: 'decide' },
+      query,
+      batch: null,
+      isPrivate: true,
+      afterResponse: () => undefined,
+      ...more,
+    };
+    return (await endpoints[name].route(this.#server).handle(asked, from)) as ResponseOf<K>;
+  }
+}

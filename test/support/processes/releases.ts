@@ -1,0 +1,84 @@
+/**
+ * Released programs for pairs with two releases. They are built from the history of this repository, once per
+ * checkout. Source: docs/VERSIONS.md.
+ */
+import { execFile } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { mkdir, mkdtemp, readFile, rename, rm, symlink } from 'node:fs/promises';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { projectDirectory } from '../../../src/profile/index.ts';
+
+const run = promisify(execFile);
+
+/** The first release, in which every format has number 1. */
+export const FIRST = '432f819';
+/** Journal and store have number 2: users whose passwords were hashed by Mosquitto. */
+export const SECOND = '781a3c7';
+/** Release 0.2.0, which uses the same formats. */
+export const RELEASE_0_2 = 'cecd219';
+/** Journal and store have number 3: declared queues. The first commit with queues in profiles. */
+export const THIRD = 'd32beca';
+/** Release 0.3.0, which uses the same formats, and has forwards and the witness. */
+export const RELEASE_0_3 = '3be50bc';
+
+/** Returns the journal format that the commit knows. */
+export const journalOf = (commit: string): 1 | 2 | 3 =>
+  commit === FIRST ? 1 : commit === SECOND || commit === RELEASE_0_2 ? 2 : 3;
+
+export const hasForwards = (commit: string): boolean => journalOf(commit) >= 3 && commit !== THIRD;
+
+/**
+ * Returns the program of that commit, for `node`. Returns null if the commit is not in the history, for
+ * example in a shallow clone, and reports that the tests that need it are skipped.
+ */
+export async function releasedProgram(commit: string): Promise<string | null> {
+  const built = join(projectDirectory, 'node_modules', '.cache', 'lockstep', commit);
+  const main = join(built, 'dist', 'cli', 'main.js');
+  if (existsSync(main)) return main;
+  const isThere = await run('git', ['cat-file', '-e', `${commit}^{commit}`], { cwd: projectDirectory }).then(
+    () => true,
+    () => false,
+  );
+  if (!isThere) {
+    console.warn(`no commit ${commit} in this clone (is it shallow?): tests with that release are left out`);
+    return null;
+  }
+  await mkdir(join(built, '..'), { recursive: true });
+  const making = await mkdtemp(`${built}-`);
+  const archive = join(making, 'source.tar');
+  await run('git', ['archive', '-o', archive, commit], { cwd: projectDirectory });
+  await run('tar', ['-xf', archive], { cwd: making });
+  await rm(archive);
+  await needs(making);
+  for (const args of buildOf(making)) await run(process.execPath, args, { cwd: making });
+  // Another process may have built it meanwhile.
+  await rename(making, built).catch(() => rm(making, { recursive: true, force: true }));
+  return main;
+}
+
+/** Returns the arguments for Node that build this source tree. */
+function buildOf(directory: string): string[][] {
+  const has = (file: string): boolean => existsSync(join(directory, file));
+  if (!has('tsconfig.build.json')) return [['--import', 'tsx', 'scripts/build/main.ts']];
+  // The code is the same without the type check, which takes most of the time.
+  const quick = ['--noCheck', '--declaration', 'false', '--sourceMap', 'false'];
+  const compile = ['node_modules/typescript/bin/tsc', '-p', 'tsconfig.build.json', ...quick];
+  // Releases before 0.3.0 have no web console.
+  return has('scripts/build-web.mjs') ? [compile, ['scripts/build-web.mjs']] : [compile];
+}
+
+/**
+ * The dependencies of the release. Uses those of this checkout if it has all of them in the same versions.
+ */
+async function needs(directory: string): Promise<void> {
+  const dependencies = async (of: string): Promise<ReadonlySet<string>> => {
+    const read = JSON.parse(await readFile(join(of, 'package.json'), 'utf8')) as Record<string, unknown>;
+    const groups = [read['dependencies'], read['optionalDependencies'], read['devDependencies']];
+    return new Set(groups.flatMap((group) => Object.entries(group ?? {}).map((pair) => pair.join('@'))));
+  };
+  const ours = await dependencies(projectDirectory);
+  if ([...(await dependencies(directory))].every((one) => ours.has(one)))
+    await symlink(join(projectDirectory, 'node_modules'), join(directory, 'node_modules'));
+  else await run('npm', ['ci', '--no-audit', '--no-fund'], { cwd: directory });
+}

@@ -1,0 +1,258 @@
+/**
+ * A pair with two releases. A table defines what the older one knows. The pair is protected. If the newer
+ * release has something new, this breaks the pair without rule Formats, but not with it. Source: PROTOCOL.md
+ * §2 Formats.
+ */
+import { expect, test } from 'vitest';
+import type { Frame, ServerName, StoreFormats } from '../../../src/core/pair/index.ts';
+import { FORMATS, QUEUE_FORMATS } from '../../../src/core/pair/index.ts';
+import { keyValuesIn, putKeyValue } from '../../../src/core/replication/index.ts';
+import { ByteWriter } from '../../../src/base/index.ts';
+import type { Channel } from '../../../src/ports/index.ts';
+import {
+  firstRelease,
+  secondRelease,
+  thirdRelease,
+  CURRENT_RELEASE,
+  type SimRelease,
+} from '../../../src/verify/simulator/pair/sim-release.ts';
+import type { ServerCore } from '../../../src/runtime/server/index.ts';
+import { simulate } from '../../../src/verify/simulator/runs/simulate.ts';
+import { forms } from '../../support/forms.ts';
+import { LONG_MS, TestPair } from '../../support/memory/test-pair.ts';
+
+for (const { count, tags } of forms(4, 10))
+  test.each(['primary', 'secondary'] as const)(
+    `with an older %s nothing that was acknowledged is lost, and the pair heals, in ${count} seeds (Formats, Ack, Claim)`,
+    { tags },
+    async (older) => {
+      for (let seed = 1; seed <= count; seed += 1) {
+        const { broken, trace } = await simulate(seed, { safetyMs: 40_000, older });
+        expect(
+          broken === null
+            ? null
+            : [`seed ${seed}: ${broken.promise}: ${broken.what}`, ...trace.slice(-30)].join('\n'),
+        ).toBe(null);
+      }
+    },
+  );
+
+/** The journal, store and backchannel of a future release, in which `frame` and `operation` are new. */
+const later = (what: Readonly<{ frame?: string; operation?: string }>): SimRelease => ({
+  ...CURRENT_RELEASE,
+  formats: {
+    knows: { backchannel: 2, journal: 2, store: 2 },
+    frames: what.frame === undefined ? {} : { [what.frame]: 2 },
+    operations: what.operation === undefined ? {} : { [what.operation]: 2 },
+  },
+});
+/** The same release, but its developers forgot to raise the numbers. */
+const careless: SimRelease = { ...CURRENT_RELEASE, formats: FORMATS };
+
+const saying = (release: SimRelease, says: (frame: Frame) => Frame): SimRelease => ({
+  ...release,
+  channel: (inner): Channel => ({
+    open: (events) => inner.open(events),
+    send: (frame) => inner.send(says(frame)),
+    backlog: () => inner.backlog(),
+    drop: (why) => inner.drop(why),
+    close: () => inner.close(),
+  }),
+});
+
+const started = (secondary: SimRelease, primary: SimRelease): TestPair => {
+  const pair = new TestPair({ releases: { primary, secondary } });
+  pair.primary.start();
+  pair.secondary.start();
+  return pair;
+};
+
+const protects = (pair: TestPair, ms = LONG_MS): Promise<boolean> =>
+  pair.until(() => pair.states === 'ACTIVE/PASSIVE', ms);
+
+const serverOf = (pair: TestPair, name: ServerName): ServerCore => {
+  const { server } = pair.machines[name];
+  if (server === null) throw new Error(`no ${name} runs`);
+  return server;
+};
+
+// A new frame --------------------------------------------------------------------------------------------------------------------
+
+test('a new frame costs an older peer the connection again and again, unless it is only said to those who know it (Formats)', async () => {
+  const older = firstRelease(['proofWanted']);
+  expect(await protects(started(older, careless))).toBe(false);
+
+  const unsaid = firstRelease(['cannotClaim']);
+  const pair = started(unsaid, later({ frame: 'cannotClaim' }));
+  expect(await protects(pair)).toBe(true);
+  serverOf(pair, 'primary').pair.send({ type: 'cannotClaim', why: 'tried' });
+  await pair.run(1_000);
+  expect(pair.states).toBe('ACTIVE/PASSIVE');
+  expect(pair.said('secondary: Primary Server is DEAD')).toBe(false);
+});
+
+// A new operation ----------------------------------------------------------------------------------------------------------------
+
+/** Proposes the new operation if allowed, and otherwise an old one with the same meaning. */
+function notes({ replication: { formats, pipeline } }: ServerCore): void {
+  if (formats.mayPropose('barrier')) pipeline.propose({ type: 'barrier' }, null);
+  else pipeline.propose({ type: 'settle', clientId: 'nobody', numbers: [] }, null);
+}
+
+test('a new operation ends an older passive, unless the serving server proposes a released one instead (Formats)', async () => {
+  const older = firstRelease(['barrier']);
+  const broken = started(older, careless);
+  await broken.waitForStates('ACTIVE/PASSIVE');
+  notes(serverOf(broken, 'primary'));
+  expect(await broken.until(() => !broken.secondary.isRunning, 5_000)).toBe(true);
+
+  const whole = started(older, later({ operation: 'barrier' }));
+  await whole.waitForStates('ACTIVE/PASSIVE');
+  notes(serverOf(whole, 'primary'));
+  expect(await whole.until(() => !whole.secondary.isRunning, 5_000)).toBe(false);
+  expect(whole.states).toBe('ACTIVE/PASSIVE');
+});
+
+test('a server refuses to propose what its peer may not know (Formats)', async () => {
+  const pair = started(firstRelease(['barrier']), later({ operation: 'barrier' }));
+  await pair.waitForStates('ACTIVE/PASSIVE');
+  const { pipeline } = serverOf(pair, 'primary').replication;
+  expect(() => pipeline.propose({ type: 'barrier' }, null)).toThrow('may not know');
+});
+
+test('two servers that know a new operation use it once both their stores say so, and an older one then has no part in the pair (Formats)', async () => {
+  const release = later({ operation: 'barrier' });
+  const pair = started(release, release);
+  await pair.waitForStates('ACTIVE/PASSIVE');
+  const { formats } = serverOf(pair, 'primary').replication;
+  expect(formats.mayPropose('barrier')).toBe(false);
+  let answer: string | null | undefined;
+  void formats.raise({ journal: 2, store: 1 }).then((why) => (answer = why));
+  expect(await pair.until(() => answer !== undefined, 5_000)).toBe(true);
+  expect(answer).toBe(null);
+  expect(formats.mayPropose('barrier')).toBe(true);
+  expect(serverOf(pair, 'secondary').replication.replica.store.uses.journal).toBe(2);
+
+  // Its store is new, so only the rule can keep the older program out.
+  const { primary } = pair;
+  pair.secondary.crash();
+  pair.secondary.wipe();
+  await pair.waitForStates('STANDALONE/-');
+  pair.secondary.install(firstRelease(['barrier']));
+  pair.secondary.start();
+  await pair.run(LONG_MS);
+  expect(pair.states).toBe('STANDALONE/WAITING');
+  expect(primary.server?.pair.context.met).not.toBe(null);
+  const told = 'the secondary runs release 0.1.0';
+  expect(pair.lines.filter(({ code }) => code === 'LS_PAIR_RELEASES').map(({ text }) => text)).toEqual([
+    expect.stringContaining(told),
+  ]);
+  // The older console shows it as the reason for the peer's state.
+  expect(
+    pair.lines.some(({ text }) => text.startsWith('secondary: Primary Server') && text.includes(told)),
+  ).toBe(true);
+
+  pair.secondary.crash();
+  pair.secondary.install(release);
+  pair.secondary.start();
+  await pair.waitForStates('ACTIVE/PASSIVE');
+});
+
+test('formats are not raised while the peer is away or too old, and the reason is said (Formats)', async () => {
+  const pair = started(firstRelease(), later({}));
+  await pair.waitForStates('ACTIVE/PASSIVE');
+  const { formats } = serverOf(pair, 'primary').replication;
+  expect(await formats.raise({ journal: 2, store: 1 })).toContain('release 0.1.0');
+  pair.secondary.crash();
+  await pair.waitForStates('STANDALONE/-');
+  expect(await formats.raise({ journal: 2, store: 1 })).toContain('not connected');
+  expect(formats.current.journal).toBe(1);
+});
+
+test.each<[string, string, StoreFormats, SimRelease, SimRelease]>([
+  ['users whom Mosquitto has known', 'adopt', { journal: 2, store: 2 }, firstRelease(), secondRelease()],
+  ['declared queues', 'declareQueue', QUEUE_FORMATS, secondRelease(), thirdRelease()],
+])(
+  '%s are refused beside a release that does not know them, and accepted beside one that does (Formats)',
+  async (_, operation, wanted, older, newer) => {
+    const beside = async (secondary: SimRelease): Promise<string | null> => {
+      const pair = started(secondary, CURRENT_RELEASE);
+      await pair.waitForStates('ACTIVE/PASSIVE');
+      const { formats } = serverOf(pair, 'primary').replication;
+      expect(formats.mayPropose(operation)).toBe(false);
+      let answer: string | null | undefined;
+      void formats.raise(wanted).then((why) => (answer = why));
+      expect(await pair.until(() => answer !== undefined, 5_000)).toBe(true);
+      expect(formats.mayPropose(operation)).toBe(answer === null);
+      return answer ?? null;
+    };
+    expect(await beside(older)).toContain('does not support this');
+    expect(await beside(newer)).toBeNull();
+  },
+);
+
+// A new key of the record --------------------------------------------------------------------------------------------------------
+
+const withKey = (frame: Frame): Frame =>
+  frame.type === 'named' ? { ...frame, record: { ...frame.record, ...{ weather: 'fine' } } } : frame;
+const withField = (frame: Frame): Frame =>
+  frame.type === 'hello' ? { ...frame, hello: { ...frame.hello, ...{ weather: 'fine' } } } : frame;
+
+async function restarts(pair: TestPair): Promise<boolean> {
+  await pair.waitForStates('ACTIVE/PASSIVE');
+  pair.secondary.crash();
+  await pair.waitForStates('STANDALONE/-');
+  pair.secondary.start();
+  return protects(pair);
+}
+
+test('a new key of the record makes an older server refuse its own store, where a field of the hello does no harm (Formats)', async () => {
+  expect(await restarts(started(firstRelease(), saying(CURRENT_RELEASE, withKey)))).toBe(false);
+  expect(await restarts(started(firstRelease(), saying(CURRENT_RELEASE, withField)))).toBe(true);
+});
+
+test("today's server keeps of a record what it knows, whatever a later release has added (Formats)", async () => {
+  expect(await restarts(started(CURRENT_RELEASE, saying(CURRENT_RELEASE, withKey)))).toBe(true);
+});
+
+// A changed value of the state ---------------------------------------------------------------------------------------------------
+
+/**
+ * Each value has an additional byte at the start, so a server that does not know this reads snapshots
+ * wrongly.
+ */
+const changed = (frame: Frame): Frame => {
+  if (frame.type !== 'chunk') return frame;
+  const chunk = new ByteWriter();
+  for (const { key, value } of keyValuesIn(Buffer.from(frame.body)))
+    putKeyValue(chunk, key, Buffer.concat([Buffer.of(2), value]));
+  return { ...frame, body: chunk.take() };
+};
+
+/** Sends a retained message to a server with a new disk. Returns whether it then has the same state. */
+async function synchronises(pair: TestPair): Promise<boolean> {
+  await pair.waitForStates('ACTIVE/PASSIVE');
+  const client = await pair.client().connect();
+  expect(await client.hasAck(client.retain('kept', 'a/topic'), 5_000)).toBe(true);
+  pair.secondary.crash();
+  pair.secondary.wipe();
+  await pair.waitForStates('STANDALONE/-');
+  for (let n = 0; n < 200; n += 1) client.publish('x'.repeat(500));
+  await pair.run(10_000);
+  pair.secondary.start();
+  const isWhole = await protects(pair).catch(() => false);
+  return isWhole && serverOf(pair, 'primary').broker.digest() === serverOf(pair, 'secondary').broker.digest();
+}
+
+test('a changed value of the state is misread by an older server that gets a snapshot, unless it is written only where both know it (Formats)', async () => {
+  expect(await synchronises(started(firstRelease(), saying(CURRENT_RELEASE, changed)))).toBe(false);
+
+  const careful = later({});
+  const pair: TestPair = started(
+    firstRelease(),
+    saying(careful, (frame) =>
+      serverOf(pair, 'primary').replication.formats.current.store >= 2 ? changed(frame) : frame,
+    ),
+  );
+  expect(await synchronises(pair)).toBe(true);
+});

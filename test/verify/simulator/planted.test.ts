@@ -1,0 +1,40 @@
+/**
+ * The checkers find planted bugs: each bug breaks a guarantee within a few seeds, and the same run without it
+ * passes. Each hunt starts with a seed near the one that finds its bug. If the mix of faults changes, it can
+ * take longer. `lockstep simulate --plant <name>` then finds a new starting point. Source: PROTOCOL.md §1,
+ * §2; REASONS.md.
+ */
+import { expect, test, vi } from 'vitest';
+import { searchForBug } from '../../../src/verify/simulator/runs/bug-search.ts';
+import { PLANT_NAMES, PLANTED, type PlantName } from '../../../src/verify/simulator/planted/index.ts';
+
+const safetyMs = 40_000;
+const SEEDS = 300;
+
+// A hunt with that many seeds takes a minute, and test machines are often busy.
+vi.setConfig({ testTimeout: 600_000 });
+
+const FROM: Readonly<Partial<Record<PlantName, number>>> = {
+  inSyncNotLookedAt: 45,
+  recordReadBeforeLock: 35,
+  unresolvedTakenForWritten: 33,
+  noSecondLook: 152,
+  noFence: 44,
+  grownBeforeLevel: 47,
+  levelByCommitIndex: 76,
+  halfInstallForgotten: 80,
+  checkpointToldTooSoon: 17,
+  offerKept: 218,
+  ownWallClock: 164,
+  qos2DuplicateLetThrough: 87,
+  holdOutlivesBackup: 4,
+  refillUnasked: 7,
+};
+
+for (const [index, name] of PLANT_NAMES.entries())
+  // Every fourth bug is the short form.
+  test(`${name}: ${PLANTED[name].description}`, { tags: index % 4 === 0 ? [] : ['long'] }, async () => {
+    const { caught, unclean } = await searchForBug(name, { from: FROM[name] ?? 1, seeds: SEEDS, safetyMs });
+    expect(unclean).toEqual([]);
+    expect(caught).not.toBeNull();
+  });
