@@ -138,7 +138,7 @@ test('no list can make a server write outside of the folder, or into what is its
 
 test('a link that leaves the folder through another one is not copied, nor one that goes round in circles', () => {
   const links: Record<string, string> = {
-    'a/b/top': '../../..',
+    'a/b/top': '../..',
     'a/b/out': 'top/../secret',
     'a/in': 'b/top/a/b',
     own: '/etc',

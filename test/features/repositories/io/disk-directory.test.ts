@@ -120,7 +120,7 @@ test('a link on the way leads nothing outside of the folder', async () => {
 test('a link that leads outside through another one is not seen as a file to copy', async () => {
   const { folder, path, save } = await freshFolder();
   await save('a/b/file', 'x');
-  await symlink('../../..', join(path, 'a/b/top'));
+  await symlink('../..', join(path, 'a/b/top'));
   await symlink('b/top/../outside', join(path, 'a/out'));
   const { files, leftOut } = await folder.scan(true);
   expect([[...files.keys()].sort(), [...leftOut.keys()]]).toEqual([['a/b/file', 'a/b/top'], ['a/out']]);
