@@ -71,7 +71,7 @@ async function save(data) {
 
 /** Moves the data to where this program looks for it, if possible; otherwise next to the packages. */
 async function moved(data) {
-  const { homeDirectory } = await import('../dist/cli/places.js');
+  const { homeDirectory } = await import('../dist/cli/install-paths.js');
   const beside = join(program.split('/node_modules/')[0], 'lockstep-data');
   for (const place of [homeDirectory(process.env), beside])
     try {

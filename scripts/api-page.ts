@@ -51,14 +51,19 @@ const filled = (page: string, part: string, text: string): string =>
 /** The anchor that GitHub generates from the heading. */
 const anchorOf = (name: string): string => name.toLowerCase().replace(/[/]/g, '').replace(' ', '-');
 
-function endpointText(name: string, { role, meaning, query, requestSchema, responseSchema }: EndpointSchema): string {
+function endpointText(
+  name: string,
+  { role, meaning, query, requestSchema, responseSchema }: EndpointSchema,
+): string {
   const asked = Object.entries(query).map(([name, what]) => `- \`?${name}=\` ${what}`);
   return [
     `## ${name}`,
     `Role \`${role}\`. ${meaning}`,
     ...(asked.length === 0 ? [] : [asked.join('\n')]),
     ...(requestSchema === null ? [] : ['Body:', block(requestSchema)]),
-    ...(typeof responseSchema === 'string' ? [`Answer: \`${responseSchema}\``] : ['Answer:', block(responseSchema)]),
+    ...(typeof responseSchema === 'string'
+      ? [`Answer: \`${responseSchema}\``]
+      : ['Answer:', block(responseSchema)]),
   ].join('\n\n');
 }
 

@@ -5,7 +5,9 @@
 import { HEALTH_ENDPOINTS, METRICS } from '../src/admin/index.ts';
 
 export function monitoringPage(page: string): string {
-  const health = Object.entries(HEALTH_ENDPOINTS).map(([path, { meaning }]) => `| \`${path}\` | ${meaning} |`);
+  const health = Object.entries(HEALTH_ENDPOINTS).map(
+    ([path, { meaning }]) => `| \`${path}\` | ${meaning} |`,
+  );
   const metrics = METRICS.map(({ name, type, meaning }) => `| \`${name}\` | ${type} | ${meaning} |`);
   return filled(filled(page, 'health', ['| path | returns 200 if |', '|---|---|', ...health]), 'metrics', [
     '| metric | type | |',

@@ -5,7 +5,13 @@
  */
 import type { IClientOptions, MqttClient } from 'mqtt';
 import type { ServerName } from '../../src/core/pair/index.ts';
-import { connect, connected, checkDelivery, Publisher, Subscriber } from '../../test/support/clients/mqtt-js.ts';
+import {
+  connect,
+  connected,
+  checkDelivery,
+  Publisher,
+  Subscriber,
+} from '../../test/support/clients/mqtt-js.ts';
 import type { PairUnderTest } from '../../test/support/processes/pair.ts';
 import { orderViolations } from './checkers/order.ts';
 import type { WireEvent } from './checkers/wire.ts';

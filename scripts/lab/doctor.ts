@@ -137,7 +137,9 @@ export class DoctorPart {
   /** Tests with one machine. */
   async mounts(): Promise<void> {
     const { share, files } = this.#deps;
-    await files.runOrThrow('mkdir -p /data/share/doctor /data/share/other/doctor && chmod -R 777 /data/share');
+    await files.runOrThrow(
+      'mkdir -p /data/share/doctor /data/share/other/doctor && chmod -R 777 /data/share',
+    );
     await this.#alone(CASES[share]);
     await this.#frozen();
     if (share === 'nfs') await this.#asItComes();
@@ -203,7 +205,10 @@ export class DoctorPart {
   async #apart(): Promise<void> {
     const { server, pair } = this.#deps;
     await this.#ended('secondary');
-    await pair.machines.secondary.runOrThrow(`umount /share && ${server.mount(undefined, '/other')}`, SLOW_MS);
+    await pair.machines.secondary.runOrThrow(
+      `umount /share && ${server.mount(undefined, '/other')}`,
+      SLOW_MS,
+    );
     await pair.serve('secondary', this.#sets);
     await pair.until('the secondary is back', async () =>
       (await pair.state('secondary')).startsWith('PASSIVE'),

@@ -68,7 +68,9 @@ export async function shareChecks(reader: Machine, other: Machine): Promise<Shar
   await other.runOrThrow('mkdir -p /share/looks && chmod 777 /share/looks');
   const marked = (await other.run(node(HOLDER))).output;
   await reader.runOrThrow(`${node(READER)} > /tmp/looks 2>&1 & echo $! > /tmp/looks.pid`);
-  const found: ShareCheck[] = [{ what: 'the lock holder reads the mark', ms: null, isRight: marked === '1000' }];
+  const found: ShareCheck[] = [
+    { what: 'the lock holder reads the mark', ms: null, isRight: marked === '1000' },
+  ];
   // The reader has found the earlier content, and may have cached it.
   for (const [what, before, number] of [
     ['a block that was missing is seen', 'none', 2],

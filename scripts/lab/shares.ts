@@ -140,7 +140,8 @@ class Lab {
     try {
       await Promise.all(all.map((machine) => machine.boot()));
       await this.#files.runOrThrow(this.#server.start);
-      for (const machine of Object.values(this.#machines)) await machine.runOrThrow(this.#server.mount(), 300_000);
+      for (const machine of Object.values(this.#machines))
+        await machine.runOrThrow(this.#server.mount(), 300_000);
       say(`${this.#share}: mounted with ${this.#server.mountOptions}`);
       const isFresh = !isAsked('looks') || (await this.#look());
       const isTold = !isAsked('doctor') || (await this.#examine());

@@ -43,7 +43,12 @@ export async function runTests(
 }
 
 /** Tests of sockets and bytes. */
-const WITHOUT_LOCKS = ['test/base/', 'test/wire/', 'io/net/shortcuts', 'io/channel/channel.test'];
+const WITHOUT_LOCKS = [
+  'test/base/',
+  'test/conformance/wire',
+  'io/net/socket-fast-path',
+  'io/backchannel/channel.test',
+];
 const WITH_LOCKS = ['test/runtime/connections/', 'arbiter', 'file-store', 'listener', 'channel'];
 
 /** Repeats some tests with the Node that the packages contain. The long form needs a lock add-on that is built for it. */

@@ -79,7 +79,12 @@ export const AREAS: Readonly<Record<string, Area>> = {
 
 /** Files that are the only ones to import a library, even if their directory may use it. */
 const ONLY_IN: Readonly<Record<string, readonly string[]>> = {
-  xstate: ['core/pair/machine.ts', 'core/pair/machine-setup.ts', 'core/pair/step.ts', 'core/pair/transition-table.ts'],
+  xstate: [
+    'core/pair/machine.ts',
+    'core/pair/machine-setup.ts',
+    'core/pair/step.ts',
+    'core/pair/transition-table.ts',
+  ],
   'node:zlib': ['core/replication/entry.ts', 'core/pair/record.ts'],
   // Only hash functions, which are pure.
   'node:crypto': ['core/access/hashes.ts'],

@@ -28,7 +28,10 @@ export const SCENARIOS: Readonly<Record<string, number>> = {
 const NAMES: Readonly<Record<string, Readonly<{ in: string; form: (name: string) => RegExp }>>> = {
   fault: { in: 'src/verify/simulator/faults/', form: (name) => new RegExp(`^  ${name}: \\{`, 'm') },
   chaos: { in: 'scripts/chaos/kinds.ts', form: (name) => new RegExp(`^  ${name}: \\{`, 'm') },
-  checker: { in: 'src/verify/simulator/checkers/', form: (name) => new RegExp(`^export function ${name}\\(`, 'm') },
+  checker: {
+    in: 'src/verify/simulator/checkers/',
+    form: (name) => new RegExp(`^export function ${name}\\(`, 'm'),
+  },
 };
 
 export function proofNames(project: Project): Finding[] {

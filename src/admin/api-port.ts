@@ -89,7 +89,11 @@ type PortContext = ApiPortOptions &
     keepOpen: (request: IncomingMessage, response: ServerResponse) => void;
   }>;
 
-async function handleRequest(context: PortContext, request: IncomingMessage, response: ServerResponse): Promise<void> {
+async function handleRequest(
+  context: PortContext,
+  request: IncomingMessage,
+  response: ServerResponse,
+): Promise<void> {
   const { routes, log } = context;
   try {
     const [path, query] = splitUrl(request);
@@ -101,7 +105,10 @@ async function handleRequest(context: PortContext, request: IncomingMessage, res
     context.keepOpen(request, response);
     const route = routeFor(routes, path, request.method);
     if (!hasRole(principal.role, route.role))
-      throw createAdminError('LS_ADMIN_ROLE', adminErrors.LS_ADMIN_ROLE(principal.name, principal.role, route.role));
+      throw createAdminError(
+        'LS_ADMIN_ROLE',
+        adminErrors.LS_ADMIN_ROLE(principal.name, principal.role, route.role),
+      );
     const found = await route.handle(await bodyFor(route, request), {
       principal,
       query: new URLSearchParams(query),
@@ -126,7 +133,8 @@ async function handleRequest(context: PortContext, request: IncomingMessage, res
       error instanceof AdminError
         ? error
         : createAdminError('LS_ADMIN_FAULT', adminErrors.LS_ADMIN_FAULT(errorText(error)));
-    if (!(error instanceof AdminError)) log.write({ level: 'error', text: adminError.message, code: adminError.code });
+    if (!(error instanceof AdminError))
+      log.write({ level: 'error', text: adminError.message, code: adminError.code });
     sendError(context, request, response, adminError);
   }
 }
@@ -148,11 +156,17 @@ function routeFor(routes: ApiRoutes, path: string, method = ''): ApiRoute {
 const methodsAt = (routes: ApiRoutes, path: string): string[] =>
   ['GET', 'POST'].filter((method) => Object.hasOwn(routes, `${method} ${path}`));
 
-async function bodyFor({ requestSchema, expectedBody, bodyBytesMax }: ApiRoute, request: IncomingMessage): Promise<unknown> {
+async function bodyFor(
+  { requestSchema, expectedBody, bodyBytesMax }: ApiRoute,
+  request: IncomingMessage,
+): Promise<unknown> {
   if (requestSchema === null) return null;
   const read = requestSchema.safeParse(await readJsonBody(request, bodyBytesMax));
   if (read.success) return read.data;
-  throw createAdminError('LS_ADMIN_BODY', adminErrors.LS_ADMIN_BODY(`${expectedBody}, at most ${bodyBytesMax} bytes`));
+  throw createAdminError(
+    'LS_ADMIN_BODY',
+    adminErrors.LS_ADMIN_BODY(`${expectedBody}, at most ${bodyBytesMax} bytes`),
+  );
 }
 
 const isStreamed = (found: unknown): found is StreamedResponse =>
@@ -213,7 +227,8 @@ function errorHeaders(
     case 401:
       // Asks for a password only if nobody else can read it.
       return {
-        'www-authenticate': acceptsPasswords && isSecure(request.socket) ? [BASIC_CHALLENGE, 'Bearer'] : 'Bearer',
+        'www-authenticate':
+          acceptsPasswords && isSecure(request.socket) ? [BASIC_CHALLENGE, 'Bearer'] : 'Bearer',
       };
     case 405:
       return { allow: methodsAt(routes, splitUrl(request)[0]).join(', ') };
@@ -246,7 +261,8 @@ export function sendJson(response: ServerResponse, status: number, body: unknown
 export const acceptsGzip = ({ headers }: IncomingMessage): boolean =>
   /\bgzip\b(?!\s*;\s*q=0(?![.\d]*[1-9]))/.test(String(headers['accept-encoding']));
 
-export const createAdminError = (code: AdminErrorCode, text: string): AdminError => new AdminError(code, text);
+export const createAdminError = (code: AdminErrorCode, text: string): AdminError =>
+  new AdminError(code, text);
 
 const portOf = (server: Server, requested: number): number => {
   const address: AddressInfo | string | null = server.address();

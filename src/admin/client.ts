@@ -112,7 +112,9 @@ export class AdminClient<O extends EndpointSchemas = EndpointSchemas> {
   }
 
   /** Always uses TLS. */
-  async changeOperators(change: OperatorChange): Promise<ApiResponseBody<O['POST /operators']['responseSchema']>> {
+  async changeOperators(
+    change: OperatorChange,
+  ): Promise<ApiResponseBody<O['POST /operators']['responseSchema']>> {
     const spec = { method: 'POST', path: '/operators', timeoutMs: COMMAND_MS_MAX, needsTls: true };
     return (await this.#request(spec, change)) as ApiResponseBody<O['POST /operators']['responseSchema']>; // As above.
   }

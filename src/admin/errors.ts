@@ -46,5 +46,5 @@ export const adminErrors = {
 export type AdminErrorCode = keyof typeof adminErrors;
 
 export class AdminError extends CodedError<AdminErrorCode> {
-  override name = 'AdminFault';
+  override name = 'AdminError';
 }

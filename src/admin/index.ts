@@ -2,11 +2,25 @@
  * Provides the HTTP API between operators and a running server, its client, and what both need to know. The routes come
  * from the server's table of endpoints.
  */
-export { errorSchema, listOf, ignoredOperatorName, opIdSchema, refusalSchema, resultSchema, serverNameSchema, timestamp, type ApiRefusal } from './schemas.ts';
+export {
+  errorSchema,
+  listOf,
+  ignoredOperatorName,
+  opIdSchema,
+  refusalSchema,
+  resultSchema,
+  serverNameSchema,
+  timestamp,
+  type ApiRefusal,
+} from './schemas.ts';
 export { type ChangeBatch } from './batch-header.ts';
 export { BODY_BYTES_MAX, readJsonBody, CLIENT_BYTES_MAX } from './request-body.ts';
 export { AdminClient, LIST_MS_MAX, QUICK_MS_MAX } from './client.ts';
-export { fetchConfiguration, type ConfigurationFiles, type ConfigurationSource } from './peer-configuration.ts';
+export {
+  fetchConfiguration,
+  type ConfigurationFiles,
+  type ConfigurationSource,
+} from './peer-configuration.ts';
 export { AdminError, adminErrors } from './errors.ts';
 export { HEALTH_ENDPOINTS } from './health-endpoints.ts';
 export { METRICS, metricsText, type MetricsSnapshot } from './metrics.ts';

@@ -65,7 +65,12 @@ const counter = (name: string, meaning: string, collect: Metric['collect']): Met
   type: 'counter',
 });
 /** Uses the names that all exporters have for these metrics. */
-const processMetric = (name: string, type: Metric['type'], meaning: string, collect: Metric['collect']): Metric => ({
+const processMetric = (
+  name: string,
+  type: Metric['type'],
+  meaning: string,
+  collect: Metric['collect'],
+): Metric => ({
   name: `process_${name}`,
   type,
   meaning,
@@ -297,7 +302,12 @@ export const METRICS: readonly Metric[] = [
     'Start time of the server, in seconds since 1970.',
     ({ process }) => process.startedAt,
   ),
-  processMetric('open_fds', 'gauge', 'Open files and connections.', ({ process }) => process.files?.open ?? null),
+  processMetric(
+    'open_fds',
+    'gauge',
+    'Open files and connections.',
+    ({ process }) => process.files?.open ?? null,
+  ),
   processMetric(
     'max_fds',
     'gauge',

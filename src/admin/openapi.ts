@@ -27,7 +27,14 @@ const contentOf = (schema: EndpointSchema['responseSchema']): unknown =>
       ? { [schema.split(';')[0] ?? schema]: { schema: { type: 'string' } } }
       : { 'application/json': { schema: jsonSchema(schema) } };
 
-const operationOf = ({ meaning, role, query, requestSchema, status, responseSchema }: EndpointSchema): unknown => ({
+const operationOf = ({
+  meaning,
+  role,
+  query,
+  requestSchema,
+  status,
+  responseSchema,
+}: EndpointSchema): unknown => ({
   summary: meaning,
   description: `Role ${role}.`,
   parameters: Object.entries(query).map(([name, description]) => ({
@@ -38,7 +45,12 @@ const operationOf = ({ meaning, role, query, requestSchema, status, responseSche
   })),
   ...(requestSchema === null
     ? {}
-    : { requestBody: { required: true, content: { 'application/json': { schema: jsonSchema(requestSchema) } } } }),
+    : {
+        requestBody: {
+          required: true,
+          content: { 'application/json': { schema: jsonSchema(requestSchema) } },
+        },
+      }),
   responses: {
     [status]: { description: 'Done, or refused with the reason.', content: contentOf(responseSchema) },
     default: { description: 'A fault.', content: contentOf(errorSchema) },

@@ -47,7 +47,8 @@ export async function serveConfiguration(
   const [, nonce = '', proof = ''] = (authorization ?? '').split(' ');
   const pair = decoded(name);
   const target: ConfigurationRequest = { pair, server: server === 'primary' ? 'primary' : 'secondary' };
-  if (pair === '' || !isSameSecret(proof, proofOf(secret, 'question', nonce, target.pair, server))) return null;
+  if (pair === '' || !isSameSecret(proof, proofOf(secret, 'question', nonce, target.pair, server)))
+    return null;
   const found = await files(target);
   return found === null
     ? null
@@ -70,7 +71,11 @@ function decoded(name: string): string {
 export type ConfigurationResponse = Readonly<{ files: ConfigurationFiles; isEncrypted: boolean }>;
 
 /** Requests a configuration. Rejects with one sentence if the server does not provide it. */
-export async function fetchConfiguration(url: string, secret: string, { pair, server }: ConfigurationRequest): Promise<ConfigurationResponse> {
+export async function fetchConfiguration(
+  url: string,
+  secret: string,
+  { pair, server }: ConfigurationRequest,
+): Promise<ConfigurationResponse> {
   if (secret === '')
     throw new Error(
       "enterprise.secret is empty in the profile, so the servers can't authenticate each other",
@@ -91,7 +96,10 @@ export async function fetchConfiguration(url: string, secret: string, { pair, se
     },
   );
   const { files, proof } = JSON.parse(text) as { files?: ConfigurationFiles; proof?: string };
-  if (files === undefined || !isSameSecret(proof ?? '', proofOf(secret, 'answer', nonce, pair, server, files)))
+  if (
+    files === undefined ||
+    !isSameSecret(proof ?? '', proofOf(secret, 'answer', nonce, pair, server, files))
+  )
     throw new Error('it could not authenticate itself; enterprise.secret must be the same on both servers');
   return { files, isEncrypted };
 }
@@ -110,7 +118,8 @@ function fetchText(url: string, options: RequestOptions): Promise<string> {
       let size = 0;
       response.on('data', (chunk: Buffer) => {
         chunks.push(chunk);
-        if ((size += chunk.length) > RESPONSE_BYTES_MAX) outgoing.destroy(new Error('its response is too long'));
+        if ((size += chunk.length) > RESPONSE_BYTES_MAX)
+          outgoing.destroy(new Error('its response is too long'));
       });
       response.on('error', reject);
       response.on('end', () => {

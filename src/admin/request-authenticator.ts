@@ -48,7 +48,11 @@ function requireLogin(principal: Principal | null): Principal {
   return principal;
 }
 
-async function byPassword(operatorAuthenticator: OperatorAuthenticator, credential: string, request: IncomingMessage): Promise<Principal> {
+async function byPassword(
+  operatorAuthenticator: OperatorAuthenticator,
+  credential: string,
+  request: IncomingMessage,
+): Promise<Principal> {
   if (request.method !== 'GET' && isCrossSite(request))
     throw new AdminError('LS_ADMIN_SITE', adminErrors.LS_ADMIN_SITE());
   const [, name = '', password = ''] =

@@ -13,4 +13,5 @@ export const ROLE_MEANINGS: Readonly<Record<OperatorRole, string>> = {
 /** An operator who has logged in, or somebody who knows the pair's secret (`hasSecret`) and gives any name. */
 export type Principal = Readonly<{ name: string; role: OperatorRole; hasSecret?: true }>;
 
-export const hasRole = (role: OperatorRole, required: OperatorRole): boolean => ROLES.indexOf(role) >= ROLES.indexOf(required);
+export const hasRole = (role: OperatorRole, required: OperatorRole): boolean =>
+  ROLES.indexOf(role) >= ROLES.indexOf(required);

@@ -8,7 +8,11 @@ import type { SecureContextOptions } from 'node:tls';
 import { errorText, type Log } from '../base/index.ts';
 import { keyedServer } from '../io/tls-port/index.ts';
 import { serveConfiguration, type ConfigurationSource } from './peer-configuration.ts';
-import { createRequestAuthenticator, MONITOR_NAME, type AuthenticatorOptions } from './request-authenticator.ts';
+import {
+  createRequestAuthenticator,
+  MONITOR_NAME,
+  type AuthenticatorOptions,
+} from './request-authenticator.ts';
 import { AdminError, adminErrors } from './errors.ts';
 import { HEALTH_ENDPOINTS } from './health-endpoints.ts';
 import { openApi } from './openapi.ts';
@@ -51,7 +55,12 @@ export async function openAdmin(options: AdminOptions): Promise<ApiPort> {
       authenticate: (request) => {
         const principal = authenticate(request);
         // The read-only token is not valid for commands.
-        return principal !== null && 'name' in principal && principal.name === MONITOR_NAME && request.method !== 'GET' ? null : principal;
+        return principal !== null &&
+          'name' in principal &&
+          principal.name === MONITOR_NAME &&
+          request.method !== 'GET'
+          ? null
+          : principal;
       },
       intercept: (path, request, response) => {
         const health = HEALTH_ENDPOINTS[path];

@@ -162,7 +162,8 @@ export async function readResponseText(response: IncomingMessage): Promise<strin
   return Buffer.concat(chunks).toString('utf8');
 }
 
-const isConnectionReset = (error: unknown): boolean => ['ECONNRESET', 'EPIPE'].includes(errorCode(error) ?? '');
+const isConnectionReset = (error: unknown): boolean =>
+  ['ECONNRESET', 'EPIPE'].includes(errorCode(error) ?? '');
 
 class RequestTimeoutError extends Error {}
 

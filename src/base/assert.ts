@@ -5,7 +5,7 @@
  */
 
 export class InternalError extends Error {
-  override name = 'AssertionFault';
+  override name = 'InternalError';
 }
 
 /** `value`: added to the message. A template would turn it into text on every call, which is slow. */

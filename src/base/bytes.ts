@@ -100,7 +100,7 @@ export class ByteWriter {
 
 /** The data is shorter than it announces. The caller knows where it came from. */
 export class TruncatedDataError extends Error {
-  override name = 'BytesEnded';
+  override name = 'TruncatedDataError';
 }
 
 /** Reads what a `ByteWriter` has written. Byte strings are returned as views, not copies. */

@@ -4,7 +4,8 @@
  */
 
 /** Adds the suffix if systemctl could mistake the end of the name for one, as in `line.mount`. */
-export const systemdUnitOf = (name: string): string => `lockstep@${name}${/\.[a-z]+$/.test(name) ? '.service' : ''}`;
+export const systemdUnitOf = (name: string): string =>
+  `lockstep@${name}${/\.[a-z]+$/.test(name) ? '.service' : ''}`;
 
 /** The commands that take `--pair`. A test compares them with the program. */
 const COMMANDS = [

@@ -63,7 +63,11 @@ export async function withDemoServer(program: Command, args: readonly string[]):
 }
 
 /** `program`: must be new, because repeated options accumulate. `own`: the server on this machine. */
-export function withDefaultServer(program: Command, args: readonly string[], own: string | undefined): string[] {
+export function withDefaultServer(
+  program: Command,
+  args: readonly string[],
+  own: string | undefined,
+): string[] {
   const { command, at } = commandIn(program, args);
   const declared = command.registeredArguments;
   if (declared[0]?.name() !== 'server' || hasHelpFlag(args)) return [...args];
@@ -78,7 +82,16 @@ export function withDefaultServer(program: Command, args: readonly string[], own
 /** Commands of a member that take a server as their first argument. */
 const MEMBER_COMMANDS = ['serve', 'status', 'stop'];
 /** Work the same everywhere, without a server. */
-const SERVERLESS_COMMANDS = ['-V', '--version', 'options', 'registry', 'init', 'pairs', 'witness', 'container'];
+const SERVERLESS_COMMANDS = [
+  '-V',
+  '--version',
+  'options',
+  'registry',
+  'init',
+  'pairs',
+  'witness',
+  'container',
+];
 
 /** `args`: as typed. `own`: the role of this machine. */
 export function isForMember(args: readonly string[], own: string | undefined): boolean {
@@ -87,5 +100,10 @@ export function isForMember(args: readonly string[], own: string | undefined): b
   if (onValue !== null) return onValue === 'member';
   const [command = '', server] = args;
   if (MEMBER_COMMANDS.includes(command) && server === 'member') return true;
-  return own === 'member' && !SERVERLESS_COMMANDS.includes(command) && server !== 'primary' && server !== 'secondary';
+  return (
+    own === 'member' &&
+    !SERVERLESS_COMMANDS.includes(command) &&
+    server !== 'primary' &&
+    server !== 'secondary'
+  );
 }

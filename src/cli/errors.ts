@@ -82,7 +82,7 @@ export const cliErrors = {
 } as const;
 
 export class CliError extends CodedError<keyof typeof cliErrors> {
-  override name = 'CliFault';
+  override name = 'CliError';
   readonly exitCode: number;
 
   constructor(code: keyof typeof cliErrors, text: string, exit: number) {

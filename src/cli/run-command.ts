@@ -7,7 +7,13 @@ import { selectPair } from './select-pair.ts';
 import { exitCode } from './exit-codes.ts';
 import { lockstepCodeOf, exitCodeOf } from './errors.ts';
 import { createProgram } from './commands.ts';
-import { withDefaultServer, withDefaultCommand, isForMember, moveServerToFlag, withDemoServer } from './default-server.ts';
+import {
+  withDefaultServer,
+  withDefaultCommand,
+  isForMember,
+  moveServerToFlag,
+  withDemoServer,
+} from './default-server.ts';
 import { sanitiseOutput } from './terminal/sanitise.ts';
 import { unreadableServerEnv } from './server-env.ts';
 
@@ -31,7 +37,9 @@ export async function runCommand(): Promise<void> {
     }
     const withCommand = withDefaultCommand(typed, own);
     const isUnset = own === undefined && unreadableServerEnv(process.env) === null;
-    const named = isUnset ? await withDemoServer(await createProgram(withCommand[0]), withCommand) : withCommand;
+    const named = isUnset
+      ? await withDemoServer(await createProgram(withCommand[0]), withCommand)
+      : withCommand;
     const args = withDefaultServer(await createProgram(withCommand[0]), named, own);
     const program = await createProgram(withCommand[0]);
     await program.parseAsync(args, { from: 'user' });

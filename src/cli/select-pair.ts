@@ -6,7 +6,13 @@ import { realpathSync } from 'node:fs';
 import { INSTANCE_VARIABLE } from '../io/system/index.ts';
 import { exitCode } from './exit-codes.ts';
 import { CliError, cliErrors } from './errors.ts';
-import { configDirectories, unreadableServerEnv, loadServerEnv, listInstances, type InstancePaths } from './server-env.ts';
+import {
+  configDirectories,
+  unreadableServerEnv,
+  loadServerEnv,
+  listInstances,
+  type InstancePaths,
+} from './server-env.ts';
 
 /** Commands that apply to the machine, even in a program that a further pair has started. */
 const MACHINE_COMMANDS = ['init', 'pair', 'pairs'];

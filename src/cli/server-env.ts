@@ -11,7 +11,9 @@ import { errorCode } from '../base/index.ts';
 /** `NAME=value`, as in systemd's EnvironmentFile. */
 const LINE = /^\s*(LOCKSTEP_[A-Z]+)\s*=\s*(?:"([^"]*)"|'([^']*)'|(.*?))\s*$/;
 
-export const configDirectories = (environment: NodeJS.ProcessEnv): readonly [user: string, machine: string] => [
+export const configDirectories = (
+  environment: NodeJS.ProcessEnv,
+): readonly [user: string, machine: string] => [
   join(environment['XDG_CONFIG_HOME'] ?? join(homedir(), '.config'), 'lockstep'),
   '/etc/lockstep',
 ];
@@ -26,7 +28,9 @@ export type InstancePaths = Readonly<{ directory: string; file: string; instance
 export const instanceDirectory = (directory: string, name = ''): string => join(directory, 'pairs', name);
 
 /** Returns the first pair, then the further ones by name. Reads no profile. */
-export function listInstances(directories: readonly string[] = configDirectories(process.env)): InstancePaths[] {
+export function listInstances(
+  directories: readonly string[] = configDirectories(process.env),
+): InstancePaths[] {
   const at = (directory: string, instance: string | null): InstancePaths[] => {
     const file = join(directory, 'server.env');
     return existsSync(file) ? [{ directory, file, instance }] : [];

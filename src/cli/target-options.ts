@@ -50,7 +50,12 @@ export const serverCommand = (
 /** Adds a command for this machine's server, or for the one given with `--on`. */
 export const ownServerCommand = (program: Command, name: string, description: string): Command =>
   withProfile(program.command(name).description(description))
-    .option('--on <server>', 'primary or secondary; default: the server on this machine', parseServerName, own())
+    .option(
+      '--on <server>',
+      'primary or secondary; default: the server on this machine',
+      parseServerName,
+      own(),
+    )
     .hook('preAction', (_, command) => {
       if (command.opts<{ on?: ServerName }>().on === undefined) command.error(missingServerText(command));
     });
@@ -58,7 +63,12 @@ export const ownServerCommand = (program: Command, name: string, description: st
 /** Adds a command that only needs the addresses of both servers, which either profile has. */
 export const eitherServerCommand = (program: Command, name: string, description: string): Command =>
   withProfile(program.command(name).description(description))
-    .option('--on <server>', 'whose profile to read: primary or secondary', parseServerName, own() ?? 'primary')
+    .option(
+      '--on <server>',
+      'whose profile to read: primary or secondary',
+      parseServerName,
+      own() ?? 'primary',
+    )
     .hook('preAction', (_, command) => {
       const { servers } = command.opts<{ servers?: string }>();
       const isNamed = servers !== undefined || command.getOptionValueSource('profile') === 'cli';
@@ -140,7 +150,12 @@ export const profileOf = (
 /** Returns clients for the admin APIs of both servers, whose addresses are in either profile. */
 export function clientsOf(profile: Profile): { own: ServerClient; peer: ServerClient } {
   const { admin, pair, peer, services } = profile;
-  const common = { secret: pair.secret, tls: admin.tls, by: currentOperator(), endMs: serviceStopMsMax(services) };
+  const common = {
+    secret: pair.secret,
+    tls: admin.tls,
+    by: currentOperator(),
+    endMs: serviceStopMsMax(services),
+  };
   return {
     own: new AdminClient<Endpoints>({ host: reachableHost(admin.host), port: admin.port, ...common }),
     peer: new AdminClient<Endpoints>({ host: peer.host, port: peer.adminPort, ...common }),

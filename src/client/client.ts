@@ -247,7 +247,10 @@ export class FailoverClient {
         ? `no server accepts the connection (${whyNotConnected})`
         : `${current.endpoint.name} sends no acknowledgement`;
     this.#fail(
-      new FailoverClientError('LS_CLI_MQTT_TIMEOUT', failoverClientErrors.LS_CLI_MQTT_TIMEOUT(timeoutMs / 1000, why)),
+      new FailoverClientError(
+        'LS_CLI_MQTT_TIMEOUT',
+        failoverClientErrors.LS_CLI_MQTT_TIMEOUT(timeoutMs / 1000, why),
+      ),
     );
   }
 

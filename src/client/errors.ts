@@ -10,7 +10,7 @@ export const failoverClientErrors = {
 } as const;
 
 export class FailoverClientError extends CodedError<keyof typeof failoverClientErrors> {
-  override name = 'ClientFault';
+  override name = 'FailoverClientError';
 }
 
 /** `server`: its address. `what`: for example "refused the message". */

@@ -12,7 +12,7 @@ export type CutTail = Readonly<{ file: string; entries: number; firstSeq: Seq; l
  * PROTOCOL.md §2 Ack.
  */
 export class JournalError extends Error {
-  override name = 'JournalFailure';
+  override name = 'JournalError';
 }
 
 export interface Journal {

@@ -115,7 +115,11 @@ function unknownKeyIssues(source: ProfileSource, path: readonly string[]): Profi
     return nearestKey(key, known) ?? profileKeys().find((leaf) => leaf.path.at(-1) === name)?.key ?? null;
   };
   return [
-    profileIssue(whereGiven(source, path), 'LS_PROFILE_UNKNOWN', profileErrors.LS_PROFILE_UNKNOWN(key, near())),
+    profileIssue(
+      whereGiven(source, path),
+      'LS_PROFILE_UNKNOWN',
+      profileErrors.LS_PROFILE_UNKNOWN(key, near()),
+    ),
   ];
 }
 

@@ -31,7 +31,8 @@ export type CoercionIssue = Readonly<{ at: number; found: string; wanted: string
  * `warning`: a warning, because earlier releases accepted the value although it may mean something else. `remark`: a
  * warning with which `profiles check` still succeeds.
  */
-export type CoercedValue = Readonly<{ value: unknown; warning?: CoercionIssue; remark?: CoercionIssue }> | CoercionIssue;
+export type CoercedValue =
+  Readonly<{ value: unknown; warning?: CoercionIssue; remark?: CoercionIssue }> | CoercionIssue;
 
 /** Returns values that are impossible for this option unchanged, so that the schema reports them. */
 export function coerceValue(option: AnyOption, raw: RawValue): CoercedValue {

@@ -9,7 +9,14 @@ import { isLoopbackHost } from './cross-key-rules.ts';
 import { valueAt } from './parse-yaml.ts';
 import { profileErrors, type ProfileIssue } from './errors.ts';
 import { validateProfile, type ValidatedSource, type ProfileRequest } from './load.ts';
-import { isCollection, isSecret, pairMismatches, effectiveValue, type PairMismatch, type EffectiveValues } from './pair-rules.ts';
+import {
+  isCollection,
+  isSecret,
+  pairMismatches,
+  effectiveValue,
+  type PairMismatch,
+  type EffectiveValues,
+} from './pair-rules.ts';
 import { profileKeys, type Profile } from './collect-options.ts';
 
 type ServerName = Profile['server'];
@@ -60,7 +67,11 @@ export function pairWarnings(primary: Profile, secondary: Profile): string[] {
   });
 }
 
-function mismatchIssue({ leaf, there, mine, theirs }: PairMismatch, side: Side, other: NamedSide): ProfileIssue {
+function mismatchIssue(
+  { leaf, there, mine, theirs }: PairMismatch,
+  side: Side,
+  other: NamedSide,
+): ProfileIssue {
   const { key, path, option } = leaf;
   // Secrets and whole lists are not shown.
   const shown = (value: unknown): string =>

@@ -64,7 +64,10 @@ export async function readCachedConfiguration(
   return files.flatMap(({ name, text }) => (text === null ? [] : [{ name, text }]));
 }
 
-export async function cacheConfiguration({ directory }: EnterpriseSource, files: Configuration): Promise<void> {
+export async function cacheConfiguration(
+  { directory }: EnterpriseSource,
+  files: Configuration,
+): Promise<void> {
   // It may contain addresses with which anyone can send messages.
   await mkdir(directory, { recursive: true, mode: 0o700 });
   for (const { name, text } of files) {
@@ -79,7 +82,11 @@ export async function cacheConfiguration({ directory }: EnterpriseSource, files:
  * Combines the server's own file and the files below it into one profile. Each error is reported at its own
  * place: errors in files from an enterprise server must be corrected there.
  */
-export function mergeLayers(own: ProfileSource, files: Configuration, { pair }: EnterpriseSource): ProfileSource {
+export function mergeLayers(
+  own: ProfileSource,
+  files: Configuration,
+  { pair }: EnterpriseSource,
+): ProfileSource {
   const below = files.map(({ name, text }) => readSource(`enterprise server: ${pair}/${name}`, text, []));
   const all = [own, ...below];
   const layerOf = (path: readonly string[]): ProfileSource =>

@@ -81,7 +81,7 @@ export const meaningWarning = (where: string, key: string, found: string, wanted
 
 /** A profile that was refused, with everything that is wrong with it. Nothing was started. */
 export class InvalidProfileError extends Error {
-  override name = 'ProfileRefused';
+  override name = 'InvalidProfileError';
   readonly code = 'LS_PROFILE_REFUSED';
   readonly issues: readonly ProfileIssue[];
 

@@ -13,7 +13,12 @@ export { profileErrors, InvalidProfileError, type ProfileIssue } from './errors.
 export { parseHostAndPort, hostAndPortText, parseHost, type HostAndPort } from './host.ts';
 export { lockLocation, witnessAddress } from './lock.ts';
 export { WITNESS_PORT } from './server-options.ts';
-export { configurationNames, cacheConfiguration, readCachedConfiguration, type Configuration } from './enterprise-layers.ts';
+export {
+  configurationNames,
+  cacheConfiguration,
+  readCachedConfiguration,
+  type Configuration,
+} from './enterprise-layers.ts';
 export {
   enterpriseIn,
   validateProfile,
@@ -31,7 +36,13 @@ export { optionsManual, optionsText, profileText, shortProfileText } from './pri
 export { storePermissionWarnings, securityWarnings, type SecurityWarning } from './security-warnings.ts';
 export { addressesIn } from './member.ts';
 export { memberKey, ownMemberKey } from './member-key.ts';
-export { isCollection, pairMismatches, effectiveValuesOf, type PairMismatch, type EffectiveValues } from './pair-rules.ts';
+export {
+  isCollection,
+  pairMismatches,
+  effectiveValuesOf,
+  type PairMismatch,
+  type EffectiveValues,
+} from './pair-rules.ts';
 export { LARGE_FILE_BYTES_MAX, readTextFile } from './text-file.ts';
 export { counterpartOf, optionAt, settingsIn, type ProfileSetting } from './settings.ts';
 export { applyChanges, type ProfileChange } from './write.ts';

@@ -51,7 +51,8 @@ export class InstallPaths {
    * `home`; null if there is none.
    */
   legacyDataDirectory(path: string, home: string): string | null {
-    if (this.isCheckout || home === this.#checkoutData || !isBelow(path, home) || existsSync(path)) return null;
+    if (this.isCheckout || home === this.#checkoutData || !isBelow(path, home) || existsSync(path))
+      return null;
     const previous = join(this.#checkoutData, relative(home, path));
     return existsSync(previous) ? this.#checkoutData : null;
   }

@@ -3,7 +3,12 @@ import type { ProfileIssue, ProfileErrorCode } from './errors.ts';
 import { isRecord } from './parse-yaml.ts';
 import { redactKey, redactCredentials } from './redact.ts';
 
-export const profileIssue = (where: string, code: ProfileErrorCode, text: string, key?: string): ProfileIssue => ({
+export const profileIssue = (
+  where: string,
+  code: ProfileErrorCode,
+  text: string,
+  key?: string,
+): ProfileIssue => ({
   where,
   code,
   text,

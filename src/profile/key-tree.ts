@@ -16,7 +16,9 @@ export function nodeAt(path: readonly string[]): ProfileKey['option'] | OptionTr
       node = node.of;
       continue;
     }
-    const below: ProfileKey['option'] | OptionTree | undefined = Object.hasOwn(node, name) ? node[name] : undefined;
+    const below: ProfileKey['option'] | OptionTree | undefined = Object.hasOwn(node, name)
+      ? node[name]
+      : undefined;
     if (below === undefined) return null;
     node = below;
   }

@@ -9,7 +9,13 @@ import { dirname, resolve } from 'node:path';
 import { errorText, required, shellQuote, shellSplit } from '../base/index.ts';
 import { checkSource } from './check.ts';
 import { profileErrors, InvalidProfileError, type ProfileIssue } from './errors.ts';
-import { enterpriseOf, readCachedConfiguration, mergeLayers, type Configuration, type EnterpriseSource } from './enterprise-layers.ts';
+import {
+  enterpriseOf,
+  readCachedConfiguration,
+  mergeLayers,
+  type Configuration,
+  type EnterpriseSource,
+} from './enterprise-layers.ts';
 import { foreignKind, withLock } from './lock.ts';
 import { isMember, memberSource } from './member.ts';
 import { installPaths, type InstallPaths } from './install-paths.ts';

@@ -22,7 +22,8 @@ const KEYS: Readonly<Record<LockKind, readonly LockKey[]>> = {
 const ADDRESS_WANTED = `the address of the witness, for example 10.0.0.9 or 10.0.0.9:${WITNESS_PORT}`;
 
 /** Returns host and port of the witness in a checked profile with `kind: witness`. */
-export const witnessAddress = ({ at }: Pick<Profile['lock'], 'at'>): HostAndPort => parseHostAndPort(at, WITNESS_PORT);
+export const witnessAddress = ({ at }: Pick<Profile['lock'], 'at'>): HostAndPort =>
+  parseHostAndPort(at, WITNESS_PORT);
 
 /** Returns the location of the lock, for display. */
 export const lockLocation = ({
@@ -81,7 +82,12 @@ function requiredKeyIssues(source: ProfileSource, key: string, wanted: string): 
   return [{ where: source.where(path, 'key'), code: 'LS_PROFILE_MISSING', text, key }];
 }
 
-const invalidValue = ({ where }: ProfileSource, key: string, found: string, wanted: string): ProfileIssue => ({
+const invalidValue = (
+  { where }: ProfileSource,
+  key: string,
+  found: string,
+  wanted: string,
+): ProfileIssue => ({
   where: where(key.split('.'), 'value'),
   code: 'LS_PROFILE_VALUE',
   text: profileErrors.LS_PROFILE_VALUE(key, found, wanted),
@@ -108,6 +114,8 @@ function withWitness(source: ProfileSource): Completed {
     const completed = { ...values, lock: { ...lock, at: hostAndPortText(witness) }, gateway };
     return { source: { ...source, values: completed }, issues: [] };
   } catch (error) {
-    return failed([invalidValue(source, 'lock.at', 'no address', `that of the witness: ${errorText(error)}`)]);
+    return failed([
+      invalidValue(source, 'lock.at', 'no address', `that of the witness: ${errorText(error)}`),
+    ]);
   }
 }

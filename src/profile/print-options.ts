@@ -3,7 +3,14 @@
  * every key. All three use the same definitions.
  */
 import { parseDocument, stringify } from 'yaml';
-import { isOption, profileKeys, keysBelow, profileOptions, sectionDescriptions, type ProfileKey } from './collect-options.ts';
+import {
+  isOption,
+  profileKeys,
+  keysBelow,
+  profileOptions,
+  sectionDescriptions,
+  type ProfileKey,
+} from './collect-options.ts';
 import { defaultOf, expectedText } from './describe-option.ts';
 import type { AnyOption, OptionTree } from '../base/index.ts';
 import { nodeAt } from './key-tree.ts';
@@ -127,7 +134,12 @@ const scalarOf = (value: unknown): string | number | boolean | null =>
  */
 function describeOption(option: AnyOption): string {
   const defaultValue = defaultOf(option);
-  const defaultText = defaultValue === null ? 'Required.' : defaultValue === '' ? 'Default: empty.' : `Default: ${defaultValue}.`;
+  const defaultText =
+    defaultValue === null
+      ? 'Required.'
+      : defaultValue === ''
+        ? 'Default: empty.'
+        : `Default: ${defaultValue}.`;
   return `${option.meaning} ${capital(expectedText(option))}. ${defaultText}${describeRelation(option)}`;
 }
 
@@ -153,7 +165,11 @@ const capital = (text: string): string => text.charAt(0).toUpperCase() + text.sl
 const cell = (text: string): string => text.replaceAll('|', '\\|');
 const defaultCell = (option: AnyOption): string => {
   const defaultValue = defaultOf(option);
-  return defaultValue === null ? 'required' : defaultValue === '' ? 'empty' : `\`${defaultValue.replaceAll('\n', '\\n')}\``;
+  return defaultValue === null
+    ? 'required'
+    : defaultValue === ''
+      ? 'empty'
+      : `\`${defaultValue.replaceAll('\n', '\\n')}\``;
 };
 
 function wrap(text: string, indent: string): string[] {

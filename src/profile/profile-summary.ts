@@ -9,7 +9,11 @@ import { profileKeysOf } from './collect-options.ts';
 import { validateProfile, type ProfileRequest } from './load.ts';
 
 /** `ports`: those of both servers, including disabled listeners. */
-export type ProfileSummary = Readonly<{ name: string; ports: readonly number[]; floating?: readonly string[] }>;
+export type ProfileSummary = Readonly<{
+  name: string;
+  ports: readonly number[];
+  floating?: readonly string[];
+}>;
 
 const PORT = /^(?:(?:listeners\..+|backchannel|admin|web|peer)\.port|peer\.\w+Port)$/;
 

@@ -73,7 +73,10 @@ function valueIssue(
 ): ProfileIssue {
   const shown = foundText(found ?? valueAt(source.values, path));
   const text = profileErrors.LS_PROFILE_VALUE(path.join('.'), shown, wanted);
-  return { ...profileIssue(source.where(path, 'value'), 'LS_PROFILE_VALUE', text, path.join('.')), isWarning };
+  return {
+    ...profileIssue(source.where(path, 'value'), 'LS_PROFILE_VALUE', text, path.join('.')),
+    isWarning,
+  };
 }
 
 type ValueIssue = Readonly<{ path: readonly string[]; found?: unknown; wanted: string; isWarning?: boolean }>;

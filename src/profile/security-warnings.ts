@@ -32,7 +32,9 @@ export async function securityWarnings(profile: Profile, file: string): Promise<
       ...Object.values(forwards).flatMap((one) => [one.passwordFile, one.keyFile, one.http.headersFile]),
     ].filter((path) => path !== ''),
   ];
-  const open = await Promise.all(secretFiles.map(async (path) => ((await isWorldReadable(path)) ? [path] : [])));
+  const open = await Promise.all(
+    secretFiles.map(async (path) => ((await isWorldReadable(path)) ? [path] : [])),
+  );
   return [
     ...weakSecrets(profile),
     ...[...new Set(open.flat())].map((path): SecurityWarning => ({

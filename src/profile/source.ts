@@ -54,7 +54,11 @@ export function readSource(file: string, text: string, sets: readonly string[]):
     profileIssue(position(at), 'LS_PROFILE_SYNTAX', profileErrors.LS_PROFILE_SYNTAX(why)),
   );
   const reportedKeys = new Set<string>();
-  const coerceKey = ({ path, key, option }: ProfileKey, raw: RawValue, positionOf: (at: number) => string): void => {
+  const coerceKey = (
+    { path, key, option }: ProfileKey,
+    raw: RawValue,
+    positionOf: (at: number) => string,
+  ): void => {
     const coerced = coerceValue(option, raw);
     if ('value' in coerced) {
       if (coerced.warning !== undefined) warn(key, positionOf(coerced.warning.at), coerced.warning);
@@ -102,7 +106,9 @@ export function readSource(file: string, text: string, sets: readonly string[]):
       const wrong = listItemIssue(rawValueOf(scalar));
       if (wrong !== null) warn(leaf.key, position(scalar.range[0] + wrong.at), wrong);
       const isFilter = leaf.option.kind === 'list' && leaf.option.of === 'a topic filter';
-      const cut = isFilter ? (truncatedFilterIssue(rawValueOf(scalar)) ?? joinedFiltersIssue(rawValueOf(scalar))) : null;
+      const cut = isFilter
+        ? (truncatedFilterIssue(rawValueOf(scalar)) ?? joinedFiltersIssue(rawValueOf(scalar)))
+        : null;
       if (cut !== null) remark(leaf.key, position(scalar.range[0] + cut.at), cut);
     }
     if (list !== null)
@@ -117,7 +123,8 @@ export function readSource(file: string, text: string, sets: readonly string[]):
       if (bound === null) continue;
       const coerced = coerceBound(rawValueOf(bound));
       if ('value' in coerced) put(values, path, coerced.value);
-      else if (typeof bound.value === 'number') warn(leaf.key, position(bound.range[0] + coerced.at), coerced);
+      else if (typeof bound.value === 'number')
+        warn(leaf.key, position(bound.range[0] + coerced.at), coerced);
       else {
         const wrong = profileErrors.LS_PROFILE_VALUE(`${leaf.key}.${side}`, coerced.found, coerced.wanted);
         issues.push(profileIssue(position(bound.range[0]), 'LS_PROFILE_VALUE', wrong, leaf.key));
@@ -155,7 +162,12 @@ export function readSource(file: string, text: string, sets: readonly string[]):
   };
 }
 
-const profileIssue = (where: string, code: ProfileIssue['code'], text: string, key?: string): ProfileIssue => ({
+const profileIssue = (
+  where: string,
+  code: ProfileIssue['code'],
+  text: string,
+  key?: string,
+): ProfileIssue => ({
   where,
   code,
   text,

@@ -14,7 +14,11 @@ import { isRecord, parseYaml, type Yaml } from './parse-yaml.ts';
 export type ProfileChange = Readonly<{ key: string; value: string }>;
 
 /** Returns the new text, or the first value that can't be written. `file`: its name, for the error. */
-export function applyChanges(file: string, text: string, changes: readonly ProfileChange[]): string | ProfileIssue {
+export function applyChanges(
+  file: string,
+  text: string,
+  changes: readonly ProfileChange[],
+): string | ProfileIssue {
   let now = text;
   for (const { key, value } of changes) {
     const path = key.split('.');

@@ -13,5 +13,5 @@ export const rescueErrors = {
 } as const;
 
 export class RescueError extends CodedError<keyof typeof rescueErrors> {
-  override name = 'RescueFault';
+  override name = 'RescueError';
 }

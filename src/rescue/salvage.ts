@@ -30,7 +30,11 @@ type BatchHandler = (messages: readonly SalvagedMessage[]) => Promise<void>;
  * Passes the messages to `take` in batches, in the order of publication. `root`: the directory of the server's
  * stores.
  */
-export async function salvageMessages(source: SalvageSource, root: string, take: BatchHandler): Promise<SalvageSummary> {
+export async function salvageMessages(
+  source: SalvageSource,
+  root: string,
+  take: BatchHandler,
+): Promise<SalvageSummary> {
   const { kind, path } = source;
   const files = kind === 'tail' ? [path] : await segmentsIn(kind === 'store' ? join(path, 'journal') : path);
   const divergedAt = kind === 'tail' ? 0 : await divergenceOf(files, root);
@@ -79,7 +83,11 @@ export const isLaterOp = (a: OpId, b: OpId): boolean =>
   a.seq > b.seq || (a.seq === b.seq && a.index > b.index);
 
 /** Returns queued messages that are still in the state but no longer in the journal. */
-async function onlyInState(path: string, files: readonly string[], divergedAt: number): Promise<SalvagedMessage[]> {
+async function onlyInState(
+  path: string,
+  files: readonly string[],
+  divergedAt: number,
+): Promise<SalvagedMessage[]> {
   const first = files[0] === undefined ? Infinity : (await archivedSegmentStart(files[0])).last.seq;
   const epochs = (await historyOf(files)).epochs;
   const state = await openLmdbState(join(path, 'state'));

@@ -35,12 +35,12 @@ import { serverStatusOf } from './api/status.ts';
 import { PairStatusFeed } from './web/pair-status-feed.ts';
 import { WebSessions } from './web/web-sessions.ts';
 import { otherPageOf } from './web/addresses.ts';
-import { ServerServices } from '../features/services/server/services.ts';
-import { openRepositories, updateRepositoryRole } from '../features/repositories/server/repositories.ts';
-import { openTriggers, reportingRole } from '../features/alerts/server/open-triggers.ts';
+import { ServerServices } from '../features/services/server/index.ts';
+import { openRepositories, updateRepositoryRole } from '../features/repositories/server/index.ts';
+import { openTriggers, reportingRole } from '../features/alerts/server/index.ts';
 
 import type { PeerRpc } from '../ports/index.ts';
-import { openForwards } from '../features/forwards/server/open-forwards.ts';
+import { openForwards } from '../features/forwards/server/index.ts';
 
 export type AssemblyDeps = Readonly<{
   profile: Profile;
@@ -117,7 +117,11 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
     certificates: () => certificates.flatMap(({ current }) => current.expiries),
     emit,
   });
-  const services = new ServerServices({ ...common, publish: createInternalPublish(replication), repositories });
+  const services = new ServerServices({
+    ...common,
+    publish: createInternalPublish(replication),
+    repositories,
+  });
   closeLater(() => services.close());
   closeLater(() => doctor.close());
   const deadConnections = deadConnectionsOf(deps, services);
@@ -168,7 +172,8 @@ export function assemble(opened: ServerCore, deps: AssemblyDeps): ServerContext 
         updateRepositoryRole(repositories, pair);
         recorder.update(status);
         queueMonitor.update(pair.takesClients);
-        for (const one of [declaredQueueMonitor, dropMonitor, forwarding.monitor]) one.update(pair.takesClients);
+        for (const one of [declaredQueueMonitor, dropMonitor, forwarding.monitor])
+          one.update(pair.takesClients);
         deadConnections.update(pair.takesClients ? 'active' : pair.peerServes ? 'standby' : 'neither');
         takeovers.update(pair, clock.wall());
         statusFeed.onTransition(status);

@@ -14,7 +14,7 @@ import type { MetadataUpdates } from './metadata-updates.ts';
 import type { AccessBatches } from './operators/access-batches.ts';
 import type { OperatorAccounts } from './operators/operator-accounts.ts';
 import type { ProfileCall, ProfileThread } from './settings/profile-thread.ts';
-import type { ServerServices } from '../features/services/server/services.ts';
+import type { ServerServices } from '../features/services/server/index.ts';
 import type { EventRecorder } from './monitoring/event-recorder.ts';
 import type { StatusCollector } from './monitoring/status-collector.ts';
 import type { PairEvents } from './monitoring/pair-events.ts';

@@ -32,7 +32,7 @@ export const memberErrors = {
 } as const;
 
 export class MemberError extends CodedError<keyof typeof memberErrors> {
-  override name = 'MemberFault';
+  override name = 'MemberError';
 }
 
 export const serviceApiErrors = {

@@ -2,7 +2,6 @@
 export { examineWithoutServer } from './doctor/index.ts';
 export { checkCertificates } from './clients/listeners.ts';
 export type { Endpoints, ServerClient } from './api/endpoints.ts';
-export { runMember } from '../features/services/server/member/member.ts';
 export { ProfileThread } from './settings/profile-thread.ts';
 export { savePair } from './settings/save-pair.ts';
 export type { InitialPageRenderer } from './web/static-files.ts';

@@ -10,14 +10,20 @@ import { incarnation, serves, type CheckResult } from '../core/pair/index.ts';
 import { HttpPeerRpc, type WsChannel } from '../io/backchannel/index.ts';
 import { NodeScrypt } from '../io/passwords/index.ts';
 import { stopWaiting } from '../io/side-process/index.ts';
-import { extendSystemdTimeout, SystemClock, SystemRandom, isWarmUpEnabled, withSources } from '../io/system/index.ts';
+import {
+  extendSystemdTimeout,
+  SystemClock,
+  SystemRandom,
+  isWarmUpEnabled,
+  withSources,
+} from '../io/system/index.ts';
 import { serviceStopMsMax, version, type Profile, type ProfileRequest } from '../profile/index.ts';
 import { AccessController, HashSemaphore } from '../runtime/access/index.ts';
 import type { SysInfoSource } from '../runtime/connections/index.ts';
 import { ServerCore } from '../runtime/server/index.ts';
 import { openAdminPorts } from './admin.ts';
 import { assemble } from './assemble.ts';
-import { forwardsPluginOf } from '../features/forwards/server/open-forwards.ts';
+import { forwardsPluginOf } from '../features/forwards/server/index.ts';
 import { reloadCertificates } from './api/reload.ts';
 import type { ServerContext } from './context.ts';
 import { tuneGc } from './gc-tuning.ts';
@@ -122,7 +128,9 @@ class ServerProcess {
     this.#closeLater(tuneGc(clock));
     const clients = await createClientListeners({ profile, clock, log });
     const { listeners, limits } = clients;
-    const takeoverWarmUp = isWarmUpEnabled() ? createTakeoverWarmUp(() => this.#context?.pair ?? null, log) : null;
+    const takeoverWarmUp = isWarmUpEnabled()
+      ? createTakeoverWarmUp(() => this.#context?.pair ?? null, log)
+      : null;
     const pauses = new PauseMonitor({ profile, clock, state: () => this.#context?.pair.state ?? 'STOPPED' });
     this.#closeLater(() => pauses.close());
     const forwards = forwardsPluginOf(

@@ -107,7 +107,11 @@ export function parseAccessFile(file: string, content: string): AccessFile {
 type ExistingAccess = Readonly<{ users: readonly Readonly<{ name: string }>[]; rules: readonly Rule[] }>;
 
 /** Throws a `SetupError` if the pair would exceed its limits, given what is already `existing`. */
-export function checkAccessLimits(file: string, { users, rules }: AccessFile, existing: ExistingAccess): void {
+export function checkAccessLimits(
+  file: string,
+  { users, rules }: AccessFile,
+  existing: ExistingAccess,
+): void {
   const counts = {
     users: new Set([...existing.users, ...users].map(({ name }) => name)).size,
     rules: new Set([...existing.rules, ...rules].map((rule) => JSON.stringify(ruleArguments(rule)))).size,

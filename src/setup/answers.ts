@@ -36,7 +36,12 @@ export type AnswersRequest = Readonly<{
   suggested?: SuggestedDefaults | undefined;
 }>;
 
-export async function collectAnswers({ given, machine, prompter, suggested }: AnswersRequest): Promise<Answers> {
+export async function collectAnswers({
+  given,
+  machine,
+  prompter,
+  suggested,
+}: AnswersRequest): Promise<Answers> {
   if (given.share !== undefined && given.witness !== undefined)
     throw answersError(['--share, --witness: a pair has a share or a witness. Use only one of the two']);
   const empty = FLAGS.filter((flag) => !OPTIONAL_FLAGS.some((one) => one === flag)).map((flag) => [flag, '']);

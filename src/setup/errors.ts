@@ -26,5 +26,5 @@ export const setupErrors = {
 } as const;
 
 export class SetupError extends CodedError<keyof typeof setupErrors> {
-  override name = 'SetupFault';
+  override name = 'SetupError';
 }

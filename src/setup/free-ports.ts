@@ -36,7 +36,8 @@ export type Neighbours = Readonly<{
 export async function freeOffset(neighbours: Neighbours): Promise<number> {
   for (let offset = STEP; offset <= PORT_OFFSET_MAX; offset += STEP) {
     const ports = Object.values(portsAt(offset));
-    if (!ports.includes(WITNESS_PORT) && (await takenPortLines(ports, neighbours)).length === 0) return offset;
+    if (!ports.includes(WITNESS_PORT) && (await takenPortLines(ports, neighbours)).length === 0)
+      return offset;
   }
   const remedy = 'No other ports are free either. Use another machine';
   throw new SetupError('LS_SETUP_PORTS', setupErrors.LS_SETUP_PORTS([], remedy));
@@ -62,7 +63,10 @@ export async function checkPorts(
 }
 
 /** Returns a line for each port that is taken. */
-async function takenPortLines(ports: readonly number[], { pairs, isListening }: Neighbours): Promise<string[]> {
+async function takenPortLines(
+  ports: readonly number[],
+  { pairs, isListening }: Neighbours,
+): Promise<string[]> {
   const lines: string[] = [];
   for (const port of ports) {
     const owner = pairs.find((pair) => pair.ports.includes(port));
@@ -80,5 +84,7 @@ export const listeningAt =
     new Promise((settle) => {
       const probe = createServer((socket) => socket.destroy());
       probe.once('error', (error) => settle(errorCode(error) === 'EADDRINUSE'));
-      probe.listen({ port, ...(isLoopbackHost(host) ? { host } : {}) }, () => probe.close(() => settle(false)));
+      probe.listen({ port, ...(isLoopbackHost(host) ? { host } : {}) }, () =>
+        probe.close(() => settle(false)),
+      );
     });

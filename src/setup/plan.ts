@@ -17,7 +17,8 @@ import { FLAGS, lockFileIn, PAIR_NAME, type Answers } from './questions.ts';
 
 export type ServerName = Profile['server'];
 const SERVERS = ['primary', 'secondary'] as const satisfies readonly ServerName[];
-export const otherServerName = (server: ServerName): ServerName => (server === 'primary' ? 'secondary' : 'primary');
+export const otherServerName = (server: ServerName): ServerName =>
+  server === 'primary' ? 'secondary' : 'primary';
 
 const issued = z.strictObject({ certificate: z.string(), key: z.string() });
 const pairSeedSchema = z.strictObject({

@@ -6,7 +6,13 @@
 import { isIP } from 'node:net';
 import { resolve } from 'node:path';
 import { parseYesNo } from '../base/index.ts';
-import { parseHostAndPort, hostAndPortText, parseHost, isLoopbackHost, WITNESS_PORT } from '../profile/index.ts';
+import {
+  parseHostAndPort,
+  hostAndPortText,
+  parseHost,
+  isLoopbackHost,
+  WITNESS_PORT,
+} from '../profile/index.ts';
 import { floatingFrom } from './floating-address.ts';
 import { isHere, type Machine } from './machine.ts';
 
@@ -101,7 +107,8 @@ const shareOrWitness: InitQuestion = {
 
 /** Returns the questions to answer: of share and witness, only the one that is given, or one for both. */
 export function questionsFor(given: Readonly<Partial<Record<Flag, string>>>): InitQuestion[] {
-  const lockQuestion = given.witness !== undefined ? witness : given.share !== undefined ? share : shareOrWitness;
+  const lockQuestion =
+    given.witness !== undefined ? witness : given.share !== undefined ? share : shareOrWitness;
   return questions.filter((one) => one !== witness).map((one) => (one === share ? lockQuestion : one));
 }
 

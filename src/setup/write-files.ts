@@ -14,11 +14,15 @@ import { serviceUser } from './service-user.ts';
 /** Throws a `SetupError` if any of the files exists. */
 export function refuseExisting(paths: readonly string[], { directory }: PairDirectories): void {
   const existing = paths.filter((path) => existsSync(path));
-  if (existing.length > 0) throw new SetupError('LS_SETUP_THERE', setupErrors.LS_SETUP_THERE(existing, directory));
+  if (existing.length > 0)
+    throw new SetupError('LS_SETUP_THERE', setupErrors.LS_SETUP_THERE(existing, directory));
 }
 
 /** Writes all files or none: if one fails, those already written are deleted. */
-export async function writeNewFiles(files: readonly PlannedFile[], directories: PairDirectories): Promise<void> {
+export async function writeNewFiles(
+  files: readonly PlannedFile[],
+  directories: PairDirectories,
+): Promise<void> {
   refuseExisting(
     files.map(({ path }) => path),
     directories,
@@ -62,7 +66,10 @@ export function writePrivate(file: PlannedFile): Promise<void> {
   return replace([file], (path) => (isSudo ? chown(path, Number(uid), Number(gid)) : Promise.resolve()));
 }
 
-async function replace(files: readonly PlannedFile[], setOwner: (path: string) => Promise<void>): Promise<void> {
+async function replace(
+  files: readonly PlannedFile[],
+  setOwner: (path: string) => Promise<void>,
+): Promise<void> {
   for (const { path, text, mode } of files) {
     const temporary = `${path}.${randomBytes(4).toString('hex')}.new`;
     try {

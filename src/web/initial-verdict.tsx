@@ -18,7 +18,9 @@ export function InitialVerdict(): JSX.Element {
     return () => clearInterval(timer);
   }, []);
   const { active, ...verdict } = shown.value;
-  return <VerdictBanner verdict={verdict} active={active} age={isStale.value ? 'not responding' : undefined} />;
+  return (
+    <VerdictBanner verdict={verdict} active={active} age={isStale.value ? 'not responding' : undefined} />
+  );
 }
 
 async function poll(): Promise<void> {

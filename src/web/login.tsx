@@ -11,7 +11,10 @@ type Credentials = Readonly<{ name: string; password: string } | { token: string
 /** Returns the reason if it was refused. */
 export async function logIn(credentials: Credentials): Promise<string | null> {
   try {
-    const response = await apiFetch(location.origin, '/sign-in', { method: 'POST', body: JSON.stringify(credentials) });
+    const response = await apiFetch(location.origin, '/sign-in', {
+      method: 'POST',
+      body: JSON.stringify(credentials),
+    });
     startWebSession((await response.json()) as { pass: string } & CurrentUser); // As src/server/web/web-server.ts answers.
     return null;
   } catch (error) {

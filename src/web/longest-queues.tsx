@@ -41,7 +41,8 @@ const COLUMNS: readonly TableColumn<Row>[] = [
   },
   {
     name: 'connection',
-    cell: ({ unusedSince }) => (unusedSince === null ? 'connected' : `away since ${localDateText(unusedSince)}`),
+    cell: ({ unusedSince }) =>
+      unusedSince === null ? 'connected' : `away since ${localDateText(unusedSince)}`,
   },
   { name: 'messages', kind: 'n', cell: ({ queuedMessages }) => countText(queuedMessages) },
 ];

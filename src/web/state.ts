@@ -24,7 +24,9 @@ export const isStale = computed(() => now.value - receivedAt.value > 2_000);
 
 /** Changes with each event, so the history is asked for only then. Older releases only show a new verdict. */
 export const historyKey = computed(() =>
-  [latestPair.value?.verdict.word, ...SERVERS.map((server) => latestPair.value?.[server]?.lastEventAt)].join(' '),
+  [latestPair.value?.verdict.word, ...SERVERS.map((server) => latestPair.value?.[server]?.lastEventAt)].join(
+    ' ',
+  ),
 );
 /** Some events are written late. */
 export const HISTORY_MS = 60_000;

@@ -56,7 +56,8 @@ export async function trendsOfBoth(): Promise<readonly Trend[]> {
   const servers = active === null || active !== lastActive ? SERVERS : [active];
   const responses = await Promise.allSettled(servers.map((on) => get('/trends', { on })));
   // The old numbers stay until one of them answers.
-  if (responses.every(({ status }) => status === 'rejected')) throw new NoResponseError('no server has answered');
+  if (responses.every(({ status }) => status === 'rejected'))
+    throw new NoResponseError('no server has answered');
   lastActive = active;
   const found = responses.flatMap((one) => (one.status === 'fulfilled' ? one.value.trends : []));
   const times = new Set(found.map(({ at }) => at));

@@ -20,7 +20,11 @@ type PollResult<T> = Readonly<{ data: T | null; requestKey: string; isStale: boo
  * `requestKey`: if it changes, a new request is sent immediately. The last answer stays until the new one arrives.
  * `everyMs`: pause before an answered request is repeated.
  */
-export function usePolling<T>(requestKey: string, request: () => Promise<T>, everyMs = POLL_MS): PollResult<T> {
+export function usePolling<T>(
+  requestKey: string,
+  request: () => Promise<T>,
+  everyMs = POLL_MS,
+): PollResult<T> {
   const result = useSignal<Omit<PollResult<T>, 'refresh'>>({ data: null, requestKey, isStale: false });
   const round = useSignal(0);
   useEffect(() => {
@@ -42,5 +46,9 @@ export function usePolling<T>(requestKey: string, request: () => Promise<T>, eve
       clearTimeout(timer);
     };
   }, [requestKey, round.value]);
-  return { ...result.value, isStale: result.value.isStale || isStale.value, refresh: () => (round.value += 1) };
+  return {
+    ...result.value,
+    isStale: result.value.isStale || isStale.value,
+    refresh: () => (round.value += 1),
+  };
 }

@@ -55,7 +55,12 @@ async function rig(more: Acts = {}): Promise<Rig> {
   const admin = await openAdmin(adminOptions(acts, { log }));
   onTestFinished(() => admin.close());
   const { adminToken } = await import('../../src/admin/token.ts');
-  const client = new AdminClient<Endpoints>({ host: '127.0.0.1', port: admin.port, secret: SECRET, by: 'ann' });
+  const client = new AdminClient<Endpoints>({
+    host: '127.0.0.1',
+    port: admin.port,
+    secret: SECRET,
+    by: 'ann',
+  });
   return { admin, client, asked, changes, lines, token: adminToken(SECRET) };
 }
 
@@ -86,7 +91,11 @@ test('orders reach the server, and its report comes back', async () => {
 
 test('a request without the secret is refused and has no effect', async () => {
   const made = await rig();
-  const stranger = new AdminClient<Endpoints>({ host: '127.0.0.1', port: made.admin.port, secret: 'another' });
+  const stranger = new AdminClient<Endpoints>({
+    host: '127.0.0.1',
+    port: made.admin.port,
+    secret: 'another',
+  });
   await expect(stranger.post('/switchover', { why: 'mischief' })).rejects.toMatchObject({
     code: 'LS_ADMIN_TOKEN',
   });

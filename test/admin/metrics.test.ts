@@ -60,9 +60,9 @@ test('health is told without a token, in the ways that balancers ask', async () 
   expect(await health(active)).toEqual([200, 200, 200, 200]);
   expect(await health(passive)).toEqual([200, 200, 503, 200]);
   expect(await health(alone)).toEqual([200, 200, 200, 503]);
-  expect(await health({ ...active, looks: [healthResult('share', { why: 'it hangs', remedy: 'mend it' })] })).toEqual(
-    [200, 200, 200, 503],
-  );
+  expect(
+    await health({ ...active, looks: [healthResult('share', { why: 'it hangs', remedy: 'mend it' })] }),
+  ).toEqual([200, 200, 200, 503]);
   const ask = await server(active);
   expect((await ask('/health/serving', { method: 'HEAD' })).status).toBe(200);
   expect((await ask('/health/serving', { method: 'OPTIONS' })).status).toBe(200);

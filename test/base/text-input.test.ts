@@ -1,7 +1,14 @@
 /** Text in all the forms that people type and programs save. Source: Unicode 15, YAML 1.2.2 §5.2. */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { parseQuantity, decodeText, SIZE_UNITS, TIME_UNITS, typedTextIssue, parseYesNo } from '../../src/base/index.ts';
+import {
+  parseQuantity,
+  decodeText,
+  SIZE_UNITS,
+  TIME_UNITS,
+  typedTextIssue,
+  parseYesNo,
+} from '../../src/base/index.ts';
 
 test.each([
   ['Werk Süd, Jörg & Søn', null],

@@ -82,7 +82,9 @@ test('hints name the pair in exactly the commands that take --pair', async () =>
       ? command.options.some(({ long }) => long === '--pair')
       : command.commands.every(takesPair);
   const { commands } = await createProgram();
-  const hinted = commands.filter((one) => addInstanceToHints('x', `run lockstep ${one.name()}`).includes('--pair x'));
+  const hinted = commands.filter((one) =>
+    addInstanceToHints('x', `run lockstep ${one.name()}`).includes('--pair x'),
+  );
   expect(hinted.map((one) => one.name())).toEqual(commands.filter(takesPair).map((one) => one.name()));
 });
 

@@ -91,8 +91,8 @@ test.each<[string, 4 | 5, string, string]>([
 
 test('packets that another implementation made are read as it meant them', () => {
   const said = (level: 4 | 5, ...packets: Parameters<typeof generate>[0][]): string[] =>
-    checkPackets(level, Buffer.concat(packets.map((one) => generate(one, { protocolVersion: level })))).map((one) =>
-      describePacket(level, one),
+    checkPackets(level, Buffer.concat(packets.map((one) => generate(one, { protocolVersion: level })))).map(
+      (one) => describePacket(level, one),
     );
   expect(
     said(

@@ -13,7 +13,7 @@ export const BYSTANDER = 'by-';
 export const BYSTANDERS_TOPIC = 'by/';
 
 export class BystanderError extends Error {
-  override name = 'Disturbed';
+  override name = 'BystanderError';
 }
 
 export class Bystander {

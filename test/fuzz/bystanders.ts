@@ -134,14 +134,16 @@ export class Bystanders {
   #checkTopic(topic: string, number: number): void {
     if (topic.endsWith('/shared')) {
       const taken = this.#shared.get(topic) ?? 0;
-      if (taken !== number) throw new BystanderError(`of ${number} on ${topic} those that share took ${taken}`);
+      if (taken !== number)
+        throw new BystanderError(`of ${number} on ${topic} those that share took ${taken}`);
       return;
     }
     for (const each of this.#consumers) {
       if (each.clientId.includes('shared')) continue;
       if (each === this.#visitor && (!this.isVisited || topic.endsWith('/0'))) continue;
       const last = this.#last.get(`${each.clientId} ${topic}`) ?? 0;
-      if (last !== number) throw new BystanderError(`${each.clientId} has ${last} on ${topic} and not ${number}`);
+      if (last !== number)
+        throw new BystanderError(`${each.clientId} has ${last} on ${topic} and not ${number}`);
     }
   }
 

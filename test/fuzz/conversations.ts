@@ -116,7 +116,13 @@ class Season {
     const wire = this.#world.dial();
     wire.isDeaf = this.#random.chance(0.15);
     const checker = new ResponseChecker(this.#world.packetSizeMax, this.#world.topics);
-    const talker = new FuzzClient({ random: this.#random, wire, checker, corpus: this.#corpus, tally: this.#tally });
+    const talker = new FuzzClient({
+      random: this.#random,
+      wire,
+      checker,
+      corpus: this.#corpus,
+      tally: this.#tally,
+    });
     this.#guests.push({ talker, wire });
   }
 

@@ -45,7 +45,13 @@ export class FuzzClient {
   #turns: number;
 
   constructor(
-    deps: Readonly<{ random: SimRandom; wire: Wire; checker: ResponseChecker; corpus: Corpus; tally: FuzzTotals }>,
+    deps: Readonly<{
+      random: SimRandom;
+      wire: Wire;
+      checker: ResponseChecker;
+      corpus: Corpus;
+      tally: FuzzTotals;
+    }>,
   ) {
     this.#random = deps.random;
     this.#wire = deps.wire;
@@ -68,7 +74,8 @@ export class FuzzClient {
     if (!this.#hasConnected && random.chance(0.98))
       packets.push(this.#maybeCorrupt(this.#generator.connect(), this.#isCareful ? 0.02 : 0.15));
     // Otherwise most clients would never get a message.
-    if (!this.#hasConnected && this.#isCareful && random.chance(0.7)) packets.push(this.#generator.subscribe());
+    if (!this.#hasConnected && this.#isCareful && random.chance(0.7))
+      packets.push(this.#generator.subscribe());
     this.#hasConnected = true;
     for (let n = random.below(7); n > 0; n -= 1) packets.push(this.#next());
     this.#send(Buffer.concat(packets));

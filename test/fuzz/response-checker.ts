@@ -3,7 +3,13 @@
  * be valid (as in the conformance tests) and respect the client's version and limits, including the number of
  * messages in flight. The shipped decoder reads the client's own packets, even corrupt ones.
  */
-import { Decoder, MqttViolation, type Connect, type ProtocolLevel, type Packet } from '../../src/core/mqtt/index.ts';
+import {
+  Decoder,
+  MqttViolation,
+  type Connect,
+  type ProtocolLevel,
+  type Packet,
+} from '../../src/core/mqtt/index.ts';
 import { ConnectionRules } from '../conformance/harness/connection-rules.ts';
 import type { PropertyName } from '../conformance/harness/fields.ts';
 import { checkPackets, type ReceivedPacket } from '../conformance/harness/packet-checker.ts';

@@ -92,7 +92,8 @@ describe.runIf(mayBoot)('by the manual alone', { timeout: 600_000 }, () => {
 
   describe.each(['docker', 'podman'] as const)('one machine with %s', (engine) => {
     let machine: DebianMachine;
-    const there = (command: string): Promise<string> => machine.runOrThrow(`set -e; cd /root/lockstep; ${command}`);
+    const there = (command: string): Promise<string> =>
+      machine.runOrThrow(`set -e; cd /root/lockstep; ${command}`);
     const inspected = async (service: string, format: string): Promise<string> =>
       (await there(`docker inspect -f '${format}' lockstep_${service}_1`)).trim();
     const protectedAgain = (): Promise<string> =>

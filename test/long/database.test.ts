@@ -95,7 +95,12 @@ test('PostgreSQL is restored from an earlier day: whom its rows do not name ends
   const database = await startDatabase();
   const saved = `${database.data}-saved`;
   const keep = { recursive: true, preserveTimestamps: true };
-  const site = await ServiceSite.of(await freshPair(), ['m1', 'm2', 'm3'], SERVICES, databaseRegistry(database));
+  const site = await ServiceSite.of(
+    await freshPair(),
+    ['m1', 'm2', 'm3'],
+    SERVICES,
+    databaseRegistry(database),
+  );
   await database.stop();
   await cp(database.data, saved, keep);
   owned(saved);

@@ -12,8 +12,13 @@ import { expect, onTestFinished, test } from 'vitest';
 import { serverCertificate } from '../../src/io/certificates/index.ts';
 import type { RegistryRow } from '../../src/features/services/core/index.ts';
 import { DatabaseRegistry } from '../../src/features/services/io/registry/index.ts';
-import type { ServiceRegistry } from '../../src/ports/index.ts';
-import { DATABASE_KINDS, startDatabase, type Database, type DatabaseKind } from '../support/servers/database.ts';
+import type { ServiceRegistry } from '../../src/features/services/ports/index.ts';
+import {
+  DATABASE_KINDS,
+  startDatabase,
+  type Database,
+  type DatabaseKind,
+} from '../support/servers/database.ts';
 import { scaledTimeout } from '../support/timeout-scale.ts';
 import { authority } from '../support/processes/pair-certificate.ts';
 import { TestService, overlaps, type ServiceRun } from '../support/processes/test-service.ts';

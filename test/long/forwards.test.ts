@@ -7,7 +7,12 @@
 import { test } from 'vitest';
 import { renewedCertificates } from '../system/forwarding/certificates.ts';
 import { strictClouds } from '../system/forwarding/clouds.ts';
-import { badService, changedTable, killedAlternately, restoredDatabase } from '../system/forwarding/destination-faults.ts';
+import {
+  badService,
+  changedTable,
+  killedAlternately,
+  restoredDatabase,
+} from '../system/forwarding/destination-faults.ts';
 import * as faults from '../system/forwarding/pair-faults.ts';
 import { openSite } from '../system/forwarding/site.ts';
 import { overfilled, smallSite, warnedInTime } from '../system/forwarding/small-disk.ts';

@@ -10,7 +10,12 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import type { ServerName } from '../../src/core/pair/index.ts';
 import { checkDelivery } from '../support/clients/mqtt-js.ts';
-import { directoryOf, pairWithRepository, repositoriesOn, save } from '../support/processes/repository-pair.ts';
+import {
+  directoryOf,
+  pairWithRepository,
+  repositoriesOn,
+  save,
+} from '../support/processes/repository-pair.ts';
 import type { PairUnderTest } from '../support/processes/pair.ts';
 import { freshPair } from '../support/processes/traffic.ts';
 import { LatencyLoad } from './client-latency.ts';
@@ -77,7 +82,10 @@ async function withoutFolder(): Promise<void> {
 }
 
 test('100,000 files in more folders than the system tells of are copied, their changes are found by looking, and messages go on all the while', async () => {
-  const pair = await pairWithRepository('', ['synchronisation.settleTime=1000', 'synchronisation.scanInterval=20000']);
+  const pair = await pairWithRepository('', [
+    'synchronisation.settleTime=1000',
+    'synchronisation.scanInterval=20000',
+  ]);
   confine(pair);
   for (let folder = 0; folder < FOLDERS; folder += 1) {
     const path = join(directoryOf(pair, 'primary'), `application-${folder}`);
@@ -132,7 +140,11 @@ test('100,000 files in more folders than the system tells of are copied, their c
   );
   await load.publisher.finish();
   await load.subscriber.drained([load.publisher]);
-  expect(checkDelivery([load.publisher], load.subscriber)).toMatchObject({ lost: 0, unexpected: 0, outOfOrder: 0 });
+  expect(checkDelivery([load.publisher], load.subscriber)).toMatchObject({
+    lost: 0,
+    unexpected: 0,
+    outOfOrder: 0,
+  });
   // No server considered the other one dead.
   for (const [place, name] of BOTH.entries()) expect(pair.server(name).states(from[place])).toEqual([]);
   await load.end();

@@ -98,7 +98,9 @@ describe.runIf(mayBoot)('by the manual alone', () => {
   }, 1_800_000);
 
   test('a first pair is protected', async () => {
-    await Promise.all([witness, c].map((machine) => machine.runOrThrow('dpkg --force-unsafe-io -i /root/*.deb')));
+    await Promise.all(
+      [witness, c].map((machine) => machine.runOrThrow('dpkg --force-unsafe-io -i /root/*.deb')),
+    );
     await follow(a, 'Set up', 2, FIRST);
     await carry(a, 'plant-a', 'for-secondary.yaml', b);
     await carry(a, 'plant-a', 'for-witness.yaml', witness);

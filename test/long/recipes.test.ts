@@ -215,7 +215,14 @@ describe.runIf(mayBoot)('by the manual alone', () => {
     // Prints each number whose transaction was committed.
     const inserts = `n=0; while sleep 0.2; do n=$((n + 1))
       timeout 10 ${psql} -qc "insert into numbers values ($n)" 2>/dev/null && echo $n; done`;
-    const writer = new ClientProcess([...both.third.inside, 'env', `PGPASSWORD=${PASSWORD}`, 'sh', '-c', inserts]);
+    const writer = new ClientProcess([
+      ...both.third.inside,
+      'env',
+      `PGPASSWORD=${PASSWORD}`,
+      'sh',
+      '-c',
+      inserts,
+    ]);
     const hasEveryRowOn = async (machine: DebianMachine): Promise<void> => {
       const { length } = writer.lines;
       await expect.poll(() => writer.lines.length, SLOWLY).toBeGreaterThan(length + 5);

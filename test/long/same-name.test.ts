@@ -43,7 +43,9 @@ test('both servers of a pair have one name in its registry: a service never runs
   const pair = await freshPair(['registry.heartbeat=300', 'registry.lease=3000', 'registry.name=site']);
   const diary = await TestService.open(pair);
   for (const server of ['primary', 'secondary'] as const)
-    pair.serverSettings[server].push(`services={ report: { command: [${diary.program}, ${diary.file}], run: one } }`);
+    pair.serverSettings[server].push(
+      `services={ report: { command: [${diary.program}, ${diary.file}], run: one } }`,
+    );
   await pair.startBoth();
   const first = await pair.until('the service', async () => (await diary.runs())[0] ?? null);
   await pair.until('two leases later', async () =>

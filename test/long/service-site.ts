@@ -20,7 +20,8 @@ export async function pairRegistry(pair: PairUnderTest, host = '127.0.0.1'): Pro
   return `url: "${host}:${primary.admin}, ${host}:${secondary.admin}", passwordFile: ${file}`;
 }
 
-export const databaseRegistry = ({ url }: Readonly<{ url: string }>): string => `kind: postgres, url: "${url}"`;
+export const databaseRegistry = ({ url }: Readonly<{ url: string }>): string =>
+  `kind: postgres, url: "${url}"`;
 
 export class ServiceSite {
   readonly members: Members;

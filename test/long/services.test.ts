@@ -223,7 +223,8 @@ test.runIf(canHang)(
     const program = join(pair.home, 'hangs.sh');
     await writeFile(program, `#!/bin/sh\necho "$LOCKSTEP_SERVER" >> ${diary}\ncat ${hung.file}\nsleep 600\n`);
     await chmod(program, 0o755);
-    for (const server of BOTH) pair.serverSettings[server].push(`services={ report: { command: [${program}] } }`);
+    for (const server of BOTH)
+      pair.serverSettings[server].push(`services={ report: { command: [${program}] } }`);
     pair.hosts.primary = { ...pair.hosts.primary, command: hung.command };
     const begins = async (): Promise<string[]> =>
       (await readFile(diary, 'utf8').catch(() => '')).split('\n').slice(0, -1);

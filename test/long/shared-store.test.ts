@@ -51,7 +51,13 @@ async function startActiveMq(directory: string, mqttPort: number, stompPort: num
   for (const library of LIBRARIES) await symlink(library, join(directory, 'lib', basename(library)));
   const places = [`home=${HOME}`, `base=${directory}`];
   const java = ['java', '-XX:TieredStopAtLevel=1', ...places.map((place) => `-Dactivemq.${place}`)];
-  const broker = new ClientProcess([...java, '-jar', `${HOME}/bin/activemq.jar`, 'start', `xbean:file:${file}`]);
+  const broker = new ClientProcess([
+    ...java,
+    '-jar',
+    `${HOME}/bin/activemq.jar`,
+    'start',
+    `xbean:file:${file}`,
+  ]);
   const listens = async (): Promise<string> => {
     const socket = connectTo(stompPort, '127.0.0.1');
     const result = await once(socket, 'connect').then(

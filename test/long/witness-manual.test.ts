@@ -100,14 +100,15 @@ describe.runIf(mayBoot)('by the manual alone', () => {
 
   test('the service is valid, and its files belong to its own user', async () => {
     expect(await witness.runOrThrow('systemd-analyze verify lockstep-witness.service')).toBe('');
-    expect(await witness.runOrThrow('find /var/lib/lockstep-witness ! -user lockstep-witness -o -perm /077')).toBe(
-      '',
-    );
+    expect(
+      await witness.runOrThrow('find /var/lib/lockstep-witness ! -user lockstep-witness -o -perm /077'),
+    ).toBe('');
   });
 
   test('the witness is back after it was killed or upgraded, and neither server changes its state', async () => {
     const before = await states();
-    const pid = (): Promise<string> => witness.runOrThrow('systemctl show --property=MainPID lockstep-witness');
+    const pid = (): Promise<string> =>
+      witness.runOrThrow('systemctl show --property=MainPID lockstep-witness');
     await witness.runOrThrow('systemctl kill --signal=KILL lockstep-witness');
     await witness.until('systemctl show --property=NRestarts lockstep-witness', /=1/);
     await witness.until('lockstep witness', /has the lock/);
@@ -169,7 +170,9 @@ describe.runIf(mayBoot)('by the manual alone', () => {
     await follow(witness, 'Replace the witness', 3);
     const [line = ''] = /lock: \{.*/.exec(PAGE.step('Move the witness', 2)) ?? [];
     const edit = `sed -i -E '/^(lock|gateway):/,/^$/d' $each && echo '${line}' >>$each`;
-    await both.each((machine) => machine.runOrThrow(`for each in /etc/lockstep/*/peer.yaml; do ${edit}; done`));
+    await both.each((machine) =>
+      machine.runOrThrow(`for each in /etc/lockstep/*/peer.yaml; do ${edit}; done`),
+    );
     const active = await both.active();
     for (const name of [active === 'primary' ? 'secondary' : 'primary', active] as const)
       await follow(both[name], 'Move the witness', 3);

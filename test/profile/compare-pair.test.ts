@@ -4,7 +4,13 @@
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { profileKeys, loadProfile, pairWarnings, pairIssues, projectDirectory } from '../../src/profile/index.ts';
+import {
+  profileKeys,
+  loadProfile,
+  pairWarnings,
+  pairIssues,
+  projectDirectory,
+} from '../../src/profile/index.ts';
 import { scratchDirectory } from '../support/scratch-directory.ts';
 
 type Server = 'primary' | 'secondary';

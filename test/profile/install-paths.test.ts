@@ -23,7 +23,11 @@ test('a checkout keeps its data beside the source; what is installed, in a direc
     expect(places.home({ LOCKSTEP_HOME: '/data', STATE_DIRECTORY: '/other' })).toBe('/data');
 });
 
-const faultsOf = async (paths: InstallPaths, home: string, sets: readonly string[] = []): Promise<string[]> => {
+const faultsOf = async (
+  paths: InstallPaths,
+  home: string,
+  sets: readonly string[] = [],
+): Promise<string[]> => {
   const file = join(projectDirectory, 'profiles/haprofile1/primary/peer.yaml');
   const request = { file, server: 'primary', home, sets, purpose: 'run', paths } as const;
   const refusal: unknown = await loadProfile(request).then(

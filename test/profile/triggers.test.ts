@@ -226,7 +226,13 @@ test.each([
   const home = await scratchDirectory('triggers');
   const file = join(home, 'peer.yaml');
   await writeFile(file, `services: { report: {} }\n${HEAD}${trigger}`);
-  const { issues: found } = await validateProfile({ file, server: 'primary', home, sets: [], purpose: 'look' });
+  const { issues: found } = await validateProfile({
+    file,
+    server: 'primary',
+    home,
+    sets: [],
+    purpose: 'look',
+  });
   expect(found).toEqual([
     expect.objectContaining({ isWarning: true, text: expect.stringMatching(wanted) as string }),
   ]);
@@ -237,7 +243,13 @@ test('a mail server with its port, and a password file that is not there, are wa
   const file = join(home, 'peer.yaml');
   const head = HEAD.replace('host: mail.example.org', 'host: "mail.example.org:587"');
   await writeFile(file, `${head}  a: { email: { to: ops@example.org } }\n`);
-  const { issues: found } = await validateProfile({ file, server: 'primary', home, sets: [], purpose: 'run' });
+  const { issues: found } = await validateProfile({
+    file,
+    server: 'primary',
+    home,
+    sets: [],
+    purpose: 'run',
+  });
   expect(found.filter(({ isWarning }) => isWarning).map(({ text }) => text)).toEqual([
     'mail.host: found "mail.example.org:587", expected only the host: mail.example.org, with the port in mail.port: 587',
     'mail.passwordFile: found "secrets/mail", expected an existing file that this user has permission to read',

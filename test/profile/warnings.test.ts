@@ -12,7 +12,14 @@ store: { path: store }
 `;
 
 const read = (text: string): Promise<ValidatedSource> =>
-  validateProfile({ file: 'p', server: 'primary', home: '/', sets: [], purpose: 'look', text: `${HEAD}${text}\n` });
+  validateProfile({
+    file: 'p',
+    server: 'primary',
+    home: '/',
+    sets: [],
+    purpose: 'look',
+    text: `${HEAD}${text}\n`,
+  });
 
 const forward = (keys: string): string => `forwards: { x: { from: a/#, ${keys} } }`;
 const TABLE = 'sql: { table: t, columns: { a: time } }';

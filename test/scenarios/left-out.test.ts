@@ -16,7 +16,8 @@ const FOR_EVER_MS = 3_600_000;
 
 /** Claims ignore whether clients can reach the server. */
 const portsNotBound: Plant = {
-  step: (step) => stepWithResponses(step, ({ type }) => (type === 'bindPorts' ? { type: 'portsBound' } : null)),
+  step: (step) =>
+    stepWithResponses(step, ({ type }) => (type === 'bindPorts' ? { type: 'portsBound' } : null)),
 };
 
 /**

@@ -105,7 +105,10 @@ test('a complete command line asks nothing, even at a terminal', async () => {
   await collectAnswers({
     given,
     machine: FIRST,
-    prompter: { ask: ({ flag }) => expect.unreachable(`it asks for --${flag}`), showError: expect.unreachable },
+    prompter: {
+      ask: ({ flag }) => expect.unreachable(`it asks for --${flag}`),
+      showError: expect.unreachable,
+    },
   });
 });
 

@@ -6,7 +6,12 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { ruleArguments } from '../../src/core/access/index.ts';
-import { parseAccessFile, accessText, importedProfileText, importMosquittoConf } from '../../src/setup/index.ts';
+import {
+  parseAccessFile,
+  accessText,
+  importedProfileText,
+  importMosquittoConf,
+} from '../../src/setup/index.ts';
 import { scratchDirectory } from '../support/scratch-directory.ts';
 
 const HASH = '$7$101$FZ4KnkAqcq8nsH2v$Wh0zH8/n8I0YjuNNlofuqgumm39JEiu/SkZbZ2nWSWec3FVFg3RC==';

@@ -8,9 +8,21 @@ import { existsSync } from 'node:fs';
 import { appendFile, mkdir, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
-import { loadProfile, pairWarnings, pairIssues, securityWarnings, type Profile } from '../../src/profile/index.ts';
+import {
+  loadProfile,
+  pairWarnings,
+  pairIssues,
+  securityWarnings,
+  type Profile,
+} from '../../src/profile/index.ts';
 import { refuseExisting, writeNewFiles, overwriteFiles } from '../../src/setup/write-files.ts';
-import { parseSeedFile, seedFileText, filesFor, newPair, type PairDirectories } from '../../src/setup/plan.ts';
+import {
+  parseSeedFile,
+  seedFileText,
+  filesFor,
+  newPair,
+  type PairDirectories,
+} from '../../src/setup/plan.ts';
 import type { Answers } from '../../src/setup/questions.ts';
 import { renewedCertificateFiles } from '../../src/setup/renew-certificates.ts';
 import { scratchDirectory } from '../support/scratch-directory.ts';
@@ -33,7 +45,10 @@ const answersWith = (share: string, more: Partial<Answers> = {}): Answers => ({
   ...more,
 });
 
-const profilesIn = async ({ directory, home }: PairDirectories): Promise<Record<Profile['server'], Profile>> => {
+const profilesIn = async ({
+  directory,
+  home,
+}: PairDirectories): Promise<Record<Profile['server'], Profile>> => {
   const of = (server: Profile['server']): Promise<Profile> =>
     loadProfile({ file: join(directory, server, 'peer.yaml'), server, home, sets: [], purpose: 'run' });
   return { primary: await of('primary'), secondary: await of('secondary') };
@@ -120,7 +135,9 @@ test(
       });
     expect(judged(file)).toContain('OK');
 
-    await expect(renewedCertificateFiles(at.directory, await profilesIn(at))).rejects.toThrow(/ca\.key can't be read/);
+    await expect(renewedCertificateFiles(at.directory, await profilesIn(at))).rejects.toThrow(
+      /ca\.key can't be read/,
+    );
     await writeFile(join(at.directory, 'ca.key'), authority?.key ?? '');
     await overwriteFiles(await renewedCertificateFiles(at.directory, await profilesIn(at)));
     expect(judged(file)).toContain('OK');

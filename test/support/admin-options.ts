@@ -26,7 +26,7 @@ export const adminOptions = (acts: Acts, more: Partial<AdminOptions> = {}): Admi
   status: () => passive,
   configurations: null,
   version: '1.2.3',
-  log: { say: () => undefined },
+  log: { write: () => undefined },
   ...more,
 });
 

@@ -5,9 +5,20 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import { newAuthority } from '../../src/io/certificates/index.ts';
-import { extension, newKey, sequence, signCertificate, subjectNames } from '../../src/io/certificates/x509.ts';
+import {
+  extension,
+  newKey,
+  sequence,
+  signCertificate,
+  subjectNames,
+} from '../../src/io/certificates/x509.ts';
 
-export type IssuedCertificate = Readonly<{ certificateFile: string; keyFile: string; cert: Buffer; key: Buffer }>;
+export type IssuedCertificate = Readonly<{
+  certificateFile: string;
+  keyFile: string;
+  cert: Buffer;
+  key: Buffer;
+}>;
 
 export type CertificateOptions = Readonly<{
   /** The host names and addresses of the certificate, for example `DNS:localhost` or `IP:::1`. */
@@ -63,7 +74,11 @@ export class TestAuthority {
   }
 
   /** Creates a certificate with `commonName`, in `<file>.crt` and `<file>.key`. */
-  issue(commonName: string, certificateOptions: CertificateOptions = {}, file = commonName): IssuedCertificate {
+  issue(
+    commonName: string,
+    certificateOptions: CertificateOptions = {},
+    file = commonName,
+  ): IssuedCertificate {
     return this.#written(file, commonName, certificateOptions, false);
   }
 
@@ -76,7 +91,12 @@ export class TestAuthority {
     return this.issue(commonName, { names: ['DNS:localhost', 'IP:127.0.0.1', 'IP:::1'], ...more });
   }
 
-  #written(file: string, commonName: string, certificateOptions: CertificateOptions, isSelfSigned: boolean): IssuedCertificate {
+  #written(
+    file: string,
+    commonName: string,
+    certificateOptions: CertificateOptions,
+    isSelfSigned: boolean,
+  ): IssuedCertificate {
     const { names = [], days = 30, passphrase, moreNames = [] } = certificateOptions;
     const { key: plain, publicKey } = newKey();
     const hosts = names.map((name) => name.replace(/^(DNS|IP):/, ''));

@@ -6,7 +6,12 @@
 import { test } from 'vitest';
 import { renewedCertificates } from './forwarding/certificates.ts';
 import { strictClouds } from './forwarding/clouds.ts';
-import { badService, changedTable, killedAlternately, restoredDatabase } from './forwarding/destination-faults.ts';
+import {
+  badService,
+  changedTable,
+  killedAlternately,
+  restoredDatabase,
+} from './forwarding/destination-faults.ts';
 import {
   blockedStandby,
   bothOff,

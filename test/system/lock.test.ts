@@ -132,7 +132,9 @@ describe('a share that hangs', () => {
     'and then the passive is lost too: status says that nobody is answered, until the share is back (Shrink)',
     { tags: ['long'] },
     async () => {
-      const { pair, active, passive } = await protectedPair([`timing.shrinkTimeout=${scaledTimeout(60_000)}`]);
+      const { pair, active, passive } = await protectedPair([
+        `timing.shrinkTimeout=${scaledTimeout(60_000)}`,
+      ]);
       const answersAgain = await hangs(pair, active);
       await signalKeeper(pair, active, 'SIGSTOP');
       await pair.server(active).line(/\[LS_PAIR_LOCK_LOST\]/);
@@ -285,8 +287,7 @@ test.runIf(process.getuid?.() === 0)(
     execFileSync('chmod', ['755', pair.home]);
     execFileSync('chown', ['root:root', dirname(pair.lockFile)]);
     const command = ['setpriv', '--reuid', 'nobody', '--regid', 'nogroup', '--clear-groups'];
-    for (const name of ['primary', 'secondary'] as const)
-      pair.hosts[name] = { ...pair.hosts[name], command };
+    for (const name of ['primary', 'secondary'] as const) pair.hosts[name] = { ...pair.hosts[name], command };
     const server = pair.start('primary', ['--new-pair']);
     await server.line(
       /could not take over now: .* has no permission to create \S*lock\.lck\.primary .*\[LS_LOCK_UNREACHABLE\]/,

@@ -36,13 +36,17 @@ async function secretFile(pair: PairUnderTest, text = SECRET): Promise<string> {
   return file;
 }
 
-const last = (turns: readonly ServiceRun[]): ServiceRun | undefined => turns.toSorted((a, b) => a.token - b.token).at(-1);
+const last = (turns: readonly ServiceRun[]): ServiceRun | undefined =>
+  turns.toSorted((a, b) => a.token - b.token).at(-1);
 
 test.each(['pair', 'postgres'] as const)(
   'five members, three services, a registry of kind %s: the owner of one is killed, and exactly one other takes it',
   async (kind) => {
     const times = `heartbeat: ${scaledTimeout(200)}, lease: ${scaledTimeout(1_500)}`;
-    const pair = await freshPair([`registry.heartbeat=${scaledTimeout(200)}`, `registry.lease=${scaledTimeout(1_500)}`]);
+    const pair = await freshPair([
+      `registry.heartbeat=${scaledTimeout(200)}`,
+      `registry.lease=${scaledTimeout(1_500)}`,
+    ]);
     const { all, services } = await diaries(pair);
     const where =
       kind === 'pair'

@@ -52,10 +52,12 @@ describe.runIf(mayBoot)('on Debian alone', () => {
     expect((await machine.run('systemctl is-active lockstep; systemctl is-enabled lockstep')).output).toBe(
       'inactive\ndisabled\n',
     );
-    expect(await machine.runOrThrow('systemd-analyze verify lockstep.service lockstep@line-2.service')).toBe('');
-    expect(await machine.runOrThrow("stat -c '%a %U:%G' /etc/lockstep /var/lib/lockstep /var/log/lockstep")).toBe(
-      '750 root:lockstep\n700 lockstep:lockstep\n750 lockstep:lockstep\n',
+    expect(await machine.runOrThrow('systemd-analyze verify lockstep.service lockstep@line-2.service')).toBe(
+      '',
     );
+    expect(
+      await machine.runOrThrow("stat -c '%a %U:%G' /etc/lockstep /var/lib/lockstep /var/log/lockstep"),
+    ).toBe('750 root:lockstep\n700 lockstep:lockstep\n750 lockstep:lockstep\n');
   });
 
   test('its service is one of a protected pair', async () => {

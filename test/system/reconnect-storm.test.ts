@@ -5,7 +5,10 @@
  */
 import { connect as dial, type Socket } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
-import { connect as connectPacket, ServerPacketDecoder } from '../../src/verify/simulator/clients/mqtt-bytes.ts';
+import {
+  connect as connectPacket,
+  ServerPacketDecoder,
+} from '../../src/verify/simulator/clients/mqtt-bytes.ts';
 import { protectedPair } from '../support/processes/traffic.ts';
 
 const CLIENTS = 1_000;

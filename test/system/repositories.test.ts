@@ -6,7 +6,15 @@
 import { chmod, mkdir, open, rename, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { waitForContents, contents, filesAsideOn, directoryOf, pairWithRepository, repositoriesOn, save } from '../support/processes/repository-pair.ts';
+import {
+  waitForContents,
+  contents,
+  filesAsideOn,
+  directoryOf,
+  pairWithRepository,
+  repositoriesOn,
+  save,
+} from '../support/processes/repository-pair.ts';
 
 test('a folder is the same on both servers, follows the role, and loses nothing that anybody wrote', async () => {
   const pair = await pairWithRepository();
@@ -112,12 +120,17 @@ test(
 );
 
 test('each server finds its own address in the same file; a damaged copy is found by reading every byte', async () => {
-  const pair = await pairWithRepository(', swap: site', ['swaps={ site: { primary: 10.0.0.1, secondary: 10.0.0.2 } }']);
+  const pair = await pairWithRepository(', swap: site', [
+    'swaps={ site: { primary: 10.0.0.1, secondary: 10.0.0.2 } }',
+  ]);
   await save(pair, 'primary', 'site.conf', '10.0.0.1,10.0.0.2,10.0.0.10');
   await save(pair, 'primary', 'notes.txt', '10.0.0.1');
   const { active } = await pair.startBoth();
   expect(active).toBe('primary');
-  await waitForContents(pair, 'secondary', { 'notes.txt': '10.0.0.1', 'site.conf': '10.0.0.2,10.0.0.1,10.0.0.10' });
+  await waitForContents(pair, 'secondary', {
+    'notes.txt': '10.0.0.1',
+    'site.conf': '10.0.0.2,10.0.0.1,10.0.0.10',
+  });
 
   const copy = join(directoryOf(pair, 'secondary'), 'notes.txt');
   const { atime, mtime } = await stat(copy);

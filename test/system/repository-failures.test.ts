@@ -10,7 +10,14 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { killedInBuilds } from '../support/processes/repository-builds.ts';
 import { connect, connected } from '../support/clients/mqtt-js.ts';
-import { waitForContents, contents, directoryOf, pairWithRepository, save, savedAsByVim } from '../support/processes/repository-pair.ts';
+import {
+  waitForContents,
+  contents,
+  directoryOf,
+  pairWithRepository,
+  save,
+  savedAsByVim,
+} from '../support/processes/repository-pair.ts';
 import { canMount, smallDisks } from '../support/machines/small-disks.ts';
 import { Traffic } from '../support/processes/traffic.ts';
 

@@ -7,7 +7,13 @@
 import { chmod, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { waitForContents, contents, directoryOf, pairWithRepository, save } from '../support/processes/repository-pair.ts';
+import {
+  waitForContents,
+  contents,
+  directoryOf,
+  pairWithRepository,
+  save,
+} from '../support/processes/repository-pair.ts';
 import { RELEASE_0_2, releasedProgram } from '../support/processes/releases.ts';
 
 test(

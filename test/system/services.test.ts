@@ -94,7 +94,10 @@ test(
   'a service on one of the servers stays where it is when the other one serves, and moves when its server dies or an operator says so',
   { tags: ['long'] },
   async () => {
-    const pair = await freshPair([`registry.heartbeat=${scaledTimeout(200)}`, `registry.lease=${scaledTimeout(1_500)}`]);
+    const pair = await freshPair([
+      `registry.heartbeat=${scaledTimeout(200)}`,
+      `registry.lease=${scaledTimeout(1_500)}`,
+    ]);
     const diary = await TestService.open(pair);
     for (const server of ['primary', 'secondary'] as const)
       pair.serverSettings[server].push(

@@ -20,7 +20,12 @@ import { freshPair, protectedPair } from '../support/processes/traffic.ts';
 const isInstalled = spawnSync('mosquitto_pub', ['--help']).error === undefined;
 const REASON = isInstalled ? '' : ' (skipped: apt-get install mosquitto-clients)';
 
-type Papers = Readonly<{ authority: TestAuthority; server: IssuedCertificate; client: IssuedCertificate; sets: readonly string[] }>;
+type Papers = Readonly<{
+  authority: TestAuthority;
+  server: IssuedCertificate;
+  client: IssuedCertificate;
+  sets: readonly string[];
+}>;
 
 /** A certificate for both servers, one for a client, and the settings that enable every listener. */
 function papers(): Papers {

@@ -82,7 +82,10 @@ describe.skipIf(released === null)('beside an older release', () => {
         else expect(await pair.run('wait protected --on', name)).toMatchObject({ code: 0 });
       };
       /** First the standby, then the server that was active. */
-      const replaced = async (place: HostOptions, between: (name: ServerName) => Promise<void>): Promise<void> => {
+      const replaced = async (
+        place: HostOptions,
+        between: (name: ServerName) => Promise<void>,
+      ): Promise<void> => {
         const { active, passive } = await pair.waitUntilProtected();
         for (const name of [passive, active]) {
           if (name === active) expect(await pair.run('switchover', active)).toMatchObject({ code: 0 });

@@ -192,7 +192,9 @@ class ForwardingPair {
   /** The queue must be empty. */
   async checkSent(): Promise<void> {
     const { sent, dropped, aside } = await this.sight();
-    this.#session.progress(`${this.#name}: ${this.#acknowledged} acknowledged, ${sent} confirmed by Mosquitto`);
+    this.#session.progress(
+      `${this.#name}: ${this.#acknowledged} acknowledged, ${sent} confirmed by Mosquitto`,
+    );
     if (sent < this.#acknowledged || dropped + aside > 0) process.exitCode = 1;
   }
 

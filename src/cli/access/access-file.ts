@@ -17,7 +17,13 @@ import {
 } from '../../setup/index.ts';
 import { requestAccessChange, type AccessChange } from './active-server.ts';
 import { exitCode } from '../exit-codes.ts';
-import { clientsOf, serverCommand, profileOf, type ServerName, type TargetOptions } from '../target-options.ts';
+import {
+  clientsOf,
+  serverCommand,
+  profileOf,
+  type ServerName,
+  type TargetOptions,
+} from '../target-options.ts';
 
 const PROGRESS_INTERVAL_MS = 5_000;
 /** Maximum number of unknown names to list. */
@@ -83,7 +89,9 @@ async function addAll(server: ServerName, file: string, options: TargetOptions):
     side.end();
   }
   const kept = done.there === 0 ? '' : ` ${done.there} users already existed and keep their passwords.`;
-  const rest = isComplete ? '' : ' The rest of the file was skipped; fix the error and run the command again.';
+  const rest = isComplete
+    ? ''
+    : ' The rest of the file was skipped; fix the error and run the command again.';
   console.log(`${summary()}${kept}${rest}`);
 }
 

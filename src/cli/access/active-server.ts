@@ -81,7 +81,10 @@ function refuseSuspiciousNames(change: AccessChange): void {
   }
 }
 
-export const listAccess = async (server: ServerName, options: TargetOptions): Promise<ResponseOf<'GET /access'>> =>
+export const listAccess = async (
+  server: ServerName,
+  options: TargetOptions,
+): Promise<ResponseOf<'GET /access'>> =>
   readFromActive(await profileOf(server, options, 'look'), (client) =>
     client.get('/access', {}, { timeoutMs: LIST_MS_MAX }),
   );

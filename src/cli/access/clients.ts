@@ -42,7 +42,10 @@ type ListOptions = ShowOptions &
 type PurgeOptions = TargetOptions & Readonly<{ unusedFor: number; yes: boolean }>;
 
 /** `otherLines`: returns lines for the end of the list, about queued messages that belong to no client. */
-export function addClientsCommand(program: Command, otherLines: (profile: Profile) => Promise<string[]>): void {
+export function addClientsCommand(
+  program: Command,
+  otherLines: (profile: Profile) => Promise<string[]>,
+): void {
   const clients = program.command('clients').description('manage clients and their sessions');
   serverCommand(clients, 'list', 'list sessions, 100 at a time, the oldest first')
     .option('--search <text>', 'show only clients with this text in their client ID, user or address')
@@ -68,7 +71,10 @@ export function addClientsCommand(program: Command, otherLines: (profile: Profil
     .action(async (server: ServerName, { json, ...options }: ListOptions) => {
       const { unusedFor = 0, after = null, search = null, sort = null, all, slowFailover } = options;
       const query = { after, unusedForMs: unusedFor, search, sort, all: all ? 'yes' : null };
-      const page = await fetchClients(server, options, { ...query, slowFailover: slowFailover ? 'yes' : null });
+      const page = await fetchClients(server, options, {
+        ...query,
+        slowFailover: slowFailover ? 'yes' : null,
+      });
       // An older release ignores the filter.
       if (slowFailover && page.waits === undefined)
         throw new AdminError(
@@ -79,7 +85,8 @@ export function addClientsCommand(program: Command, otherLines: (profile: Profil
           ),
         );
       if (json) return console.log(jsonText(page));
-      if (page.clients.length === 0) console.log(slowFailover ? noSlowClientsText(page) : 'no sessions found');
+      if (page.clients.length === 0)
+        console.log(slowFailover ? noSlowClientsText(page) : 'no sessions found');
       for (const row of page.clients) console.log(lineOf(row));
       if (page.isPartial === true)
         console.log('There are too many clients to search all of them. These are the first matches.');
@@ -120,7 +127,11 @@ export function addClientsCommand(program: Command, otherLines: (profile: Profil
     .requiredOption('--unused-for <time>', 'minimum time without use, for example 12h or 90d', parseTimeSpan)
     .option('--yes', 'end the sessions; without this flag, only their number is shown', false)
     .action(async (server: ServerName, { unusedFor, yes, ...options }: PurgeOptions) => {
-      const report = await sendCommand(server, options, { type: 'purge', unusedForMs: unusedFor, isTrial: !yes });
+      const report = await sendCommand(server, options, {
+        type: 'purge',
+        unusedForMs: unusedFor,
+        isTrial: !yes,
+      });
       if (report === null) return;
       const { sessions, messages } = report;
       if (yes) return console.log(`ended ${sessions} sessions; ${deletedText(messages)}`);
@@ -178,7 +189,8 @@ function detailLines({ connection, left, filters }: Details): string[] {
   return [`since          ${minuteText(since)}, ${protocol}, ${keepAlive}`, ...lines];
 }
 
-const disconnectText = ({ at, why }: NonNullable<Details['left']>): string => `${minuteText(at)}: ${stripUnprintable(why)}`;
+const disconnectText = ({ at, why }: NonNullable<Details['left']>): string =>
+  `${minuteText(at)}: ${stripUnprintable(why)}`;
 
 function expiryText({ isDurable, endsAt, unusedSince }: Row): string {
   if (isDurable === false) return 'with its connection';

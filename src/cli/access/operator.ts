@@ -28,13 +28,20 @@ export function addOperatorCommand(program: Command): void {
     .command('operator')
     .description('manage operators, who can use the admin API over HTTPS');
   withRole(
-    ownServerCommand(operator, 'add <name>', 'add an operator with a password, or change the password and role'),
+    ownServerCommand(
+      operator,
+      'add <name>',
+      'add an operator with a password, or change the password and role',
+    ),
   )
     .option('--password-stdin', 'read the password from standard input', false)
     .option('--generate', 'create and print a random password', false)
     .action(async (name: string, { role, passwordStdin, generate, ...target }: PersonOptions) => {
       const generated = generate ? generatedPassword() : null;
-      const password = await passwordRecord(generated ?? (await readNewPassword(name, passwordStdin)), generate);
+      const password = await passwordRecord(
+        generated ?? (await readNewPassword(name, passwordStdin)),
+        generate,
+      );
       if (
         await changeOperator(
           target,
@@ -44,13 +51,21 @@ export function addOperatorCommand(program: Command): void {
       )
         printSecret(generated);
     });
-  withRole(ownServerCommand(operator, 'token <name>', 'create a token for a program; it is printed only once'))
+  withRole(
+    ownServerCommand(operator, 'token <name>', 'create a token for a program; it is printed only once'),
+  )
     .option('--days <n>', 'number of days until the token expires', days, 365)
     .action(async (name: string, { role, days: count, ...target }: MachineOptions) => {
       const token = newToken();
       const until = Date.now() + count * DAY_MS;
       const change = { type: 'machine', name, role, tokenHash: tokenHash(token), until } as const;
-      if (await changeOperator(target, change, `operator ${name} now has the role ${role}, until ${dateOf(until)}`))
+      if (
+        await changeOperator(
+          target,
+          change,
+          `operator ${name} now has the role ${role}, until ${dateOf(until)}`,
+        )
+      )
         printSecret(token);
     });
   ownServerCommand(operator, 'remove <name>', 'remove an operator and revoke its password or token').action(
@@ -77,7 +92,11 @@ const withRole = (command: Command): Command =>
   );
 
 /** Returns true if the change was made. Prints to stderr, so that stdout has only the password or token. */
-async function changeOperator({ on, ...options }: Target, change: OperatorChange, done: string): Promise<boolean> {
+async function changeOperator(
+  { on, ...options }: Target,
+  change: OperatorChange,
+  done: string,
+): Promise<boolean> {
   const profile = await profileOf(on, options, 'look');
   const report = await sendToActive(profile, (client) => client.changeOperators(change));
   if (report.kind === 'done') {

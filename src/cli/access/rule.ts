@@ -16,13 +16,17 @@ export function addRuleCommand(program: Command): void {
     serverCommand(rule, 'add', 'add a rule; once there is one, everything that no rule allows is denied'),
     'addRule',
   );
-  withRuleArguments(serverCommand(rule, 'remove', 'remove a rule; write it as shown by `rule list`'), 'removeRule');
+  withRuleArguments(
+    serverCommand(rule, 'remove', 'remove a rule; write it as shown by `rule list`'),
+    'removeRule',
+  );
   serverCommand(rule, 'list', 'list the rules in the format of `rule add` and `rule remove`').action(
     async (server: ServerName, options: TargetOptions) => {
       const { rules } = await listAccess(server, options);
       if (rules.length === 0)
         console.log('there are no rules, so every client that can connect has access to all topics');
-      for (const line of rules.map((one) => ruleArguments(one).map(shellQuote).join(' ')).sort()) console.log(line);
+      for (const line of rules.map((one) => ruleArguments(one).map(shellQuote).join(' ')).sort())
+        console.log(line);
     },
   );
 }
@@ -56,7 +60,8 @@ function withRuleArguments(command: Command, type: 'addRule' | 'removeRule'): vo
         const text = `${done} rule ${ruleArguments(rule).map(shellQuote).join(' ')}`;
         const isDone = await changeAccess(server, options, change, text);
         const starIssue = starWildcardIssue(filter);
-        if (isDone && type === 'addRule' && starIssue !== null) console.log(`Note on ${filter}: ${starIssue}.`);
+        if (isDone && type === 'addRule' && starIssue !== null)
+          console.log(`Note on ${filter}: ${starIssue}.`);
         if (isDone && type === 'addRule' && who !== '*') await warnOfUnknownUser(server, options, who);
       },
     );

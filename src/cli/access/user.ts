@@ -38,7 +38,8 @@ export function addUserCommand(program: Command): void {
   ).action(async (server: ServerName, name: string, options: PasswordOptions) => {
     const { credential, generated } = await newCredential(name, options);
     const change = { type: 'setPassword', name, credential } as const;
-    if (await changeAccess(server, options, change, `changed the password of user ${name}`)) printPassword(generated);
+    if (await changeAccess(server, options, change, `changed the password of user ${name}`))
+      printPassword(generated);
   });
   serverCommand(user, 'remove', 'remove a user and disconnect its clients')
     .argument('<name>', "the user's name")

@@ -8,7 +8,8 @@ import { witnessDirectory } from '../witness/directory.ts';
 
 export async function checkHealth(options: Omit<TargetOptions, 'set'>): Promise<void> {
   const server = process.env['LOCKSTEP_SERVER'];
-  if (server === 'member') return (await import('../../features/services/cli/member.ts')).runForMember(['status']);
+  if (server === 'member')
+    return (await import('../../features/services/cli/member.ts')).runForMember(['status']);
   const state = await (server === undefined ? witnessState() : serverState(server, options));
   console.log(`The ${server ?? 'witness'} is ${state ?? 'not running, or not responding'}`);
   process.exitCode = exitCode(state === null ? 'silent' : 'done');

@@ -1,7 +1,12 @@
 /**
  * Formats the results of `lockstep doctor` in 80 columns: the verdict, the findings, and how long clients would wait.
  */
-import { roundedTimeText, type DoctorReport, type ServerFinding, type FailoverEstimate } from '../../core/doctor/index.ts';
+import {
+  roundedTimeText,
+  type DoctorReport,
+  type ServerFinding,
+  type FailoverEstimate,
+} from '../../core/doctor/index.ts';
 import { WIDTH, wrapLines } from '../terminal/wrap.ts';
 
 export type DoctorVerdict = 'NOT READY' | 'NEARLY READY' | 'READY';
@@ -13,11 +18,7 @@ export function doctorVerdict({ findings }: DoctorReport): DoctorVerdict {
 
 const INDENT = ' '.repeat(8);
 
-export function doctorScreen(
-  report: DoctorReport,
-  isAll: boolean,
-  verdict = doctorVerdict(report),
-): string {
+export function doctorScreen(report: DoctorReport, isAll: boolean, verdict = doctorVerdict(report)): string {
   const { pair, server, isWhole, isQuick, findings, waits } = report;
   const of = (gravity: ServerFinding['gravity']): ServerFinding[] =>
     findings.filter((one) => one.gravity === gravity);

@@ -6,7 +6,12 @@ import type { Command } from 'commander';
 import { AdminError } from '../../admin/index.ts';
 import { errorText } from '../../base/index.ts';
 import { warningFinding, type DoctorReport, type ServerFinding } from '../../core/doctor/index.ts';
-import { homeDirectory, storePermissionWarnings, securityWarnings, type Profile } from '../../profile/index.ts';
+import {
+  homeDirectory,
+  storePermissionWarnings,
+  securityWarnings,
+  type Profile,
+} from '../../profile/index.ts';
 import { clientWaitFindings } from './doctor-clients.ts';
 import { conflictFindings } from './doctor-pairs.ts';
 import { doctorScreen, doctorVerdict, type DoctorVerdict } from './doctor-screen.ts';

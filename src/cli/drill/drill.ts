@@ -72,7 +72,9 @@ class Drill {
   async run(kinds: readonly DrillKind[], endpoints: readonly ServerEndpoint[]): Promise<boolean> {
     const first = await this.#activeIfProtected();
     if (first === null)
-      throw drillError('the pair is not protected, so clients could be disconnected. Run `lockstep` to see why');
+      throw drillError(
+        'the pair is not protected, so clients could be disconnected. Run `lockstep` to see why',
+      );
     const why = kinds.some((kind) => kind !== 'switchover') ? whyNotLocal(first) : null;
     if (why !== null) throw drillError(why);
     process.once('SIGINT', () => (this.#isInterrupted = true));
@@ -135,11 +137,16 @@ class Drill {
     if (report.kind !== 'done') throw new Error(`the switchover to the ${to}: ${report.why}`);
   }
 
-  async #waitUntil(server: ServerName, what: string, poll: () => Promise<ServerStatus | null>): Promise<void> {
+  async #waitUntil(
+    server: ServerName,
+    what: string,
+    poll: () => Promise<ServerStatus | null>,
+  ): Promise<void> {
     const end = performance.now() + this.#stepTimeoutMs;
     while ((await poll()) === null) {
       if (this.#isInterrupted) throw new Error(`interrupted while ${what}`);
-      if (performance.now() > end) throw new Error(`${what} after ${Math.round(this.#stepTimeoutMs / 1000)} s`);
+      if (performance.now() > end)
+        throw new Error(`${what} after ${Math.round(this.#stepTimeoutMs / 1000)} s`);
       await sleep(POLL_MS);
     }
     if (this.#isInterrupted) throw new Error(`interrupted; the ${server} is active`);

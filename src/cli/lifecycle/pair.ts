@@ -38,7 +38,11 @@ async function runPair(name: string, kind: string): Promise<number> {
   for (const { lock } of profiles) if (lock.kind === 'share') await mkdirRecursive(dirname(lock.file), mkdir);
   const pair = profiles.map((profile) => ({
     profile,
-    process: startChildServer(profile.server, ['--profile', name, ...(kind === 'peer' ? [] : ['--kind', kind])]),
+    process: startChildServer(profile.server, [
+      '--profile',
+      name,
+      ...(kind === 'peer' ? [] : ['--kind', kind]),
+    ]),
   }));
   const shutdown = { isStopping: false };
   const removeHandlers = onSignals(
@@ -73,7 +77,9 @@ async function reportExit(
   const again = `To start ${profile.server} again, run this in another terminal: ${commandText(`serve ${profile.server}`, { profile: name, kind: profile.kind })}`;
   const survivorText = other?.process.isRunning() === true ? `; ${other.profile.server} continues` : '';
   const rest =
-    !isStopping() && (survivorText !== '' || description.startsWith('was killed')) ? `${survivorText}. ${again}` : '';
+    !isStopping() && (survivorText !== '' || description.startsWith('was killed'))
+      ? `${survivorText}. ${again}`
+      : '';
   print(`${profile.server} ${description}${rest}`);
   // Many people who try the shipped profile have another broker on port 1883.
   if (code === exitCode('busy') && name === 'haprofile1')

@@ -1,7 +1,13 @@
 /** Makes a server reload its certificates. Existing connections are not affected. */
 import type { Command } from 'commander';
 import { exitCode } from '../exit-codes.ts';
-import { clientsOf, serverCommand, profileOf, type ServerName, type TargetOptions } from '../target-options.ts';
+import {
+  clientsOf,
+  serverCommand,
+  profileOf,
+  type ServerName,
+  type TargetOptions,
+} from '../target-options.ts';
 
 export function addReloadCommand(program: Command): void {
   serverCommand(program, 'reload', 'reload the certificates without a restart; run it for both servers')

@@ -7,7 +7,8 @@ import { setNonBlocking, openServerLog, type ServerLog } from '../../io/log/inde
 import { sideProcessErrors, stopWaiting, useSideProcess } from '../../io/side-process/index.ts';
 import { stackOf } from '../../io/system/index.ts';
 import type { Profile, ProfileRequest } from '../../profile/index.ts';
-import { runMember, runServer, type RunningServer } from '../../server/index.ts';
+import { runMember } from '../../features/services/server/member/index.ts';
+import { runServer, type RunningServer } from '../../server/index.ts';
 import { cliErrors, lockstepCodeOf, exitCodeOf } from '../errors.ts';
 import { exitCode } from '../exit-codes.ts';
 import { stopSignals, onReloadSignal, onSignals } from './signals.ts';

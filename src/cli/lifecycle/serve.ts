@@ -14,7 +14,13 @@ import {
 import { loadEnterpriseConfiguration } from './fetch-configuration.ts';
 import { exitCode } from '../exit-codes.ts';
 import { CliError, cliErrors } from '../errors.ts';
-import { serverCommand, profileFile, requestFor, type ServerName, type TargetOptions } from '../target-options.ts';
+import {
+  serverCommand,
+  profileFile,
+  requestFor,
+  type ServerName,
+  type TargetOptions,
+} from '../target-options.ts';
 import { ownsItsData } from '../server-env.ts';
 
 type ServeOptions = TargetOptions & Readonly<{ newPair: boolean }>;
@@ -32,7 +38,10 @@ export function addServeCommand(program: Command): void {
       requireAddon();
       const { serve } = await import('./serve-process.ts');
       const securityLines = await securityWarningLines(profile, profileFile(server, options));
-      const code = await serve({ profile, source: request, newPair: options.newPair }, [...startupLines, ...securityLines]);
+      const code = await serve({ profile, source: request, newPair: options.newPair }, [
+        ...startupLines,
+        ...securityLines,
+      ]);
       // A call that hangs on the share must not keep the process running.
       process.exit(code);
     });

@@ -42,7 +42,9 @@ export function addStopCommand(program: Command): void {
         own,
         secondsMax: STOP_SECONDS_MAX + serviceStopMsMax(profile.services) / 1000,
       });
-      console.log(`${server} has stopped (process ${pid}); ${await describeOtherServer(otherServer(server), peer)}`);
+      console.log(
+        `${server} has stopped (process ${pid}); ${await describeOtherServer(otherServer(server), peer)}`,
+      );
     });
 }
 

@@ -7,7 +7,13 @@ import { parseDuration } from '../terminal/duration.ts';
 import { exitCode } from '../exit-codes.ts';
 import { exitReasonOf, pairStatus } from '../status/status.ts';
 import type { PairStatus } from '../status/status-screen.ts';
-import { clientsOf, ownServerCommand, profileOf, type ServerName, type TargetOptions } from '../target-options.ts';
+import {
+  clientsOf,
+  ownServerCommand,
+  profileOf,
+  type ServerName,
+  type TargetOptions,
+} from '../target-options.ts';
 
 const POLL_MS = 200;
 

@@ -6,12 +6,23 @@ import { dirname, join } from 'node:path';
 import { createSecureContext, type ConnectionOptions } from 'node:tls';
 import { InvalidArgumentError, Option, type Command } from 'commander';
 import { errorText } from '../../base/index.ts';
-import { FailoverClient, type FailoverClientEvents, type ClientOptions, type ServerEndpoint } from '../../client/index.ts';
+import {
+  FailoverClient,
+  type FailoverClientEvents,
+  type ClientOptions,
+  type ServerEndpoint,
+} from '../../client/index.ts';
 import { authoritiesIn, readPasswordFile } from '../../io/credentials/index.ts';
 import { exitCode } from '../exit-codes.ts';
 import { CliError, cliErrors } from '../errors.ts';
 import { STOP_SIGNALS, onSignals } from '../lifecycle/signals.ts';
-import { eitherServerCommand, profileFile, profileOf, type ServerName, type TargetOptions } from '../target-options.ts';
+import {
+  eitherServerCommand,
+  profileFile,
+  profileOf,
+  type ServerName,
+  type TargetOptions,
+} from '../target-options.ts';
 import { parseDuration } from '../terminal/duration.ts';
 import { promptPassword } from '../terminal/password.ts';
 import { parseEndpoints, endpointsOf } from './endpoints.ts';
@@ -36,7 +47,9 @@ export const clientCommand = (program: Command, name: string, description: strin
       '--servers <addresses>',
       'use these servers instead of a profile, for example a:1883,b:1883 or mqtts://a,mqtts://b',
     )
-    .addOption(new Option('-q, --qos <level>', 'quality of service: 0, 1 or 2').argParser(parseQos).default(1))
+    .addOption(
+      new Option('-q, --qos <level>', 'quality of service: 0, 1 or 2').argParser(parseQos).default(1),
+    )
     .option('-u, --user <name>', 'user name; asks for the password', mqttText)
     .option('--password-file <file>', 'with --user: file that contains the password')
     .option(

@@ -7,7 +7,11 @@ import { reachableHost } from '../target-options.ts';
 
 const [MQTT_PORT, MQTTS_PORT] = [1883, 8883];
 
-const endpointAt = (address: HostAndPort, tls: ServerEndpoint['tls'], isBehindProxy = false): ServerEndpoint => ({
+const endpointAt = (
+  address: HostAndPort,
+  tls: ServerEndpoint['tls'],
+  isBehindProxy = false,
+): ServerEndpoint => ({
   ...address,
   name: hostAndPortText(address),
   tls,

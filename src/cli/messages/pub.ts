@@ -40,7 +40,11 @@ export function addPubCommand(program: Command): void {
     .option('-m, --message <text>', 'same as the message argument')
     .option('-f, --file <file>', 'send the contents of this file as the message')
     .option('-r, --retain', 'keep the message for later subscribers; an empty message removes it', false)
-    .option('--count <number>', 'send the message this often; {n} in it becomes 1, 2, 3 and so on', parseCount)
+    .option(
+      '--count <number>',
+      'send the message this often; {n} in it becomes 1, 2, 3 and so on',
+      parseCount,
+    )
     .option(
       '--every <time>',
       'pause between messages, for example 1s; repeats until Ctrl-C or --count',

@@ -74,7 +74,11 @@ export function addQueueCommand(program: Command): void {
     });
 }
 
-const fetchQueues = async (on: ServerName, options: TargetOptions, name: string | null = null): Promise<Page> =>
+const fetchQueues = async (
+  on: ServerName,
+  options: TargetOptions,
+  name: string | null = null,
+): Promise<Page> =>
   readFromActive(await profileOf(on, options, 'look'), (client) => client.get('/declared-queues', { name }));
 
 /** Returns null if there is no such queue, after printing that. */

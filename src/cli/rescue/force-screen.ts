@@ -20,7 +20,11 @@ export function forceScreen(loss: ForceLoss, inSyncUntil: number | null): string
       ? "The pair may continue without some acknowledged messages. This can't be undone."
       : "This store is not known to be missing anything. Forcing it can't be undone.",
     '',
-    row(server, `${count(own.seq)} entries`, inSyncUntil === null ? '' : `in sync until ${dateText(inSyncUntil)}`),
+    row(
+      server,
+      `${count(own.seq)} entries`,
+      inSyncUntil === null ? '' : `in sync until ${dateText(inSyncUntil)}`,
+    ),
     other === null
       ? row(them, 'unknown', 'no report from it, and no mark')
       : row(

@@ -21,7 +21,10 @@ export type SalvageRequest = Readonly<{
   isConfirmed: boolean;
 }>;
 
-export async function republishSalvaged(profile: Profile, { source, root, below, isConfirmed }: SalvageRequest): Promise<void> {
+export async function republishSalvaged(
+  profile: Profile,
+  { source, root, below, isConfirmed }: SalvageRequest,
+): Promise<void> {
   const progress = new Map<string, Progress>();
   /** Returns the messages that were not published again yet. */
   const unpublished = async (batch: readonly SalvagedMessage[]): Promise<SalvagedMessage[]> => {
@@ -58,7 +61,8 @@ export async function republishSalvaged(profile: Profile, { source, root, below,
 
   const sender = new SalvageSender(profile, below);
   await salvageMessages(source, root, async (batch) => {
-    for (const message of await unpublished(batch)) if (!hasExpired(message.content)) await sender.add(message);
+    for (const message of await unpublished(batch))
+      if (!hasExpired(message.content)) await sender.add(message);
   });
   await sender.end();
   console.log(`${sender.published} messages were published again`);

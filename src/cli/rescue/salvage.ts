@@ -3,7 +3,12 @@
  * is published again only once. Reads the files of this machine's server; `send` uses the active server.
  */
 import type { Command } from 'commander';
-import { matchesTopicFilter, salvageMessages, type SalvagedMessage, type SalvageSummary } from '../../rescue/index.ts';
+import {
+  matchesTopicFilter,
+  salvageMessages,
+  type SalvagedMessage,
+  type SalvageSummary,
+} from '../../rescue/index.ts';
 import { quoteClientId } from '../terminal/quote-client-id.ts';
 import { dateText } from '../../base/index.ts';
 import { exitCode } from '../exit-codes.ts';
@@ -92,7 +97,10 @@ function itemByNumber(items: readonly SalvageItem[], number: string): SalvageIte
   return item;
 }
 
-function summaryText({ kind, at }: SalvageItem, { isAcknowledged, times, unreadable }: SalvageSummary): string {
+function summaryText(
+  { kind, at }: SalvageItem,
+  { isAcknowledged, times, unreadable }: SalvageSummary,
+): string {
   const what = { tail: 'end of a journal', store: 'whole store', journal: 'damaged journal' };
   const acknowledged = isAcknowledged
     ? 'acknowledged'

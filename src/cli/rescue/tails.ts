@@ -51,7 +51,13 @@ export async function listSalvageItems(root: string): Promise<SalvageItem[]> {
 async function salvageItemAt(kind: SalvageItem['kind'], path: string): Promise<SalvageItem> {
   const { mtime } = await stat(path);
   const why = kind === 'tail' ? '' : await readFile(join(path, 'reason.txt'), 'utf8').catch(() => '');
-  return { kind, path, bytes: await bytesBelow(path), at: mtime, why: why.trim() || describeTail(kind, path) };
+  return {
+    kind,
+    path,
+    bytes: await bytesBelow(path),
+    at: mtime,
+    why: why.trim() || describeTail(kind, path),
+  };
 }
 
 /** Describes a tail by its file name, `<epoch>-<firstSeq>-<lastSeq>.seg`. */

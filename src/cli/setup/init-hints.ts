@@ -16,7 +16,12 @@ import type { NewInstance } from './instance-planner.ts';
 type Step = readonly string[];
 
 /** `start`: the command that starts a server. */
-export function stepsAfterInit(seed: PairSeed, newInstance: NewInstance, seedFile: string, start: string): string[] {
+export function stepsAfterInit(
+  seed: PairSeed,
+  newInstance: NewInstance,
+  seedFile: string,
+  start: string,
+): string[] {
   const { server, answers } = seed;
   return [
     '',
@@ -29,7 +34,13 @@ export function stepsAfterInit(seed: PairSeed, newInstance: NewInstance, seedFil
       ],
       ...(answers.witness === undefined
         ? []
-        : [witnessStep(join(newInstance.directory, WITNESS_FILE), answers.witness, newInstance.instance === undefined)]),
+        : [
+            witnessStep(
+              join(newInstance.directory, WITNESS_FILE),
+              answers.witness,
+              newInstance.instance === undefined,
+            ),
+          ]),
       ...startSteps(seed, newInstance, start),
     ]),
   ];

@@ -61,7 +61,10 @@ export function addInitCommand(program: Command): void {
     )
     .action(async ({ from, directory, ...given }: InitOptions) => {
       const defaults = defaultDirectories(process.env);
-      const planner = await InstancePlanner.at({ ...defaults, directory: resolve(directory ?? defaults.directory) });
+      const planner = await InstancePlanner.at({
+        ...defaults,
+        directory: resolve(directory ?? defaults.directory),
+      });
       await (from === undefined ? initFirstMachine(given, planner) : initSecondMachine(from, planner));
       // A call that hangs on the share must not keep the process running.
       process.exit();
@@ -74,7 +77,10 @@ function parsePortOffset(typed: string): number {
   return Number(typed);
 }
 
-async function initFirstMachine({ portOffset, ...given }: InitOptions, planner: InstancePlanner): Promise<void> {
+async function initFirstMachine(
+  { portOffset, ...given }: InitOptions,
+  planner: InstancePlanner,
+): Promise<void> {
   planner.checkName(given.name);
   // Reports an unreadable profile before the first question.
   planner.summaries();
@@ -86,7 +92,11 @@ async function initFirstMachine({ portOffset, ...given }: InitOptions, planner: 
   await planner.exclusively((now) => createPair(answers, portOffset, now));
 }
 
-async function createPair(answers: Answers, portOffset: number | undefined, planner: InstancePlanner): Promise<void> {
+async function createPair(
+  answers: Answers,
+  portOffset: number | undefined,
+  planner: InstancePlanner,
+): Promise<void> {
   const server = answers.on === 'secondary' ? 'secondary' : 'primary';
   const other = otherServerName(server);
   const newInstance = planner.instanceFor(answers.name);
@@ -114,7 +124,9 @@ async function createPair(answers: Answers, portOffset: number | undefined, plan
     ],
     newInstance,
   );
-  console.log(stepsAfterInit(pair.for[server], newInstance, seedFile, startCommand(planner.first.directory)).join('\n'));
+  console.log(
+    stepsAfterInit(pair.for[server], newInstance, seedFile, startCommand(planner.first.directory)).join('\n'),
+  );
 }
 
 async function initSecondMachine(file: string, planner: InstancePlanner): Promise<void> {
@@ -133,7 +145,9 @@ async function initSecondMachine(file: string, planner: InstancePlanner): Promis
     await checkPorts({ offset, hasTls: tls !== null, isFromSeed: true }, neighbours);
     await writeNewFiles(filesFor(seed, newInstance, floating), newInstance);
     console.log(
-      stepsAfterJoin(seed, newInstance, { seedFile: file, floating }, startCommand(now.first.directory)).join('\n'),
+      stepsAfterJoin(seed, newInstance, { seedFile: file, floating }, startCommand(now.first.directory)).join(
+        '\n',
+      ),
     );
   });
 }

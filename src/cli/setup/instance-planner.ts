@@ -5,7 +5,14 @@
 import { closeSync, openSync } from 'node:fs';
 import { fileLocks } from '../../io/system/index.ts';
 import { loadProfile, type ProfileSummary } from '../../profile/index.ts';
-import { suggestDefaults, otherServerName, setupErrors, SetupError, type SuggestedDefaults, type PairDirectories } from '../../setup/index.ts';
+import {
+  suggestDefaults,
+  otherServerName,
+  setupErrors,
+  SetupError,
+  type SuggestedDefaults,
+  type PairDirectories,
+} from '../../setup/index.ts';
 import { isNamed, localPairs, type LocalPair } from '../local-pairs.ts';
 import { instanceDirectory } from '../server-env.ts';
 
@@ -51,7 +58,10 @@ export class InstancePlanner {
     if (existing === undefined) return;
     // The directory of the first pair contains those of the others.
     const movable = existing.instance === null && pairs.length > 1 ? null : existing.directory;
-    throw new SetupError('LS_SETUP_THERE', setupErrors.LS_SETUP_THERE([existing.file], movable, existing.name));
+    throw new SetupError(
+      'LS_SETUP_THERE',
+      setupErrors.LS_SETUP_THERE([existing.file], movable, existing.name),
+    );
   }
 
   /** Throws if the name is taken. */
@@ -59,7 +69,11 @@ export class InstancePlanner {
     this.checkName(name);
     if (!this.#pairs.some(({ instance }) => instance === null)) return { ...this.first, instance: undefined };
     const { directory, home } = this.first;
-    return { directory: instanceDirectory(directory, name), home: instanceDirectory(home, name), instance: name };
+    return {
+      directory: instanceDirectory(directory, name),
+      home: instanceDirectory(home, name),
+      instance: name,
+    };
   }
 
   /** Throws if the ports of a pair are unknown. */
@@ -75,7 +89,10 @@ export class InstancePlanner {
     const [pair] = this.#pairs;
     if (pair === undefined || pair.server === 'member') return undefined;
     const { server, requestFor } = pair;
-    return Promise.all([loadProfile(requestFor(server)), loadProfile(requestFor(otherServerName(server)))]).then(
+    return Promise.all([
+      loadProfile(requestFor(server)),
+      loadProfile(requestFor(otherServerName(server))),
+    ]).then(
       ([own, other]) => suggestDefaults(own, other),
       () => undefined,
     );

@@ -14,7 +14,13 @@ import {
 import { exitCode } from '../exit-codes.ts';
 import { dropPrivileges } from '../drop-privileges.ts';
 import { addProfilesSetCommand } from './profiles-set.ts';
-import { clientsOf, profileFile, withProfiles, type ServerName, type TargetOptions } from '../target-options.ts';
+import {
+  clientsOf,
+  profileFile,
+  withProfiles,
+  type ServerName,
+  type TargetOptions,
+} from '../target-options.ts';
 
 export function addProfilesCommand(program: Command): void {
   const profiles = program.command('profiles').description('check or compare the two profiles of a pair');
@@ -69,7 +75,9 @@ async function check(fileOf: (server: ServerName) => string, home: string): Prom
   // Each machine has only the certificates and keys of its own server.
   for (const profile of profiles.filter(({ server }) => here === undefined || here === server))
     await checkCertificates(profile, { write: ({ text }) => console.log(`${profile.server}: ${text}`) });
-  const open = await Promise.all(profiles.map((profile) => securityWarnings(profile, fileOf(profile.server))));
+  const open = await Promise.all(
+    profiles.map((profile) => securityWarnings(profile, fileOf(profile.server))),
+  );
   const warnings = [...pairWarnings(...profiles), ...new Set(open.flat().map(({ text }) => text))];
   for (const warning of warnings) console.log(`Worth checking: ${warning}.`);
   console.log(`${fileOf('primary')} and ${fileOf('secondary')} are valid and match.`);

@@ -20,7 +20,9 @@ export function addLogCommand(program: Command): void {
       const { events, missing } = await readMergedEvents(await profileOf(on, options, 'look'), options);
       const selected = events.filter(({ at, type }) => at >= since && (!orders || type === 'order'));
       process.stdout.write(
-        selected.map((event) => (json ? escapeUnprintableJson(eventLine(event)) : `${eventLogLine(event)}\n`)).join(''),
+        selected
+          .map((event) => (json ? escapeUnprintableJson(eventLine(event)) : `${eventLogLine(event)}\n`))
+          .join(''),
       );
       for (const text of missing) console.error(`lockstep: ${text}`);
       if (missing.length === 2) process.exitCode = exitCode('silent');

@@ -1,5 +1,11 @@
 /** Formats the report as Markdown. Texts from operators and servers are escaped. */
-import { TAKEOVER_CAUSES, takeoverKind, totalDuration, type PairHistory, type PairEvent } from '../../core/events/index.ts';
+import {
+  TAKEOVER_CAUSES,
+  takeoverKind,
+  totalDuration,
+  type PairHistory,
+  type PairEvent,
+} from '../../core/events/index.ts';
 import { dateText } from '../../base/index.ts';
 
 /** The JSON form of a report. Later releases may add fields, but never remove any. */
@@ -17,7 +23,11 @@ export type AvailabilityReport = Readonly<{
 export function reportPage({ pair, madeAt, history, drills, orders, missing }: AvailabilityReport): string {
   const made = `Created ${dateText(Date.parse(madeAt))} from the event logs of both servers.`;
   if (history === null)
-    return page([`# ${escapeMarkdown(pair)}`, 'According to the events, no server was active in this period.', made]);
+    return page([
+      `# ${escapeMarkdown(pair)}`,
+      'According to the events, no server was active in this period.',
+      made,
+    ]);
   return page([
     `# ${escapeMarkdown(pair)}, ${dateText(history.from)} to ${dateText(history.to)}`,
     summary(history, drills, orders),
@@ -35,7 +45,12 @@ export function reportPage({ pair, madeAt, history, drills, orders, missing }: A
     table(
       'Takeovers',
       ['time', 'new active server', 'cause', 'reason'],
-      history.takeovers.map(({ at, to, cause }) => [dateText(at), to, takeoverKind(cause), TAKEOVER_CAUSES[cause]]),
+      history.takeovers.map(({ at, to, cause }) => [
+        dateText(at),
+        to,
+        takeoverKind(cause),
+        TAKEOVER_CAUSES[cause],
+      ]),
     ),
     table(
       'Drills',

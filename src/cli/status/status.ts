@@ -152,13 +152,19 @@ export function quickPairStatus(
   own: ServerClient,
   peer: ServerClient,
 ): Promise<PairStatus> {
-  const requests = [catchTokenError(own.status(NO_RESPONSE_TIMEOUT_MS)), catchTokenError(peer.status(NO_RESPONSE_TIMEOUT_MS))] as const;
+  const requests = [
+    catchTokenError(own.status(NO_RESPONSE_TIMEOUT_MS)),
+    catchTokenError(peer.status(NO_RESPONSE_TIMEOUT_MS)),
+  ] as const;
   // A server with another secret reports nothing about the pair.
   const requireStatus = async (one: Promise<StatusResponse>): Promise<void> => {
     const response = await one;
     if (response === null || response instanceof AdminError) throw new Error('no status');
   };
-  const enough = Promise.all([Promise.any(requests.map(requireStatus)), sleep(TIMEOUT_MS, null, { ref: false })]);
+  const enough = Promise.all([
+    Promise.any(requests.map(requireStatus)),
+    sleep(TIMEOUT_MS, null, { ref: false }),
+  ]);
   const soon = (one: Promise<StatusResponse>): Promise<StatusResponse> =>
     Promise.race([
       one,

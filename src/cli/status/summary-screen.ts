@@ -147,7 +147,9 @@ function countLine(both: readonly (ServerStatus | null)[]): string[] {
 const SHOWN: readonly PairEvent['type'][] = ['verdict', 'takeover', 'order', 'trigger'];
 
 function recentEventLines(events: readonly PairEvent[], now: number): string[] {
-  const recent = withoutRepeatedVerdicts(events).filter(({ at, type }) => now - at < DAY_MS && SHOWN.includes(type));
+  const recent = withoutRepeatedVerdicts(events).filter(
+    ({ at, type }) => now - at < DAY_MS && SHOWN.includes(type),
+  );
   if (recent.length === 0) return ['Last 24 hours: no events.'];
   const shown = recent.slice(-EVENTS_MAX).flatMap((event) => {
     const who = event.type !== 'verdict' ? `the ${event.server} ` : '';

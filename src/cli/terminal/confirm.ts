@@ -13,5 +13,6 @@ export async function requireConfirmation(
   if (isConfirmed) return;
   if (process.stdin.isTTY) process.stdout.write('Type yes to continue: ');
   const typed = process.stdin.isTTY ? await readLine(process.stdin) : null;
-  if (typed !== 'yes') throw new CliError('LS_CLI_ASK', cliErrors.LS_CLI_ASK(what, flag), exitCode('refused'));
+  if (typed !== 'yes')
+    throw new CliError('LS_CLI_ASK', cliErrors.LS_CLI_ASK(what, flag), exitCode('refused'));
 }

@@ -6,7 +6,8 @@
 /** Excludes line ends: JSON has already escaped those within strings. */
 const UNPRINTABLE = /[^\P{C}\n]|[\p{Zl}\p{Zp}]/gu;
 
-export const jsonText = (value: unknown, space = 2): string => escapeUnprintableJson(JSON.stringify(value, null, space));
+export const jsonText = (value: unknown, space = 2): string =>
+  escapeUnprintableJson(JSON.stringify(value, null, space));
 
 export const escapeUnprintableJson = (json: string): string =>
   json.replaceAll(UNPRINTABLE, (character) =>

@@ -13,7 +13,9 @@ const INPUT_BYTES_MAX = 4096;
 export async function readNewPassword(name: string, isPiped: boolean): Promise<string> {
   if (isPiped) return decodePassword(await readPipedInput(INPUT_BYTES_MAX));
   if (!process.stdin.isTTY)
-    throw passwordError('there is no terminal to type it in; use --password-stdin, or --generate to create one');
+    throw passwordError(
+      'there is no terminal to type it in; use --password-stdin, or --generate to create one',
+    );
   const [password = '', again = ''] = await promptHidden([`Password for ${name}: `, 'Again: ']);
   if (again !== password) throw passwordError('the two passwords differ');
   return checked(password);

@@ -13,7 +13,8 @@ export const stripUnprintable = (text: string): string => text.replaceAll(/[\p{C
 export function quoteClientId(id: string): string {
   if (!UNPRINTABLE.test(id)) return shellQuote(id);
   const written = Array.from(id, (character) => {
-    if (UNPRINTABLE.test(character)) return `\\U${(character.codePointAt(0) ?? 0).toString(16).padStart(8, '0')}`;
+    if (UNPRINTABLE.test(character))
+      return `\\U${(character.codePointAt(0) ?? 0).toString(16).padStart(8, '0')}`;
     return character === "'" || character === '\\' ? `\\${character}` : character;
   });
   return `$'${written.join('')}'`;

@@ -1,10 +1,22 @@
 /** Runs the simulation with a planted bug until it is caught, each run with a control, and prints a Markdown table. */
-import { searchForBug, PLANT_NAMES, PLANTED, type BugSearch, type PlantName } from '../../verify/simulator/index.ts';
+import {
+  searchForBug,
+  PLANT_NAMES,
+  PLANTED,
+  type BugSearch,
+  type PlantName,
+} from '../../verify/simulator/index.ts';
 import { exitCode } from '../exit-codes.ts';
 
 export const plantChoices: readonly string[] = ['all', ...PLANT_NAMES];
 
-type BugSearchOptions = Readonly<{ plant: string; from: number; seed?: number; seeds: number; seconds: number }>;
+type BugSearchOptions = Readonly<{
+  plant: string;
+  from: number;
+  seed?: number;
+  seeds: number;
+  seconds: number;
+}>;
 
 export async function searchPlantedBugs(options: BugSearchOptions): Promise<void> {
   const { plant, from, seed, seeds, seconds } = options;

@@ -86,7 +86,11 @@ function histogram(faults: RunTotals['faults']): string[] {
 }
 
 /** Returns the report as JSON. */
-export const jsonReport = ({ broken, ...totals }: RunTotals, request: SimulationRequest, seconds: number): unknown => ({
+export const jsonReport = (
+  { broken, ...totals }: RunTotals,
+  request: SimulationRequest,
+  seconds: number,
+): unknown => ({
   from: request.from,
   seeds: request.seeds,
   seconds: request.seconds,

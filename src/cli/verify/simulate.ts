@@ -3,7 +3,13 @@
  * the command that repeats it.
  */
 import { InvalidArgumentError, Option, type Command } from 'commander';
-import { FAULT_NAMES, FORWARD_CHOICES, LOCK_KINDS, runTotalsOf, type FaultName } from '../../verify/simulator/index.ts';
+import {
+  FAULT_NAMES,
+  FORWARD_CHOICES,
+  LOCK_KINDS,
+  runTotalsOf,
+  type FaultName,
+} from '../../verify/simulator/index.ts';
 import { exitCode } from '../exit-codes.ts';
 import { refuseForeign, writeOutput } from '../terminal/output-file.ts';
 import { searchPlantedBugs, plantChoices } from './planted-bugs.ts';
@@ -52,7 +58,9 @@ export function addSimulateCommand(program: Command): void {
     )
     .action(async (options: SimulateOptions) => {
       if (options.plant !== undefined) return searchPlantedBugs({ ...options, plant: options.plant });
-      const hasPassed = await (options.seed === undefined ? simulateMany(options) : simulateOne(options.seed, options));
+      const hasPassed = await (options.seed === undefined
+        ? simulateMany(options)
+        : simulateOne(options.seed, options));
       if (!hasPassed) process.exitCode = exitCode('fault');
     });
 }
@@ -75,7 +83,9 @@ async function simulateMany(options: SimulateOptions): Promise<boolean> {
   }
   if (options.json !== undefined) await refuseForeign(options.json, REPORT);
   const progress = new SimulationProgress(options.seeds);
-  for await (const run of options.jobs > 1 ? runsInProcesses(options, options.jobs) : runsInThisProcess(options)) {
+  for await (const run of options.jobs > 1
+    ? runsInProcesses(options, options.jobs)
+    : runsInThisProcess(options)) {
     if (run.broken !== null) console.log(failureText(run, options));
     progress.record(run);
   }

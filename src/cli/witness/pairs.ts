@@ -92,7 +92,10 @@ export async function runWitnessRemove(
       'This deletes the key and the record of the pair. If its servers still use this witness,',
       'neither can take over afterwards, and a server that is active alone stops.',
     ];
-    await requireConfirmation(question.join('\n'), `the removal of ${stripUnprintable(name)}`, { flag: '--yes', isConfirmed: options.yes });
+    await requireConfirmation(question.join('\n'), `the removal of ${stripUnprintable(name)}`, {
+      flag: '--yes',
+      isConfirmed: options.yes,
+    });
   }
   if (!(await removeHostedPair(directory, name)))
     throw new CliError('LS_CLI_WITNESS_PAIR', cliErrors.LS_CLI_WITNESS_PAIR(name), exitCode('refused'));
@@ -100,7 +103,11 @@ export async function runWitnessRemove(
 }
 
 /** Works for a pair with a share too, so that its witness can be prepared before the pair moves. */
-export async function writeWitnessFile(to: string, server: ServerName, options: TargetOptions): Promise<void> {
+export async function writeWitnessFile(
+  to: string,
+  server: ServerName,
+  options: TargetOptions,
+): Promise<void> {
   const { pair } = await profileOf(server, options, 'look');
   const file = witnessFile(resolve(to), pair);
   if (to === '-') return void process.stdout.write(file.text);

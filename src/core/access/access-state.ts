@@ -8,7 +8,15 @@ import type { AccessOp } from './access-op.ts';
 import { AclChecker, type AclSubject, type RuleCounter } from './acl-checker.ts';
 import { RuleSet } from './rule-set.ts';
 import { EVERYBODY, ruleKey, type Rule } from './acl-rule.ts';
-import { ACCESS_KINDS, accessKey, ruleFrom, ruleValue, userFrom, userValue, type AccessOpId } from './stored.ts';
+import {
+  ACCESS_KINDS,
+  accessKey,
+  ruleFrom,
+  ruleValue,
+  userFrom,
+  userValue,
+  type AccessOpId,
+} from './stored.ts';
 import type { User } from './user.ts';
 
 /** Collects the changes to store. */

@@ -93,7 +93,11 @@ export class AclChecker {
   }
 
   /** Returns the filters of the rules that apply to this client and may match the topics in question. */
-  *#filters(action: Exclude<RuleAction, 'both'>, effect: Rule['effect'], requested: Levels): Generator<Levels> {
+  *#filters(
+    action: Exclude<RuleAction, 'both'>,
+    effect: Rule['effect'],
+    requested: Levels,
+  ): Generator<Levels> {
     for (const set of this.#rules)
       for (const compiled of set[action][effect].candidates(requested, this.#expand, effect === 'allow')) {
         this.#ruleCounter.rules += 1;
@@ -130,7 +134,10 @@ function isPatternMatched(text: string, parts: readonly string[]): boolean {
 }
 
 /** Returns null if the rule does not apply. */
-function filterFor({ rule, levels, hasPlaceholders }: CompiledRule, { user, clientId }: AclSubject): Levels | null {
+function filterFor(
+  { rule, levels, hasPlaceholders }: CompiledRule,
+  { user, clientId }: AclSubject,
+): Levels | null {
   if (!hasPlaceholders) return levels;
   const { effect, filter } = rule;
   if (user === null && filter.includes('%u')) return null;

@@ -33,7 +33,8 @@ export function ruleIssue({ who, filter, clientId }: Rule): string | null {
   if (name !== null) return `the name ${name}`;
   if (clientId !== null && (clientId === '' || Buffer.byteLength(clientId) > PATTERN_BYTES_MAX))
     return `the client ID pattern is empty or has more than ${PATTERN_BYTES_MAX} bytes`;
-  if (clientId !== null && hasControlCharacters(clientId)) return 'the client ID pattern has control characters';
+  if (clientId !== null && hasControlCharacters(clientId))
+    return 'the client ID pattern has control characters';
   return filterIssue(filter);
 }
 

@@ -48,7 +48,8 @@ export function isCovered(filter: Levels, others: readonly Levels[]): boolean {
 
 /** Returns true if there is a topic that both match. */
 export function isOverlap(one: Levels, other: Levels): boolean {
-  if ((isReserved(one[0]) && isWildcard(other[0])) || (isReserved(other[0]) && isWildcard(one[0]))) return false;
+  if ((isReserved(one[0]) && isWildcard(other[0])) || (isReserved(other[0]) && isWildcard(one[0])))
+    return false;
   for (let depth = 0; ; depth += 1) {
     const [a, b] = [one[depth], other[depth]];
     if (a === '#' || b === '#') return true;

@@ -33,7 +33,9 @@ class Node<T extends RuleLevels> {
   named: Children<T> | null = null;
 
   get isEmpty(): boolean {
-    return this.endingHere.length + this.continuing.length === 0 && this.plain === null && this.named === null;
+    return (
+      this.endingHere.length + this.continuing.length === 0 && this.plain === null && this.named === null
+    );
   }
 
   child(level: string): Node<T> | undefined {

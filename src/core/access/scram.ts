@@ -78,7 +78,14 @@ export class ScramServer {
     const combinedNonce = nonce.slice(2) + this.#deps.nonce;
     const challenge = `r=${combinedNonce},s=${base64(record.salt)},i=${record.iterations}`;
     const transcript = `${bare},${challenge}`;
-    this.#exchange = { user, isDecoy, record, header: `${binding},${authzid},`, nonce: combinedNonce, transcript };
+    this.#exchange = {
+      user,
+      isDecoy,
+      record,
+      header: `${binding},${authzid},`,
+      nonce: combinedNonce,
+      transcript,
+    };
     return { type: 'challenge', data: Buffer.from(challenge) };
   }
 
@@ -119,7 +126,8 @@ export const scramRecord = (
  */
 export const decoyRecord = (key: Uint8Array, name: string): ScramRecord => ({
   // Real users have one or the other, depending on the kind of their password.
-  iterations: hmacSha256(key, 'iterations\0', name).readUInt8(0) < 128 ? DEFAULT_SCRAM_ITERATIONS : ITERATIONS_MIN,
+  iterations:
+    hmacSha256(key, 'iterations\0', name).readUInt8(0) < 128 ? DEFAULT_SCRAM_ITERATIONS : ITERATIONS_MIN,
   salt: hmacSha256(key, 'salt\0', name).subarray(0, 16),
   storedKey: hmacSha256(key, 'stored\0', name),
   serverKey: hmacSha256(key, 'server\0', name),

@@ -3,7 +3,12 @@
  * reads are sessions without a client. Source: operations/declared-queue.ts.
  */
 import type { StoredQueue } from './checkpoint/keys.ts';
-import { asDeadLetter, DEAD_LETTER_SETTINGS, deadLetterQueueOf, isDeadLetterQueue } from './operations/dead-letters.ts';
+import {
+  asDeadLetter,
+  DEAD_LETTER_SETTINGS,
+  deadLetterQueueOf,
+  isDeadLetterQueue,
+} from './operations/dead-letters.ts';
 import { type DeclaredQueue, readerClientId } from './operations/declared-queue.ts';
 import { Message, type OpId } from './operations/message.ts';
 import type { Op } from './operations/op.ts';
@@ -125,7 +130,8 @@ export class DeclaredQueues {
     // Only an earlier release proposes this for a dead letter.
     if (deadLetters.length === 0 || isDeadLetterQueue(name)) return true;
     const deadLetterQueue = deadLetterQueueOf(name);
-    if (this.get(deadLetterQueue) === null) this.declare({ name: deadLetterQueue, settings: DEAD_LETTER_SETTINGS }, opId);
+    if (this.get(deadLetterQueue) === null)
+      this.declare({ name: deadLetterQueue, settings: DEAD_LETTER_SETTINGS }, opId);
     for (const [n, message] of deadLetters.entries())
       this.#add(
         deadLetterQueue,
@@ -168,7 +174,11 @@ export class DeclaredQueues {
       previous.filter(({ filter }) => !settings.filters.includes(filter)),
     );
     for (const filter of settings.filters)
-      router.subscribe(reader, { ...plainSubscription(filter, settings.qos), isRetainAsPublished: true }, null);
+      router.subscribe(
+        reader,
+        { ...plainSubscription(filter, settings.qos), isRetainAsPublished: true },
+        null,
+      );
   }
 
   #readerOf(name: string): Session | null {

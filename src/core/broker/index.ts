@@ -24,9 +24,19 @@ export {
   fromDeadLetter,
   isDeadLetterQueue,
 } from './operations/dead-letters.ts';
-export { queueAddress, isSameQueue, type DeclaredQueue, type QueueSettings } from './operations/declared-queue.ts';
+export {
+  queueAddress,
+  isSameQueue,
+  type DeclaredQueue,
+  type QueueSettings,
+} from './operations/declared-queue.ts';
 export { userProperty, withUserProperties } from './operations/user-properties.ts';
-export { type Delivery, type TransientDelivery, type QueuedMessage, type QueuedQos } from './operations/delivery.ts';
+export {
+  type Delivery,
+  type TransientDelivery,
+  type QueuedMessage,
+  type QueuedQos,
+} from './operations/delivery.ts';
 export { Message, NO_PROPERTIES, type MessageContent, type OpId, type Qos } from './operations/message.ts';
 export { decodeOps, encodeOp } from './operations/op-codec.ts';
 export { NEVER_EXPIRES, type Op, type OpOutcome, type ReplayBatch, type Will } from './operations/op.ts';

@@ -165,7 +165,11 @@ export class OpApplier {
   #applyClaim(at: number, { seq }: OpId): OpOutcome {
     for (const { clientId, will } of this.#state.wills.all()) {
       const expiry = this.#state.sessions.get(clientId)?.expirySeconds ?? 0;
-      this.#state.wills.scheduleAfterFailover(clientId, at + Math.max(delayOf(will, expiry), will.failoverDelayMs), seq);
+      this.#state.wills.scheduleAfterFailover(
+        clientId,
+        at + Math.max(delayOf(will, expiry), will.failoverDelayMs),
+        seq,
+      );
     }
     for (const session of [...this.#state.sessions.all()])
       // The previous active server may have sent any message in a declared queue.

@@ -51,16 +51,21 @@ export function restore(state: State, declared: DeclaredQueues): void {
   eachOf(checkpoints, KINDS.handshakes, (opId, value) =>
     durable.restoreQos2(sessions.get(opId), qos2From(value)),
   );
-  eachOf(checkpoints, KINDS.group, (opId, value) => groups.restoreDurable(groupFrom(value), queues.get(opId)));
+  eachOf(checkpoints, KINDS.group, (opId, value) =>
+    groups.restoreDurable(groupFrom(value), queues.get(opId)),
+  );
   eachOf(checkpoints, KINDS.time, (_, value) => time.restore(timeFrom(value)));
   for (const kind of Object.values(ACCESS_KINDS))
     eachOf(checkpoints, kind, (opId, value) => access.restore(kind, opId, value));
-  eachOf(checkpoints, KINDS.ended, (opId, value) => checkpoints.orphanedPages.restore(opId, endedFrom(value)));
+  eachOf(checkpoints, KINDS.ended, (opId, value) =>
+    checkpoints.orphanedPages.restore(opId, endedFrom(value)),
+  );
   assertKnown(checkpoints);
 }
 
 function eachOf({ reader }: CheckpointTracker, kind: number, put: (opId: OpId, value: Buffer) => void): void {
-  for (const { key, value } of reader.range(firstKeyOf(kind), firstKeyOf(kind + 1))) put(opIdInKey(key), value);
+  for (const { key, value } of reader.range(firstKeyOf(kind), firstKeyOf(kind + 1)))
+    put(opIdInKey(key), value);
 }
 
 /** Checks that the store contains only known kinds of keys, without reading all of them. */

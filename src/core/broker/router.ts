@@ -271,7 +271,9 @@ export class Router {
   #makeSpaceInSession(session: Session, message: Message): boolean {
     const { queue, bounds, qos2 } = session;
     const from = qos2.assignedThrough;
-    const { hasSpace, dropped } = makeSpace(message, { queue, bounds, from }, (number) => queue.remove(number));
+    const { hasSpace, dropped } = makeSpace(message, { queue, bounds, from }, (number) =>
+      queue.remove(number),
+    );
     if (session.declared === null) this.#dropped += dropped;
     else this.#drops.count(session.declared.name, dropReason(bounds, message), dropped);
     return hasSpace;

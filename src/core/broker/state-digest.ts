@@ -24,8 +24,7 @@ export function digestOf(state: State): string {
   for (const session of state.sessions.all()) {
     const opId = sessionOpId(session);
     digest.add(stateKey(sessionKeyKind(session), opId), sessionKeyValue(session));
-    if (!session.qos2.isEmpty)
-      digest.add(stateKey('handshakes', opId), qos2Value(session.qos2));
+    if (!session.qos2.isEmpty) digest.add(stateKey('handshakes', opId), qos2Value(session.qos2));
     addQueue(digest, opId, session.queue);
   }
   for (const group of state.groups.durable()) {

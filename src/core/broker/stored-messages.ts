@@ -1,6 +1,14 @@
 /** Lists the messages in a stored state, for people who examine a store that is no longer in use. */
 import { SharedBodies } from './checkpoint/shared-bodies.ts';
-import { counterFrom, firstKeyOf, stateKey, KINDS, numberInKey, opIdInKey, opIdText } from './checkpoint/keys.ts';
+import {
+  counterFrom,
+  firstKeyOf,
+  stateKey,
+  KINDS,
+  numberInKey,
+  opIdInKey,
+  opIdText,
+} from './checkpoint/keys.ts';
 import type { StateReader } from './checkpoint/state-reader.ts';
 import { unpackPage } from './checkpoint/stored-page.ts';
 import type { Message, OpId } from './operations/message.ts';

@@ -129,7 +129,10 @@ export class WaitCounts {
   }
 }
 
-const NO_CLIENTS = okFinding('clients', 'No client is connected, so the wait after a power cut is not known.');
+const NO_CLIENTS = okFinding(
+  'clients',
+  'No client is connected, so the wait after a power cut is not known.',
+);
 const NO_STANDBY = warningFinding(
   'clients',
   'No standby is ready, so after a power cut all clients would wait until the active server is back.',

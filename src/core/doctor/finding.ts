@@ -32,7 +32,12 @@ export type Finding = Readonly<{
   remedy: string;
 }>;
 
-export const okFinding = (check: DoctorCheck, text: string): Finding => ({ check, gravity: 'fine', text, remedy: '' });
+export const okFinding = (check: DoctorCheck, text: string): Finding => ({
+  check,
+  gravity: 'fine',
+  text,
+  remedy: '',
+});
 export const warningFinding = (check: DoctorCheck, text: string, remedy: string): Finding => ({
   check,
   gravity: 'think',

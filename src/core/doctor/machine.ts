@@ -1,7 +1,15 @@
 /** Evaluates the disk, its free space, open files, certificates and the gateway of one machine. */
 import { mountContaining, mountOption, parseMounts } from '../../base/index.ts';
 import type { HealthCheck } from '../pair/index.ts';
-import { gibibytesText, okFinding, errorFinding, warningFinding, roundedTimeText, type DoctorCheck, type Finding } from './finding.ts';
+import {
+  gibibytesText,
+  okFinding,
+  errorFinding,
+  warningFinding,
+  roundedTimeText,
+  type DoctorCheck,
+  type Finding,
+} from './finding.ts';
 import { shareKindOf, shareMount, type ShareFacts } from './mount.ts';
 
 /** Times to store 4 KiB. `why`: reason if they could not be measured. */
@@ -43,7 +51,11 @@ function storeLocationFinding(path: string, mountinfo: string | null): Finding |
       move,
     );
   if (IN_MEMORY.includes(mount.type))
-    return errorFinding('disk', `The store ${path} is in memory, so a power failure deletes all messages.`, move);
+    return errorFinding(
+      'disk',
+      `The store ${path} is in memory, so a power failure deletes all messages.`,
+      move,
+    );
   if (mount.type === 'overlay')
     return warningFinding(
       'disk',
@@ -88,7 +100,11 @@ function latencyFinding(path: string, latency: SyncLatency, diskTimeoutMs: numbe
 }
 
 /** `keeperTimeoutMs`: the lock counts as lost after this time without a response. */
-export function shareLatencyFinding(directory: string, latency: SyncLatency, keeperTimeoutMs: number): Finding {
+export function shareLatencyFinding(
+  directory: string,
+  latency: SyncLatency,
+  keeperTimeoutMs: number,
+): Finding {
   if ('why' in latency)
     return errorFinding(
       'share',
@@ -120,7 +136,11 @@ export function diskSpaceFinding(path: string, space: Omit<DiskSpaceFacts, 'path
   const text = `${gibibytesText(space.free)} of ${gibibytesText(space.total)} are free for the store`;
   const isLittle = space.free < space.total / 5 && space.free < 10 * GIB;
   return isLittle
-    ? warningFinding('room', `${text}. Queued messages could fill the disk.`, 'Free some space, or use a larger disk.')
+    ? warningFinding(
+        'room',
+        `${text}. Queued messages could fill the disk.`,
+        'Free some space, or use a larger disk.',
+      )
     : okFinding('room', `${text}.`);
 }
 

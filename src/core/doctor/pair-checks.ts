@@ -90,7 +90,10 @@ export type DoctorReport = Readonly<{
 const isOfShare = ({ check }: Finding): boolean => check === 'lease';
 
 /** Combines the findings of both servers, and lists identical ones only once. */
-export function mergeFindings(own: readonly ServerFinding[], peer: readonly ServerFinding[]): ServerFinding[] {
+export function mergeFindings(
+  own: readonly ServerFinding[],
+  peer: readonly ServerFinding[],
+): ServerFinding[] {
   const isSame = (a: ServerFinding) => (b: ServerFinding) => a.text === b.text && a.remedy === b.remedy;
   return [
     ...own.map((one) =>

@@ -99,7 +99,10 @@ export function timeoutsFinding(facts: PauseFacts): Finding {
     ...(watchedMs < 7 * DAY_MS ? ['Check again when both servers have run for a week.'] : []),
   ];
   const limit = `The ${isShort ? '' : 'short '}timeouts allow ${roundedTimeText(shown.limitMs)}.`;
-  return okFinding('timeouts', [verdict, describe(shown), limit, ...(shown.ratio > SAFE ? [] : caveats)].join(' '));
+  return okFinding(
+    'timeouts',
+    [verdict, describe(shown), limit, ...(shown.ratio > SAFE ? [] : caveats)].join(' '),
+  );
 }
 
 type PauseRatio = Readonly<{ kind: PauseKind; what: string; ms: number; limitMs: number; ratio: number }>;

@@ -1,5 +1,12 @@
 /** Evaluates what a witness reports about itself. Source: docs/DOCTOR.md. */
-import { gibibytesText, okFinding, errorFinding, warningFinding, roundedTimeText, type Finding } from './finding.ts';
+import {
+  gibibytesText,
+  okFinding,
+  errorFinding,
+  warningFinding,
+  roundedTimeText,
+  type Finding,
+} from './finding.ts';
 import { toSentence } from './machine.ts';
 
 /** The answer of a witness. `storeMs`: its time to store 4 KiB; null if that was not measured, or failed. */
@@ -31,7 +38,9 @@ export function witnessFindings({ host, response, own, isPeerElsewhere }: Witnes
   if (response.kind !== 'answered') {
     const [cause = '', ...remedy] = response.why.split('. ');
     const text = `${toSentence(cause)} If a server fails now, service stops.`;
-    return [errorFinding('witness', text, toSentence(remedy.join('. ') || `check lockstep-witness on ${host}`))];
+    return [
+      errorFinding('witness', text, toSentence(remedy.join('. ') || `check lockstep-witness on ${host}`)),
+    ];
   }
   return [
     response.machine === own.machine && isPeerElsewhere

@@ -94,7 +94,8 @@ export const TAKEOVER_CAUSES = {
   'force-active': 'an operator forced it',
 } as const;
 export type TakeoverCause = keyof typeof TAKEOVER_CAUSES;
-export const isTakeoverCause = (value: string): value is TakeoverCause => Object.hasOwn(TAKEOVER_CAUSES, value);
+export const isTakeoverCause = (value: string): value is TakeoverCause =>
+  Object.hasOwn(TAKEOVER_CAUSES, value);
 
 const ADDRESS_TEXTS: Readonly<Record<string, string>> = {
   here: 'is assigned there',

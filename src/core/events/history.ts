@@ -13,7 +13,12 @@ export type TimeRange = Readonly<{ from: number; to: number }>;
 export type ActivePeriod = TimeRange & Readonly<{ server: ServerName; why: string; cause?: TakeoverCause }>;
 
 /** `isOrdered`: it is a switchover. */
-export type TakeoverRecord = Readonly<{ at: number; to: ServerName; isOrdered: boolean; cause: TakeoverCause }>;
+export type TakeoverRecord = Readonly<{
+  at: number;
+  to: ServerName;
+  isOrdered: boolean;
+  cause: TakeoverCause;
+}>;
 export type Interruption = TimeRange & Readonly<{ next: ServerName; why: string }>;
 
 export type PairHistory = TimeRange &
@@ -60,7 +65,9 @@ export function historyOf(events: readonly PairEvent[], { from, to }: TimeRange)
   return {
     ...covered,
     servedMs: totalDuration(within(periods)),
-    protectedMs: totalDuration(within(subtractRanges(inSyncRanges(events, periods), unmetNeedRanges(events, to)))),
+    protectedMs: totalDuration(
+      within(subtractRanges(inSyncRanges(events, periods), unmetNeedRanges(events, to))),
+    ),
     interruptions: within(subtractRanges(interruptions, unknown)),
     takeovers: takeoversIn(events, periods).filter(({ at }) => at >= covered.from && at < to),
     unknown: holes,
@@ -74,7 +81,10 @@ export const totalDuration = (ranges: readonly TimeRange[]): number =>
  * Returns which server was active when. Two are never active at the same time: if the events suggest otherwise,
  * the server that became active later had already lost contact with the other.
  */
-export function activePeriodsIn(events: readonly PairEvent[], end: number): { periods: ActivePeriod[]; unknown: TimeRange[] } {
+export function activePeriodsIn(
+  events: readonly PairEvent[],
+  end: number,
+): { periods: ActivePeriod[]; unknown: TimeRange[] } {
   const periods: ActivePeriod[] = [];
   const unknown: TimeRange[] = [];
   const now: { period: Omit<ActivePeriod, 'to'> | null } = { period: null };
@@ -190,7 +200,11 @@ export function lastTakeoverCause(events: readonly PairEvent[], server: ServerNa
 }
 
 /** Derives the cause from the way in which `previous` ended. Releases up to 0.3.0 record no event `takeover`. */
-function causeByStates(events: readonly PairEvent[], previous: ActivePeriod, next: ActivePeriod): TakeoverCause {
+function causeByStates(
+  events: readonly PairEvent[],
+  previous: ActivePeriod,
+  next: ActivePeriod,
+): TakeoverCause {
   const isForced = events.some(
     ({ at, server, type, fields }) =>
       type === 'order' &&

@@ -31,7 +31,8 @@ export function timelineOf(events: readonly PairEvent[], period: TimeRange): Tim
     const [from, to] = [Math.max(segment.from, period.from), Math.min(segment.to, period.to)];
     const last = segments.at(-1);
     if (from >= to) return;
-    if (last?.word === segment.word && last.active === segment.active) segments[segments.length - 1] = { ...last, to };
+    if (last?.word === segment.word && last.active === segment.active)
+      segments[segments.length - 1] = { ...last, to };
     else segments.push({ ...segment, from, to });
   };
   /** No server was active. */

@@ -53,7 +53,13 @@ export {
   type MqttSessionDeps,
   type NegotiatedSettings,
 } from './session/index.ts';
-export { packetIdOf, InflightWindow, type OutboundPublish, type WindowSession, type WindowSettings } from './inflight-window.ts';
+export {
+  packetIdOf,
+  InflightWindow,
+  type OutboundPublish,
+  type WindowSession,
+  type WindowSettings,
+} from './inflight-window.ts';
 export { checkTopicFilter, checkTopicName, excessOf, sharedFilter, type TopicLimits } from './topics.ts';
 export { isUtf8 } from './utf8.ts';
 export { packetWriter } from './writer.ts';

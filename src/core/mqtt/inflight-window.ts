@@ -12,7 +12,13 @@
  * MQTT-2.3.1-4, MQTT-4.3.3-1, MQTT-4.4.0-1, MQTT-4.6.0-1; MQTT 5.0 §4.9; PROTOCOL.md §2 Ack.
  */
 import { IntMap, required } from '../../base/index.ts';
-import { UnackedDelivery, type Delivery, type MessageQueue, type QueuedMessage, type Session } from '../broker/index.ts';
+import {
+  UnackedDelivery,
+  type Delivery,
+  type MessageQueue,
+  type QueuedMessage,
+  type Session,
+} from '../broker/index.ts';
 import { unexpected } from './errors.ts';
 import type { ProtocolLevel } from './packet.ts';
 
@@ -126,7 +132,8 @@ export class InflightWindow {
     this.#settings = settings;
     this.#toRedeliver.clear();
     const queued: QueuedMessage[] = [];
-    for (const [, unacked] of this.#unacked.entries()) if (!(unacked instanceof UnackedDelivery)) queued.push(unacked);
+    for (const [, unacked] of this.#unacked.entries())
+      if (!(unacked instanceof UnackedDelivery)) queued.push(unacked);
     this.#unacked.clear();
     for (const unacked of queued.sort((a, b) => a.number - b.number)) {
       const packetId = packetIdOf(unacked.number);
@@ -141,7 +148,8 @@ export class InflightWindow {
    */
   end(settings: WindowSettings): void {
     // The next connection may have begun already.
-    if (this.#settings === settings) this.#settings = { level: settings.level, inFlightMax: 0, fits: allFits };
+    if (this.#settings === settings)
+      this.#settings = { level: settings.level, inFlightMax: 0, fits: allFits };
   }
 
   /**
@@ -190,7 +198,8 @@ export class InflightWindow {
   hasCapacity(): boolean {
     const { groupDeliveries, isDurable } = this.#session;
     if (groupDeliveries === null || this.#toRedeliver.size > 0) return false;
-    if (this.inFlight + groupDeliveries.waiting + groupDeliveries.pending >= this.#settings.inFlightMax) return false;
+    if (this.inFlight + groupDeliveries.waiting + groupDeliveries.pending >= this.#settings.inFlightMax)
+      return false;
     return this.#peekQueue() === null && (!isDurable || this.#numbersLeft() > groupDeliveries.waiting);
   }
 

@@ -53,7 +53,8 @@ function parseFields({ level, isV31 }: Dialect, reader: PacketReader): Omit<Conn
   if (level === LEVEL.v311 && hasPassword && !hasName)
     throw malformed(level, 'MQTT-3.1.2-22', 'a password without a user name');
   const keepAliveSeconds = reader.u16();
-  const properties = level === LEVEL.v5 ? readProperties(reader, ALLOWED_PROPERTIES.connect) : new PropertySet();
+  const properties =
+    level === LEVEL.v5 ? readProperties(reader, ALLOWED_PROPERTIES.connect) : new PropertySet();
   const { authentication } = properties;
   if (authentication === null && properties.has(PROPERTY.authenticationData))
     throw unexpected(level, '3.1.2.11.10', 'authentication data without an authentication method');

@@ -18,7 +18,13 @@ import { checkTopicName, sharedFilter } from './topics.ts';
  * `head`: the first byte. The remaining length is skipped, and the rest of the packet is in `bytes` from
  * `start` to `end`. `level`: the client's level. A CONNECT contains its own.
  */
-export function parsePacket(level: ProtocolLevel, head: number, bytes: Buffer, start: number, end: number): Packet {
+export function parsePacket(
+  level: ProtocolLevel,
+  head: number,
+  bytes: Buffer,
+  start: number,
+  end: number,
+): Packet {
   const reader = new PacketReader(level, bytes, start, end);
   const type = head >> 4;
   if (type === PACKET.publish) return parsePublish(head & 0x0f, reader);
@@ -122,7 +128,9 @@ function parseSubscribe(reader: PacketReader): Packet {
   const { level } = reader;
   const packetId = reader.packetId();
   const id =
-    level === 5 ? (readProperties(reader, ALLOWED_PROPERTIES.subscribe).number(PROPERTY.subscriptionId) ?? 0) : 0;
+    level === 5
+      ? (readProperties(reader, ALLOWED_PROPERTIES.subscribe).number(PROPERTY.subscriptionId) ?? 0)
+      : 0;
   const subscriptions: Subscribe['subscriptions'][number][] = [];
   while (reader.left > 0) {
     const { filter, group } = sharedFilter(level, reader.text());
@@ -183,7 +191,9 @@ function parseDisconnect(reader: PacketReader): Disconnect {
   if (isPlain) return { type: 'disconnect', reason: REASON.normalDisconnection, expirySeconds: null };
   const reason = parseReason('disconnect', reader);
   const expirySeconds =
-    reader.left === 0 ? null : readProperties(reader, ALLOWED_PROPERTIES.disconnect).number(PROPERTY.sessionExpiry);
+    reader.left === 0
+      ? null
+      : readProperties(reader, ALLOWED_PROPERTIES.disconnect).number(PROPERTY.sessionExpiry);
   return { type: 'disconnect', reason, expirySeconds };
 }
 

@@ -6,7 +6,13 @@ import { NO_PROPERTIES } from '../broker/index.ts';
 import type { Clause } from './clauses.ts';
 import { malformed, unexpected } from './errors.ts';
 import type { Authentication } from './packet.ts';
-import { ALLOWED_PROPERTIES, FORMS, PROPERTY, type AllowedProperties, type PropertyForm } from './property-table.ts';
+import {
+  ALLOWED_PROPERTIES,
+  FORMS,
+  PROPERTY,
+  type AllowedProperties,
+  type PropertyForm,
+} from './property-table.ts';
 import type { PacketReader } from './reader.ts';
 import { REASON } from './reasons.ts';
 import { checkTopicName } from './topics.ts';

@@ -23,7 +23,11 @@ const SHARE = '$share/';
 /**
  * Throws `MqttViolation` if clients can't publish to `name`. `wildcards`: the clause that forbids them there.
  */
-export function checkTopicName(level: ProtocolLevel, name: string, wildcards: Clause = CLAUSE.topicName): void {
+export function checkTopicName(
+  level: ProtocolLevel,
+  name: string,
+  wildcards: Clause = CLAUSE.topicName,
+): void {
   if (name === '') throw malformed(level, CLAUSE.topicLength[level], 'an empty topic name');
   if (name.includes('+') || name.includes('#'))
     throw malformed(level, wildcards[level], 'a wildcard in a topic name');

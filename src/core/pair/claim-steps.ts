@@ -63,7 +63,9 @@ type ClaimTarget = Readonly<{ description: string; why: string }>;
  * counts as committed. Then the server becomes active: with the peer that the claim keeps, alone with a peer
  * that may join, or alone.
  */
-export const opening = (begin: Readonly<{ kept: ClaimTarget; joinable: ClaimTarget; alone: ClaimTarget }>) => {
+export const opening = (
+  begin: Readonly<{ kept: ClaimTarget; joinable: ClaimTarget; alone: ClaimTarget }>,
+) => {
   const leads = ({ description, why }: ClaimTarget) => ({
     description,
     actions: does((context) => becomeActive(context, why)),
@@ -89,7 +91,9 @@ export const opening = (begin: Readonly<{ kept: ClaimTarget; joinable: ClaimTarg
 export const locking = ({ later, mayNot }: Exits) =>
   createStateConfig({
     tags: CLAIMING,
-    entry: does((context) => ({ effects: [takeLockEffect(context, context.wasPassive || context.met !== null)] })),
+    entry: does((context) => ({
+      effects: [takeLockEffect(context, context.wasPassive || context.met !== null)],
+    })),
     on: {
       lockTaken: [
         {

@@ -55,7 +55,10 @@ export function mayClaim(
  * Checks that the record is not older than the newest one this store has seen, and continues the same
  * history.
  */
-export function conflictWithRecordSeen(seen: ArbitrationRecord | null, record: ArbitrationRecord): ClaimRefusal {
+export function conflictWithRecordSeen(
+  seen: ArbitrationRecord | null,
+  record: ArbitrationRecord,
+): ClaimRefusal {
   if (seen === null) return null;
   if (seen.pairId !== record.pairId) return 'the share belongs to another pair';
   if (seen.version > record.version) return 'the record on the share is older than one this server has seen';

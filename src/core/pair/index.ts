@@ -38,7 +38,14 @@ export {
 } from './frames.ts';
 export { type JoinerProof } from './grow.ts';
 export { type PairContext } from './context.ts';
-export { checkPassed, NEEDED_TO_CLAIM, type UnmetNeed, type HealthCheck, type Need, type CheckResult } from './health.ts';
+export {
+  checkPassed,
+  NEEDED_TO_CLAIM,
+  type UnmetNeed,
+  type HealthCheck,
+  type Need,
+  type CheckResult,
+} from './health.ts';
 export { claimBasis, isVirgin } from './none.ts';
 export {
   SHARE_BLOCK_BYTES,

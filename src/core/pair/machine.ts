@@ -22,7 +22,11 @@ const STOPPED = createStateConfig({
  * it, blankMemory would throw. xstate would catch the exception, but that takes longer than the step itself.
  * The timing is never read.
  */
-const PLACEHOLDER_INPUT: PairInput = { me: 'primary', timing: {} as PairInput['timing'], mayFoundAlone: false };
+const PLACEHOLDER_INPUT: PairInput = {
+  me: 'primary',
+  timing: {} as PairInput['timing'],
+  mayFoundAlone: false,
+};
 
 export const pairMachine = createMachine({
   id: 'pair',

@@ -73,7 +73,8 @@ export function claimBasis(
       why:
         reading.kind === 'none'
           ? 'there is no record on the share; either both servers must be connected, or an operator must decide'
-          : (conflictWithRecordSeen(store.recordSeen, reading.record) ?? "the record on the share can't be trusted"),
+          : (conflictWithRecordSeen(store.recordSeen, reading.record) ??
+            "the record on the share can't be trusted"),
     };
   return substituteBasis(store, peer, reading, replaces);
 }
@@ -92,7 +93,12 @@ function recordBasis(record: ArbitrationRecord, peer: StoreView | null, me: Serv
 }
 
 /** If both servers are connected, the newest record that either has seen is the substitute for R. */
-function substituteBasis(store: StoreView, peer: StoreView, reading: ShareReading, replaces: Version): ClaimBasis {
+function substituteBasis(
+  store: StoreView,
+  peer: StoreView,
+  reading: ShareReading,
+  replaces: Version,
+): ClaimBasis {
   const newest = newestOf(store.recordSeen, peer.recordSeen);
   if (newest === null)
     return { kind: 'nothing', why: 'neither server has seen a record; an operator must decide' };

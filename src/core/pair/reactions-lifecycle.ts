@@ -13,7 +13,9 @@ export function offerSession(context: PairContext): Reaction {
   const session = required(ownSession({ ...context, sessionNumber }), 'the claim');
   return {
     update: { sessionNumber, isJoined: false, joiner: null },
-    effects: [{ type: 'beginSession', session, record: required(context.confirmed, 'the record of the claim') }],
+    effects: [
+      { type: 'beginSession', session, record: required(context.confirmed, 'the record of the claim') },
+    ],
   };
 }
 

@@ -55,7 +55,10 @@ export function contextUpdate(context: PairContext, fact: PairFact): Partial<Pai
 export const highestEpoch = (...epochs: readonly (Epoch | undefined)[]): Epoch =>
   epoch(Math.max(...epochs.map((e) => e ?? 0)));
 
-const contextAfter = (context: PairContext, fact: PairFact): PairContext => ({ ...context, ...contextUpdate(context, fact) });
+const contextAfter = (context: PairContext, fact: PairFact): PairContext => ({
+  ...context,
+  ...contextUpdate(context, fact),
+});
 
 /**
  * Returns true if the peer's claim has a higher epoch than this server's, or the same one, so that this

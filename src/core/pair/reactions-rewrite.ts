@@ -29,7 +29,10 @@ export const requireEffect = (context: PairContext, attempted: readonly InSync[]
  * Returns true if the record read under the lock belongs to this server's own claim. No other server can have
  * written it. A record that was restored from a copy does not count (REASONS.md N4).
  */
-export const isOwnRecord = ({ claim, confirmed }: PairContext, { reading, store }: FactOf<'lockTaken'>): boolean =>
+export const isOwnRecord = (
+  { claim, confirmed }: PairContext,
+  { reading, store }: FactOf<'lockTaken'>,
+): boolean =>
   reading.kind === 'record' &&
   reading.record.claimId === claim?.claimId &&
   reading.record.version >= Math.max(versionOf(confirmed), versionOf(store.recordSeen));
@@ -37,12 +40,17 @@ export const isOwnRecord = ({ claim, confirmed }: PairContext, { reading, store 
 /**
  * Replaces this claim's record, as just read under the lock, with one that names only this server, or both.
  */
-export function rewriteRecord(context: PairContext, fact: FactOf<'lockTaken'>, purpose: 'shrink' | 'grow'): Reaction {
+export function rewriteRecord(
+  context: PairContext,
+  fact: FactOf<'lockTaken'>,
+  purpose: 'shrink' | 'grow',
+): Reaction {
   const { hold, reading, store } = fact;
   if (reading.kind !== 'record') return {};
   const { record } = reading;
   const own = { storeId: store.storeId, stamp: store.stamp };
-  const draft = purpose === 'shrink' ? shrinkDraft(record, context.me, own) : draftWithJoiner(context, record, own);
+  const draft =
+    purpose === 'shrink' ? shrinkDraft(record, context.me, own) : draftWithJoiner(context, record, own);
   const attempted = [...context.attempted, draft.inSync];
   return {
     update: { hold, attempted },

@@ -212,7 +212,8 @@ export function decodeNote(bytes: Uint8Array | null): StopNote | null {
   if (!hasExactly(note, ['pairId', 'lockId', 'version', 'end'])) return null;
   const { pairId: pair, lockId: lock, version: number } = note;
   const end = readJournalEnd(note['end']);
-  if (!isNonEmptyString(pair) || !isNonEmptyString(lock) || !isNonNegativeInteger(number) || end === null) return null;
+  if (!isNonEmptyString(pair) || !isNonEmptyString(lock) || !isNonNegativeInteger(number) || end === null)
+    return null;
   return { pairId: pairId(pair), lockId: lockId(lock), version: version(number), end };
 }
 
@@ -220,7 +221,8 @@ export function readJournalEnd(value: unknown): JournalEnd | null {
   if (!hasExactly(value, ['last', 'chain', 'entries', 'after'])) return null;
   const { chain, entries } = value;
   const [last, after] = [readStamp(value['last']), readStamp(value['after'])];
-  if (last === null || after === null || !isNonNegativeInteger(chain) || typeof entries !== 'string') return null;
+  if (last === null || after === null || !isNonNegativeInteger(chain) || typeof entries !== 'string')
+    return null;
   return { last, chain, entries, after };
 }
 
@@ -241,8 +243,10 @@ const hasExactly = (value: unknown, keys: readonly string[]): value is JsonObjec
   isJsonObject(value) &&
   Object.keys(value).length === keys.length &&
   keys.every((key) => Object.hasOwn(value, key));
-export const isNonNegativeInteger = (value: unknown): value is number => Number.isSafeInteger(value) && Number(value) >= 0;
-export const isNonEmptyString = (value: unknown): value is string => typeof value === 'string' && value !== '';
+export const isNonNegativeInteger = (value: unknown): value is number =>
+  Number.isSafeInteger(value) && Number(value) >= 0;
+export const isNonEmptyString = (value: unknown): value is string =>
+  typeof value === 'string' && value !== '';
 
 function readContent(value: unknown): BlockContent | null {
   if (!hasExactly(value, ['announced', 'record']) || !isNonNegativeInteger(value['announced'])) return null;
@@ -274,7 +278,14 @@ export function readRecord(value: unknown): ArbitrationRecord | null {
   const inSync = readInSync(value['inSync']);
   const floor = readFloor(value['floor']);
   const forced = readForcedList(value['forced']);
-  if (!isNonEmptyString(pair) || !isNonEmptyString(lock) || !isNonEmptyString(by) || !isNonNegativeInteger(number) || number === 0 || !isNonNegativeInteger(claim))
+  if (
+    !isNonEmptyString(pair) ||
+    !isNonEmptyString(lock) ||
+    !isNonEmptyString(by) ||
+    !isNonNegativeInteger(number) ||
+    number === 0 ||
+    !isNonNegativeInteger(claim)
+  )
     return null;
   if (holder !== 'primary' && holder !== 'secondary') return null;
   if (inSync === null || floor === null || forced === null) return null;
@@ -321,7 +332,12 @@ function readFloor(value: unknown): Readonly<Record<string, Stamp>> | null {
 }
 
 export function readStamp(value: unknown): Stamp | null {
-  if (!hasExactly(value, ['epoch', 'seq']) || !isNonNegativeInteger(value['epoch']) || !isNonNegativeInteger(value['seq'])) return null;
+  if (
+    !hasExactly(value, ['epoch', 'seq']) ||
+    !isNonNegativeInteger(value['epoch']) ||
+    !isNonNegativeInteger(value['seq'])
+  )
+    return null;
   return { epoch: epoch(value['epoch']), seq: seq(value['seq']) };
 }
 
@@ -334,7 +350,12 @@ function readForcedList(value: unknown): readonly Forced[] | null {
 function readForced(value: unknown): Forced | null {
   if (!hasExactly(value, ['by', 'why', 'at', 'epoch'])) return null;
   const { by, why, at, epoch: claim } = value;
-  if (typeof by !== 'string' || typeof why !== 'string' || typeof at !== 'string' || !isNonNegativeInteger(claim))
+  if (
+    typeof by !== 'string' ||
+    typeof why !== 'string' ||
+    typeof at !== 'string' ||
+    !isNonNegativeInteger(claim)
+  )
     return null;
   return { by, why, at, epoch: epoch(claim) };
 }

@@ -115,7 +115,9 @@ export const ACTIVE_SYNC = createStateConfig({
     unproven: { after: { passiveInterval: 'proving' } },
     /** From here on both stores are required, whatever the result of the write. */
     levelling: {
-      entry: does((context) => ({ effects: [requireEffect(context, context.attempted), { type: 'awaitLevel' }] })),
+      entry: does((context) => ({
+        effects: [requireEffect(context, context.attempted), { type: 'awaitLevel' }],
+      })),
       on: {
         joinerLevel: {
           target: 'locking',

@@ -31,7 +31,10 @@ export const STANDALONE = createStateConfig({
       guard: ({ context }) => isJoinable(context) && peerState(context) === 'WAITING',
       target: '#ACTIVE_SYNC',
       description: 'channel up, peer WAITING',
-      actions: does((context) => ({ update: { why: 'the peer is back' }, effects: reacquireLockEffects(context) })),
+      actions: does((context) => ({
+        update: { why: 'the peer is back' },
+        effects: reacquireLockEffects(context),
+      })),
     },
   ],
   states: {

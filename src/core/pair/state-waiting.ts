@@ -136,7 +136,9 @@ export const WAITING = createStateConfig({
       always: { guard: ({ context }) => context.met === null, target: 'seeking' },
     },
     stuck: {
-      entry: does((context) => ({ update: { why: context.hasTried ? context.why : whyNeitherMayClaim(context) } })),
+      entry: does((context) => ({
+        update: { why: context.hasTried ? context.why : whyNeitherMayClaim(context) },
+      })),
       on: { ...reconsiders, sessionOffered: { target: 'met', actions: listens } },
       after: { passiveInterval: 'greeting' },
       always: { guard: ({ context }) => context.met === null, target: 'seeking' },

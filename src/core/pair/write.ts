@@ -213,7 +213,10 @@ export function numberAbove(server: ServerName, numbers: readonly Version[]): Ve
   return isNumberOf(server, next) ? next : version(next + 1);
 }
 
-function expectInput<T extends WriteInput['type']>(input: WriteInput, type: T): Extract<WriteInput, { type: T }> {
+function expectInput<T extends WriteInput['type']>(
+  input: WriteInput,
+  type: T,
+): Extract<WriteInput, { type: T }> {
   assert(isOfType(input, type), `rule Write awaits ${type}, not ${input.type}`);
   return input;
 }

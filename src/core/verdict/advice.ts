@@ -159,7 +159,10 @@ function forwardProblem(forward: ForwardReport, now: number): Problem[] {
   // For example, it sends, but a subscription was refused.
   const runsInPart = state === 'runs' && todo !== '';
   const isWarning =
-    collectsNothing(forward) || isQueueReportFull(forward) || runsInPart || (isStuck && now - since >= STUCK_MS);
+    collectsNothing(forward) ||
+    isQueueReportFull(forward) ||
+    runsInPart ||
+    (isStuck && now - since >= STUCK_MS);
   const isProblem =
     isStuck || state === 'leftOver' || aside > 0 || missing !== undefined || needsAttention(forward, now);
   return isWarning || isProblem

@@ -52,6 +52,7 @@ function activeOf({ server, state, peer }: ReportedStatus): ServerName | null {
 }
 
 function unmetNeedOf(own: ReportedStatus, server: ServerName, need: string): Omit<UnmetNeed, 'need'> | null {
-  const unmetNeeds = own.server === server ? own.looks?.filter(({ isMet }) => isMet === false) : own.peerLacks;
+  const unmetNeeds =
+    own.server === server ? own.looks?.filter(({ isMet }) => isMet === false) : own.peerLacks;
   return unmetNeeds?.find((unmet) => unmet.need === need) ?? null;
 }

@@ -74,7 +74,9 @@ export const queueNotes = ({ drops, deadLetterDrops, whyNot }: QueueFacts, isDec
 function droppedText(drops: DropReport | undefined, what: string): string[] {
   if (drops === undefined || drops.at === null) return [];
   const count = reasonsIn(drops).reduce((sum, reason) => sum + drops[reason], 0);
-  return [`${countWithNoun(count, what)} dropped (${dropReasonsText(drops)}), the last at ${minuteText(drops.at)}`];
+  return [
+    `${countWithNoun(count, what)} dropped (${dropReasonsText(drops)}), the last at ${minuteText(drops.at)}`,
+  ];
 }
 
 /** For example `expired`, or `the queue was full: 1,200, expired: 3`. */

@@ -33,7 +33,12 @@ export type ServerVerdict = Readonly<{
   risks: readonly Risk[];
 }>;
 
-const plainVerdict = (kind: VerdictKind, text: string): ServerVerdict => ({ kind, word: kind, text, risks: [] });
+const plainVerdict = (kind: VerdictKind, text: string): ServerVerdict => ({
+  kind,
+  word: kind,
+  text,
+  risks: [],
+});
 
 /**
  * Evaluates `own` for an operator, in one line. `null` stands for a server that is not responding. The status

@@ -29,7 +29,8 @@ const TOKEN = /^[\w.:+-]{1,64}$/;
 
 const isServer = (value: unknown): value is ServerName => value === 'primary' || value === 'secondary';
 const isToken = (value: unknown): value is string => typeof value === 'string' && TOKEN.test(value);
-const isHoldTime = (value: unknown): value is number => isNonNegativeInteger(value) && value > 0 && value <= HOLD_MS_MAX;
+const isHoldTime = (value: unknown): value is number =>
+  isNonNegativeInteger(value) && value > 0 && value <= HOLD_MS_MAX;
 /** Leaves room for the numbers above it. */
 const isVersion = (value: unknown): value is Version => isNonNegativeInteger(value) && value < 2 ** 52;
 
@@ -40,7 +41,8 @@ export function parseWitnessRequest(value: unknown): WitnessRequest | 'unknown' 
   switch (type) {
     case 'hello': {
       const { pair, server, run, knows } = value;
-      const isGood = isNonEmptyString(pair) && isServer(server) && isToken(run) && isNonNegativeInteger(knows);
+      const isGood =
+        isNonEmptyString(pair) && isServer(server) && isToken(run) && isNonNegativeInteger(knows);
       return isGood ? { type, pair, server, run, knows } : null;
     }
     case 'read':
@@ -49,12 +51,15 @@ export function parseWitnessRequest(value: unknown): WitnessRequest | 'unknown' 
       return isHoldTime(value['forMs']) ? { type, forMs: value['forMs'] } : null;
     case 'beat': {
       const [seen, mark] = [value['version'], readMark(value['mark'])];
-      return isNonNegativeInteger(hold) && isVersion(seen) && mark !== null ? { type, hold, version: seen, mark } : null;
+      return isNonNegativeInteger(hold) && isVersion(seen) && mark !== null
+        ? { type, hold, version: seen, mark }
+        : null;
     }
     case 'set': {
       const { replaces, above, repairs } = value;
       const draft = readDraft(value['draft']);
-      if (!isNonNegativeInteger(hold) || !isVersion(replaces) || !isVersion(above) || draft === null) return null;
+      if (!isNonNegativeInteger(hold) || !isVersion(replaces) || !isVersion(above) || draft === null)
+        return null;
       return typeof repairs === 'boolean' ? { type, hold, replaces, draft, above, repairs } : null;
     }
     case 'leave': {

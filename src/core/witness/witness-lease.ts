@@ -29,7 +29,11 @@ export type WitnessLease = Readonly<{
  */
 export function leaseAfter(
   lease: WitnessLease | null,
-  { request, sentAt, response }: Readonly<{ request: WitnessRequest; sentAt: number; response: WitnessResponse }>,
+  {
+    request,
+    sentAt,
+    response,
+  }: Readonly<{ request: WitnessRequest; sentAt: number; response: WitnessResponse }>,
 ): WitnessLease | null {
   if (request.type === 'hold' && response.type === 'held') {
     const { reading, hold } = response;

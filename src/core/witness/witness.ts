@@ -15,7 +15,12 @@ import {
   type ShareReading,
   type Version,
 } from '../pair/index.ts';
-import { WITNESS_KNOWS, type WitnessResponse, type WitnessRequest, type StoredPairState } from './messages.ts';
+import {
+  WITNESS_KNOWS,
+  type WitnessResponse,
+  type WitnessRequest,
+  type StoredPairState,
+} from './messages.ts';
 
 /** A mark changes with every beat, and the disk may be an SD card. So it is stored only this often. */
 export const MARK_STORED_MS = 3_600_000;
@@ -112,7 +117,11 @@ function onRequest(
   request: Exclude<WitnessRequest, RequestOf<'hello'>>,
 ): WitnessStep {
   if (request.type === 'read')
-    return withoutStoring(state, { type: 'read', reading: readingOf(state, caller.server), holder: holderOf(state) });
+    return withoutStoring(state, {
+      type: 'read',
+      reading: readingOf(state, caller.server),
+      holder: holderOf(state),
+    });
   if (request.type === 'hold') return onHold(state, caller, request.forMs);
   const { hold, holds } = state.kept;
   // The number alone is not enough, because a witness restored from a backup issues the same numbers again.
@@ -215,7 +224,9 @@ function passed(before: WitnessState, ms: number): WitnessStep {
     dueMs: before.dueMs === null ? null : Math.max(0, before.dueMs - ms),
   };
   const state = counted.kept.hold !== null && counted.leftMs === 0 ? ended(counted) : counted;
-  return state.dueMs === 0 ? withStoring({ ...state, dueMs: null }, state, () => null) : withoutStoring(state, null);
+  return state.dueMs === 0
+    ? withStoring({ ...state, dueMs: null }, state, () => null)
+    : withoutStoring(state, null);
 }
 
 const ended = (state: WitnessState): WitnessState =>

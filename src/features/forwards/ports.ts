@@ -4,7 +4,7 @@
  */
 import type { ForwardPosition, ForwardFailure } from './core/index.ts';
 import type { Forward } from './options.ts';
-import type { ByteStream, StreamEvents } from '../../ports/listener.ts';
+import type { ByteStream, StreamEvents } from '../../ports/index.ts';
 
 /** One address of a forward. */
 export type ForwardTarget = Readonly<{
@@ -60,7 +60,11 @@ export interface BatchDestination {
    * Sends the messages in this order. `after`: the destination's position before them, as it last reported. `refused`:
    * earlier messages that it has refused and that are still in the queue here; it keeps the list for the other server.
    */
-  put(batch: readonly OutboundMessage[], after: ForwardPosition | null, refused: readonly ForwardPosition[]): Promise<PutResult>;
+  put(
+    batch: readonly OutboundMessage[],
+    after: ForwardPosition | null,
+    refused: readonly ForwardPosition[],
+  ): Promise<PutResult>;
   /**
    * Answers like `put`, but stores nothing. A destination that keeps a position has this, because its position must
    * not pass a message that is still to be sent.

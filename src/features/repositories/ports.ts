@@ -5,7 +5,7 @@
  */
 import type { Cancel } from '../../base/index.ts';
 import type { FileOrigin, ManifestEntry, FileStat, ScanResult } from './core/index.ts';
-import type { Bytes } from '../../ports/peer-rpc.ts';
+import type { Bytes } from '../../ports/index.ts';
 
 /** Stored in the directory itself, so a disk that is not mounted has none. */
 export type DirectoryMarker = Readonly<{

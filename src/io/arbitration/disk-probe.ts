@@ -17,7 +17,7 @@ export type DiskProbeResult = Readonly<Record<string, unknown>>;
 /** The program of an installed Lockstep. */
 export const diskProbeProgram = (): string[] => [
   process.execPath,
-  fileURLToPath(new URL('./trial-main.js', import.meta.url)),
+  fileURLToPath(new URL('./disk-probe-main.js', import.meta.url)),
 ];
 
 type DiskProbeOptions = Readonly<{ program: readonly string[]; startMs: number; responseTimeoutMs: number }>;
@@ -33,7 +33,11 @@ export class DiskProbe {
 
   constructor(
     args: readonly string[],
-    { program = diskProbeProgram(), startMs = START_MS, responseTimeoutMs = RESPONSE_TIMEOUT_MS }: Partial<DiskProbeOptions> = {},
+    {
+      program = diskProbeProgram(),
+      startMs = START_MS,
+      responseTimeoutMs = RESPONSE_TIMEOUT_MS,
+    }: Partial<DiskProbeOptions> = {},
   ) {
     this.#responseTimeoutMs = responseTimeoutMs;
     const [command = '', ...rest] = program;

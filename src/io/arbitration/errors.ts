@@ -44,7 +44,7 @@ export type ArbitrationErrorCode = keyof typeof arbitrationErrors;
 
 /** An operation on the share or on one of its files failed. `message` is for operators. */
 export class ShareError extends CodedError<ArbitrationErrorCode> {
-  override name = 'ShareFailure';
+  override name = 'ShareError';
 }
 
 /** Describes any error. Those of a file system get the file's name and a remedy. */

@@ -59,7 +59,10 @@ export const keeperProgram = (): string[] => [
 
 /** The keeper did not answer in time. */
 type KeeperTimeout = Readonly<{ kind: 'silent'; why: string }>;
-type PendingRequest = Readonly<{ settle: (response: KeeperResponse | KeeperTimeout) => void; timeout: NodeJS.Timeout }>;
+type PendingRequest = Readonly<{
+  settle: (response: KeeperResponse | KeeperTimeout) => void;
+  timeout: NodeJS.Timeout;
+}>;
 
 /**
  * One keeper process. `lastMessageAt` is null until the process has started and sent its first message. Earlier
@@ -102,7 +105,10 @@ export class KeeperArbiter implements Arbiter {
   async read(follows?: Epoch): Promise<ReadOutcome> {
     const response = await this.#request({ type: 'read', follows });
     if (response.kind === 'silent') return { kind: 'unreachable', why: response.why };
-    assert(response.kind === 'read' || response.kind === 'unreachable', `an answer to read: ${response.kind}`);
+    assert(
+      response.kind === 'read' || response.kind === 'unreachable',
+      `an answer to read: ${response.kind}`,
+    );
     return response;
   }
 
@@ -285,7 +291,9 @@ export class KeeperArbiter implements Arbiter {
     if (pendingRequest === undefined) return;
     const pid = keeper.child.pid ?? 0;
     if (keeper.lastMessageAt !== null && keeper === this.#keeper) {
-      this.#dropKeeper(arbitrationErrors.LS_LOCK_KEEPER_SILENT(pid, this.#timeoutMs, this.#settings.lock.kind));
+      this.#dropKeeper(
+        arbitrationErrors.LS_LOCK_KEEPER_SILENT(pid, this.#timeoutMs, this.#settings.lock.kind),
+      );
       return;
     }
     // The keeper is still starting and gets time for that. The caller isn't kept waiting, and the call is never sent.
@@ -325,7 +333,11 @@ export class KeeperArbiter implements Arbiter {
     const { lock, log } = this.#settings;
     const code = 'LS_LOCK_KEEPER_STUCK';
     const warn = (): void =>
-      log.write({ level: 'warn', code, text: arbitrationErrors[code](lockText(lock), keeper.child.pid ?? 0) });
+      log.write({
+        level: 'warn',
+        code,
+        text: arbitrationErrors[code](lockText(lock), keeper.child.pid ?? 0),
+      });
     const watch = setTimeout(warn, this.#timeoutMs).unref();
     void keeper.gone.then(() => clearTimeout(watch));
   }

@@ -203,7 +203,8 @@ export class LockKeeper {
     try {
       await this.#store.take(this.#storeMs);
       const hold = this.#hold;
-      if (hold !== null) return { kind: 'held', hold, reading: await this.#withTimeout(this.#backend.reading()) };
+      if (hold !== null)
+        return { kind: 'held', hold, reading: await this.#withTimeout(this.#backend.reading()) };
       await this.#withTimeout(this.#backend.prepare());
       while (true) {
         const outcome = await this.#withTimeout(this.#tryLock(relief));
@@ -357,5 +358,5 @@ function createBackend(settings: KeeperSettings, keeper: BackendCallbacks): Lock
 
 /** The share did not answer in time. */
 class ShareTimeoutError extends Error {
-  override name = 'ShareSilence';
+  override name = 'ShareTimeoutError';
 }

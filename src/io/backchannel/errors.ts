@@ -32,5 +32,5 @@ export type ChannelErrorCode = keyof typeof channelErrors;
 
 /** The backchannel could not be opened. */
 export class ChannelError extends CodedError<ChannelErrorCode> {
-  override name = 'ChannelFault';
+  override name = 'ChannelError';
 }

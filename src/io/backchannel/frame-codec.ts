@@ -77,8 +77,16 @@ const STATES: Readonly<Record<StateName, true>> = {
 const isServer = is(...SERVERS);
 const isState = is(...Object.keys(STATES));
 const isStamp = shape<Stamp>({ epoch: isUnsignedInteger, seq: isUnsignedInteger });
-const isEpochStart = shape<EpochStart>({ epoch: isUnsignedInteger, claimId: isString, firstSeq: isUnsignedInteger });
-const isSession = shape<ReplicationSession>({ epoch: isUnsignedInteger, claimId: isString, number: isUnsignedInteger });
+const isEpochStart = shape<EpochStart>({
+  epoch: isUnsignedInteger,
+  claimId: isString,
+  firstSeq: isUnsignedInteger,
+});
+const isSession = shape<ReplicationSession>({
+  epoch: isUnsignedInteger,
+  claimId: isString,
+  number: isUnsignedInteger,
+});
 const isRecord = shape<ArbitrationRecord>({
   pairId: isString,
   lockId: isString,
@@ -92,7 +100,12 @@ const isRecord = shape<ArbitrationRecord>({
   }),
   floor: mapOf(isStamp),
   forced: arrayOf(
-    shape<ArbitrationRecord['forced'][number]>({ by: isString, why: isString, at: isString, epoch: isUnsignedInteger }),
+    shape<ArbitrationRecord['forced'][number]>({
+      by: isString,
+      why: isString,
+      at: isString,
+      epoch: isUnsignedInteger,
+    }),
   ),
 });
 const isStore = shape<StoreView>({
@@ -103,13 +116,14 @@ const isStore = shape<StoreView>({
   stamp: isStamp,
   epochs: arrayOf(isEpochStart),
 });
-const SHARE_VIEWS: { readonly [K in ShareView['kind']]: Fields<Omit<Extract<ShareView, { kind: K }>, 'kind'>> } =
-  {
-    record: { lockId: isString, version: isUnsignedInteger, record: isRecord, isSettled: isBoolean },
-    none: {},
-    damaged: {},
-    unreachable: {},
-  };
+const SHARE_VIEWS: {
+  readonly [K in ShareView['kind']]: Fields<Omit<Extract<ShareView, { kind: K }>, 'kind'>>;
+} = {
+  record: { lockId: isString, version: isUnsignedInteger, record: isRecord, isSettled: isBoolean },
+  none: {},
+  damaged: {},
+  unreachable: {},
+};
 const isShare = tagged('kind', SHARE_VIEWS);
 const isReport = shape<StateReport>({
   previous: isState,
@@ -120,7 +134,11 @@ const isReport = shape<StateReport>({
   why: isString,
 });
 const isUse = shape<StoreFormats>({ journal: isUnsignedInteger, store: isUnsignedInteger });
-const isKnown = shape<Formats>({ backchannel: isUnsignedInteger, journal: isUnsignedInteger, store: isUnsignedInteger });
+const isKnown = shape<Formats>({
+  backchannel: isUnsignedInteger,
+  journal: isUnsignedInteger,
+  store: isUnsignedInteger,
+});
 const isHello = shape<Hello>({
   protocol: is(1),
   server: isServer,

@@ -87,7 +87,11 @@ export type ChallengeResponse =
   | { kind: 'refused'; refusal: HandshakeRefusal };
 
 /** The dialer's answer to a challenge, with a function that checks the listener's welcome. */
-export function respondToChallenge(challenge: string, self: PairCredentials, nonce: string): ChallengeResponse {
+export function respondToChallenge(
+  challenge: string,
+  self: PairCredentials,
+  nonce: string,
+): ChallengeResponse {
   const read = parsed(challenge);
   if (isOtherVersion(read)) return { kind: 'refused', refusal: 'version' };
   if (!isChallenge(read)) return { kind: 'refused', refusal: 'nonsense' };
@@ -96,7 +100,14 @@ export function respondToChallenge(challenge: string, self: PairCredentials, non
   const proof = proofOf('dialer', fields, self.secret);
   return {
     kind: 'answer',
-    text: JSON.stringify({ lockstep: VERSION, pair, server, incarnation, nonce, proof } satisfies DialerProof),
+    text: JSON.stringify({
+      lockstep: VERSION,
+      pair,
+      server,
+      incarnation,
+      nonce,
+      proof,
+    } satisfies DialerProof),
     isWelcomedBy: (text) => {
       const welcome = parsed(text);
       return isWelcome(welcome) && isSameSecret(welcome.proof, proofOf('listener', fields, self.secret));
@@ -104,7 +115,8 @@ export function respondToChallenge(challenge: string, self: PairCredentials, non
   };
 }
 
-export type HandshakeResult = { kind: 'proven'; welcome: string } | { kind: 'refused'; refusal: HandshakeRefusal };
+export type HandshakeResult =
+  { kind: 'proven'; welcome: string } | { kind: 'refused'; refusal: HandshakeRefusal };
 
 /** Checks the dialer's answer to the challenge with `nonce`, for the listener. */
 export function verifyResponse(response: string, self: PairCredentials, nonce: string): HandshakeResult {

@@ -73,7 +73,11 @@ export class HttpPeerRpc implements PeerRpc {
     this.#encryption = encryption;
   }
 
-  async request(subject: string, payload: unknown, timeoutMs = RESPONSE_TIMEOUT_MS): Promise<RpcResult<unknown>> {
+  async request(
+    subject: string,
+    payload: unknown,
+    timeoutMs = RESPONSE_TIMEOUT_MS,
+  ): Promise<RpcResult<unknown>> {
     const result = await this.fetch(subject, payload, timeoutMs);
     if (result.kind !== 'answered') return result;
     try {
@@ -140,7 +144,11 @@ export class HttpPeerRpc implements PeerRpc {
     return true;
   }
 
-  async #handle(request: IncomingMessage, response: ServerResponse, authenticated: () => void): Promise<void> {
+  async #handle(
+    request: IncomingMessage,
+    response: ServerResponse,
+    authenticated: () => void,
+  ): Promise<void> {
     const subject = (request.url ?? '').slice(PATH.length);
     const [, number = '', digest = '', proof = ''] = (request.headers.authorization ?? '').split(' ');
     const from = this.#deps.peerInfo()?.incarnation ?? null;

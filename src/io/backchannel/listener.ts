@@ -10,10 +10,21 @@ import { WebSocketServer, type WebSocket } from 'ws';
 import type { Clock, Random } from '../../base/index.ts';
 import { ChannelError, channelErrors } from './errors.ts';
 import { isSecure, keyedServer, TlsPort } from '../tls-port/index.ts';
-import { challengeText, verifyResponse, REFUSALS, type PairCredentials, type HandshakeRefusal } from './handshake.ts';
+import {
+  challengeText,
+  verifyResponse,
+  REFUSALS,
+  type PairCredentials,
+  type HandshakeRefusal,
+} from './handshake.ts';
 import { UnauthenticatedSockets } from './unauthenticated-sockets.ts';
 import { nonceWith, type TlsMode, type Encryption } from './encryption.ts';
-import { backchannelAddressText, webSocketText, webSocketOptions, type BackchannelAddress } from './web-socket.ts';
+import {
+  backchannelAddressText,
+  webSocketText,
+  webSocketOptions,
+  type BackchannelAddress,
+} from './web-socket.ts';
 
 export type BackchannelListenerEvents = Readonly<{
   /**
@@ -43,7 +54,8 @@ const HTTP_HEADER_BYTES_MAX = 4 * 1024;
  */
 const BROKEN_OFF = ['ECONNRESET', 'EPIPE', 'HPE_INVALID_EOF_STATE'];
 
-export type BackchannelListenerDeps = PairCredentials & Readonly<{ listen: BackchannelAddress; clock: Clock; random: Random }>;
+export type BackchannelListenerDeps = PairCredentials &
+  Readonly<{ listen: BackchannelAddress; clock: Clock; random: Random }>;
 
 export class BackchannelListener {
   readonly #deps: BackchannelListenerDeps;
@@ -58,7 +70,9 @@ export class BackchannelListener {
     this.#deps = deps;
     this.#tls = tls;
     this.#events = events;
-    this.#unauthenticated = new UnauthenticatedSockets(deps.clock, (socket, did) => events.onStranger(remoteOf(socket), did));
+    this.#unauthenticated = new UnauthenticatedSockets(deps.clock, (socket, did) =>
+      events.onStranger(remoteOf(socket), did),
+    );
     // Node's own timeouts are off, because `UnauthenticatedSockets` has one for everything.
     const limits = {
       maxHeaderSize: HTTP_HEADER_BYTES_MAX,
@@ -67,8 +81,10 @@ export class BackchannelListener {
       keepAlive: true,
     };
     this.#server = createServer(limits, (request, response) => {
-      const authenticated = (): void => this.#unauthenticated.authenticated(this.#port.carrierOf(request.socket));
-      if (this.#isEncryptedEnough(request.socket) && events.onRequest(request, response, authenticated)) return;
+      const authenticated = (): void =>
+        this.#unauthenticated.authenticated(this.#port.carrierOf(request.socket));
+      if (this.#isEncryptedEnough(request.socket) && events.onRequest(request, response, authenticated))
+        return;
       response.writeHead(426, { connection: 'close', upgrade: 'websocket', 'content-type': 'text/plain' });
       response.end('This is the backchannel of a Lockstep pair. It accepts only the other server.\n');
       events.onStranger(remoteOf(request.socket), 'sent a plain HTTP request');
@@ -123,7 +139,10 @@ export class BackchannelListener {
     const { host, port } = this.#deps.listen;
     return new Promise((resolve, reject) => {
       const refused = (error: NodeJS.ErrnoException) => {
-        const text = channelErrors.LS_CHANNEL_PORT(backchannelAddressText(this.#deps.listen), describeListenError(error));
+        const text = channelErrors.LS_CHANNEL_PORT(
+          backchannelAddressText(this.#deps.listen),
+          describeListenError(error),
+        );
         reject(new ChannelError('LS_CHANNEL_PORT', text));
       };
       this.#server.once('error', refused);
@@ -163,7 +182,8 @@ export class BackchannelListener {
       if (result.kind === 'refused') {
         const { refusal } = result;
         socket.close(REFUSALS[refusal]);
-        if (refusal === 'nonsense') this.#events.onStranger(remote, 'sent data that no Lockstep server sends');
+        if (refusal === 'nonsense')
+          this.#events.onStranger(remote, 'sent data that no Lockstep server sends');
         else this.#events.refused(refusal, remote);
       } else if (!this.#isEncryptedEnough(tcp)) {
         // Only a server of the first release answers this challenge without TLS, and it understands this refusal.

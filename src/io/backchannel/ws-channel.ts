@@ -15,7 +15,14 @@
  * ended is over).
  */
 import type { RawData, WebSocket } from 'ws';
-import { assert, ThrottledWarnings, type Cancel, type Clock, type Log, type Random } from '../../base/index.ts';
+import {
+  assert,
+  ThrottledWarnings,
+  type Cancel,
+  type Clock,
+  type Log,
+  type Random,
+} from '../../base/index.ts';
 import type { Frame } from '../../core/pair/index.ts';
 import type { Channel, ChannelEvents } from '../../ports/index.ts';
 import { Dial, type DialResult } from './dialer.ts';
@@ -80,7 +87,10 @@ export class WsChannel implements Channel {
         this.#warnings.warn('LS_CHANNEL_STRANGER', channelErrors.LS_CHANNEL_STRANGER(remote, did)),
       onRequest: (request, response, proven) => deps.rpc?.accept(request, response, proven) ?? false,
       failed: (why) =>
-        this.#warnings.warn('LS_CHANNEL_PORT', channelErrors.LS_CHANNEL_PORT(backchannelAddressText(deps.listen), why)),
+        this.#warnings.warn(
+          'LS_CHANNEL_PORT',
+          channelErrors.LS_CHANNEL_PORT(backchannelAddressText(deps.listen), why),
+        ),
     });
   }
 

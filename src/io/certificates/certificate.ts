@@ -3,7 +3,17 @@
  * need.
  */
 import { createHash, X509Certificate } from 'node:crypto';
-import { der, extension, newKey, octets, oid, sequence, signCertificate, subjectNames, TRUE } from './x509.ts';
+import {
+  der,
+  extension,
+  newKey,
+  octets,
+  oid,
+  sequence,
+  signCertificate,
+  subjectNames,
+  TRUE,
+} from './x509.ts';
 
 /** Both values are PEM. */
 export type IssuedCertificate = Readonly<{ certificate: string; key: string }>;
@@ -38,7 +48,11 @@ export function newAuthority(name: string): IssuedCertificate {
 }
 
 /** `hosts`: names and addresses to which clients connect. */
-export function serverCertificate(authority: IssuedCertificate, name: string, hosts: readonly string[]): IssuedCertificate {
+export function serverCertificate(
+  authority: IssuedCertificate,
+  name: string,
+  hosts: readonly string[],
+): IssuedCertificate {
   const { key, publicKey } = newKey();
   const issuer = new X509Certificate(authority.certificate);
   const issuerKey = issuer.publicKey.export({ type: 'spki', format: 'der' });

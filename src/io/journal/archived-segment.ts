@@ -44,7 +44,10 @@ async function withReader<T>(path: string, read: (reader: SegmentReader) => Prom
   }
 }
 
-async function headerOf(path: string, reader: SegmentReader): Promise<{ start: JournalPosition; size: number }> {
+async function headerOf(
+  path: string,
+  reader: SegmentReader,
+): Promise<{ start: JournalPosition; size: number }> {
   const reading = await reader.header();
   if (reading.kind !== 'header') throw new JournalCorruptError(path, 0, reading.why);
   return { start: reading.header.start, size: reading.size };

@@ -25,7 +25,7 @@ export class JournalStoppedError extends JournalError {
 
 /** Stored bytes have changed on the disk. The error names the file and the byte. */
 export class JournalCorruptError extends Error {
-  override name = 'JournalDamage';
+  override name = 'JournalCorruptError';
   readonly code = 'LS_JOURNAL_DAMAGED';
   readonly file: string;
   readonly offset: number;
@@ -40,7 +40,13 @@ export class JournalCorruptError extends Error {
 }
 
 /** How systems report a full disk. */
-const DISK_FULL_TEXTS = ['ENOSPC', 'EDQUOT', 'No space left on device', 'Disk quota exceeded', 'MDB_MAP_FULL'];
+const DISK_FULL_TEXTS = [
+  'ENOSPC',
+  'EDQUOT',
+  'No space left on device',
+  'Disk quota exceeded',
+  'MDB_MAP_FULL',
+];
 
 /** `why`: the result of `storageErrorReason`. */
 export const isDiskFullError = (why: string): boolean => DISK_FULL_TEXTS.some((text) => why.includes(text));

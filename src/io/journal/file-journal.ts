@@ -197,7 +197,8 @@ export class FileJournal implements Journal {
   async #recycleOrRemove(segment: Segment, mustFreeSpace: boolean): Promise<void> {
     const { options, pool } = this.#deps;
     const part = (await segment.size()) / options.segmentSize;
-    if (!mustFreeSpace && pool.hasCapacity && part > FULL_PART_MIN && part <= 1) pool.add(await segment.release());
+    if (!mustFreeSpace && pool.hasCapacity && part > FULL_PART_MIN && part <= 1)
+      pool.add(await segment.release());
     else await segment.drop();
   }
 

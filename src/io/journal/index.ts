@@ -4,7 +4,14 @@
  */
 export { linkCutTails } from './cut-tail.ts';
 export { reserveDurably, fsyncDirectory, writeFileDurably } from './fsync.ts';
-export { isDiskFullError, JournalCorruptError, journalErrors, JournalStoppedError, remedyFor, storageErrorReason } from './errors.ts';
+export {
+  isDiskFullError,
+  JournalCorruptError,
+  journalErrors,
+  JournalStoppedError,
+  remedyFor,
+  storageErrorReason,
+} from './errors.ts';
 export { archivedSegmentStart, readArchivedSegment } from './archived-segment.ts';
 export { createJournal, openJournal, type JournalOpenResult, type JournalPaths } from './open-journal.ts';
 export { journalOptions, type JournalOptions } from './options.ts';

@@ -24,7 +24,11 @@ import { Segment, segmentName } from './segment.ts';
 /** A tail that was cut because it was never completely written. */
 export type TornTail = Readonly<{ file: string; offset: number; why: string }>;
 
-export type RecoveredJournal = Readonly<{ segments: Segment[]; position: JournalPosition; torn: TornTail | null }>;
+export type RecoveredJournal = Readonly<{
+  segments: Segment[];
+  position: JournalPosition;
+  torn: TornTail | null;
+}>;
 
 /**
  * Recovers the journal; everything found is durable when it fulfils. Rejects with `JournalCorruptError`, and then

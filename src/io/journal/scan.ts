@@ -24,7 +24,12 @@ export type SegmentScan = Readonly<{
 }>;
 
 /** Reads entries from byte `at` on, which must follow `start`, up to the first invalid one. Calls `found` for each. */
-export function scanEntries(bytes: Buffer, at: number, start: JournalPosition, found: (entry: Entry) => void): SegmentScan {
+export function scanEntries(
+  bytes: Buffer,
+  at: number,
+  start: JournalPosition,
+  found: (entry: Entry) => void,
+): SegmentScan {
   let position = start;
   for (let end = at; ;) {
     const reading = readEntry(bytes, end);

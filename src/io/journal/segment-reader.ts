@@ -79,7 +79,9 @@ export class SegmentReader {
       const begin = Math.max(from, to - PIECE_BYTES);
       // A terminator may start in this piece and end in the next one.
       const size = Math.min(this.#size, to + terminator.length - 1) - begin;
-      const found = (await this.#withCorruptionError(begin, readAll(this.#handle, begin, size))).lastIndexOf(terminator);
+      const found = (await this.#withCorruptionError(begin, readAll(this.#handle, begin, size))).lastIndexOf(
+        terminator,
+      );
       if (found !== -1) return begin + found;
     }
     return null;

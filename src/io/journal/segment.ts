@@ -10,7 +10,12 @@ import { seq, type Seq } from '../../core/pair/index.ts';
 import { readEntry, type JournalPosition } from '../../core/replication/index.ts';
 import { createDurable, readAll, fsyncDirectory, writeAll, writeAllBlocking } from './fsync.ts';
 import { JournalCorruptError } from './errors.ts';
-import { DISK_BLOCK_BYTES, encodeSegmentHeader, newTerminator, type SegmentHeader } from './segment-header.ts';
+import {
+  DISK_BLOCK_BYTES,
+  encodeSegmentHeader,
+  newTerminator,
+  type SegmentHeader,
+} from './segment-header.ts';
 import type { PreparedFile } from './segment-pool.ts';
 
 /**
@@ -53,7 +58,11 @@ export class Segment {
    * Creates an empty segment; the file and its name are durable when it fulfils. `prepared`: the file to use;
    * null for a file that grows with its entries.
    */
-  static async create(directory: string, start: JournalPosition, prepared: PreparedFile | null): Promise<Segment> {
+  static async create(
+    directory: string,
+    start: JournalPosition,
+    prepared: PreparedFile | null,
+  ): Promise<Segment> {
     const path = join(directory, segmentName(start.last.seq + 1));
     const fresh = prepared?.path ?? `${path}.new`;
     const handle = prepared?.handle ?? (await createDurable(fresh));
@@ -141,7 +150,11 @@ export class Segment {
         return { bytes: bytes.subarray(span.begin, span.end), at: near.at + span.begin };
       }
       if (size === end - near.at || bytes.length < size)
-        throw new JournalCorruptError(this.path, near.at + bytes.length, `the file ends before entry ${from} does`);
+        throw new JournalCorruptError(
+          this.path,
+          near.at + bytes.length,
+          `the file ends before entry ${from} does`,
+        );
     }
   }
 

@@ -74,7 +74,11 @@ export function openServerLog(options: ServerLogOptions): ServerLog {
   });
   return {
     write: (line) => {
-      logger.log({ level: line.level, message: line.text, line: { ...line, text: withOwnInstanceHints(line.text) } });
+      logger.log({
+        level: line.level,
+        message: line.text,
+        line: { ...line, text: withOwnInstanceHints(line.text) },
+      });
     },
     reopenFile: () => void file?.stream.write(''),
     close: async () => {

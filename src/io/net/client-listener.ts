@@ -261,7 +261,9 @@ export class ClientListener implements Listener {
     // Behind a load balancer, the address in its header counts instead.
     if (config.proxyProtocol === 'off' && !this.#admits(socket, socket.remoteAddress ?? '')) return;
     socket.setNoDelay(true);
-    const pending: PendingConnection = new PendingConnection(socket, (error) => this.#warn(pending.remote, error));
+    const pending: PendingConnection = new PendingConnection(socket, (error) =>
+      this.#warn(pending.remote, error),
+    );
     this.#acceptProxy(pending, () =>
       this.#acceptTls(pending, (carrier) => this.#acceptWebSocket(pending, carrier, events)),
     );

@@ -56,7 +56,7 @@ export type AcceptErrorCode = keyof typeof acceptErrors;
 
 /** A listener could not be opened, or a certificate could not be used. */
 export class NetError extends CodedError<NetErrorCode> {
-  override name = 'NetFault';
+  override name = 'NetError';
 }
 
 /** Converts a system error from opening a port to a `NetError`. `key`: the listener's key in the profile. */

@@ -149,11 +149,16 @@ export type ListenerKind = (typeof KINDS)[number];
 type AdditionalListener = Options<typeof additionalListenerOptions>;
 
 export type ListenerSettings = Readonly<
-  { [N in ListenerKind]: Options<(typeof listenerOptions)[N]> } & { more: Readonly<Record<string, AdditionalListener>> }
+  { [N in ListenerKind]: Options<(typeof listenerOptions)[N]> } & {
+    more: Readonly<Record<string, AdditionalListener>>;
+  }
 >;
 
 /** A listener from the profile, either a standard or an additional one. */
-export type ListenerConfig = Pick<AdditionalListener, 'host' | 'port' | 'path' | 'proxyProtocol' | 'topicPrefix'> &
+export type ListenerConfig = Pick<
+  AdditionalListener,
+  'host' | 'port' | 'path' | 'proxyProtocol' | 'topicPrefix'
+> &
   Readonly<{
     /** The listener's keys in the profile are below `listeners.` and this name. */
     name: string;

@@ -18,9 +18,7 @@ export async function listeningPorts(
 ): Promise<readonly ListeningPort[] | null> {
   // A machine without IPv6 has no table for it.
   const [first, ...others] = await Promise.all(tables.map((path) => portsIn(path).catch(() => null)));
-  return first === undefined || first === null
-    ? null
-    : [...first, ...others.flatMap((ports) => ports ?? [])];
+  return first === undefined || first === null ? null : [...first, ...others.flatMap((ports) => ports ?? [])];
 }
 
 async function portsIn(path: string): Promise<readonly ListeningPort[]> {

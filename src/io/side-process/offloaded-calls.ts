@@ -23,7 +23,8 @@ export function useSideProcess(side = new SideProcess()): SideProcess {
 export const stopWaiting = (): void => current.side?.stopWaiting();
 
 /** Paths and names that are not responding now, the oldest first. */
-export const unresponsivePaths = (): readonly UnresponsivePath[] => current.side?.unresponsivePaths.all() ?? [];
+export const unresponsivePaths = (): readonly UnresponsivePath[] =>
+  current.side?.unresponsivePaths.all() ?? [];
 
 /** A thread that reads files with blocking calls. */
 export const fileThread = (script: string, events: ThreadEvents): Thread =>

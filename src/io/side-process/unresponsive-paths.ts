@@ -41,7 +41,8 @@ export class UnresponsivePaths {
 
   /** Fulfils when the path responds. */
   async recovered(what: string): Promise<void> {
-    for (let one = this.#outages.get(what); one !== undefined; one = this.#outages.get(what)) await one.recovered;
+    for (let one = this.#outages.get(what); one !== undefined; one = this.#outages.get(what))
+      await one.recovered;
   }
 
   /**

@@ -37,5 +37,5 @@ export const storeErrors = {
 
 /** The store can't be opened, or can't be used as it is. `message` is a sentence for operators. */
 export class StoreError extends CodedError<keyof typeof storeErrors> {
-  override name = 'StoreFault';
+  override name = 'StoreError';
 }

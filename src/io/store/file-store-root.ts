@@ -14,7 +14,13 @@ import { assert, type Log, type Random } from '../../base/index.ts';
 import { storeId, type PairId } from '../../core/pair/index.ts';
 import { journalStart } from '../../core/replication/index.ts';
 import type { StoreIdentity, JournalOrigin, Store, StoreRoot } from '../../ports/index.ts';
-import { linkCutTails, fsyncDirectory, storageErrorReason, writeFileDurably, type JournalOptions } from '../journal/index.ts';
+import {
+  linkCutTails,
+  fsyncDirectory,
+  storageErrorReason,
+  writeFileDurably,
+  type JournalOptions,
+} from '../journal/index.ts';
 import { makePrivateDirectory } from '../system/index.ts';
 import { restrictStorePermissions } from './restrict-permissions.ts';
 import { StoreError, storeErrors } from './errors.ts';
@@ -36,8 +42,7 @@ export type StoreRootDeps = Readonly<{
 }>;
 
 /** The stores below `path`, a directory on a local disk. Nothing is touched before `open`. */
-export const openStoreRoot = (path: string, deps: StoreRootDeps): StoreRoot =>
-  new FileStoreRoot(path, deps);
+export const openStoreRoot = (path: string, deps: StoreRootDeps): StoreRoot => new FileStoreRoot(path, deps);
 
 class FileStoreRoot implements StoreRoot {
   readonly #path: string;
@@ -91,7 +96,8 @@ class FileStoreRoot implements StoreRoot {
     const [from, to] = [this.#directory(old), this.#directory(fresh)];
     return linkCutTails(cutDirectoryOf(from), cutDirectoryOf(to)).then(
       () => null,
-      (error: unknown) => `the end that was cut off its journal can't be saved elsewhere: ${storageErrorReason(error)}`,
+      (error: unknown) =>
+        `the end that was cut off its journal can't be saved elsewhere: ${storageErrorReason(error)}`,
     );
   }
 
@@ -235,6 +241,9 @@ class FileStoreRoot implements StoreRoot {
   }
 
   #unusable(path: string, error: unknown): StoreError {
-    return new StoreError('LS_STORE_UNUSABLE', storeErrors.LS_STORE_UNUSABLE(path, storageErrorReason(error)));
+    return new StoreError(
+      'LS_STORE_UNUSABLE',
+      storeErrors.LS_STORE_UNUSABLE(path, storageErrorReason(error)),
+    );
   }
 }

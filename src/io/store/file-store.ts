@@ -61,7 +61,11 @@ export class FileStore implements Store {
   }
 
   /** Creates a store whose journal starts at `start`. Durable when it fulfils, except for the directory's own name. */
-  static async create(deps: FileStoreDeps, identity: StoreIdentity, start: JournalPosition): Promise<FileStore> {
+  static async create(
+    deps: FileStoreDeps,
+    identity: StoreIdentity,
+    start: JournalPosition,
+  ): Promise<FileStore> {
     await mkdir(deps.directory, { mode: PRIVATE_DIRECTORY });
     const journal = await createJournal(journalPaths(deps), start);
     const state = await openLmdbState(join(deps.directory, 'state'));

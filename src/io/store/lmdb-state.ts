@@ -342,6 +342,7 @@ async function causeOfFailure(error: unknown): Promise<never> {
 
 /** If the disk takes only part of a write, LMDB reports an input/output error. */
 function stateError(path: string, error: unknown): StoreError {
-  const why = diskFreeAt(path) < FULL_BYTES ? `ENOSPC, ${storageErrorReason(error)}` : storageErrorReason(error);
+  const why =
+    diskFreeAt(path) < FULL_BYTES ? `ENOSPC, ${storageErrorReason(error)}` : storageErrorReason(error);
   return new StoreError('LS_STORE_STATE', storeErrors.LS_STORE_STATE(path, why));
 }

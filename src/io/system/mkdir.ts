@@ -27,7 +27,10 @@ export async function mkdirRecursive(
  * False if the directory existed. Another process may create it at the same moment, because the servers of a
  * pair and their helpers start together.
  */
-async function createIfMissing(directory: string, mkdir: (path: string) => Promise<unknown>): Promise<boolean> {
+async function createIfMissing(
+  directory: string,
+  mkdir: (path: string) => Promise<unknown>,
+): Promise<boolean> {
   try {
     await mkdir(directory);
     return true;

@@ -60,7 +60,12 @@ export class TlsPort {
     this.#certificate = certificate;
     this.#presented = certificate();
     // Clients show no certificates here, so Node need not parse its list of authorities.
-    this.#secure = createServer({ handshakeTimeout: HANDSHAKE_TIMEOUT_MS, ca: [], ...this.#presented, ...options });
+    this.#secure = createServer({
+      handshakeTimeout: HANDSHAKE_TIMEOUT_MS,
+      ca: [],
+      ...this.#presented,
+      ...options,
+    });
     this.#secure.on('secureConnection', (secured) => {
       const carrier = this.#finishHandshake(secured);
       // Without addresses, the connection is already gone.

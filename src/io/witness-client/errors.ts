@@ -47,5 +47,5 @@ export const witnessErrors = {
 export type WitnessErrorCode = keyof typeof witnessErrors;
 
 export class WitnessError extends CodedError<WitnessErrorCode> {
-  override name = 'WitnessFault';
+  override name = 'WitnessError';
 }

@@ -5,7 +5,13 @@
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { hostname } from 'node:os';
-import { isJsonObject, isNonEmptyString, isNonNegativeInteger, type ServerName, type ShareReading } from '../../core/pair/index.ts';
+import {
+  isJsonObject,
+  isNonEmptyString,
+  isNonNegativeInteger,
+  type ServerName,
+  type ShareReading,
+} from '../../core/pair/index.ts';
 import { parseWitnessResponse } from '../../core/witness/index.ts';
 import type { WitnessAccess } from './access.ts';
 import { WitnessConnection } from './connection.ts';
@@ -93,7 +99,14 @@ function readInfo(value: unknown): WitnessInfo | null {
   if (!isJsonObject(value)) return null;
   const { id, release, knows, machine, storeMs, freeBytes } = value;
   const pair = readSummary(value['pair']);
-  if (!isNonEmptyString(id) || !isNonEmptyString(release) || !isNonNegativeInteger(knows) || !isNonEmptyString(machine) || pair === null) return null;
+  if (
+    !isNonEmptyString(id) ||
+    !isNonEmptyString(release) ||
+    !isNonNegativeInteger(knows) ||
+    !isNonEmptyString(machine) ||
+    pair === null
+  )
+    return null;
   const amount = (one: unknown): number | null => (typeof one === 'number' ? one : null);
   return { id, release, knows, machine, storeMs: amount(storeMs), freeBytes: amount(freeBytes), pair };
 }

@@ -31,7 +31,9 @@ export async function readPairEntry(home: string): Promise<PairEntry | null> {
   const value = jsonIn((await readFile(entryFile(home), 'utf8').catch(nullIfMissing)) ?? '');
   if (!isJsonObject(value)) return null;
   const { name, key, added } = value;
-  return isNonEmptyString(name) && isNonEmptyString(key) && isNonEmptyString(added) ? { name, key, added } : null;
+  return isNonEmptyString(name) && isNonEmptyString(key) && isNonEmptyString(added)
+    ? { name, key, added }
+    : null;
 }
 
 /** The directories of all pairs. Names that start with a dot belong to pairs that are being added or removed. */

@@ -69,7 +69,10 @@ export class HostedPair {
   async handle(connection: number, request: WitnessRequest): Promise<Pick<WitnessStep, 'response' | 'ends'>> {
     this.#askedAt = Date.now();
     const { response, ends } = await this.#serialised({ type: 'asked', connection, request });
-    return { response: response?.type === 'read' ? { ...response, ...(await this.#writeFailure()) } : response, ends };
+    return {
+      response: response?.type === 'read' ? { ...response, ...(await this.#writeFailure()) } : response,
+      ends,
+    };
   }
 
   closed(connection: number): void {
@@ -173,7 +176,9 @@ export class HostedPair {
   #report(next: WitnessState, response: WitnessResponse | null): void {
     const [before, after] = [holderOf(this.#state), holderOf(next)];
     if (before !== after)
-      this.#logInfo(after === null ? `the ${before ?? ''} no longer has the lock` : `the ${after} has the lock`);
+      this.#logInfo(
+        after === null ? `the ${before ?? ''} no longer has the lock` : `the ${after} has the lock`,
+      );
     if (response?.type !== 'written') return;
     const { holder, epoch, inSync } = response.record;
     this.#logInfo(

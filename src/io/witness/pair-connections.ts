@@ -94,8 +94,7 @@ export class PairConnections {
         why: witnessErrors.LS_WITNESS_QUESTION(String(value['type']).slice(0, 64), release),
       };
     // The key decides which pair this is. A hello can't name another.
-    if (request === null || (request.type === 'hello' && request.pair !== this.pair.entry.name))
-      return null;
+    if (request === null || (request.type === 'hello' && request.pair !== this.pair.entry.name)) return null;
     const { response, ends } = await this.pair.handle(connection, request);
     for (const previous of ends) this.#end(previous);
     return response;

@@ -69,7 +69,10 @@ export class WitnessListener {
       const code = 'LS_WITNESS_PORT';
       throw new WitnessError(
         code,
-        witnessErrors[code](host === '' ? `port ${port}` : witnessText({ host, port }), describeFsError(error)),
+        witnessErrors[code](
+          host === '' ? `port ${port}` : witnessText({ host, port }),
+          describeFsError(error),
+        ),
       );
     }
     // A connection that can't be accepted, for example because too many files are open, must not stop the witness.

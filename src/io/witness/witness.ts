@@ -76,7 +76,9 @@ class Witness {
   constructor(settings: WitnessSettings) {
     this.#settings = settings;
     this.#warnings = new ThrottledWarnings(new SystemClock(), settings.log);
-    this.#listener = new WitnessListener(this.#warnings, (socket, entry) => this.#onAuthenticated(socket, entry));
+    this.#listener = new WitnessListener(this.#warnings, (socket, entry) =>
+      this.#onAuthenticated(socket, entry),
+    );
   }
 
   async start(): Promise<Pick<RunningWitness, 'id' | 'port'>> {

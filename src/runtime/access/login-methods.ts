@@ -12,7 +12,14 @@ import {
   type User,
 } from '../../core/access/index.ts';
 import type { PasswordHashing } from '../../ports/index.ts';
-import type { LoginResult, ClientCredentials, ClientIdentity, LoginRefusal, ScramResponse, ScramLogin } from './access.ts';
+import type {
+  LoginResult,
+  ClientCredentials,
+  ClientIdentity,
+  LoginRefusal,
+  ScramResponse,
+  ScramLogin,
+} from './access.ts';
 import { accessErrors, type AccessErrorCode } from './errors.ts';
 import type { AccessOptions } from './options.ts';
 import type { HashSemaphore } from './hash-semaphore.ts';
@@ -53,7 +60,8 @@ export class LoginMethods {
     const { certificateName, userName, clientId } = credentials;
     if (certificateName !== null && options.certificateNames !== 'ignore')
       return this.#loginByCertificate(certificateName, credentials);
-    if (userName !== null && this.#isPasswordRequired()) return this.#loginByPassword(userName, credentials, isWanted);
+    if (userName !== null && this.#isPasswordRequired())
+      return this.#loginByPassword(userName, credentials, isWanted);
     if (options.anonymous === 'deny')
       return refused('notAuthorized', 'LS_ACCESS_ANONYMOUS', accessErrors.LS_ACCESS_ANONYMOUS());
     return { type: 'admitted', user: null, clientId, loginMethod: { kind: 'none' } };
@@ -117,7 +125,8 @@ export class LoginMethods {
   ): LoginResult | Promise<LoginResult> {
     const user = this.#deps.state().user(name);
     const isNameEnough = this.#deps.options.passwordless === 'allow' && user !== null && !hasPassword(user);
-    if (isNameEnough) return { type: 'admitted', user: name, clientId, loginMethod: { kind: 'password', user } };
+    if (isNameEnough)
+      return { type: 'admitted', user: name, clientId, loginMethod: { kind: 'password', user } };
     const toAdmission = (outcome: PasswordResult): LoginResult => this.#toAdmission(outcome, user, clientId);
     // A name without a password is checked with an empty one, so that it takes the same time.
     const outcome = this.#verifier.check({

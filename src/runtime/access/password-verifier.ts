@@ -27,14 +27,20 @@ const WAITING_MAX = 20_000;
 const CACHED_MAX = 100_000;
 
 /** The record for unknown names. Checking it takes as long as checking a wrong password. */
-const DECOY_RECORD: ScryptRecord = { cost: DEFAULT_SCRYPT_COST, salt: new Uint8Array(16), hash: new Uint8Array(32) };
+const DECOY_RECORD: ScryptRecord = {
+  cost: DEFAULT_SCRYPT_COST,
+  salt: new Uint8Array(16),
+  hash: new Uint8Array(32),
+};
 
 type PasswordRecord = ScryptRecord | MosquittoRecord;
 
 /** Mosquitto's usual 101 iterations take a fifth of a millisecond. */
 const QUICK_ITERATIONS_MAX = 1_000;
 const isQuick = (record: PasswordRecord): boolean =>
-  isMosquitto(record) ? record.iterations <= QUICK_ITERATIONS_MAX : record.cost.logN < DEFAULT_SCRYPT_COST.logN;
+  isMosquitto(record)
+    ? record.iterations <= QUICK_ITERATIONS_MAX
+    : record.cost.logN < DEFAULT_SCRYPT_COST.logN;
 
 export type PasswordResult = 'right' | 'wrong' | 'busy';
 
@@ -108,7 +114,12 @@ export class PasswordVerifier {
    * Checks a generated password without waiting, because that costs next to nothing. A wrong one waits like
    * any other.
    */
-  async #verifyNow(tag: string, login: PasswordLogin, user: User, record: PasswordRecord): Promise<PasswordResult> {
+  async #verifyNow(
+    tag: string,
+    login: PasswordLogin,
+    user: User,
+    record: PasswordRecord,
+  ): Promise<PasswordResult> {
     const isValid = await this.#matchesRecord(login.password, record).catch(() => false);
     if (!isValid) return this.#verifyQueued(tag, login);
     this.#addToCache(tag, user, login.address);
@@ -185,7 +196,8 @@ export class PasswordVerifier {
       if (record !== null && (await this.#matchesRecord(password, record))) return 'right';
       // A refused client always waits for one hash of the usual cost, whether the user exists or not, and
       // however fast the user's own hash is.
-      if (record === null || isMosquitto(record) || isQuick(record)) await this.#matchesRecord(password, DECOY_RECORD);
+      if (record === null || isMosquitto(record) || isQuick(record))
+        await this.#matchesRecord(password, DECOY_RECORD);
       return 'wrong';
     } catch {
       // There is not enough memory for the hash at the moment.
@@ -195,7 +207,8 @@ export class PasswordVerifier {
 
   async #matchesRecord(password: Uint8Array, record: PasswordRecord): Promise<boolean> {
     const { salt, hash } = record;
-    if (!isMosquitto(record)) return isSameDigest(await this.#hashing.scrypt(password, salt, record.cost), hash);
+    if (!isMosquitto(record))
+      return isSameDigest(await this.#hashing.scrypt(password, salt, record.cost), hash);
     if (record.iterations === 0) return isSameDigest(sha512(password, salt), hash);
     return isSameDigest(await this.#hashing.pbkdf2(password, salt, record.iterations), hash);
   }

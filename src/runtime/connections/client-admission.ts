@@ -23,7 +23,11 @@ export type ClientAdmissionDeps = Readonly<{
   warn: (code: string, text: string) => void;
 }>;
 
-export type Admitted = Readonly<{ type: 'entered'; identity: ClientIdentity; permissions: ClientPermissions }>;
+export type Admitted = Readonly<{
+  type: 'entered';
+  identity: ClientIdentity;
+  permissions: ClientPermissions;
+}>;
 
 export class ClientAdmission {
   readonly #deps: ClientAdmissionDeps;

@@ -32,7 +32,8 @@ export class ClientListeners {
     const results = await Promise.all(this.#listeners.map((listener) => listener.checkPort()));
     const missing = results.filter(({ isMet }) => isMet === false);
     const joined = (key: 'why' | 'remedy'): string => missing.map((result) => result[key]).join(', and ');
-    if (missing.length > 0) return { isMet: false, value: 'taken', why: joined('why'), remedy: joined('remedy') };
+    if (missing.length > 0)
+      return { isMet: false, value: 'taken', why: joined('why'), remedy: joined('remedy') };
     return results.find(({ isMet }) => isMet === null) ?? results[0] ?? checkPassed('none');
   }
 

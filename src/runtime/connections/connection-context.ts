@@ -54,5 +54,9 @@ export interface ConnectionContext {
   /** Logs a warning. The connection continues. */
   warn(connection: Connection, error: ConnectionError): void;
   /** The connection has ended. `reason`: as in `describeDisconnect`. `error`: what to warn about. */
-  closed(connection: Connection, reason: DisconnectReason['type'] | null, error: ConnectionError | null): void;
+  closed(
+    connection: Connection,
+    reason: DisconnectReason['type'] | null,
+    error: ConnectionError | null,
+  ): void;
 }

@@ -434,11 +434,18 @@ export class Connections {
     for (const deliver of [...this.#readers.values()]) deliver();
   }
 
-  #closed(connection: Connection, reason: DisconnectReason['type'] | null, error: ConnectionError | null): void {
+  #closed(
+    connection: Connection,
+    reason: DisconnectReason['type'] | null,
+    error: ConnectionError | null,
+  ): void {
     const { clientId, session } = connection;
     this.#connections.delete(connection);
     if (clientId !== null && this.#isServing)
-      this.#disconnectHistory.add(clientId, { at: this.#pairClock.now(), why: describeDisconnect(reason, error) });
+      this.#disconnectHistory.add(clientId, {
+        at: this.#pairClock.now(),
+        why: describeDisconnect(reason, error),
+      });
     if (session !== null) {
       this.#bySession.delete(session);
       this.#deps.broker.detach(session, reason === 'lost');

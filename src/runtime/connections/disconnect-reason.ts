@@ -34,7 +34,10 @@ export type DisconnectReason = Readonly<
  * Returns why a client has left, for operators. `reason`: null if the client ended the connection itself, with a
  * DISCONNECT or through an error.
  */
-export function describeDisconnect(reason: DisconnectReason['type'] | null, error: ConnectionError | null): string {
+export function describeDisconnect(
+  reason: DisconnectReason['type'] | null,
+  error: ConnectionError | null,
+): string {
   if (error !== null) return `the client ${error.text}`;
   switch (reason) {
     case 'lost':
@@ -55,4 +58,7 @@ export function describeDisconnect(reason: DisconnectReason['type'] | null, erro
  * answers that the client still waits for; after them, the protocol calls `Connection.endStream`. `error`: what
  * the log shows; null for nothing.
  */
-export type CloseAction = Readonly<{ finalBytes: Uint8Array | 'answers' | null; error: ConnectionError | null }>;
+export type CloseAction = Readonly<{
+  finalBytes: Uint8Array | 'answers' | null;
+  error: ConnectionError | null;
+}>;

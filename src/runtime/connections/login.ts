@@ -43,10 +43,16 @@ export class ClientLogin {
   }
 
   /** Starts the check. Calls `onResult` if it takes a while. `willTopic`: null without a will. */
-  authenticate(credentials: Omit<ClientCredentials, 'certificateName' | 'address'>, willTopic: string | null): void {
+  authenticate(
+    credentials: Omit<ClientCredentials, 'certificateName' | 'address'>,
+    willTopic: string | null,
+  ): void {
     const { clientAdmission, certificateName, address, isOpen, onResult } = this.#deps;
     this.#willTopic = willTopic;
-    const admission = clientAdmission.access.authenticate({ certificateName, address, ...credentials }, isOpen);
+    const admission = clientAdmission.access.authenticate(
+      { certificateName, address, ...credentials },
+      isOpen,
+    );
     if (!(admission instanceof Promise)) {
       this.#admission = admission;
       return;

@@ -30,7 +30,10 @@ export function proposeSplit(
       }),
     );
   }
-  if ((op.type === 'settle' || op.type === 'complete' || op.type === 'drop') && op.numbers.length > NUMBERS_MAX)
+  if (
+    (op.type === 'settle' || op.type === 'complete' || op.type === 'drop') &&
+    op.numbers.length > NUMBERS_MAX
+  )
     return forEachPiece(piecesOf(op.numbers, NUMBERS_MAX), (numbers, isLast) =>
       propose({ ...op, numbers }, isLast ? done : null),
     );

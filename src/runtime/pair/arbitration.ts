@@ -179,7 +179,8 @@ export class Arbitration {
       reading.kind === 'record' &&
       left !== undefined &&
       reachesEnd(this.#deps.replica.view(), reading.record, left);
-    if (reading.kind === 'record' && reading.isSettled) await this.#deps.replica.saveRecordSeen(reading.record);
+    if (reading.kind === 'record' && reading.isSettled)
+      await this.#deps.replica.saveRecordSeen(reading.record);
   }
 
   /** Reads the share again. Never rejects. */

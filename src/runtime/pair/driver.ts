@@ -150,7 +150,8 @@ export class PairDriver extends PairView {
     if (this.#isStepping) return;
     this.#isStepping = true;
     try {
-      for (let next = this.#facts.shift(); next !== undefined; next = this.#facts.shift()) this.#processFact(next);
+      for (let next = this.#facts.shift(); next !== undefined; next = this.#facts.shift())
+        this.#processFact(next);
     } finally {
       this.#isStepping = false;
     }

@@ -102,7 +102,10 @@ export class DropTotals implements BrokerPlugin {
     this.#savedAt = clock.now();
     for (const queue of this.#unsaved) {
       const total = this.#totalOf(queue);
-      proposeLater(metadata.operation(metadataKey(queue), total === NONE ? '' : JSON.stringify(total), null), null);
+      proposeLater(
+        metadata.operation(metadataKey(queue), total === NONE ? '' : JSON.stringify(total), null),
+        null,
+      );
     }
     this.#unsaved.clear();
   }

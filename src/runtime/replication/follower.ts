@@ -201,9 +201,14 @@ export class Follower {
     await replica.joinPair(this.#record.pairId);
     const truncation = await analyseTruncation(replica, seq(common), this.#record);
     const tail = await replica.cut(seq(common));
-    if (tail !== null) log.write({ level: 'warn', code: 'LS_TAIL_CUT', text: truncationMessage(tail, truncation) });
+    if (tail !== null)
+      log.write({ level: 'warn', code: 'LS_TAIL_CUT', text: truncationMessage(tail, truncation) });
     this.#aligned();
-    this.#progress = new SyncProgressLogger({ kind: 'delta', side: 'gets', entries: 0, bytes: 0 }, clock, log);
+    this.#progress = new SyncProgressLogger(
+      { kind: 'delta', side: 'gets', entries: 0, bytes: 0 },
+      clock,
+      log,
+    );
     if (!this.#isStopped) send({ type: 'durable', session: this.#session, seq: common });
   }
 

@@ -134,7 +134,10 @@ export class GroupCommit {
     const now = this.#deps.clock.now();
     this.#connectedBefore = now - this.#connectedAt < CONNECT_BURST.gapMs ? this.#connectedBefore + 1 : 0;
     this.#connectedAt = now;
-    if (this.#connectedBefore < CONNECT_BURST.sizeMin || this.#callbacks.length + 1 >= CONNECT_BURST.entrySize)
+    if (
+      this.#connectedBefore < CONNECT_BURST.sizeMin ||
+      this.#callbacks.length + 1 >= CONNECT_BURST.entrySize
+    )
       return this.propose(op, done);
     this.#burstEnd.set(now + CONNECT_BURST.gapMs);
     this.#add(op, done);

@@ -4,7 +4,13 @@
  */
 import { decodeOps } from '../../core/broker/index.ts';
 import { seq, type JournalEnd } from '../../core/pair/index.ts';
-import { epochAt, positionAfter, readEntries, type Entry, type JournalPosition } from '../../core/replication/index.ts';
+import {
+  epochAt,
+  positionAfter,
+  readEntries,
+  type Entry,
+  type JournalPosition,
+} from '../../core/replication/index.ts';
 import { isMetadataMessage } from '../metadata/index.ts';
 import type { Replica } from './replica.ts';
 

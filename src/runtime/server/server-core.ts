@@ -127,7 +127,8 @@ export class ServerCore {
       hooks: {
         emit,
         send: (frame) => late.server?.pair.send(frame),
-        readShareView: () => late.server?.pair.arbitration.refreshShareView() ?? Promise.resolve({ kind: 'unreachable' }),
+        readShareView: () =>
+          late.server?.pair.arbitration.refreshShareView() ?? Promise.resolve({ kind: 'unreachable' }),
         peer: () => late.server?.pair.peerRelease ?? null,
         committed: (stamp) => {
           if (late.server !== null) events.committed?.(stamp);

@@ -32,7 +32,8 @@ export class SysPublisher {
   begin(): void {
     const { clock, intervalMs } = this.#deps;
     this.stop();
-    if (intervalMs > 0) this.#timer = clock.after(Math.min(intervalMs, FIRST_MS), () => this.#publishChanges());
+    if (intervalMs > 0)
+      this.#timer = clock.after(Math.min(intervalMs, FIRST_MS), () => this.#publishChanges());
   }
 
   stop(): void {

@@ -41,7 +41,10 @@ export type SysSnapshot = Readonly<{
 }>;
 
 /** Counters whose averages are published below `load/`. */
-export const loadCounters = ({ traffic, droppedMessages }: SysSnapshot): Readonly<Record<string, number>> => ({
+export const loadCounters = ({
+  traffic,
+  droppedMessages,
+}: SysSnapshot): Readonly<Record<string, number>> => ({
   'messages/received': traffic.packetsIn,
   'messages/sent': traffic.packetsOut,
   'publish/dropped': droppedMessages,

@@ -157,7 +157,8 @@ async function withHashedPassword(body: RequestedChange, context: RequestContext
   return { ...body, credential: await hashIfPlain(body.credential, context, made) };
 }
 
-const isAddition = ({ type }: Pick<RequestedChange, 'type'>): boolean => type === 'addUser' || type === 'addRule';
+const isAddition = ({ type }: Pick<RequestedChange, 'type'>): boolean =>
+  type === 'addUser' || type === 'addRule';
 
 /** Users imported from Mosquitto need these, since older releases don't know their hashes. */
 const FOREIGN_FORMATS = { journal: 2, store: 2 };
@@ -274,4 +275,5 @@ type Code =
   | 'LS_ACCESS_FULL'
   | 'LS_ACCESS_CHANGE'
   | 'LS_ACCESS_RELEASES';
-const refusedChange = (code: Code, what: string): ApiRefusal => refusedResult(code, accessApiErrors[code](what));
+const refusedChange = (code: Code, what: string): ApiRefusal =>
+  refusedResult(code, accessApiErrors[code](what));

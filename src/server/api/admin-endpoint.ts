@@ -26,7 +26,11 @@ type HandlerResult<A extends z.ZodType | string> = A extends z.ZodType
   ? ApiResponseBody<A>
   : string | Uint8Array | StreamedResponse;
 
-type EndpointDefinition<T extends z.ZodType | null, A extends z.ZodType | string, Q extends string> = Readonly<{
+type EndpointDefinition<
+  T extends z.ZodType | null,
+  A extends z.ZodType | string,
+  Q extends string,
+> = Readonly<{
   role: EndpointSchema['role'];
   meaning: string;
   query?: Readonly<Record<Q, string>>;
@@ -39,10 +43,18 @@ type EndpointDefinition<T extends z.ZodType | null, A extends z.ZodType | string
   needsActive?: (body: ApiRequestBody<T>) => boolean;
   /** Returns null if there is nothing to record. */
   event?: (body: ApiRequestBody<T>, context: RequestContext) => AuditEntry | null;
-  handle: (server: ServerContext, body: ApiRequestBody<T>, context: RequestContext) => HandlerResult<A> | Promise<HandlerResult<A>>;
+  handle: (
+    server: ServerContext,
+    body: ApiRequestBody<T>,
+    context: RequestContext,
+  ) => HandlerResult<A> | Promise<HandlerResult<A>>;
 }>;
 
-export type AdminEndpoint<T extends z.ZodType | null, A extends z.ZodType | string, Q extends string> = EndpointSchema &
+export type AdminEndpoint<
+  T extends z.ZodType | null,
+  A extends z.ZodType | string,
+  Q extends string,
+> = EndpointSchema &
   Readonly<{ requestSchema: T; responseSchema: A; query: Readonly<Record<Q, string>> }> & {
     route(server: ServerContext): ApiRoute;
   };
@@ -55,7 +67,15 @@ export function endpoint<
   const { role, meaning, responseSchema, status = 200 as const, bodyBytesMax } = definition;
   const requestSchema = (definition.requestSchema ?? null) as T; // Without a body, T is null.
   const query = definition.query ?? ({} as Record<Q, string>); // Without a query, Q is never.
-  const shape = { role, meaning, query, requestSchema, expectedBody: definition.expectedBody ?? keysOf(requestSchema), status, responseSchema };
+  const shape = {
+    role,
+    meaning,
+    query,
+    requestSchema,
+    expectedBody: definition.expectedBody ?? keysOf(requestSchema),
+    status,
+    responseSchema,
+  };
   return {
     ...shape,
     route: (server) => ({
@@ -88,9 +108,14 @@ async function execute<T extends z.ZodType | null, A extends z.ZodType | string,
 }
 
 /** Returns null if this server is active. */
-export async function refuseUnlessActive({ profile, pair, status }: ServerContext): Promise<ApiRefusal | null> {
+export async function refuseUnlessActive({
+  profile,
+  pair,
+  status,
+}: ServerContext): Promise<ApiRefusal | null> {
   // Waits if this server is about to open its ports.
-  if (serves(pair.state)) await status.waitUntil(() => pair.takesClients || !serves(pair.state), COMMIT_MS_MAX);
+  if (serves(pair.state))
+    await status.waitUntil(() => pair.takesClients || !serves(pair.state), COMMIT_MS_MAX);
   if (pair.takesClients) return null;
   const me = profile.server;
   const why = accessApiErrors.LS_ACCESS_ELSEWHERE(me, pair.state, otherServer(me));

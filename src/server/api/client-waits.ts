@@ -32,5 +32,8 @@ export const clientWaitsEndpoint = endpoint({
   role: 'look',
   meaning: "Sums up how long the connected clients would wait if the active server's machine lost power.",
   responseSchema: z.object({ isServing: z.boolean(), ...waitSummary.shape }),
-  handle: async ({ clientWaits, pair }) => ({ ...(await clientWaits.summary()), isServing: serves(pair.state) }),
+  handle: async ({ clientWaits, pair }) => ({
+    ...(await clientWaits.summary()),
+    isServing: serves(pair.state),
+  }),
 });

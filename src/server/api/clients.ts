@@ -3,7 +3,14 @@
  * each turn of its event loop, and answers with one page.
  */
 import * as z from 'zod';
-import { AdminError, adminErrors, CLIENT_BYTES_MAX, listOf, resultSchema, timestamp } from '../../admin/index.ts';
+import {
+  AdminError,
+  adminErrors,
+  CLIENT_BYTES_MAX,
+  listOf,
+  resultSchema,
+  timestamp,
+} from '../../admin/index.ts';
 import type { Session } from '../../core/broker/index.ts';
 import { waitText, type ClientWait } from '../../core/doctor/index.ts';
 import { serves } from '../../core/pair/index.ts';
@@ -136,7 +143,8 @@ export const clientsEndpoint = endpoint({
       const clients = session === null ? [] : [row(session)];
       return { ...common, clients, next: null, details: detailsOf(server, clientId, session) };
     }
-    if (sort === null) return { ...common, ...(await pageOf(row, unusedSessions(server, unusedForMs, after))) };
+    if (sort === null)
+      return { ...common, ...(await pageOf(row, unusedSessions(server, unusedForMs, after))) };
     // The summary comes first, because it reads the addresses without the time limit of a search.
     const waits = isSlowOnly ? { waits: await server.clientWaits.summary() } : {};
     const { found, ...more } = await searchClients(server, {
@@ -220,7 +228,10 @@ export const clientCommandEndpoint = endpoint({
 function disconnect({ connections, log }: Server, clientId: string): Awaited<Ended> {
   const connection = connections.connectionOf(clientId);
   if (connection === null)
-    return refusedResult('LS_CLIENT_AWAY', clientApiErrors.LS_CLIENT_AWAY(JSON.stringify(truncateId(clientId))));
+    return refusedResult(
+      'LS_CLIENT_AWAY',
+      clientApiErrors.LS_CLIENT_AWAY(JSON.stringify(truncateId(clientId))),
+    );
   const who = describeClient(connection.identity?.user ?? null, clientId);
   connection.close({ type: 'disconnected' });
   log.write({ level: 'info', text: `An operator has disconnected ${who}` });
@@ -230,7 +241,10 @@ function disconnect({ connections, log }: Server, clientId: string): Awaited<End
 async function end(server: Server, clientId: string): Ended {
   const session = server.broker.sessionOf(clientId);
   if (session === null)
-    return refusedResult('LS_CLIENT_UNKNOWN', clientApiErrors.LS_CLIENT_UNKNOWN(JSON.stringify(truncateId(clientId))));
+    return refusedResult(
+      'LS_CLIENT_UNKNOWN',
+      clientApiErrors.LS_CLIENT_UNKNOWN(JSON.stringify(truncateId(clientId))),
+    );
   const messages = session.queue.length;
   if (!(await endAndCommit(server, [clientId]))) return unconfirmedResult();
   server.log.write({
@@ -273,7 +287,11 @@ async function purge(
  * Finds unused sessions, even if others start and end in the meantime. `after`: result of `cursorOf` for the last
  * session on the previous page.
  */
-async function* unusedSessions(server: Server, ms: number, after: string | null): AsyncGenerator<PagedSession> {
+async function* unusedSessions(
+  server: Server,
+  ms: number,
+  after: string | null,
+): AsyncGenerator<PagedSession> {
   const { broker, clock } = server;
   let scanned = 0;
   const [seq = 0, index = 0] = (after ?? '').split('.').map(Number);

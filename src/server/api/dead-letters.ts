@@ -17,7 +17,10 @@ export const deadLetterSchema = z.object({
 });
 
 /** Returns the oldest dead letters of a queue. */
-export function listDeadLetters({ queues }: Pick<Broker, 'queues'>, name: string): z.infer<typeof deadLetterSchema>[] {
+export function listDeadLetters(
+  { queues }: Pick<Broker, 'queues'>,
+  name: string,
+): z.infer<typeof deadLetterSchema>[] {
   const found: z.infer<typeof deadLetterSchema>[] = [];
   for (const { message } of queues.get(deadLetterQueueOf(name))?.queue.since(0) ?? []) {
     const { content, letter } = fromDeadLetter(message.content);

@@ -17,23 +17,37 @@ import { doctorEndpoint } from './doctor.ts';
 import { drillEndpoint } from './drill.ts';
 import { eventsEndpoint } from './events.ts';
 import { forceActiveEndpoint } from './force-active.ts';
-import { forwardCommandEndpoint, forwardQueueEndpoint, forwardsEndpoint } from '../../features/forwards/server/forward-endpoints.ts';
+import {
+  forwardCommandEndpoint,
+  forwardQueueEndpoint,
+  forwardsEndpoint,
+} from '../../features/forwards/server/forward-endpoints.ts';
 import { historyEndpoint } from './history.ts';
 import { metricsEndpoint } from './metrics-endpoint.ts';
 import { operatorChangeEndpoint, operatorsEndpoint } from './operators.ts';
 import { profileChangeEndpoint, profileEndpoint, profilePartEndpoint } from './profile.ts';
 import { longestQueuesEndpoint } from './longest-queues.ts';
 import { pairEndpoint, watchEndpoint, webLinkEndpoint } from './pair.ts';
-import { registryEndpoint } from '../../features/services/server/registry-endpoint.ts';
+import { registryEndpoint } from '../../features/services/server/index.ts';
 import { reloadEndpoint } from './reload.ts';
-import { repositoriesEndpoint, repositoryCommandEndpoint } from '../../features/repositories/server/repository-endpoints.ts';
+import {
+  repositoriesEndpoint,
+  repositoryCommandEndpoint,
+} from '../../features/repositories/server/repository-endpoints.ts';
 import { salvageEndpoint, salvageProgressEndpoint } from './salvage.ts';
-import { serviceCommandEndpoint, servicesEndpoint } from '../../features/services/server/service-endpoints.ts';
+import {
+  serviceCommandEndpoint,
+  servicesEndpoint,
+} from '../../features/services/server/service-endpoints.ts';
 import { statusEndpoint } from './status.ts';
 import { restartEndpoint, stopEndpoint } from './stop.ts';
 import { switchoverEndpoint } from './switchover.ts';
 import { trendsEndpoint } from './trends.ts';
-import { triggerMuteEndpoint, triggersEndpoint, triggerTestEndpoint } from '../../features/alerts/server/trigger-endpoints.ts';
+import {
+  triggerMuteEndpoint,
+  triggersEndpoint,
+  triggerTestEndpoint,
+} from '../../features/alerts/server/trigger-endpoints.ts';
 
 export const endpoints = {
   'GET /status': statusEndpoint,
@@ -91,7 +105,9 @@ type Handlers = {
   [K in keyof Endpoints]?: (
     body: ApiRequestBody<Endpoints[K]['requestSchema']>,
     context: RequestContext,
-  ) => ApiResponseBody<Endpoints[K]['responseSchema']> | Promise<ApiResponseBody<Endpoints[K]['responseSchema']>>;
+  ) =>
+    | ApiResponseBody<Endpoints[K]['responseSchema']>
+    | Promise<ApiResponseBody<Endpoints[K]['responseSchema']>>;
 };
 
 /** Returns the routes of a server that supports only some endpoints, with its own implementation of each. */

@@ -17,7 +17,9 @@ export const forceActiveEndpoint = endpoint({
   handle: async ({ profile, pair, replication, status, clock }, { why }, { principal }) => {
     if (serves(pair.state)) return refusedInThisState('this server is already active');
     if (pair.state !== 'WAITING')
-      return refusedInThisState(`this server is ${pair.state}, but only a server in state WAITING can be forced`);
+      return refusedInThisState(
+        `this server is ${pair.state}, but only a server in state WAITING can be forced`,
+      );
     const refusal = mayForce(replication.replica.view(), pair.peerServes);
     if (refusal !== null) return refusedInThisState(refusal);
     const request = { by: principal.name, why, at: new Date(clock.wall()).toISOString() };

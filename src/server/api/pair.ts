@@ -48,7 +48,8 @@ export const webLinkEndpoint = endpoint({
   responseSchema: z.object({ url: z.string().nullable().describe('Null: this server has no web console.') }),
   handle: ({ profile, webSessions }, _, { principal }) => {
     const { host, port, address } = profile.web;
-    const url = port === 0 ? null : `${webAddress(host, port, address)}/#in=${webSessions.createLoginLink(principal)}`;
+    const url =
+      port === 0 ? null : `${webAddress(host, port, address)}/#in=${webSessions.createLoginLink(principal)}`;
     return { url };
   },
 });

@@ -1,6 +1,13 @@
 /** Lists the settings of the servers and changes them in their profiles. Changes apply after the next start. */
 import * as z from 'zod';
-import { listOf, QUICK_MS_MAX, refusalSchema, resultSchema, serverNameSchema, type RequestContext } from '../../admin/index.ts';
+import {
+  listOf,
+  QUICK_MS_MAX,
+  refusalSchema,
+  resultSchema,
+  serverNameSchema,
+  type RequestContext,
+} from '../../admin/index.ts';
 import { otherServer, serves } from '../../core/pair/index.ts';
 import type { ProfileChange, ProfileIssue } from '../../profile/index.ts';
 import { peerAdminClient } from '../peer-client.ts';
@@ -131,7 +138,8 @@ export const profileChangeEndpoint = endpoint({
 /** Records each change in the event log. */
 function localProfile(server: ServerContext, { principal }: RequestContext): ProfileEditor {
   const { profileFile: file } = server;
-  const audit = (why: string): void => recordCommand(server, { order: 'profile', why }, principal.name, { kind: 'done' });
+  const audit = (why: string): void =>
+    recordCommand(server, { order: 'profile', why }, principal.name, { kind: 'done' });
   return {
     draft: (changes) => file.draft(changes),
     save: async (read, changes) => {
@@ -150,7 +158,10 @@ function localProfile(server: ServerContext, { principal }: RequestContext): Pro
 const STEP_MS_MAX = 10_000;
 
 function peerProfile({ profile, pair }: ServerContext, { principal }: RequestContext): ProfileEditor {
-  const client = peerAdminClient<{ 'POST /profile-part': typeof profilePartEndpoint }>(profile, principal.name);
+  const client = peerAdminClient<{ 'POST /profile-part': typeof profilePartEndpoint }>(
+    profile,
+    principal.name,
+  );
   const request = async (
     step: 'draft' | 'save' | 'takeBack' | 'copy',
     read: string,

@@ -18,7 +18,10 @@ export const reloadEndpoint = endpoint({
   handle: (server, { why }) => reloadCertificates(server, why),
 });
 
-export async function reloadCertificates({ certificates, log }: Pick<ServerContext, 'certificates' | 'log'>, why: string) {
+export async function reloadCertificates(
+  { certificates, log }: Pick<ServerContext, 'certificates' | 'log'>,
+  why: string,
+) {
   log.write({ level: 'info', text: `Reloading the certificates: ${why}` });
   try {
     if (certificates.length === 0) throw new NetError('LS_TLS_NOT_USED', netErrors.LS_TLS_NOT_USED());

@@ -23,7 +23,11 @@ export const salvageProgressEndpoint = endpoint({
   role: 'look',
   meaning: 'Shows which messages that were set aside have been published again.',
   query: { claimId: 'claim whose journal contained the messages' },
-  responseSchema: z.object({ isServing: z.boolean(), through: opIdSchema.nullable(), missed: listOf(opIdSchema) }),
+  responseSchema: z.object({
+    isServing: z.boolean(),
+    through: opIdSchema.nullable(),
+    missed: listOf(opIdSchema),
+  }),
   handle: ({ pair, metadata }, _, { query }) => {
     const { through, missed } = readProgress(metadata, query.get('claimId') ?? '');
     return { isServing: serves(pair.state), through, missed };
@@ -71,7 +75,8 @@ export const salvageEndpoint = endpoint({
   handle: (server, body, { principal }) =>
     server.changes.serialised('salvage', async () => {
       const done = await published(server, body);
-      if (done.kind === 'done' && body.endedBy !== null) reportCompletion(server, body.claimId, principal.name);
+      if (done.kind === 'done' && body.endedBy !== null)
+        reportCompletion(server, body.claimId, principal.name);
       return done;
     }),
 });
@@ -84,7 +89,8 @@ async function published(
   const invalid = messages.find(({ topic }) => !isTopic(topic));
   if (invalid !== undefined)
     return refusedResult('LS_SALVAGE_TOPIC', salvageErrors.LS_SALVAGE_TOPIC(JSON.stringify(invalid.topic)));
-  if (replication.pipeline.isDiskFull()) return refusedResult('LS_SALVAGE_ROOM', salvageErrors.LS_SALVAGE_ROOM());
+  if (replication.pipeline.isDiskFull())
+    return refusedResult('LS_SALVAGE_ROOM', salvageErrors.LS_SALVAGE_ROOM());
   const progress = readProgress(metadata, claimId);
   const wanted = messages.filter((one) => isWanted(one.place, progress));
   const now: SalvageProgress = {
@@ -92,7 +98,8 @@ async function published(
     missed: progress.missed.filter((missed) => !wanted.some((one) => isSame(one.place, missed))),
     published: progress.published + wanted.length,
   };
-  const progressOp = (what: SalvageProgress): Op => metadata.operation(metadataKey(claimId), JSON.stringify(what), null);
+  const progressOp = (what: SalvageProgress): Op =>
+    metadata.operation(metadataKey(claimId), JSON.stringify(what), null);
   const outcomes = wanted.length === 0 ? [] : await commit(server, [progressOp(now), ...wanted.map(opOf)]);
   if (outcomes === 'unconfirmed') return unconfirmed();
   // The first outcome belongs to the progress.

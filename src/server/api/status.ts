@@ -1,7 +1,13 @@
 /** Returns the status of this server and what it knows about the pair. */
 import { hostname } from 'node:os';
 import * as z from 'zod';
-import { listOf, repositorySummary, serverNameSchema, timestamp, type ServerStatus } from '../../admin/index.ts';
+import {
+  listOf,
+  repositorySummary,
+  serverNameSchema,
+  timestamp,
+  type ServerStatus,
+} from '../../admin/index.ts';
 import { unresponsivePaths } from '../../io/side-process/index.ts';
 import { version } from '../../profile/index.ts';
 import type { ServerContext } from '../context.ts';

@@ -39,8 +39,10 @@ export const switchoverEndpoint = endpoint({
   },
 });
 
-const isActive = ({ profile, pair }: Pick<SwitchoverDeps, 'profile' | 'pair'>, server: ServerName): boolean =>
-  server === profile.server ? pair.takesClients : (pair.peerTakesClients ?? pair.peerServes);
+const isActive = (
+  { profile, pair }: Pick<SwitchoverDeps, 'profile' | 'pair'>,
+  server: ServerName,
+): boolean => (server === profile.server ? pair.takesClients : (pair.peerTakesClients ?? pair.peerServes));
 
 /**
  * How long the other server may be active without accepting clients. Applies if it does not report whether it
@@ -65,11 +67,13 @@ async function handOver({ profile, pair, status, clock }: SwitchoverDeps, why: s
   const previous = pair.state;
   const isHere = previous === 'PASSIVE';
   const next = isHere ? profile.server : otherServer(profile.server);
-  if (previous !== 'ACTIVE' && !isHere) return refusedInThisState(whyNotYet(previous, otherServer(profile.server)));
+  if (previous !== 'ACTIVE' && !isHere)
+    return refusedInThisState(whyNotYet(previous, otherServer(profile.server)));
   const unmet = (isHere ? pair.health.lacks : (pair.peerLacks ?? [])).find(({ need }) =>
     NEEDED_TO_CLAIM.includes(need),
   );
-  if (unmet !== undefined) return refusedInThisState(`the ${next} could not take over: ${unmet.why}; ${unmet.remedy}`);
+  if (unmet !== undefined)
+    return refusedInThisState(`the ${next} could not take over: ${unmet.why}; ${unmet.remedy}`);
   pair.requestSwitchover(why);
   const takesClients = (): boolean => isActive({ profile, pair }, next);
   let hasLeft = false;

@@ -25,10 +25,16 @@ import {
 import { otherServer, type HealthCheck, type ServerName } from '../../core/pair/index.ts';
 import { stat } from '../../io/side-process/index.ts';
 import type { RpcResult, PeerRpc } from '../../ports/index.ts';
-import { isCollection, pairMismatches, effectiveValuesOf, type Profile, type EffectiveValues } from '../../profile/index.ts';
+import {
+  isCollection,
+  pairMismatches,
+  effectiveValuesOf,
+  type Profile,
+  type EffectiveValues,
+} from '../../profile/index.ts';
 import { peerAdminClient } from '../peer-client.ts';
 import type { FloatingAddressStatus } from '../../features/services/runtime/index.ts';
-import { checkForwardReachability } from '../../features/forwards/server/forward-checks.ts';
+import { checkForwardReachability } from '../../features/forwards/server/index.ts';
 import { examineMachine, type MachineReport } from './machine-checks.ts';
 import { LockHolder, testLock } from './lock-test.ts';
 
@@ -98,7 +104,8 @@ export class Doctor {
   async examine(isQuick: boolean): Promise<DoctorReport> {
     const { server } = this.#deps.profile;
     const pauses = { [server]: this.#deps.pauses() };
-    if (isQuick) return buildReport(this.#deps.profile, { machine: await this.#checkMachine(true), isQuick, pauses });
+    if (isQuick)
+      return buildReport(this.#deps.profile, { machine: await this.#checkMachine(true), isQuick, pauses });
     const clock = await this.#checkClocks();
     const [machine, response] = await Promise.all([
       this.#checkMachine(false),
@@ -190,7 +197,10 @@ export class Doctor {
     );
   }
 
-  #evaluatePeer(response: RpcResult<unknown>): { findings: readonly Finding[]; pairFindings: readonly Finding[] } {
+  #evaluatePeer(response: RpcResult<unknown>): {
+    findings: readonly Finding[];
+    pairFindings: readonly Finding[];
+  } {
     const peer = this.#peer;
     if (response.kind === 'answered') {
       const { findings, says, version } = response.value as {
@@ -203,7 +213,11 @@ export class Doctor {
     const todo = 'Start it, or check its console. Then run lockstep doctor again.';
     const finding =
       response.kind === 'silent'
-        ? errorFinding('peer', `The ${peer} is not responding: ${response.why}. Its machine was not checked.`, todo)
+        ? errorFinding(
+            'peer',
+            `The ${peer} is not responding: ${response.why}. Its machine was not checked.`,
+            todo,
+          )
         : warningFinding(
             'peer',
             `The ${peer} did not check its machine: ${response.why}.`,
@@ -226,7 +240,11 @@ export class Doctor {
     const { profile } = this.#deps;
     const mine = effectiveValuesOf(profile);
     const wrong = [
-      ...pairMismatches(mine, theirs).map((mismatch) => ({ ...mismatch, of: profile.server, other: this.#peer })),
+      ...pairMismatches(mine, theirs).map((mismatch) => ({
+        ...mismatch,
+        of: profile.server,
+        other: this.#peer,
+      })),
       ...pairMismatches(theirs, mine)
         .filter(({ leaf }) => leaf.option.relation !== 'same' && leaf.option.relation !== 'names')
         .map((mismatch) => ({ ...mismatch, of: this.#peer, other: profile.server })),

@@ -1,5 +1,11 @@
 /** Checks that this server can take the floating addresses, and reset the dead connections to them. */
-import { okFinding, errorFinding, toSentence, warningFinding, type Finding } from '../../core/doctor/index.ts';
+import {
+  okFinding,
+  errorFinding,
+  toSentence,
+  warningFinding,
+  type Finding,
+} from '../../core/doctor/index.ts';
 import { whyNoTickleAcks } from '../../io/net/index.ts';
 import { readFile } from '../../io/side-process/index.ts';
 import type { FloatingAddressStatus } from '../../features/services/runtime/index.ts';
@@ -37,7 +43,9 @@ export async function whyNoResets(
 
 function stateFinding({ address, is, why }: FloatingAddressStatus): Finding[] {
   if (is === 'failed')
-    return [errorFinding('clients', `This server can't take the floating address ${address}.`, toSentence(why))];
+    return [
+      errorFinding('clients', `This server can't take the floating address ${address}.`, toSentence(why)),
+    ];
   return why === ''
     ? []
     : [warningFinding('clients', `Clients may not reach this server at ${address}.`, toSentence(why))];

@@ -36,7 +36,7 @@ import { gatewayAt } from '../clients/client-network.ts';
 import { createClientListeners } from '../clients/listeners.ts';
 import type { FloatingAddressStatus } from '../../features/services/runtime/index.ts';
 import { floatingAddressFindings } from './floating-address-checks.ts';
-import { checkForwardFiles, checkForwardReachability } from '../../features/forwards/server/forward-checks.ts';
+import { checkForwardFiles, checkForwardReachability } from '../../features/forwards/server/index.ts';
 import { checkWitness } from './witness-checks.ts';
 
 export type MachineCheckRequest = Readonly<{
@@ -73,7 +73,9 @@ export async function examineMachine(request: MachineCheckRequest): Promise<Mach
     lock.kind === 'witness' ? examineWitness(request) : examineShare(request),
     isQuick ? null : measureDisk('store', store.path, DISK_TIMES, user),
   ]);
-  const healthChecks = (running?.healthChecks ?? []).filter(({ need }) => need !== 'share' || lock.kind === 'share');
+  const healthChecks = (running?.healthChecks ?? []).filter(
+    ({ need }) => need !== 'share' || lock.kind === 'share',
+  );
   const findings = [
     ...arbiter.findings,
     ...diskFindings({

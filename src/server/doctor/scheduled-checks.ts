@@ -62,7 +62,13 @@ export class ScheduledChecks {
   }
 
   #reportFinding({ check, gravity, text, remedy }: Finding): void {
-    if (this.#isStopped || gravity === 'fine' || REPORTED_ELSEWHERE.includes(check) || this.#reported.has(text)) return;
+    if (
+      this.#isStopped ||
+      gravity === 'fine' ||
+      REPORTED_ELSEWHERE.includes(check) ||
+      this.#reported.has(text)
+    )
+      return;
     this.#reported.add(text);
     this.#deps.emit({ type: 'doctor', fields: { about: check, gravity, text, todo: remedy } });
     this.#writeLog(gravity, `${text} ${remedy}`);

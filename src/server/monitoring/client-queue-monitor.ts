@@ -102,7 +102,8 @@ export class ClientQueueMonitor {
     if (!isServing) return;
     this.#reported.clear();
     this.#previousLengths = new Map();
-    for (const reported of parseReported(metadata.read(METADATA_KEY))) this.#reported.set(clientOf(reported), reported);
+    for (const reported of parseReported(metadata.read(METADATA_KEY)))
+      this.#reported.set(clientOf(reported), reported);
     recorder.inherit(
       'queue',
       [...this.#reported.values()].filter(({ rank }) => rank > 0).map(({ event }) => event),
@@ -158,13 +159,16 @@ export class ClientQueueMonitor {
       const isOld = now - at >= SLOT_MS;
       if (rank > reported.rank && (isOld || rank > peak))
         emit(view, 'grows', { rank, peak: rank, at: isOld ? now : at });
-      else if (left < reported.rank) emit(view, left === 0 ? 'read again' : 'shrinks', { rank: left, peak, at });
+      else if (left < reported.rank)
+        emit(view, left === 0 ? 'read again' : 'shrinks', { rank: left, peak, at });
       else if (reported.rank === 0 && isOld) this.#reported.delete(client);
     }
     const others = [...found.values()].filter(
       (view) => !this.#reported.has(view.client) && this.#rankOf(view, 1) > 0,
     );
-    const grown = others.filter(({ client, waiting }) => waiting >= (this.#previousLengths.get(client) ?? Infinity));
+    const grown = others.filter(
+      ({ client, waiting }) => waiting >= (this.#previousLengths.get(client) ?? Infinity),
+    );
     grown.sort((a, b) => b.waiting - a.waiting);
     for (const view of grown.slice(0, Math.max(0, SLOTS - this.#reported.size))) {
       const rank = this.#rankOf(view, 1);
@@ -172,7 +176,12 @@ export class ClientQueueMonitor {
     }
     this.#previousLengths = new Map(others.map(({ client, waiting }) => [client, waiting]));
     if (news.length > 0)
-      this.#deps.metadata.write(METADATA_KEY, JSON.stringify([...this.#reported.values()]), RETENTION_MS, () => undefined);
+      this.#deps.metadata.write(
+        METADATA_KEY,
+        JSON.stringify([...this.#reported.values()]),
+        RETENTION_MS,
+        () => undefined,
+      );
   }
 
   #emit({ client, waiting, bytes, session }: QueueView, present: string, clients: number): PairEvent {

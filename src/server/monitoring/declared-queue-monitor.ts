@@ -3,7 +3,13 @@
  * have recovered. Both servers remember what was reported, so that a failover does not report it again.
  */
 import type { Cancel, Clock } from '../../base/index.ts';
-import { eventLine, parseEvents, endsCondition, type EventFields, type PairEvent } from '../../core/events/index.ts';
+import {
+  eventLine,
+  parseEvents,
+  endsCondition,
+  type EventFields,
+  type PairEvent,
+} from '../../core/events/index.ts';
 import { FULL_FROM, type QueueReport } from '../../core/verdict/index.ts';
 import type { ReplicatedMetadata } from '../../runtime/metadata/index.ts';
 import type { EventRecorder } from './event-recorder.ts';

@@ -147,7 +147,9 @@ function eachReason(count: (reason: DropReason) => number): Drops {
 
 /** Returns what to do, with the keys that apply to this queue. */
 function remediesFor(queue: string, drops: Drops): string {
-  const keys = isForward(queue) ? `forwards.${queue.slice(forwardQueueName('').length)}.limits` : `queues.${queue}`;
+  const keys = isForward(queue)
+    ? `forwards.${queue.slice(forwardQueueName('').length)}.limits`
+    : `queues.${queue}`;
   const owner = queue.slice(deadLetterQueueOf('').length);
   const letters = isForward(owner)
     ? `Send them again or remove them with \`lockstep forward aside ${owner.slice(forwardQueueName('').length)}\``

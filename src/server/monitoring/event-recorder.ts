@@ -63,7 +63,8 @@ export class EventRecorder {
 
   /** Replaces the current conditions of this type with those that the previously active server has reported. */
   inherit(type: EventType, events: readonly PairEvent[]): void {
-    for (const [subject, event] of this.#conditions) if (event.type === type) this.#conditions.delete(subject);
+    for (const [subject, event] of this.#conditions)
+      if (event.type === type) this.#conditions.delete(subject);
     for (const event of events) this.#conditions.set(subjectOf(event), event);
   }
 

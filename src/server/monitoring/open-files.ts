@@ -21,7 +21,12 @@ export type OpenFilesMonitorDeps = Readonly<{
 }>;
 
 /** Fulfils after the first check. The checks continue until they are cancelled. */
-export async function monitorOpenFiles({ limits, clock, log, onResult }: OpenFilesMonitorDeps): Promise<Cancel> {
+export async function monitorOpenFiles({
+  limits,
+  clock,
+  log,
+  onResult,
+}: OpenFilesMonitorDeps): Promise<Cancel> {
   let cancel: Cancel = () => undefined;
   let isStopped = false;
   const poll = async (): Promise<void> => {

@@ -26,7 +26,8 @@ export class RiskLogger {
     const currentKeys = new Set(verdict.risks.map(keyOf));
     for (const risk of verdict.risks) this.#logStart(risk);
     for (const [key, reported] of this.#reported)
-      if (!currentKeys.has(key)) reported.recoveryTimer ??= this.#clock.after(STEADY_MS, () => this.#logEnd(key, reported.risk));
+      if (!currentKeys.has(key))
+        reported.recoveryTimer ??= this.#clock.after(STEADY_MS, () => this.#logEnd(key, reported.risk));
   }
 
   #logStart(risk: Risk): void {

@@ -103,7 +103,8 @@ export class TakeoverTimer {
   async #recordFromLog(pair: Pair, at: number): Promise<void> {
     const events = await this.#deps.events().catch(() => []);
     // The event file may be closed by now.
-    if (pair.state !== 'STOPPED') this.#record({ cause: lastTakeoverCause(events, this.#deps.server), why: '' }, at);
+    if (pair.state !== 'STOPPED')
+      this.#record({ cause: lastTakeoverCause(events, this.#deps.server), why: '' }, at);
   }
 
   #record({ cause, why }: Reason, at: number): void {

@@ -89,7 +89,10 @@ export class LoginRateLimiter<R> {
     const trustedAddresses = this.#trustedAddresses.get(name) ?? [];
     if (trustedAddresses.includes(address)) return;
     this.#trustedAddresses.set(name, [...trustedAddresses, address].slice(-TRUSTED_ADDRESSES_MAX));
-    for (const evicted of trustedAddresses.slice(0, Math.max(0, trustedAddresses.length + 1 - TRUSTED_ADDRESSES_MAX)))
+    for (const evicted of trustedAddresses.slice(
+      0,
+      Math.max(0, trustedAddresses.length + 1 - TRUSTED_ADDRESSES_MAX),
+    ))
       this.#known.delete(trustedKey(name, evicted));
     this.#save();
   }

@@ -10,7 +10,10 @@ import type { TrustedAddresses } from './login-rate-limiter.ts';
 
 const schema = z.record(z.string(), z.array(z.string()));
 
-export type TrustedAddressStore = Readonly<{ trustedAddresses: TrustedAddresses; save: (trustedAddresses: TrustedAddresses) => void }>;
+export type TrustedAddressStore = Readonly<{
+  trustedAddresses: TrustedAddresses;
+  save: (trustedAddresses: TrustedAddresses) => void;
+}>;
 
 /** Treats a missing or damaged file as empty. Ignores write errors, because the disk has its own alerts. */
 export function openTrustedAddresses(directory: string): TrustedAddressStore {

@@ -43,7 +43,12 @@ export class ProfileFile {
   async settings(
     running: Profile,
   ): Promise<
-    Readonly<{ file: string; hash: string; faults: readonly ProfileIssue[]; settings: readonly ProfileSetting[] }>
+    Readonly<{
+      file: string;
+      hash: string;
+      faults: readonly ProfileIssue[];
+      settings: readonly ProfileSetting[];
+    }>
   > {
     const bytes = await bytesIn(this.#request.file);
     const found = await validateProfile({ ...this.#request, text: decodeText(bytes) });

@@ -3,7 +3,7 @@ import { CodedError } from '../../base/index.ts';
 import { isFatalIssue, type ProfileIssue } from '../../profile/index.ts';
 
 export class SaveError extends CodedError<string> {
-  override name = 'Unsaved';
+  override name = 'SaveError';
 }
 
 /** Returns null if a server would start despite these errors. */

@@ -46,7 +46,12 @@ export type SaveResult =
   | Readonly<{ kind: 'done'; faults: readonly ServerIssue[]; notes: readonly string[] }>
   | Readonly<{ kind: 'refused'; code: string; why: string; present?: readonly PairChange[] }>;
 
-type ServerDraft = Readonly<{ on: ServerName; editor: ProfileEditor; changes: readonly ProfileChange[]; found: DraftResult }>;
+type ServerDraft = Readonly<{
+  on: ServerName;
+  editor: ProfileEditor;
+  changes: readonly ProfileChange[];
+  found: DraftResult;
+}>;
 
 /** `active`: the server that accepts clients, as far as is known. */
 export async function savePair(
@@ -133,7 +138,8 @@ function mismatchesIn(drafts: readonly ServerDraft[]): ServerIssue[] {
   return drafts.flatMap((draft) => {
     const other = drafts.find(({ on }) => on !== draft.on);
     if (other === undefined) return [];
-    const touches = ({ changes }: ServerDraft, key: string): boolean => changes.some((one) => one.key === key);
+    const touches = ({ changes }: ServerDraft, key: string): boolean =>
+      changes.some((one) => one.key === key);
     return pairMismatches(draft.found.sayings, other.found.sayings)
       .filter(({ leaf, there }) => touches(draft, leaf.key) || touches(other, there.key))
       .map(({ leaf: { key }, there, mine, theirs }) => {

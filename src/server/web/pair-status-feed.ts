@@ -72,7 +72,10 @@ export class PairStatusFeed {
     const { own, clock } = this.#deps;
     // A machine that is off would never answer.
     if (own().peer.state !== 'DEAD')
-      await Promise.race([this.#fetchOther(QUICK_MS_MAX), new Promise<void>((resolve) => clock.after(ms, resolve))]);
+      await Promise.race([
+        this.#fetchOther(QUICK_MS_MAX),
+        new Promise<void>((resolve) => clock.after(ms, resolve)),
+      ]);
     return this.#overview();
   }
 

@@ -2,7 +2,13 @@
  * Proxies the requests of the web console. The page talks to one server, which forwards requests for the other one.
  * `on` in the URL names the server. Requests that only the active server accepts are sent to it automatically.
  */
-import { AdminError, adminErrors, type RequestContext, type ApiRoute, type ApiRoutes } from '../../admin/index.ts';
+import {
+  AdminError,
+  adminErrors,
+  type RequestContext,
+  type ApiRoute,
+  type ApiRoutes,
+} from '../../admin/index.ts';
 import { otherServer, serves } from '../../core/pair/index.ts';
 import { peerAdminClient } from '../peer-client.ts';
 import type { ServerContext } from '../context.ts';

@@ -40,7 +40,7 @@ export async function loadStaticFiles(directory = join(projectDirectory, 'dist/w
   // A browser shows nothing until it has the styles, so they are part of the page.
   const styles = (await readFile(join(directory, 'app.css'))).toString();
   // Bundled from src/web/initial-html.tsx.
-  const { firstPage } = (await import(pathToFileURL(join(directory, 'first.js')).href)) as {
+  const { firstPage } = (await import(pathToFileURL(join(directory, 'initial-html.js')).href)) as {
     firstPage: InitialPageRenderer;
   };
   return {

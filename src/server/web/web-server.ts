@@ -155,7 +155,10 @@ export class WebServer {
     return true;
   }
 
-  async #createSession(credentials: z.infer<typeof signIn>, { socket }: IncomingMessage): Promise<WebSession> {
+  async #createSession(
+    credentials: z.infer<typeof signIn>,
+    { socket }: IncomingMessage,
+  ): Promise<WebSession> {
     const { webSessions, operators } = this.#server;
     if ('token' in credentials) {
       const principal = requireLogin(operators.byToken(credentials.token));
@@ -172,7 +175,8 @@ export class WebServer {
       address: socket.remoteAddress ?? '',
       isWanted: () => !socket.destroyed,
     });
-    if (principal === 'wait') throw new AdminError('LS_ADMIN_WAIT', adminErrors.LS_ADMIN_WAIT(credentials.name));
+    if (principal === 'wait')
+      throw new AdminError('LS_ADMIN_WAIT', adminErrors.LS_ADMIN_WAIT(credentials.name));
     return requireSession(webSessions.issue(requireLogin(principal)));
   }
 }

@@ -45,7 +45,12 @@ export async function readMosquittoConf(file: string): Promise<MosquittoConf> {
   return conf;
 }
 
-type MutableConf = { settings: MosquittoSetting[]; above: MosquittoSetting[]; listeners: MosquittoSetting[][]; bridges: MosquittoSetting[] };
+type MutableConf = {
+  settings: MosquittoSetting[];
+  above: MosquittoSetting[];
+  listeners: MosquittoSetting[][];
+  bridges: MosquittoSetting[];
+};
 
 /**
  * Reads a file. An included file starts without a current listener or bridge. The file that includes it then

@@ -9,7 +9,13 @@ import { LARGE_FILE_BYTES_MAX, readTextFile } from '../../profile/index.ts';
 import type { AccessFile, NewUser } from '../access-file.ts';
 import type { MosquittoConf, MosquittoSetting } from './conf.ts';
 import { settingValue, type MosquittoListener } from './listeners.ts';
-import { DENY_ALL, aclUserNames, parseAclFile, parsePasswordFile, type ImportNote } from './passwords-and-acl.ts';
+import {
+  DENY_ALL,
+  aclUserNames,
+  parseAclFile,
+  parsePasswordFile,
+  type ImportNote,
+} from './passwords-and-acl.ts';
 
 type ListenerAccess = Readonly<{
   /** For example `listener 1883`, or the broker. */
@@ -38,16 +44,22 @@ export type ImportedAccess = Readonly<{
 const ANONYMOUS_NAMES = ['anonymous', 'nameless', 'without-a-name'];
 
 /** Rejects with a sentence if a file can't be read. */
-export async function importAccess(conf: MosquittoConf, listeners: readonly MosquittoListener[]): Promise<ImportedAccess> {
+export async function importAccess(
+  conf: MosquittoConf,
+  listeners: readonly MosquittoListener[],
+): Promise<ImportedAccess> {
   const all = listenerAccessOf(conf, listeners);
   const unusable = new Map(
-    listeners.flatMap((listener, at) => (isUnusable(listener, all[at]) ? [[listener, UNUSABLE_REASON] as const] : [])),
+    listeners.flatMap((listener, at) =>
+      isUnusable(listener, all[at]) ? [[listener, UNUSABLE_REASON] as const] : [],
+    ),
   );
   const listenerAccesses = all.filter((_, at) => {
     const listener = listeners[at];
     return listener === undefined || !unusable.has(listener);
   });
-  const mayBeAnonymous = listenerAccesses.length > 0 && listenerAccesses.every(({ allowsAnonymous }) => allowsAnonymous);
+  const mayBeAnonymous =
+    listenerAccesses.length > 0 && listenerAccesses.every(({ allowsAnonymous }) => allowsAnonymous);
   const notes: ImportNote[] = mayBeAnonymous
     ? []
     : listenerAccesses
@@ -111,7 +123,8 @@ function withoutPatterns(names: readonly string[], rules: readonly Rule[]): stri
   return `a pattern with %u grants nothing to these users, because of a /, +, # or $ in their names: ${listed}. Add rules for them by name${example}`;
 }
 
-const UNUSABLE_REASON = 'no client can connect to it, because it has no password file and refuses anonymous clients';
+const UNUSABLE_REASON =
+  'no client can connect to it, because it has no password file and refuses anonymous clients';
 
 /** Only a listener with its own settings can have no passwords although the broker has some. */
 const isUnusable = (listener: MosquittoListener, listenerAccess: ListenerAccess | undefined): boolean =>
@@ -124,7 +137,11 @@ const isUnusable = (listener: MosquittoListener, listenerAccess: ListenerAccess 
 const AUTH_PLUGIN = /^(?:auth_plugin|plugin|global_plugin)$/;
 
 /** Applies Mosquitto's other access settings to the rules. */
-function applyRestrictions({ settings }: MosquittoConf, rules: readonly Rule[], notes: ImportNote[]): readonly Rule[] {
+function applyRestrictions(
+  { settings }: MosquittoConf,
+  rules: readonly Rule[],
+  notes: ImportNote[],
+): readonly Rule[] {
   const last = (test: RegExp): MosquittoSetting | undefined => settings.findLast(({ key }) => test.test(key));
   const plugin = settings.find(({ key, value }) => AUTH_PLUGIN.test(key) && !value.includes('persist'));
   if (plugin !== undefined) {
@@ -157,8 +174,12 @@ function applyRestrictions({ settings }: MosquittoConf, rules: readonly Rule[], 
   return found;
 }
 
-function listenerAccessOf({ settings }: MosquittoConf, listeners: readonly MosquittoListener[]): ListenerAccess[] {
-  const last = (key: string): MosquittoSetting | undefined => settings.findLast((setting) => setting.key === key);
+function listenerAccessOf(
+  { settings }: MosquittoConf,
+  listeners: readonly MosquittoListener[],
+): ListenerAccess[] {
+  const last = (key: string): MosquittoSetting | undefined =>
+    settings.findLast((setting) => setting.key === key);
   const isOwn = parseYesNo(last('per_listener_settings')?.value ?? '') === true;
   const isLocal = listeners.length === 0;
   const accessOf = (name: string, where: string, find: typeof last): ListenerAccess => ({
@@ -184,7 +205,10 @@ function listenerAccessOf({ settings }: MosquittoConf, listeners: readonly Mosqu
 }
 
 /** Returns the files of all listeners, each once. */
-function filesOf(listenerAccesses: readonly ListenerAccess[], kind: 'passwords' | 'acl'): Map<string, MosquittoSetting> {
+function filesOf(
+  listenerAccesses: readonly ListenerAccess[],
+  kind: 'passwords' | 'acl',
+): Map<string, MosquittoSetting> {
   const files = new Map<string, MosquittoSetting>();
   for (const listenerAccess of listenerAccesses) {
     const file = listenerAccess[kind];

@@ -34,7 +34,10 @@ const LIMITS: Readonly<Record<string, Limit>> = {
     from: (value) => (value === '-1' ? Infinity : count(value)),
   },
   max_packet_size: { option: 'packetSizeMax', from: orNone },
-  message_size_limit: { option: 'packetSizeMax', from: (value) => (orNone(value) ?? NaN) + PACKET_OVERHEAD_BYTES },
+  message_size_limit: {
+    option: 'packetSizeMax',
+    from: (value) => (orNone(value) ?? NaN) + PACKET_OVERHEAD_BYTES,
+  },
   max_inflight_messages: { option: 'inFlightMax', from: orNone },
   max_queued_messages: { option: 'queueMessagesMax', from: orNone },
   max_queued_bytes: { option: 'queueSizeMax', from: orNone },

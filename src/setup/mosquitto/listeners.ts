@@ -17,7 +17,9 @@ export type ImportedListener = Readonly<{
 }>;
 
 /** A further listener. The keys are those of a profile. */
-export type ImportedExtraListener = Readonly<{ kind: ImportedListenerKind; port: number } & Record<string, string | number>>;
+export type ImportedExtraListener = Readonly<
+  { kind: ImportedListenerKind; port: number } & Record<string, string | number>
+>;
 
 /** One of Mosquitto's listeners: the setting that starts it, and its own settings. */
 export type MosquittoListener = Readonly<{ begin: MosquittoSetting; settings: readonly MosquittoSetting[] }>;
@@ -67,7 +69,9 @@ function whyLeftOut(listener: MosquittoListener): string | null {
   if (prefix !== '' && !prefix.endsWith('/')) return `mount_point ${prefix} does not end with /`;
   const closing = ACCESS_RESTRICTIONS.find((key) => value(key) !== '' && parseYesNo(value(key)) !== false);
   if (closing !== undefined) return `${closing} restricts access to it, and Lockstep has no equivalent`;
-  return value('certfile') !== '' && parseYesNo(value('require_certificate')) === true && value('cafile') === ''
+  return value('certfile') !== '' &&
+    parseYesNo(value('require_certificate')) === true &&
+    value('cafile') === ''
     ? 'Lockstep reads the CAs for client certificates from a single file; set cafile'
     : null;
 }

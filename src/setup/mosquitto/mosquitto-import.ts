@@ -7,7 +7,13 @@ import { parseYesNo } from '../../base/index.ts';
 import type { AccessFile } from '../access-file.ts';
 import { readMosquittoConf, type MosquittoConf } from './conf.ts';
 import { importLimits } from './limits.ts';
-import { listenersIn, importListeners, settingValue, type MosquittoListener, type ImportedListeners } from './listeners.ts';
+import {
+  listenersIn,
+  importListeners,
+  settingValue,
+  type MosquittoListener,
+  type ImportedListeners,
+} from './listeners.ts';
 import type { ImportNote } from './passwords-and-acl.ts';
 import { importAccess } from './imported-access.ts';
 
@@ -66,8 +72,11 @@ export async function importMosquittoConf(file: string): Promise<MosquittoImport
  * Decides whether the name in a client certificate is the user's name. A pair has one setting for all
  * listeners, so on other listeners such a name would replace a password.
  */
-function namesIn(found: readonly MosquittoListener[]): Readonly<{ isNamed: boolean; notes: readonly ImportNote[] }> {
-  const isEnabled = (listener: MosquittoListener, key: string): boolean => parseYesNo(settingValue(listener, key)) === true;
+function namesIn(
+  found: readonly MosquittoListener[],
+): Readonly<{ isNamed: boolean; notes: readonly ImportNote[] }> {
+  const isEnabled = (listener: MosquittoListener, key: string): boolean =>
+    parseYesNo(settingValue(listener, key)) === true;
   const asking = found.filter((listener) => isEnabled(listener, 'require_certificate'));
   const named = asking.filter((listener) => isEnabled(listener, 'use_identity_as_username'));
   const isNamed = named.length > 0 && named.length === asking.length;
@@ -78,7 +87,10 @@ function namesIn(found: readonly MosquittoListener[]): Readonly<{ isNamed: boole
   return { isNamed, notes };
 }
 
-const unsupportedSettingNotes = ({ settings, bridges }: MosquittoConf, known: ReadonlySet<string>): ImportNote[] => [
+const unsupportedSettingNotes = (
+  { settings, bridges }: MosquittoConf,
+  known: ReadonlySet<string>,
+): ImportNote[] => [
   ...settings
     .filter(({ key, value }) => !IGNORED_SETTINGS.has(key) && !known.has(key) && SAME[key] !== value)
     .map(({ key, value, where }) => ({ where, text: `${`${key} ${value}`.trim()} has no equivalent` })),

@@ -38,7 +38,8 @@ export function importedProfileText(
       ...(port === undefined ? {} : { port: portOf(server, port) }),
     };
     // `clientPort` and similar keys must match the listeners of the other server.
-    if (port !== undefined) peerSection[PEER_PORT_KEYS[kind as keyof typeof PEER_PORT_KEYS]] = portOf(other, port);
+    if (port !== undefined)
+      peerSection[PEER_PORT_KEYS[kind as keyof typeof PEER_PORT_KEYS]] = portOf(other, port);
   }
   for (const [name, listener] of Object.entries(further))
     own['more'] = {

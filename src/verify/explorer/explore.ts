@@ -60,7 +60,11 @@ export class Explorer {
   #expanded = 0;
 
   constructor(settings: ExplorerSettings, keepsEdges = false) {
-    this.model = { settings, machines: new Machines(settings.lock === 'witness'), frames: new Interner<Frame>() };
+    this.model = {
+      settings,
+      machines: new Machines(settings.lock === 'witness'),
+      frames: new Interner<Frame>(),
+    };
     this.#edges = keepsEdges ? { from: new NumberList(), to: new NumberList() } : null;
     this.worlds = new Worlds(this.model);
     this.#checker = new InvariantChecker(this.worlds, this.model.machines);

@@ -18,7 +18,11 @@ export type Round = Readonly<{
   checksLiveness: boolean;
 }>;
 
-type Start = Readonly<{ at?: ExplorerSettings['start']; lock?: ExplorerSettings['lock']; copies?: ExplorerSettings['copies'] }>;
+type Start = Readonly<{
+  at?: ExplorerSettings['start'];
+  lock?: ExplorerSettings['lock'];
+  copies?: ExplorerSettings['copies'];
+}>;
 
 const round = (
   title: string,
@@ -156,7 +160,11 @@ export const rounds: readonly Round[] = [
     operations: 1,
     crashes: Infinity,
   }),
-  round('two operations, three claims; unlimited crashes, cuts and lost locks', ['large', 'all'], largeBounds),
+  round(
+    'two operations, three claims; unlimited crashes, cuts and lost locks',
+    ['large', 'all'],
+    largeBounds,
+  ),
   round('the same, and a store is lost', ['large', 'all-wiped'], { ...largeBounds, wipes: 1 }),
   round('the same, and a switchover', ['large', 'all-switchover'], { ...largeBounds, switchovers: 1 }),
   round('the same, and locks lie', ['large', 'all-lies'], largeBounds, { lock: 'lying' }),

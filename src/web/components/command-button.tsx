@@ -50,10 +50,20 @@ export function CommandButton({
         {label}
       </Button>
       {isDialogOpen.value ? (
-        <Dialog title={title} act={act} run={sendCommand} close={close} {...(name === undefined ? {} : { name })}>
+        <Dialog
+          title={title}
+          act={act}
+          run={sendCommand}
+          close={close}
+          {...(name === undefined ? {} : { name })}
+        >
           {children}
           {asksWhy ? (
-            <TextField name="Reason, for the event log" value={why.value} set={(text) => (why.value = text)} />
+            <TextField
+              name="Reason, for the event log"
+              value={why.value}
+              set={(text) => (why.value = text)}
+            />
           ) : null}
         </Dialog>
       ) : null}

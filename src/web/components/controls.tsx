@@ -83,7 +83,8 @@ export function Dialog({
     } catch (error) {
       if (!(error instanceof ApiError || error instanceof NoResponseError)) throw error;
       if (error instanceof NoResponseError && isDone !== undefined) {
-        message.value = 'Not known yet: the connection broke before the answer came. This page keeps checking.';
+        message.value =
+          'Not known yet: the connection broke before the answer came. This page keeps checking.';
         return;
       }
       message.value =
@@ -99,7 +100,11 @@ export function Dialog({
       <h2 id={id}>{title}</h2>
       {children}
       {name === undefined ? null : (
-        <TextField name={`Type ${name} to confirm`} value={typed.value} set={(value) => (typed.value = value)} />
+        <TextField
+          name={`Type ${name} to confirm`}
+          value={typed.value}
+          set={(value) => (typed.value = value)}
+        />
       )}
       <p role="status">{message}</p>
       <div class="bar">

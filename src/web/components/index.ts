@@ -3,5 +3,14 @@ export { Button, Dialog, TextField, SearchField, Select, type DialogAction } fro
 export { TimelineChart, TimelineLegend, periodOf } from './timeline.tsx';
 export { NumberTiles, type ChartPoint } from './numbers.tsx';
 export { CommandButton } from './command-button.tsx';
-export { EventRows, FactList, StateLabel, Card, DataTable, PageTitle, TwoColumns, type TableColumn } from './tables.tsx';
+export {
+  EventRows,
+  FactList,
+  StateLabel,
+  Card,
+  DataTable,
+  PageTitle,
+  TwoColumns,
+  type TableColumn,
+} from './tables.tsx';
 export { PairIcon, VerdictBanner, VerdictBadge } from './verdict.tsx';

@@ -48,7 +48,10 @@ const UNITS: Readonly<Record<Unit, JSX.Element>> = {
   ),
 };
 
-export function PairIcon({ word, active }: Readonly<{ word: PairCondition; active: ServerName }>): JSX.Element {
+export function PairIcon({
+  word,
+  active,
+}: Readonly<{ word: PairCondition; active: ServerName }>): JSX.Element {
   const [, own, other] = STYLES[word];
   const [first, second] = active === 'primary' ? [own, other] : [other, own];
   return (
@@ -75,7 +78,12 @@ export type VerdictBannerProps = Readonly<{
 }>;
 
 /** `children`: the reason, the next step and the time. */
-export function VerdictBanner({ verdict: { word, means }, active, age, children }: VerdictBannerProps): JSX.Element {
+export function VerdictBanner({
+  verdict: { word, means },
+  active,
+  age,
+  children,
+}: VerdictBannerProps): JSX.Element {
   return (
     <section class={`verdict ${age === undefined ? STYLES[word][0] : 'old'}`}>
       <div class="lit">
@@ -92,7 +100,10 @@ export function VerdictBanner({ verdict: { word, means }, active, age, children 
 }
 
 /** The same on a single line. */
-export function VerdictBadge({ word, active }: Readonly<{ word: PairCondition; active: ServerName }>): JSX.Element {
+export function VerdictBadge({
+  word,
+  active,
+}: Readonly<{ word: PairCondition; active: ServerName }>): JSX.Element {
   return (
     <span class={`word ${STYLES[word][0]}`}>
       <PairIcon word={word} active={active} />

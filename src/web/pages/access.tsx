@@ -6,7 +6,15 @@ import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import type { ResponseTo } from '../responses.ts';
 import { get, post } from '../api.ts';
-import { TextField, CommandButton, Select, Card, DataTable, PageTitle, type TableColumn } from '../components/index.ts';
+import {
+  TextField,
+  CommandButton,
+  Select,
+  Card,
+  DataTable,
+  PageTitle,
+  type TableColumn,
+} from '../components/index.ts';
 import type { CurrentUser } from '../session.ts';
 import { usePolling } from '../use-polling.ts';
 import { countText, localDateText } from '../format.ts';
@@ -32,7 +40,11 @@ export function AccessPage(): JSX.Element {
   return (
     <>
       <PageTitle title="Access" aside="the same on both servers" />
-      <Operators rows={operators.data?.operators ?? null} isStale={operators.isStale} refresh={operators.refresh} />
+      <Operators
+        rows={operators.data?.operators ?? null}
+        isStale={operators.isStale}
+        refresh={operators.refresh}
+      />
       <Users access={access.data} isStale={access.isStale} refresh={access.refresh} />
       <Rules access={access.data} isStale={access.isStale} refresh={access.refresh} />
     </>
@@ -131,7 +143,9 @@ function PersonButton({ label, known, others = [], done }: PersonProps): JSX.Ele
         done();
       }}
     >
-      {known === null ? <TextField name="Name" value={name.value} set={(text) => (name.value = text)} /> : null}
+      {known === null ? (
+        <TextField name="Name" value={name.value} set={(text) => (name.value = text)} />
+      ) : null}
       <label class="field">
         <span>May</span>
         <Select name="May" value={role.value} choices={ROLES} set={(next) => (role.value = next)} />
@@ -225,7 +239,12 @@ function UserButton({ label, known, done }: UserProps): JSX.Element {
       ) : (
         <p>Clients that used the old password are disconnected.</p>
       )}
-      <TextField name="Password" type="password" value={password.value} set={(text) => (password.value = text)} />
+      <TextField
+        name="Password"
+        type="password"
+        value={password.value}
+        set={(text) => (password.value = text)}
+      />
     </CommandButton>
   );
 }
@@ -314,6 +333,7 @@ function AddRule({ done }: Readonly<{ done: () => void }>): JSX.Element {
 const More = ({ count, command }: Readonly<{ count: number; command: string }>): JSX.Element | null =>
   count <= ROWS_MAX ? null : (
     <p class="soft">
-      These are the first {ROWS_MAX} of {countText(count)}. To see all: <code>{withInstanceHint(command)}</code>
+      These are the first {ROWS_MAX} of {countText(count)}. To see all:{' '}
+      <code>{withInstanceHint(command)}</code>
     </p>
   );

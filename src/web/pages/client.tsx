@@ -3,7 +3,16 @@ import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import type { ResponseTo } from '../responses.ts';
 import { get, post } from '../api.ts';
-import { Button, Dialog, FactList, Card, DataTable, PageTitle, TwoColumns, type TableColumn } from '../components/index.ts';
+import {
+  Button,
+  Dialog,
+  FactList,
+  Card,
+  DataTable,
+  PageTitle,
+  TwoColumns,
+  type TableColumn,
+} from '../components/index.ts';
 import { whyForbidden } from '../session.ts';
 import { usePolling } from '../use-polling.ts';
 import { countText, localDateText, asSentence, shortText, sizeText } from '../format.ts';
@@ -55,7 +64,9 @@ export function ClientPage({ clientId }: Readonly<{ clientId: string }>): JSX.El
           )}
         </Card>
       </TwoColumns>
-      {dialog.value?.command === 'disconnect' ? <DisconnectDialog row={dialog.value.row} close={close} /> : null}
+      {dialog.value?.command === 'disconnect' ? (
+        <DisconnectDialog row={dialog.value.row} close={close} />
+      ) : null}
       {dialog.value?.command === 'end' ? <EndSessionDialog row={dialog.value.row} close={close} /> : null}
     </>
   );
@@ -63,7 +74,10 @@ export function ClientPage({ clientId }: Readonly<{ clientId: string }>): JSX.El
 
 type CommandDialogProps = Readonly<{ row: Row; close: () => void }>;
 
-const DisconnectDialog = ({ row: { clientId, queuedMessages, isDurable }, close }: CommandDialogProps): JSX.Element => (
+const DisconnectDialog = ({
+  row: { clientId, queuedMessages, isDurable },
+  close,
+}: CommandDialogProps): JSX.Element => (
   <Dialog
     title={`Disconnect ${shortText(clientId)}?`}
     act="Disconnect"
@@ -77,7 +91,10 @@ const DisconnectDialog = ({ row: { clientId, queuedMessages, isDurable }, close 
   </Dialog>
 );
 
-export const EndSessionDialog = ({ row: { clientId, queuedMessages, subscriptions }, close }: CommandDialogProps): JSX.Element => (
+export const EndSessionDialog = ({
+  row: { clientId, queuedMessages, subscriptions },
+  close,
+}: CommandDialogProps): JSX.Element => (
   <Dialog
     title={`End the session of ${shortText(clientId)}?`}
     act="End the session"
@@ -129,7 +146,10 @@ function connectionFacts(details: Details | null): readonly Fact[] {
       'keep-alive',
       connection === null ? null : keepAliveSeconds === 0 ? 'none' : `${keepAliveSeconds}\u00a0s`,
     ],
-    [connection === null ? 'disconnected' : 'last disconnected', left === null ? null : localDateText(left.at)],
+    [
+      connection === null ? 'disconnected' : 'last disconnected',
+      left === null ? null : localDateText(left.at),
+    ],
     ['why', left === null ? null : asSentence(left.why)],
   ];
 }

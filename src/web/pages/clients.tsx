@@ -5,7 +5,16 @@ import { useEffect } from 'preact/hooks';
 import type { ResponseTo } from '../responses.ts';
 import { get } from '../api.ts';
 import { ClientWaitsCard, SLOW_CLIENTS } from '../client-waits.tsx';
-import { Button, StateLabel, SearchField, Select, Card, DataTable, PageTitle, type TableColumn } from '../components/index.ts';
+import {
+  Button,
+  StateLabel,
+  SearchField,
+  Select,
+  Card,
+  DataTable,
+  PageTitle,
+  type TableColumn,
+} from '../components/index.ts';
 import { route } from '../state.ts';
 import { SLOW_POLL_MS, usePolling } from '../use-polling.ts';
 import { countText, localDateText, shortText } from '../format.ts';
@@ -105,7 +114,10 @@ function List(): JSX.Element {
 }
 
 /** Rows keep their places until the user sorts them again. */
-export function ClientTable({ data, isStale }: Readonly<{ data: ClientsResponse; isStale: boolean }>): JSX.Element {
+export function ClientTable({
+  data,
+  isStale,
+}: Readonly<{ data: ClientsResponse; isStale: boolean }>): JSX.Element {
   const { clients, next, from, matches, isPartial = false, counts } = data;
   const shownRows = useSignal(clients);
   useEffect(() => void (shownRows.value = keptOf(shownRows.peek(), clients)), [clients]);
@@ -191,7 +203,9 @@ function Connected({ row: { address, unusedSince, isGone = false } }: Readonly<{
   if (isGone) return <StateLabel shape="off">no longer in this list</StateLabel>;
   if (address === null)
     return (
-      <StateLabel shape="off">{unusedSince === null ? 'not connected' : `away since ${localDateText(unusedSince)}`}</StateLabel>
+      <StateLabel shape="off">
+        {unusedSince === null ? 'not connected' : `away since ${localDateText(unusedSince)}`}
+      </StateLabel>
     );
   return (
     <StateLabel shape="on">

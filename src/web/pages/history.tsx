@@ -36,7 +36,10 @@ export function HistoryPage(): JSX.Element {
   );
   return (
     <>
-      <PageTitle title="History" aside={data === null ? 'Waiting for the first answer …' : periodText(data)} />
+      <PageTitle
+        title="History"
+        aside={data === null ? 'Waiting for the first answer …' : periodText(data)}
+      />
       {data === null ? null : (
         <Card title={periodOf(data).title} aside={data.missing} isStale={isStale}>
           <Totals totals={data.totals} />
@@ -69,7 +72,8 @@ export function HistoryPage(): JSX.Element {
 }
 
 /** Older events may be missing, or the pair is new. */
-const periodText = ({ from, to }: HistoryResponse): string => `${localDateText(from)} to ${localDateText(to)}`;
+const periodText = ({ from, to }: HistoryResponse): string =>
+  `${localDateText(from)} to ${localDateText(to)}`;
 
 function Totals({ totals }: Pick<HistoryResponse, 'totals'>): JSX.Element {
   if (totals === null) return <p>No server was active.</p>;

@@ -23,7 +23,15 @@ import {
   type PairResponse,
   type ServerOverview,
 } from '../state.ts';
-import { clientsText, countText, localDateText, asSentence, sizeText, shortSpanText, timeText } from '../format.ts';
+import {
+  clientsText,
+  countText,
+  localDateText,
+  asSentence,
+  sizeText,
+  shortSpanText,
+  timeText,
+} from '../format.ts';
 import { withInstanceHint } from '../instance-hint.ts';
 
 /** After this time, this browser has lost both servers, not only the one that it was talking to. */
@@ -74,7 +82,11 @@ export function PairVerdictCard({ pair }: Readonly<{ pair: PairResponse }>): JSX
   const isWell = verdict.word === 'PROTECTED';
   const { problems, todo } = adviceFor({ ...pair, now: pair.at });
   return (
-    <VerdictBanner verdict={verdict} active={active} age={isStale.value ? `${shortSpanText(age)} ago` : undefined}>
+    <VerdictBanner
+      verdict={verdict}
+      active={active}
+      age={isStale.value ? `${shortSpanText(age)} ago` : undefined}
+    >
       <FactList
         rows={[
           ['Result', isWell ? null : takeoverText(pair[active], verdict.since)],
@@ -124,7 +136,9 @@ export function ServersCard({ pair }: Readonly<{ pair: PairResponse }>): JSX.Ele
           </Button>
         </div>
       </div>
-      {isDialogOpen.value ? <SwitchoverDialog pair={pair} to={next} close={() => (isDialogOpen.value = false)} /> : null}
+      {isDialogOpen.value ? (
+        <SwitchoverDialog pair={pair} to={next} close={() => (isDialogOpen.value = false)} />
+      ) : null}
     </Card>
   );
 }
@@ -229,9 +243,11 @@ function silentRows(other: ServerOverview | null): readonly (readonly [string, s
 }
 
 /** The direction in which messages are copied. */
-function ReplicationArrow({ pair, active }: Readonly<{ pair: PairResponse; active: ServerName }>): JSX.Element {
-  const isCut =
-    SERVERS.some((server) => stateIn(pair, server) === null) || !isActive(stateIn(pair, active));
+function ReplicationArrow({
+  pair,
+  active,
+}: Readonly<{ pair: PairResponse; active: ServerName }>): JSX.Element {
+  const isCut = SERVERS.some((server) => stateIn(pair, server) === null) || !isActive(stateIn(pair, active));
   const line = <line x1="0" y1="6" x2="100%" y2="6" {...(isCut ? { 'stroke-dasharray': '6 6' } : {})} />;
   if (isCut) return <svg aria-hidden="true">{line}</svg>;
   return (

@@ -4,8 +4,24 @@ import type { ComponentChildren, JSX } from 'preact';
 import { activeIn } from '../active.ts';
 import type { ResponseTo } from '../responses.ts';
 import { get, post } from '../api.ts';
-import { StateLabel, CommandButton, Select, Card, DataTable, PageTitle, type TableColumn } from '../components/index.ts';
-import { isStale, otherOf, SERVERS, latestPair, type ServerName, type PairResponse, type ServerOverview } from '../state.ts';
+import {
+  StateLabel,
+  CommandButton,
+  Select,
+  Card,
+  DataTable,
+  PageTitle,
+  type TableColumn,
+} from '../components/index.ts';
+import {
+  isStale,
+  otherOf,
+  SERVERS,
+  latestPair,
+  type ServerName,
+  type PairResponse,
+  type ServerOverview,
+} from '../state.ts';
 import { usePolling } from '../use-polling.ts';
 import { localDateText } from '../format.ts';
 
@@ -248,13 +264,20 @@ function Latest({ alert: { muted, ways } }: Readonly<{ alert: Alert }>): JSX.Ele
   if (failed?.latest != null)
     return <StateLabel shape="wrong">{`not sent to ${failed.to}: ${failed.latest.why}`}</StateLabel>;
   const sentAt = Math.max(0, ...ways.map(({ latest }) => latest?.sentAt ?? 0));
-  return sentAt === 0 ? <StateLabel shape="off">none sent yet</StateLabel> : <StateLabel shape="done">sent at {localDateText(sentAt)}</StateLabel>;
+  return sentAt === 0 ? (
+    <StateLabel shape="off">none sent yet</StateLabel>
+  ) : (
+    <StateLabel shape="done">sent at {localDateText(sentAt)}</StateLabel>
+  );
 }
 
 const HOUR_MS = 3_600_000;
 const SPANS = { 1: '1 hour', 8: '8 hours', 24: '1 day', 168: '1 week' } as const;
 
-function Mute({ alert: { name, muted }, refresh }: Readonly<{ alert: Alert; refresh: () => void }>): JSX.Element {
+function Mute({
+  alert: { name, muted },
+  refresh,
+}: Readonly<{ alert: Alert; refresh: () => void }>): JSX.Element {
   const hours = useSignal<`${keyof typeof SPANS}`>('1');
   if (muted !== null)
     return (

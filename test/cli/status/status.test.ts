@@ -127,7 +127,9 @@ test('the exit code is that of the pair; a server that does not answer is judged
   expect(exitReasonOf({ primary: active, secondary: { ...passive, state: 'PASSIVE_SYNC' } })).toBe('alone');
   expect(exitReasonOf({ primary: active, secondary: passive })).toBe('done');
   expect(exitReasonOf({ primary: alone, secondary: null })).toBe('alone');
-  expect(exitReasonOf({ primary: null, secondary: { ...passive, peer: { state: 'DEAD', since } } })).toBe('down');
+  expect(exitReasonOf({ primary: null, secondary: { ...passive, peer: { state: 'DEAD', since } } })).toBe(
+    'down',
+  );
   expect(exitReasonOf({ primary: null, secondary: passive })).toBe('done');
   expect(exitReasonOf({ primary: null, secondary: null })).toBe('silent');
 });

@@ -31,7 +31,11 @@ export class ConnectionRules {
     requireRule(!this.#isStopped, 'MQTT5-3.14.4-1', `${type} behind DISCONNECT`);
     this.#checkOrder(packet);
     const sizeMax = this.#number('maximumPacketSize') ?? Infinity;
-    requireRule(size <= sizeMax, 'MQTT5-3.1.2-24', `${type} of ${size} bytes to a client that takes ${sizeMax}`);
+    requireRule(
+      size <= sizeMax,
+      'MQTT5-3.1.2-24',
+      `${type} of ${size} bytes to a client that takes ${sizeMax}`,
+    );
     if (this.#number('requestProblem') === 0 && !EXPLAINED.includes(type))
       requireRule(packet.properties.every(isNoExplanation), 'MQTT5-3.1.2-29', `explanations in ${type}`);
     if (type === 'connack' && this.#number('requestResponse') !== 1)

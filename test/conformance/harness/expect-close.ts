@@ -5,7 +5,9 @@ const code = (reason: number): string => `0x${reason.toString(16).padStart(2, '0
 
 /** The last packet was a DISCONNECT with one of these reasons, and the connection is closed. */
 export function expectDisconnect(received: readonly string[], ...reasons: readonly number[]): void {
-  expect(reasons.map((reason) => [`disconnect ${code(reason)}`, 'closed'])).toContainEqual(received.slice(-2));
+  expect(reasons.map((reason) => [`disconnect ${code(reason)}`, 'closed'])).toContainEqual(
+    received.slice(-2),
+  );
 }
 
 /**

@@ -164,7 +164,8 @@ function compare(received: ReceivedPacket, other: LibraryPacket): void {
         other.qos === received.qos &&
         other.dup === received.isDup &&
         other.retain === received.isRetained));
-  if (!same) throw new SpecViolation(`mqtt-packet reads ${received.type} otherwise: ${JSON.stringify(other)}`);
+  if (!same)
+    throw new SpecViolation(`mqtt-packet reads ${received.type} otherwise: ${JSON.stringify(other)}`);
 }
 
 /** Returns the first property with this name; null if there is none. */

@@ -7,7 +7,7 @@ import { PROPERTIES, type PacketType, type Properties, type PropertyName } from 
 
 /** A violation by the server. */
 export class SpecViolation extends Error {
-  override name = 'Breach';
+  override name = 'SpecViolation';
 }
 
 export const requireRule = (isSo: boolean, statement: string, what: string): void => {
@@ -87,7 +87,11 @@ export class Reader {
     const found: [PropertyName, Properties[number][1]][] = [];
     while (this.at < end) {
       const [name, value] = this.#property();
-      requireRule(MAY[type]?.includes(name) === true, 'MQTT5-3.14.2-2, MQTT 5.0 table 2-4', `${name} in ${type}`);
+      requireRule(
+        MAY[type]?.includes(name) === true,
+        'MQTT5-3.14.2-2, MQTT 5.0 table 2-4',
+        `${name} in ${type}`,
+      );
       const isAgain = found.some(([former]) => former === name);
       requireRule(!isAgain || MANY.includes(name), 'MQTT 5.0 §2.2.2.2', `${name} twice in ${type}`);
       found.push([name, value]);

@@ -82,7 +82,10 @@ test.each([
     for (let flags = 0; flags < 16; flags += 1) {
       if (flags === own) continue;
       const client = first === 0x10 ? server.dial(v3) : await server.connect(v3);
-      expect([flags, await client.exchange(u8(first | flags), right.subarray(1))]).toEqual([flags, ['closed']]);
+      expect([flags, await client.exchange(u8(first | flags), right.subarray(1))]).toEqual([
+        flags,
+        ['closed'],
+      ]);
     }
   },
 );
@@ -126,7 +129,10 @@ test('PUBACK, PUBREC and PUBCOMP have the identifier of their packets, whatever 
 test('PUBREL has the identifier of its PUBLISH [MQTT-2.3.1-6]', async () => {
   const server = await serve();
   const client = await server.subscribe(v3, {}, ['t', 2]);
-  await client.exchange(v3.publish({ payload: 'a', qos: 2, id: 7 }), v3.publish({ payload: 'b', qos: 2, id: 8 }));
+  await client.exchange(
+    v3.publish({ payload: 'a', qos: 2, id: 7 }),
+    v3.publish({ payload: 'b', qos: 2, id: 8 }),
+  );
   const [a, b] = client.received.filter(({ type }) => type === 'publish').map(({ id }) => id ?? 0);
   expect(await client.exchange(v3.pubrec(b ?? 0))).toEqual([`pubrel #${b ?? 0}`]);
   expect(await client.exchange(v3.pubrec(a ?? 0))).toEqual([`pubrel #${a ?? 0}`]);

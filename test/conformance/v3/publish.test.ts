@@ -39,7 +39,9 @@ test('QoS 3 closes the connection, with every other flag [MQTT-3.3.1-4]', async 
   const [server, reader] = await readerAndWriter();
   for (const flags of [0x06, 0x07, 0x0e, 0x0f]) {
     const writer = await server.connect(v3, { clientId: 'writer' });
-    expect(await writer.exchange(packet(0x30 | flags, text('t'), u16(1), Buffer.from('m')))).toEqual(['closed']);
+    expect(await writer.exchange(packet(0x30 | flags, text('t'), u16(1), Buffer.from('m')))).toEqual([
+      'closed',
+    ]);
   }
   expect(await reader.receive()).toEqual([]);
 });

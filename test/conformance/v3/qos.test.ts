@@ -61,7 +61,8 @@ describe.each([
       for (const dup of [false, true, true])
         expect(await writer.exchange(v3.publish({ payload, qos: 2, id: 5, dup }))).toEqual(['pubrec #5']);
       expect(await reader.receive()).toEqual([`t=${payload}`]);
-      for (let time = 0; time < 2; time += 1) expect(await writer.exchange(v3.pubrel(5))).toEqual(['pubcomp #5']);
+      for (let time = 0; time < 2; time += 1)
+        expect(await writer.exchange(v3.pubrel(5))).toEqual(['pubcomp #5']);
     }
     expect(await reader.receive()).toEqual([]);
   });

@@ -74,7 +74,10 @@ test('an empty one removes what is retained, is delivered as any other, and is n
     await writer.exchange(v3.publish({ payload: 'kept', retain: true, qos: 1 }));
     const reader = await server.connect(v3, { clientId: 'reader' });
     expect(await reader.exchange(v3.subscribe(1, [['t', 0]]))).toEqual(['suback #1 0', 't=kept retained']);
-    await writer.exchange(v3.publish({ payload: '', retain: true, qos, id: 8 }), qos === 2 ? v3.pubrel(8) : '');
+    await writer.exchange(
+      v3.publish({ payload: '', retain: true, qos, id: 8 }),
+      qos === 2 ? v3.pubrel(8) : '',
+    );
     expect(await reader.receive()).toEqual(['t=']);
     expect(await lateTo(server, 't')).toEqual([]);
     expect(server.serving.connections.stats().retainedMessages).toBe(0);

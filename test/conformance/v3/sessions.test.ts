@@ -97,7 +97,9 @@ test('a clean session discards the stored one: subscriptions, queue, handshakes 
   expect(await back.exchange(v3.connect(durable))).toEqual(['connack 0']);
   await writer.exchange(v3.publish({ qos: 1, id: 2 }));
   // The packet identifier of the incomplete handshake can be used for a new message.
-  expect(await back.exchange(v3.publish({ topic: 'x', payload: 'new', qos: 2, id: 9 }))).toEqual(['pubrec #9']);
+  expect(await back.exchange(v3.publish({ topic: 'x', payload: 'new', qos: 2, id: 9 }))).toEqual([
+    'pubrec #9',
+  ]);
   expect(await watcher.receive()).toEqual(['x=new']);
 });
 
@@ -130,7 +132,10 @@ test('a session lasts while its connection does, however long, clean or not [MQT
     const client = await server.subscribe(v3, fields, ['t', 2]);
     await client.exchange(v3.publish({ topic: 'x', qos: 2, id: 5 }));
     await server.advance(30 * 24 * 3_600_000);
-    expect(await client.exchange(v3.publish({ payload: 'late', qos: 1 }))).toEqual(['puback #1', 't=late q1 #1']);
+    expect(await client.exchange(v3.publish({ payload: 'late', qos: 1 }))).toEqual([
+      'puback #1',
+      't=late q1 #1',
+    ]);
     expect(await client.exchange(v3.pubrel(5))).toEqual(['pubcomp #5']);
   }
 });
@@ -173,7 +178,11 @@ test('PUBREL that was not acknowledged comes again, and its PUBLISH does not [MQ
   expect(await first.exchange(v3.pubrec(1))).toEqual(['pubrel #1']);
   await first.dropConnection();
   const back = server.dial(v3);
-  expect(await back.exchange(v3.connect(durable))).toEqual(['connack 0 present', 'pubrel #1', 't=2 q2 #2 dup']);
+  expect(await back.exchange(v3.connect(durable))).toEqual([
+    'connack 0 present',
+    'pubrel #1',
+    't=2 q2 #2 dup',
+  ]);
   expect(await back.exchange(v3.pubcomp(1), v3.pubrec(2), v3.pubcomp(2))).toEqual(['pubrel #2']);
   await back.dropConnection();
   const last = server.dial(v3);

@@ -48,7 +48,10 @@ describe.each([
   test('the same filter again replaces the subscription, brings what is retained again, and interrupts nothing [MQTT-3.8.4-3]', async () => {
     const [, reader, writer] = await readerAndWriter();
     await writer.exchange(v3.publish({ payload: 'kept', retain: true, qos: 1 }));
-    expect(await reader.exchange(v3.subscribe(1, [['t', 1]]))).toEqual(['suback #1 1', 't=kept q1 #1 retained']);
+    expect(await reader.exchange(v3.subscribe(1, [['t', 1]]))).toEqual([
+      'suback #1 1',
+      't=kept q1 #1 retained',
+    ]);
     expect(await reader.exchange(v3.subscribe(2, [['t', 0]]))).toEqual(['suback #2 0', 't=kept retained']);
     await writer.exchange(v3.publish({ payload: 'after', qos: 1, id: 2 }));
     expect(await reader.receive()).toEqual(['t=after']);

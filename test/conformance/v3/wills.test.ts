@@ -136,7 +136,10 @@ test('a will without will retain is not retained, and leaves what is retained al
   await (await server.connect(v3, { clientId: 'mortal', will: { qos: 1 } })).dropConnection();
   await watcher.receive();
   const late = await server.connect(v3, { clientId: 'late' });
-  expect(await late.exchange(v3.subscribe(1, [['wills', 0]]))).toEqual(['suback #1 0', 'wills=kept retained']);
+  expect(await late.exchange(v3.subscribe(1, [['wills', 0]]))).toEqual([
+    'suback #1 0',
+    'wills=kept retained',
+  ]);
 });
 
 test('a will with will retain is retained [MQTT-3.1.2-17]', async () => {

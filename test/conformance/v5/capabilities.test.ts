@@ -12,7 +12,9 @@ test('a server without the higher qualities of service says its highest, and tak
     const server = await serve({ qosMax });
     const client = await server.connect(v5);
     expect(client.property('maximumQos')).toBe(qosMax);
-    expect((await client.exchange(v5.publish({ qos: qosMax, id: 1 }))).at(-1) ?? '').not.toContain('disconnect');
+    expect((await client.exchange(v5.publish({ qos: qosMax, id: 1 }))).at(-1) ?? '').not.toContain(
+      'disconnect',
+    );
     expectDisconnect(await client.exchange(v5.publish({ qos: qosMax + 1, id: 2 })), 0x9b);
     expectRefusal(await server.dial(v5).exchange(v5.connect(will({ qos: qosMax + 1 }))), 0x9b);
     const old = await server.connect(v3);

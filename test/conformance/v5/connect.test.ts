@@ -1,6 +1,17 @@
 /** CONNECT and CONNACK, without wills and sessions. Source: MQTT 5.0 §3.1, §3.2. */
 import { expect, test } from 'vitest';
-import { hex, expectDisconnect, packet, expectRefusal, serve, text, u16, u8, v3, v5 } from '../harness/index.ts';
+import {
+  hex,
+  expectDisconnect,
+  packet,
+  expectRefusal,
+  serve,
+  text,
+  u16,
+  u8,
+  v3,
+  v5,
+} from '../harness/index.ts';
 
 /** Returns a CONNECT with these flags, no properties, and this payload. */
 const connect = (flags: number, ...payload: Buffer[]): Buffer =>
@@ -54,7 +65,9 @@ test('a server of MQTT 5 serves MQTT 3.1.1 beside it [MQTT5-3.1.2-2]', async () 
   const old = await server.subscribe(v3, { clientId: 'old' }, ['t', 2]);
   const recent = await server.subscribe(v5, { clientId: 'recent' }, ['t', 2]);
   await old.exchange(v3.publish({ payload: 'from 3', qos: 1 }));
-  await recent.exchange(v5.publish({ payload: 'from 5', qos: 2, properties: [['contentType', 'text/plain']] }));
+  await recent.exchange(
+    v5.publish({ payload: 'from 5', qos: 2, properties: [['contentType', 'text/plain']] }),
+  );
   expect(await old.receive()).toEqual(['t=from 5 q2 #2']);
   await old.dropConnection();
   expect(recent.isOpen).toBe(true);
@@ -62,7 +75,8 @@ test('a server of MQTT 5 serves MQTT 3.1.1 beside it [MQTT5-3.1.2-2]', async () 
 
 test('the reserved connect flag is refused [MQTT5-3.1.2-3]', async () => {
   const server = await serve();
-  for (const flags of [0x01, 0x03]) expectRefusal(await server.dial(v5).exchange(connect(flags, text('c'))), 0x81);
+  for (const flags of [0x01, 0x03])
+    expectRefusal(await server.dial(v5).exchange(connect(flags, text('c'))), 0x81);
 });
 
 test.each([

@@ -168,7 +168,10 @@ test('aliases end with their connection, those of both sides [MQTT5-3.3.2-7]', a
     ],
   };
   const first = await server.subscribe(v5, fields, ['#', 1]);
-  await first.exchange(v5.publish({ topic: 't', properties: [['topicAlias', 1]] }), v5.publish({ topic: 't' }));
+  await first.exchange(
+    v5.publish({ topic: 't', properties: [['topicAlias', 1]] }),
+    v5.publish({ topic: 't' }),
+  );
   await first.dropConnection();
   const second = await server.connect(v5, fields);
   // The harness has no aliases from the earlier connection.

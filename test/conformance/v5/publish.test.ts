@@ -249,5 +249,9 @@ test('a subscription that is made again has the new identifier, or none [MQTT5-3
 
 test('a subscription identifier of 0 is a protocol error [MQTT5-4.13.1-1]', async () => {
   const [, reader] = await readerAndWriter();
-  expectDisconnect(await reader.exchange(v5.subscribe(1, [['t', 0]], [['subscriptionIdentifier', 0]])), 0x82, 0x81);
+  expectDisconnect(
+    await reader.exchange(v5.subscribe(1, [['t', 0]], [['subscriptionIdentifier', 0]])),
+    0x82,
+    0x81,
+  );
 });

@@ -46,7 +46,9 @@ test('a clean start discards the session, subscriptions, queue and handshakes wi
   await writer.exchange(v5.publish({ qos: 1, id: 2 }));
   expect(await fresh.receive()).toEqual([]);
   const watcher = await server.subscribe(v5, { clientId: 'watcher' }, ['x', 0]);
-  expect(await fresh.exchange(v5.publish({ topic: 'x', payload: 'new', qos: 2, id: 9 }))).toEqual(['pubrec #9']);
+  expect(await fresh.exchange(v5.publish({ topic: 'x', payload: 'new', qos: 2, id: 9 }))).toEqual([
+    'pubrec #9',
+  ]);
   expect(await watcher.receive()).toEqual(['x=new']);
 });
 
@@ -168,7 +170,8 @@ test('a refusal by the client ends a delivery: it does not come again [MQTT5-4.4
   const server = await serve();
   const writer = await server.connect(v5, { clientId: 'writer' });
   const first = await server.subscribe(v5, lasting(600), ['t', 2]);
-  for (const [n, qos] of [1, 2].entries()) await writer.exchange(v5.publish({ payload: `${n}`, qos, id: n + 1 }));
+  for (const [n, qos] of [1, 2].entries())
+    await writer.exchange(v5.publish({ payload: `${n}`, qos, id: n + 1 }));
   await first.receive();
   expect(await first.exchange(v5.puback(1, 0x83), v5.pubrec(2, 0x97))).toEqual([]);
   await first.dropConnection();

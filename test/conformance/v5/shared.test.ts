@@ -93,7 +93,10 @@ test.each([
 test('no local on a shared subscription is a protocol error [MQTT5-3.8.3-4]', async () => {
   const server = await serve();
   const client = await server.connect(v5);
-  expectDisconnect(await client.exchange(v5.subscribe(1, [['$share/group/t', { qos: 1, noLocal: true }]])), 0x82);
+  expectDisconnect(
+    await client.exchange(v5.subscribe(1, [['$share/group/t', { qos: 1, noLocal: true }]])),
+    0x82,
+  );
 });
 
 test('a message with QoS 2 that a member was being sent is completed with that member when it is back [MQTT5-4.8.2-4]', async () => {

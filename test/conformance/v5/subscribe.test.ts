@@ -76,7 +76,10 @@ describe.each([
     const [, reader, writer] = await readerAndWriter();
     await writer.exchange(v5.publish({ payload: 'kept', retain: true, qos: 1 }));
     for (const id of [1, 2])
-      expect(await reader.exchange(v5.subscribe(id, [['t', 0]]))).toEqual([`suback #${id} 0`, 't=kept retained']);
+      expect(await reader.exchange(v5.subscribe(id, [['t', 0]]))).toEqual([
+        `suback #${id} 0`,
+        't=kept retained',
+      ]);
     const got: string[] = [];
     for (let n = 1; n <= 10; n += 1) {
       // Both at the same time, without waiting for an answer.
@@ -121,7 +124,8 @@ describe.each([
       ]),
     );
     for (const [n, topic] of ['as/1', 'no/1'].entries())
-      for (const retain of [true, false]) await writer.exchange(v5.publish({ topic, retain, qos: 1, id: n + 1 }));
+      for (const retain of [true, false])
+        await writer.exchange(v5.publish({ topic, retain, qos: 1, id: n + 1 }));
     await reader.receive();
     expect(reader.messages.map(({ topic, isRetained }) => [topic, isRetained])).toEqual([
       ['as/1', true],
@@ -242,7 +246,9 @@ describe.each([
         ['c', 1],
       ]),
     );
-    expect(await reader.exchange(v5.unsubscribe(2, ['a', 'never', 'c', 'a']))).toEqual(['unsuback #2 0,17,0,17']);
+    expect(await reader.exchange(v5.unsubscribe(2, ['a', 'never', 'c', 'a']))).toEqual([
+      'unsuback #2 0,17,0,17',
+    ]);
     for (const topic of ['a', 'b', 'c']) await writer.exchange(v5.publish({ topic }));
     expect(await reader.receive()).toEqual(['b=m']);
     expect(await reader.exchange(v5.unsubscribe(3, ['never']))).toEqual(['unsuback #3 17']);

@@ -65,7 +65,9 @@ test('a will is gone after DISCONNECT 0, also one with a delay [MQTT5-3.1.2-8, M
 
 test('a delayed will waits for its time [MQTT5-3.1.2-8]', async () => {
   const [server, watcher] = await watched();
-  await (await server.connect(v5, { clientId: 'mortal', will: delayed, properties: lasting })).dropConnection();
+  await (
+    await server.connect(v5, { clientId: 'mortal', will: delayed, properties: lasting })
+  ).dropConnection();
   await server.advance(29_999);
   expect(await watcher.receive()).toEqual([]);
   await server.advance(1);

@@ -16,7 +16,11 @@ const bytes = (length: number) =>
 const credential: fc.Arbitrary<Credential> = fc.record({
   password: fc.option(
     fc.oneof(
-      fc.record({ cost: fc.constantFrom(DEFAULT_SCRYPT_COST, GENERATED_SCRYPT_COST), salt: bytes(16), hash: bytes(32) }),
+      fc.record({
+        cost: fc.constantFrom(DEFAULT_SCRYPT_COST, GENERATED_SCRYPT_COST),
+        salt: bytes(16),
+        hash: bytes(32),
+      }),
       fc.record({ iterations: fc.constantFrom(0, 101), salt: bytes(12), hash: bytes(64) }),
     ),
   ),

@@ -94,7 +94,10 @@ test('who subscribed before the queue was declared reads it, and has an ordinary
   expect([...harness.acknowledgeAll('a'), ...harness.acknowledgeAll('b')]).toEqual(['to one']);
   harness.commit({ type: 'endQueue', name: 'q' });
   harness.publish('to all again', 1, '$queue/q');
-  expect([harness.acknowledgeAll('a'), harness.acknowledgeAll('b')]).toEqual([['to all again'], ['to all again']]);
+  expect([harness.acknowledgeAll('a'), harness.acknowledgeAll('b')]).toEqual([
+    ['to all again'],
+    ['to all again'],
+  ]);
   expect(harness.digests[0]).toBe(harness.digests[1]);
 });
 
@@ -108,7 +111,11 @@ test.each([true, false])(
       if (isDurable) harness.commit({ type: 'subscribe', clientId, subscriptions });
       else {
         const session = harness.sessionOf(clientId);
-        harness.broker.replayRetained(session, harness.broker.subscribeLocal(session, subscriptions), Infinity);
+        harness.broker.replayRetained(
+          session,
+          harness.broker.subscribeLocal(session, subscriptions),
+          Infinity,
+        );
       }
       harness.commit();
       harness.deliver();
@@ -200,7 +207,10 @@ test('a queue for this server takes everything with its own QoS, keeps the newes
   );
   expect(waitingIn(harness.broker, 'f')).toEqual(['q2 q1', 'more q1', 'last q1']);
   expect(harness.broker.drops.take().get('f')).toMatchObject({ full: 1 });
-  expect([harness.broker.isRoutedToQueue('plant/x'), harness.broker.isRoutedToQueue('other')]).toEqual([true, false]);
+  expect([harness.broker.isRoutedToQueue('plant/x'), harness.broker.isRoutedToQueue('other')]).toEqual([
+    true,
+    false,
+  ]);
   // The queue's session is not listed as a client, and an operator can't end it.
   expect([...harness.broker.sessions()].map(({ clientId }) => clientId)).toEqual(['a']);
   expect(harness.broker.stats()).toMatchObject({ durableSessions: 1, detachedSessions: 0 });
@@ -208,7 +218,10 @@ test('a queue for this server takes everything with its own QoS, keeps the newes
   harness.commit({ type: 'settle', clientId: '\u0000f', numbers: [1] });
   expect(waitingIn(harness.broker, 'f')).toEqual(['more q1', 'last q1']);
   harness.commit({ type: 'fail', name: 'f', numbers: [2, 3], why: 'refused there', isFinal: true, at: 5 });
-  expect([waitingIn(harness.broker, 'f'), waitingIn(harness.broker, 'DLQ.f')]).toEqual([[], ['more q2', 'last q2']]);
+  expect([waitingIn(harness.broker, 'f'), waitingIn(harness.broker, 'DLQ.f')]).toEqual([
+    [],
+    ['more q2', 'last q2'],
+  ]);
 });
 
 test('queues, their terms, failures and times of arrival outlive a restart', () => {

@@ -15,7 +15,14 @@ import {
   type Subscription,
 } from '../../../src/core/broker/index.ts';
 import { InflightWindow, type WindowSettings } from '../../../src/core/mqtt/index.ts';
-import { bodyOf, MemoryStore, open, openLocally, publish, TINY_PAGES } from '../../support/memory/broker-harness.ts';
+import {
+  bodyOf,
+  MemoryStore,
+  open,
+  openLocally,
+  publish,
+  TINY_PAGES,
+} from '../../support/memory/broker-harness.ts';
 
 export const sharedSubscription = (
   group: string,
@@ -395,7 +402,8 @@ export class GroupHarness {
   }
 }
 
-const fits = ({ message }: Delivery, { sizeMax }: MemberSettings): boolean => message.payload.length <= sizeMax;
+const fits = ({ message }: Delivery, { sizeMax }: MemberSettings): boolean =>
+  message.payload.length <= sizeMax;
 
 const packetOf = ({
   delivery,

@@ -2,22 +2,20 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { inOrderOfPublication } from '../../../src/core/broker/retained/publication-order.ts';
 
-type Placed = Readonly<{ place: Readonly<{ seq: number; index: number }> }>;
+type Placed = Readonly<{ opId: Readonly<{ seq: number; index: number }> }>;
 
 const areInOrder = (messages: readonly Placed[]): boolean =>
-  messages.every(({ place }, at) => {
-    const before = messages[at - 1]?.place;
+  messages.every(({ opId }, at) => {
+    const before = messages[at - 1]?.opId;
     return (
-      before === undefined ||
-      before.seq < place.seq ||
-      (before.seq === place.seq && before.index < place.index)
+      before === undefined || before.seq < opId.seq || (before.seq === opId.seq && before.index < opId.index)
     );
   });
 
 /** Returns this many messages, each with a different position, in a random order from `seed`. */
 function shuffled(count: number, perEntry: number, gap: number, seed: number): Placed[] {
   const messages = Array.from({ length: count }, (_, n) => ({
-    place: { seq: 7 + Math.floor(n / perEntry) * gap, index: n % perEntry },
+    opId: { seq: 7 + Math.floor(n / perEntry) * gap, index: n % perEntry },
     key: Math.imul(n + seed, 0x9e3779b1) ^ seed,
   }));
   return messages.sort((a, b) => a.key - b.key);

@@ -95,7 +95,9 @@ test('what took the place of a retained message with QoS 0 while its client was 
   expect(passingOf(session)).toEqual(['live']);
   committer.commit(...retainedReplays(committer.broker, session));
   expect(queueOf(session)).toEqual([]);
-  expect(session.pendingQos0.map(({ message }) => Buffer.from(message.payload).toString())).toEqual(['newer']);
+  expect(session.pendingQos0.map(({ message }) => Buffer.from(message.payload).toString())).toEqual([
+    'newer',
+  ]);
 });
 
 test('with its subscription a recall ends', () => {

@@ -53,7 +53,9 @@ test('a full disk is to repair, and is called full', () => {
 
 test('a share that can not be written is to repair; one that could not be measured is not fine', () => {
   expect(shareLatencyFinding('/mnt', { why: 'EACCES' }, 2_000)).toMatchObject({ gravity: 'repair' });
-  expect(shareLatencyFinding('/mnt', { usualMs: 4, slowMs: 600 }, 2_000)).toMatchObject({ gravity: 'repair' });
+  expect(shareLatencyFinding('/mnt', { usualMs: 4, slowMs: 600 }, 2_000)).toMatchObject({
+    gravity: 'repair',
+  });
   expect(shareLatencyFinding('/mnt', { usualMs: 4, slowMs: 20 }, 2_000)).toMatchObject({ gravity: 'fine' });
 });
 
@@ -134,7 +136,9 @@ test('a need that is not met is to repair, and one that nobody could look at is 
 
 test('a power cut costs clients less than six seconds on any share, and a pair on one machine goes with it', () => {
   const lost = (share: 'nfs' | 'smb' | 'local'): number | null | undefined =>
-    estimateFailovers({ timing, share, shareMs: null, freeMs: null }).find(({ what }) => what.includes('power'))?.ms;
+    estimateFailovers({ timing, share, shareMs: null, freeMs: null }).find(({ what }) =>
+      what.includes('power'),
+    )?.ms;
   expect([lost('nfs'), lost('smb')]).toEqual([5_550, 5_550]);
   expect(lost('local')).toBeUndefined();
 });

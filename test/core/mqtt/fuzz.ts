@@ -104,7 +104,8 @@ function decode(chunks: readonly Buffer[]): Outcome {
         if (packet === null) break;
         if (packet.type === 'connect') level = packet.level;
         // If everything arrives in one chunk, views can be distinguished from copies and located.
-        if (chunks.length === 1) faults.push(...outsiders(packet, chunk, start, pushed - decoder.bufferedBytes));
+        if (chunks.length === 1)
+          faults.push(...outsiders(packet, chunk, start, pushed - decoder.bufferedBytes));
         said.push(textOf(packet));
         if (packet.type === 'publish' && packet.topic !== '') faults.push(...rewritten(packet, level));
       }

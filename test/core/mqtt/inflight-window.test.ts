@@ -12,7 +12,12 @@ import { EMPTY_STATE } from '../../../src/core/broker/checkpoint/state-reader.ts
 import { Session } from '../../../src/core/broker/sessions/session.ts';
 import { DispatchQueue } from '../../../src/core/broker/queues/dispatch-queue.ts';
 import { contentOf, capacityFor } from '../../support/memory/broker-harness.ts';
-import { MqttViolation, InflightWindow, type OutboundPublish, type WindowSettings } from '../../../src/core/mqtt/index.ts';
+import {
+  MqttViolation,
+  InflightWindow,
+  type OutboundPublish,
+  type WindowSettings,
+} from '../../../src/core/mqtt/index.ts';
 
 const messageOf = (text: string, expiresAt: number | null = null): Message =>
   new Message({ seq: 1, index: 0 }, { ...contentOf('x', text), qos: 2, expiresAt });
@@ -275,7 +280,11 @@ function lendTo(session: Part, ...texts: readonly string[]): void {
       new MemoryQueue(),
     );
     session.groupDeliveries.assign(
-      new UnackedDelivery({ owner: group.dispatcher, member, delivery, isRedelivery: false, stage: 'lent' }, stock, 0),
+      new UnackedDelivery(
+        { owner: group.dispatcher, member, delivery, isRedelivery: false, stage: 'lent' },
+        stock,
+        0,
+      ),
     );
   }
 }

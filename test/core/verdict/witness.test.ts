@@ -20,7 +20,10 @@ const SILENT = { why: 'the witness is not responding', remedy: lockLabels(SITE).
 const withWitness = (one: ServerStatus): ServerStatus => ({ ...one, lock: { ...one.lock, ...SITE } });
 const cutOff = (one: ServerStatus): ServerStatus => ({
   ...withWitness(one),
-  looks: [healthResult('gateway', { why: 'the gateway is silent', remedy: 'fix it' }), healthResult('share', SILENT)],
+  looks: [
+    healthResult('gateway', { why: 'the gateway is silent', remedy: 'fix it' }),
+    healthResult('share', SILENT),
+  ],
 });
 
 test('while the witness is away, the verdict says once what a failure would mean and what to do', () => {
@@ -63,7 +66,9 @@ test('each reason of a rule that names the share has words for a witness', () =>
     .flatMap((line) => line.match(/'[^']* [^']*'|"[^"]*"|`[^`]*`/g) ?? [])
     .filter((text) => /\bshare\b|lock file/.test(text));
   expect(reasons.length).toBeGreaterThan(10);
-  expect(reasons.map((text) => withLockLabels(SITE, text)).filter((text) => OF_A_SHARE.test(text))).toEqual([]);
+  expect(reasons.map((text) => withLockLabels(SITE, text)).filter((text) => OF_A_SHARE.test(text))).toEqual(
+    [],
+  );
   expect(reasons.map((text) => withLockLabels({ path: '/mnt/a.lck' }, text))).toEqual(reasons);
 });
 

@@ -294,7 +294,9 @@ export function arbiterContract(
       mark: { holder: server, stamp: { epoch: 4, seq: number } },
     });
     const comes = (server: ServerName, number: number): Promise<void> =>
-      expect.poll(() => reading(primary), { timeout: scaledTimeout(5_000) }).toMatchObject(marked(server, number));
+      expect
+        .poll(() => reading(primary), { timeout: scaledTimeout(5_000) })
+        .toMatchObject(marked(server, number));
 
     await held(primary);
     primary.committed({ epoch: epoch(4), seq: seq(104) });

@@ -9,7 +9,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { DiskProbe } from '../../../src/io/arbitration/index.ts';
 import { builtFile } from '../../support/built-files.ts';
 
-const PROGRAM = [process.execPath, builtFile('trial-main')];
+const PROGRAM = [process.execPath, builtFile('disk-probe-main')];
 
 function directory(): string {
   const path = mkdtempSync(join(tmpdir(), 'lockstep-trial-'));

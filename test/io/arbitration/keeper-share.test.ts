@@ -27,7 +27,9 @@ test('who holds the lock reads the mark through the file that it has locked (§1
   marker.committed({ epoch: epoch(5), seq: seq(1000) });
   await held(marker);
   const mark = { stamp: { epoch: 5, seq: 1000 } };
-  await expect.poll(() => marker.read(), { timeout: scaledTimeout(5_000) }).toMatchObject({ reading: { mark } });
+  await expect
+    .poll(() => marker.read(), { timeout: scaledTimeout(5_000) })
+    .toMatchObject({ reading: { mark } });
   await marker.close();
 
   const holder = fixture.arbiter('secondary', still);

@@ -151,7 +151,9 @@ test('a keeper waits until the former one of its store is gone, and names it (RE
   onTestFinished(() => former.close());
 
   const why = expect.stringContaining('the previous lock keeper (process 4711) still holds') as string;
-  await expect.poll(() => primary.lock(0), { timeout: scaledTimeout(10_000) }).toEqual({ kind: 'unreachable', why });
+  await expect
+    .poll(() => primary.lock(0), { timeout: scaledTimeout(10_000) })
+    .toEqual({ kind: 'unreachable', why });
   expect((await primary.read()).kind).toBe('unreachable');
   expect(await readdir(dirname(fixture.lockFile))).toEqual([]);
 

@@ -39,7 +39,9 @@ async function setUp(): Promise<{ fixture: ShareFixture; primary: Arbiter; secon
   onTestFinished(() => fixture.close());
   const [primary, secondary] = [fixture.arbiter('primary'), fixture.arbiter('secondary')];
   for (const arbiter of [primary, secondary])
-    await expect.poll(() => arbiter.read(), { timeout: scaledTimeout(10_000) }).toMatchObject({ kind: 'read' });
+    await expect
+      .poll(() => arbiter.read(), { timeout: scaledTimeout(10_000) })
+      .toMatchObject({ kind: 'read' });
   await writes(primary, draft(1, BOTH));
   await secondary.read(epoch(1));
   return { fixture, primary, secondary };

@@ -22,7 +22,10 @@ export const realClock: Clock = {
 };
 
 export type Timing = Readonly<{ keeperTimeout: number; activeLockReacquisitionInterval: number }>;
-export const defaultTiming: Timing = { keeperTimeout: scaledTimeout(4_000), activeLockReacquisitionInterval: 40 };
+export const defaultTiming: Timing = {
+  keeperTimeout: scaledTimeout(4_000),
+  activeLockReacquisitionInterval: 40,
+};
 
 export class ShareFixture {
   readonly directory: string;

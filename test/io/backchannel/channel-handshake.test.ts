@@ -73,7 +73,10 @@ test('each part of an answer is covered by its proof', () => {
 
 test('another version is told from nonsense, whatever else it says', () => {
   expect(welcomed('{"lockstep":2}', secondary, 'n1')).toBe('refused: version');
-  expect(respondToChallenge('{"lockstep":2,"hello":1}', primary, 'n')).toEqual({ kind: 'refused', refusal: 'version' });
+  expect(respondToChallenge('{"lockstep":2,"hello":1}', primary, 'n')).toEqual({
+    kind: 'refused',
+    refusal: 'version',
+  });
   for (const nonsense of ['', 'null', '[]', '7', '{}', '{"lockstep":1}', '{"lockstep":1,"nonce":[]}']) {
     expect(welcomed(nonsense, secondary, 'n1')).toBe('refused: nonsense');
     expect(respondToChallenge(nonsense, primary, 'n')).toEqual({ kind: 'refused', refusal: 'nonsense' });

@@ -6,7 +6,12 @@ import { expect, onTestFinished, test } from 'vitest';
 import { WebSocket } from 'ws';
 import { incarnation, type ServerName } from '../../../src/core/pair/index.ts';
 import type { WsChannelDeps } from '../../../src/io/backchannel/index.ts';
-import { respondToChallenge, challengeText, verifyResponse, type PairCredentials } from '../../../src/io/backchannel/handshake.ts';
+import {
+  respondToChallenge,
+  challengeText,
+  verifyResponse,
+  type PairCredentials,
+} from '../../../src/io/backchannel/handshake.ts';
 import { nonceWith, negotiateEncryption, type TlsMode } from '../../../src/io/backchannel/encryption.ts';
 import { SystemRandom } from '../../../src/io/system/index.ts';
 import { entriesFrame } from '../../support/samples/frames.ts';
@@ -127,7 +132,11 @@ test('who takes the offer of TLS out of what the servers say connects nobody', (
   const random = new SystemRandom();
   const said = nonceWith(random.id(), 'offered');
   const heard = said.replace('offered', 'off');
-  const answering = respondToChallenge(challengeText(heard), self('primary'), nonceWith(random.id(), 'offered'));
+  const answering = respondToChallenge(
+    challengeText(heard),
+    self('primary'),
+    nonceWith(random.id(), 'offered'),
+  );
   expect(verifyResponse(answering.kind === 'answer' ? answering.text : '', self('secondary'), said)).toEqual({
     kind: 'refused',
     refusal: 'secret',

@@ -89,7 +89,9 @@ test('a question is answered by what JSON can say, by bytes, or by the reason wh
     why: 'there is no such file',
   });
   expect(await primary.questions.request('weather', null)).toMatchObject({ kind: 'unknown' });
-  const many = await Promise.all(Array.from({ length: 50 }, (_, i) => primary.questions.request('sum', [i, 1])));
+  const many = await Promise.all(
+    Array.from({ length: 50 }, (_, i) => primary.questions.request('sum', [i, 1])),
+  );
   expect(many).toEqual(many.map((_, i) => ({ kind: 'answered', value: i + 1 })));
 });
 
@@ -153,6 +155,8 @@ test('questions and answers are encrypted where the frames are', async () => {
     'required',
   );
   relay.target = secondary.port;
-  expect(await primary.questions.request('sum', ['nobody else reads this'])).toMatchObject({ kind: 'answered' });
+  expect(await primary.questions.request('sum', ['nobody else reads this'])).toMatchObject({
+    kind: 'answered',
+  });
   expect(Buffer.concat(relay.dialled).toString('latin1')).not.toMatch(/nobody else|requests/);
 });

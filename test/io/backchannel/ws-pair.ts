@@ -80,7 +80,7 @@ export class WsPair {
       clock: new SystemClock(),
       random,
       log: {
-        say: (line) => {
+        write: (line) => {
           lines.push(line);
           this.changed();
         },

@@ -132,7 +132,10 @@ test('a flipped bit never yields a wrong entry: it is named to the byte, or what
       await flip(file, offset, offset % 8);
       const opening = await openJournal(place);
       const hit = places.findIndex(
-        (candidate, i) => candidate.file === file && candidate.at <= offset && offset < candidate.at + (sample.all[i]?.bytes.length ?? 0),
+        (candidate, i) =>
+          candidate.file === file &&
+          candidate.at <= offset &&
+          offset < candidate.at + (sample.all[i]?.bytes.length ?? 0),
       );
       if (opening.kind === 'damaged') {
         seen.damaged += 1;

@@ -114,5 +114,7 @@ test('a journal that is let go of as it grows writes what is appended and a head
   expect(files).toBe(8);
   expect(written).toBeGreaterThan(appended);
   // Each append ends within a block, and a header in the next one.
-  expect(written).toBeLessThan(appended + 100 * DISK_BLOCK_BYTES + files * (HEADER_BYTES + DISK_BLOCK_BYTES) + 1);
+  expect(written).toBeLessThan(
+    appended + 100 * DISK_BLOCK_BYTES + files * (HEADER_BYTES + DISK_BLOCK_BYTES) + 1,
+  );
 });

@@ -102,7 +102,10 @@ test('nothing of what stood in the file is read, nor taken for a proof that more
   let ends = 0;
   for (; (await fixture.file()).name === name; ends += 1) {
     const { journal, isTorn } = await fixture.found();
-    expect({ isTorn, last: journal.last.seq }).toEqual({ isTorn: false, last: fixture.sample.position.last.seq });
+    expect({ isTorn, last: journal.last.seq }).toEqual({
+      isTorn: false,
+      last: fixture.sample.position.last.seq,
+    });
     expectBytes(await everything(journal), bytesOf(fixture.held()));
     await journal.close();
     await fixture.append();

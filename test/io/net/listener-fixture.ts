@@ -31,7 +31,13 @@ export const usesTls = ({ transport }: Pick<Kind, 'transport'>): boolean =>
   transport === 'tls' || transport === 'wss';
 
 /** The events of an accepted stream, in order, and the stream itself. */
-export type AcceptedStream = { stream: ByteStream; data: Buffer[]; drained: number; ended: number; closed: number };
+export type AcceptedStream = {
+  stream: ByteStream;
+  data: Buffer[];
+  drained: number;
+  ended: number;
+  closed: number;
+};
 
 export const MESSAGE_BYTES_MAX = 1024 * 1024;
 export const NO_TLS: TlsOptions = {
@@ -212,11 +218,16 @@ export async function portOf(kind: Kind, portOptions: TestPortOptions = {}): Pro
     },
     certificates,
     webSocket: isWebSocket
-      ? { path: portOptions.path ?? '/mqtt', subProtocols: ['mqtt', 'mqttv3.1'], messageBytesMax: MESSAGE_BYTES_MAX }
+      ? {
+          path: portOptions.path ?? '/mqtt',
+          subProtocols: ['mqtt', 'mqttv3.1'],
+          messageBytesMax: MESSAGE_BYTES_MAX,
+        }
       : null,
     handshakeTimeoutMs: portOptions.arrivalMs ?? 10_000,
     limits:
-      portOptions.limits ?? new AcceptLimits({ connectionsMax: 1_000, ratePerAddressMax: 0, rushMs: 0, clock }),
+      portOptions.limits ??
+      new AcceptLimits({ connectionsMax: 1_000, ratePerAddressMax: 0, rushMs: 0, clock }),
     clock,
     log,
   });

@@ -30,7 +30,7 @@ test.each(KINDS.map((kind, n) => [kindText(kind), kind, n] as const))(
   `${STRANGERS} strangers at %s`,
   async (_, kind, n) => {
     // Long enough for the good clients, however busy the machine is.
-    const port = await openPort(kind, { arrivalMs: 10_000 });
+    const port = await openPort(kind, { handshakeTimeoutMs: 10_000 });
     const { client, one } = await port.met();
     const draw = drawer(2026 + n);
     const nonsense = (): Buffer => {

@@ -100,7 +100,7 @@ describe.each(PROXIED)('%s', (_, kind) => {
   });
 
   test('a header that does not come to its end is cut off by its time', async () => {
-    const port = await openPort(kind, { arrivalMs: 200 });
+    const port = await openPort(kind, { handshakeTimeoutMs: 200 });
     const socket = await port.raw();
     socket.write(LINE.slice(0, 20));
     await closed(socket);

@@ -341,7 +341,7 @@ const put = (file: string, content: string | Buffer): string => {
 
 describe('who does not get through', () => {
   test('costs itself alone: nonsense, a beginning without an end, silence; others are served, and each kind is said once', async () => {
-    const port = await openPort(TLS, { arrivalMs: 300 });
+    const port = await openPort(TLS, { handshakeTimeoutMs: 300 });
     const { client, one } = await port.met();
     const strangers = await Promise.all(
       Array.from({ length: 60 }, async (_, n) => {

@@ -218,7 +218,7 @@ test.each(['/', '/ws', '/mqtt/?token=1'])('a listener with the default path acce
 });
 
 test('a request that never ends is cut off by its time, however it trickles', async () => {
-  const port = await openPort(WS, { arrivalMs: 300 });
+  const port = await openPort(WS, { handshakeTimeoutMs: 300 });
   const socket = await port.raw();
   const isStopped = closed(socket);
   const trickle = setInterval(() => socket.write('X: y\r\n'), 20);

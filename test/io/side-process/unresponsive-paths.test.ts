@@ -7,7 +7,9 @@ const NEVER = new Promise<never>(() => undefined);
 function rig() {
   const told: string[] = [];
   const silences = new UnresponsivePaths(5, 5);
-  silences.setListener(({ what }, isStopped) => void told.push(`${what} ${isStopped ? 'responds' : 'is silent'}`));
+  silences.setListener(
+    ({ what }, isStopped) => void told.push(`${what} ${isStopped ? 'responds' : 'is silent'}`),
+  );
   return { silences, told };
 }
 

@@ -19,7 +19,10 @@ export class InProcessKeeper implements Arbiter {
   readonly lost: string[] = [];
   readonly #settings: Settings;
   readonly #waiting = new Map<number, (answer: unknown) => void>();
-  readonly #beats = setInterval(() => this.#keeper?.onMessage({ type: 'beat', committed: this.#committed }), 20);
+  readonly #beats = setInterval(
+    () => this.#keeper?.onMessage({ type: 'beat', committed: this.#committed }),
+    20,
+  );
   #keeper: LockKeeper | null = null;
   #gone: Promise<unknown> = Promise.resolve();
   #committed: Stamp | null = null;

@@ -6,7 +6,12 @@ import type { LogLine } from '../../../src/base/index.ts';
 import type { ServerName } from '../../../src/core/pair/index.ts';
 import type { WitnessAccess } from '../../../src/io/witness-client/index.ts';
 import { pairDirectory } from '../../../src/io/witness/directory.ts';
-import { addHostedPair, startWitness, witnessKey, type RunningWitness } from '../../../src/io/witness/index.ts';
+import {
+  addHostedPair,
+  startWitness,
+  witnessKey,
+  type RunningWitness,
+} from '../../../src/io/witness/index.ts';
 import { scaledTimeout } from '../../support/timeout-scale.ts';
 import { freePorts } from '../../support/free-ports.ts';
 import { StallingRelay } from './stalling-relay.ts';
@@ -69,7 +74,10 @@ export class WitnessFixture {
   }
 
   /** `forMs`: how long its holds last without a heartbeat. */
-  async keeper(server: ServerName, forMs = scaledTimeout(10_000)): Promise<{ keeper: InProcessKeeper; cable: StallingRelay }> {
+  async keeper(
+    server: ServerName,
+    forMs = scaledTimeout(10_000),
+  ): Promise<{ keeper: InProcessKeeper; cable: StallingRelay }> {
     const storeDirectory = join(this.home, `store-${this.#keepers.length}`);
     const cable = await StallingRelay.to(this.port);
     await mkdir(storeDirectory);

@@ -121,7 +121,9 @@ test('a stopped witness, a silent one and another program each have their own se
   expect(await requestWitnessInfo(await at(''), { ...ASKING, timeoutMs: 50 })).toMatchObject({
     code: 'LS_WITNESS_SILENT',
   });
-  expect(await requestWitnessInfo(await at('220 mail\r\n'), ASKING)).toMatchObject({ code: 'LS_WITNESS_STRANGE' });
+  expect(await requestWitnessInfo(await at('220 mail\r\n'), ASKING)).toMatchObject({
+    code: 'LS_WITNESS_STRANGE',
+  });
 });
 
 test('a running witness takes an added pair, a new key and a removal at once, and keeps its pairs apart', async () => {
@@ -130,7 +132,9 @@ test('a running witness takes an added pair, a new key and a removal at once, an
   await lockAndWrite((await fixture.keeper('primary')).keeper);
 
   expect(await addHostedPair(directory, OTHER)).toBe('added');
-  expect(await requestWitnessInfo(asOther(fixture), ASKING)).toMatchObject({ pair: { reading: { kind: 'none' } } });
+  expect(await requestWitnessInfo(asOther(fixture), ASKING)).toMatchObject({
+    pair: { reading: { kind: 'none' } },
+  });
   expect(await addHostedPair(directory, PAIR)).toBe('known');
   expect(await listHostedPairs(directory)).toMatchObject({
     isRunning: true,
@@ -150,10 +154,10 @@ test('a running witness takes an added pair, a new key and a removal at once, an
     pair: { reading: { kind: 'record' } },
   });
 
-  expect([await removeHostedPair(directory, OTHER.name), await removeHostedPair(directory, OTHER.name)]).toEqual([
-    true,
-    false,
-  ]);
+  expect([
+    await removeHostedPair(directory, OTHER.name),
+    await removeHostedPair(directory, OTHER.name),
+  ]).toEqual([true, false]);
   expect(await requestWitnessInfo(asOther(fixture), ASKING)).toMatchObject({ kind: 'refused' });
   await fixture.stop();
   expect(await listHostedPairs(directory)).toMatchObject({
@@ -351,7 +355,9 @@ test('a reset connection and a restarted witness cost no lock, and the mark outl
   expect(await other.lock(0)).toEqual({ kind: 'refused', holder: 'primary' });
   expect(await other.read()).toMatchObject({ reading: { mark: { stamp } } });
   cable.resume();
-  await expect.poll(() => listHostedPairs(fixture.directory)).toMatchObject({ pairs: [{ holder: 'primary' }] });
+  await expect
+    .poll(() => listHostedPairs(fixture.directory))
+    .toMatchObject({ pairs: [{ holder: 'primary' }] });
 
   expect(await keeper.write(request(hold, version(0)))).toMatchObject({ kind: 'written' });
   expect(keeper.lost).toEqual([]);

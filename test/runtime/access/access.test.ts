@@ -338,7 +338,9 @@ test('a generated password does not wait behind those that take long, and is rem
   const rig = new Rig().user('ann', 'right').user('device', 'generated', GENERATED_SCRYPT_COST);
   const slow: PasswordHashing = {
     scrypt: (password, salt, cost) =>
-      cost.logN === DEFAULT_SCRYPT_COST.logN ? new Promise(() => undefined) : Promise.resolve(quick(password, salt)),
+      cost.logN === DEFAULT_SCRYPT_COST.logN
+        ? new Promise(() => undefined)
+        : Promise.resolve(quick(password, salt)),
     pbkdf2: () => expect.unreachable('no password here is from Mosquitto'),
   };
   const gate = new AccessController({

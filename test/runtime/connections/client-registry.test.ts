@@ -118,7 +118,9 @@ test('stopped and started twice: the sessions, queues and retained messages are 
     pair.secondary.start();
     await pair.until(() => ['ACTIVE/PASSIVE', 'PASSIVE/ACTIVE'].includes(pair.states), LONG_MS);
     await pair.run(1_000);
-    const servers = [pair.primary, pair.secondary].map(({ server }) => required(server, 'a server that runs'));
+    const servers = [pair.primary, pair.secondary].map(({ server }) =>
+      required(server, 'a server that runs'),
+    );
     expect(servers.map(seenBy)).toEqual([before, before]);
     expect(new Set(servers.map(({ broker }) => broker.digest())).size).toBe(1);
   }

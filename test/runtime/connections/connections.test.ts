@@ -12,7 +12,9 @@ import {
   MemoryClient,
 } from '../../support/memory/connection-harness.ts';
 
-async function serving(options: ConstructorParameters<typeof ConnectionHarness>[0] = {}): Promise<ConnectionHarness> {
+async function serving(
+  options: ConstructorParameters<typeof ConnectionHarness>[0] = {},
+): Promise<ConnectionHarness> {
   const server = new ConnectionHarness(options);
   await server.connections.open();
   return server;
@@ -21,7 +23,12 @@ async function serving(options: ConstructorParameters<typeof ConnectionHarness>[
 /** All microtasks have run. */
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
-function subscribed(server: ConnectionHarness, clientId: string, filter: string, isDurable = true): MemoryClient {
+function subscribed(
+  server: ConnectionHarness,
+  clientId: string,
+  filter: string,
+  isDurable = true,
+): MemoryClient {
   const client = server.connected(clientId, { isDurable });
   client.send(subscribePacket(1, filter));
   server.proposals.commit();

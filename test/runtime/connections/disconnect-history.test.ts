@@ -1,7 +1,11 @@
 /** The server remembers why clients left. */
 import { expect, test } from 'vitest';
 import { DisconnectHistory } from '../../../src/runtime/connections/disconnect-history.ts';
-import { connectPacket, disconnectPacket, ConnectionHarness } from '../../support/memory/connection-harness.ts';
+import {
+  connectPacket,
+  disconnectPacket,
+  ConnectionHarness,
+} from '../../support/memory/connection-harness.ts';
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 

@@ -21,7 +21,9 @@ import {
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 /** A client that sees all messages. */
-async function watched(...more: ConstructorParameters<typeof ConnectionHarness>): Promise<[ConnectionHarness, MemoryClient]> {
+async function watched(
+  ...more: ConstructorParameters<typeof ConnectionHarness>
+): Promise<[ConnectionHarness, MemoryClient]> {
   const server = new ConnectionHarness(...more);
   await server.connections.open();
   const watcher = server.connected('watcher');
@@ -122,7 +124,10 @@ test.each([
     };
     const hashing = { scrypt, pbkdf2: async () => hash('') };
     const [server, watcher] = await watched({}, new Broker(), { hashing });
-    const credential = { password: { cost: DEFAULT_SCRYPT_COST, salt: SALT, hash: hash('right') }, scram: null };
+    const credential = {
+      password: { cost: DEFAULT_SCRYPT_COST, salt: SALT, hash: hash('right') },
+      scram: null,
+    };
     server.proposals.propose({ type: 'access', change: { type: 'setUser', name: 'ann', credential } }, null);
     server.proposals.commit();
     const client = server.client();

@@ -42,7 +42,11 @@ async function serving(broker = new Broker(), options = {}): Promise<ConnectionH
  * The next active server: with every committed entry applied, or with the first ones loaded from a
  * checkpoint.
  */
-async function takenOver(former: ConnectionHarness, bodies: readonly Buffer[], checkpointAfter = 0): Promise<ConnectionHarness> {
+async function takenOver(
+  former: ConnectionHarness,
+  bodies: readonly Buffer[],
+  checkpointAfter = 0,
+): Promise<ConnectionHarness> {
   await former.connections.close('killed');
   const early = new Broker();
   bodies.slice(0, checkpointAfter).forEach((body, n) => early.apply(body, n + 1));

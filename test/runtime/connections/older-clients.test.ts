@@ -3,7 +3,13 @@
  * mosquitto.conf(5), try_private.
  */
 import { expect, test } from 'vitest';
-import { disconnectPacket, MemoryClient, publishPacket, ConnectionHarness, subscribePacket } from '../../support/memory/connection-harness.ts';
+import {
+  disconnectPacket,
+  MemoryClient,
+  publishPacket,
+  ConnectionHarness,
+  subscribePacket,
+} from '../../support/memory/connection-harness.ts';
 
 const text = (words: string): string => {
   const bytes = Buffer.from(words);

@@ -4,7 +4,12 @@
  */
 import { expect, test } from 'vitest';
 import * as v5 from '../v5.ts';
-import { publishPacket, ConnectionHarness, subscribePacket, unsubscribePacket } from '../../support/memory/connection-harness.ts';
+import {
+  publishPacket,
+  ConnectionHarness,
+  subscribePacket,
+  unsubscribePacket,
+} from '../../support/memory/connection-harness.ts';
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 const KINDS = [

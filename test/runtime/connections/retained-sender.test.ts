@@ -3,7 +3,17 @@ import { expect, test } from 'vitest';
 import { decodeOps, type Op } from '../../../src/core/broker/index.ts';
 import { REPLAY_BATCH } from '../../../src/runtime/connections/mqtt/retained-sender.ts';
 import { ConnectionHarness, type MemoryClient } from '../../support/memory/connection-harness.ts';
-import { ack, bytesOf, connect, connected, receivedBy, lasting, packetsOf, publish, subscribe } from '../v5.ts';
+import {
+  ack,
+  bytesOf,
+  connect,
+  connected,
+  receivedBy,
+  lasting,
+  packetsOf,
+  publish,
+  subscribe,
+} from '../v5.ts';
 
 const PAYLOAD = 'x'.repeat(100);
 const names = (count: number): string[] =>
@@ -15,7 +25,9 @@ async function retaining(
   payloadOf = (_: number): string => PAYLOAD,
   pieces = REPLAY_BATCH,
 ): Promise<ConnectionHarness> {
-  const server = new ConnectionHarness({ backlogSizeMax: 64 * 1024, inFlightMax: 100 }, undefined, { pieces });
+  const server = new ConnectionHarness({ backlogSizeMax: 64 * 1024, inFlightMax: 100 }, undefined, {
+    pieces,
+  });
   await server.connections.open();
   server.proposals.commit();
   const writer = connected(server, 'w');
@@ -49,7 +61,8 @@ async function drained(server: ConnectionHarness, client: MemoryClient): Promise
   return topics;
 }
 
-const opsOf = (server: ConnectionHarness): Op[] => server.proposals.bodies.flatMap((body) => [...decodeOps(body)]);
+const opsOf = (server: ConnectionHarness): Op[] =>
+  server.proposals.bodies.flatMap((body) => [...decodeOps(body)]);
 
 for (const [whose, more] of [
   ['a session that ends with its connection', {}],

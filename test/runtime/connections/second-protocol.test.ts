@@ -13,7 +13,12 @@ import type { Protocol } from '../../../src/runtime/connections/protocol-handler
 import type { ConnectionContext } from '../../../src/runtime/connections/connection-context.ts';
 import { SimClock } from '../../../src/verify/simulator/time/sim-clock.ts';
 import { SimRandom } from '../../../src/verify/simulator/time/sim-random.ts';
-import { accessTo, defaultOptions, ManualProposals, MemoryClient } from '../../support/memory/connection-harness.ts';
+import {
+  accessTo,
+  defaultOptions,
+  ManualProposals,
+  MemoryClient,
+} from '../../support/memory/connection-harness.ts';
 
 /**
  * The client sends its name, and then topics. An empty message is published to each topic, and the topic is

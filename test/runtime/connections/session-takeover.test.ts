@@ -3,7 +3,12 @@
  * Source: MQTT-3.1.4-2, PROTOCOL.md §2 Ack.
  */
 import { expect, test } from 'vitest';
-import { connectPacket, publishPacket, ConnectionHarness, subscribePacket } from '../../support/memory/connection-harness.ts';
+import {
+  connectPacket,
+  publishPacket,
+  ConnectionHarness,
+  subscribePacket,
+} from '../../support/memory/connection-harness.ts';
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 

@@ -28,7 +28,12 @@ function inOffice(
 }
 
 /** Returns what each client gets of this message, without packet identifiers. */
-function told(server: ConnectionHarness, from: MemoryClient, topic: string, ...clients: MemoryClient[]): string[] {
+function told(
+  server: ConnectionHarness,
+  from: MemoryClient,
+  topic: string,
+  ...clients: MemoryClient[]
+): string[] {
   from.send(v5.publish(topic, 'm', { messageId: 9 }));
   server.proposals.commit();
   return clients.map((client) =>
@@ -81,7 +86,10 @@ test('retained messages, wills and shared subscriptions are below it', async () 
   const late = inOffice(server, 'late');
   late.send(v5.subscribe(1, '+'));
   server.proposals.commit();
-  expect(receivedBy(outside).slice(1).sort()).toEqual(['office/state=gone q1 #2 r', 'office/value=7 q1 #1 r']);
+  expect(receivedBy(outside).slice(1).sort()).toEqual([
+    'office/state=gone q1 #2 r',
+    'office/value=7 q1 #1 r',
+  ]);
   expect(receivedBy(late).slice(1).sort()).toEqual(['state=gone q1 #2 r', 'value=7 q1 #1 r']);
   const members = [
     inOffice(server, 'a', ['$share/g/job']),

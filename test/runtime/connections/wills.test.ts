@@ -131,7 +131,8 @@ test('a takeover: the former will is sent if nothing delays it or its session en
 
 test('a will’s message expires from when it is published [5.0 §3.1.3.2.4]', async () => {
   const pair = await Watched.open();
-  for (const name of ['soon', 'late']) subscribed(pair.server, name, 'wills', lasting(1_000)).dropConnection();
+  for (const name of ['soon', 'late'])
+    subscribed(pair.server, name, 'wills', lasting(1_000)).dropConnection();
   const properties = { willDelayInterval: 10, messageExpiryInterval: 5 };
   const last = { topic: 'wills', payload: Buffer.from('gone'), qos: 1, retain: false, properties } as const;
   pair.connect('c', lasting(1_000, { will: last })).dropConnection();

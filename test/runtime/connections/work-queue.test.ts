@@ -4,7 +4,13 @@
 import { expect, test, vi } from 'vitest';
 import { WorkQueue } from '../../../src/runtime/connections/work-queue.ts';
 import { SimClock } from '../../../src/verify/simulator/time/sim-clock.ts';
-import { connectPacket, disconnectPacket, publishPacket, ConnectionHarness, subscribePacket } from '../../support/memory/connection-harness.ts';
+import {
+  connectPacket,
+  disconnectPacket,
+  publishPacket,
+  ConnectionHarness,
+  subscribePacket,
+} from '../../support/memory/connection-harness.ts';
 
 /** Each reading of the clock takes a tenth of a millisecond, as if work had been done before it. */
 function busy(clock: SimClock): void {

@@ -4,10 +4,17 @@
  */
 import { expect, test } from 'vitest';
 import { otherServer, type ServerName } from '../../../src/core/pair/index.ts';
-import { firstRelease, CURRENT_RELEASE, type SimRelease } from '../../../src/verify/simulator/pair/sim-release.ts';
+import {
+  firstRelease,
+  CURRENT_RELEASE,
+  type SimRelease,
+} from '../../../src/verify/simulator/pair/sim-release.ts';
 import { LONG_MS, TestPair } from '../../support/memory/test-pair.ts';
 
-const BOTH_TODAY: Readonly<Record<ServerName, SimRelease>> = { primary: CURRENT_RELEASE, secondary: CURRENT_RELEASE };
+const BOTH_TODAY: Readonly<Record<ServerName, SimRelease>> = {
+  primary: CURRENT_RELEASE,
+  secondary: CURRENT_RELEASE,
+};
 const SERVERS: readonly ServerName[] = ['primary', 'secondary'];
 
 /** A pair with one message for a subscriber that is offline. The primary is active. */

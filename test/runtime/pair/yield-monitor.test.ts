@@ -45,7 +45,9 @@ test.each([
 });
 
 test('to a passive of the first release, which does not tell what it has, nobody yields (Yield, Formats)', async () => {
-  const pair = await TestPair.startProtected({ releases: { primary: CURRENT_RELEASE, secondary: firstRelease() } });
+  const pair = await TestPair.startProtected({
+    releases: { primary: CURRENT_RELEASE, secondary: firstRelease() },
+  });
   fillDisk(pair.primary);
   await pair.run(5 * MINUTE_MS);
   expect(pair.states).toBe('ACTIVE/PASSIVE');

@@ -10,7 +10,12 @@ import {
   type QueueOptions,
 } from '../../../src/runtime/queues/index.ts';
 import { SimClock } from '../../../src/verify/simulator/time/sim-clock.ts';
-import { qos2Packet, publishPacket, ConnectionHarness, subscribePacket } from '../../support/memory/connection-harness.ts';
+import {
+  qos2Packet,
+  publishPacket,
+  ConnectionHarness,
+  subscribePacket,
+} from '../../support/memory/connection-harness.ts';
 
 const USUAL = { from: [], messagesMax: 1e6, sizeMax: 1e9, whenFull: 'refuse', failuresMax: 20 } as const;
 
@@ -127,7 +132,10 @@ test('a dead letter outlives its expiry: it can be read, and returned to its que
   const reader = harness.serving.connected('reader');
   reader.send(subscribePacket(1, '$queue/DLQ.orders', 2));
   await harness.run(1);
-  expect([reader.packets().join(), harness.length('DLQ.orders')]).toEqual([expect.stringContaining('=x q1'), 1]);
+  expect([reader.packets().join(), harness.length('DLQ.orders')]).toEqual([
+    expect.stringContaining('=x q1'),
+    1,
+  ]);
   void requeueDeadLetters(
     { broker: harness.broker, propose: (op, done) => harness.serving.proposals.propose(op, done) },
     'orders',

@@ -2,7 +2,11 @@
 import { expect, test } from 'vitest';
 import type { Rule } from '../../../src/core/access/index.ts';
 import { queuesFrom } from '../../../src/runtime/queues/index.ts';
-import { publishPacket, ConnectionHarness, subscribePacket } from '../../support/memory/connection-harness.ts';
+import {
+  publishPacket,
+  ConnectionHarness,
+  subscribePacket,
+} from '../../support/memory/connection-harness.ts';
 
 const rule = (effect: Rule['effect'], action: Rule['action'], filter: string, clientId: string): Rule => ({
   ...{ effect, action, filter, clientId },

@@ -14,7 +14,14 @@ import { SimStoreRoot } from '../../../src/verify/simulator/disk/sim-store.ts';
 import { LogList, simDisk } from '../../io/journal/disk-fixture.ts';
 import { bytesOf, SampleEntries } from '../../support/samples/entries.ts';
 import { realClock } from '../../io/arbitration/share-fixture.ts';
-import { bodyOf, open, publish, capacityFor, subscribe, TINY_PAGES } from '../../support/memory/broker-harness.ts';
+import {
+  bodyOf,
+  open,
+  publish,
+  capacityFor,
+  subscribe,
+  TINY_PAGES,
+} from '../../support/memory/broker-harness.ts';
 
 const TIMES: CheckpointTimes = { intervalMs: 1e6, bytesMax: 1e9, freshBytesMax: 10_000 };
 const MESSAGE = 'm'.repeat(1000);

@@ -90,7 +90,11 @@ class CommitFixture {
       diskFailed: (why: string) => expect.unreachable(why),
     };
     const inSync = { primary: replica.store.identity.storeId };
-    this.#claim = new ClaimWriter(deps, { epoch: epoch(number), claimId: claimId(`claim-${number}`), inSync });
+    this.#claim = new ClaimWriter(deps, {
+      epoch: epoch(number),
+      claimId: claimId(`claim-${number}`),
+      inSync,
+    });
     this.disk.releaseSyncs();
     await this.claim.begin();
     this.disk.holdSyncs();

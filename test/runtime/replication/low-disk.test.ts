@@ -44,7 +44,9 @@ describe.each([
     expect(sent).toBeGreaterThan(5);
     expect(pair.states).toBe('ACTIVE/PASSIVE');
     const again = await pair.client('consumer', false).connect();
-    expect(await again.receivesAll(Array.from({ length: sent - 1 }, (__, n) => `${n + 1}|${PAYLOAD}`))).toBe(true);
+    expect(await again.receivesAll(Array.from({ length: sent - 1 }, (__, n) => `${n + 1}|${PAYLOAD}`))).toBe(
+      true,
+    );
     expect(await publisher.hasAck(unanswered, 20_000)).toBe(true);
     expect(await again.receivesAll([`${sent}|${PAYLOAD}`])).toBe(true);
     expect(pair.ended).toEqual([]);
@@ -76,7 +78,9 @@ test('a server that starts on a disk without room for publishers serves those wh
   for (const machine of [pair.primary, pair.secondary]) machine.start();
   await pair.until(() => /ACTIVE/.test(pair.states), LONG_MS);
   const again = await pair.client('consumer', false).connect();
-  expect(await again.receivesAll(Array.from({ length: sent - 1 }, (_, n) => `${n + 1}|${PAYLOAD}`))).toBe(true);
+  expect(await again.receivesAll(Array.from({ length: sent - 1 }, (_, n) => `${n + 1}|${PAYLOAD}`))).toBe(
+    true,
+  );
   expect(publisher.acknowledged.has(unanswered)).toBe(false);
   expect(pair.ended).toEqual([]);
 });

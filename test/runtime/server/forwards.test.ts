@@ -3,7 +3,8 @@
  * themselves. Source: src/runtime/server/.
  */
 import { expect, test } from 'vitest';
-import type { Forwarding, OutboundMessage, StreamEvents } from '../../../src/ports/index.ts';
+import type { Forwarding, OutboundMessage } from '../../../src/features/forwards/ports.ts';
+import type { StreamEvents } from '../../../src/ports/index.ts';
 import { NO_FORWARDING } from '../../../src/verify/simulator/pair/no-forwarding.ts';
 import type { SimPairOptions } from '../../../src/verify/simulator/pair/sim-pair.ts';
 import { secondRelease, CURRENT_RELEASE } from '../../../src/verify/simulator/pair/sim-release.ts';

@@ -45,7 +45,9 @@ test('a server whose disk fails lets its lock go, so that the other one is activ
 
 test("a server that fails twice stops once, even if its keeper can't be closed", async () => {
   const close = (): Promise<void> => new Promise(() => undefined);
-  const pair = await TestPair.startProtected({ plant: { arbiter: (inner) => arbiterWith(inner, { close }) } });
+  const pair = await TestPair.startProtected({
+    plant: { arbiter: (inner) => arbiterWith(inner, { close }) },
+  });
   for (const why of ['first', 'second']) pair.primary.server?.pair.emit({ type: 'diskFailed', why });
   await pair.waitForStates('-/STANDALONE');
   expect(pair.codes.filter((code) => code === 'primary: LS_SERVER_STOPPED')).toHaveLength(1);

@@ -1,7 +1,13 @@
 /** The topics of the active server below `$SYS/`. */
 import { expect, test } from 'vitest';
 import { LoadAverage, type SysPairView } from '../../../src/runtime/sys/index.ts';
-import { pubackPacket, publishPacket, ConnectionHarness, subscribePacket, type MemoryClient } from '../../support/memory/connection-harness.ts';
+import {
+  pubackPacket,
+  publishPacket,
+  ConnectionHarness,
+  subscribePacket,
+  type MemoryClient,
+} from '../../support/memory/connection-harness.ts';
 import * as v5 from '../v5.ts';
 import { receivedBy } from '../v5.ts';
 
@@ -9,13 +15,17 @@ import { receivedBy } from '../v5.ts';
  * Returns an active server after its first update, which happens after a second. The others follow at the
  * interval.
  */
-async function serving(options: ConstructorParameters<typeof ConnectionHarness>[0] = {}): Promise<ConnectionHarness> {
+async function serving(
+  options: ConstructorParameters<typeof ConnectionHarness>[0] = {},
+): Promise<ConnectionHarness> {
   const server = await begun(options);
   await server.clock.run(1_000);
   return server;
 }
 
-async function begun(options: ConstructorParameters<typeof ConnectionHarness>[0] = {}): Promise<ConnectionHarness> {
+async function begun(
+  options: ConstructorParameters<typeof ConnectionHarness>[0] = {},
+): Promise<ConnectionHarness> {
   const server = new ConnectionHarness({ sysInterval: 10_000, ...options });
   await server.connections.open();
   server.proposals.commit();

@@ -56,7 +56,10 @@ export class Mounts {
       arbiter: (arbiter, machine, share) => {
         const other = this.#others.get(machine.name);
         if (other !== undefined)
-          return createSimArbiter(other, machine.name, { lockLost: () => undefined, lockMoved: () => undefined });
+          return createSimArbiter(other, machine.name, {
+            lockLost: () => undefined,
+            lockMoved: () => undefined,
+          });
         return inner.arbiter?.(arbiter, machine, share) ?? arbiter;
       },
       channel: (channel, machine) => {

@@ -10,7 +10,12 @@ import { SimTraffic } from '../../../src/verify/simulator/clients/traffic.ts';
 import { nothingPlanted, type Plant } from '../../../src/verify/simulator/pair/plant.ts';
 import type { StoreContent } from '../../../src/verify/simulator/disk/sim-disk.ts';
 import type { SimMachine } from '../../../src/verify/simulator/pair/sim-machine.ts';
-import { defaultTiming, SERVERS, SimPair, type LockKind } from '../../../src/verify/simulator/pair/sim-pair.ts';
+import {
+  defaultTiming,
+  SERVERS,
+  SimPair,
+  type LockKind,
+} from '../../../src/verify/simulator/pair/sim-pair.ts';
 import type { ServerCore } from '../../../src/runtime/server/index.ts';
 import { clientDeps, listOf, ScenarioConsumer, ScenarioPublisher } from './clients.ts';
 import { Logs, line } from './logs.ts';

@@ -34,7 +34,7 @@ class Operator {
     };
     const options = { certificateNames, anonymousName: '' };
     const removal = new UserRemoval({ broker, connections, options, clock });
-    this.#ordered = new EndpointHarness({ broker, replication: { pipeline }, removal, clock });
+    this.#ordered = new EndpointHarness({ broker, replication: { pipeline }, userRemoval: removal, clock });
   }
 
   async open(...changes: readonly AccessOp[]): Promise<void> {

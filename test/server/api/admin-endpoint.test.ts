@@ -27,7 +27,7 @@ test('a server that is about to open its ports does what it is asked once they a
     return isSo();
   };
   const broker = { sessionOf: () => null };
-  const server = new EndpointHarness({ pair, standing: { until }, broker });
+  const server = new EndpointHarness({ pair, status: { until }, broker });
   expect(await server.request('POST /clients', { type: 'end', clientId: 'c' })).toMatchObject({
     code: 'LS_CLIENT_UNKNOWN',
   });

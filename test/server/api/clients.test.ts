@@ -231,7 +231,9 @@ test('a client is disconnected with the reason of MQTT 5, and its session stays'
   expect([client.received(), client.isOpen]).toEqual(['e0029800', false]);
   operator.server.proposals.commit();
   expect(operator.server.broker.sessionOf('c')?.detachedAt).toBeGreaterThan(0);
-  expect(await operator.ordered.request('POST /clients', disconnect)).toMatchObject({ code: 'LS_CLIENT_AWAY' });
+  expect(await operator.ordered.request('POST /clients', disconnect)).toMatchObject({
+    code: 'LS_CLIENT_AWAY',
+  });
   expect(operator.ordered.events).toMatchObject([
     { fields: { order: 'clients', why: 'disconnect c', outcome: 'done' } },
     { fields: { outcome: expect.stringMatching(/^refused/) as string } },
@@ -264,7 +266,9 @@ test('a session is ended even if its client is connected: the client is disconne
   const operator = new Operator();
   await operator.leave('c');
   const client = operator.server.connected('c', { isDurable: true });
-  const report = await operator.done(operator.ordered.request('POST /clients', { type: 'end', clientId: 'c' }));
+  const report = await operator.done(
+    operator.ordered.request('POST /clients', { type: 'end', clientId: 'c' }),
+  );
   expect([report.kind, client.isOpen, operator.server.broker.sessionOf('c')]).toEqual(['done', false, null]);
   const again = operator.server.client();
   again.send(connectPacket('c', { isDurable: true }));
@@ -279,8 +283,10 @@ test('a server that does not serve ends nothing, and a client without a session 
     kind: 'refused',
     code: 'LS_ACCESS_ELSEWHERE',
   });
-  expect(await new Operator().ordered.request('POST /clients', { type: 'end', clientId: 'c' })).toMatchObject({
-    kind: 'refused',
-    code: 'LS_CLIENT_UNKNOWN',
-  });
+  expect(await new Operator().ordered.request('POST /clients', { type: 'end', clientId: 'c' })).toMatchObject(
+    {
+      kind: 'refused',
+      code: 'LS_CLIENT_UNKNOWN',
+    },
+  );
 });

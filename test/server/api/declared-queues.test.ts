@@ -114,7 +114,8 @@ test('only a queue that no profile names is removed, with its dead letters', asy
   operator.commit({ type: 'declareQueue', name: 'forward/f', settings: forward } as Op);
   operator.publish('old', 'bad', 'good');
   operator.fail('old', 0);
-  const ends = async (name: string) => operator.ordered.request('POST /declared-queues', { type: 'end', name });
+  const ends = async (name: string) =>
+    operator.ordered.request('POST /declared-queues', { type: 'end', name });
   expect(await ends('q')).toMatchObject({ kind: 'refused', code: 'LS_QUEUE_IN_PROFILE' });
   for (const name of ['none', 'forward/f', 'DLQ.old'])
     expect(await ends(name)).toMatchObject({ kind: 'refused', code: 'LS_QUEUE_UNKNOWN' });

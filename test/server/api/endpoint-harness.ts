@@ -15,13 +15,13 @@ export class EndpointHarness {
     this.#server = {
       profile: { server: 'primary', ...(context.profile as object | undefined) },
       pair: { state, takesClients: serves(state) },
-      standing: { until: async (isSo: () => boolean) => isSo() },
-      chronicle: { tell: (event: EventPayload) => void this.events.push(event) },
+      status: { until: async (isSo: () => boolean) => isSo() },
+      recorder: { emit: (event: EventPayload) => void this.events.push(event) },
       declarations: { whyNot: null },
       drops: { of: () => dropped({}, null), forget: () => undefined },
-      dropWatch: { flush: () => undefined },
+      dropMonitor: { flush: () => undefined },
       clientWaits: { ofEach: async () => () => null },
-      log: { say: () => undefined },
+      log: { write: () => undefined },
       ...context,
     } as unknown as ServerContext; // A request that needs another part fails.
   }

@@ -38,7 +38,9 @@ test('it counts, and lists what matters, the newest first', () => {
     },
     { at: HOUR, type: 'interruption', server: null, word: null, text: 'No server was active for 0.1 s.' },
   ]);
-  expect(summariseHistory(events, { from: 0, to: 2 * HOUR }, { ...all, hasDetails: true }).events).toHaveLength(5);
+  expect(
+    summariseHistory(events, { from: 0, to: 2 * HOUR }, { ...all, hasDetails: true }).events,
+  ).toHaveLength(5);
 });
 
 test('without the events of the server that failed, the other one still knows how long no server was active', () => {
@@ -71,7 +73,9 @@ test('while the other server is gone, the time in which this one restarted is un
 });
 
 test('a date that is no number of milliseconds is refused, not shown as an empty history', async () => {
-  const answer = new EndpointHarness({ clock: { wall: () => HOUR } }).request('GET /history', { since: 'yesterday' });
+  const answer = new EndpointHarness({ clock: { wall: () => HOUR } }).request('GET /history', {
+    since: 'yesterday',
+  });
   await expect(answer).rejects.toMatchObject({ code: 'LS_ADMIN_BODY' });
 });
 

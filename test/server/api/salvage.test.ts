@@ -22,9 +22,9 @@ test('a message for a queue returns to the queue, and one below $SYS is refused'
   if (queue !== undefined) proposals.propose({ type: 'declareQueue', ...queue }, null);
   const operator = new EndpointHarness({
     ...{ broker, clock, profile: { mqtt: { packetSizeMax: 1_000 } } },
-    notes: new ReplicatedMetadata({ broker, proposals, clock, now: () => 1 }),
-    changes: { inTurn: (_: string, act: () => unknown) => act() },
-    replication: { pipeline: { lacksRoom: () => false, proposeTogether } },
+    metadata: new ReplicatedMetadata({ broker, proposals, clock, now: () => 1 }),
+    changes: { serialised: (_: string, act: () => unknown) => act() },
+    replication: { pipeline: { isDiskFull: () => false, proposeTogether } },
   });
   const sent = (topic: string) =>
     operator.request('POST /salvage', {

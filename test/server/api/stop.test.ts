@@ -15,7 +15,11 @@ async function ending(
     stop: async (why: string, again: boolean) => void ends.push(`${why}, ${again ? 'again' : 'for good'}`),
   });
   const later: (() => Promise<void>)[] = [];
-  const answer = server.request(order, { why: 'new release' }, { afterResponse: (act) => void later.push(act) });
+  const answer = server.request(
+    order,
+    { why: 'new release' },
+    { afterResponse: (act) => void later.push(act) },
+  );
   return { answer, ends, told: server.events, isOut: () => Promise.all(later.map((act) => act())) };
 }
 

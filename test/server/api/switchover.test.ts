@@ -8,11 +8,13 @@ test('a switchover to the server that is active already is done, and ends no ser
     [{ state: 'ACTIVE', takesClients: true }, 'primary'],
     [standby, 'secondary'],
   ] as const)
-    expect(await new EndpointHarness({ pair }).request('POST /switchover', { why: 'day shift', to })).toEqual({
-      kind: 'done',
-      clientsWaitedMs: 0,
-      nowServing: to,
-    });
+    expect(await new EndpointHarness({ pair }).request('POST /switchover', { why: 'day shift', to })).toEqual(
+      {
+        kind: 'done',
+        clientsWaitedMs: 0,
+        nowServing: to,
+      },
+    );
 });
 
 test('a switchover to the server that has just become active moves nothing back', async () => {
@@ -35,13 +37,13 @@ test('its event says how long clients waited', async () => {
     state: 'PASSIVE',
     takesClients: false,
     looks: { lacks: [] },
-    askSwitchover: () => (pair.takesClients = true),
+    requestSwitchover: () => (pair.takesClients = true),
   };
   let now = 0;
   const server = new EndpointHarness({
     pair,
     profile: { server: 'primary', timing: { handoverTimeout: 1, claimTimeout: 1 } },
-    services: { makeWay: async () => ({ stuck: [], undo: () => undefined }) },
+    services: { handOver: async () => ({ stuck: [], undo: () => undefined }) },
     clock: { now: () => (now += 46) },
   });
   await server.request('POST /switchover', { why: 'day shift', to: 'primary' });

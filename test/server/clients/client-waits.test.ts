@@ -13,7 +13,7 @@ const profile = {
 
 /** An active server with `count` clients at its floating address. */
 function active(count: number) {
-  const connection = { manner: { keepAliveSeconds: 60 }, route: { localAddress: 'fd00::10' } };
+  const connection = { info: { keepAliveSeconds: 60 }, route: { localAddress: 'fd00::10' } };
   const state = {
     ...{ now: 0, asked: 0, looked: 0, turns: [] as number[] },
     answer: { kind: 'answered', value: null } as RpcResult<unknown>,
@@ -29,7 +29,7 @@ function active(count: number) {
         for (; ; state.looked += 1) yield connection;
       },
     },
-    questions: { answer: () => undefined, ask: async () => ((state.asked += 1), state.answer) },
+    rpc: { handle: () => undefined, request: async () => ((state.asked += 1), state.answer) },
     clock: { now: () => state.now, soon: (act: () => void) => (state.turns.push(state.looked), act()) },
   };
   return { state, deps, waits: new ClientWaits(deps as unknown as ClientWaitsDeps) }; // Nothing else is used.

@@ -19,7 +19,7 @@ function server(deps: Partial<ConstructorParameters<typeof ScheduledChecks>[0]>,
     storedEvents: async () => [],
     emit: (event) => void events.push({ at: clock.wall(), server: 'primary', ...event }),
     clock,
-    log: { say: ({ text, level }) => void lines.push(`${level} ${text}`) },
+    log: { write: ({ text, level }) => void lines.push(`${level} ${text}`) },
     ...deps,
   });
   return { clock, events, lines, rounds, told: () => events.splice(0).map(describeEvent) };
@@ -54,7 +54,10 @@ test('a certificate is told of 30, 14 and 3 days before its end, and at its end;
   expect(first.events.map(({ fields }) => 'days' in fields && fields.days)).toEqual([30, 14]);
   first.rounds.close();
 
-  const second = server({ certificates: () => certificates, storedEvents: async () => parseEvents(kept) }, clock);
+  const second = server(
+    { certificates: () => certificates, storedEvents: async () => parseEvents(kept) },
+    clock,
+  );
   await clock.run(HOUR);
   expect(second.told()).toEqual([]);
   await clock.run(14 * DAY);

@@ -19,7 +19,10 @@ test('each change is reported once, also through a failover', async () => {
   const active = (): DeclaredQueueMonitor => {
     const watch = new DeclaredQueueMonitor({
       ...{ recorder, clock, queues: () => rows },
-      metadata: { read: (name) => notes.get(name) ?? null, write: (name, text) => void notes.set(name, text) },
+      metadata: {
+        read: (name) => notes.get(name) ?? null,
+        write: (name, text) => void notes.set(name, text),
+      },
     });
     watch.update(true);
     return watch;

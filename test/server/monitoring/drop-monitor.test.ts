@@ -59,7 +59,10 @@ test('the log names the limit that applies, and the metric leaves out the queues
     .set('DLQ.forward/cloud', { full: 2 })
     .set('forward/cloud', { age: 4 });
   await clock.run(MINUTE);
-  expect([watch.takeForwardDrops('cloud'), watch.takeForwardDrops('cloud')]).toEqual([{ ...NO_DROPS, age: 4 }, NO_DROPS]);
+  expect([watch.takeForwardDrops('cloud'), watch.takeForwardDrops('cloud')]).toEqual([
+    { ...NO_DROPS, age: 4 },
+    NO_DROPS,
+  ]);
   expect(lines).toEqual([
     'queue "orders" dropped 1 message (too large for the queue). Raise queues.orders.sizeMax',
     expect.stringMatching(/dropped 2 messages .* `lockstep forward aside cloud`$/),

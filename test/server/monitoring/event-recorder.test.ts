@@ -65,7 +65,10 @@ test('a server that stops tells nothing more of what the pair is worth', async (
 test('a share that comes and goes is told once when it goes, and once when it is back for good', async () => {
   const { sees } = watching('primary');
   await sees({ ...active, looks: [healthResult('share')] });
-  const gone: ReportedStatus = { ...active, looks: [healthResult('share', { why: 'it hangs', remedy: 'repair it' })] };
+  const gone: ReportedStatus = {
+    ...active,
+    looks: [healthResult('share', { why: 'it hangs', remedy: 'repair it' })],
+  };
   expect(await sees(gone, 5_000)).toEqual([
     'is missing the share: it hangs',
     'AT RISK, previously PROTECTED: primary: it hangs',

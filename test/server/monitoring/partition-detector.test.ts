@@ -8,7 +8,12 @@ import type { Mark } from '../../../src/core/pair/index.ts';
 import { PartitionDetector } from '../../../src/server/monitoring/partition-detector.ts';
 import { active, passive } from '../../support/samples/server-status.ts';
 
-const cutOff: ReportedStatus = { ...passive, state: 'WAITING', isNamed: false, peer: { state: 'DEAD', since: 0 } };
+const cutOff: ReportedStatus = {
+  ...passive,
+  state: 'WAITING',
+  isNamed: false,
+  peer: { state: 'DEAD', since: 0 },
+};
 const mark = (at: string): Mark => ({ holder: 'primary', stamp: active.stamp, at });
 
 test('while the other server goes on writing its mark, it serves; when the mark stands still, it does not', () => {

@@ -15,7 +15,12 @@ const gateway: Risk = {
   remedy: 'repair it',
 };
 const ports: Risk = { server: 'secondary', need: 'ports', why: 'the port is taken', remedy: 'free it' };
-const atRisk = (...risks: readonly Risk[]): ServerVerdict => ({ kind: 'alone', word: 'atRisk', text: '', risks });
+const atRisk = (...risks: readonly Risk[]): ServerVerdict => ({
+  kind: 'alone',
+  word: 'atRisk',
+  text: '',
+  risks,
+});
 const judged = (word: 'protected' | 'alone'): ServerVerdict => ({ kind: word, word, text: '', risks: [] });
 
 function consoleOf() {

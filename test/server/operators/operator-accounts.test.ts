@@ -81,7 +81,13 @@ test('a password that is replaced while the server checks it lets nobody in', as
 test('a token ends by the time of the pair, whatever the date of this server says', async () => {
   const { accounts, time } = await accountsWith();
   const [token, until] = [newToken(), time.pair + MINUTE_MS];
-  await accounts.change({ type: 'machine', name: 'grafana', role: 'look', tokenHash: tokenHash(token), until });
+  await accounts.change({
+    type: 'machine',
+    name: 'grafana',
+    role: 'look',
+    tokenHash: tokenHash(token),
+    until,
+  });
   time.now = 10 * until;
   expect(accounts.byToken(token)).toEqual({ name: 'grafana', role: 'look' });
   expect(accounts.byToken(newToken())).toBe(null);
@@ -98,7 +104,12 @@ test('nobody is removed who was never there, whatever the name means to JavaScri
 
 test('however many names a stranger tries, the guesses at a known one stay counted', () => {
   const nothing = (): void => undefined;
-  const guesses = new LoginRateLimiter<string>({ now: () => 0, onLockout: nothing, trustedAddresses: {}, save: nothing });
+  const guesses = new LoginRateLimiter<string>({
+    now: () => 0,
+    onLockout: nothing,
+    trustedAddresses: {},
+    save: nothing,
+  });
   const tried = (name: string, password: string, record: string | null): string => {
     const guess = { name, password, address: ELSEWHERE, record };
     const begun = guesses.begin(guess);

@@ -287,7 +287,10 @@ test('a file that can not be replaced stays, and the answer says why', async () 
  * The primary, which asks another server by HTTP. `acts`: the requests that the other server handles; null: its
  * release doesn't support them.
  */
-async function primaryOf(pair: Pair, acts: Acts | null): Promise<{ server: EndpointHarness; profile: Profile }> {
+async function primaryOf(
+  pair: Pair,
+  acts: Acts | null,
+): Promise<{ server: EndpointHarness; profile: Profile }> {
   const profile = await loadProfile(pair.request('primary'));
   const options = adminOptions(acts ?? {}, { secret: profile.pair.secret });
   const admin = await openAdmin(acts === null ? { ...options, routes: {} } : options);
@@ -301,7 +304,10 @@ async function primaryOf(pair: Pair, acts: Acts | null): Promise<{ server: Endpo
 
 test('the active server saves for both, and each tells its own event with the name of the operator', async () => {
   const pair = await newPair();
-  const secondary = new EndpointHarness({ profile: { server: 'secondary' }, profileFile: pair.file('secondary') });
+  const secondary = new EndpointHarness({
+    profile: { server: 'secondary' },
+    profileFile: pair.file('secondary'),
+  });
   const { server } = await primaryOf(pair, {
     'POST /profile-part': (body, from) => secondary.request('POST /profile-part', body, from),
   });

@@ -42,7 +42,10 @@ test('questions for the other server use the same connection', async () => {
 
   const { port } = between.address() as AddressInfo; // It listens on a port, not on a path.
   const route = routesWith(port)['GET /trends'];
-  const from = { principal: { name: 'ann', role: 'look' }, query: new URLSearchParams('on=secondary') } as RequestContext;
+  const from = {
+    principal: { name: 'ann', role: 'look' },
+    query: new URLSearchParams('on=secondary'),
+  } as RequestContext;
   for (let times = 0; times < 3; times += 1)
     expect(await route?.handle(null, from)).toEqual({ everyMs: 10_000, trends: [] });
   expect(connections).toBe(1);

@@ -12,7 +12,7 @@ test('a page no longer watches the pair once its operator is removed', async () 
   onTestFinished(() => void vi.useRealTimers());
   let who: Principal | null = { name: 'ann', role: 'look' };
   const profile = { peer: { webPort: 0 } };
-  const server = { profile, passes: { isReady: true, holderOf: () => who } } as unknown as ServerContext; // No other part is used.
+  const server = { profile, webSessions: { isReady: true, verify: () => who } } as unknown as ServerContext; // No other part is used.
   const front = new WebServer(server, { initialHtml: () => '', policy: '', serve: () => false });
   async function* lines() {
     yield Buffer.from('{}\n');
@@ -45,8 +45,8 @@ test('a page no longer watches the pair once its operator is removed', async () 
 });
 
 test('a server without the data of the pair signs nobody out', () => {
-  const passes = { isReady: false, holderOf: () => null };
-  const server = { profile: { peer: { webPort: 0 } }, passes } as unknown as ServerContext; // No other part is used.
+  const webSessions = { isReady: false, verify: () => null };
+  const server = { profile: { peer: { webPort: 0 } }, webSessions } as unknown as ServerContext; // No other part is used.
   const front = new WebServer(server, { initialHtml: () => '', policy: '', serve: () => false });
   const from = (authorization: string): Principal | null =>
     front.authenticate({ headers: { authorization } } as IncomingMessage);

@@ -6,7 +6,12 @@ import { accountsWith, recordOf } from '../operators/accounts-fixture.ts';
 
 async function passesFor(...names: readonly string[]) {
   const { accounts, time, notes: metadata } = await accountsWith(...names);
-  const passes = new WebSessions({ secret: 'a-secret', metadata, operators: accounts, time: () => time.pair });
+  const passes = new WebSessions({
+    secret: 'a-secret',
+    metadata,
+    operators: accounts,
+    time: () => time.pair,
+  });
   passes.ensureSigningKey(true);
   return { desk: accounts, time, passes };
 }

@@ -13,7 +13,12 @@ const PICTURES = new URL(
 
 let browser: Promise<Browser> | null = null;
 
-type PageOptions = Readonly<{ width?: number; height?: number; colours?: 'light' | 'dark'; hasScripts?: boolean }>;
+type PageOptions = Readonly<{
+  width?: number;
+  height?: number;
+  colours?: 'light' | 'dark';
+  hasScripts?: boolean;
+}>;
 
 /** Opens an empty page. An error in a script fails the test. */
 export async function emptyPage({
@@ -44,7 +49,11 @@ export const pageAddress = (pair: PairUnderTest, name: ServerName): string =>
   `http://127.0.0.1:${pair.ports[name].web}/`;
 
 /** Opens the web console of a server, signed in by a link. */
-export async function signedIn(pair: PairUnderTest, name: ServerName, options: PageOptions = {}): Promise<Page> {
+export async function signedIn(
+  pair: PairUnderTest,
+  name: ServerName,
+  options: PageOptions = {},
+): Promise<Page> {
   const page = await emptyPage(options);
   const { url } = await pair.client(name, 'ann').post('/web-link', {});
   await page.goto(url ?? '');

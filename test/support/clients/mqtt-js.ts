@@ -224,7 +224,12 @@ export type Stream = Readonly<{ id: string; sent: number; acked: ReadonlyMap<num
 /** The messages of a subscriber: by publisher, the numbers in the order of their arrival. */
 export type Inbox = Readonly<{ received: ReadonlyMap<string, readonly number[]> }>;
 
-export type DeliveryResult = Readonly<{ lost: number; unexpected: number; duplicates: number; outOfOrder: number }>;
+export type DeliveryResult = Readonly<{
+  lost: number;
+  unexpected: number;
+  duplicates: number;
+  outOfOrder: number;
+}>;
 
 /**
  * The check at the end finds messages that were acknowledged but never arrived, that were never sent, that

@@ -53,7 +53,9 @@ export async function machine(forSeconds = 600): Promise<Plugged> {
 }
 
 /** The same for several tests. The caller ends it. */
-export async function persistentMachine(forSeconds: number): Promise<Plugged & Readonly<{ end: () => void }>> {
+export async function persistentMachine(
+  forSeconds: number,
+): Promise<Plugged & Readonly<{ end: () => void }>> {
   const child = spawn('unshare', ['--net', 'sleep', String(forSeconds)], { stdio: 'ignore' });
   const { pid = 0 } = child;
   const own = readlinkSync('/proc/self/ns/net');

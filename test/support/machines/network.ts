@@ -31,7 +31,10 @@ export class Backchannel {
       );
       await new Promise<void>((resolve) => listener.listen(0, here, resolve));
       backchannel.#listeners.push(listener);
-      pair.serverSettings[dialler].push(`peer.host=${here}`, `peer.port=${(listener.address() as AddressInfo).port}`);
+      pair.serverSettings[dialler].push(
+        `peer.host=${here}`,
+        `peer.port=${(listener.address() as AddressInfo).port}`,
+      );
     }
     return backchannel;
   }

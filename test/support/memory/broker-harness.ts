@@ -56,7 +56,11 @@ export const open = (clientId: string, more: Partial<Extract<Op, { type: 'openSe
 /** A clean session that is not durable. */
 export const openLocally = (clientId: string): Op => open(clientId, { isClean: true, expirySeconds: 0 });
 
-export const capacityFor = (messages: number): QueueBounds => ({ messages, bytes: 1e9, whenFull: 'dropOldest' });
+export const capacityFor = (messages: number): QueueBounds => ({
+  messages,
+  bytes: 1e9,
+  whenFull: 'dropOldest',
+});
 
 export const subscribe = (clientId: string, filter: string, qos: Qos = 1): Op => ({
   type: 'subscribe',
@@ -215,7 +219,12 @@ export class MemoryStore implements StateReader {
 }
 
 /** Pages are so small, and have so little memory, that every backlog is paged. */
-export const TINY_PAGES: PagingSizes = { pageMessages: 3, pageBytes: 200, memoryBytes: 0, cleanupCostMax: 20 };
+export const TINY_PAGES: PagingSizes = {
+  pageMessages: 3,
+  pageBytes: 200,
+  memoryBytes: 0,
+  cleanupCostMax: 20,
+};
 
 /** Returns a broker that reads its data from a store, and the store. */
 export function pagedBroker(

@@ -312,8 +312,19 @@ export class ConnectionHarness {
   /** Resolves when the port is about to be bound. */
   readonly isOpening: Promise<void>;
 
-  constructor(options: Partial<MqttOptions> = {}, broker = new Broker(), more: Partial<ConnectionHarnessDeps> = {}) {
-    const { access, hashing, pieces: replayBatch = REPLAY_BATCH, clock = new SimClock(), label = '', plugins = [] } = more;
+  constructor(
+    options: Partial<MqttOptions> = {},
+    broker = new Broker(),
+    more: Partial<ConnectionHarnessDeps> = {},
+  ) {
+    const {
+      access,
+      hashing,
+      pieces: replayBatch = REPLAY_BATCH,
+      clock = new SimClock(),
+      label = '',
+      plugins = [],
+    } = more;
     this.broker = broker;
     this.clock = clock;
     this.proposals = new ManualProposals(broker);

@@ -19,10 +19,10 @@ export class TestPair extends SimPair {
     super({
       seed: 1,
       events: {
-        said: (line) => void lines.push(line),
-        stepped: () => undefined,
-        committed: () => undefined,
-        ended: ({ name }) => void ended.push(name),
+        onLog: (line) => void lines.push(line),
+        onTransition: () => undefined,
+        onCommit: () => undefined,
+        onExit: ({ name }) => void ended.push(name),
       },
       ...options,
     });

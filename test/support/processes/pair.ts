@@ -10,7 +10,12 @@ import { tmpdir } from 'node:os';
 import { dirname, join, relative } from 'node:path';
 import { AdminClient, type ServerStatus } from '../../../src/admin/index.ts';
 import type { Endpoints, ServerClient } from '../../../src/server/index.ts';
-import { pairOptions, SHORT_TIMEOUTS, type ServerName, type StateName } from '../../../src/core/pair/index.ts';
+import {
+  pairOptions,
+  SHORT_TIMEOUTS,
+  type ServerName,
+  type StateName,
+} from '../../../src/core/pair/index.ts';
 import { scaledTimeout } from '../timeout-scale.ts';
 import { freePorts } from '../free-ports.ts';
 
@@ -199,7 +204,10 @@ export class PairUnderTest {
   warmUp(): void {
     for (const name of ['primary', 'secondary'] as const) {
       const hostOptions = this.hosts[name];
-      this.hosts[name] = { ...hostOptions, environment: { ...hostOptions.environment, LOCKSTEP_WARM_UP: 'yes' } };
+      this.hosts[name] = {
+        ...hostOptions,
+        environment: { ...hostOptions.environment, LOCKSTEP_WARM_UP: 'yes' },
+      };
     }
   }
 
@@ -225,7 +233,9 @@ export class PairUnderTest {
       ...LISTENERS.map((listener) => `listeners.${listener}.port=${serverSettings[listener]}`),
       `backchannel.port=${serverSettings.backchannel}`,
       `admin.port=${serverSettings.admin}`,
-      ...(hasWebConsole(this.hosts[name].main) ? [`web.port=${serverSettings.web}`, `peer.webPort=${peer.web}`] : []),
+      ...(hasWebConsole(this.hosts[name].main)
+        ? [`web.port=${serverSettings.web}`, `peer.webPort=${peer.web}`]
+        : []),
       `peer.port=${peer.backchannel}`,
       `peer.adminPort=${peer.admin}`,
       `peer.clientPort=${peer.mqtt}`,

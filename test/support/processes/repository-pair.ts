@@ -11,7 +11,9 @@ export const directoryOf = (pair: PairUnderTest, server: ServerName): string =>
 export async function pairWithRepository(more = '', sets: readonly string[] = []): Promise<PairUnderTest> {
   const pair = await freshPair(['synchronisation.settleTime=200', ...sets]);
   for (const server of ['primary', 'secondary'] as const)
-    pair.serverSettings[server].push(`repositories={ scripts: { path: "${directoryOf(pair, server)}"${more} } }`);
+    pair.serverSettings[server].push(
+      `repositories={ scripts: { path: "${directoryOf(pair, server)}"${more} } }`,
+    );
   return pair;
 }
 

@@ -26,7 +26,13 @@ say end
 `;
 
 /** The time of one server with the service, from its first line to its last. */
-export type ServiceRun = Readonly<{ server: string; token: number; from: number; to: number; words: Set<string> }>;
+export type ServiceRun = Readonly<{
+  server: string;
+  token: number;
+  from: number;
+  to: number;
+  words: Set<string>;
+}>;
 
 export class TestService {
   readonly file: string;

@@ -1,6 +1,6 @@
 /** Options of forwards for tests. */
 import { forwardsOption, type Forward } from '../../../src/features/forwards/options.ts';
-import type { ForwardTarget } from '../../../src/ports/index.ts';
+import type { ForwardTarget } from '../../../src/features/forwards/ports.ts';
 
 /** The parts of a section that a test sets. */
 type Some<T> = {

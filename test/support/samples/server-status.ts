@@ -44,7 +44,10 @@ export const alone: ServerStatus = {
   peer: { state: 'DEAD', since },
 };
 
-export const healthResult = (need: HealthCheck['need'], lack?: Pick<HealthCheck, 'why' | 'remedy'>): HealthCheck => ({
+export const healthResult = (
+  need: HealthCheck['need'],
+  lack?: Pick<HealthCheck, 'why' | 'remedy'>,
+): HealthCheck => ({
   need,
   isMet: lack === undefined,
   value: lack === undefined ? 'in order' : 'missing',

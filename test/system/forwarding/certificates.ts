@@ -8,7 +8,15 @@ import { checkDelivery } from '../../support/clients/mqtt-js.ts';
 import { RemoteMosquitto, RemoteSubscriber } from '../../support/servers/remote-mosquitto.ts';
 import { protectedPair } from '../../support/processes/traffic.ts';
 import { LossyRelay } from './lossy-relay.ts';
-import { waitUntilEmpty, EXACT, exactPublisher, forwardsSetting, inboxOf, waitForStatus, until } from './operations.ts';
+import {
+  waitUntilEmpty,
+  EXACT,
+  exactPublisher,
+  forwardsSetting,
+  inboxOf,
+  waitForStatus,
+  until,
+} from './operations.ts';
 
 const NEW_KEY = '-newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes';
 
@@ -62,11 +70,15 @@ export async function renewedCertificates(): Promise<void> {
     for (let n = 0; n < 20; n += 1) publisher.publish();
     // An attempt between the new key and the new certificate has another reason.
     await expect
-      .poll(async () => (await waitForStatus(pair, 'office', ({ waiting }) => waiting === 20)).why, { interval: 200 })
+      .poll(async () => (await waitForStatus(pair, 'office', ({ waiting }) => waiting === 20)).why, {
+        interval: 200,
+      })
       .toMatch(why);
     issue(name, 30);
     remote.reload();
   }
   await until(pair, 'all messages', () => office.received.length >= publisher.sent);
-  expect(checkDelivery([publisher], inboxOf(office.received.map((heard) => heard.split('=')[1] ?? '')))).toEqual(EXACT);
+  expect(
+    checkDelivery([publisher], inboxOf(office.received.map((heard) => heard.split('=')[1] ?? ''))),
+  ).toEqual(EXACT);
 }

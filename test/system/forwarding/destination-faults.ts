@@ -3,7 +3,15 @@ import { execFileSync } from 'node:child_process';
 import type { ServerResponse } from 'node:http';
 import { expect } from 'vitest';
 import { waitForAcks, expectAllForwarded, startPublisher, rowsOf, type Site } from './site.ts';
-import { waitUntilEmpty, EXACT, exactPublisher, failOver, waitForReport, waitForStatus, until } from './operations.ts';
+import {
+  waitUntilEmpty,
+  EXACT,
+  exactPublisher,
+  failOver,
+  waitForReport,
+  waitForStatus,
+  until,
+} from './operations.ts';
 
 /** Fulfils when the database gets more rows. */
 async function stores({ pair, database }: Site): Promise<void> {
@@ -103,7 +111,9 @@ export async function badService(site: Site, times: number): Promise<void> {
           failure(response);
         };
         service.failure = lasting;
-        expect((await waitForStatus(pair, 'service', ({ state }) => state === 'stopped')).why).toContain('redirects');
+        expect((await waitForStatus(pair, 'service', ({ state }) => state === 'stopped')).why).toContain(
+          'redirects',
+        );
         service.failure = null;
       }
       await until(pair, `the message after ${name}`, () => service.taken.includes(payload));

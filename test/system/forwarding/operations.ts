@@ -51,7 +51,8 @@ export const waitForStatus = (
   pair.until(
     `forward ${name} with ${String(condition)}`,
     async () =>
-      (await forwardsOf(pair)).find((one) => one.name === name && condition(one)) ?? sleep(80).then(() => null),
+      (await forwardsOf(pair)).find((one) => one.name === name && condition(one)) ??
+      sleep(80).then(() => null),
     TIMEOUT_MS,
   );
 

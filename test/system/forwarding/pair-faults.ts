@@ -4,8 +4,27 @@ import { expect } from 'vitest';
 import { otherServer, type ServerName } from '../../../src/core/pair/index.ts';
 import { connect, connected, checkDelivery, type Publisher } from '../../support/clients/mqtt-js.ts';
 import { RemoteSubscriber } from '../../support/servers/remote-mosquitto.ts';
-import { EXACT_CLIENT, waitForAcks, receivedBy, expectAllForwarded, startPublisher, routeOffice, WINDOW, type Site } from './site.ts';
-import { failOver, inboxOf, kill, waitForReport, SERVERS, waitForStatus, sleep, switchOver, until } from './operations.ts';
+import {
+  EXACT_CLIENT,
+  waitForAcks,
+  receivedBy,
+  expectAllForwarded,
+  startPublisher,
+  routeOffice,
+  WINDOW,
+  type Site,
+} from './site.ts';
+import {
+  failOver,
+  inboxOf,
+  kill,
+  waitForReport,
+  SERVERS,
+  waitForStatus,
+  sleep,
+  switchOver,
+  until,
+} from './operations.ts';
 
 const cut = ({ lines }: Site, lost?: 'answers'): void =>
   Object.values(lines).forEach((line) => line.cut(lost));
@@ -145,8 +164,11 @@ export async function inboundCommands(site: Site, takeovers: number): Promise<vo
     await arrive(sent);
 
     lines.broker.cut();
-    await new RemoteSubscriber(remote.port, 'nothing', { clientId: EXACT_CLIENT, clean: true, reconnectPeriod: 0 })
-      .ready;
+    await new RemoteSubscriber(remote.port, 'nothing', {
+      clientId: EXACT_CLIENT,
+      clean: true,
+      reconnectPeriod: 0,
+    }).ready;
     lines.broker.heal();
     await until(pair, 'an event', async () =>
       (await waitForReport(pair, 'exact')).some(({ why }) => why.includes('cmd/# may be missing')),

@@ -134,6 +134,8 @@ export async function overfilled(
   // The newest messages have stayed. A few that were under way may come before them.
   const newest = numbers().slice(-Math.floor(bytes / 10 / MESSAGE_BYTES));
   expect(newest).toEqual(newest.map((_, n) => plant.sent - newest.length + 1 + n));
-  expect(checkDelivery([small], inboxOf(near.received.map((heard) => heard.split('=')[1] ?? '')))).toEqual(EXACT);
+  expect(checkDelivery([small], inboxOf(near.received.map((heard) => heard.split('=')[1] ?? '')))).toEqual(
+    EXACT,
+  );
   expect((await waitForStatus(pair, 'near')).dropped).toBe(0);
 }

@@ -3,7 +3,15 @@ import { expect, onTestFinished } from 'vitest';
 import { checkDelivery, Subscriber } from '../../support/clients/mqtt-js.ts';
 import { freshPair } from '../../support/processes/traffic.ts';
 import { waitForAcks } from './site.ts';
-import { AHEAD_MAX, waitUntilEmpty, EXACT, exactPublisher, failOver, forwardsSetting, SERVERS } from './operations.ts';
+import {
+  AHEAD_MAX,
+  waitUntilEmpty,
+  EXACT,
+  exactPublisher,
+  failOver,
+  forwardsSetting,
+  SERVERS,
+} from './operations.ts';
 
 export async function twoPairs(kills: number): Promise<void> {
   const [one, other] = [await freshPair(['pair.name=one']), await freshPair(['pair.name=other'])];

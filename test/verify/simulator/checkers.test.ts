@@ -4,7 +4,11 @@ import { atMostOnce } from '../../../src/verify/simulator/checkers/at-most-once.
 import { publisherOrder } from '../../../src/verify/simulator/checkers/publisher-order.ts';
 import { willsPublished } from '../../../src/verify/simulator/checkers/wills-published.ts';
 import type { WillLog } from '../../../src/verify/simulator/clients/will-client.ts';
-import { SimTraffic, type ReceivedMessage, type SentMessage } from '../../../src/verify/simulator/clients/traffic.ts';
+import {
+  SimTraffic,
+  type ReceivedMessage,
+  type SentMessage,
+} from '../../../src/verify/simulator/clients/traffic.ts';
 import { PLANTED } from '../../../src/verify/simulator/planted/index.ts';
 import { SimPair } from '../../../src/verify/simulator/pair/sim-pair.ts';
 import { simulate } from '../../../src/verify/simulator/runs/simulate.ts';
@@ -29,7 +33,11 @@ const message = (id: string): SentMessage => ({
  * this.
  */
 function saidOf(end: WillLog['end'], received: readonly string[]): string | null | undefined {
-  const traffic = new SimTraffic({ note: () => undefined, received: () => undefined, reportViolation: () => undefined });
+  const traffic = new SimTraffic({
+    note: () => undefined,
+    received: () => undefined,
+    reportViolation: () => undefined,
+  });
   const consumer = traffic.consumer('durable', true, 1);
   consumer.subscribedAt = 20;
   for (const id of received) consumer.received.add(id);
@@ -53,7 +61,11 @@ test('a will that is not published after a death is missed, and one that is afte
 });
 
 test('a message with QoS 0 that comes once more is seen (MQTT-4.3.1-1)', () => {
-  const traffic = new SimTraffic({ note: () => undefined, received: () => undefined, reportViolation: () => undefined });
+  const traffic = new SimTraffic({
+    note: () => undefined,
+    received: () => undefined,
+    reportViolation: () => undefined,
+  });
   const received: ReceivedMessage = {
     consumer: traffic.consumer('clean', false, 1),
     message: message('p1:1'),
@@ -71,7 +83,11 @@ test('a message with QoS 0 that comes once more is seen (MQTT-4.3.1-1)', () => {
 });
 
 test('a message that comes after a later one is seen, but not where a session was taken over and the former client is slower (MQTT-4.6.0-5)', () => {
-  const traffic = new SimTraffic({ note: () => undefined, received: () => undefined, reportViolation: () => undefined });
+  const traffic = new SimTraffic({
+    note: () => undefined,
+    received: () => undefined,
+    reportViolation: () => undefined,
+  });
   const consumer = traffic.consumer('clean', false, 1);
   const checker = publisherOrder();
   const got = (number: number, session: number) =>
@@ -90,7 +106,11 @@ test('a message that comes after a later one is seen, but not where a session wa
 });
 
 test('a repeat after a refusal that got lost may come late: only where there was no room, and the publisher speaks MQTT 5', () => {
-  const traffic = new SimTraffic({ note: () => undefined, received: () => undefined, reportViolation: () => undefined });
+  const traffic = new SimTraffic({
+    note: () => undefined,
+    received: () => undefined,
+    reportViolation: () => undefined,
+  });
   const consumer = traffic.consumer('durable', true, 1);
   consumer.subscribedAt = 0;
   const late = (canBeRefused: boolean, code: string) => {

@@ -52,7 +52,10 @@ test('after a power cut the lock stays taken for the lease, and no longer, also 
     const { clock, share, kind, one, two } = bench();
     await kind(one.lock(0));
     share.powerLoss('primary', 1_000);
-    const anew = createSimArbiter(share, 'primary', { lockLost: () => undefined, lockMoved: () => undefined });
+    const anew = createSimArbiter(share, 'primary', {
+      lockLost: () => undefined,
+      lockMoved: () => undefined,
+    });
     expect(await kind(two.lock(0))).toBe('refused');
     if (takesAnew) expect(await kind(anew.lock(0))).toBe('held');
     await clock.run(1_000);

@@ -10,7 +10,11 @@ const BEAT_MS = 20;
 arbiterContract(
   'simulated witness',
   async (holdMs = scaledTimeout(10_000)) => {
-    const timing = { keeperTimeout: scaledTimeout(10_000), peerTimeout: holdMs + BEAT_MS, pingInterval: BEAT_MS };
+    const timing = {
+      keeperTimeout: scaledTimeout(10_000),
+      peerTimeout: holdMs + BEAT_MS,
+      pingInterval: BEAT_MS,
+    };
     const witness = new SimWitness({ clock, timing, latencyMs: 1 });
     const lost: { primary: string[]; secondary: string[] } = { primary: [], secondary: [] };
     const arbiter = (server: keyof typeof lost) =>

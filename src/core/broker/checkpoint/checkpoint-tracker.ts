@@ -180,7 +180,8 @@ export class CheckpointTracker {
     for (const part of this.#dirty) part.collect();
     this.#dirty.clear();
     this.#backlog = { pages: 0, bytes: 0 };
-    for (const change of this.orphanedPages.collect(this.#checkpoint, this.#durable)) this.#changes.push(change);
+    for (const change of this.orphanedPages.collect(this.#checkpoint, this.#durable))
+      this.#changes.push(change);
     for (const change of this.bodies.collect(this.#checkpoint)) this.#changes.push(change);
     this.#checkpoint += 1;
     const taken = this.#changes;

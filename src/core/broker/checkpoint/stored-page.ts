@@ -88,7 +88,11 @@ export function* unpackPage(first: number, packed: Buffer, bodies: SharedBodies)
     const number = first + reader.u16();
     const opId = { seq: reader.u64(), index: reader.u32() };
     const ids = (bits & IDS) === 0 ? NO_IDS : readList(reader, () => reader.u32());
-    const flags: DeliveryFlags = { isRetained: (bits & RETAINED) !== 0, qos: (bits & QOS_2) === 0 ? 1 : 2, ids };
+    const flags: DeliveryFlags = {
+      isRetained: (bits & RETAINED) !== 0,
+      qos: (bits & QOS_2) === 0 ? 1 : 2,
+      ids,
+    };
     if ((bits & SHARED) === 0)
       yield new PagedMessage(number, flags, new Message(opId, decodeContent(reader)));
     else {

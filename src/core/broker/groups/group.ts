@@ -161,7 +161,10 @@ export class Group implements DispatchableGroup {
   restoreDurable(stored: StoredGroup | StoredQueue, queue: DurableQueue): void {
     const isNeeded = 'declared' in stored || this.#reliableMembers.durable > 0 || queue.length > 0;
     assert(isNeeded, `the stored queue of ${this.#text} is needed`);
-    this.#durable = new DurableGroup(stored, queue, { checkpoints: this.#context.checkpoints, wasStored: true });
+    this.#durable = new DurableGroup(stored, queue, {
+      checkpoints: this.#context.checkpoints,
+      wasStored: true,
+    });
     this.#context.onQueueStarted(this, queue.opId);
   }
 
@@ -292,7 +295,9 @@ export class Group implements DispatchableGroup {
   }
 
   #emptyLocal(): DispatchQueue<UnackedDelivery> {
-    const source: DispatchQueue<UnackedDelivery> = new DispatchQueue(this.#context.locals.create((number) => discard(source, number)));
+    const source: DispatchQueue<UnackedDelivery> = new DispatchQueue(
+      this.#context.locals.create((number) => discard(source, number)),
+    );
     return source;
   }
 
@@ -320,7 +325,10 @@ export class Group implements DispatchableGroup {
   }
 
   #start(stored: StoredGroup | StoredQueue, queue: DurableQueue): void {
-    this.#durable = new DurableGroup(stored, queue, { checkpoints: this.#context.checkpoints, wasStored: false });
+    this.#durable = new DurableGroup(stored, queue, {
+      checkpoints: this.#context.checkpoints,
+      wasStored: false,
+    });
     if (this.dispatcher.hasConnectedMembers) this.#durable.source.begin();
     this.#context.onQueueStarted(this, queue.opId);
   }

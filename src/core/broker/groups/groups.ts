@@ -246,7 +246,8 @@ export class Groups implements GroupDispatch {
    */
   #offerCapacity(): boolean {
     for (const session of this.#withCapacity) {
-      const owner = session.consumer === null ? null : session.groupDeliveries?.takeUnblocked(session.consumer);
+      const owner =
+        session.consumer === null ? null : session.groupDeliveries?.takeUnblocked(session.consumer);
       if (owner) {
         owner.offer(session);
         return true;

@@ -50,8 +50,7 @@ export function decodeContent(reader: ByteReader): MessageContent {
 }
 
 /** Writes u64 seq, u32 index. */
-export const encodeOpId = (writer: ByteWriter, { seq, index }: OpId): void =>
-  void writer.u64(seq).u32(index);
+export const encodeOpId = (writer: ByteWriter, { seq, index }: OpId): void => void writer.u64(seq).u32(index);
 
 export function decodeOpId(reader: ByteReader): OpId {
   const seq = reader.u64();

@@ -35,7 +35,9 @@ export const asDeadLetter = (content: MessageContent, { queue, why, at }: DeadLe
 });
 
 /** Returns the content without these user properties, and their values; null if they are missing. */
-export function fromDeadLetter(content: MessageContent): Readonly<{ content: MessageContent; letter: DeadLetter | null }> {
+export function fromDeadLetter(
+  content: MessageContent,
+): Readonly<{ content: MessageContent; letter: DeadLetter | null }> {
   const property = (name: string): string | null => userProperty(content.properties, name);
   const queue = property(QUEUE);
   if (queue === null) return { content, letter: null };

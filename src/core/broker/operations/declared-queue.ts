@@ -55,7 +55,10 @@ export function decodeQueue(reader: ByteReader): DeclaredQueue {
   const whenFull = WHEN_FULL[reader.u8()] ?? 'dropOldest';
   const bounds: QueueBounds = { messages: reader.u32(), bytes: reader.u64(), whenFull };
   const failuresMax = reader.u16();
-  return { name, settings: { readers, filters: readList(reader, () => reader.text()), qos, bounds, failuresMax } };
+  return {
+    name,
+    settings: { readers, filters: readList(reader, () => reader.text()), qos, bounds, failuresMax },
+  };
 }
 
 export const isSameQueue = (a: DeclaredQueue, b: DeclaredQueue): boolean => {

@@ -38,7 +38,14 @@
  */
 import { assert, ByteReader, unreachable, type ByteWriter } from '../../../base/index.ts';
 import { decodeAccessOp, encodeAccessOp } from '../../access/index.ts';
-import { decodeContent, decodeOpId, encodeContent, encodeOpId, readList, writeList } from './content-codec.ts';
+import {
+  decodeContent,
+  decodeOpId,
+  encodeContent,
+  encodeOpId,
+  readList,
+  writeList,
+} from './content-codec.ts';
 import { decodeQueue, encodeQueue } from './declared-queue.ts';
 import type { Op, Will } from './op.ts';
 import type { QueueBounds } from './queue-bounds.ts';
@@ -210,7 +217,11 @@ function decodeOp(reader: ByteReader): Op {
       return { type: 'endSession', clientId: reader.text(), detachedAt: reader.u64() };
     case KINDS.subscribe: {
       const clientId = reader.text();
-      return { type: 'subscribe', clientId, subscriptions: readList(reader, () => decodeSubscription(reader)) };
+      return {
+        type: 'subscribe',
+        clientId,
+        subscriptions: readList(reader, () => decodeSubscription(reader)),
+      };
     }
     case KINDS.unsubscribe:
       return {

@@ -10,7 +10,11 @@ import type { MessageQueue } from './queue.ts';
 type Numbered = Readonly<{ number: number }>;
 
 /** A message of `source` that no member has. `isRedelivery`: it may have been sent to a member before. */
-export type AvailableMessage<Unacked extends Numbered> = Readonly<{ source: DispatchQueue<Unacked>; queued: QueuedMessage; isRedelivery: boolean }>;
+export type AvailableMessage<Unacked extends Numbered> = Readonly<{
+  source: DispatchQueue<Unacked>;
+  queued: QueuedMessage;
+  isRedelivery: boolean;
+}>;
 
 /** The same, identified by its number. */
 type Redelivery = Numbered & Readonly<{ isRedelivery: boolean }>;
@@ -79,7 +83,8 @@ export class DispatchQueue<Unacked extends Numbered> {
 
   /** Marks a message as expired. Returns false if it is gone, was marked before, or a member has it. */
   markExpired(number: number): boolean {
-    if (this.#unacked.has(number) || this.#expired.has(number) || this.queue.get(number) === null) return false;
+    if (this.#unacked.has(number) || this.#expired.has(number) || this.queue.get(number) === null)
+      return false;
     this.#expired.add(number);
     return true;
   }

@@ -21,7 +21,12 @@ import type { Subscription } from '../operations/subscription.ts';
 import type { Consumer } from './consumer-capacity.ts';
 import type { DropCounter } from './drops.ts';
 import type { AvailableMessage, DispatchQueue } from './dispatch-queue.ts';
-import { type DeliveryOwner, UnackedDelivery, type RequeuedDelivery, type GroupMember } from './unacked-deliveries.ts';
+import {
+  type DeliveryOwner,
+  UnackedDelivery,
+  type RequeuedDelivery,
+  type GroupMember,
+} from './unacked-deliveries.ts';
 
 /**
  * Maximum number of messages moved to a durable queue at the same time. They are in memory twice until they
@@ -140,8 +145,15 @@ export class Dispatcher implements DeliveryOwner {
   requeueUnacked(deliveries: readonly RequeuedDelivery[], isLost: boolean): void {
     if (isLost) this.#recordFailure(deliveries);
     for (const source of new Set(deliveries.map(({ unacked }) => unacked.source))) {
-      const stillUnacked = deliveries.filter(({ unacked }) => unacked.source === source && source.unackedOf(unacked.number) === unacked);
-      source.requeue(stillUnacked.map(({ unacked, wasSent }) => ({ number: unacked.number, isRedelivery: wasSent || unacked.isRedelivery })));
+      const stillUnacked = deliveries.filter(
+        ({ unacked }) => unacked.source === source && source.unackedOf(unacked.number) === unacked,
+      );
+      source.requeue(
+        stillUnacked.map(({ unacked, wasSent }) => ({
+          number: unacked.number,
+          isRedelivery: wasSent || unacked.isRedelivery,
+        })),
+      );
     }
     for (const { unacked } of deliveries) unacked.stage = 'done';
     this.#context.busy(this);
@@ -153,7 +165,8 @@ export class Dispatcher implements DeliveryOwner {
     if (consumer === undefined) return;
     this.#candidates.add(member);
     member.groupDeliveries?.removeBlocked(this);
-    if (this.#oversized.some(({ queued }) => consumer.fits(this.#deliveryFor(member, queued)))) this.#requeueOversized();
+    if (this.#oversized.some(({ queued }) => consumer.fits(this.#deliveryFor(member, queued))))
+      this.#requeueOversized();
     this.#context.busy(this);
   }
 
@@ -217,7 +230,8 @@ export class Dispatcher implements DeliveryOwner {
     if (this.#group.durable === null) return [];
     const { opId: group } = this.#group.durable;
     const ops: Op[] = [];
-    for (const [{ clientId }, numbers] of this.#transfers) ops.push({ type: 'hand', group, clientId, numbers });
+    for (const [{ clientId }, numbers] of this.#transfers)
+      ops.push({ type: 'hand', group, clientId, numbers });
     if (this.#transfers.size > 0) this.#transfers = new Map();
     if (this.#settled.length > 0) ops.push({ type: 'settleShared', group, numbers: this.#settled });
     if (this.#settled.length > 0) this.#settled = [];
@@ -351,12 +365,19 @@ export class Dispatcher implements DeliveryOwner {
     return null;
   }
 
-  #assign({ source, queued, isRedelivery }: AvailableMessage<UnackedDelivery>, { member, delivery }: Assignment): void {
+  #assign(
+    { source, queued, isRedelivery }: AvailableMessage<UnackedDelivery>,
+    { member, delivery }: Assignment,
+  ): void {
     const { number } = queued;
     const { qos } = delivery;
     member.groupDeliveries?.rotate(this);
     if (qos === 1) {
-      const unacked = new UnackedDelivery({ owner: this, member, delivery, isRedelivery, stage: 'lent' }, source, number);
+      const unacked = new UnackedDelivery(
+        { owner: this, member, delivery, isRedelivery, stage: 'lent' },
+        source,
+        number,
+      );
       source.markUnacked(unacked);
       member.groupDeliveries?.assign(unacked);
       return this.#context.ready(member);
@@ -366,7 +387,11 @@ export class Dispatcher implements DeliveryOwner {
       return this.#deliverSettled(member, delivery);
     }
     const stage = qos === 2 && member.isDurable ? 'handing' : 'taking';
-    const unacked = new UnackedDelivery({ owner: this, member, delivery, isRedelivery, stage }, source, number);
+    const unacked = new UnackedDelivery(
+      { owner: this, member, delivery, isRedelivery, stage },
+      source,
+      number,
+    );
     source.markUnacked(unacked);
     if (member.groupDeliveries !== null) member.groupDeliveries.pending += 1;
     this.#context.hasOps(this);

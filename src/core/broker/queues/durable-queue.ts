@@ -302,7 +302,9 @@ export class DurableQueue implements MessageQueue {
    */
   #fetchUpTo(number: number, before: QueuePage | undefined): QueuePage | null {
     const { opId } = this;
-    return this.#fetched(this.#checkpoints.reader.last(pageKey(opId, before?.to ?? 0), pageKey(opId, number)));
+    return this.#fetched(
+      this.#checkpoints.reader.last(pageKey(opId, before?.to ?? 0), pageKey(opId, number)),
+    );
   }
 
   /**
@@ -313,7 +315,10 @@ export class DurableQueue implements MessageQueue {
     const at = this.#indexBefore(number + 1);
     const after = this.#pages[at + 1];
     const end = after?.from ?? this.#next;
-    for (const stored of this.#checkpoints.reader.range(pageKey(this.opId, number), pageKey(this.opId, end))) {
+    for (const stored of this.#checkpoints.reader.range(
+      pageKey(this.opId, number),
+      pageKey(this.opId, end),
+    )) {
       const page = this.#fetched(stored);
       if (page !== null) return page;
     }

@@ -75,7 +75,13 @@ export class UnackedDelivery {
   slot: number | null = null;
 
   constructor(
-    fields: Readonly<{ owner: DeliveryOwner; member: GroupMember; delivery: Delivery; isRedelivery: boolean; stage: Stage }>,
+    fields: Readonly<{
+      owner: DeliveryOwner;
+      member: GroupMember;
+      delivery: Delivery;
+      isRedelivery: boolean;
+      stage: Stage;
+    }>,
     source: DispatchQueue<UnackedDelivery>,
     number: number,
   ) {

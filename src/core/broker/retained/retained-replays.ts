@@ -17,8 +17,7 @@ import type { ReplayBatch } from '../operations/op.ts';
  */
 export type RetainedReplay = Readonly<{ filter: string; after: OpId; through: OpId; qos0Through: OpId }>;
 
-export const isAfter = (a: OpId, b: OpId): boolean =>
-  a.seq > b.seq || (a.seq === b.seq && a.index > b.index);
+export const isAfter = (a: OpId, b: OpId): boolean => a.seq > b.seq || (a.seq === b.seq && a.index > b.index);
 
 const isSame = (a: OpId, b: OpId): boolean => a.seq === b.seq && a.index === b.index;
 

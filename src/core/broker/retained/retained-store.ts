@@ -58,7 +58,10 @@ export class RetainedStore {
    * another one uses its space. Call this before proposing. Messages proposed but not yet applied are not
    * counted, so the limits may be exceeded by these.
    */
-  exceededLimit({ address, bytes, publisher }: RetainedCandidate, bounds: RetainedBounds): keyof RetainedBounds | null {
+  exceededLimit(
+    { address, bytes, publisher }: RetainedCandidate,
+    bounds: RetainedBounds,
+  ): keyof RetainedBounds | null {
     const previous = this.#messages.get(address);
     if (previous === undefined && this.count >= bounds.messages) return 'messages';
     const freed = previous === undefined ? 0 : sizeOf(previous.message);
@@ -165,7 +168,10 @@ export class RetainedStore {
       message.compact();
       const isShared = this.#checkpoints.storeHolder(message);
       if (isShared) this.#shared.add(message);
-      this.#checkpoints.put(stateKey('retained', message.opId), retainedValue(publisher, isShared ? null : message));
+      this.#checkpoints.put(
+        stateKey('retained', message.opId),
+        retainedValue(publisher, isShared ? null : message),
+      );
     }
     this.#fresh.clear();
   }

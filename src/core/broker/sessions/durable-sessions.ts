@@ -144,7 +144,8 @@ export class DurableSessions {
 
   #collectOne(session: Session): void {
     const opId = sessionOpId(session);
-    if (!session.isStored) this.#checkpoints.put(stateKey(sessionKeyKind(session), opId), sessionKeyValue(session));
+    if (!session.isStored)
+      this.#checkpoints.put(stateKey(sessionKeyKind(session), opId), sessionKeyValue(session));
     this.#collectQos2(session.qos2, opId);
     session.isStored = true;
     session.wasStored = true;

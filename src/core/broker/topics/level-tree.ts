@@ -166,7 +166,8 @@ export const isHash = (path: string, from: number): boolean =>
   from === path.length - 1 && path.charCodeAt(from) === HASH;
 
 /** True if the level that begins at `from` is a wildcard. */
-export const isWildcard = (filter: string, from: number): boolean => isPlus(filter, from) || isHash(filter, from);
+export const isWildcard = (filter: string, from: number): boolean =>
+  isPlus(filter, from) || isHash(filter, from);
 
 /**
  * The start of the level after the one that begins at `from`. It is greater than the length if there is none.

@@ -32,7 +32,10 @@ export class DeliveryEncoder {
    */
   fits(delivery: Delivery): boolean {
     if (this.#client.connect.packetSizeMax === null) return true;
-    return this.#isWithinSize(this.#clientView(delivery.message), headerOf(delivery, { packetId: 1, isDup: false }, 0));
+    return this.#isWithinSize(
+      this.#clientView(delivery.message),
+      headerOf(delivery, { packetId: 1, isDup: false }, 0),
+    );
   }
 
   /** Returns the packet of a message that fits, in pieces that must not be modified. `now`: pair time. */
@@ -42,7 +45,8 @@ export class DeliveryEncoder {
     const alias = this.#aliases.of(message.address);
     // A message may fit only without the alias. The packet that introduces an alias is longer, and so is one
     // whose topic is shorter than an alias.
-    if (alias === null || !this.#isWithinSize(message, { ...header, alias })) return this.#encode(message, header);
+    if (alias === null || !this.#isWithinSize(message, { ...header, alias }))
+      return this.#encode(message, header);
     this.#aliases.sent(message.address, alias);
     return this.#encode(message, { ...header, alias });
   }
@@ -73,7 +77,11 @@ export class DeliveryEncoder {
   }
 }
 
-const headerOf = ({ message, qos, isRetained, ids }: Delivery, sent: SendInfo, now: number): PublishHeader => ({
+const headerOf = (
+  { message, qos, isRetained, ids }: Delivery,
+  sent: SendInfo,
+  now: number,
+): PublishHeader => ({
   qos,
   packetId: sent.packetId,
   isRetained,

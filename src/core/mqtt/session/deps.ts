@@ -2,7 +2,13 @@
  * The dependencies of `MqttSession`: this server's limits, and the mechanisms with which clients prove their
  * identity.
  */
-import type { MessageContent, QueueBounds, QueueRefusal, RetainedBounds, RetainedCandidate } from '../../broker/index.ts';
+import type {
+  MessageContent,
+  QueueBounds,
+  QueueRefusal,
+  RetainedBounds,
+  RetainedCandidate,
+} from '../../broker/index.ts';
 import type { TopicPermissions } from '../permissions.ts';
 import type { PublishCache } from '../publish-cache.ts';
 import type { Reason } from '../reasons.ts';
@@ -31,7 +37,10 @@ export type SessionLimits = Readonly<{
 }>;
 
 /** Checks the limits for retained messages, as far as this server knows them. See `Broker.retainedExcess`. */
-export type RetainedExcess = (candidate: RetainedCandidate, bounds: RetainedBounds) => keyof RetainedBounds | null;
+export type RetainedExcess = (
+  candidate: RetainedCandidate,
+  bounds: RetainedBounds,
+) => keyof RetainedBounds | null;
 
 /**
  * Logs that something was refused without closing the connection. `text` continues a sentence
@@ -57,7 +66,11 @@ export interface AuthExchange {
   step(data: Buffer | null): AuthResult;
 }
 
-export type AuthClient = Readonly<{ clientId: string; isReauthentication: boolean; willTopic: string | null }>;
+export type AuthClient = Readonly<{
+  clientId: string;
+  isReauthentication: boolean;
+  willTopic: string | null;
+}>;
 
 /** Enhanced authentication. Source: MQTT 5.0 §4.12. */
 export interface AuthMechanisms {

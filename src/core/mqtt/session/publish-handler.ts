@@ -81,7 +81,8 @@ export class PublishHandler {
   publish(packet: Publish, now: number): SessionEffect {
     const { packetId, qos } = packet;
     const unsupported = unsupportedUse(packet, this.#deps.limits.capabilities);
-    if (unsupported !== null) throw new MqttViolation('LS_MQTT_NOT_OFFERED', unsupported.reason, unsupported.text);
+    if (unsupported !== null)
+      throw new MqttViolation('LS_MQTT_NOT_OFFERED', unsupported.reason, unsupported.text);
     const excess = packet.topic === '' ? null : excessOf(packet.topic, this.#deps.limits.topic);
     if (excess !== null) return this.#rejectLongTopic(packet, excess);
     const address = this.#aliases.topicOf(packet);
@@ -96,7 +97,9 @@ export class PublishHandler {
     const isAllowed = this.#deps.permissions().mayPublish(address);
     const isInvalidUtf8 = packet.isText && !isUtf8(packet.payload);
     const retainError =
-      isAllowed && !isInvalidUtf8 ? retainLimitError(this.#client.connect.clientId, content, this.#deps) : null;
+      isAllowed && !isInvalidUtf8
+        ? retainLimitError(this.#client.connect.clientId, content, this.#deps)
+        : null;
     const isUnstored = this.#isDiskFullFor(content);
     const refusal = this.#deps.queueRefusal(content);
     if (isRepeat && (!isAllowed || isInvalidUtf8 || retainError !== null || isUnstored || refusal !== null))
@@ -132,7 +135,11 @@ export class PublishHandler {
     const pendingAck = { type: 'pubcomp', packetId } as const;
     if (this.#session.isDurable) {
       const { clientId } = this.#client.connect;
-      return { type: 'propose', op: { type: 'release', clientId, packetId }, pendingAck: { isKnown: true, ...pendingAck } };
+      return {
+        type: 'propose',
+        op: { type: 'release', clientId, packetId },
+        pendingAck: { isKnown: true, ...pendingAck },
+      };
     }
     const isKnown = this.#received.delete(packetId);
     // Waits for the commit of the message, because some clients count only PUBCOMPs.
@@ -228,9 +235,7 @@ export class PublishHandler {
   }
 
   #isRepeat(packetId: number): boolean {
-    return this.#session.isDurable
-      ? this.#session.qos2.received.has(packetId)
-      : this.#received.has(packetId);
+    return this.#session.isDurable ? this.#session.qos2.received.has(packetId) : this.#received.has(packetId);
   }
 
   /**

@@ -5,7 +5,12 @@
 import { mqttErrors } from '../errors.ts';
 import type { MqttSessionDeps } from './deps.ts';
 
-type RetainableMessage = Readonly<{ address: string; payload: Uint8Array; properties: Uint8Array; isRetained: boolean }>;
+type RetainableMessage = Readonly<{
+  address: string;
+  payload: Uint8Array;
+  properties: Uint8Array;
+  isRetained: boolean;
+}>;
 
 /**
  * Returns the reason for a refusal, for the log. Null if the message may be retained, or has no retain flag.

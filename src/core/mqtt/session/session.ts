@@ -13,7 +13,15 @@ import type { OpOutcome } from '../../broker/index.ts';
 import { mqttErrors, unexpected, type MqttViolation } from '../errors.ts';
 import { LEVEL } from '../fields.ts';
 import type { PacketWriter } from '../packet-writer.ts';
-import type { Auth, Authentication, Connect, UnsupportedConnect, ProtocolLevel, Packet, Subscribe } from '../packet.ts';
+import type {
+  Auth,
+  Authentication,
+  Connect,
+  UnsupportedConnect,
+  ProtocolLevel,
+  Packet,
+  Subscribe,
+} from '../packet.ts';
 import type { TopicPermissions } from '../permissions.ts';
 import { belowPrefix } from '../topic-prefix.ts';
 import { isFailure, REASON, type Reason } from '../reasons.ts';
@@ -21,7 +29,14 @@ import { packetWriter } from '../writer.ts';
 import { AuthHandler, type AuthStep } from './auth-handler.ts';
 import { replyTo, ifWithinSize, type SessionClient, type ClientSession } from './client.ts';
 import { handleDisconnect, disconnectCode } from './disconnect.ts';
-import { checkWill, connack, connackReason, isClientIdMissing, openSessionOp, refuseConnect } from './connect.ts';
+import {
+  checkWill,
+  connack,
+  connackReason,
+  isClientIdMissing,
+  openSessionOp,
+  refuseConnect,
+} from './connect.ts';
 import type { ClientReply, PendingAck, SessionEffect } from './effect.ts';
 import { PublishHandler } from './publish-handler.ts';
 import { DeliveryEncoder } from './delivery-encoder.ts';
@@ -178,7 +193,10 @@ export class MqttSession {
     const { authentication, userName, password, will } = packet;
     const unsupported = will === null ? null : unsupportedUse(will, limits.capabilities);
     if (unsupported !== null)
-      return refuseConnect(client, unsupported.reason, { code: 'LS_MQTT_NOT_OFFERED', text: unsupported.text });
+      return refuseConnect(client, unsupported.reason, {
+        code: 'LS_MQTT_NOT_OFFERED',
+        text: unsupported.text,
+      });
     const retainError = will === null ? null : retainLimitError(client.connect.clientId, will, this.#deps);
     if (retainError !== null)
       return refuseConnect(client, REASON.quotaExceeded, { code: 'LS_MQTT_RETAINED', text: retainError });
@@ -212,7 +230,8 @@ export class MqttSession {
    * Source: MQTT5-3.1.2-30.
    */
   #authenticate(packet: Packet): SessionEffect {
-    if (packet.type === 'disconnect') return handleDisconnect(this.#requireClient(), packet, this.#deps.limits);
+    if (packet.type === 'disconnect')
+      return handleDisconnect(this.#requireClient(), packet, this.#deps.limits);
     if (packet.type !== 'auth') throw unexpected(5, 'MQTT-3.1.2-30', `${packet.type} before CONNACK`);
     return this.#onAuthStep(required(this.#authHandler, 'the method of the client').proceed(packet));
   }
@@ -318,4 +337,10 @@ function refuseVersion({ level, isMqisdp }: UnsupportedConnect): ClientReply {
 
 /** A writer for a client of which only the version is known. */
 const anyWriter = (level: ProtocolLevel): PacketWriter =>
-  packetWriter({ level, isV31: false, packetSizeMax: null, wantsProblemInformation: false, publishCache: null });
+  packetWriter({
+    level,
+    isV31: false,
+    packetSizeMax: null,
+    wantsProblemInformation: false,
+    publishCache: null,
+  });

@@ -28,29 +28,39 @@ export function addTriggerCommand(program: Command): void {
       if (json) return console.log(jsonText(listings));
       for (const line of triggerLines(listings)) console.log(line);
     });
-  ownServerCommand(group, 'test <name>', 'send a test from this server to all recipients of a trigger').action(
-    async (name: string, { on, ...options }: On) => {
-      const { own } = clientsOf(await profileOf(on, options, 'look'));
-      const report = await own.post('/trigger-test', { name });
-      if (report.kind !== 'done') {
-        console.error(`lockstep: ${report.why} [${report.code}]`);
-        process.exitCode = exitCode('refused');
-        return;
-      }
-      for (const { way, why } of report.ways)
-        console.log(`${way}: ${why === null ? 'sent' : `not sent: ${why}`}`);
-      if (report.ways.some(({ why }) => why !== null)) process.exitCode = exitCode('refused');
-    },
-  );
+  ownServerCommand(
+    group,
+    'test <name>',
+    'send a test from this server to all recipients of a trigger',
+  ).action(async (name: string, { on, ...options }: On) => {
+    const { own } = clientsOf(await profileOf(on, options, 'look'));
+    const report = await own.post('/trigger-test', { name });
+    if (report.kind !== 'done') {
+      console.error(`lockstep: ${report.why} [${report.code}]`);
+      process.exitCode = exitCode('refused');
+      return;
+    }
+    for (const { way, why } of report.ways)
+      console.log(`${way}: ${why === null ? 'sent' : `not sent: ${why}`}`);
+    if (report.ways.some(({ why }) => why !== null)) process.exitCode = exitCode('refused');
+  });
   const why = ['--why <text>', 'reason to record', 'requested by an operator'] as const;
-  ownServerCommand(group, 'mute <name> <time...>', 'mute a trigger, for example for 2h or 30m; one week at most')
+  ownServerCommand(
+    group,
+    'mute <name> <time...>',
+    'mute a trigger, for example for 2h or 30m; one week at most',
+  )
     .option(...why)
     .action(async (name: string, args: readonly string[], options: CommandOptions, command: Command) => {
       const forMs = muteSpan(args.join(' '));
       if (forMs === null) return command.error('error: use a duration such as 2h or 30m, one week at most');
       await sendCommand(options, { type: 'mute', name, forMs, why: options.why });
     });
-  ownServerCommand(group, 'unmute <name>', 'unmute a trigger; it immediately reports problems that still exist')
+  ownServerCommand(
+    group,
+    'unmute <name>',
+    'unmute a trigger; it immediately reports problems that still exist',
+  )
     .option(...why)
     .action(async (name: string, options: CommandOptions) => {
       await sendCommand(options, { type: 'unmute', name, why: options.why });

@@ -38,7 +38,11 @@ export const EMPTY_ALERT_HISTORY: AlertHistory = {
 const SUBJECTS_MAX = 20;
 
 /** Something to report. `past`: it has started and is already over. `test`: nothing has happened. */
-export type AlertNotice = Readonly<{ phase: 'begun' | 'over' | 'past' | 'test'; count: number; event: PairEvent }>;
+export type AlertNotice = Readonly<{
+  phase: 'begun' | 'over' | 'past' | 'test';
+  count: number;
+  event: PairEvent;
+}>;
 
 /** A shorter interruption does not count as the end. */
 const RESOLVE_MS = 10_000;

@@ -14,7 +14,10 @@ const PREFIXES: Readonly<Record<AlertNotice['phase'], string>> = {
   test: 'only a test: ',
 };
 
-export function alertFieldsOf({ event, phase, count }: AlertNotice, { pair, trigger }: AlertLabels): TemplateFields {
+export function alertFieldsOf(
+  { event, phase, count }: AlertNotice,
+  { pair, trigger }: AlertLabels,
+): TemplateFields {
   const fields: Readonly<Record<string, string | number>> = event.fields;
   const time = dateText(event.at);
   const isVerdict = event.type === 'verdict';

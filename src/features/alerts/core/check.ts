@@ -126,7 +126,9 @@ function unsatisfiableIssue(
   }
   const invalid = values.find(
     (value) =>
-      choices?.every((one) => !meetsCondition('matches' in condition ? condition : { anyOf: [value] }, one)) === true,
+      choices?.every(
+        (one) => !meetsCondition('matches' in condition ? condition : { anyOf: [value] }, one),
+      ) === true,
   );
   return invalid === undefined || choices === undefined
     ? null

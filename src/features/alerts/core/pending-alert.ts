@@ -33,7 +33,11 @@ export type AlertResult = Readonly<{
 }>;
 export type AlertResults = Readonly<Partial<Record<AlertMethod, AlertResult>>>;
 
-export type TriggerRecord = Readonly<{ memory: AlertHistory; owed: readonly PendingAlert[]; arrivals: AlertResults }>;
+export type TriggerRecord = Readonly<{
+  memory: AlertHistory;
+  owed: readonly PendingAlert[];
+  arrivals: AlertResults;
+}>;
 
 export const EMPTY_TRIGGER_RECORD: TriggerRecord = { memory: EMPTY_ALERT_HISTORY, owed: [], arrivals: {} };
 

@@ -8,7 +8,9 @@ import type { Trigger } from './trigger-options.ts';
 
 /** For example `verdict with word AT RISK or ALONE, for 30 s`. */
 export function triggerConditionText({ on, when, for: lasting }: Trigger): string {
-  const conditions = Object.entries(when).map(([field, condition]) => `${field} ${describeCondition(condition)}`);
+  const conditions = Object.entries(when).map(
+    ([field, condition]) => `${field} ${describeCondition(condition)}`,
+  );
   const event = conditions.length === 0 ? on : `${on} with ${conditions.join(', ')}`;
   return lasting === 0 ? event : `${event}, for ${exactDurationText(lasting)}`;
 }

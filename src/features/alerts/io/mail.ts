@@ -4,7 +4,7 @@
  */
 import { errorText } from '../../../base/index.ts';
 import type { MailOptions } from '../options.ts';
-import type { SendResult, AlertMessage } from '../../../ports/index.ts';
+import type { SendResult, AlertMessage } from '../ports.ts';
 import { hostname } from 'node:os';
 import { readPasswordFile as passwordIn, trustedAuthorities } from '../../../io/credentials/index.ts';
 

@@ -3,7 +3,7 @@
  * input and as environment variables, and none of this server's own variables except for the name of a further pair.
  */
 import { spawn } from 'node:child_process';
-import type { SendResult, AlertMessage } from '../../../ports/index.ts';
+import type { SendResult, AlertMessage } from '../ports.ts';
 import { stat } from '../../../io/side-process/index.ts';
 import { instanceVariables } from '../../../io/system/index.ts';
 
@@ -65,7 +65,9 @@ function spawnScript({ command: [program = '', ...args], input, variables }: Scr
         ? `it did not finish within ${TIMEOUT_MS / 1000} s`
         : `it exited with ${code ?? signal ?? '?'}`;
       settle(
-        code === 0 ? { kind: 'sent' } : { kind: 'failed', why: last === '' ? exitReason : `${exitReason}: ${last}` },
+        code === 0
+          ? { kind: 'sent' }
+          : { kind: 'failed', why: last === '' ? exitReason : `${exitReason}: ${last}` },
       );
     });
   });

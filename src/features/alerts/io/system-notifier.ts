@@ -1,7 +1,7 @@
 /** The notifier of a real system. It sends each alert by the method that the alert specifies. */
 import { errorText, unreachable } from '../../../base/index.ts';
 import type { MailOptions } from '../options.ts';
-import type { SendResult, Notifier, AlertMessage } from '../../../ports/index.ts';
+import type { SendResult, Notifier, AlertMessage } from '../ports.ts';
 import { sendMailAlert } from './mail.ts';
 import { runAlertScript } from './script.ts';
 import { callWebhook } from './webhook.ts';
@@ -21,9 +21,7 @@ export class SystemNotifier implements Notifier {
 
   async send(message: AlertMessage): Promise<SendResult> {
     const result = await this.#dispatch(message);
-    return 'why' in result
-      ? { ...result, why: result.why.replace(NODES_ADVICE, OWN_ADVICE) }
-      : result;
+    return 'why' in result ? { ...result, why: result.why.replace(NODES_ADVICE, OWN_ADVICE) } : result;
   }
 
   async #dispatch(message: AlertMessage): Promise<SendResult> {

@@ -1,7 +1,7 @@
 /** Sends an alert to a webhook, as an HTTP POST to the address in the profile. It does not follow redirects. */
 import { request as requestHttp } from 'node:http';
 import { request as requestHttps } from 'node:https';
-import type { SendResult, AlertMessage } from '../../../ports/index.ts';
+import type { SendResult, AlertMessage } from '../ports.ts';
 import { trustedAuthorities } from '../../../io/credentials/index.ts';
 
 const TIMEOUT_MS = 10_000;
@@ -35,7 +35,10 @@ export async function callWebhook({
       );
       outgoing.destroy();
     });
-    const timer = setTimeout(() => outgoing.destroy(new Error(`no response for ${TIMEOUT_MS / 1000} s`)), TIMEOUT_MS);
+    const timer = setTimeout(
+      () => outgoing.destroy(new Error(`no response for ${TIMEOUT_MS / 1000} s`)),
+      TIMEOUT_MS,
+    );
     outgoing.on('close', () => clearTimeout(timer));
     outgoing.on('error', reject);
     outgoing.end(body);

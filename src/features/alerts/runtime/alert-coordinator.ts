@@ -22,7 +22,7 @@ import {
   type AlertMethod,
 } from '../core/index.ts';
 import type { MailOptions, Trigger, Triggers } from '../options.ts';
-import type { SendResult, Notifier } from '../../../ports/index.ts';
+import type { SendResult, Notifier } from '../ports.ts';
 import { MailRateLimiter } from './mail-rate-limiter.ts';
 import { addInstanceHints, buildAlertMessage } from './build-message.ts';
 import { sampleAlerts } from './sample-alert.ts';
@@ -229,7 +229,9 @@ export class AlertCoordinator {
     const timedOut = { kind: 'failed', why: TEST_TIMEOUT_TEXT } as const;
     return Promise.all(
       sampleAlerts(name, trigger, clock.wall()).map(async (alert) => {
-        const timeout = new Promise<SendResult>((settle) => clock.after(TEST_TIMEOUT_MS, () => settle(timedOut)));
+        const timeout = new Promise<SendResult>((settle) =>
+          clock.after(TEST_TIMEOUT_MS, () => settle(timedOut)),
+        );
         return { way: alert.way, delivery: await Promise.race([this.#send(name, trigger, alert), timeout]) };
       }),
     );
@@ -271,14 +273,15 @@ export class AlertCoordinator {
   #send(name: string, trigger: Trigger, alert: PendingAlert): Promise<SendResult> {
     const { pair, instance, notifier, publish, publishViaPeer } = this.#deps;
     const fields = addInstanceHints(instance, alertFieldsOf(alert, { pair, trigger: name }));
-    const chat = addInstanceHints(instance, alertFieldsOf({ ...alert, event: escapeEventMarkup(alert.event) }, { pair, trigger: name }));
+    const chat = addInstanceHints(
+      instance,
+      alertFieldsOf({ ...alert, event: escapeEventMarkup(alert.event) }, { pair, trigger: name }),
+    );
     const message = buildAlertMessage(trigger, alert, { fields, chat });
     if (message.way === 'message' && this.#role !== 'serving')
       return publishViaPeer(message.topic, message.payload);
     if (message.way === 'message')
-      return new Promise((settle) =>
-        publish(message.topic, message.payload, () => settle({ kind: 'sent' })),
-      );
+      return new Promise((settle) => publish(message.topic, message.payload, () => settle({ kind: 'sent' })));
     if (message.way !== 'email') return notifier.send(message);
     const allowed = this.#mailRateLimiter.take();
     if (allowed === 'none')
@@ -287,7 +290,9 @@ export class AlertCoordinator {
         why: 'mail.perHourMax e-mails were already sent within the last hour',
       });
     return notifier.send(
-      allowed === 'last' ? { ...message, text: `${message.text}\n${this.#mailRateLimiter.limitNotice}\n` } : message,
+      allowed === 'last'
+        ? { ...message, text: `${message.text}\n${this.#mailRateLimiter.limitNotice}\n` }
+        : message,
     );
   }
 }

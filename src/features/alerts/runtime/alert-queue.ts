@@ -18,7 +18,7 @@ import {
   type AlertMethod,
 } from '../core/index.ts';
 import type { Trigger } from '../options.ts';
-import type { SendResult } from '../../../ports/index.ts';
+import type { SendResult } from '../ports.ts';
 
 /** Maximum length of a reason, because a mail server may return a long text. */
 const WHY_MAX = 500;
@@ -112,7 +112,8 @@ export class AlertQueue {
     if (until !== null) {
       this.#policy.mute();
       if (this.#policy.history !== before) this.#save();
-      if (!this.#isStopped) this.#cancelCheck = clock.after(Math.max(until - now, 1), () => this.#enqueueDue());
+      if (!this.#isStopped)
+        this.#cancelCheck = clock.after(Math.max(until - now, 1), () => this.#enqueueDue());
       return;
     }
     for (let notice = this.#policy.takeDue(now); notice !== null; notice = this.#policy.takeDue(now)) {

@@ -5,7 +5,7 @@
 import { addInstanceToHints, unreachable } from '../../../base/index.ts';
 import { renderTemplate, singleLine, type PendingAlert, type TemplateFields } from '../core/index.ts';
 import type { Trigger } from '../options.ts';
-import type { AlertMessage } from '../../../ports/index.ts';
+import type { AlertMessage } from '../ports.ts';
 
 export type MqttAlert = Readonly<{ way: 'message'; topic: string; payload: string }>;
 
@@ -64,5 +64,8 @@ export const addInstanceHints = (instance: string | undefined, fields: TemplateF
 /** For example `LOCKSTEP_SUMMARY`. */
 const variablesOf = (fields: TemplateFields): Record<string, string> =>
   Object.fromEntries(
-    Object.entries(fields).map(([name, value]) => [`LOCKSTEP_${name.toUpperCase()}`, singleLine(String(value))]),
+    Object.entries(fields).map(([name, value]) => [
+      `LOCKSTEP_${name.toUpperCase()}`,
+      singleLine(String(value)),
+    ]),
   );

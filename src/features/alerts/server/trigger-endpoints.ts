@@ -5,7 +5,12 @@ import { serves } from '../../../core/pair/index.ts';
 import { MUTE_MS_MAX, MUTES_KEY, mutesText, exactDurationText, type Mutes } from '../core/index.ts';
 import { triggerApiErrors } from '../../../server/errors.ts';
 import { mutesOf } from './open-triggers.ts';
-import { doneResult, endpoint, refusedResult, refusedInThisState } from '../../../server/api/admin-endpoint.ts';
+import {
+  doneResult,
+  endpoint,
+  refusedResult,
+  refusedInThisState,
+} from '../../../server/api/admin-endpoint.ts';
 
 export const triggersEndpoint = endpoint({
   role: 'look',
@@ -86,7 +91,8 @@ export const triggerMuteEndpoint = endpoint({
       const { [name]: previous, ...others } = mutesOf(metadata, clock);
       if (body.type === 'unmute' && previous === undefined) return doneResult({ until: null, wasSo: true });
       const until = body.type === 'mute' ? now + body.forMs : null;
-      const mutes: Mutes = until === null ? others : { ...others, [name]: { until, by: principal.name, why } };
+      const mutes: Mutes =
+        until === null ? others : { ...others, [name]: { until, by: principal.name, why } };
       // The metadata key expires with the last mute.
       const lastMs = Math.max(0, ...Object.values(mutes).map((mute) => mute.until - now));
       const failure = await changes.write(MUTES_KEY, mutesText(mutes), lastMs === 0 ? null : lastMs);

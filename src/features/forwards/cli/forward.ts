@@ -5,7 +5,12 @@
 import type { Command } from 'commander';
 import { dateText } from '../../../base/index.ts';
 import { countWithNoun } from '../../../core/verdict/index.ts';
-import { sendToActive, readFromBoth, readFromActive, printRefusal } from '../../../cli/access/active-server.ts';
+import {
+  sendToActive,
+  readFromBoth,
+  readFromActive,
+  printRefusal,
+} from '../../../cli/access/active-server.ts';
 import { exitCode } from '../../../cli/exit-codes.ts';
 import { CliError, cliErrors } from '../../../cli/errors.ts';
 import {
@@ -46,7 +51,9 @@ export function addForwardCommand(program: Command): void {
     'try <name>',
     'connect from both servers, check the login and the permissions, and send nothing',
   ).action(async (name: string, { on, ...options }: On) => {
-    const reports = await readFromBoth(on, options, (client) => client.post('/forwards', { type: 'try', name }));
+    const reports = await readFromBoth(on, options, (client) =>
+      client.post('/forwards', { type: 'try', name }),
+    );
     for (const [server, report] of Object.entries(reports))
       for (const line of tryLines(report)) console.log(stripUnprintable(`${server}: ${line}`));
     const isWorking = Object.values(reports).every(
@@ -91,7 +98,11 @@ export function addForwardCommand(program: Command): void {
 }
 
 function addQueueCommands(group: Command): void {
-  ownServerCommand(group, 'skip <name>', 'set the oldest queued messages aside, so that newer ones are sent first')
+  ownServerCommand(
+    group,
+    'skip <name>',
+    'set the oldest queued messages aside, so that newer ones are sent first',
+  )
     .option(
       '--before <time>',
       'messages that arrived before this time, for example 2h or 2026-12-18',
@@ -143,10 +154,14 @@ function addQueueCommands(group: Command): void {
         if (again) return sendQueueCommand(on, options, { type: 'retry', name }, count);
         if (count === 0 && !json) return console.log('nothing is set aside');
         if (remove) {
-          await requireConfirmation(`This removes ${messagesText(count)} set aside for ${name}.`, 'removing them', {
-            flag: '--yes',
-            isConfirmed: yes,
-          });
+          await requireConfirmation(
+            `This removes ${messagesText(count)} set aside for ${name}.`,
+            'removing them',
+            {
+              flag: '--yes',
+              isConfirmed: yes,
+            },
+          );
           return sendQueueCommand(on, options, { type: 'remove', name }, count);
         }
         const { aside = [] } = await readFromActive(await profileOf(on, options, 'look'), (client) =>
@@ -163,10 +178,14 @@ function addQueueCommands(group: Command): void {
       const { waiting, aside, drops } = await rowOf(name, on, options);
       // Older releases keep them.
       const more = aside === 0 || drops === undefined ? '' : `, and ${messagesText(aside)} set aside`;
-      await requireConfirmation(`This removes the queue of ${name} with ${messagesText(waiting)}${more}.`, 'removing it', {
-        flag: '--yes',
-        isConfirmed: yes,
-      });
+      await requireConfirmation(
+        `This removes the queue of ${name} with ${messagesText(waiting)}${more}.`,
+        'removing it',
+        {
+          flag: '--yes',
+          isConfirmed: yes,
+        },
+      );
       await sendQueueCommand(on, options, { type: 'end', name }, waiting + aside);
     });
 }
@@ -196,7 +215,9 @@ async function sendQueueCommand(
   if (report.kind !== 'done') return printRefusal(report);
   const { messages, aside = 0, isFull = false } = report;
   const including = aside === 0 ? '' : `, including ${messagesText(aside)} set aside`;
-  console.log(`${messagesText(messages)} ${messages === 1 ? 'was' : 'were'} ${DONE[request.type]}${including}`);
+  console.log(
+    `${messagesText(messages)} ${messages === 1 ? 'was' : 'were'} ${DONE[request.type]}${including}`,
+  );
   if (!isFull) return;
   console.error(
     request.type === 'skip'

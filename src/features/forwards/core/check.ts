@@ -4,7 +4,13 @@
  */
 import { isMqttText, isTopicFilter, textSize, type AnyOption } from '../../../base/index.ts';
 import { isOverlap, levelsOf } from '../../../core/access/index.ts';
-import { addressIssue, destinationKindOf, kindOfForward, redactedAddress, type DestinationKind } from './destination-address.ts';
+import {
+  addressIssue,
+  destinationKindOf,
+  kindOfForward,
+  redactedAddress,
+  type DestinationKind,
+} from './destination-address.ts';
 import { columnSource } from './column-source.ts';
 import { CLOUD_LIMITS } from './cloud-limits.ts';
 import { forwardsOption, type Forward, type Forwards } from './forward-options.ts';
@@ -147,7 +153,11 @@ function mqttIssues({ topic, user, passwordFile, mqtt, back, to }: Forward): For
   const texts = { topic, user, 'mqtt.clientId': clientId, 'mqtt.status': status, 'back.topic': back.topic };
   for (const [key, text] of Object.entries(texts))
     if (!isMqttText(text))
-      addIssue(key.split('.'), text, 'text that MQTT can carry: up to 65,535 bytes, without the character NUL');
+      addIssue(
+        key.split('.'),
+        text,
+        'text that MQTT can carry: up to 65,535 bytes, without the character NUL',
+      );
   if (textSize(alpn) > ALPN_BYTES_MAX) addIssue(['mqtt', 'alpn'], alpn, `up to ${ALPN_BYTES_MAX} bytes`);
   if (/[+#]/.test(topic)) addIssue(['topic'], topic, 'a topic without the wildcards + and #');
   if (/[+#]|\{\{/.test(status)) addIssue(['mqtt', 'status'], status, 'a topic without wildcards and fields');
@@ -175,7 +185,8 @@ function cloudIssues({ to, topic, mqtt, back }: Forward): ForwardIssue[] {
     void issues.push({ path, found, wanted: `${wanted}, because mqtt.dialect is ${dialect}`, isWarning });
   if (!hasQos2 && qos === '2') addIssue(['mqtt', 'qos'], 2, `1, the highest QoS of ${name}`);
   if (!hasQos2 && back.qos === '2') addIssue(['back', 'qos'], 2, `1, the highest QoS of ${name}`);
-  if (clientId.length > clientIdMax) addIssue(['mqtt', 'clientId'], clientId, `up to ${clientIdMax} characters`);
+  if (clientId.length > clientIdMax)
+    addIssue(['mqtt', 'clientId'], clientId, `up to ${clientIdMax} characters`);
   if (keepAlive > keepAliveSecondsMax * 1000)
     addIssue(['mqtt', 'keepAlive'], keepAlive, `at most ${keepAliveSecondsMax} s`);
   if (!hasWill && status !== '') addIssue(['mqtt', 'status'], status, `nothing: ${name} has no such topics`);
@@ -228,7 +239,8 @@ function tableIssues({ sql: { table, columns } }: Forward): ForwardIssue[] {
   const addIssue = (path: readonly string[], found: unknown, wanted: string): void =>
     void issues.push({ path: ['sql', ...path], found, wanted });
   if (table === '') addIssue(['table'], null, 'a table of the database, for example readings');
-  else if (/["'`;\s]/.test(table)) addIssue(['table'], table, 'the name of a table without quotes and spaces');
+  else if (/["'`;\s]/.test(table))
+    addIssue(['table'], table, 'the name of a table without quotes and spaces');
   if (Object.keys(columns).length === 0)
     addIssue(['columns'], null, 'at least one column, for example { time: time, topic: topic, value: text }');
   for (const [column, value] of Object.entries(columns))

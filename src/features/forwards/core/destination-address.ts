@@ -41,8 +41,9 @@ export const destinationKindOf = (address: string): DestinationKind | null => {
 };
 
 /** The check of the profile ensures that all addresses of a forward have the same kind. */
-export const kindOfForward = ({ to: [first = ''] }: Readonly<{ to: readonly string[] }>): DestinationKind | null =>
-  destinationKindOf(first);
+export const kindOfForward = ({
+  to: [first = ''],
+}: Readonly<{ to: readonly string[] }>): DestinationKind | null => destinationKindOf(first);
 
 /** An address as it was typed. */
 type ParsedAddress = Readonly<{

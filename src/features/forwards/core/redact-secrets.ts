@@ -46,7 +46,10 @@ export function secretRedactor(secrets: readonly string[]): (text: string) => st
     const startsWord = (n: number): boolean => letters[n - 1]?.end !== letters[n]?.start;
     for (const [from, { start }] of letters.entries())
       for (let to = from + 1; to <= Math.min(from + RUN, all.length) && start < SHOWN_MAX; to++)
-        if (fragments.has(all.slice(from, to)) && (to - from >= SHORT || (startsWord(from) && startsWord(to))))
+        if (
+          fragments.has(all.slice(from, to)) &&
+          (to - from >= SHORT || (startsWord(from) && startsWord(to)))
+        )
           isHidden.fill(1, start, letters[to - 1]?.end);
     let shown = '';
     for (let at = 0; at < Math.min(text.length, SHOWN_MAX); at++)

@@ -13,13 +13,16 @@ export const mappedTopic = (
 ): string =>
   template === '{{topic}}'
     ? topic
-    : template.replaceAll(FIELD, (_, topicField: string | undefined, part: string, number: string, at: number) => {
-        const before = template.slice(0, at);
-        if (topicField !== undefined) return escape(topic, before);
-        const levels = topic.split('/');
-        const from = Number(number) - 1;
-        return escape(part === 'level' ? (levels[from] ?? '') : levels.slice(from).join('/'), before);
-      });
+    : template.replaceAll(
+        FIELD,
+        (_, topicField: string | undefined, part: string, number: string, at: number) => {
+          const before = template.slice(0, at);
+          if (topicField !== undefined) return escape(topic, before);
+          const levels = topic.split('/');
+          const from = Number(number) - 1;
+          return escape(part === 'level' ? (levels[from] ?? '') : levels.slice(from).join('/'), before);
+        },
+      );
 
 const unchanged = (value: string): string => value;
 

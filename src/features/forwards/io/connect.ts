@@ -6,7 +6,7 @@ import { errorText } from '../../../base/index.ts';
 import type { Forward } from '../options.ts';
 import { authoritiesIn } from '../../../io/credentials/index.ts';
 import { pemFile } from '../../../io/net/index.ts';
-import type { TlsFiles } from '../../services/io/registry/index.ts';
+import type { TlsFiles } from '../../../io/postgres/index.ts';
 import { withRequestTimeout } from './timeouts.ts';
 import { connectTcpTo } from './tcp.ts';
 

@@ -1,7 +1,7 @@
 /** The credentials that a forward sends to an MQTT broker: a password from a file, or a token made from a key in it. */
 import { errorText } from '../../../base/index.ts';
 import type { ForwardFailure } from '../core/index.ts';
-import type { ForwardCredentials, ForwardTarget } from '../../../ports/index.ts';
+import type { ForwardCredentials, ForwardTarget } from '../ports.ts';
 import { readPasswordFile as passwordIn } from '../../../io/credentials/index.ts';
 import { pemFile } from '../../../io/net/index.ts';
 import { hostPortOf } from './connect.ts';
@@ -12,7 +12,10 @@ import { fileFailure, setupFailure } from './failures.ts';
 const TOKEN_SECONDS = 3600;
 
 /** `now`: ms since 1970. */
-export async function credentialsFor(target: ForwardTarget, now: number): Promise<ForwardCredentials | ForwardFailure> {
+export async function credentialsFor(
+  target: ForwardTarget,
+  now: number,
+): Promise<ForwardCredentials | ForwardFailure> {
   const { user, passwordFile: file, mqtt } = target.forward;
   if (mqtt.login === 'password') {
     try {
@@ -25,7 +28,10 @@ export async function credentialsFor(target: ForwardTarget, now: number): Promis
   }
   if (file === '') return setupFailure('there is no key for signing a token', 'Set `passwordFile`');
   if (mqtt.clientId === '')
-    return setupFailure('a token needs the name of a device', 'Set `mqtt.clientId` to the name of the device there');
+    return setupFailure(
+      'a token needs the name of a device',
+      'Set `mqtt.clientId` to the name of the device there',
+    );
   try {
     const seconds = Math.floor(now / 1000);
     const login = await (mqtt.login === 'sas' ? withSas : withJwt)(target, seconds);

@@ -4,7 +4,8 @@
  */
 import { errorCode } from '../../../base/index.ts';
 import { destinationKindOf, type ForwardFailure } from '../core/index.ts';
-import type { ByteStream, BatchDestination, Forwarding, StreamEvents, ForwardTarget } from '../../../ports/index.ts';
+import type { ByteStream, StreamEvents } from '../../../ports/index.ts';
+import type { BatchDestination, Forwarding, ForwardTarget } from '../ports.ts';
 import { SocketStream } from '../../../io/net/index.ts';
 import { connectToDestination, hostPortOf, readForwardTlsFiles } from './connect.ts';
 import { credentialsFor } from './credentials.ts';
@@ -47,7 +48,10 @@ export function openForwarding({ pairId }: ForwardingDeps): Forwarding {
   };
 }
 
-async function dial({ forward, address }: ForwardTarget, events: StreamEvents): Promise<ByteStream | ForwardFailure> {
+async function dial(
+  { forward, address }: ForwardTarget,
+  events: StreamEvents,
+): Promise<ByteStream | ForwardFailure> {
   const hostPort = hostPortOf(address);
   const tls = hostPort.isSecured ? await readForwardTlsFiles(forward).catch(fileFailure) : null;
   if (tls !== null && 'kind' in tls) return tls;
@@ -75,7 +79,8 @@ async function reach({ address }: ForwardTarget): Promise<ForwardFailure | null>
 
 /** Turns any error into a failure. The error's text is left out, because it may quote the address or a file. */
 async function guarded<T>({ address }: ForwardTarget, call: () => Promise<T>): Promise<T | ForwardFailure> {
-  if (!URL.canParse(address)) return setupFailure('the address is not a valid URL', 'Correct the address in `to`');
+  if (!URL.canParse(address))
+    return setupFailure('the address is not a valid URL', 'Correct the address in `to`');
   try {
     return await call();
   } catch (error) {
@@ -87,7 +92,10 @@ async function guarded<T>({ address }: ForwardTarget, call: () => Promise<T>): P
   }
 }
 
-function guardedDestination(target: ForwardTarget, make: () => HttpDestination | PostgresDestination): BatchDestination {
+function guardedDestination(
+  target: ForwardTarget,
+  make: () => HttpDestination | PostgresDestination,
+): BatchDestination {
   let made: HttpDestination | PostgresDestination | undefined;
   const destination = (): HttpDestination | PostgresDestination => (made ??= make());
   const dryRun: BatchDestination['dryRun'] = (message) =>

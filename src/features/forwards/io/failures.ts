@@ -19,8 +19,12 @@ export const forwardFailure = (kind: ForwardFailure['kind'], why: string, todo =
   todo,
 });
 export const setupFailure = (why: string, todo: string): ForwardFailure => forwardFailure('setUp', why, todo);
-export const temporaryFailure = (why: string, todo = ''): ForwardFailure => forwardFailure('later', why, todo);
-export const throttledFailure = (why: string): ForwardFailure => ({ ...temporaryFailure(why), isPause: true });
+export const temporaryFailure = (why: string, todo = ''): ForwardFailure =>
+  forwardFailure('later', why, todo);
+export const throttledFailure = (why: string): ForwardFailure => ({
+  ...temporaryFailure(why),
+  isPause: true,
+});
 export const messageFailure = (why: string): ForwardFailure => forwardFailure('message', why);
 
 /** For a file of the forward that can't be used. The error names the file. */
@@ -35,7 +39,8 @@ type Reason = Readonly<{
 const REASONS: readonly Reason[] = [
   {
     codes: /^ECONNREFUSED$/,
-    failure: (hostPort) => temporaryFailure(`${hostPort} refuses connections`, 'Check that the service is running there'),
+    failure: (hostPort) =>
+      temporaryFailure(`${hostPort} refuses connections`, 'Check that the service is running there'),
   },
   {
     codes: /^(ENOTFOUND|EAI_AGAIN)$/,
@@ -48,7 +53,10 @@ const REASONS: readonly Reason[] = [
   {
     codes: /^(ETIMEDOUT|EHOSTUNREACH|ENETUNREACH|EHOSTDOWN)$/,
     failure: (hostPort) =>
-      temporaryFailure(`${hostPort} is not responding`, 'Check the network and the firewalls along the route'),
+      temporaryFailure(
+        `${hostPort} is not responding`,
+        'Check the network and the firewalls along the route',
+      ),
   },
   {
     codes: /^CERT_HAS_EXPIRED$/,
@@ -97,7 +105,10 @@ const REASONS: readonly Reason[] = [
 export function connectionFailure(hostPort: string, error: unknown): ForwardFailure {
   const code = errorCode(error) ?? '';
   const known = REASONS.find(({ codes }) => codes.test(code));
-  return known?.failure(hostPort, error) ?? temporaryFailure(`the connection to ${hostPort} failed: ${errorText(error)}`);
+  return (
+    known?.failure(hostPort, error) ??
+    temporaryFailure(`the connection to ${hostPort} failed: ${errorText(error)}`)
+  );
 }
 
 /** Node adds a short reason to errors of TLS. */

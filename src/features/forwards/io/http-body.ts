@@ -1,7 +1,7 @@
 /** The body of a request to an HTTP service. Each message has an ID by which the service can recognise a duplicate. */
 import type { OutgoingHttpHeaders } from 'node:http';
 import type { Forward } from '../options.ts';
-import type { OutboundMessage } from '../../../ports/index.ts';
+import type { OutboundMessage } from '../ports.ts';
 import { ForwardRequestBody } from './request-body.ts';
 import type { HttpContent } from './http-client.ts';
 import { KAFKA_HEADERS } from './kafka.ts';

@@ -13,7 +13,7 @@ import { Agent as SecureAgent, request as requestHttps, type RequestOptions } fr
 import type { Duplex } from 'node:stream';
 import { errorCode } from '../../../base/index.ts';
 import type { ForwardFailure } from '../core/index.ts';
-import type { TlsFiles } from '../../services/io/registry/index.ts';
+import type { TlsFiles } from '../../../io/postgres/index.ts';
 import type { ForwardRequestBody } from './request-body.ts';
 import { connectToDestination, hostPortOf, type HostPort } from './connect.ts';
 import { DestinationTimeoutError } from './timeouts.ts';
@@ -22,7 +22,12 @@ import { connectionFailure, forwardFailure } from './failures.ts';
 export type HttpContent = Readonly<{ body: ForwardRequestBody; headers: OutgoingHttpHeaders }>;
 
 /** `body`: its start, if it is longer than the limit. */
-export type HttpResponse = Readonly<{ kind: 'answer'; status: number; headers: IncomingHttpHeaders; body: Buffer }>;
+export type HttpResponse = Readonly<{
+  kind: 'answer';
+  status: number;
+  headers: IncomingHttpHeaders;
+  body: Buffer;
+}>;
 
 export type HttpLimits = Readonly<{ timeoutMs: number; bytesMax: number }>;
 
@@ -46,7 +51,12 @@ export class HttpClient {
       { servername: serverName }: RequestOptions,
       done: (error: unknown, socket?: Duplex) => void,
     ): void =>
-      void connectToDestination(this.#hostPort, { tls, serverName, awaitsTicket: false, timeoutMs: connectMs })
+      void connectToDestination(this.#hostPort, {
+        tls,
+        serverName,
+        awaitsTicket: false,
+        timeoutMs: connectMs,
+      })
         .then((socket) => {
           if (!this.#isClosed) return socket;
           socket.destroy();
@@ -71,7 +81,11 @@ export class HttpClient {
     this.#agent.destroy();
   }
 
-  #post({ body, headers }: HttpContent, { timeoutMs, bytesMax }: HttpLimits, until: number): Promise<Outcome> {
+  #post(
+    { body, headers }: HttpContent,
+    { timeoutMs, bytesMax }: HttpLimits,
+    until: number,
+  ): Promise<Outcome> {
     return new Promise((settle) => {
       const request = (this.#hostPort.isSecured ? requestHttps : requestHttp)(this.#address, {
         method: 'POST',
@@ -102,7 +116,10 @@ export class HttpClient {
       const proceed = (): void => {
         if (isRead && (isSent || !isHttpSuccess(head?.status ?? 0))) end();
       };
-      const timer = setTimeout(() => end(new DestinationTimeoutError(timeoutMs)), Math.max(0, until - performance.now()));
+      const timer = setTimeout(
+        () => end(new DestinationTimeoutError(timeoutMs)),
+        Math.max(0, until - performance.now()),
+      );
       request.on('error', end);
       request.on('upgrade', (response, socket) => {
         socket.destroy();
@@ -146,7 +163,8 @@ export class HttpClient {
   /** For an error after the connection was opened. */
   #failureFor(error: unknown): ForwardFailure {
     const { name } = this.#hostPort;
-    if (error instanceof DestinationTimeoutError) return forwardFailure('timeout', `${name} ${error.message}`);
+    if (error instanceof DestinationTimeoutError)
+      return forwardFailure('timeout', `${name} ${error.message}`);
     const code = errorCode(error) ?? '';
     if (code.startsWith('HPE_'))
       return forwardFailure(

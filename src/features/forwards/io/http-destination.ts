@@ -1,6 +1,13 @@
 /** An HTTP service or a REST bridge of Kafka as the destination of a forward. Source: features/forwards/ports.ts. */
 import type { ForwardFailure } from '../core/index.ts';
-import type { DestinationPosition, BatchDestination, OutboundMessage, PutResult, ForwardTarget, ConnectionTestResult } from '../../../ports/index.ts';
+import type {
+  DestinationPosition,
+  BatchDestination,
+  OutboundMessage,
+  PutResult,
+  ForwardTarget,
+  ConnectionTestResult,
+} from '../ports.ts';
 import { connectToDestination, hostPortOf, readForwardTlsFiles, type HostPort } from './connect.ts';
 import { httpContentOf } from './http-body.ts';
 import { HttpClient, type HttpResponse } from './http-client.ts';
@@ -9,7 +16,13 @@ import { retryAfterMs, httpStatusFailure } from './http-status.ts';
 import { withRequestTimeout, requestTimeoutMs, DestinationTimeoutError } from './timeouts.ts';
 import { isRetriable, kafkaResult } from './kafka.ts';
 import type { PayloadEncoder } from './payload-encoder.ts';
-import { connectionFailure, fileFailure, temporaryFailure, throttledFailure, messageFailure } from './failures.ts';
+import {
+  connectionFailure,
+  fileFailure,
+  temporaryFailure,
+  throttledFailure,
+  messageFailure,
+} from './failures.ts';
 
 /** How much of a response is read. A Kafka bridge lists every record in it. */
 const [READ_MAX, READ_PER_MESSAGE] = [256 * 1024, 1024];
@@ -77,8 +90,13 @@ export class HttpDestination implements BatchDestination {
     const hostPort = this.#hostPort;
     const until = this.#pausedUntil.get(address) ?? 0;
     if (until > Date.now())
-      return throttledFailure(`${hostPort.name} has asked for a pause until ${new Date(until).toISOString()}`);
-    const reading = Promise.all([hostPort.isSecured ? readForwardTlsFiles(forward) : null, httpLoginFor(this.#target)]);
+      return throttledFailure(
+        `${hostPort.name} has asked for a pause until ${new Date(until).toISOString()}`,
+      );
+    const reading = Promise.all([
+      hostPort.isSecured ? readForwardTlsFiles(forward) : null,
+      httpLoginFor(this.#target),
+    ]);
     const files = await withRequestTimeout(forward.ackTimeout, reading).catch((error: unknown) =>
       error instanceof DestinationTimeoutError
         ? temporaryFailure("the files of this forward can't be read in time")
@@ -97,7 +115,10 @@ export class HttpDestination implements BatchDestination {
     return this.#opened;
   }
 
-  async #post({ client, login }: Opened, batch: readonly OutboundMessage[]): Promise<HttpResponse | ForwardFailure> {
+  async #post(
+    { client, login }: Opened,
+    batch: readonly OutboundMessage[],
+  ): Promise<HttpResponse | ForwardFailure> {
     const { http, ackTimeout } = this.#target.forward;
     const { body, headers } = await httpContentOf(batch, http.body, this.#payloads);
     if (this.#opened?.client !== client) return temporaryFailure('the connection was closed');

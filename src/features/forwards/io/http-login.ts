@@ -4,7 +4,7 @@
 import { unescape } from 'node:querystring';
 import { errorText, decodeText, whyUnreadable } from '../../../base/index.ts';
 import { secretRedactor } from '../core/index.ts';
-import type { ForwardTarget } from '../../../ports/index.ts';
+import type { ForwardTarget } from '../ports.ts';
 import { readPasswordFile as passwordIn } from '../../../io/credentials/index.ts';
 import { readFile, stat } from '../../../io/side-process/index.ts';
 

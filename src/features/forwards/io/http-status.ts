@@ -19,11 +19,15 @@ const KINDS: Readonly<Record<number, ForwardFailure['kind']>> = {
 };
 
 /** Returns null if the status confirms the request. */
-export function httpStatusFailure({ status, headers, body }: HttpResponse, { name, redact }: HttpService): ForwardFailure | null {
+export function httpStatusFailure(
+  { status, headers, body }: HttpResponse,
+  { name, redact }: HttpService,
+): ForwardFailure | null {
   if (isHttpSuccess(status) && status !== MULTI_STATUS) return null;
   const bodyText = redact(body.toString('utf8', 0, TEXT_MAX)).trim();
   const why = `${name} responded with ${status}${bodyText === '' ? '' : `: ${bodyText}`}`;
-  if (status === TOO_MANY_REQUESTS || retryAfterMs(headers['retry-after'], Date.now()) !== null) return throttledFailure(why);
+  if (status === TOO_MANY_REQUESTS || retryAfterMs(headers['retry-after'], Date.now()) !== null)
+    return throttledFailure(why);
   if (status === MULTI_STATUS)
     return forwardFailure('unclear', why, 'Let the service respond with 200 if it has stored all messages');
   const kind = KINDS[status] ?? (status >= 500 ? 'unclear' : null);

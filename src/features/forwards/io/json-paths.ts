@@ -6,7 +6,8 @@ export type JsonPart = JsonSpan & Readonly<{ defect: StringDefect | 'encoding' |
 
 /** `parts`: one for each path; null if the payload has no such part. `root`: the whole value. */
 export type JsonPathsResult =
-  Readonly<{ kind: 'json'; root: JsonSpan; parts: readonly (JsonPart | null)[] }> | Exclude<JsonScan, { kind: 'json' }>;
+  | Readonly<{ kind: 'json'; root: JsonSpan; parts: readonly (JsonPart | null)[] }>
+  | Exclude<JsonScan, { kind: 'json' }>;
 
 /** The members that the paths name, by key or index. */
 type Members = Map<string | number, JsonSpan>;

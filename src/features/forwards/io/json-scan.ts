@@ -153,7 +153,9 @@ class Scanner {
     const first = this.#byte(sign);
     if (isDigit(first)) return this.#skip(sign + 1, first === code('0') ? AFTER_ZERO : IN_INTEGER);
     const literal = LITERALS.find((one) => one[0] === byte);
-    return literal?.every((letter, n) => letter === this.#byte(n)) === true ? this.#ended(literal.length) : INVALID;
+    return literal?.every((letter, n) => letter === this.#byte(n)) === true
+      ? this.#ended(literal.length)
+      : INVALID;
   }
 
   /** A value ends after `count` more bytes. */

@@ -4,7 +4,7 @@
  * v2 of Confluent REST Proxy, "POST /topics/(topic_name)"; Kafka's protocol guide, "Error Codes".
  */
 import type { ForwardFailure } from '../core/index.ts';
-import type { PutResult } from '../../../ports/index.ts';
+import type { PutResult } from '../ports.ts';
 import type { HttpService } from './http-status.ts';
 import { scanJson } from './json-scan.ts';
 import { setupFailure, forwardFailure } from './failures.ts';

@@ -1,6 +1,6 @@
 /** Encodes payloads, and detects their format, for systems that do not take bytes. All forwards share the results. */
 import { isUtf8 } from 'node:buffer';
-import type { OutboundMessage } from '../../../ports/index.ts';
+import type { OutboundMessage } from '../ports.ts';
 import type { ByteChunks } from './request-body.ts';
 import type { JsonPathsResult, JsonPaths } from './json-paths.ts';
 import { isHighSurrogate, scanJson, unitAt, type JsonSpan } from './json-scan.ts';

@@ -13,8 +13,15 @@ import {
   type ForwardPosition,
   type ForwardFailure,
 } from '../core/index.ts';
-import type { DestinationPosition, BatchDestination, OutboundMessage, PutResult, ForwardTarget, ConnectionTestResult } from '../../../ports/index.ts';
-import { postgresClient, type PostgresClient } from '../../services/io/registry/index.ts';
+import type {
+  DestinationPosition,
+  BatchDestination,
+  OutboundMessage,
+  PutResult,
+  ForwardTarget,
+  ConnectionTestResult,
+} from '../ports.ts';
+import { postgresClient, type PostgresClient } from '../../../io/postgres/index.ts';
 import type { ForwardRequestBody } from './request-body.ts';
 import { connectToDestination, hostPortOf, readForwardTlsFiles } from './connect.ts';
 import { withRequestTimeout, requestTimeoutMs } from './timeouts.ts';
@@ -183,7 +190,8 @@ export class PostgresDestination implements BatchDestination {
       throwIfFailed(
         await runPipeline(opened.client, [...this.#move('none', '', ''), this.#insertion(table, '[]')]),
       );
-      if (this.#opened === opened) this.#ready = { opened, table, rows: new RowEncoder(table, this.#payloads) };
+      if (this.#opened === opened)
+        this.#ready = { opened, table, rows: new RowEncoder(table, this.#payloads) };
       return position;
     };
     this.#ready = null;

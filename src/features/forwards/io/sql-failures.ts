@@ -2,7 +2,14 @@
 import { errorCode, errorText } from '../../../base/index.ts';
 import type { ForwardFailure } from '../core/index.ts';
 import { DestinationTimeoutError } from './timeouts.ts';
-import { connectionFailure, temporaryFailure, throttledFailure, messageFailure, setupFailure, forwardFailure } from './failures.ts';
+import {
+  connectionFailure,
+  temporaryFailure,
+  throttledFailure,
+  messageFailure,
+  setupFailure,
+  forwardFailure,
+} from './failures.ts';
 
 /** The database, for display. `redact`: returns the start of a text without the password. */
 export type DatabaseLabel = Readonly<{ name: string; redact: (text: string) => string }>;
@@ -42,10 +49,16 @@ export function sqlOpenFailure(database: DatabaseLabel, error: unknown): Forward
   if (!isFromDatabase(error)) return withoutCode(database, error);
   const code = errorCode(error) ?? '';
   if (code === READ_ONLY)
-    return temporaryFailure(`${database.name} is read-only`, 'Check which server of the database is the primary');
+    return temporaryFailure(
+      `${database.name} is read-only`,
+      'Check which server of the database is the primary',
+    );
   const why = `${database.name}: ${database.redact(error.message)}`;
   if (KINDS.some(([codes]) => codes.test(code))) return temporaryFailure(why);
-  return setupFailure(why, REMEDIES[code] ?? REMEDIES[code.slice(0, 2)] ?? 'Check the settings of the database');
+  return setupFailure(
+    why,
+    REMEDIES[code] ?? REMEDIES[code.slice(0, 2)] ?? 'Check the settings of the database',
+  );
 }
 
 /** For an error of a statement with rows. The same statement has worked without rows. */
@@ -56,10 +69,14 @@ export function sqlInsertFailure(database: DatabaseLabel, error: unknown): Forwa
   if (!isFromDatabase(error))
     return /^(ETIMEDOUT|E(HOST|NET)(UNREACH|DOWN))$/.test(code)
       ? connectionFailure(name, error)
-      : forwardFailure('unclear', `the connection to ${name} ended during an insert: ${redact(errorText(error))}`);
+      : forwardFailure(
+          'unclear',
+          `the connection to ${name} ended during an insert: ${redact(errorText(error))}`,
+        );
   const kind = KINDS.find(([codes]) => codes.test(code))?.[1];
   // A policy for rows refuses with the code of a missing permission.
-  if (kind === 'message' || error.routine === 'ExecWithCheckOptions') return messageFailure(redact(error.message));
+  if (kind === 'message' || error.routine === 'ExecWithCheckOptions')
+    return messageFailure(redact(error.message));
   const failure = sqlOpenFailure(database, error);
   // A trigger can fail with any code, and perhaps only for some rows.
   const isOfTable = code === READ_ONLY || (/^(42|3F)/.test(code) && error.where === undefined);

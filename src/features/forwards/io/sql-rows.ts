@@ -1,5 +1,5 @@
 /** Makes rows of messages, as JSON that contains only the values that the columns take. */
-import type { OutboundMessage } from '../../../ports/index.ts';
+import type { OutboundMessage } from '../ports.ts';
 import { ForwardRequestBody, type ByteChunks } from './request-body.ts';
 import { JsonPaths, kindOfValue, type JsonPathsResult, type JsonPart } from './json-paths.ts';
 import { bomLength, NESTING_MAX } from './json-scan.ts';
@@ -11,7 +11,7 @@ import { SLICE_BYTES, awaitCpuBudget } from './cpu-budget.ts';
 
 /** A message that can't become a row. */
 export class BadMessageError extends Error {
-  override name = 'BadMessage';
+  override name = 'BadMessageError';
 }
 
 const DEFECTS: Readonly<Record<NonNullable<JsonPart['defect']>, string>> = {
@@ -80,7 +80,11 @@ export class RowEncoder {
     throw new BadMessageError(`the payload is ${kind} that has none of the values in sql.columns: ${names}`);
   }
 
-  #valueOf(column: SqlColumn, message: OutboundMessage, part: JsonPart | null = null): string | Promise<Value> {
+  #valueOf(
+    column: SqlColumn,
+    message: OutboundMessage,
+    part: JsonPart | null = null,
+  ): string | Promise<Value> {
     const { source } = column;
     switch (source.kind) {
       case 'time':

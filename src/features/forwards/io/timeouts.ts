@@ -8,7 +8,7 @@ export const requestTimeoutMs = (ackTimeout: number, messages: number, bytes: nu
   ackTimeout + (messages === 1 ? Math.floor(bytes / BYTES_PER_MS_MIN) : 0);
 
 export class DestinationTimeoutError extends Error {
-  override name = 'TimedOut';
+  override name = 'DestinationTimeoutError';
   readonly code = 'ETIMEDOUT';
 
   constructor(ms: number) {

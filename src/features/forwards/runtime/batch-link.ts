@@ -14,7 +14,7 @@ import {
   type ForwardFailure,
 } from '../core/index.ts';
 import type { Forward } from '../options.ts';
-import type { BatchDestination, Forwarding, OutboundMessage, PutResult } from '../../../ports/index.ts';
+import type { BatchDestination, Forwarding, OutboundMessage, PutResult } from '../ports.ts';
 import type { ReplicatedMetadata } from '../../../runtime/metadata/index.ts';
 import { BatchSize } from './batch-size.ts';
 import { BacklogThrottle } from './backlog-throttle.ts';
@@ -327,9 +327,19 @@ class BatchLink implements ForwardLink {
 
   #savePosition(isNow = false): void {
     const { clock, now, isHoldingBack } = this.#deps;
-    if (this.#at === null || isHoldingBack() || (!isNow && clock.now() < this.#positionSavedAt + SAVE_POSITION_MS)) return;
+    if (
+      this.#at === null ||
+      isHoldingBack() ||
+      (!isNow && clock.now() < this.#positionSavedAt + SAVE_POSITION_MS)
+    )
+      return;
     this.#positionSavedAt = clock.now();
-    this.#batchDeps.metadata.write(this.#positionKey, `${positionText(this.#at)} ${now()}`, null, () => undefined);
+    this.#batchDeps.metadata.write(
+      this.#positionKey,
+      `${positionText(this.#at)} ${now()}`,
+      null,
+      () => undefined,
+    );
   }
 
   /** Warns if the other system has lost messages that it had confirmed. They are not in the queue any more. */

@@ -95,7 +95,10 @@ export class DiskQuota {
     const { broker, clock, disks } = this.#deps;
     this.#queues = broker.queues
       .all()
-      .filter(({ name, settings }) => settings.readers === 'server' || name.startsWith(deadLetterQueueOf(forwardQueueName(''))));
+      .filter(
+        ({ name, settings }) =>
+          settings.readers === 'server' || name.startsWith(deadLetterQueueOf(forwardQueueName(''))),
+      );
     if (this.#queues.length === 0) return;
     this.#sizes = [this.#bytes, ...this.#sizes].slice(0, CHECKS_KEPT);
     // A disk still counts messages that were dropped a moment ago. They must not be paid for twice.

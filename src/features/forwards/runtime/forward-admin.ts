@@ -7,9 +7,15 @@ import {
   type DeclaredQueueView,
 } from '../../../core/broker/index.ts';
 import { destinationKindOf, unexpectedFailure } from '../core/index.ts';
-import type { ForwardTarget, ConnectionTestResult } from '../../../ports/index.ts';
+import type { ForwardTarget, ConnectionTestResult } from '../ports.ts';
 import { requeueDeadLetters, type DropTotals } from '../../../runtime/queues/index.ts';
-import type { ForwardStatus, ForwardState, MoveResult, StandbyForwardsReport, RefusalReason } from './forward-status.ts';
+import type {
+  ForwardStatus,
+  ForwardState,
+  MoveResult,
+  StandbyForwardsReport,
+  RefusalReason,
+} from './forward-status.ts';
 import { forwardQueueName } from './flow-meter.ts';
 import type { ForwardManager } from './forward-manager.ts';
 import { testMqttConnection } from './mqtt/test-connection.ts';
@@ -112,7 +118,11 @@ export class ForwardAdmin {
     // Some may come back in the meantime.
     const through = deadLetters.queue.next;
     for (let messages = 0; ;) {
-      const { count, next } = await requeueDeadLetters({ broker: deps.broker, propose }, forwardQueueName(name), through);
+      const { count, next } = await requeueDeadLetters(
+        { broker: deps.broker, propose },
+        forwardQueueName(name),
+        through,
+      );
       messages += count;
       if (next !== 'more') return { messages, isFull: next === 'full' };
     }

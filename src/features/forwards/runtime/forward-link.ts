@@ -4,7 +4,7 @@
 import type { Clock, Random } from '../../../base/index.ts';
 import type { Message, Op, OpOutcome, Session } from '../../../core/broker/index.ts';
 import type { ForwardPosition, ForwardFailure } from '../core/index.ts';
-import type { ForwardTarget } from '../../../ports/index.ts';
+import type { ForwardTarget } from '../ports.ts';
 import type { ForwardMetadata } from './forward-metadata.ts';
 import type { MessageRetryPolicy } from './message-retry-policy.ts';
 

@@ -9,7 +9,8 @@ import {
 } from '../../../core/broker/index.ts';
 import { kindOfForward, type ForwardPosition } from '../core/index.ts';
 import type { Forward, Forwards as ForwardOptions } from '../options.ts';
-import type { Forwarding, DiskSpace, ForwardTarget } from '../../../ports/index.ts';
+import type { Forwarding, ForwardTarget } from '../ports.ts';
+import type { DiskSpace } from '../../../ports/index.ts';
 import type { BrokerPlugin, ConnectionContext } from '../../../runtime/connections/index.ts';
 import type { ReplicatedMetadata } from '../../../runtime/metadata/index.ts';
 import { MessageExpirySweep } from '../../../runtime/queues/index.ts';
@@ -48,7 +49,10 @@ export const forwardQueues = (forwards: ForwardOptions): DeclaredQueue[] =>
         name: forwardQueueName(name),
         settings: { readers: 'server', filters: forward.from, qos, bounds, failuresMax: 0 },
       },
-      { name: deadLetterQueueOf(forwardQueueName(name)), settings: { ...DEAD_LETTER_SETTINGS, bounds: deadLetters } },
+      {
+        name: deadLetterQueueOf(forwardQueueName(name)),
+        settings: { ...DEAD_LETTER_SETTINGS, bounds: deadLetters },
+      },
     ];
   });
 
@@ -123,7 +127,8 @@ export class ForwardManager implements BrokerPlugin {
   declared(): void {
     const { forwards, broker } = this.deps;
     for (const [name, forward] of Object.entries(forwards)) {
-      const reader = this.isServing && !this.running.has(name) ? broker.attachReader(forwardQueueName(name)) : null;
+      const reader =
+        this.isServing && !this.running.has(name) ? broker.attachReader(forwardQueueName(name)) : null;
       if (reader === null) continue;
       const forwarder = new Forwarder(this.#forwarderDeps(name, forward), reader);
       this.running.set(name, forwarder);

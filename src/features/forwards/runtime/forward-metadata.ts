@@ -36,7 +36,10 @@ export class ForwardMetadata {
   get content(): StoredForwardState {
     try {
       // Written by `update`, perhaps of another release.
-      return { ...INITIAL_STATE, ...(JSON.parse(this.#metadata.read(this.#key) ?? '{}') as Partial<StoredForwardState>) };
+      return {
+        ...INITIAL_STATE,
+        ...(JSON.parse(this.#metadata.read(this.#key) ?? '{}') as Partial<StoredForwardState>),
+      };
     } catch {
       return INITIAL_STATE;
     }

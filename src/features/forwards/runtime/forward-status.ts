@@ -44,7 +44,10 @@ export type ForwardStatus = Readonly<{
 }>;
 
 /** What the active server must know about the standby. `unreachable`: the reasons, by the name of the forward. */
-export type StandbyForwardsReport = Readonly<{ disk: DiskUsage | null; unreachable: Readonly<Record<string, string>> }>;
+export type StandbyForwardsReport = Readonly<{
+  disk: DiskUsage | null;
+  unreachable: Readonly<Record<string, string>>;
+}>;
 
 /** Null: done. Otherwise the reason why it was refused. */
 export type RefusalReason = string | null;

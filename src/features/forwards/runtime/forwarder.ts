@@ -32,7 +32,10 @@ export type ForwarderDeps = Readonly<{
   /** The epoch of this server's claim, and the last one in which an operator forced the pair. */
   epochs: () => Readonly<{ current: number; forced: number }>;
 }> &
-  Pick<ForwardLinkDeps, 'pair' | 'now' | 'published' | 'positionOf' | 'propose' | 'proposeLater' | 'isHoldingBack'>;
+  Pick<
+    ForwardLinkDeps,
+    'pair' | 'now' | 'published' | 'positionOf' | 'propose' | 'proposeLater' | 'isHoldingBack'
+  >;
 
 export class Forwarder {
   readonly #deps: ForwarderDeps;
@@ -250,7 +253,8 @@ export class Forwarder {
 
   #expire(numbers: readonly number[]): void {
     const { name } = this.#deps.target;
-    if (numbers.length > 0) dropMessages(this.#deps, { name: forwardQueueName(name), reason: 'expired' }, numbers, null);
+    if (numbers.length > 0)
+      dropMessages(this.#deps, { name: forwardQueueName(name), reason: 'expired' }, numbers, null);
   }
 
   #closeLink(): void {
@@ -294,7 +298,11 @@ export class Forwarder {
     const { clock, target, now } = this.#deps;
     const { ageMax } = target.forward.limits;
     const isOld = ({ arrivedAt = Infinity }: Message): boolean => ageMax > 0 && arrivedAt + ageMax <= now();
-    if (!dropOldestMessages(this.#deps, { name: forwardQueueName(target.name), reason: 'age' }, isOld, () => this.#dropOld()))
+    if (
+      !dropOldestMessages(this.#deps, { name: forwardQueueName(target.name), reason: 'age' }, isOld, () =>
+        this.#dropOld(),
+      )
+    )
       this.#cancelAgeCheck = clock.after(CHECK_MS, () => this.#dropOld());
   }
 }

@@ -4,7 +4,7 @@ import type { DeclaredQueue } from '../../../core/broker/index.ts';
 import type { Forwards as ForwardOptions } from '../options.ts';
 import { seq } from '../../../core/pair/index.ts';
 import { epochAt } from '../../../core/replication/index.ts';
-import type { Forwarding } from '../../../ports/index.ts';
+import type { Forwarding } from '../ports.ts';
 import type { ConnectionContext } from '../../../runtime/connections/index.ts';
 import type { PluginHost, ServerPlugin } from '../../../runtime/server/index.ts';
 import { ForwardAdmin } from './forward-admin.ts';

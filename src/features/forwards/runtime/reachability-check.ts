@@ -4,12 +4,16 @@
  */
 import type { Cancel, Clock } from '../../../base/index.ts';
 import { unexpectedFailure } from '../core/index.ts';
-import type { Forwarding, ForwardTarget } from '../../../ports/index.ts';
+import type { Forwarding, ForwardTarget } from '../ports.ts';
 
 /** The second interval applies after a failure, so that a fix is noticed soon. */
 const [CHECK_MS, RETRY_MS] = [300_000, 30_000] as const;
 
-export type ReachabilityCheckDeps = Readonly<{ targets: readonly ForwardTarget[]; forwarding: Forwarding; clock: Clock }>;
+export type ReachabilityCheckDeps = Readonly<{
+  targets: readonly ForwardTarget[];
+  forwarding: Forwarding;
+  clock: Clock;
+}>;
 
 export class ReachabilityCheck {
   readonly #deps: ReachabilityCheckDeps;

@@ -3,7 +3,7 @@ import { errorText } from '../../../base/index.ts';
 import { okFinding, errorFinding, warningFinding, type Finding } from '../../../core/doctor/index.ts';
 import { openForwarding } from '../io/index.ts';
 import { readFile } from '../../../io/side-process/index.ts';
-import type { Forwarding } from '../../../ports/index.ts';
+import type { Forwarding } from '../ports.ts';
 import type { Profile } from '../../../profile/index.ts';
 
 type Forwards = Profile['forwards'];

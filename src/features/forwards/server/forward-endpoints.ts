@@ -9,9 +9,18 @@ import { forwardQueueName } from '../runtime/index.ts';
 import { withCommitTimeout, unconfirmedResult } from '../../../server/commit-timeout.ts';
 import { forwardApiErrors } from '../../../server/errors.ts';
 import type { ServerContext } from '../../../server/context.ts';
-import { deadLetterSchema, DEAD_LETTERS_SHOWN_MAX, listDeadLetters } from '../../../server/api/dead-letters.ts';
+import {
+  deadLetterSchema,
+  DEAD_LETTERS_SHOWN_MAX,
+  listDeadLetters,
+} from '../../../server/api/dead-letters.ts';
 import { doneResult, endpoint, refusedResult } from '../../../server/api/admin-endpoint.ts';
-import { fillSchema, queueFacts, queueFactsIn, type QueueReportDeps } from '../../../server/api/queue-facts.ts';
+import {
+  fillSchema,
+  queueFacts,
+  queueFactsIn,
+  type QueueReportDeps,
+} from '../../../server/api/queue-facts.ts';
 
 /** A queue that takes longer than this to fill is treated as never filling. */
 const TIME_TO_FULL_MS_MAX = 365 * 86_400_000;
@@ -76,7 +85,9 @@ export function forwardReportsOf(server: QueueReportDeps & Pick<ServerContext, '
 export const forwardsEndpoint = endpoint({
   role: 'look',
   meaning: 'Lists the forwards with their states, and the messages that were set aside.',
-  query: { aside: `name of a forward: adds the oldest ${DEAD_LETTERS_SHOWN_MAX} of its messages that were set aside` },
+  query: {
+    aside: `name of a forward: adds the oldest ${DEAD_LETTERS_SHOWN_MAX} of its messages that were set aside`,
+  },
   responseSchema: z.object({
     isServing: z.boolean(),
     forwards: listOf(forwardSchema),

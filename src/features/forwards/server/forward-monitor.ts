@@ -4,7 +4,12 @@
  */
 import { minuteText, type Cancel, type Clock } from '../../../base/index.ts';
 import { totalOf, type Drops } from '../../../core/broker/index.ts';
-import { parseEvent, FORWARD_HOURS_MAX, type EventFields, type PairEvent } from '../../../core/events/index.ts';
+import {
+  parseEvent,
+  FORWARD_HOURS_MAX,
+  type EventFields,
+  type PairEvent,
+} from '../../../core/events/index.ts';
 import type { Triggers } from '../../alerts/options.ts';
 import { collectsNothing, dropReasonsText, notCollectedText } from '../../../core/verdict/index.ts';
 import type { ForwardAdmin, ForwardStatus } from '../runtime/index.ts';
@@ -76,7 +81,8 @@ export class ForwardMonitor {
     this.#observation.clear();
     const { metadata, recorder } = this.#deps;
     if (isServing) {
-      for (const reported of parseReported(metadata.read(METADATA_KEY))) this.#reported.set(reported.event.fields.forward, reported);
+      for (const reported of parseReported(metadata.read(METADATA_KEY)))
+        this.#reported.set(reported.event.fields.forward, reported);
       this.#schedulePoll();
     }
     // Only the active server knows the state of the forwards.
@@ -103,7 +109,12 @@ export class ForwardMonitor {
       this.#reported.delete(name);
     }
     if (news + ended.length > 0)
-      metadata.write(METADATA_KEY, JSON.stringify([...this.#reported.values()]), RETENTION_MS, () => undefined);
+      metadata.write(
+        METADATA_KEY,
+        JSON.stringify([...this.#reported.values()]),
+        RETENTION_MS,
+        () => undefined,
+      );
   }
 
   /** Returns true if it has reported something. */

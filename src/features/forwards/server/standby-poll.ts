@@ -30,7 +30,8 @@ export function pollStandbyForwards({ pair, rpc, forwards, clock }: StandbyPollD
     polledAt = clock.now();
     const response = await rpc.request(SUBJECT, {});
     // From `standbyReport` of the other server.
-    if (response.kind === 'answered') forwards.setStandbyReport(response.value as StandbyForwardsReport | null);
+    if (response.kind === 'answered')
+      forwards.setStandbyReport(response.value as StandbyForwardsReport | null);
   };
   const schedule = (): Cancel =>
     clock.after(POLL_MS_MIN, () => {

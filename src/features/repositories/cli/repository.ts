@@ -155,7 +155,9 @@ const DETAILS_MAX = 20;
 function detailLines({ different, leftOut }: RepositoryRow): string[] {
   const lines = [
     ...different.paths.map((path) => `differs: ${quoteClientId(path)}`),
-    ...Object.entries(leftOut).map(([path, why]) => `not copied: ${quoteClientId(path)}: ${stripUnprintable(why)}`),
+    ...Object.entries(leftOut).map(
+      ([path, why]) => `not copied: ${quoteClientId(path)}: ${stripUnprintable(why)}`,
+    ),
   ];
   const more = different.count + Object.keys(leftOut).length - Math.min(lines.length, DETAILS_MAX);
   return [...lines.slice(0, DETAILS_MAX), ...(more > 0 ? [`and ${more} more`] : [])].map(
@@ -180,7 +182,9 @@ async function syncAndWait(
         view: repositories.find((one) => one.name === name),
       }),
     );
-    const text = views.map(({ server, view }) => `${server}: ${stripUnprintable(view?.text ?? 'unknown')}`).join('; ');
+    const text = views
+      .map(({ server, view }) => `${server}: ${stripUnprintable(view?.text ?? 'unknown')}`)
+      .join('; ');
     const hasChanged = text !== lastText;
     if (hasChanged) [lastText, last] = [text, performance.now()];
     const isDone = views.every(
@@ -206,7 +210,8 @@ async function syncAndWait(
 const isInSync = ({ state, sync }: RepositoryRow): boolean =>
   ['alike', 'shared', 'empty'].includes(state) || (state === 'changed' && sync !== 'full');
 
-type SetAside = Extract<RepositoriesResponse, { files: unknown }>['files'][number] & Readonly<{ server: ServerName }>;
+type SetAside = Extract<RepositoriesResponse, { files: unknown }>['files'][number] &
+  Readonly<{ server: ServerName }>;
 
 /** Returns an empty list if the server is not responding. */
 async function asideOf(client: ServerClient, name: string): Promise<SetAside[]> {
@@ -234,7 +239,9 @@ async function restoreFile(
   const request: RepositoryRequest = { type: 'take', name, path, batch, rights, from };
   // The standby refuses this.
   const reports = await Promise.all(
-    clients.map((client) => client.post('/repositories', request).catch((error: unknown) => noResponse(error))),
+    clients.map((client) =>
+      client.post('/repositories', request).catch((error: unknown) => noResponse(error)),
+    ),
   );
   if (reports.some(({ kind }) => kind === 'done'))
     console.log(`restored ${quoteClientId(path)} in ${name} from the ${from}`);

@@ -74,7 +74,8 @@ function patternIssues(
   return wrong.map((found) => ({ path, found, wanted, isWarning: true }));
 }
 
-const isWithin = (path: string, directory: string): boolean => `${plain(path)}/`.startsWith(`${plain(directory)}/`);
+const isWithin = (path: string, directory: string): boolean =>
+  `${plain(path)}/`.startsWith(`${plain(directory)}/`);
 const plain = (path: string): string =>
   path
     .replace(/^\.\//, '')

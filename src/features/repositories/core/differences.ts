@@ -59,13 +59,18 @@ export function* differences(
     const row = list.get(path) ?? null;
     // An earlier release created the directories of its copies with these permissions, so they were not set
     // deliberately. Those on the other server may be stricter.
-    if (row === null && rights === scan.defaultPermissions && (listed ??= yield* directoriesIn(list)).has(path))
+    if (
+      row === null &&
+      rights === scan.defaultPermissions &&
+      (listed ??= yield* directoriesIn(list)).has(path)
+    )
       continue;
     if (row?.rights !== rights && !scan.leftOut.has(path))
       found.push({ path, row, stat: { print: '', size: 0, rights }, hash: NO_CONTENT });
   }
   const isUnknown = (path: string): boolean =>
-    scan.leftOut.has(path) || scan.unread.some((directory) => directory === '' || path.startsWith(`${directory}/`));
+    scan.leftOut.has(path) ||
+    scan.unread.some((directory) => directory === '' || path.startsWith(`${directory}/`));
   for (const [path, row] of list) {
     yield;
     if (!scan.files.has(path) && !scan.directories.has(path) && !isUnknown(path))
@@ -78,7 +83,8 @@ export function* differences(
  * Returns false for a directory that is not in the list. Lists of earlier releases have no directories, and
  * those with unlisted files are removed with these files.
  */
-export const concernsManifest = ({ path, row }: Difference): boolean => row !== null || !isDirectoryPath(path);
+export const concernsManifest = ({ path, row }: Difference): boolean =>
+  row !== null || !isDirectoryPath(path);
 
 /** For a difference whose file has been read. */
 export const matchesEntry = ({ row, stat, hash }: Difference): boolean =>

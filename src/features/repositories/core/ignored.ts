@@ -34,7 +34,8 @@ export function pathMatcher(given: readonly string[]): (path: string) => boolean
     return (
       parts.some((part) => names.some((name) => matchesGlob(part, name))) ||
       anchored.some(
-        (segments) => segments.length <= parts.length && segments.every((name, at) => matchesGlob(parts[at] ?? '', name)),
+        (segments) =>
+          segments.length <= parts.length && segments.every((name, at) => matchesGlob(parts[at] ?? '', name)),
       )
     );
   };

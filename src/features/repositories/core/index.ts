@@ -3,7 +3,14 @@
  * which changes are complete, and what to publish and install. They have no side effects; `features/repositories/runtime`
  * executes the decisions.
  */
-export { differences, concernsManifest, matchesEntry, type Difference, type FileStat, type ScanResult } from './differences.ts';
+export {
+  differences,
+  concernsManifest,
+  matchesEntry,
+  type Difference,
+  type FileStat,
+  type ScanResult,
+} from './differences.ts';
 export {
   manifestFileCount,
   parentDirectoriesOf,

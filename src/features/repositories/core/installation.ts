@@ -15,7 +15,11 @@ import type { ChunkedWork } from './chunked-work.ts';
 export type FileOrigin = 'known' | 'foreign';
 
 export type FileMove = Readonly<
-  | { type: 'place'; row: ManifestEntry; /** The file now at that path; null if none. */ former: FileOrigin | null }
+  | {
+      type: 'place';
+      row: ManifestEntry;
+      /** The file now at that path; null if none. */ former: FileOrigin | null;
+    }
   | { type: 'remove'; path: string; former: FileOrigin }
 >;
 

@@ -83,7 +83,10 @@ export function* directoriesIn(list: Manifest): ChunkedWork<ReadonlySet<string>>
  * `directories`: permissions of the directories that contain the file, if no earlier line has given them. Empty
  * if the list has none.
  */
-export const manifestLine = ({ path, hash, size, rights }: ManifestEntry, directories: readonly string[] = []): string =>
+export const manifestLine = (
+  { path, hash, size, rights }: ManifestEntry,
+  directories: readonly string[] = [],
+): string =>
   JSON.stringify([
     path,
     hash,
@@ -110,7 +113,9 @@ export function parseManifestLine(line: string): ManifestEntry[] {
   if (!isRow || why !== null) throw new Error(`the list has an invalid line: ${why ?? ''}`);
   const file = { path, hash, size, rights };
   if (typeof directories !== 'string') return [file];
-  const permissions = directories.split('/').map((one) => (one !== LINK && isValidPermissions(one) ? one : ''));
+  const permissions = directories
+    .split('/')
+    .map((one) => (one !== LINK && isValidPermissions(one) ? one : ''));
   const rows = Array.from(parentDirectoriesOf(path), (directory, at) => ({
     path: directory,
     hash: NO_CONTENT,

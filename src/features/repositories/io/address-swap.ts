@@ -1,6 +1,6 @@
 /** Swaps addresses in text files, between the form on this disk and the form that both servers know. */
 import { createHash } from 'node:crypto';
-import type { FileContent } from '../../../ports/index.ts';
+import type { FileContent } from '../ports.ts';
 import { open, readFile } from '../../../io/side-process/index.ts';
 
 export type TextSwap = Readonly<{ isIn: (path: string) => boolean; swap: (text: string) => string }>;

@@ -5,7 +5,7 @@
  */
 import { dirname, join } from 'node:path';
 import { nullIfMissing, type Clock } from '../../../base/index.ts';
-import type { AsideTarget, FileContent, SetAsideFile } from '../../../ports/index.ts';
+import type { AsideTarget, FileContent, SetAsideFile } from '../ports.ts';
 import { chmod, lstat, mkdir, readdir, rm } from '../../../io/side-process/index.ts';
 import { readContent, fileStatOf } from './contents.ts';
 

@@ -125,7 +125,8 @@ export class BlockingReader implements DirectoryReader {
 
   #digestOf(file: number, { print: fingerprint }: FileStat): string | null {
     // Text after a space in a fingerprint describes how the file is read.
-    const isSame = (): boolean => fileStatOf(fstatSync(file, { bigint: true })).print === fingerprint.split(' ', 1)[0];
+    const isSame = (): boolean =>
+      fileStatOf(fstatSync(file, { bigint: true })).print === fingerprint.split(' ', 1)[0];
     if (!isSame()) return null;
     const digest = createHash('sha256');
     const piece = (this.#piece ??= Buffer.alloc(PIECE_BYTES));

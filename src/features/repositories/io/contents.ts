@@ -2,7 +2,8 @@
 import { constants, type BigIntStats } from 'node:fs';
 import { errorCode } from '../../../base/index.ts';
 import { LINK, type FileStat } from '../core/index.ts';
-import type { Bytes, FileContent } from '../../../ports/index.ts';
+import type { Bytes } from '../../../ports/index.ts';
+import type { FileContent } from '../ports.ts';
 import { copyFile, lstat, open, readlink } from '../../../io/side-process/index.ts';
 
 /** Hashing a piece of this size delays messages by a tenth of a millisecond. */

@@ -120,7 +120,11 @@ export class DirectoryScanner {
     };
   }
 
-  async #scanIfChanged(directory: string, found: DirectoryFingerprint | undefined, isFull: boolean): Promise<DirectoryScan> {
+  async #scanIfChanged(
+    directory: string,
+    found: DirectoryFingerprint | undefined,
+    isFull: boolean,
+  ): Promise<DirectoryScan> {
     const { print: fingerprint, code } = found ?? { print: '', code: 'ENOENT' };
     if (code !== '') throw Object.assign(new Error(code), { code });
     const { watchers } = this.#deps;

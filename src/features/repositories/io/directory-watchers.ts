@@ -65,7 +65,8 @@ export class DirectoryWatchers {
     const { path, isIgnored } = this.#deps;
     try {
       const watcher = watch(join(path, directory), { persistent: false }, (_, name) => {
-        if (name === null || !isIgnored(directory === '' ? name : `${directory}/${name}`)) this.markChanged(directory);
+        if (name === null || !isIgnored(directory === '' ? name : `${directory}/${name}`))
+          this.markChanged(directory);
       });
       watcher.on('error', () => {
         watcher.close();

@@ -11,7 +11,8 @@ import { createHash } from 'node:crypto';
 import { dirname, join } from 'node:path';
 import { nullIfMissing, type Cancel, type Clock } from '../../../base/index.ts';
 import { LINK, OWN_DIRECTORY, type ManifestEntry, type FileStat, type ScanResult } from '../core/index.ts';
-import type { AsideTarget, Bytes, FileContent, SyncedDirectory, DirectoryMarker, SetAsideFile } from '../../../ports/index.ts';
+import type { AsideTarget, FileContent, SyncedDirectory, DirectoryMarker, SetAsideFile } from '../ports.ts';
+import type { Bytes } from '../../../ports/index.ts';
 import {
   access,
   chmod,
@@ -296,9 +297,7 @@ export class DiskDirectory implements SyncedDirectory {
 
   /** Returns the form of the file that the other server knows; null if it is the same as here. */
   async #otherForm(path: string, { size, rights }: FileStat): Promise<Buffer | null> {
-    return rights === LINK || !this.#isSwapped(path)
-      ? null
-      : this.#formOf(join(this.#deps.path, path), size);
+    return rights === LINK || !this.#isSwapped(path) ? null : this.#formOf(join(this.#deps.path, path), size);
   }
 
   async #formOf(file: string, size: number): Promise<Buffer | null> {

@@ -32,7 +32,10 @@ export class ReadingThread implements DirectoryReader {
     return this.#request('sync', args);
   }
 
-  #request<T>(call: keyof DirectoryReader, args: readonly [string | readonly string[], ...unknown[]]): Promise<T> {
+  #request<T>(
+    call: keyof DirectoryReader,
+    args: readonly [string | readonly string[], ...unknown[]],
+  ): Promise<T> {
     // The cast is safe, because the thread has the same functions with the same types.
     const response = this.#calls.request(call, args) as Promise<T>;
     const [path] = [args[0]].flat();

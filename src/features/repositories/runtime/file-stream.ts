@@ -1,5 +1,6 @@
 /** Sends several files in one stream of bytes. Each file has a line with its hash and size, followed by its content. */
-import type { Bytes, FileContent } from '../../../ports/index.ts';
+import type { Bytes } from '../../../ports/index.ts';
+import type { FileContent } from '../ports.ts';
 
 export type SentFile = Readonly<{ hash: string; content: FileContent }>;
 

@@ -16,7 +16,7 @@ import {
   type ChangeDebouncer,
 } from '../core/index.ts';
 import type { SyncKind } from '../options.ts';
-import type { SyncedDirectory } from '../../../ports/index.ts';
+import type { SyncedDirectory } from '../ports.ts';
 import { ContentLostError, type Installer } from './installer.ts';
 import type { Inventory } from './inventory.ts';
 import { enforceRepositoryLimits } from './limits.ts';
@@ -95,7 +95,8 @@ export async function fillFromPeer(
   const marker = await directory.marker();
   const changes = await inventory.differences(list);
   if (!isReplacing && (await hasOwnFiles(deps))) return false;
-  if (marker.isFilling !== true && !changes.some(concernsManifest)) throw new Error(keepsChangingText(other, why));
+  if (marker.isFilling !== true && !changes.some(concernsManifest))
+    throw new Error(keepsChangingText(other, why));
   // After a crash, a partial copy must not count as this server's own files.
   await directory.setMarker({ ...marker, isFilling: true });
   task.throwIfEnded();

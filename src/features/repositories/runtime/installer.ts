@@ -19,7 +19,8 @@ import {
   type ChunkedWork,
 } from '../core/index.ts';
 import type { SyncKind } from '../options.ts';
-import type { Bytes, FileContent, SyncedDirectory } from '../../../ports/index.ts';
+import type { Bytes } from '../../../ports/index.ts';
+import type { FileContent, SyncedDirectory } from '../ports.ts';
 import { decodeFiles } from './file-stream.ts';
 import type { Inventory } from './inventory.ts';
 import { timeSliced } from './time-slice.ts';
@@ -69,7 +70,9 @@ export class Installer {
   /** Returns this server's copy of the list, or fetches the other server's. Null gives an empty list. */
   async list(hash: string | null): Promise<Manifest> {
     const { inventory, fetchManifest } = this.#deps;
-    return (await inventory.list(hash)) ?? inventory.receiveManifest(hash ?? '', await fetchManifest(hash ?? ''));
+    return (
+      (await inventory.list(hash)) ?? inventory.receiveManifest(hash ?? '', await fetchManifest(hash ?? ''))
+    );
   }
 
   /**
@@ -162,7 +165,8 @@ export class Installer {
     if (coming.length === 0) return moves;
     const links = new Map(inventory.links);
     for (const move of moves) links.delete(pathOfMove(move));
-    for (const { path, hash } of coming) links.set(path, await linkTargetOf(await directory.readStaged(hash)));
+    for (const { path, hash } of coming)
+      links.set(path, await linkTargetOf(await directory.readStaged(hash)));
     const refused = new Set<string>();
     for (const { path } of coming) {
       const why = whyInvalidLink(path, links.get(path) ?? '', (other) => links.get(other));
@@ -233,7 +237,10 @@ function* usesOf(installs: readonly Readonly<{ row: ManifestEntry }>[]): Chunked
   return uses;
 }
 
-function* missingOf(moves: readonly FileMove[], staged: ReadonlySet<string>): ChunkedWork<Map<string, ManifestEntry>> {
+function* missingOf(
+  moves: readonly FileMove[],
+  staged: ReadonlySet<string>,
+): ChunkedWork<Map<string, ManifestEntry>> {
   const missing = new Map<string, ManifestEntry>();
   for (const move of moves) {
     yield;

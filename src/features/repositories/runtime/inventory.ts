@@ -18,7 +18,8 @@ import {
   type ScanResult,
   type ChunkedWork,
 } from '../core/index.ts';
-import type { Bytes, SyncedDirectory } from '../../../ports/index.ts';
+import type { Bytes } from '../../../ports/index.ts';
+import type { SyncedDirectory } from '../ports.ts';
 import { FILE_BYTES_MAX } from './limits.ts';
 import { timeSliced } from './time-slice.ts';
 

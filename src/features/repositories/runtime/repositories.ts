@@ -3,7 +3,12 @@ import type { PeerRpc } from '../../../ports/index.ts';
 import { encodeFiles } from './file-stream.ts';
 import { throttleTransfer, type FrameBacklog } from './transfer-throttle.ts';
 import type { AsideFileRef, RepositoryFileSync } from './repository-file-sync.ts';
-import { REPOSITORY_SUBJECTS, type StandbyChanges, type SyncOffer, type RepositoryView } from './repository-context.ts';
+import {
+  REPOSITORY_SUBJECTS,
+  type StandbyChanges,
+  type SyncOffer,
+  type RepositoryView,
+} from './repository-context.ts';
 import type { RepositoryRole } from './role-task.ts';
 
 export class Repositories {

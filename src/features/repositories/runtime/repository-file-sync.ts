@@ -13,7 +13,8 @@ import {
   whyInvalidPath,
   type Manifest,
 } from '../core/index.ts';
-import type { Bytes, FileContent, SetAsideFile } from '../../../ports/index.ts';
+import type { Bytes } from '../../../ports/index.ts';
+import type { FileContent, SetAsideFile } from '../ports.ts';
 import { repositoryErrors } from './errors.ts';
 import { isFirstCopyDue } from './first-copy.ts';
 import { RepositoryFollower } from './repository-follower.ts';
@@ -162,7 +163,12 @@ export class RepositoryFileSync {
     const { settings, me, name } = this.#context;
     if (from !== null && settings.sync !== 'full' && !isFull)
       return `its \`sync\` is ${settings.sync}; add --whole`;
-    if (from !== null && from !== me && this.#task.role === 'serving' && this.#context.generationStore.read() !== null)
+    if (
+      from !== null &&
+      from !== me &&
+      this.#task.role === 'serving' &&
+      this.#context.generationStore.read() !== null
+    )
       return `both servers already have a copy, and the files on the ${me} take precedence because it is active. \`lockstep repository aside ${name}\` lists what was replaced`;
     if (from !== null) this.#first.from = from;
     if (isFull) this.#inventory.forget();
@@ -178,7 +184,8 @@ export class RepositoryFileSync {
     const { directory, generationStore } = this.#context;
     if (how === 'newFolder') await directory.renew();
     const current = generationStore.read();
-    if (how === 'asItIs') await directory.setMarker({ whole: current === null ? [] : [current.hash], begun: [] });
+    if (how === 'asItIs')
+      await directory.setMarker({ whole: current === null ? [] : [current.hash], begun: [] });
     this.#failures = 0;
     this.wake();
   }
@@ -219,7 +226,9 @@ export class RepositoryFileSync {
     const links = this.#inventory.links;
     const whyNot =
       row.rights === LINK
-        ? whyInvalidLink(row.path, await linkTargetOf(await directory.readStaged(hash)), (path) => links.get(path))
+        ? whyInvalidLink(row.path, await linkTargetOf(await directory.readStaged(hash)), (path) =>
+            links.get(path),
+          )
         : null;
     if (whyNot !== null) throw new Error(`that link is not copied: ${whyNot}`);
     await directory.install(row, { batch: batchAt(clock.wall()), former: 'foreign' }, true);

@@ -7,7 +7,13 @@ import { concernsManifest, ChangeDebouncer, type Generation } from '../core/inde
 import { repositoryErrors } from './errors.ts';
 import { ownFiles } from './first-copy.ts';
 import { ContentLostError } from './installer.ts';
-import { REPOSITORY_SUBJECTS, type StandbyChanges, type SyncOffer, type OfferResponse, type PassDeps } from './repository-context.ts';
+import {
+  REPOSITORY_SUBJECTS,
+  type StandbyChanges,
+  type SyncOffer,
+  type OfferResponse,
+  type PassDeps,
+} from './repository-context.ts';
 import { pathsText, syncStateText, uncopiedText } from './format.ts';
 import { timeSliced } from './time-slice.ts';
 
@@ -48,7 +54,8 @@ export class RepositoryFollower {
 
   /** Returns when to start the next pass; null to wait for an event. */
   async pass(): Promise<number | null> {
-    const { directory, generationStore, installer, task, updateView, settings, other, times, name } = this.#deps;
+    const { directory, generationStore, installer, task, updateView, settings, other, times, name } =
+      this.#deps;
     const offer = this.#offer;
     if (offer === null) {
       updateView(
@@ -136,7 +143,9 @@ export class RepositoryFollower {
     const list = await installer.list(current.hash);
     const changes = (await inventory.differences(list)).filter(concernsManifest);
     const isNew = !marker.whole.includes(current.hash);
-    const finished = isNew ? changes : await timeSliced(this.#debouncer.stableChanges(changes, clock.now()), clock);
+    const finished = isNew
+      ? changes
+      : await timeSliced(this.#debouncer.stableChanges(changes, clock.now()), clock);
     updateView({ generation: current.number, list, different: changes });
     if (isNew || finished.length > 0) {
       if (isNew) updateView({ state: 'copying', text: `is being updated to generation ${current.number}` });
@@ -145,7 +154,10 @@ export class RepositoryFollower {
       if (foreign.length > 0) this.#reportForeignChanges(foreign);
       if (isNew) {
         await directory.cleanUp([current.hash]);
-        log.write({ level: 'info', text: `Repository ${name}: generation ${current.number} is in place here` });
+        log.write({
+          level: 'info',
+          text: `Repository ${name}: generation ${current.number} is in place here`,
+        });
       }
     }
     const hasWorked = isNew || finished.length > 0;

@@ -18,7 +18,12 @@ import {
 } from '../core/index.ts';
 import { fillFromPeer, hasOwnFiles, undecidedText } from './first-copy.ts';
 import { enforceRepositoryLimits } from './limits.ts';
-import { REPOSITORY_SUBJECTS, type SyncOffer, type OfferResponse, type PassDeps } from './repository-context.ts';
+import {
+  REPOSITORY_SUBJECTS,
+  type SyncOffer,
+  type OfferResponse,
+  type PassDeps,
+} from './repository-context.ts';
 import { pluralText, syncStateText, uncopiedText } from './format.ts';
 import { timeSliced } from './time-slice.ts';
 
@@ -52,7 +57,18 @@ export class RepositoryPublisher {
 
   /** Returns when to start the next pass; null to wait for an event. */
   async pass(): Promise<number | null> {
-    const { directory, generationStore, inventory, installer, task, updateView, clock, settings, fullSync, name } = this.#deps;
+    const {
+      directory,
+      generationStore,
+      inventory,
+      installer,
+      task,
+      updateView,
+      clock,
+      settings,
+      fullSync,
+      name,
+    } = this.#deps;
     const marker = await directory.marker();
     const current = generationStore.read();
     const isComplete = current === null || marker.whole.includes(current.hash);
@@ -78,7 +94,8 @@ export class RepositoryPublisher {
     updateView({ generation: current?.number ?? 0, list, different: current === null ? [] : different });
     if (current === null && sync === 'full') {
       const isEmpty = marker.isFilling === true || inventory.files.size === 0;
-      if (isEmpty || next !== null) return this.#first(isEmpty ? EMPTY_MANIFEST : (next ?? EMPTY_MANIFEST), read);
+      if (isEmpty || next !== null)
+        return this.#first(isEmpty ? EMPTY_MANIFEST : (next ?? EMPTY_MANIFEST), read);
     }
     if (next === null && current === null) {
       this.#showUncopied(filesIn(changes));
@@ -170,7 +187,8 @@ export class RepositoryPublisher {
   }
 
   async #sendOffer(hash: string, changes: number, isFirst = false): Promise<OfferResult> {
-    const { rpc, task, updateView, name, generationStore, settings, directory, other, newId, fullSync } = this.#deps;
+    const { rpc, task, updateView, name, generationStore, settings, directory, other, newId, fullSync } =
+      this.#deps;
     const waiting =
       changes === 0 ? '' : `: ${pluralText(changes, 'change is pending', 'changes are pending')}`;
     if (task.peer === null) {

@@ -1,6 +1,13 @@
 /** Defines the endpoints that list and control repositories, which are directories that both servers keep in sync. */
 import * as z from 'zod';
-import { AdminError, adminErrors, listOf, resultSchema, serverNameSchema, timestamp } from '../../../admin/index.ts';
+import {
+  AdminError,
+  adminErrors,
+  listOf,
+  resultSchema,
+  serverNameSchema,
+  timestamp,
+} from '../../../admin/index.ts';
 import { errorText } from '../../../base/index.ts';
 import { doneResult, endpoint, refusedInThisState } from '../../../server/api/admin-endpoint.ts';
 
@@ -94,14 +101,14 @@ export const repositoryCommandEndpoint = endpoint({
   needsActive: ({ type }) => type === 'take',
   event: (body) => {
     // A path that doesn't exist may be any text.
-    const file =
-      body.type === 'take' ? `: ${JSON.stringify(body.path)} (set aside on the ${body.from})` : '';
+    const file = body.type === 'take' ? `: ${JSON.stringify(body.path)} (set aside on the ${body.from})` : '';
     return { order: 'repository', why: `${body.type} ${body.name}${file}` };
   },
   handle: async ({ profile, repositories, clock }, body) => {
     const repository = repositories.get(body.name);
     const at = clock.wall();
-    if (repository === null) return refusedInThisState(`the profile of this server has no repository ${body.name}`);
+    if (repository === null)
+      return refusedInThisState(`the profile of this server has no repository ${body.name}`);
     try {
       if (body.type === 'resume') await repository.resume(body.folder);
       else if (body.type === 'take') await repository.restore(body, body.from === profile.server);

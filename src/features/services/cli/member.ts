@@ -19,7 +19,13 @@ import { CliError, cliErrors } from '../../../cli/errors.ts';
 import { isHeld, WAIT_TEXT, waitUntilHeld } from './service-holds.ts';
 import { jsonText } from '../../../cli/terminal/json-text.ts';
 import { refuseWrongUser, securityWarningLines } from '../../../cli/lifecycle/serve.ts';
-import { memberFile, reachableHost, currentOperator, type ResponseOf, type ServerClient } from '../../../cli/target-options.ts';
+import {
+  memberFile,
+  reachableHost,
+  currentOperator,
+  type ResponseOf,
+  type ServerClient,
+} from '../../../cli/target-options.ts';
 
 type Options = Readonly<{ profile: string; set: readonly string[] }>;
 type ServiceRow = ResponseOf<'GET /services'>['services'][number];
@@ -62,7 +68,10 @@ function program(): Command {
     const profile = await loadProfile(source);
     const { serve } = await import('../../../cli/lifecycle/serve-process.ts');
     process.exit(
-      await serve({ profile, source, newPair: false }, await securityWarningLines(profile, memberFile(options.profile))),
+      await serve(
+        { profile, source, newPair: false },
+        await securityWarningLines(profile, memberFile(options.profile)),
+      ),
     );
   });
   add(made, 'status', 'show the registry and the services')

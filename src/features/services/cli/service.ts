@@ -1,7 +1,12 @@
 /** Manages services. One that an operator has stopped stays stopped after a takeover. */
 import type { Command } from 'commander';
 import { timeOfDay } from '../../../core/verdict/index.ts';
-import { sendToActive, readFromBoth, printRefusal, nullIfUnavailable } from '../../../cli/access/active-server.ts';
+import {
+  sendToActive,
+  readFromBoth,
+  printRefusal,
+  nullIfUnavailable,
+} from '../../../cli/access/active-server.ts';
 import { parseDuration } from '../../../cli/terminal/duration.ts';
 import { exitCode } from '../../../cli/exit-codes.ts';
 import { isHeld, WAIT_TEXT, waitUntilHeld } from './service-holds.ts';
@@ -45,14 +50,20 @@ export function addServiceCommand(program: Command): void {
         if (report.kind === 'done') return console.log(`${done} ${name}`);
         printRefusal(report);
       });
-  ownServerCommand(group, 'holds <name>', 'check whether this server has a service (exit code 0, otherwise 5)')
+  ownServerCommand(
+    group,
+    'holds <name>',
+    'check whether this server has a service (exit code 0, otherwise 5)',
+  )
     .option('--wait <time>', WAIT_TEXT, parseDuration, 0)
     .action(async (name: string, { on, wait, ...options }: On & Readonly<{ wait: number }>) => {
       const { own, peer } = clientsOf(await profileOf(on, options, 'look'));
       const row = await waitUntilHeld(name, wait, own, peer);
       if (isHeld(row)) return console.log(`${on} has ${name}, with token ${row.token}`);
       console.log(
-        row === undefined ? `${on} has no service ${name}` : `${on} does not have ${name}: ${describeState(row)}`,
+        row === undefined
+          ? `${on} has no service ${name}`
+          : `${on} does not have ${name}: ${describeState(row)}`,
       );
       process.exitCode = exitCode('refused');
     });
@@ -85,7 +96,11 @@ function linesOf({ primary, secondary }: Listings): string[] {
   const width = Math.max(...names.map(({ length }) => length));
   const on = (listing: ServicesListing | null, name: string): string => {
     const row = rows(listing).find((one) => one.name === name);
-    return listing === null ? 'not responding' : row === undefined ? 'not in its profile' : describeState(row);
+    return listing === null
+      ? 'not responding'
+      : row === undefined
+        ? 'not in its profile'
+        : describeState(row);
   };
   return names.map(
     (name) => `${name.padEnd(width)}  primary: ${on(primary, name)}; secondary: ${on(secondary, name)}`,

@@ -24,4 +24,9 @@ export { serviceStopMsMax } from './stop-order.ts';
 export { RegistryLease, type RegistryRow } from './registry-lease.ts';
 export { type RegistryOptions } from './registry-options.ts';
 export { type AddressOptions, type Addresses } from './address-options.ts';
-export { serviceLeaseMs, withoutRepositories, type ServiceOptions, type ServiceDefinitions } from './service-options.ts';
+export {
+  serviceLeaseMs,
+  withoutRepositories,
+  type ServiceOptions,
+  type ServiceDefinitions,
+} from './service-options.ts';

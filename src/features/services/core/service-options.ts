@@ -161,7 +161,11 @@ export function checkServices(
   ];
 }
 
-function dependencyIssues(name: string, services: ServiceDefinitions, repositories: readonly string[]): ServiceIssue[] {
+function dependencyIssues(
+  name: string,
+  services: ServiceDefinitions,
+  repositories: readonly string[],
+): ServiceIssue[] {
   const follows = (one: string): boolean => services[one]?.run === 'active';
   const names = Object.keys(services);
   const earlier = follows(name) ? names.slice(0, names.indexOf(name)).filter(follows) : [];
@@ -179,7 +183,10 @@ function dependencyIssues(name: string, services: ServiceDefinitions, repositori
  * Returns the services without the repositories in `needs`. If a repository and a service have the same name, it
  * means the repository.
  */
-export const withoutRepositories = (services: ServiceDefinitions, repositories: readonly string[]): ServiceDefinitions =>
+export const withoutRepositories = (
+  services: ServiceDefinitions,
+  repositories: readonly string[],
+): ServiceDefinitions =>
   Object.fromEntries(
     Object.entries(services).map(([name, service]) => [
       name,

@@ -169,7 +169,8 @@ export class ServiceScheduler {
     // The service has moved to another server, or an operator has stopped it, so earlier failures here don't
     // count any more.
     if (wasRequested) entry.outcome = null;
-    else if (token !== null && code === 0 && !isUnhealthy) entry.outcome = { token, state: 'done', until: Infinity };
+    else if (token !== null && code === 0 && !isUnhealthy)
+      entry.outcome = { token, state: 'done', until: Infinity };
     else if (token !== null) this.#recordFailure(entry, token, now);
     return entry.why;
   }
@@ -245,7 +246,8 @@ export class ServiceScheduler {
   ): Readonly<{ state: ServiceState; why: string }> {
     if (entry.isStuck) return { state: 'stuck', why: entry.whyStuck };
     if (entry.phase === 'running') return { state: 'runs', why: entry.failedChecks > 0 ? why : '' };
-    if (entry.phase === 'beginning' && entry.outcome?.token === token) return { state: entry.outcome.state, why };
+    if (entry.phase === 'beginning' && entry.outcome?.token === token)
+      return { state: entry.outcome.state, why };
     if (entry.phase !== 'idle') return { state: entry.phase === 'beginning' ? 'begins' : 'ends', why };
     if (!isWanted(entry, override))
       return {
@@ -396,5 +398,7 @@ const isOneShot = ({ options: { up } }: ServiceEntry): boolean => up.length > 0;
 const hasNewFiles = ({ newFiles }: ServiceEntry, now: number): boolean =>
   newFiles !== null && now - newFiles.at >= FILES_DEBOUNCE_MS;
 
-const isWanted = ({ options: { autostart } }: ServiceEntry, override: OperatorOverride | undefined): boolean =>
-  override === undefined ? autostart : override.is === 'started';
+const isWanted = (
+  { options: { autostart } }: ServiceEntry,
+  override: OperatorOverride | undefined,
+): boolean => (override === undefined ? autostart : override.is === 'started');

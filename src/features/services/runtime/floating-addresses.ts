@@ -5,7 +5,7 @@
 import type { Log } from '../../../base/index.ts';
 import type { EventPayload } from '../../../core/events/index.ts';
 import type { Addresses } from '../core/index.ts';
-import type { InterfaceAddress, Programs } from '../../../ports/index.ts';
+import type { InterfaceAddress, Programs } from '../ports/index.ts';
 import { serviceErrors } from './errors.ts';
 
 /** `is`: here, gone, foreign or failed. */

@@ -4,7 +4,7 @@
  */
 import { errorText, type Clock, type Log } from '../../../base/index.ts';
 import type { ProcessExit, ServiceOptions, ServiceDefinitions } from '../core/index.ts';
-import type { Inbox, ProgramSpec, ProgramEvents, Programs, TakenFile } from '../../../ports/index.ts';
+import type { Inbox, ProgramSpec, ProgramEvents, Programs, TakenFile } from '../ports/index.ts';
 import { serviceErrors } from './errors.ts';
 import { InboxService, type FileFailure } from './inbox-service.ts';
 

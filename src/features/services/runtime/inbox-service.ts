@@ -3,7 +3,7 @@
  * it. Each file is processed at least once, and never incomplete.
  */
 import { errorText, type Cancel, type Clock } from '../../../base/index.ts';
-import type { Inbox, TakenFile } from '../../../ports/index.ts';
+import type { Inbox, TakenFile } from '../ports/index.ts';
 
 const POLL_MS = 500;
 /** After this many failures, a file is set aside. */

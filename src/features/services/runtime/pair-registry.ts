@@ -5,7 +5,8 @@
  */
 import type { Clock } from '../../../base/index.ts';
 import type { RegistryRow } from '../core/index.ts';
-import type { PeerRpc, ServiceRegistry } from '../../../ports/index.ts';
+import type { PeerRpc } from '../../../ports/index.ts';
+import type { ServiceRegistry } from '../ports/index.ts';
 
 const SUBJECT = 'registry';
 const METADATA_KEY = 'registry';

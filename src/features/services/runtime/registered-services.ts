@@ -4,7 +4,7 @@
  */
 import { errorText, type Cancel, type Clock } from '../../../base/index.ts';
 import { RegistryLease } from '../core/index.ts';
-import type { ServiceRegistry } from '../../../ports/index.ts';
+import type { ServiceRegistry } from '../ports/index.ts';
 
 export type RegisteredServicesDeps = Readonly<{
   /** This server's name in the registry. */
@@ -37,7 +37,9 @@ export class RegisteredServices {
 
   constructor(deps: RegisteredServicesDeps) {
     this.#deps = deps;
-    this.#leases = new Map(deps.services.map((service) => [service, new RegistryLease(deps.me, deps.leaseMs)]));
+    this.#leases = new Map(
+      deps.services.map((service) => [service, new RegistryLease(deps.me, deps.leaseMs)]),
+    );
   }
 
   start(): void {

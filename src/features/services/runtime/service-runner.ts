@@ -17,7 +17,8 @@ import {
   type SchedulerInput,
   type OperatorOverride,
 } from '../core/index.ts';
-import type { PeerRpc, ProgramSpec, Programs, ServiceRegistry } from '../../../ports/index.ts';
+import type { PeerRpc } from '../../../ports/index.ts';
+import type { ProgramSpec, Programs, ServiceRegistry } from '../ports/index.ts';
 import { serviceErrors, type ServiceErrorCode } from './errors.ts';
 import { FloatingAddresses, type FloatingAddressStatus } from './floating-addresses.ts';
 import { nameOfOwner } from './pair-registry.ts';
@@ -324,7 +325,8 @@ export class ServiceRunner {
       case 'check': {
         const program = { ...this.#program(effect.name, options, 0), command: options.check, undo: null };
         void programs.healthCheck(program, options.checkTimeout).then((why) => {
-          if (why !== null) this.#warn('LS_SERVICE_UNWELL', serviceErrors.LS_SERVICE_UNWELL(effect.name, why));
+          if (why !== null)
+            this.#warn('LS_SERVICE_UNWELL', serviceErrors.LS_SERVICE_UNWELL(effect.name, why));
           this.#scheduler.onHealthCheck(effect.name, why, programs.now());
         });
         return;

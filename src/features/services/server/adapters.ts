@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
-import { DirectoryInbox } from '../../repositories/io/index.ts';
+import { DirectoryInbox } from '../io/inbox/index.ts';
 import { WardenPrograms, wardenProgram } from '../io/programs/index.ts';
 import { DatabaseRegistry, type DatabaseKind } from '../io/registry/index.ts';
 import type { Profile } from '../../../profile/index.ts';

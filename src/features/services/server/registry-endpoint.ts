@@ -41,7 +41,10 @@ export const registryEndpoint = endpoint({
   handle: async ({ profile, services }, request) => {
     const registry = services.pairRegistry;
     if (registry === null)
-      return refusedResult('LS_REGISTRY_ELSEWHERE', serviceApiErrors.LS_REGISTRY_ELSEWHERE(profile.pair.name));
+      return refusedResult(
+        'LS_REGISTRY_ELSEWHERE',
+        serviceApiErrors.LS_REGISTRY_ELSEWHERE(profile.pair.name),
+      );
     try {
       const response = await registry.request(request);
       return doneResult({ ...response, words: request.type === 'read' ? services.overrides() : {} });

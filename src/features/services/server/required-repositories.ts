@@ -21,8 +21,13 @@ export class RequiredRepositories {
   #isClosed = false;
 
   /** `repositoryNames`: names of the repositories in the profile. Everything else that a service needs is another service. */
-  constructor(services: ServiceDefinitions, repositoryNames: readonly string[], { repositories, clock }: RequiredRepositoriesDeps) {
-    this.#needs = (service) => services[service]?.needs.filter((name) => repositoryNames.includes(name)) ?? [];
+  constructor(
+    services: ServiceDefinitions,
+    repositoryNames: readonly string[],
+    { repositories, clock }: RequiredRepositoriesDeps,
+  ) {
+    this.#needs = (service) =>
+      services[service]?.needs.filter((name) => repositoryNames.includes(name)) ?? [];
     this.#services = services;
     this.#repositories = repositories;
     this.#clock = clock;

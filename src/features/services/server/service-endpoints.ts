@@ -55,6 +55,8 @@ export const serviceCommandEndpoint = endpoint({
     if (!services.hasService(name))
       return refusedResult('LS_SERVICE_UNKNOWN', serviceApiErrors.LS_SERVICE_UNKNOWN(name));
     const is = type === 'start' ? 'started' : 'stopped';
-    return (await services.saveOverride(name, { is, by: principal.name, why, at: clock.wall() })) ?? doneResult({});
+    return (
+      (await services.saveOverride(name, { is, by: principal.name, why, at: clock.wall() })) ?? doneResult({})
+    );
   },
 });

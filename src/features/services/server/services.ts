@@ -2,8 +2,14 @@
 import type { ApiRefusal } from '../../../admin/index.ts';
 import type { Clock, Log } from '../../../base/index.ts';
 import { otherServer, serves } from '../../../core/pair/index.ts';
-import { serviceLeaseMs, withoutRepositories, type ServiceRole, type OperatorOverride } from '../core/index.ts';
-import type { PeerRpc, ServiceRegistry } from '../../../ports/index.ts';
+import {
+  serviceLeaseMs,
+  withoutRepositories,
+  type ServiceRole,
+  type OperatorOverride,
+} from '../core/index.ts';
+import type { PeerRpc } from '../../../ports/index.ts';
+import type { ServiceRegistry } from '../ports/index.ts';
 import type { Profile } from '../../../profile/index.ts';
 import type { ReplicatedMetadata } from '../../../runtime/metadata/index.ts';
 import type { PairDriver } from '../../../runtime/pair/index.ts';
@@ -127,7 +133,9 @@ export class ServerServices {
 
   /** Returns true if the service is in this profile or in that of a member. */
   hasService(service: string): boolean {
-    return Object.hasOwn(this.#deps.profile.services, service) || this.pairRegistry?.hasService(service) === true;
+    return (
+      Object.hasOwn(this.#deps.profile.services, service) || this.pairRegistry?.hasService(service) === true
+    );
   }
 
   /** Stores an operator's command for a service on both servers. Returns null when this is done. */

@@ -4,7 +4,12 @@
  * §4.4, §4.9; PROTOCOL.md §2 Ack.
  */
 import type { Delivery, TransientDelivery, Qos, Session } from '../../../core/broker/index.ts';
-import type { DeliveryEncoder, NegotiatedSettings, InflightWindow, WindowSettings } from '../../../core/mqtt/index.ts';
+import type {
+  DeliveryEncoder,
+  NegotiatedSettings,
+  InflightWindow,
+  WindowSettings,
+} from '../../../core/mqtt/index.ts';
 import type { Connection } from '../connection.ts';
 import { RetainedSender } from './retained-sender.ts';
 import type { MqttContext } from './context.ts';
@@ -46,7 +51,9 @@ export class Deliverer {
       context,
       session,
       isRead: (through) =>
-        !this.#deps.connection.isBacklogged && session.pendingQos0.length === 0 && this.#window.hasSent(through),
+        !this.#deps.connection.isBacklogged &&
+        session.pendingQos0.length === 0 &&
+        this.#window.hasSent(through),
       onQueued: () => this.deliver(),
     });
   }
@@ -106,7 +113,8 @@ export class Deliverer {
   refuse(packetId: number, why: string): void {
     const acked = this.#window.settle(packetId);
     if (typeof acked === 'number') this.#settled.push(acked);
-    else if (acked !== null) this.#deps.context.broker.groupDispatch.refuse(acked, `a client answered ${why}`);
+    else if (acked !== null)
+      this.#deps.context.broker.groupDispatch.refuse(acked, `a client answered ${why}`);
   }
 
   /** Handles a PUBREC. Unknown packet identifiers are answered too, so that the client can release them. */

@@ -87,7 +87,9 @@ export class MqttHandler implements ProtocolHandler {
 
   get mustWait(): boolean {
     return (
-      this.#protocol.mustWait || this.#sequencer.mustWait || (this.#blockedPublishes.isFull && this.#context.isDiskFull())
+      this.#protocol.mustWait ||
+      this.#sequencer.mustWait ||
+      (this.#blockedPublishes.isFull && this.#context.isDiskFull())
     );
   }
 
@@ -136,7 +138,10 @@ export class MqttHandler implements ProtocolHandler {
         return { finalBytes: this.#protocol.disconnectPacket(DISCONNECT_CODES[reason.type]), error: null };
       case 'movedToPeer': {
         const serverReference = this.#peerReference(this.#connection);
-        return { finalBytes: this.#protocol.disconnectPacket(DISCONNECT_CODES.movedToPeer, serverReference), error: null };
+        return {
+          finalBytes: this.#protocol.disconnectPacket(DISCONNECT_CODES.movedToPeer, serverReference),
+          error: null,
+        };
       }
       case 'silent':
         return this.#closeForTimeout(reason.ms);
@@ -177,7 +182,10 @@ export class MqttHandler implements ProtocolHandler {
 
   #closeForTimeout(ms: number): CloseAction {
     if (this.#opening !== null)
-      return this.#closeWithError('silent', { code: 'LS_KEEP_ALIVE', text: mqttConnectionErrors.LS_KEEP_ALIVE(ms) });
+      return this.#closeWithError('silent', {
+        code: 'LS_KEEP_ALIVE',
+        text: mqttConnectionErrors.LS_KEEP_ALIVE(ms),
+      });
     const text = mqttConnectionErrors.LS_CONNECT_TIMEOUT(ms);
     return { finalBytes: null, error: { code: 'LS_CONNECT_TIMEOUT', text } };
   }

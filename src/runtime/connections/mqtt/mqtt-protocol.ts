@@ -1,6 +1,11 @@
 /** The MQTT protocol in one server: the data that its connections share, and the clients that are offline. */
 import type { Session } from '../../../core/broker/index.ts';
-import { PublishCache, InflightWindow, type MqttSessionDeps, type WindowSettings } from '../../../core/mqtt/index.ts';
+import {
+  PublishCache,
+  InflightWindow,
+  type MqttSessionDeps,
+  type WindowSettings,
+} from '../../../core/mqtt/index.ts';
 import { SysPublisher, type SysPairView, type SysSnapshot } from '../../sys/index.ts';
 import type { Connection } from '../connection.ts';
 import type { Protocol } from '../protocol-handler.ts';

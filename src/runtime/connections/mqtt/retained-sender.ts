@@ -21,7 +21,12 @@ export const REPLAY_BATCH: ReplayBatchLimits = { messages: 500, bytes: 256 * 102
 /**
  * Progress through the topics of one replay. Those before `at` are done. `isComplete`: no more topics follow.
  */
-type ReplayCursor = Readonly<{ filter: string; through: OpId; addresses: readonly string[]; isComplete: boolean }> & {
+type ReplayCursor = Readonly<{
+  filter: string;
+  through: OpId;
+  addresses: readonly string[];
+  isComplete: boolean;
+}> & {
   at: number;
 };
 

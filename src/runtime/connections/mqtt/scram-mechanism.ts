@@ -23,7 +23,11 @@ export const mechanismsFor = (clientAdmission: ClientAdmission, login: ClientLog
   begin: (method, { clientId, isReauthentication, willTopic }) => {
     if (method !== SCRAM_METHOD) return null;
     return exchangeOf(clientAdmission.access.beginScramLogin(clientId), (identity) =>
-      login.setIdentity(isReauthentication ? clientAdmission.reauthenticate(identity, login.identity) : clientAdmission.admit(identity, willTopic)),
+      login.setIdentity(
+        isReauthentication
+          ? clientAdmission.reauthenticate(identity, login.identity)
+          : clientAdmission.admit(identity, willTopic),
+      ),
     );
   },
 });

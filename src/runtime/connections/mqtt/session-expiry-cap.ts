@@ -47,7 +47,11 @@ export class SessionExpiryCap {
   #proceed(found: Iterator<string | null, void>, before: number): void {
     const { clock, disconnected, isThrottling, secondsMax } = this.#deps;
     let shortened = 0;
-    for (let checked = 0; checked < CHECKED_MAX && shortened < SHORTENED_MAX && !isThrottling(); checked += 1) {
+    for (
+      let checked = 0;
+      checked < CHECKED_MAX && shortened < SHORTENED_MAX && !isThrottling();
+      checked += 1
+    ) {
       const { value: clientId, done } = found.next();
       if (done === true) return this.#logCount(before + shortened);
       if (clientId === null) continue;

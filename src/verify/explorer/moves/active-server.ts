@@ -121,7 +121,11 @@ const setSender = (move: MoveBuilder, change: Partial<Sender>): void => {
   if (sender !== null) move.own.replication = { ...move.own.replication, sender: { ...sender, ...change } };
 };
 
-export function beginSession(move: MoveBuilder, offered: ReplicationSession, record: ArbitrationRecord): void {
+export function beginSession(
+  move: MoveBuilder,
+  offered: ReplicationSession,
+  record: ArbitrationRecord,
+): void {
   endSession(move);
   const session = { ...offered, number: offered.number % SESSIONS };
   const sender: Sender = {

@@ -5,10 +5,17 @@
 import type { Bounds, ExplorerSettings } from '../settings.ts';
 import type { BoundCounters } from '../world/world.ts';
 
-export const isWithinBound = (counters: BoundCounters, { bounds }: ExplorerSettings, what: keyof Bounds): boolean =>
-  counters.happened[what] < bounds[what];
+export const isWithinBound = (
+  counters: BoundCounters,
+  { bounds }: ExplorerSettings,
+  what: keyof Bounds,
+): boolean => counters.happened[what] < bounds[what];
 
-export function counted(counters: BoundCounters, { bounds }: ExplorerSettings, what: keyof Bounds): BoundCounters {
+export function counted(
+  counters: BoundCounters,
+  { bounds }: ExplorerSettings,
+  what: keyof Bounds,
+): BoundCounters {
   if (bounds[what] === Infinity) return counters;
   return { ...counters, happened: { ...counters.happened, [what]: counters.happened[what] + 1 } };
 }

@@ -44,7 +44,12 @@ export function requestLock(move: MoveBuilder, relief: Epoch | null): void {
     const { primary, secondary } = move.share;
     return { primary, secondary };
   };
-  enqueueCall(move, { type: 'lock', isLast: true, relief, seen: move.without('readUnderLock') ? readBlocks() : null });
+  enqueueCall(move, {
+    type: 'lock',
+    isLast: true,
+    relief,
+    seen: move.without('readUnderLock') ? readBlocks() : null,
+  });
 }
 
 export function requestWrite(move: MoveBuilder, effect: Extract<PairEffect, { type: 'writeRecord' }>): void {

@@ -38,11 +38,17 @@ export class Moves {
   }
 
   /** Adds a fault, if it is still within its bound. */
-  fault(what: string, bound: keyof Bounds, change: (move: MoveBuilder) => void, needs: Need = 'nothing'): void {
+  fault(
+    what: string,
+    bound: keyof Bounds,
+    change: (move: MoveBuilder) => void,
+    needs: Need = 'nothing',
+  ): void {
     const inject = (move: MoveBuilder): void => {
       move.counters = counted(move.counters, this.model.settings, bound);
       change(move);
     };
-    if (isWithinBound(this.inputs.counters, this.model.settings, bound)) this.may(what, inject, { isFault: true, needs });
+    if (isWithinBound(this.inputs.counters, this.model.settings, bound))
+      this.may(what, inject, { isFault: true, needs });
   }
 }

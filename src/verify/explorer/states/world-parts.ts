@@ -43,13 +43,14 @@ export class WorldParts {
     isHeld: perServer(),
     isPrevious: perServer(),
   };
-  readonly ofChannel: Columns<'versions' | 'isWhole'> & Readonly<{ frame: PerServer; lateFrame: PerServer }> = {
-    versions: [],
-    isWhole: [],
-    /** The next frame for a server, starting at 1; 0 for none. */
-    frame: perServer(),
-    lateFrame: perServer(),
-  };
+  readonly ofChannel: Columns<'versions' | 'isWhole'> & Readonly<{ frame: PerServer; lateFrame: PerServer }> =
+    {
+      versions: [],
+      isWhole: [],
+      /** The next frame for a server, starting at 1; 0 for none. */
+      frame: perServer(),
+      lateFrame: perServer(),
+    };
   readonly ofServer: Columns<'versions' | 'isRunning' | 'isUp' | 'looks' | 'holds'> = {
     versions: [],
     isRunning: [],

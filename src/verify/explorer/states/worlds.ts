@@ -86,7 +86,9 @@ export class Worlds {
     this.#shares = new ChangeCache((share, changeId) =>
       shares.numberOf(this.#lists.shareChanges.at(changeId).reduce(changedShare, shares.at(share))),
     );
-    this.#connected = new ChangeCache((own, me) => this.#connectedEnd(own, me === 0 ? 'primary' : 'secondary'));
+    this.#connected = new ChangeCache((own, me) =>
+      this.#connectedEnd(own, me === 0 ? 'primary' : 'secondary'),
+    );
     const counting = (what: 'timers' | 'cuts'): ChangeCache =>
       new ChangeCache((counters) =>
         this.parts.counterSets.numberOf(counted(this.parts.counterSets.at(counters), model.settings, what)),
@@ -164,7 +166,8 @@ export class Worlds {
     }
     if (this.#between(visit)) isEarly = true;
     for (const isPrimary of [true, false]) this.#follow(list.kindOf('races', isPrimary), visit);
-    if (isEarly && !isWithinBound(this.parts.counterSets.at(this.#counters), this.#model.settings, 'timers')) return;
+    if (isEarly && !isWithinBound(this.parts.counterSets.at(this.#counters), this.#model.settings, 'timers'))
+      return;
     this.#isTimerCounted = isEarly;
     for (const isPrimary of [true, false]) this.#follow(list.kindOf('timers', isPrimary), visit);
     this.#isTimerCounted = false;
@@ -250,7 +253,13 @@ export class Worlds {
       const own = fields[at + list.OWN] ?? 0;
       let counters = fields[at + list.COUNTERS_AFTER] ?? 0;
       if (this.#isTimerCounted) counters = this.#counted(counters, 'timers');
-      this.#writeNext(share, channel, counters, isPrimary ? own : this.#primary, isPrimary ? this.#secondary : own);
+      this.#writeNext(
+        share,
+        channel,
+        counters,
+        isPrimary ? own : this.#primary,
+        isPrimary ? this.#secondary : own,
+      );
       visit(isFault, ((at - start) / list.FIELDS) * KINDS + kind);
     }
     return isEarly;
@@ -293,7 +302,13 @@ export class Worlds {
       isWithinBound(counterSets.at(this.#counters), this.#model.settings, 'cuts')
     ) {
       const channel = this.#channels.of(this.#channel, this.#changeIds.cut);
-      this.#writeNext(this.#share, channel, this.#counted(this.#counters, 'cuts'), this.#primary, this.#secondary);
+      this.#writeNext(
+        this.#share,
+        channel,
+        this.#counted(this.#counters, 'cuts'),
+        this.#primary,
+        this.#secondary,
+      );
       visit(true, CUT);
     }
     const late = ofShare.late[this.#share] ?? 0;

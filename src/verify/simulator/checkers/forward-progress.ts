@@ -74,7 +74,8 @@ class ProgressMonitor {
       longestRun <= RUN.messages ? RUN.ms : Math.ceil(longestRun / RUN.messages) * (RUN.ms + BACKOFF_MS);
     if (destination.blocked !== null)
       return runMs + HALVINGS * ackTimeout + ATTEMPTS * (ackTimeout + BACKOFF_MS);
-    const batchMs = 'msPerMessage' in plan.endpointSettings ? plan.endpointSettings.msPerMessage * (good + longestRun) : 0;
+    const batchMs =
+      'msPerMessage' in plan.endpointSettings ? plan.endpointSettings.msPerMessage * (good + longestRun) : 0;
     return runMs + (batchMs > ackTimeout ? HALVINGS * ackTimeout : 0);
   }
 }

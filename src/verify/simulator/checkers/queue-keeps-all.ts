@@ -22,7 +22,8 @@ type Sample = Readonly<{ at: number; epoch: number; dropped: number; removed: nu
 export function queueKeepsAll({ pair, queues, forwards, wasDiskFull }: CheckerView): Checker {
   const audits = [...queues, ...forwards].map((account) => new QueueAudit(account));
   return {
-    guarantee: 'each message of a queue or forward is queued, confirmed, a dead letter, or counted as dropped',
+    guarantee:
+      'each message of a queue or forward is queued, confirmed, a dead letter, or counted as dropped',
     onCommit: (server, { epoch }) => {
       // A server that has just taken over may still be applying the entries of earlier epochs.
       const { appliedSeq, store } = server.replication.replica;
@@ -42,7 +43,11 @@ export function queueKeepsAll({ pair, queues, forwards, wasDiskFull }: CheckerVi
 const droppedFrom = (name: string, drops: ServerCore['drops']): number =>
   totalOf(drops.of(name)) + totalOf(drops.of(deadLetterQueueOf(name)));
 
-function wrongDrops(name: string, drops: ServerCore['drops'], reasons: readonly DropReason[]): InvariantViolation {
+function wrongDrops(
+  name: string,
+  drops: ServerCore['drops'],
+  reasons: readonly DropReason[],
+): InvariantViolation {
   const counts = drops.of(name);
   const wrong = DROP_REASONS.find((reason) => counts[reason] > 0 && !reasons.includes(reason));
   return wrong === undefined ? null : `${name} has dropped ${counts[wrong]} messages without cause: ${wrong}`;
@@ -72,7 +77,8 @@ class QueueAudit {
     ) {
       const unsaved = Math.max(0, last.dropped - Math.max(saved.dropped, sample.dropped));
       // The next server has applied entries that the last one wrote but never counted.
-      this.#uncounted += unsaved + (sample.removed - last.removed) + this.#droppedOnArrival(queue.length, last.at);
+      this.#uncounted +=
+        unsaved + (sample.removed - last.removed) + this.#droppedOnArrival(queue.length, last.at);
       this.#samples = [];
     }
     this.#samples.push(sample);

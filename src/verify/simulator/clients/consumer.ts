@@ -115,7 +115,9 @@ export class SimConsumer {
     else this.#traffic.wasReceived(this.log, delivery, this.#session);
     if (qos === 0) return;
     if (qos === 2) this.#unreleased.set(packetId, delivery.payload);
-    this.#acknowledgeLater(() => (qos === 1 ? this.#client.acknowledge(packetId) : this.#client.take(packetId)));
+    this.#acknowledgeLater(() =>
+      qos === 1 ? this.#client.acknowledge(packetId) : this.#client.take(packetId),
+    );
   }
 
   /** Source: MQTT-2.3.1-4, MQTT-3.3.1-1. */
@@ -124,7 +126,8 @@ export class SimConsumer {
       this.#traffic.reportViolation(
         `${this.log.name} got another message under ${packetId}, which it had not released`,
       );
-    if (!isDup) this.#traffic.reportViolation(`${this.log.name} got ${packetId} again, and it was not marked DUP`);
+    if (!isDup)
+      this.#traffic.reportViolation(`${this.log.name} got ${packetId} again, and it was not marked DUP`);
   }
 
   #released(packetId: number): void {

@@ -83,7 +83,9 @@ export function connect(
     u16(keepAliveSeconds),
     mqtt5 === null ? NOTHING : connectProperties(),
     text(clientId),
-    ...(will === null ? [] : [mqtt5 === null ? NOTHING : encodeSimProperties(), text(will.topic), text(will.payload)]),
+    ...(will === null
+      ? []
+      : [mqtt5 === null ? NOTHING : encodeSimProperties(), text(will.topic), text(will.payload)]),
   );
 }
 
@@ -130,7 +132,13 @@ export const pubrec = (packetId: number): Buffer => packet(0x50, u16(packetId));
 export const pubrel = (packetId: number): Buffer => packet(0x62, u16(packetId));
 export const pubcomp = (packetId: number): Buffer => packet(0x70, u16(packetId));
 export const subscribe = (packetId: number, filter: string, qos: SimQos, level: SimLevel = 4): Buffer =>
-  packet(0x82, u16(packetId), level === 4 ? NOTHING : encodeSimProperties(), text(filter), Buffer.from([qos]));
+  packet(
+    0x82,
+    u16(packetId),
+    level === 4 ? NOTHING : encodeSimProperties(),
+    text(filter),
+    Buffer.from([qos]),
+  );
 export const pingreq = (): Buffer => packet(0xc0);
 export const disconnect = (): Buffer => packet(0xe0);
 
@@ -170,7 +178,8 @@ export class ServerPacketDecoder {
   #read(first: number, body: Buffer): SimServerPacket {
     switch (first >> 4) {
       case 2: {
-        const aliasMax = this.#level === 4 ? 0 : (new SimPropertyReader(body, 2).number(SIM_PROPERTY.aliasMax) ?? 0);
+        const aliasMax =
+          this.#level === 4 ? 0 : (new SimPropertyReader(body, 2).number(SIM_PROPERTY.aliasMax) ?? 0);
         return {
           type: 'connack',
           isPresent: (body.readUInt8(0) & 1) === 1,

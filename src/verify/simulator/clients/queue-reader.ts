@@ -29,7 +29,12 @@ export class QueueReader implements QueueReaderView {
   #isSubscribed = false;
   #isStopped = false;
 
-  constructor(deps: SimClientDeps, queue: QueueLog, traffic: SimTraffic, read: (reading: QueueReadEvent) => void) {
+  constructor(
+    deps: SimClientDeps,
+    queue: QueueLog,
+    traffic: SimTraffic,
+    read: (reading: QueueReadEvent) => void,
+  ) {
     this.clientId = deps.clientId;
     this.#deps = deps;
     this.#queue = queue;

@@ -185,7 +185,10 @@ export class SimDisk {
 
   /** Flips a bit in an old segment of the current journal. Returns false if there is none. */
   corruptJournal(): boolean {
-    return this.current !== null && this.contentOf(this.current).journal.corruptEntry((n) => this.below(n)) !== null;
+    return (
+      this.current !== null &&
+      this.contentOf(this.current).journal.corruptEntry((n) => this.below(n)) !== null
+    );
   }
 
   contentOf(id: StoreId): StoreContent {
@@ -197,7 +200,8 @@ export class SimDisk {
   #finish(operation: DiskOperation): void {
     this.#pending = this.#pending.filter((other) => other !== operation);
     if (this.#isFull && operation.needsSpace) return operation.failed(new JournalError(DISK_FAILURES.full));
-    if (this.#isUsedUp && operation.needsSpace) return operation.failed(new JournalError(DISK_FAILURES.usedUp));
+    if (this.#isUsedUp && operation.needsSpace)
+      return operation.failed(new JournalError(DISK_FAILURES.usedUp));
     if (this.#failsNext) {
       this.#failsNext = false;
       // The system now considers its pages clean. It will never write them, and no later sync reports this.

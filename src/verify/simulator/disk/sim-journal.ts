@@ -5,7 +5,13 @@
  */
 import { assert, InternalError } from '../../../base/index.ts';
 import { seq, type EpochStart, type Seq, type Stamp } from '../../../core/pair/index.ts';
-import { epochAt, positionAfter, readEntries, type Entry, type JournalPosition } from '../../../core/replication/index.ts';
+import {
+  epochAt,
+  positionAfter,
+  readEntries,
+  type Entry,
+  type JournalPosition,
+} from '../../../core/replication/index.ts';
 import { JournalError, type CutTail, type Journal } from '../../../ports/index.ts';
 import type { JournalContent } from './journal-content.ts';
 import { type SimDisk } from './sim-disk.ts';

@@ -42,7 +42,8 @@ export class SimState implements StateStore {
 
   range(from: Uint8Array, to: Uint8Array | null): Iterable<SimKeyValue> {
     this.#assertOpen();
-    const isIn = ({ key }: SimKeyValue): boolean => key.compare(from) >= 0 && (to === null || key.compare(to) < 0);
+    const isIn = ({ key }: SimKeyValue): boolean =>
+      key.compare(from) >= 0 && (to === null || key.compare(to) < 0);
     return this.#content
       .pairs()
       .filter(isIn)

@@ -3,8 +3,19 @@
  * takes time for each message, and continues even if the server has stopped waiting. Source: features/forwards/ports.ts.
  */
 import type { Clock } from '../../../base/index.ts';
-import { comparePositions, type ForwardPosition, type ForwardFailure } from '../../../features/forwards/core/index.ts';
-import type { DestinationPosition, BatchDestination, Forwarding, OutboundMessage, PutResult, ForwardTarget } from '../../../ports/index.ts';
+import {
+  comparePositions,
+  type ForwardPosition,
+  type ForwardFailure,
+} from '../../../features/forwards/core/index.ts';
+import type {
+  DestinationPosition,
+  BatchDestination,
+  Forwarding,
+  OutboundMessage,
+  PutResult,
+  ForwardTarget,
+} from '../../../features/forwards/ports.ts';
 import type { LocalClock } from '../time/local-clock.ts';
 import type { SimRandom } from '../time/sim-random.ts';
 import { arrivalOf, type SimDestination, type DestinationResponse } from './destination.ts';

@@ -21,8 +21,9 @@ export const arrivalOf = (topic: string, payload: Uint8Array): ArrivedMessage =>
   topic,
 });
 
-export const isDestinationRefusal = (what: DestinationResponse | DestinationOutage): what is DestinationRefusal =>
-  what === 'refuse' || what === 'unclear' || what === 'close';
+export const isDestinationRefusal = (
+  what: DestinationResponse | DestinationOutage,
+): what is DestinationRefusal => what === 'refuse' || what === 'unclear' || what === 'close';
 
 export class SimDestination {
   /** How often it has stored each message, by ID. */

@@ -1,5 +1,5 @@
 /** The interface of an endpoint: a destination behind its protocol. */
-import type { Forwarding } from '../../../ports/index.ts';
+import type { Forwarding } from '../../../features/forwards/ports.ts';
 import type { LocalClock } from '../time/local-clock.ts';
 
 export interface SimEndpoint {

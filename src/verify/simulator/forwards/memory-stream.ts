@@ -29,7 +29,11 @@ export class MemoryStream implements ByteStream {
   }
 
   /** Returns the client's end. `accept` gets the other end. */
-  static connect(clock: Clock, events: StreamEvents, accept: (stream: MemoryStream) => StreamEvents): MemoryStream {
+  static connect(
+    clock: Clock,
+    events: StreamEvents,
+    accept: (stream: MemoryStream) => StreamEvents,
+  ): MemoryStream {
     const [local, remote] = [new MemoryStream(clock), new MemoryStream(clock)];
     local.#other = remote;
     remote.#other = local;

@@ -1,7 +1,8 @@
 /** The endpoint of a destination that is an MQTT broker. */
 import { assert, type Clock } from '../../../base/index.ts';
 import { REASON, type ProtocolLevel } from '../../../core/mqtt/index.ts';
-import type { ByteStream, Forwarding, StreamEvents, ForwardTarget } from '../../../ports/index.ts';
+import type { ByteStream, StreamEvents } from '../../../ports/index.ts';
+import type { Forwarding, ForwardTarget } from '../../../features/forwards/ports.ts';
 import type { LocalClock } from '../time/local-clock.ts';
 import { arrivalOf, type SimDestination, type DestinationResponse } from './destination.ts';
 import type { SimEndpoint } from './endpoint.ts';
@@ -83,7 +84,11 @@ export class MqttEndpoint implements SimEndpoint {
   }
 
   /** A frozen process gets its events later, and may write to a connection that has closed meanwhile. */
-  async #dial(process: LocalClock, target: ForwardTarget, events: StreamEvents): ReturnType<Forwarding['dial']> {
+  async #dial(
+    process: LocalClock,
+    target: ForwardTarget,
+    events: StreamEvents,
+  ): ReturnType<Forwarding['dial']> {
     let isClosed = false;
     const end = await this.#broker.dial(target, {
       data: (bytes) => process.whenAwake(() => events.data(bytes)),

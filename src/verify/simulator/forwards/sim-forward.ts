@@ -115,7 +115,9 @@ export class SimForward implements QueueAccount {
     const { settings, endpointSettings, refusal } = this.plan;
     const { ackTimeout, expired, limits, inFlightMax, isInFlightMaxSet } = settings;
     const shown = { ackTimeout, expired, ...limits, ...(isInFlightMaxSet ? { inFlightMax } : {}) };
-    report(`forward ${this.plan.kind}: ${JSON.stringify(shown)} to ${JSON.stringify({ ...endpointSettings, refusal })}`);
+    report(
+      `forward ${this.plan.kind}: ${JSON.stringify(shown)} to ${JSON.stringify({ ...endpointSettings, refusal })}`,
+    );
     this.#hasFaults = true;
     this.#next(random.oneOf(MEANS_MS));
   }
@@ -154,7 +156,9 @@ export class SimForward implements QueueAccount {
         destination.blocked = null;
       });
     } else if (fault === 'outage' && destination.outage === null) {
-      this.#setOutage(random.oneOf(OUTAGES.filter((one) => destination.mayRefuseAll || !isDestinationRefusal(one))));
+      this.#setOutage(
+        random.oneOf(OUTAGES.filter((one) => destination.mayRefuseAll || !isDestinationRefusal(one))),
+      );
       this.#later(() => this.#setOutage(null));
     }
   }

@@ -5,7 +5,7 @@
 import { required } from '../../../base/index.ts';
 import { deadLetterQueueOf, totalOf, type DeclaredQueue } from '../../../core/broker/index.ts';
 import type { Forwards as ForwardOptions } from '../../../features/forwards/options.ts';
-import type { Forwarding, ForwardTarget } from '../../../ports/index.ts';
+import type { Forwarding, ForwardTarget } from '../../../features/forwards/ports.ts';
 import { queuesFrom } from '../../../runtime/queues/index.ts';
 import type { ServerCore } from '../../../runtime/server/index.ts';
 import { NO_FORWARDING } from '../pair/no-forwarding.ts';
@@ -38,7 +38,9 @@ export type ForwardsPlan = Readonly<{
 export function drawForwards(seed: number, given: ForwardChoice | null): ForwardsPlan | null {
   const random = new SimRandom(seed + 0xf0a4d);
   const isDrawn = random.chance(FORWARDS_PART);
-  const drawn = Array.from({ length: random.chance(TWO_PART) ? 2 : 1 }, () => random.oneOf(SIM_FORWARD_KINDS));
+  const drawn = Array.from({ length: random.chance(TWO_PART) ? 2 : 1 }, () =>
+    random.oneOf(SIM_FORWARD_KINDS),
+  );
   const choice = given ?? (isDrawn ? 'any' : 'none');
   if (choice === 'none') return null;
   const kinds: readonly SimForwardKind[] = choice === 'any' ? [...new Set(drawn)] : [choice];

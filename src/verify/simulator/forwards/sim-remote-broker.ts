@@ -13,7 +13,8 @@ import {
   type Publish,
   type Reason,
 } from '../../../core/mqtt/index.ts';
-import type { Forwarding, StreamEvents } from '../../../ports/index.ts';
+import type { Forwarding } from '../../../features/forwards/ports.ts';
+import type { StreamEvents } from '../../../ports/index.ts';
 import { MemoryStream } from './memory-stream.ts';
 
 /** A reason code for the acknowledgement, no response, or the end of the connection, without or with a DISCONNECT. */
@@ -161,7 +162,8 @@ export class SimRemoteBroker {
       closed: () => {
         if (connection === null || this.#connections.get(connection.connect.clientId) !== connection) return;
         this.#connections.delete(connection.connect.clientId);
-        if (connection.connect.level === 4 && connection.connect.isClean) this.#sessions.delete(connection.connect.clientId);
+        if (connection.connect.level === 4 && connection.connect.isClean)
+          this.#sessions.delete(connection.connect.clientId);
         const { will } = connection.connect;
         if (will !== null && !connection.hasSentDisconnect)
           this.retained.set(will.address, Buffer.from(will.payload).toString());
@@ -348,7 +350,8 @@ class BrokerConnection {
   #release(packetId: number): void {
     const message = this.#session.received.get(packetId);
     const isExcused = this.connect.level < 5 || this.#session.wasOverQuota;
-    if (!this.#unacked.delete(packetId) && message !== undefined && isExcused) this.#broker.releasedLater(message);
+    if (!this.#unacked.delete(packetId) && message !== undefined && isExcused)
+      this.#broker.releasedLater(message);
     this.#session.received.delete(packetId);
   }
 

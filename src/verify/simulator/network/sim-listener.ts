@@ -102,7 +102,9 @@ export class SimListener {
       protocol: 'mqtt',
       topicPrefix: '',
       checkPort: async () =>
-        this.#isTaken ? { isMet: false, value: 'taken', why: BUSY, remedy: 'end that program' } : checkPassed('free'),
+        this.#isTaken
+          ? { isMet: false, value: 'taken', why: BUSY, remedy: 'end that program' }
+          : checkPassed('free'),
       bind: async () => {
         if (isBoundBy()) return;
         bind(null);

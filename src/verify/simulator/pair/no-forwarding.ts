@@ -1,5 +1,5 @@
 /** The forwarding port of a server that has no forwards. */
-import type { Forwarding } from '../../../ports/index.ts';
+import type { Forwarding } from '../../../features/forwards/ports.ts';
 
 const nothing = (): never => {
   throw new Error('this server has no forwards');

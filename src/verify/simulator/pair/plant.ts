@@ -5,7 +5,8 @@
  */
 import type { PairFact, PairSnapshot, PairStep, TimerFact } from '../../../core/pair/index.ts';
 import type { Forwards as ForwardOptions } from '../../../features/forwards/options.ts';
-import type { Arbiter, Channel, Forwarding, StoreRoot } from '../../../ports/index.ts';
+import type { Arbiter, Channel, StoreRoot } from '../../../ports/index.ts';
+import type { Forwarding } from '../../../features/forwards/ports.ts';
 import type { KeeperHooks, SimShare } from '../share/sim-share.ts';
 import type { ServerCore } from '../../../runtime/server/index.ts';
 import type { WitnessHooks } from '../witness/sim-witness.ts';

@@ -24,7 +24,11 @@ const CHECKPOINT = { intervalMs: 2_000, bytesMax: 32 * 1024, freshBytesMax: 8 * 
 const PAGING: PagingSizes = { pageMessages: 3, pageBytes: 512, memoryBytes: 2048, cleanupCostMax: 40 };
 
 /** Space for the largest segment that a run can have, and the same again. */
-export const SIM_DISK_SPACE: DiskReserve = { reserveBytes: 128 * 1024, reserveFraction: 1, inFlightBytesMax: 0 };
+export const SIM_DISK_SPACE: DiskReserve = {
+  reserveBytes: 128 * 1024,
+  reserveFraction: 1,
+  inFlightBytesMax: 0,
+};
 
 /** Subscribers get retained messages in pieces so small that a server can fail in between. */
 const PIECES = { messages: 2, bytes: 4096, prefetch: 1000 };

@@ -40,7 +40,8 @@ export const aloneBeforeShrink = (): Plant => ({
     const own = host.server?.replication.replica.store.identity.storeId;
     const inSync: InSync = own === undefined ? {} : { [host.name]: own };
     const needsOnlyItself: PairEffect = { type: 'require', confirmed: inSync, attempted: [] };
-    const losesPeer = next.effects.some(({ type }) => type === 'endSession') && serves(stateOf(next.snapshot));
+    const losesPeer =
+      next.effects.some(({ type }) => type === 'endSession') && serves(stateOf(next.snapshot));
     return losesPeer ? { ...next, effects: [...next.effects, needsOnlyItself] } : next;
   },
 });

@@ -108,7 +108,9 @@ export const noFence = (): Plant => ({
   arbiter: (arbiter, host, share) =>
     arbiterWith(arbiter, {
       write: (request) =>
-        arbiter.write(serves(host.server?.pair.state ?? 'WAITING') ? replacingAnyVersion(request, share) : request),
+        arbiter.write(
+          serves(host.server?.pair.state ?? 'WAITING') ? replacingAnyVersion(request, share) : request,
+        ),
     }),
 });
 
@@ -152,7 +154,12 @@ export const wipedStoreMayClaim = (): Plant => {
         const identity = (): StoreIdentity => {
           const own = store.identity;
           if (isNew)
-            return { ...own, storeId: previous.storeId, pairId: previous.pairId, recordSeen: previous.recordSeen };
+            return {
+              ...own,
+              storeId: previous.storeId,
+              pairId: previous.pairId,
+              recordSeen: previous.recordSeen,
+            };
           if (own.pairId !== null) identities.set(name, own);
           return own;
         };

@@ -1,6 +1,6 @@
 /** Bugs of forwards. Source: docs/FORWARDING.md; features/forwards/core/forward-failure.ts. */
 import type { ForwardFailure } from '../../../features/forwards/core/index.ts';
-import type { BatchDestination, PutResult } from '../../../ports/index.ts';
+import type { BatchDestination, PutResult } from '../../../features/forwards/ports.ts';
 import type { Forwards as ForwardOptions } from '../../../features/forwards/options.ts';
 import type { Plant } from '../pair/plant.ts';
 

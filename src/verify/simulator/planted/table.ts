@@ -35,13 +35,7 @@ import {
   unavailableBlames,
   unclearConfirms,
 } from './forwards.ts';
-import {
-  appliedBeforeCommitted,
-  grownBeforeLevel,
-  levelByCommitIndex,
-  offerKept,
-  tailKept,
-} from './grow.ts';
+import { appliedBeforeCommitted, grownBeforeLevel, levelByCommitIndex, offerKept, tailKept } from './grow.ts';
 import { allReadersLose, lostReaderAcknowledges, lostReaderKeeps } from './queues.ts';
 import type { FaultScenario } from './scenario.ts';
 import {
@@ -96,7 +90,8 @@ export const PLANTED = {
     plant: acknowledgementForAll,
   },
   requiredAsLastWritten: {
-    description: 'the required set is that of the last written record, without what was attempted since (Ack)',
+    description:
+      'the required set is that of the last written record, without what was attempted since (Ack)',
     plant: requiredAsLastWritten,
   },
   aloneBeforeShrink: {
@@ -108,12 +103,14 @@ export const PLANTED = {
     plant: inSyncNotLookedAt,
   },
   wipedStoreMayClaim: {
-    description: 'a lost store comes back with its old storeId, and neither floor nor mark is checked (Claim)',
+    description:
+      'a lost store comes back with its old storeId, and neither floor nor mark is checked (Claim)',
     plant: wipedStoreMayClaim,
     scenario: passiveLosesDisk,
   },
   recordReadBeforeLock: {
-    description: 'the record is read before the lock is taken, and the write ignores the version (Claim, Write)',
+    description:
+      'the record is read before the lock is taken, and the write ignores the version (Claim, Write)',
     plant: recordReadBeforeLock,
     scenario: locksKeepLying,
   },
@@ -178,7 +175,8 @@ export const PLANTED = {
     plant: checkpointToldTooSoon,
   },
   qos2DuplicateLetThrough: {
-    description: 'a new active server forgets which QoS 2 messages arrived, and treats a repeat as new (§1 state)',
+    description:
+      'a new active server forgets which QoS 2 messages arrived, and treats a repeat as new (§1 state)',
     plant: qos2DuplicateLetThrough,
   },
   appliedUntold: {
@@ -186,7 +184,8 @@ export const PLANTED = {
     plant: appliedUntold,
   },
   lostReaderAcknowledges: {
-    description: 'the messages that a lost reader had count as acknowledged (core/broker/queues/dispatcher.ts)',
+    description:
+      'the messages that a lost reader had count as acknowledged (core/broker/queues/dispatcher.ts)',
     plant: lostReaderAcknowledges,
     hasQueues: true,
   },
@@ -197,7 +196,8 @@ export const PLANTED = {
     hasQueues: true,
   },
   lostReaderKeeps: {
-    description: 'the messages that a lost reader had are not given out again (core/broker/queues/dispatcher.ts)',
+    description:
+      'the messages that a lost reader had are not given out again (core/broker/queues/dispatcher.ts)',
     plant: lostReaderKeeps,
     hasQueues: true,
   },
@@ -232,7 +232,8 @@ export const PLANTED = {
     lock: 'witness',
   },
   unclearConfirms: {
-    description: 'an error that names no cause counts as a confirmation (features/forwards/core/forward-failure.ts)',
+    description:
+      'an error that names no cause counts as a confirmation (features/forwards/core/forward-failure.ts)',
     plant: unclearConfirms,
     forwards: 'http-batch',
   },
@@ -252,7 +253,8 @@ export const PLANTED = {
     forwards: 'database',
   },
   refusalIsTemporary: {
-    description: 'a refused message is sent again for as long as it is refused (features/forwards/core/forward-failure.ts)',
+    description:
+      'a refused message is sent again for as long as it is refused (features/forwards/core/forward-failure.ts)',
     plant: refusalIsTemporary,
     forwards: 'kafka',
   },
@@ -262,7 +264,8 @@ export const PLANTED = {
     forwards: 'http-batch',
   },
   unavailableBlames: {
-    description: 'a destination that is unavailable counts as refusing the message (features/forwards/core/forward-failure.ts)',
+    description:
+      'a destination that is unavailable counts as refusing the message (features/forwards/core/forward-failure.ts)',
     plant: unavailableBlames,
     forwards: 'http-single',
   },

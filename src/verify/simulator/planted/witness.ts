@@ -5,7 +5,11 @@ import type { Plant } from '../pair/plant.ts';
 
 /** Creates a witness in which `change` can replace each request and the state before the request is handled. */
 const withRequestsChanged = (
-  change: (state: WitnessState, request: WitnessRequest, connection: number) => readonly [WitnessState, WitnessRequest],
+  change: (
+    state: WitnessState,
+    request: WitnessRequest,
+    connection: number,
+  ) => readonly [WitnessState, WitnessRequest],
 ): Plant => ({
   witness: {
     step: (before, input) => {

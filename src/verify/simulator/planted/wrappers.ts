@@ -3,8 +3,23 @@
  * own part.
  */
 import { required } from '../../../base/index.ts';
-import type { Frame, PairFact, PairEffect, PairStep, ShareReading, TimerFact } from '../../../core/pair/index.ts';
-import type { Arbiter, Channel, StoreIdentity, Journal, StateStore, Store, StoreRoot } from '../../../ports/index.ts';
+import type {
+  Frame,
+  PairFact,
+  PairEffect,
+  PairStep,
+  ShareReading,
+  TimerFact,
+} from '../../../core/pair/index.ts';
+import type {
+  Arbiter,
+  Channel,
+  StoreIdentity,
+  Journal,
+  StateStore,
+  Store,
+  StoreRoot,
+} from '../../../ports/index.ts';
 import type { PairStepFunction } from '../pair/plant.ts';
 
 export const journalWith = (inner: Journal, overrides: Partial<Journal>): Journal => ({
@@ -106,7 +121,10 @@ export const arbiterWith = (inner: Arbiter, overrides: Partial<Arbiter>): Arbite
 });
 
 /** Wraps an arbiter so that `mapReading` can change each reading of the share before the server gets it. */
-export const arbiterWithReadings = (inner: Arbiter, mapReading: (reading: ShareReading) => ShareReading): Arbiter =>
+export const arbiterWithReadings = (
+  inner: Arbiter,
+  mapReading: (reading: ShareReading) => ShareReading,
+): Arbiter =>
   arbiterWith(inner, {
     read: async (follows) => {
       const outcome = await inner.read(follows);

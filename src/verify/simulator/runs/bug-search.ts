@@ -37,7 +37,10 @@ function optionsFor(name: PlantName): Partial<SimulateOptions> {
   return { scenario, hasMqtt5: hasMqtt5 ?? null, hasQueues, forwards, lock };
 }
 
-export async function searchForBug(name: PlantName, { from, seeds, safetyMs }: BugSearchOptions): Promise<BugSearch> {
+export async function searchForBug(
+  name: PlantName,
+  { from, seeds, safetyMs }: BugSearchOptions,
+): Promise<BugSearch> {
   const unclean: number[] = [];
   for (let seed = from; seed < from + seeds; seed += 1) {
     const { broken } = await plantedRun(name, seed, safetyMs);

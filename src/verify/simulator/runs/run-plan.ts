@@ -3,7 +3,13 @@ import type { ServerName } from '../../../core/pair/index.ts';
 import { lockNeededBy, type FaultName } from '../faults/index.ts';
 import { drawForwards, type ForwardChoice, type ForwardsPlan } from '../forwards/sim-forwards.ts';
 import { SERVERS, type LockKind } from '../pair/sim-pair.ts';
-import { firstRelease, secondRelease, thirdRelease, CURRENT_RELEASE, type SimRelease } from '../pair/sim-release.ts';
+import {
+  firstRelease,
+  secondRelease,
+  thirdRelease,
+  CURRENT_RELEASE,
+  type SimRelease,
+} from '../pair/sim-release.ts';
 import { drawSettings, type SimSettings } from '../pair/sim-settings.ts';
 import { SimRandom } from '../time/sim-random.ts';
 
@@ -65,7 +71,8 @@ function drawOlder(seed: number, given: ServerName | null): OlderServer | null {
   return server === null ? null : { server, journal: random.oneOf([1, 2, 3]) };
 }
 
-export const knowsQueuesAndWitness = (older: OlderServer | null): boolean => older === null || older.journal >= 3;
+export const knowsQueuesAndWitness = (older: OlderServer | null): boolean =>
+  older === null || older.journal >= 3;
 
 /** Chosen with its own random numbers, so that the choice changes nothing in a run with a share. */
 function drawLock(seed: number, { lock, faults, older }: RunChoices): LockKind {

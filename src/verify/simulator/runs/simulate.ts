@@ -216,7 +216,10 @@ class Simulation {
     const isHealed = await this.#runUntil(() => this.#hasRecovered(), LIVENESS_MS);
     const healedMs = pair.clock.now() - since;
     if (!isHealed)
-      this.#reportViolation('the pair heals', `${LIVENESS_MS} ms after the last fault: ${this.#describeState()}`);
+      this.#reportViolation(
+        'the pair heals',
+        `${LIVENESS_MS} ms after the last fault: ${this.#describeState()}`,
+      );
     await this.#finish(since);
     return {
       seed: this.#seed,
@@ -317,7 +320,10 @@ class Simulation {
   }
 
   #failed(failure: unknown): void {
-    this.#reportViolation('no part fails', failure instanceof Error ? (failure.stack ?? '') : String(failure));
+    this.#reportViolation(
+      'no part fails',
+      failure instanceof Error ? (failure.stack ?? '') : String(failure),
+    );
   }
 
   #hasRecovered(): boolean {

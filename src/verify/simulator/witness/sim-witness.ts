@@ -296,7 +296,8 @@ export class SimWitness {
 
   #finish(process: Process, input: WitnessInput, { state, response, ends }: WitnessStep): void {
     process.state = state;
-    if (response !== null && input.type === 'asked') process.connections.get(input.connection)?.respond(response);
+    if (response !== null && input.type === 'asked')
+      process.connections.get(input.connection)?.respond(response);
     for (const number of ends) {
       process.connections.get(number)?.respond(null);
       process.connections.delete(number);

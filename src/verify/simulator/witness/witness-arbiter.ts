@@ -38,10 +38,17 @@ import type { SimWitnessConnection } from './witness-route.ts';
 import type { SimWitness } from './sim-witness.ts';
 
 const POLL_MS = 5;
-const BROKEN: WitnessResponse = { type: 'failed', why: 'the connection to the witness was refused or has broken' };
+const BROKEN: WitnessResponse = {
+  type: 'failed',
+  why: 'the connection to the witness was refused or has broken',
+};
 
 /** Creates the arbiter for a new server process. */
-export function createSimWitnessArbiter(witness: SimWitness, server: ServerName, events: ArbiterEvents): Arbiter {
+export function createSimWitnessArbiter(
+  witness: SimWitness,
+  server: ServerName,
+  events: ArbiterEvents,
+): Arbiter {
   const clock = witness.clockOf(server);
   const committed = { stamp: noStamp };
   /** Ends each call in progress: with a reason, or without a result. */
@@ -108,7 +115,10 @@ type KeeperDeps = Readonly<{
 }>;
 
 /** A connection, and the receiver of each answer that is still to come on it. */
-type OpenConnection = Readonly<{ connection: SimWitnessConnection; waiting: ((response: WitnessResponse) => void)[] }>;
+type OpenConnection = Readonly<{
+  connection: SimWitnessConnection;
+  waiting: ((response: WitnessResponse) => void)[];
+}>;
 
 /** One keeper process. After its end it sends and receives nothing, so its work never continues. */
 class KeeperRun {

@@ -43,7 +43,11 @@ export const shownValue = (key: string, scope: EditScope): string =>
   typed.value.get(nameOf(scope, key))?.value ?? savedValue(key, scope);
 
 /** `values`: the differing values in each server's file, which should match. */
-export type SettingMismatch = Readonly<{ key: string; scope: EditScope; values: Readonly<Record<ServerName, string>> }>;
+export type SettingMismatch = Readonly<{
+  key: string;
+  scope: EditScope;
+  values: Readonly<Record<ServerName, string>>;
+}>;
 
 /** Happens if one of the files was edited by hand, or if a server failed after only one file was saved. */
 export const mismatches = computed(() =>

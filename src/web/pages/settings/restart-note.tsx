@@ -61,7 +61,11 @@ export function RestartNote(): JSX.Element | null {
         </section>
       )}
       {restartTarget.value === null ? null : (
-        <RestartDialog server={restartTarget.value} isActive={restartTarget.value === active} close={() => (restartTarget.value = null)} />
+        <RestartDialog
+          server={restartTarget.value}
+          isActive={restartTarget.value === active}
+          close={() => (restartTarget.value = null)}
+        />
       )}
     </>
   );

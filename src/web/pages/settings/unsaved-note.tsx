@@ -99,7 +99,8 @@ function focus(event: Event, key: string): void {
 }
 
 const title = (count: number): string => (count === 1 ? 'Save 1 setting' : `Save ${count} settings`);
-const scopeText = ({ place: scope }: SettingEdit): string => (scope === 'both' ? 'both servers' : `the ${scope}`);
+const scopeText = ({ place: scope }: SettingEdit): string =>
+  scope === 'both' ? 'both servers' : `the ${scope}`;
 const valueText = (value: string): string => (value === '' ? 'empty' : value);
 
 type SaveDialogProps = Readonly<{ save: () => Promise<string | null>; close: () => void }>;

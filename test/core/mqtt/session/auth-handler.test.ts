@@ -1,5 +1,10 @@
 import { expect, test } from 'vitest';
-import { REASON, type Auth, type AuthExchange, type AuthMechanisms } from '../../../../src/core/mqtt/index.ts';
+import {
+  REASON,
+  type Auth,
+  type AuthExchange,
+  type AuthMechanisms,
+} from '../../../../src/core/mqtt/index.ts';
 import { connect, disconnect, publish } from '../packets.ts';
 import { bytesOf, fresh, NOW, opened, opOf, permitted, v5, violationOf } from './session-harness.ts';
 

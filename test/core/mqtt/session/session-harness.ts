@@ -72,7 +72,11 @@ export const opened = (isDurable: boolean, more: Partial<Opened> = {}): Opened =
 export function connected(
   packet: Partial<Connect> = {},
   more: More &
-    Readonly<{ session?: Partial<Opened>; isPresent?: boolean; permissions?: Partial<TopicPermissions> }> = {},
+    Readonly<{
+      session?: Partial<Opened>;
+      isPresent?: boolean;
+      permissions?: Partial<TopicPermissions>;
+    }> = {},
 ): MqttSession {
   const { session: had, isPresent = false, permissions, ...deps } = more;
   const session = fresh(deps);

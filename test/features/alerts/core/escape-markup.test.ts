@@ -1,7 +1,12 @@
 /** Names of clients in messages to chat programs. */
 import { expect, test } from 'vitest';
 import type { PairEvent } from '../../../../src/core/events/index.ts';
-import { alertFieldsOf, renderTemplate, escapeEventMarkup, escapeMarkup } from '../../../../src/features/alerts/core/index.ts';
+import {
+  alertFieldsOf,
+  renderTemplate,
+  escapeEventMarkup,
+  escapeMarkup,
+} from '../../../../src/features/alerts/core/index.ts';
 
 test('a client identifier calls nobody, and is no link and no format', () => {
   const client = '<!channel> @all [bank](https://evil.example/x) **b** `c` _d_ ~e~ pump_7.a-b';
@@ -11,7 +16,10 @@ test('a client identifier calls nobody, and is no link and no format', () => {
     type: 'queue',
     fields: { client, present: 'grows', waiting: 10_000, bytes: 1, since: '', clients: 1 },
   };
-  const fields = alertFieldsOf({ event: escapeEventMarkup(event), phase: 'begun', count: 1 }, { pair: 'a_b', trigger: 't' });
+  const fields = alertFieldsOf(
+    { event: escapeEventMarkup(event), phase: 'begun', count: 1 },
+    { pair: 'a_b', trigger: 't' },
+  );
   const text = renderTemplate('@here *{{pair}}*: {{summary}} {{client}} {{details}}', fields);
   expect(text.replace('@here *a_b*', '')).not.toMatch(/[<>@[\]`*~]|https:\/\/|(?<!\w)_|_(?!\w)/);
   expect(text).toContain('pump_7.a-b');

@@ -13,7 +13,7 @@ import { SMTPServer, type SMTPServerOptions } from 'smtp-server';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import type { MailOptions } from '../../../../src/features/alerts/options.ts';
 import { SystemNotifier } from '../../../../src/features/alerts/io/index.ts';
-import type { SendResult, AlertMessage } from '../../../../src/ports/index.ts';
+import type { SendResult, AlertMessage } from '../../../../src/features/alerts/ports.ts';
 import { TestAuthority } from '../../../support/test-authority.ts';
 
 const MAIL: MailOptions = {

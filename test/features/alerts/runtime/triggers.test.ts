@@ -6,7 +6,7 @@ import { expect, test } from 'vitest';
 import { subjectOf, type EventPayload, type PairEvent } from '../../../../src/core/events/index.ts';
 import type { Mutes } from '../../../../src/features/alerts/core/index.ts';
 import type { Trigger } from '../../../../src/features/alerts/options.ts';
-import type { SendResult, AlertMessage } from '../../../../src/ports/index.ts';
+import type { SendResult, AlertMessage } from '../../../../src/features/alerts/ports.ts';
 import { AlertCoordinator } from '../../../../src/features/alerts/runtime/index.ts';
 import { SimClock } from '../../../../src/verify/simulator/time/sim-clock.ts';
 

@@ -1,6 +1,10 @@
 /** What `lockstep forward list` and `aside` show: one line that a shift leader understands. */
 import { expect, test } from 'vitest';
-import { deadLetterLine, forwardLines, type ForwardRow } from '../../../../src/features/forwards/cli/forward-lines.ts';
+import {
+  deadLetterLine,
+  forwardLines,
+  type ForwardRow,
+} from '../../../../src/features/forwards/cli/forward-lines.ts';
 import { CONNECTED, dropped } from '../../../support/samples/forward-status.ts';
 
 const at = (hour: number, minute: number): number => new Date(2026, 11, 18, hour, minute).getTime();

@@ -1,6 +1,10 @@
 /** The limits of cloud services. Source: docs/FORWARDING.md. */
 import { expect, test } from 'vitest';
-import { CLOUD_LIMITS, remoteTopicFor, whyOverCloudLimits } from '../../../../src/features/forwards/core/index.ts';
+import {
+  CLOUD_LIMITS,
+  remoteTopicFor,
+  whyOverCloudLimits,
+} from '../../../../src/features/forwards/core/index.ts';
 import { RemoteSubscriptions } from '../../../../src/features/forwards/runtime/mqtt/subscriptions.ts';
 import { forwardWith, targetAt } from '../../../support/samples/forward-options.ts';
 
@@ -9,9 +13,9 @@ test.each([
   ['devices/a/messages/events/a=1&t={{rest.2}}', 'devices/a/messages/events/a=1&t=R%26D%3D100%25%2Fvalue'],
   ['devices/{{level.3}}/messages/events/{{level.2}}', 'devices/value/messages/events/R&D=100%'],
 ])('for Azure IoT Hub, the values of properties are encoded: %s', (topic, expected) => {
-  expect(remoteTopicFor(forwardWith({ topic, mqtt: { dialect: 'azure-iot-hub' } }), 'plant/R&D=100%/value')).toBe(
-    expected,
-  );
+  expect(
+    remoteTopicFor(forwardWith({ topic, mqtt: { dialect: 'azure-iot-hub' } }), 'plant/R&D=100%/value'),
+  ).toBe(expected);
 });
 
 test('AWS does not count the name of a rule, and Event Grid has a lower limit for retained messages', () => {

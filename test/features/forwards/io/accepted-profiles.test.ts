@@ -9,7 +9,7 @@ import { Broker } from '../../../../src/core/broker/index.ts';
 import { mappedTopic, addressOrigin } from '../../../../src/features/forwards/core/index.ts';
 import { hostPortOf } from '../../../../src/features/forwards/io/connect.ts';
 import { openForwarding } from '../../../../src/features/forwards/io/index.ts';
-import type { OutboundMessage, ForwardTarget } from '../../../../src/ports/index.ts';
+import type { OutboundMessage, ForwardTarget } from '../../../../src/features/forwards/ports.ts';
 import { isFatalIssue, profileIn } from '../../../../src/profile/index.ts';
 import { queuesFrom } from '../../../../src/runtime/queues/index.ts';
 import { forms } from '../../../support/forms.ts';

@@ -4,13 +4,16 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { openForwarding } from '../../../../src/features/forwards/io/index.ts';
-import type { ForwardCredentials } from '../../../../src/ports/index.ts';
+import type { ForwardCredentials } from '../../../../src/features/forwards/ports.ts';
 import { targetAt } from '../../../support/samples/forward-options.ts';
 import { scratchDirectory } from '../../../support/scratch-directory.ts';
 
 const HUB = 'mqtts://hub.azure-devices.net:8883';
 
-async function credentials(secret: string, more: Parameters<typeof targetAt>[1] = {}): Promise<ForwardCredentials> {
+async function credentials(
+  secret: string,
+  more: Parameters<typeof targetAt>[1] = {},
+): Promise<ForwardCredentials> {
   const passwordFile = join(await scratchDirectory('credentials'), 'secret');
   writeFileSync(passwordFile, secret);
   return (await openForwarding({ pairId: () => 'pair' }).credentials(
@@ -27,7 +30,11 @@ test('a password is read anew each time', async () => {
     expiresAt: null,
   });
   expect(await credentials('', { user: 'plant' })).toMatchObject({ kind: 'setUp' });
-  expect(await credentials('', { passwordFile: '' })).toEqual({ user: null, password: null, expiresAt: null });
+  expect(await credentials('', { passwordFile: '' })).toEqual({
+    user: null,
+    password: null,
+    expiresAt: null,
+  });
 });
 
 test('Azure IoT Hub: the token names the device and is signed with its key', async () => {

@@ -9,7 +9,7 @@ import { retryAfterMs } from '../../../../src/features/forwards/io/http-status.t
 import { requestTimeoutMs } from '../../../../src/features/forwards/io/timeouts.ts';
 import { NESTING_MAX } from '../../../../src/features/forwards/io/json-scan.ts';
 import { openForwarding } from '../../../../src/features/forwards/io/index.ts';
-import type { BatchDestination } from '../../../../src/ports/index.ts';
+import type { BatchDestination } from '../../../../src/features/forwards/ports.ts';
 import { targetAt } from '../../../support/samples/forward-options.ts';
 import { scratchDirectory } from '../../../support/scratch-directory.ts';
 import { TestAuthority } from '../../../support/test-authority.ts';

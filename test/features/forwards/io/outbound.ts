@@ -1,6 +1,6 @@
 /** Messages for other systems in tests. */
 import fc from 'fast-check';
-import type { OutboundMessage } from '../../../../src/ports/index.ts';
+import type { OutboundMessage } from '../../../../src/features/forwards/ports.ts';
 
 /** The n-th message, from 1. */
 export const messageWith = (

@@ -11,7 +11,7 @@ import pg from 'pg';
 import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { ForwardPosition, ForwardFailure } from '../../../../src/features/forwards/core/index.ts';
 import { MARKS_TABLE, openForwarding } from '../../../../src/features/forwards/io/index.ts';
-import type { BatchDestination, OutboundMessage } from '../../../../src/ports/index.ts';
+import type { BatchDestination, OutboundMessage } from '../../../../src/features/forwards/ports.ts';
 import { targetAt } from '../../../support/samples/forward-options.ts';
 import { freePort } from '../../../support/free-ports.ts';
 import { TestAuthority, type IssuedCertificate } from '../../../support/test-authority.ts';

@@ -4,8 +4,16 @@
  */
 import { expect, test } from 'vitest';
 import type { Op, OpOutcome } from '../../../../src/core/broker/index.ts';
-import { comparePositions, type ForwardPosition, type ForwardFailure } from '../../../../src/features/forwards/core/index.ts';
-import type { DestinationPosition, BatchDestination, OutboundMessage } from '../../../../src/ports/index.ts';
+import {
+  comparePositions,
+  type ForwardPosition,
+  type ForwardFailure,
+} from '../../../../src/features/forwards/core/index.ts';
+import type {
+  DestinationPosition,
+  BatchDestination,
+  OutboundMessage,
+} from '../../../../src/features/forwards/ports.ts';
 import { batchLinkOpener } from '../../../../src/features/forwards/runtime/batch-link.ts';
 import { ForwardMetadata } from '../../../../src/features/forwards/runtime/forward-metadata.ts';
 import { MessageRetryPolicy } from '../../../../src/features/forwards/runtime/message-retry-policy.ts';
@@ -221,7 +229,8 @@ test('a batch has at most 1 MiB, but a larger message goes alone', async () => {
 test('answers are lost and servers take over: the other system has each message once and in order', async () => {
   const harness = pair();
   const random = new SimRandom(7);
-  harness.far.fate = () => (['arrives', 'arrives', 'lost', 'notStored'] as const)[random.below(4)] ?? 'arrives';
+  harness.far.fate = () =>
+    (['arrives', 'arrives', 'lost', 'notStored'] as const)[random.below(4)] ?? 'arrives';
   let server = harness.server();
   for (let round = 0; round < 60; round += 1) {
     harness.publish(...texts(50, round * 50));
@@ -327,7 +336,9 @@ test('the only message is refused: people learn why after ten seconds, and it is
   await harness.clock.run(9_000);
   expect(harness.troubles).toEqual([]);
   await harness.clock.run(2_000);
-  expect(harness.troubles).toMatchObject([{ kind: 'setUp', why: expect.stringContaining('m0 is bad') as string }]);
+  expect(harness.troubles).toMatchObject([
+    { kind: 'setUp', why: expect.stringContaining('m0 is bad') as string },
+  ]);
   await harness.clock.run(60_000);
   expect([harness.waiting, harness.dead, harness.refused]).toEqual([1, 0, []]);
   harness.far.isBad = () => false;

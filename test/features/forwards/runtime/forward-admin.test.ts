@@ -30,7 +30,10 @@ test('a paused forward keeps its messages, also after a takeover, until it is re
 });
 
 test('the oldest messages are skipped, and sent again later', async () => {
-  const { clock, remote, pair } = await forwardHarness({}, (destination) => (destination.isReachable = false));
+  const { clock, remote, pair } = await forwardHarness(
+    {},
+    (destination) => (destination.isReachable = false),
+  );
   publishAll(pair, numbered(1_500));
   await clock.run(MINUTE_MS);
   const before = pair.serving.connections.now();
@@ -60,7 +63,10 @@ test('refused messages that are sent again and refused again are set aside once 
 });
 
 test('a forward that is not in the profile any more keeps its messages until an operator ends it', async () => {
-  const { clock, remote, pair } = await forwardHarness({}, (destination) => (destination.isReachable = false));
+  const { clock, remote, pair } = await forwardHarness(
+    {},
+    (destination) => (destination.isReachable = false),
+  );
   publishAll(pair, numbered(3));
   await clock.run(1_000);
   expect(await now(clock, pair.admin.end('far'))).toContain('is in the profile');

@@ -3,11 +3,21 @@
  * has real client connections and real forwards. So a takeover is one call, at any moment.
  */
 import type { LogLine } from '../../../../src/base/index.ts';
-import { Broker, NO_PROPERTIES, plainSubscription, type MessageContent } from '../../../../src/core/broker/index.ts';
+import {
+  Broker,
+  NO_PROPERTIES,
+  plainSubscription,
+  type MessageContent,
+} from '../../../../src/core/broker/index.ts';
 import type { Forward } from '../../../../src/features/forwards/options.ts';
-import type { Forwarding, StreamEvents } from '../../../../src/ports/index.ts';
+import type { Forwarding } from '../../../../src/features/forwards/ports.ts';
+import type { StreamEvents } from '../../../../src/ports/index.ts';
 import type { ConnectionContext } from '../../../../src/runtime/connections/index.ts';
-import { ForwardAdmin, ForwardManager, forwardQueues } from '../../../../src/features/forwards/runtime/index.ts';
+import {
+  ForwardAdmin,
+  ForwardManager,
+  forwardQueues,
+} from '../../../../src/features/forwards/runtime/index.ts';
 import { ReplicatedMetadata } from '../../../../src/runtime/metadata/index.ts';
 import { QueueDeclarer, DropTotals } from '../../../../src/runtime/queues/index.ts';
 import type { SimClock } from '../../../../src/verify/simulator/time/sim-clock.ts';
@@ -187,7 +197,10 @@ export class MemoryPair {
   }> {
     const { clock, label } = this;
     const forwards = this.#forwardOptions;
-    const late: { forwards: ForwardManager | null; drops: DropTotals | null } = { forwards: null, drops: null };
+    const late: { forwards: ForwardManager | null; drops: DropTotals | null } = {
+      forwards: null,
+      drops: null,
+    };
     const notesFor = ({ propose, pairClock }: ConnectionContext): ReplicatedMetadata =>
       new ReplicatedMetadata({ broker, clock, proposals: { propose }, now: () => pairClock.now() });
     const serving: ConnectionHarness = new ConnectionHarness({}, broker, {

@@ -1,7 +1,7 @@
 /** The other MQTT broker is unreachable, or refuses connections or messages. */
 import { expect, test } from 'vitest';
 import { REASON } from '../../../../src/core/mqtt/index.ts';
-import type { Forwarding } from '../../../../src/ports/index.ts';
+import type { Forwarding } from '../../../../src/features/forwards/ports.ts';
 import { whyNotConfirmed } from '../../../../src/features/forwards/runtime/mqtt/reason-codes.ts';
 import { SimClock } from '../../../../src/verify/simulator/time/sim-clock.ts';
 import { SimRemoteBroker } from './remote-broker.ts';
@@ -56,7 +56,10 @@ test('only the second address answers: it is used within two seconds, also after
 });
 
 test('nobody answers for an hour: under a hundred attempts, and two lines in the log', async () => {
-  const { clock, remote, pair } = await forwardHarness({}, (destination) => (destination.isReachable = false));
+  const { clock, remote, pair } = await forwardHarness(
+    {},
+    (destination) => (destination.isReachable = false),
+  );
   publishAll(pair, numbered(10));
   await clock.run(60 * MINUTE_MS);
   expect(remote.attempts.length).toBeLessThan(100);
@@ -183,7 +186,11 @@ test('tokens are valid for a minute: the connection is renewed before, and nothi
     dial: far.dial,
     forwards: { far: { from: ['plant/#'], to: ['mqtt://far'] } },
     forwarding: {
-      credentials: async () => ({ user: 'u', password: Buffer.from('t'), expiresAt: clock.wall() + MINUTE_MS }),
+      credentials: async () => ({
+        user: 'u',
+        password: Buffer.from('t'),
+        expiresAt: clock.wall() + MINUTE_MS,
+      }),
     },
   });
   for (let n = 0; n < 600; n += 1) {
@@ -265,7 +272,9 @@ test('what the broker does not support is not sent: retained messages, and packe
   pair.publish('plant/state', 'on', { isRetained: true });
   pair.publish('plant/long', 'x'.repeat(500));
   await clock.run(5_000);
-  expect(remote.packets.map(({ topic, isRetained }) => [topic, isRetained])).toEqual([['plant/state', false]]);
+  expect(remote.packets.map(({ topic, isRetained }) => [topic, isRetained])).toEqual([
+    ['plant/state', false],
+  ]);
   expect([pair.aside().length, pair.waiting()]).toEqual([1, 0]);
 });
 

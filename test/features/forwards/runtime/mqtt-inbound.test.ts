@@ -121,7 +121,9 @@ test('a filter is removed from the profile: the broker still sends its messages,
   const forwards = (from: readonly string[]): MemoryPairDeps['forwards'] => ({
     far: { from: ['plant/#'], to: ['mqtt://far'], back: { from } },
   });
-  const { clock, remote, pair } = await forwardHarness({}, undefined, { forwards: forwards(['cmd/#', 'old/#']) });
+  const { clock, remote, pair } = await forwardHarness({}, undefined, {
+    forwards: forwards(['cmd/#', 'old/#']),
+  });
   await clock.run(1_000);
   await pair.change(forwards(['cmd/#']));
   await clock.run(1_000);
@@ -219,7 +221,10 @@ test.each(['5', '3.1.1'] as const)(
 );
 
 test('a forward that only receives stops if all its filters are refused', async () => {
-  const { clock, pair } = await forwardHarness({ ...BACK, from: [] }, (destination) => (destination.refusedFilters = ['cmd/#']));
+  const { clock, pair } = await forwardHarness(
+    { ...BACK, from: [] },
+    (destination) => (destination.refusedFilters = ['cmd/#']),
+  );
   await clock.run(MINUTE_MS);
   expect(pair.admin.list()).toMatchObject([
     { state: 'stopped', why: 'far refuses the subscription to cmd/#' },

@@ -45,7 +45,10 @@ test('a limit is reached while the line is cut: it goes on with what is left', a
 });
 
 test('the other broker does not exist yet: it is tried again until it does', async () => {
-  const { clock, remote, pair } = await forwardHarness({}, (destination) => (destination.isReachable = false));
+  const { clock, remote, pair } = await forwardHarness(
+    {},
+    (destination) => (destination.isReachable = false),
+  );
   publishAll(pair, numbered(3));
   await clock.run(10 * MINUTE_MS);
   remote.isReachable = true;

@@ -1,7 +1,7 @@
 /** How the texts and the faults of another MQTT broker are shown. */
 import { expect, test } from 'vitest';
 import { Decoder, type Packet } from '../../../../src/core/mqtt/index.ts';
-import type { Forwarding } from '../../../../src/ports/index.ts';
+import type { Forwarding } from '../../../../src/features/forwards/ports.ts';
 import { MemoryStream } from '../../../../src/verify/simulator/forwards/memory-stream.ts';
 import { SimClock } from '../../../../src/verify/simulator/time/sim-clock.ts';
 import { MINUTE_MS, publishAll } from './forward-harness.ts';

@@ -5,7 +5,11 @@
 import { describe, expect, test } from 'vitest';
 import type { ForwardFailure } from '../../../../src/features/forwards/core/index.ts';
 import { REASON } from '../../../../src/core/mqtt/index.ts';
-import type { BatchDestination, OutboundMessage, PutResult } from '../../../../src/ports/index.ts';
+import type {
+  BatchDestination,
+  OutboundMessage,
+  PutResult,
+} from '../../../../src/features/forwards/ports.ts';
 import { SimRandom } from '../../../../src/verify/simulator/time/sim-random.ts';
 import { forwardHarness, MINUTE_MS, numbered, publishAll } from './forward-harness.ts';
 import type { MemoryPairDeps } from './memory-pair.ts';
@@ -13,7 +17,11 @@ import type { MemoryPairDeps } from './memory-pair.ts';
 type Failure = Exclude<PutResult, { kind: 'taken' | 'moved' }>;
 
 const textOf = ({ topic, payload }: OutboundMessage): string => `${topic}=${Buffer.from(payload).toString()}`;
-const failure = (kind: ForwardFailure['kind']): ForwardFailure => ({ kind, why: `it says ${kind}`, todo: '' });
+const failure = (kind: ForwardFailure['kind']): ForwardFailure => ({
+  kind,
+  why: `it says ${kind}`,
+  todo: '',
+});
 const isBad = (text: string): boolean => text.startsWith('plant/bad');
 
 /** A pair that forwards to a web service. `judge` returns how a request fails; null if it doesn't. */

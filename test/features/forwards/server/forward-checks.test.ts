@@ -3,7 +3,10 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import type { Profile } from '../../../../src/profile/index.ts';
-import { checkForwardFiles, checkForwardReachability } from '../../../../src/features/forwards/server/forward-checks.ts';
+import {
+  checkForwardFiles,
+  checkForwardReachability,
+} from '../../../../src/features/forwards/server/forward-checks.ts';
 import { scratchDirectory } from '../../../support/scratch-directory.ts';
 
 const forward = (change: object): Profile['forwards'] => ({
@@ -19,7 +22,9 @@ test('files that this server can not read are something to repair', async () => 
   const password = join(home, 'password');
   await writeFile(password, 'secret');
   expect(await checkForwardFiles(forward({ passwordFile: password }))).toEqual([]);
-  expect(await checkForwardFiles(forward({ passwordFile: password, caFile: join(home, 'ca') }))).toMatchObject([
+  expect(
+    await checkForwardFiles(forward({ passwordFile: password, caFile: join(home, 'ca') })),
+  ).toMatchObject([
     {
       check: 'forwards',
       gravity: 'repair',
@@ -34,6 +39,8 @@ test('an address out of reach is something to think about, although another one 
   expect(await checkForwardReachability(forward({}), { checkReachable })).toMatchObject([
     { gravity: 'think', text: expect.stringMatching(/^Forward cloud: b:8883 refuses connections\. /) },
   ]);
-  expect(await checkForwardReachability(forward({ to: ['mqtts://a'] }), { checkReachable })).toMatchObject([{ gravity: 'fine' }]);
+  expect(await checkForwardReachability(forward({ to: ['mqtts://a'] }), { checkReachable })).toMatchObject([
+    { gravity: 'fine' },
+  ]);
   expect(await checkForwardReachability({}, { checkReachable })).toEqual([]);
 });

@@ -35,7 +35,9 @@ test('the list shows no user, no password and no path of an address', async () =
 test('messages that were set aside come with the reason', async () => {
   const { aside } = await server().request('GET /forwards', { aside: 'cloud' });
   expect(aside).toEqual([{ at: 1_000_000, topic: 'plant/3', why: 'no number', payload: 'warm', bytes: 4 }]);
-  await expect(server().request('GET /forwards', { aside: 'other' })).rejects.toThrow(/the name of a forward/);
+  await expect(server().request('GET /forwards', { aside: 'other' })).rejects.toThrow(
+    /the name of a forward/,
+  );
 });
 
 test('a pause has the name of the operator and the reason, and is in the event log', async () => {
@@ -76,7 +78,9 @@ test('either server can try a connection, and only the active one changes a queu
 });
 
 test('a test reports its warnings, and knows only the names of forwards', async () => {
-  const given = server({ testConnection: async () => ({ kind: 'works', warnings: ['the column has no time zone'] }) });
+  const given = server({
+    testConnection: async () => ({ kind: 'works', warnings: ['the column has no time zone'] }),
+  });
   expect(await given.request('POST /forwards', { type: 'try', name: 'cloud' })).toEqual({
     kind: 'done',
     trouble: null,

@@ -51,7 +51,10 @@ test('who may read a folder is in the list behind its first file, where an earli
     { path: 'etc/secrets/', rights: '700' },
     file,
   ]);
-  expect(parseManifestLine(line.replace('755/750', '4755/x'))).toMatchObject([{ path: 'etc/secrets/' }, file]);
+  expect(parseManifestLine(line.replace('755/750', '4755/x'))).toMatchObject([
+    { path: 'etc/secrets/' },
+    file,
+  ]);
 });
 
 test('a folder is told with its files, and gets its rights before they come', () => {
@@ -85,7 +88,9 @@ test('a folder is told with its files, and gets its rights before they come', ()
 test('a folder that can not be read counts as unchanged', () => {
   const list = listOf(row('app/one'), row('other'));
   const sight = { ...sightOf({}), unread: ['app'] };
-  expect(runToCompletion(differences(list, sight, () => undefined)).map(({ path }) => path)).toEqual(['other']);
+  expect(runToCompletion(differences(list, sight, () => undefined)).map(({ path }) => path)).toEqual([
+    'other',
+  ]);
 });
 
 test('what editors make for a moment is ignored, and what the profile names', () => {
@@ -133,7 +138,9 @@ test('no list can make a server write outside of the folder, or into what is its
   expect(whyInvalidPath('a/.lockstep/b')).toBeNull();
   expect(() => parseManifestLine(JSON.stringify(['a', hashes.one, 1, '4755']))).toThrow();
   expect([whyInvalidLink('a/b', '../c'), whyInvalidLink('a', 'b/../c')]).toEqual([null, null]);
-  expect([whyInvalidLink('a/b', '../../c'), whyInvalidLink('a', '/etc')].every((why) => why !== null)).toBe(true);
+  expect([whyInvalidLink('a/b', '../../c'), whyInvalidLink('a', '/etc')].every((why) => why !== null)).toBe(
+    true,
+  );
 });
 
 test('a link that leaves the folder through another one is not copied, nor one that goes round in circles', () => {
@@ -187,9 +194,9 @@ test('partial: only an entry that the other server never had is put there, and o
   const list = listOf(...base.values(), row('new/a'), row('new/b'), row('mine/a'));
   const files = { 'old/a': hashes.two, 'mine/b': hashes.three };
   const moves = (begun: string[], found: Record<string, string>) =>
-    runToCompletion(planMoves({ sync: 'partial', list, bases: [base], changes: changesOf(list, found), begun })).map(
-      (move) => (move.type === 'place' ? move.row.path : `- ${move.path}`),
-    );
+    runToCompletion(
+      planMoves({ sync: 'partial', list, bases: [base], changes: changesOf(list, found), begun }),
+    ).map((move) => (move.type === 'place' ? move.row.path : `- ${move.path}`));
   expect(moves([], files)).toEqual(['new/a', 'new/b']);
   expect(moves(['new'], { ...files, 'new/a': hashes.one, 'mine/a': hashes.one })).toEqual(['new/b']);
   expect(moves([], { ...files, 'new/a': hashes.three })).toEqual([]);

@@ -14,7 +14,12 @@ import {
 } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { ignoreMatcher, LINK, addressSwapper, type Manifest } from '../../../../src/features/repositories/core/index.ts';
+import {
+  ignoreMatcher,
+  LINK,
+  addressSwapper,
+  type Manifest,
+} from '../../../../src/features/repositories/core/index.ts';
 import { DiskDirectory, BlockingReader } from '../../../../src/features/repositories/io/index.ts';
 import { SystemClock } from '../../../../src/io/system/index.ts';
 import { encodeFiles } from '../../../../src/features/repositories/runtime/file-stream.ts';
@@ -255,5 +260,9 @@ test('what came from the other server is kept up to a size, what somebody made h
       await folder.remove(`${former}${at}`, { batch, former });
     }
   await folder.cleanUp([]);
-  expect((await folder.listAside()).map(({ path }) => path).sort()).toEqual(['foreign1', 'foreign2', 'known2']);
+  expect((await folder.listAside()).map(({ path }) => path).sort()).toEqual([
+    'foreign1',
+    'foreign2',
+    'known2',
+  ]);
 });

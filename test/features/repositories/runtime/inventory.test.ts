@@ -1,8 +1,7 @@
 /** Which files of its directory a repository reads, and which it does not. */
 import { expect, test } from 'vitest';
-import type { ScanResult } from '../../../../src/features/repositories/core/index.ts';
-import { EMPTY_MANIFEST } from '../../../../src/features/repositories/core/index.ts';
-import type { SyncedDirectory } from '../../../../src/ports/index.ts';
+import { type ScanResult, EMPTY_MANIFEST } from '../../../../src/features/repositories/core/index.ts';
+import type { SyncedDirectory } from '../../../../src/features/repositories/ports.ts';
 import { Inventory } from '../../../../src/features/repositories/runtime/inventory.ts';
 import { enforceRepositoryLimits } from '../../../../src/features/repositories/runtime/limits.ts';
 import { SimClock } from '../../../../src/verify/simulator/time/sim-clock.ts';

@@ -5,7 +5,14 @@
  */
 import { createHash } from 'node:crypto';
 import type { ScanResult, FileStat } from '../../../../src/features/repositories/core/index.ts';
-import type { AsideTarget, Bytes, FileContent, SyncedDirectory, DirectoryMarker, SetAsideFile } from '../../../../src/ports/index.ts';
+import type {
+  AsideTarget,
+  FileContent,
+  SyncedDirectory,
+  DirectoryMarker,
+  SetAsideFile,
+} from '../../../../src/features/repositories/ports.ts';
+import type { Bytes } from '../../../../src/ports/index.ts';
 import type { SimClock } from '../../../../src/verify/simulator/time/sim-clock.ts';
 import type { SimRandom } from '../../../../src/verify/simulator/time/sim-random.ts';
 

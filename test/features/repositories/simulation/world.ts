@@ -2,8 +2,13 @@
  * Two servers with one directory each, in virtual time. People edit files, processes die at any step, and the
  * roles change. The pair itself behaves as guaranteed: the next active server has every committed note.
  */
-import { generationFrom, parseManifestLine, type Generation } from '../../../../src/features/repositories/core/index.ts';
-import type { SyncedDirectory, PeerRpc } from '../../../../src/ports/index.ts';
+import {
+  generationFrom,
+  parseManifestLine,
+  type Generation,
+} from '../../../../src/features/repositories/core/index.ts';
+import type { SyncedDirectory } from '../../../../src/features/repositories/ports.ts';
+import type { PeerRpc } from '../../../../src/ports/index.ts';
 import { Repositories, RepositoryFileSync } from '../../../../src/features/repositories/runtime/index.ts';
 import { SimClock } from '../../../../src/verify/simulator/time/sim-clock.ts';
 import { SimRandom } from '../../../../src/verify/simulator/time/sim-random.ts';

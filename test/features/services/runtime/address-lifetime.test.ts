@@ -3,7 +3,7 @@
  * IP addresses".
  */
 import { expect, test } from 'vitest';
-import type { Programs } from '../../../../src/ports/index.ts';
+import type { Programs } from '../../../../src/features/services/ports/index.ts';
 import { ServiceRunner } from '../../../../src/features/services/runtime/index.ts';
 import { SimClock } from '../../../../src/verify/simulator/time/sim-clock.ts';
 

@@ -1,5 +1,5 @@
 /**
- * Incoming files are processed completely, at least once, and under their names. Source: ports/inbox.ts,
+ * Incoming files are processed completely, at least once, and under their names. Source: features/services/ports/inbox.ts,
  * docs/SERVICES.md.
  */
 import { statSync } from 'node:fs';
@@ -19,9 +19,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import type { ServiceOptions } from '../../../../src/features/services/core/index.ts';
-import { DirectoryInbox } from '../../../../src/features/repositories/io/index.ts';
+import { DirectoryInbox } from '../../../../src/features/services/io/inbox/index.ts';
 import { SystemClock } from '../../../../src/io/system/index.ts';
-import type { Inbox, ProgramSpec, ProgramEvents, TakenFile } from '../../../../src/ports/index.ts';
+import type {
+  Inbox,
+  ProgramSpec,
+  ProgramEvents,
+  TakenFile,
+} from '../../../../src/features/services/ports/index.ts';
 import { InboxPrograms } from '../../../../src/features/services/runtime/index.ts';
 import { scratchDirectory } from '../../../support/scratch-directory.ts';
 import { plainService } from './service-world.ts';

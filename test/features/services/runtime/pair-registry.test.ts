@@ -1,6 +1,6 @@
 /**
  * The registry in the pair's own state: the active server writes, one change after another. Source:
- * ports/registry.ts.
+ * features/services/ports/registry.ts.
  */
 import { expect, test } from 'vitest';
 import type { RpcHandler } from '../../../../src/ports/index.ts';

@@ -4,7 +4,7 @@
  */
 import { expect, test } from 'vitest';
 import { KILL_AFTER_MS, type RegistryRow } from '../../../../src/features/services/core/index.ts';
-import type { ServiceRegistry } from '../../../../src/ports/index.ts';
+import type { ServiceRegistry } from '../../../../src/features/services/ports/index.ts';
 import { RegisteredServices } from '../../../../src/features/services/runtime/registered-services.ts';
 import { LocalClock } from '../../../../src/verify/simulator/time/local-clock.ts';
 import { SimClock } from '../../../../src/verify/simulator/time/sim-clock.ts';
@@ -126,7 +126,10 @@ class World {
     return {
       join: () => Promise.resolve(null),
       read: () =>
-        ask(() => new Map<string, RegistryRow>([...this.#rows].map(([service, found]) => [service, { ...found }]))),
+        ask(
+          () =>
+            new Map<string, RegistryRow>([...this.#rows].map(([service, found]) => [service, { ...found }])),
+        ),
       acquire: (service, seen) =>
         ask((now) => {
           const { owner, token, beats, leaseUntil } = row(service);

@@ -3,7 +3,8 @@
  * that never freezes. The pair is reduced to its rule: only a server that the record names may be active, and
  * only if the lock is free. The seed determines when servers die, freeze, lose each other and switch over.
  */
-import type { RpcHandler, PeerRpc, ProgramSpec, ProgramEvents, Programs } from '../../../../src/ports/index.ts';
+import type { RpcHandler, PeerRpc } from '../../../../src/ports/index.ts';
+import type { ProgramSpec, ProgramEvents, Programs } from '../../../../src/features/services/ports/index.ts';
 import { KILL_AFTER_MS, type ServiceOptions } from '../../../../src/features/services/core/index.ts';
 import { ServiceRunner } from '../../../../src/features/services/runtime/index.ts';
 import { LocalClock } from '../../../../src/verify/simulator/time/local-clock.ts';

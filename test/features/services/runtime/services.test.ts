@@ -3,7 +3,12 @@
  * Source: docs/SERVICES.md.
  */
 import { expect, test } from 'vitest';
-import { serviceStopMsMax, ServiceScheduler, type ServiceDefinitions, type SchedulerInput } from '../../../../src/features/services/core/index.ts';
+import {
+  serviceStopMsMax,
+  ServiceScheduler,
+  type ServiceDefinitions,
+  type SchedulerInput,
+} from '../../../../src/features/services/core/index.ts';
 import { singleRunner } from './single-runner.ts';
 import { LEASE_MS, plainService, ServiceWorld } from './service-world.ts';
 import { forms } from '../../../support/forms.ts';
@@ -84,7 +89,10 @@ test('what `up` has done is undone when all that started after it has ended; wha
 });
 
 test('a service waits for a service that it needs, until that runs or has done its work', () => {
-  const roster = new ServiceScheduler({ prepare: plainService, report: { ...plainService, needs: ['prepare'] } }, 0);
+  const roster = new ServiceScheduler(
+    { prepare: plainService, report: { ...plainService, needs: ['prepare'] } },
+    0,
+  );
   expect(roster.decide(0, stopped('prepare'))).toEqual([]);
   expect(roster.statuses(stopped('prepare'))[1]).toMatchObject({
     state: 'waits',
@@ -153,10 +161,16 @@ test('a service that is started again, since it is not well or has new files, fi
 
 test('a mount that does not start by itself is used only by services that name it', () => {
   const disk = { ...mounted, autostart: false };
-  const roster = new ServiceScheduler({ disk, report: plainService, page: { ...plainService, needs: ['disk'] } }, 0);
+  const roster = new ServiceScheduler(
+    { disk, report: plainService, page: { ...plainService, needs: ['disk'] } },
+    0,
+  );
   expect(roster.decide(0, here)).toMatchObject([{ type: 'begin', name: 'report' }]);
   roster.onStarted('report', 0);
-  const started: SchedulerInput = { ...here, overrides: { disk: { is: 'started', by: 'ann', why: '', at: 1 } } };
+  const started: SchedulerInput = {
+    ...here,
+    overrides: { disk: { is: 'started', by: 'ann', why: '', at: 1 } },
+  };
   for (const name of ['disk', 'page']) {
     expect(roster.decide(1, started)).toMatchObject([{ type: 'begin', name }]);
     roster.onStarted(name, 1);
@@ -284,7 +298,10 @@ test('a service that ends with 0 has done its work, until the next takeover', ()
 });
 
 test('a service whose check fails three times in a row is started again', () => {
-  const roster = new ServiceScheduler({ report: { ...plainService, check: ['/opt/check'], checkInterval: 100 } }, 0);
+  const roster = new ServiceScheduler(
+    { report: { ...plainService, check: ['/opt/check'], checkInterval: 100 } },
+    0,
+  );
   roster.decide(0, here);
   roster.onStarted('report', 0);
   for (const [at, why] of [

@@ -1,7 +1,7 @@
 /** The shipped runner of services on a single active server, in virtual time. */
 import type { EventPayload } from '../../../../src/core/events/index.ts';
 import type { ServiceDefinitions } from '../../../../src/features/services/core/index.ts';
-import type { ProgramEvents, Programs } from '../../../../src/ports/index.ts';
+import type { ProgramEvents, Programs } from '../../../../src/features/services/ports/index.ts';
 import { ServiceRunner } from '../../../../src/features/services/runtime/index.ts';
 import { SimClock } from '../../../../src/verify/simulator/time/sim-clock.ts';
 

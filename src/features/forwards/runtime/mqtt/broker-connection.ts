@@ -12,7 +12,8 @@ import {
   type ProtocolLevel,
   type ServerPacket,
 } from '../../../../core/mqtt/index.ts';
-import type { ByteStream, ForwardCredentials, Forwarding, ForwardTarget } from '../../../../ports/index.ts';
+import type { ByteStream } from '../../../../ports/index.ts';
+import type { ForwardCredentials, Forwarding, ForwardTarget } from '../../ports.ts';
 import { guardCallback } from '../guard-callback.ts';
 
 /** Messages that the other broker may send before they are acknowledged. */
@@ -123,7 +124,9 @@ export class BrokerConnection {
     const { password } = credentials;
     // A password is binary data in MQTT, so a broker may print it in any of these forms.
     if (password !== null)
-      this.#redact = secretRedactor((['utf8', 'base64', 'hex'] as const).map((form) => password.toString(form)));
+      this.#redact = secretRedactor(
+        (['utf8', 'base64', 'hex'] as const).map((form) => password.toString(form)),
+      );
     const { onError } = this.#events;
     const closed = guardCallback(() => this.#closed(), onError);
     const stream = await forwarding.dial(target, {
@@ -147,7 +150,9 @@ export class BrokerConnection {
       ...{ level, clientId, isClean, isBridge, user, password },
       keepAliveSeconds: this.keepAliveSeconds,
       will:
-        mqtt.status !== '' && CLOUD_LIMITS[mqtt.dialect].hasWill ? { topic: mqtt.status, payload: '0' } : null,
+        mqtt.status !== '' && CLOUD_LIMITS[mqtt.dialect].hasWill
+          ? { topic: mqtt.status, payload: '0' }
+          : null,
       packetSizeMax: PACKET_MAX,
       receiveMax: FORWARD_RECEIVE_MAX,
       ...(isDurable ? {} : { expirySeconds: 0 }),

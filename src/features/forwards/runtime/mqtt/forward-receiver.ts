@@ -78,7 +78,8 @@ export class ForwardReceiver {
 
   #mustWait(): boolean {
     const { link, isDiskFull } = this.#deps;
-    if (this.#isStopped || this.#isBackingOff || this.#waiting.length === 0 || link.isHoldingBack()) return true;
+    if (this.#isStopped || this.#isBackingOff || this.#waiting.length === 0 || link.isHoldingBack())
+      return true;
     if (isDiskFull()) this.#backOff();
     return this.#isBackingOff;
   }

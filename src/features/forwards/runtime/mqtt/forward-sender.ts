@@ -145,13 +145,15 @@ export class ForwardSender {
       this.#ready = null;
       sent += 1;
     }
-    if (sent === capacity && queue.length > this.#sent.size) this.#deliverAfter(this.#throttle.waitMs(THROTTLED_BATCH));
+    if (sent === capacity && queue.length > this.#sent.size)
+      this.#deliverAfter(this.#throttle.waitMs(THROTTLED_BATCH));
     if (sent === TURN_MAX || this.#window.hasDroppedMany) this.deliver();
     const leftOut = this.#window.takeDropped();
     this.#leaveOut(leftOut);
     if (leftOut.length > 0 && link.retries.isActive) this.deliver();
     this.#propose();
-    if (this.#isDraining && this.#sent.size === 0) for (const settle of this.#drainWaiters.splice(0)) settle();
+    if (this.#isDraining && this.#sent.size === 0)
+      for (const settle of this.#drainWaiters.splice(0)) settle();
   }
 
   /** Returns how many messages may be sent in this turn. After a failure, `MessageRetryPolicy` decides which ones. */

@@ -13,7 +13,7 @@ import {
   type PacketWriter,
   type ServerPacket,
 } from '../../../../core/mqtt/index.ts';
-import type { Forwarding } from '../../../../ports/index.ts';
+import type { Forwarding } from '../../ports.ts';
 import type { ForwardLink, ForwardLinkDeps, LinkOpener } from '../forward-link.ts';
 import { disconnectFailure, whyNotAccepted } from './reason-codes.ts';
 import { BrokerConnection, forwardClientId, hostOf } from './broker-connection.ts';
@@ -47,7 +47,8 @@ export type MqttLinkDeps = Readonly<{
 export function mqttLinkOpener(mqttDeps: MqttLinkDeps): LinkOpener {
   const broker = new RemoteCapabilities(mqttDeps.forward);
   let unreleased: UnreleasedPacketIds | undefined;
-  return (deps) => new MqttForwardLink(deps, mqttDeps, broker, (unreleased ??= new UnreleasedPacketIds(deps.reader)));
+  return (deps) =>
+    new MqttForwardLink(deps, mqttDeps, broker, (unreleased ??= new UnreleasedPacketIds(deps.reader)));
 }
 
 class MqttForwardLink implements ForwardLink {
@@ -78,7 +79,12 @@ class MqttForwardLink implements ForwardLink {
   #sender: ForwardSender | null = null;
   #isStopped = false;
 
-  constructor(deps: ForwardLinkDeps, mqttDeps: MqttLinkDeps, broker: RemoteCapabilities, unreleased: UnreleasedPacketIds) {
+  constructor(
+    deps: ForwardLinkDeps,
+    mqttDeps: MqttLinkDeps,
+    broker: RemoteCapabilities,
+    unreleased: UnreleasedPacketIds,
+  ) {
     const { target, clock, pair, startsClean, onError } = deps;
     const { level, isBridge } = broker;
     this.#deps = deps;
@@ -311,8 +317,10 @@ class MqttForwardLink implements ForwardLink {
     const { clock, target } = this.#deps;
     this.#timer = clock.after(CHECK_MS, () => {
       // An answer to a ping comes after those to messages, which may take long on a slow line.
-      const failure = this.#sender?.isBusy === true ? this.#sender.ackTimeoutFailure() : this.#responseTimeout();
-      if (failure !== null) return this.#end(this.#sender === null ? failure : this.#sender.onClosed(failure));
+      const failure =
+        this.#sender?.isBusy === true ? this.#sender.ackTimeoutFailure() : this.#responseTimeout();
+      if (failure !== null)
+        return this.#end(this.#sender === null ? failure : this.#sender.onClosed(failure));
       if (clock.wall() >= this.#renewAt) {
         this.#renewAt = Infinity;
         void this.#sender?.drain().then(() => this.#end(null));

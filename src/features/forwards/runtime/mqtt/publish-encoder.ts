@@ -93,7 +93,10 @@ export class PublishEncoder {
     return isRetained && connack.isRetainAvailable && link.target.forward.retained !== 'none';
   }
 
-  #flagsOf(queued: QueuedMessage, { packetId, isDup }: Pick<OutboundPublish, 'packetId' | 'isDup'>): PublishHeader {
+  #flagsOf(
+    queued: QueuedMessage,
+    { packetId, isDup }: Pick<OutboundPublish, 'packetId' | 'isDup'>,
+  ): PublishHeader {
     const { link } = this.#deps;
     const {
       message: { expiresAt },

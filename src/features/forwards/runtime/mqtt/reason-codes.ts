@@ -56,7 +56,11 @@ const ADVICE: Readonly<Record<number, string>> = {
   [REASON.serverMoved]: 'Enter the new address in `to`.',
 };
 
-const reasonText = (packet: 'connack' | 'puback' | 'disconnect', code: number, reasonString: string): string => {
+const reasonText = (
+  packet: 'connack' | 'puback' | 'disconnect',
+  code: number,
+  reasonString: string,
+): string => {
   const name = REASONS[packet].get(code) ?? `reason 0x${code.toString(16)}`;
   return reasonString === '' ? name : `${name}, ${reasonString.replaceAll(/\p{C}+/gu, ' ')}`;
 };
@@ -96,7 +100,8 @@ export function whyNotConfirmed(where: string, { reason, reasonString }: ServerA
   const why = reasonText('puback', reason, reasonString);
   if (REFUSED.includes(reason)) return { kind: 'message', why, todo: '' };
   // A quota may apply to one topic only.
-  const kind = reason === REASON.quotaExceeded ? 'unavailable' : TEMPORARY.includes(reason) ? 'later' : 'unclear';
+  const kind =
+    reason === REASON.quotaExceeded ? 'unavailable' : TEMPORARY.includes(reason) ? 'later' : 'unclear';
   const failure = { kind, why: `${where} refuses a message (${why})`, todo: '' } as const;
   return kind === 'later' ? { ...failure, isPause: true } : failure;
 }

@@ -1,7 +1,7 @@
 /** Subscribes to the topics of `back.from`, with as many packets as the other broker needs. */
 import { CLOUD_LIMITS, type ForwardFailure } from '../../core/index.ts';
 import { subscribePacket, type ProtocolLevel } from '../../../../core/mqtt/index.ts';
-import type { ForwardTarget } from '../../../../ports/index.ts';
+import type { ForwardTarget } from '../../ports.ts';
 import { hostOf } from './broker-connection.ts';
 
 export class RemoteSubscriptions {
@@ -11,7 +11,11 @@ export class RemoteSubscriptions {
   #filters: readonly string[];
   readonly refused: string[] = [];
 
-  constructor(target: ForwardTarget, level: ProtocolLevel, filters: readonly string[] = target.forward.back.from) {
+  constructor(
+    target: ForwardTarget,
+    level: ProtocolLevel,
+    filters: readonly string[] = target.forward.back.from,
+  ) {
     this.#target = target;
     this.#level = level;
     this.#filters = filters;

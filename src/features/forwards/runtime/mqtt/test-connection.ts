@@ -5,14 +5,19 @@
 import type { Clock } from '../../../../base/index.ts';
 import { CLOUD_LIMITS, unexpectedFailure, type ForwardFailure } from '../../core/index.ts';
 import type { ServerPacket } from '../../../../core/mqtt/index.ts';
-import type { Forwarding, ForwardTarget } from '../../../../ports/index.ts';
+import type { Forwarding, ForwardTarget } from '../../ports.ts';
 import { disconnectFailure, whyNotAccepted } from './reason-codes.ts';
 import { BrokerConnection, forwardClientId, hostOf } from './broker-connection.ts';
 import { RemoteCapabilities } from './remote-capabilities.ts';
 import { RemoteSubscriptions } from './subscriptions.ts';
 
 /** `pair`: the label of the pair. */
-export type TestConnectionDeps = Readonly<{ target: ForwardTarget; pair: string; forwarding: Forwarding; clock: Clock }>;
+export type TestConnectionDeps = Readonly<{
+  target: ForwardTarget;
+  pair: string;
+  forwarding: Forwarding;
+  clock: Clock;
+}>;
 
 /** Returns null if the forward would work. */
 export async function testMqttConnection(deps: TestConnectionDeps): Promise<ForwardFailure | null> {
@@ -26,7 +31,10 @@ export async function testMqttConnection(deps: TestConnectionDeps): Promise<Forw
   }
 }
 
-function testOnce(deps: TestConnectionDeps, broker: RemoteCapabilities): Promise<ForwardFailure | 'again' | null> {
+function testOnce(
+  deps: TestConnectionDeps,
+  broker: RemoteCapabilities,
+): Promise<ForwardFailure | 'again' | null> {
   const { target, pair, forwarding, clock } = deps;
   const { level, isBridge } = broker;
   const where = hostOf(target.address);

@@ -10,11 +10,23 @@ import { isUtf8 } from 'node:buffer';
 import type { Stats } from 'node:fs';
 import { join } from 'node:path';
 import { nullIfMissing } from '../../../../base/index.ts';
-import type { Inbox, TakenFile } from '../../../../ports/index.ts';
-import { isBeingWritten, lstat, mkdir, readdir, readFile, rename } from '../../../../io/side-process/index.ts';
-import { errorCodeText } from '../../../repositories/io/contents.ts';
+import type { Inbox, TakenFile } from '../../ports/index.ts';
+import {
+  isBeingWritten,
+  lstat,
+  mkdir,
+  readdir,
+  readFile,
+  rename,
+} from '../../../../io/side-process/index.ts';
+import { errorCodeText } from '../../../repositories/io/index.ts';
 import { FileGrowthWatcher } from './file-growth-watcher.ts';
-import { truncateFileName, moveInto, ProcessedFileMover, type ProcessedDirectory } from './processed-file-mover.ts';
+import {
+  truncateFileName,
+  moveInto,
+  ProcessedFileMover,
+  type ProcessedDirectory,
+} from './processed-file-mover.ts';
 
 /** Names that editors, browsers and copying programs give to unfinished files. */
 const UNFINISHED = /^\.|^~\$|~$|^#.*#$|\.(tmp|part|partial|crdownload|filepart)$/i;
@@ -52,7 +64,10 @@ export class DirectoryInbox implements Inbox {
     this.#mover = new ProcessedFileMover(directory, this.#growthWatcher);
   }
 
-  async take(token: number, isBackingOff: (name: string) => boolean = () => false): Promise<TakenFile | null> {
+  async take(
+    token: number,
+    isBackingOff: (name: string) => boolean = () => false,
+  ): Promise<TakenFile | null> {
     const unsettled = await this.#unsettled();
     // The newest first: an older file must not replace one of the same name that this server has taken.
     const [first] = unsettled
@@ -169,7 +184,8 @@ export class DirectoryInbox implements Inbox {
 }
 
 /** Changes with every change of the file, even if size and mtime stay the same. */
-const fingerprintOf = ({ size, mtimeMs, ctimeMs, ino }: Stats): string => `${size}:${mtimeMs}:${ctimeMs}:${ino}`;
+const fingerprintOf = ({ size, mtimeMs, ctimeMs, ino }: Stats): string =>
+  `${size}:${mtimeMs}:${ctimeMs}:${ino}`;
 
 /** The name as text that can be used as a file name again. Old programs write Latin-1. */
 function nameOf(bytes: string): string {

@@ -6,7 +6,7 @@ import { randomUUID } from 'node:crypto';
 import { extname, join } from 'node:path';
 import { nullIfMissing } from '../../../../base/index.ts';
 import { link, lstat, mkdir, readdir, rename, rm } from '../../../../io/side-process/index.ts';
-import { errorCodeText, copyDurably } from '../../../repositories/io/contents.ts';
+import { errorCodeText, copyDurably } from '../../../repositories/io/index.ts';
 import type { FileGrowthWatcher } from './file-growth-watcher.ts';
 
 export type ProcessedDirectory = 'done' | 'failed';

@@ -6,7 +6,7 @@
 import { execFile } from 'node:child_process';
 import { networkInterfaces } from 'node:os';
 import { errorText } from '../../../../base/index.ts';
-import type { InterfaceAddress } from '../../../../ports/index.ts';
+import type { InterfaceAddress } from '../../ports/index.ts';
 import { ipArgumentsOf, type IpArguments } from './ip-arguments.ts';
 import { gratuitousArpCommands, arpingArguments } from './gratuitous-arp.ts';
 import { uptimeMs } from './messages.ts';
@@ -91,7 +91,9 @@ export class FloatingAddress {
       this.#announceCount = 0;
     }
     if (this.#status.is !== 'foreign') this.#report({ is: 'here', why: this.#announceFailure });
-    const due = ANNOUNCE_AT_MS[this.#announceCount] ?? (this.#announceCount - ANNOUNCE_AT_MS.length + 1) * ANNOUNCE_INTERVAL_MS;
+    const due =
+      ANNOUNCE_AT_MS[this.#announceCount] ??
+      (this.#announceCount - ANNOUNCE_AT_MS.length + 1) * ANNOUNCE_INTERVAL_MS;
     if (uptimeMs() - this.#since < due) return;
     this.#announceCount += 1;
     void this.#sendGratuitousArp();
@@ -110,7 +112,8 @@ export class FloatingAddress {
   #hasAddressInSubnet(): boolean {
     return Object.entries(networkInterfaces()).some(
       ([name, has = []]) =>
-        name.split(':')[0] === this.#device && has.some(({ address }) => this.#ipArguments.isInSubnet(address)),
+        name.split(':')[0] === this.#device &&
+        has.some(({ address }) => this.#ipArguments.isInSubnet(address)),
     );
   }
 
@@ -118,7 +121,9 @@ export class FloatingAddress {
   async #sendGratuitousArp(): Promise<void> {
     const { plain, isIPv6 } = this.#ipArguments;
     const own = networkInterfaces()[this.#device]?.[0]?.mac ?? '';
-    const failures = await Promise.all(gratuitousArpCommands(this.#device, this.#ipArguments, own).map(runCommand));
+    const failures = await Promise.all(
+      gratuitousArpCommands(this.#device, this.#ipArguments, own).map(runCommand),
+    );
     const since = this.#since;
     if (since === null) return;
     const failure = failures.find((one) => one !== null) ?? null;

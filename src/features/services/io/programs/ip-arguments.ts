@@ -5,7 +5,7 @@
  * makes the machine's own connections, for example to the share, keep using its own address, which stays.
  */
 import { isIPv6 } from 'node:net';
-import type { InterfaceAddress } from '../../../../ports/index.ts';
+import type { InterfaceAddress } from '../../ports/index.ts';
 
 /** Less preferred than every route that the system has on its own. */
 const LAST_METRIC = '4096';
@@ -25,7 +25,10 @@ export type IpArguments = Readonly<{
   isInSubnet: (other: string) => boolean;
 }>;
 
-export function ipArgumentsOf({ address, interface: device }: InterfaceAddress, lifetimeS: number): IpArguments {
+export function ipArgumentsOf(
+  { address, interface: device }: InterfaceAddress,
+  lifetimeS: number,
+): IpArguments {
   const [plain = '', length = ''] = address.split('/');
   const six = isIPv6(plain);
   const [size, lifetime] = [six ? 128 : 32, String(lifetimeS)];
@@ -40,7 +43,8 @@ export function ipArgumentsOf({ address, interface: device }: InterfaceAddress, 
     // `nodad` skips the check whether another machine has the address, which takes a second. Because the
     // address is not preferred, this machine starts no connections from it.
     lifetime: ['valid_lft', lifetime, 'preferred_lft', six ? '0' : lifetime, ...(six ? ['nodad'] : [])],
-    route: rest === 0n ? null : [...routeCommand, 'metric', LAST_METRIC, ...(six ? ['expires', lifetime] : [])],
+    route:
+      rest === 0n ? null : [...routeCommand, 'metric', LAST_METRIC, ...(six ? ['expires', lifetime] : [])],
     isInSubnet: (other) => other !== plain && isIPv6(other) === six && network(other) === network(plain),
   };
 }

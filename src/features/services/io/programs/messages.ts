@@ -4,10 +4,15 @@
  */
 import { uptime } from 'node:os';
 import type { ProcessExit } from '../../core/index.ts';
-import type { InterfaceAddress, ProgramSpec } from '../../../../ports/index.ts';
+import type { InterfaceAddress, ProgramSpec } from '../../ports/index.ts';
 
 export type ToWarden = Readonly<
-  | { type: 'open'; directory: string; undoable: readonly ProgramSpec[]; addresses: readonly InterfaceAddress[] }
+  | {
+      type: 'open';
+      directory: string;
+      undoable: readonly ProgramSpec[];
+      addresses: readonly InterfaceAddress[];
+    }
   /** `until`: in the time of `uptimeMs`. */
   | { type: 'allow'; until: Readonly<Record<string, number>> }
   | { type: 'hold'; until: number }

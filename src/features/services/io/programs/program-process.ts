@@ -4,7 +4,7 @@
  */
 import { execFileSync, spawn, type ChildProcess } from 'node:child_process';
 import type { Readable } from 'node:stream';
-import type { ProgramSpec } from '../../../../ports/index.ts';
+import type { ProgramSpec } from '../../ports/index.ts';
 import { instanceVariables } from '../../../../io/system/index.ts';
 import { namespaceInitPid, markedProcesses, type ProcessIsolation } from './process-isolation.ts';
 
@@ -52,7 +52,8 @@ export class ProgramProcess {
       // A process group of its own, so that signals reach everything in it.
       detached: true,
     });
-    for (const stream of [this.#child.stdout, this.#child.stderr]) if (stream !== null) this.#readOutput(stream);
+    for (const stream of [this.#child.stdout, this.#child.stderr])
+      if (stream !== null) this.#readOutput(stream);
     this.exited = new Promise((settle) => {
       const finish = (code: number | null, why: string): void => {
         if (this.#timer !== null) clearTimeout(this.#timer);

@@ -4,7 +4,7 @@
  */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import type { ProgramSpec, ProgramEvents, Programs } from '../../../../ports/index.ts';
+import type { ProgramSpec, ProgramEvents, Programs } from '../../ports/index.ts';
 import { WARDEN_VARIABLE, uptimeMs, type FromWarden, type ToWarden } from './messages.ts';
 
 const RESTART_DELAY_MS = 1_000;

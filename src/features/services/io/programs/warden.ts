@@ -6,7 +6,7 @@
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { KILL_AFTER_MS, type ProcessExit } from '../../core/index.ts';
-import type { InterfaceAddress, ProgramSpec } from '../../../../ports/index.ts';
+import type { InterfaceAddress, ProgramSpec } from '../../ports/index.ts';
 import { FloatingAddress } from './floating-address.ts';
 import { markedProcesses, type ProcessIsolation } from './process-isolation.ts';
 import { WARDEN_VARIABLE, uptimeMs, type FromWarden, type ToWarden } from './messages.ts';
@@ -55,7 +55,8 @@ export class Warden {
     this.#emit = emit;
     this.#isolation = isolation;
     this.#addresses = addresses.map(
-      (address) => new FloatingAddress(address, (status) => emit({ type: 'address', name: address.name, ...status })),
+      (address) =>
+        new FloatingAddress(address, (status) => emit({ type: 'address', name: address.name, ...status })),
     );
     this.#directory = directory;
     mkdirSync(directory, { recursive: true, mode: 0o700 });
@@ -110,7 +111,8 @@ export class Warden {
   }
 
   #checkLeases(): void {
-    for (const name of this.#supervised.keys()) if (!this.#hasLease(name)) this.#stop(name, 'lease', KILL_AFTER_MS);
+    for (const name of this.#supervised.keys())
+      if (!this.#hasLease(name)) this.#stop(name, 'lease', KILL_AFTER_MS);
   }
 
   #hasLease(name: string): boolean {

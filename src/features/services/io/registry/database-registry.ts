@@ -6,8 +6,14 @@
  */
 import { errorCode, errorText } from '../../../../base/index.ts';
 import { LEASE_MARGIN_MS, type RegistryRow } from '../../core/index.ts';
-import type { ServiceRegistry } from '../../../../ports/index.ts';
-import type { QueryResult, DatabaseConnection, DatabaseConnectionSettings, SqlDialect, SqlValue } from './dialect.ts';
+import type { ServiceRegistry } from '../../ports/index.ts';
+import type {
+  QueryResult,
+  DatabaseConnection,
+  DatabaseConnectionSettings,
+  SqlDialect,
+  SqlValue,
+} from './dialect.ts';
 import { mariadb } from './mariadb.ts';
 import { postgres } from './postgres.ts';
 
@@ -185,7 +191,12 @@ export class DatabaseRegistry implements ServiceRegistry {
     }
   }
 
-  async #readServerRow(): Promise<Readonly<{ id: number; run: string; beats: number; services: number }> | null> {
+  async #readServerRow(): Promise<Readonly<{
+    id: number;
+    run: string;
+    beats: number;
+    services: number;
+  }> | null> {
     const [row] = (await this.#query(SERVER_ROW, [this.#settings.name])).rows;
     if (row === undefined) return null;
     return {

@@ -1,4 +1,4 @@
-/** The registry of services in a database, and connections to PostgreSQL. */
+/** The registry of services in a database. */
 export {
   DATABASE_KINDS,
   DatabaseRegistry,
@@ -6,4 +6,3 @@ export {
   type DatabaseKind,
   type DatabaseSettings,
 } from './database-registry.ts';
-export { postgresClient, type PostgresClient, type TlsFiles } from '../../../../io/postgres/postgres-client.ts';

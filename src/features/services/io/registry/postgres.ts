@@ -2,7 +2,7 @@
 import type pg from 'pg';
 import { authoritiesIn } from '../../../../io/credentials/index.ts';
 import type { DatabaseConnection, DatabaseConnectionSettings, SqlDialect } from './dialect.ts';
-import { postgresClient } from '../../../../io/postgres/postgres-client.ts';
+import { postgresClient } from '../../../../io/postgres/index.ts';
 
 const NOW_MS = '(extract(epoch from clock_timestamp()) * 1000)::bigint';
 

@@ -2,7 +2,7 @@
 import type { ApiResponseBody } from '../../../../admin/index.ts';
 import { errorText, type Clock } from '../../../../base/index.ts';
 import type { RegistryRow, OperatorOverride } from '../../core/index.ts';
-import type { ServiceRegistry } from '../../../../ports/index.ts';
+import type { ServiceRegistry } from '../../ports/index.ts';
 import type { RegistryRequest } from '../../runtime/index.ts';
 import type { Endpoints } from '../../../../server/api/endpoints.ts';
 

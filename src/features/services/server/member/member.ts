@@ -10,7 +10,8 @@ import { readTokenFile, authoritiesIn } from '../../../../io/credentials/index.t
 import { stopWaiting } from '../../../../io/side-process/index.ts';
 import { restrictStorePermissions, ServerLock } from '../../../../io/store/index.ts';
 import { extendSystemdTimeout, makePrivateDirectory, SystemClock } from '../../../../io/system/index.ts';
-import type { PeerRpc, ServiceRegistry } from '../../../../ports/index.ts';
+import type { PeerRpc } from '../../../../ports/index.ts';
+import type { ServiceRegistry } from '../../ports/index.ts';
 import {
   addressesIn,
   serviceStopMsMax,
@@ -23,7 +24,7 @@ import { memberId, ServiceRunner } from '../../runtime/index.ts';
 import { MemberError, memberErrors, serviceApiErrors } from '../../../../server/errors.ts';
 import { refusedResult } from '../../../../server/api/admin-endpoint.ts';
 import { routesWith, type Endpoints } from '../../../../server/api/endpoints.ts';
-import { databaseRegistry, servicePrograms } from '../adapters.ts';
+import { databaseRegistry, servicePrograms } from '../index.ts';
 import { MemberRegistry } from './member-registry.ts';
 import type { RunningServer } from '../../../../server/server.ts';
 

@@ -1,6 +1,6 @@
 /**
  * Programs that the server runs, with a real warden and real processes: none of them survives. Source:
- * features/services/ports.ts, docs/SERVICES.md.
+ * features/services/ports/programs.ts, docs/SERVICES.md.
  */
 import { execFileSync } from 'node:child_process';
 import {
@@ -15,7 +15,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import type { ProgramSpec } from '../../../../../src/ports/index.ts';
+import type { ProgramSpec } from '../../../../../src/features/services/ports/index.ts';
 import { WardenPrograms } from '../../../../../src/features/services/io/programs/index.ts';
 import { builtFile } from '../../../../support/built-files.ts';
 
@@ -313,7 +313,9 @@ test('a check tells what is wrong, also when it takes too long', async () => {
   expect(await programs.healthCheck(program('a', [script('bad', 'echo no table; exit 3')]), 5_000)).toBe(
     'it exited with 3: no table',
   );
-  expect(await programs.healthCheck(program('a', ['/bin/sleep', '100']), 200)).toBe('no response within 200 ms');
+  expect(await programs.healthCheck(program('a', ['/bin/sleep', '100']), 200)).toBe(
+    'no response within 200 ms',
+  );
 });
 
 test('where the system gives no namespace it says so, and finds what has hidden all the same', async () => {

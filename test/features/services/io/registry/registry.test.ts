@@ -1,6 +1,6 @@
 /**
  * Services on one of many servers, with real PostgreSQL and MariaDB, and requirements for every registry.
- * Source: ports/registry.ts, docs/SERVICES.md.
+ * Source: features/services/ports/registry.ts, docs/SERVICES.md.
  *
  * @module-tag integration
  */
@@ -12,7 +12,8 @@ import { expect, onTestFinished, test } from 'vitest';
 import type { ResponseOf } from '../../../../../src/cli/target-options.ts';
 import { DatabaseRegistry } from '../../../../../src/features/services/io/registry/index.ts';
 import type { RegistryRow } from '../../../../../src/features/services/core/index.ts';
-import type { RpcHandler, ServiceRegistry } from '../../../../../src/ports/index.ts';
+import type { RpcHandler } from '../../../../../src/ports/index.ts';
+import type { ServiceRegistry } from '../../../../../src/features/services/ports/index.ts';
 import { MemberRegistry } from '../../../../../src/features/services/server/member/member-registry.ts';
 import {
   memberId,
@@ -24,7 +25,12 @@ import { RegisteredServices } from '../../../../../src/features/services/runtime
 import { SystemClock } from '../../../../../src/io/system/index.ts';
 import { scaledTimeout } from '../../../../support/timeout-scale.ts';
 import { freePort } from '../../../../support/free-ports.ts';
-import { DATABASE_KINDS, startDatabase, type Database, type DatabaseKind } from '../../../../support/servers/database.ts';
+import {
+  DATABASE_KINDS,
+  startDatabase,
+  type Database,
+  type DatabaseKind,
+} from '../../../../support/servers/database.ts';
 import { TestAuthority } from '../../../../support/test-authority.ts';
 import { TcpRelay } from '../../../../io/net/tcp-relay.ts';
 

@@ -3,7 +3,7 @@
  * the row as it was read, so a server with an outdated row changes nothing. Rejects if the registry does not
  * respond in time. Then the change may or may not have been made.
  */
-import type { RegistryRow } from '../features/services/core/index.ts';
+import type { RegistryRow } from '../core/index.ts';
 
 export interface ServiceRegistry {
   /**

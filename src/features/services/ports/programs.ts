@@ -3,7 +3,7 @@
  * the server exits or when its permitted time is over. The same applies to addresses of this machine. Source:
  * docs/SERVICES.md.
  */
-import type { ProcessExit } from './core/index.ts';
+import type { ProcessExit } from '../core/index.ts';
 
 export type ProgramSpec = Readonly<{
   name: string;

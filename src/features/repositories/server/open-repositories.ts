@@ -17,7 +17,7 @@ import type { ReplicatedMetadata } from '../../../runtime/metadata/index.ts';
 import { Repositories, RepositoryFileSync, type RepositoryRole } from '../runtime/index.ts';
 import type { PairDriver } from '../../../runtime/pair/index.ts';
 import type { EventRecorder } from '../../../server/monitoring/event-recorder.ts';
-import { alertRoleOf } from '../../alerts/server/open-triggers.ts';
+import { alertRoleOf } from '../../alerts/server/index.ts';
 
 export type RepositoriesDeps = Readonly<{
   profile: Profile;
@@ -71,7 +71,8 @@ function openRepository(
     rpc,
     generationStore: {
       read: () => generationFrom(metadata.read(generationKey(name))),
-      write: (generation, done) => metadata.write(generationKey(name), generationText(generation), null, done),
+      write: (generation, done) =>
+        metadata.write(generationKey(name), generationText(generation), null, done),
     },
     clock,
     log,

@@ -1,0 +1,2 @@
+/** Repositories in a running server. */
+export { openRepositories, updateRepositoryRole } from './open-repositories.ts';
