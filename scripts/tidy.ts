@@ -5,28 +5,20 @@
  */
 import { projectDirectory } from '../src/profile/index.ts';
 import { coverage } from '../test/conformance/coverage.ts';
-import { bannedNames } from './tidy/banned.ts';
 import { bannedIdioms } from './tidy/idioms.ts';
-import { importDirections, starExports, unusedFiles } from './tidy/imports.ts';
+import { forbiddenImports } from './tidy/imports.ts';
 import { brokenLinks } from './tidy/links.ts';
 import { errorCodes, lockfileAddresses, madeTexts, profilesLoad } from './tidy/manual.ts';
 import { openProject } from './tidy/project.ts';
 import { proofNames } from './tidy/proof.ts';
-import { fileCircles, roomCircles, roomDirections } from './tidy/rooms.ts';
 import { citedRules } from './tidy/rules.ts';
 import { statementLedger } from './tidy/statements.ts';
 import { takenThreads } from './tidy/threads.ts';
 
 const project = openProject(projectDirectory);
 const findings = [
-  ...importDirections(project),
-  ...roomDirections(project),
-  ...fileCircles(project),
-  ...roomCircles(project),
-  ...starExports(project),
-  ...unusedFiles(project),
+  ...(await forbiddenImports(project)),
   ...takenThreads(project),
-  ...bannedNames(project),
   ...bannedIdioms(project),
   ...citedRules(project),
   ...proofNames(project),

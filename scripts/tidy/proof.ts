@@ -8,9 +8,9 @@ import ts from 'typescript';
 import { lineOf, type Finding, type Project, type Source } from './project.ts';
 
 const PROOF = 'docs/PROOF.md';
-const PEERS = 'test/PRIOR-ART.md';
+const PRIOR_ART = 'test/PRIOR-ART.md';
 /** A message and a lost lock in the code. */
-const WAYS = 'src/README.md';
+const WALKTHROUGH = 'src/README.md';
 
 /** The number of scenarios for each letter. */
 export const SCENARIOS: Readonly<Record<string, number>> = {
@@ -36,16 +36,16 @@ const NAMES: Readonly<Record<string, Readonly<{ in: string; form: (name: string)
 
 export function proofNames(project: Project): Finding[] {
   const proof = project.read(PROOF);
-  const peers = project.read(PEERS);
-  const ways = project.read(WAYS);
+  const priorArt = project.read(PRIOR_ART);
+  const walkthrough = project.read(WALKTHROUGH);
   return [
     ...(proof === null
       ? [{ file: PROOF, line: 1, text: 'is missing; it says how each promise is proved' }]
       : citationFaults(project, PROOF, proof)),
-    ...(peers === null
-      ? [{ file: PEERS, line: 1, text: 'is missing; it lists the tests for the scenarios of other projects' }]
-      : [...citationFaults(project, PEERS, peers), ...scenarioFaults(peers)]),
-    ...(ways === null ? [] : citationFaults(project, WAYS, ways)),
+    ...(priorArt === null
+      ? [{ file: PRIOR_ART, line: 1, text: 'is missing; it lists the tests for the scenarios of other projects' }]
+      : [...citationFaults(project, PRIOR_ART, priorArt), ...scenarioFaults(priorArt)]),
+    ...(walkthrough === null ? [] : citationFaults(project, WALKTHROUGH, walkthrough)),
   ];
 }
 
@@ -125,5 +125,5 @@ function scenarioFaults(page: string): Finding[] {
     ...lines
       .filter((number) => !all.includes(number))
       .map((number) => `there is no scenario ${number}; take it out`),
-  ].map((text) => ({ file: PEERS, line: 1, text }));
+  ].map((text) => ({ file: PRIOR_ART, line: 1, text }));
 }

@@ -6,10 +6,10 @@ import { dirname, join, normalize } from 'node:path';
 import ts from 'typescript';
 import { at, type Finding, type Project } from './project.ts';
 
-const BEGINNINGS = ['src/server/index.ts', 'src/cli/lifecycle/serve-process.ts'];
+const ENTRY_POINTS = ['src/server/index.ts', 'src/cli/lifecycle/serve-process.ts'];
 
 /** Files that may use it, with everything they import. */
-const OWNERS: readonly string[] = [
+const THREAD_POOL_USERS: readonly string[] = [
   'src/io/journal/',
   'src/io/store/',
   'src/io/side-process/',
@@ -38,12 +38,14 @@ const QUICK: Readonly<Record<string, RegExp>> = {
 
 export function takenThreads({ sources }: Project): Finding[] {
   const known = new Map(sources.map((source) => [source.path, source]));
-  const findings: Finding[] = [];
+  const findings: Finding[] = [...ENTRY_POINTS, ...THREAD_POOL_USERS]
+    .filter((path) => !sources.some((source) => source.path.startsWith(path)))
+    .map((path) => ({ file: path, line: 1, text: 'does not exist; correct the path in scripts/tidy/threads.ts' }));
   // A loop over a set includes elements that are added during the loop.
-  const reached = new Set(BEGINNINGS);
+  const reached = new Set(ENTRY_POINTS);
   for (const path of reached) {
     const source = known.get(path);
-    if (source === undefined || OWNERS.some((owner) => path.startsWith(owner))) continue;
+    if (source === undefined || THREAD_POOL_USERS.some((owner) => path.startsWith(owner))) continue;
     for (const { from, names, offset } of importsIn(source.tree)) {
       if (from.startsWith('.')) reached.add(normalize(join(dirname(path), from)));
       const quick = QUICK[from];

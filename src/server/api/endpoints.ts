@@ -28,7 +28,7 @@ import { operatorChangeEndpoint, operatorsEndpoint } from './operators.ts';
 import { profileChangeEndpoint, profileEndpoint, profilePartEndpoint } from './profile.ts';
 import { longestQueuesEndpoint } from './longest-queues.ts';
 import { pairEndpoint, watchEndpoint, webLinkEndpoint } from './pair.ts';
-import { registryEndpoint } from '../../features/services/server/index.ts';
+import { registryEndpoint } from '../../features/services/server/registry-endpoint.ts';
 import { reloadEndpoint } from './reload.ts';
 import {
   repositoriesEndpoint,

@@ -1,4 +1,3 @@
 /** Services and floating addresses in a running server. */
 export { databaseRegistry, servicePrograms } from './adapters.ts';
-export { registryEndpoint } from './registry-endpoint.ts';
 export { ServerServices } from './services.ts';
