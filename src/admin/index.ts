@@ -3,7 +3,7 @@
  * from the server's table of endpoints.
  */
 export {
-  errorSchema,
+  
   listOf,
   ignoredOperatorName,
   opIdSchema,
@@ -24,7 +24,7 @@ export {
 export { AdminError, adminErrors } from './errors.ts';
 export { HEALTH_ENDPOINTS } from './health-endpoints.ts';
 export { METRICS, metricsText, type MetricsSnapshot } from './metrics.ts';
-export { openApi } from './openapi.ts';
+;
 export {
   base64,
   isToken,
@@ -52,4 +52,4 @@ export { openApiPort, sendJson, acceptsGzip, type ApiPort } from './api-port.ts'
 export { openAdmin, type AdminOptions } from './server.ts';
 export { isServing, type ServerStatus } from './status.ts';
 export { readOnlyToken } from './token.ts';
-export type { AdminAddress } from './transport.ts';
+;

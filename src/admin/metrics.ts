@@ -9,7 +9,7 @@ import type { ServerStatus } from './status.ts';
 import { collectsNothing, verdict, type DropReport } from '../core/verdict/index.ts';
 
 /** Counts what clients have done since this process started, and what is stored for them now. */
-export type BrokerCounts = Readonly<{
+type BrokerCounts = Readonly<{
   durableSessions: number;
   detachedSessions: number;
   queuedMessages: number;
@@ -26,7 +26,7 @@ export type BrokerCounts = Readonly<{
 }>;
 
 /** Resource usage of the process. `files` is null if the system does not report it. */
-export type ProcessMetrics = Readonly<{
+type ProcessMetrics = Readonly<{
   cpuSeconds: number;
   residentBytes: number;
   startedAt: number;

@@ -99,7 +99,7 @@ export class ByteWriter {
 }
 
 /** The data is shorter than it announces. The caller knows where it came from. */
-export class TruncatedDataError extends Error {
+class TruncatedDataError extends Error {
   override name = 'TruncatedDataError';
 }
 

@@ -64,7 +64,7 @@ export type AnyOption =
   NumberOption | TextOption | ChoiceOption | FlagOption | ListOption | ConditionOption | NamedOption;
 
 /** Options of one directory, keyed by their names within its section of the profile. */
-export type OptionSet = Readonly<Record<string, AnyOption>>;
+type OptionSet = Readonly<Record<string, AnyOption>>;
 
 /** Options, and sections that contain options. */
 export type OptionTree = { readonly [key: string]: AnyOption | OptionTree };

@@ -18,7 +18,7 @@ export const configDirectories = (
   '/etc/lockstep',
 ];
 
-export const serverEnvFiles = (environment: NodeJS.ProcessEnv): readonly string[] =>
+const serverEnvFiles = (environment: NodeJS.ProcessEnv): readonly string[] =>
   configDirectories(environment).map((directory) => join(directory, 'server.env'));
 
 /** `file`: its server.env. `instance`: the name of a further pair; null for the first. */

@@ -6,4 +6,4 @@ export {
   type OutgoingMessage,
 } from './client.ts';
 export { type ServerEndpoint } from './connection.ts';
-export { FailoverClientError } from './errors.ts';
+;

@@ -2,8 +2,8 @@
  * Recovers data after a failure, from backups and from stores that were set aside. Works on files, whether or not
  * a server is running.
  */
-export { archiveOf, BACKUP_START, readArchive, type BackupHead } from './archive.ts';
-export { RescueError, rescueErrors } from './errors.ts';
+export { archiveOf, BACKUP_START, readArchive,  } from './archive.ts';
+;
 export {
   isLaterOp,
   matchesTopicFilter,

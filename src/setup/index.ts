@@ -13,7 +13,7 @@ export {
 export { suggestDefaults, type SuggestedDefaults } from './suggested-defaults.ts';
 export { collectAnswers, checkSeed, checkFloatingFree, type Prompter } from './answers.ts';
 export { setupErrors, SetupError } from './errors.ts';
-export { refuseExisting, writeNewFiles, overwriteFiles, writePrivate } from './write-files.ts';
+export {  writeNewFiles, overwriteFiles, writePrivate } from './write-files.ts';
 export { floatingIn } from './floating-address.ts';
 export { thisMachine } from './machine.ts';
 export {
@@ -25,7 +25,7 @@ export {
   otherServerName,
   type PairSeed,
   type PairDirectories,
-  type PlannedFile,
+  
   type ServerName,
 } from './plan.ts';
 export { checkPorts, freeOffset, listeningAt, PORT_OFFSET_MAX, portsAt } from './free-ports.ts';

@@ -11,7 +11,7 @@ type PathOf<M extends string> = {
 }[keyof Endpoints];
 
 /** `on`: the server to ask; by default, the one that the page talks to. */
-export type TargetServer = 'primary' | 'secondary' | 'active';
+type TargetServer = 'primary' | 'secondary' | 'active';
 type Query = Readonly<Record<string, string | number | null | undefined>>;
 
 /**

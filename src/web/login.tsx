@@ -9,7 +9,7 @@ import { withInstanceHint } from './instance-hint.ts';
 type Credentials = Readonly<{ name: string; password: string } | { token: string } | { link: string }>;
 
 /** Returns the reason if it was refused. */
-export async function logIn(credentials: Credentials): Promise<string | null> {
+async function logIn(credentials: Credentials): Promise<string | null> {
   try {
     const response = await apiFetch(location.origin, '/sign-in', {
       method: 'POST',

@@ -12,7 +12,7 @@ import type { ServerName } from '../target-options.ts';
 /** Enough for a clean stop, which drains clients and notifies the other server. */
 const STOP_MS_MAX = 20_000;
 
-export type ServerExit = Readonly<{
+type ServerExit = Readonly<{
   code: number;
   /** `has stopped`, `was killed by SIGKILL`. */
   description: string;

@@ -5,7 +5,7 @@ import { installPaths } from '../../profile/index.ts';
 /** `command`: the command with its arguments. `target`: the profile and the kind of the servers. */
 export type CommandPrefix = (command: string, target: Readonly<{ profile: string; kind: string }>) => string;
 
-export const commandPrefix = (isCheckout: boolean, environment: NodeJS.ProcessEnv): CommandPrefix => {
+const commandPrefix = (isCheckout: boolean, environment: NodeJS.ProcessEnv): CommandPrefix => {
   const installed = environment['npm_command'] === 'exec' ? 'npx lockstep' : 'lockstep';
   const defaultProfile = environment['LOCKSTEP_PROFILE'] ?? 'haprofile1';
   return (command, { profile, kind }) =>

@@ -29,7 +29,7 @@ export function addLogCommand(program: Command): void {
     });
 }
 
-export function eventLogLine(event: PairEvent): string {
+function eventLogLine(event: PairEvent): string {
   const text = withOwnInstanceHints(describeEvent(event)).replaceAll(/\s+/g, ' ');
   return `${dateText(event.at)}  ${event.server.padEnd(9)}  ${text}`;
 }

@@ -128,7 +128,7 @@ function percent(part: number, total: number): string {
   return part >= total ? '100 %' : `${(Math.floor((part / total) * 1_000_000) / 10_000).toFixed(4)} %`;
 }
 
-export function lengthText(ms: number): string {
+function lengthText(ms: number): string {
   if (ms < 1_000) return `${Math.round(ms)} ms`;
   if (ms < 60_000) return `${(ms / 1_000).toFixed(1)} s`;
   const minutes = Math.round(ms / 60_000);

@@ -15,8 +15,8 @@
  */
 export { Broker, type BrokerStats } from './broker.ts';
 export { topicMatches } from './topics/filter-tree.ts';
-export { type Consumer } from './queues/consumer-capacity.ts';
-export { UnackedDelivery, type MemberDeliveries, type GroupMember } from './queues/unacked-deliveries.ts';
+;
+export { UnackedDelivery,  type GroupMember } from './queues/unacked-deliveries.ts';
 export { type DeclaredQueueView } from './declared-queues.ts';
 export {
   DEAD_LETTER_SETTINGS,

@@ -9,7 +9,7 @@ export {
   type WaitSummary,
 } from './client-waits.ts';
 export {
-  gibibytesText,
+  
   okFinding,
   errorFinding,
   warningFinding,
@@ -32,7 +32,7 @@ export {
   type CertificateExpiry,
   type SyncLatency,
 } from './machine.ts';
-export { shareKindOf, mountFindings, shareMount, type ShareFacts, type ShareKind } from './mount.ts';
+export { shareKindOf, mountFindings, shareMount,  type ShareKind } from './mount.ts';
 export {
   clockFinding,
   lockFinding,

@@ -13,13 +13,13 @@ export type TimeRange = Readonly<{ from: number; to: number }>;
 export type ActivePeriod = TimeRange & Readonly<{ server: ServerName; why: string; cause?: TakeoverCause }>;
 
 /** `isOrdered`: it is a switchover. */
-export type TakeoverRecord = Readonly<{
+type TakeoverRecord = Readonly<{
   at: number;
   to: ServerName;
   isOrdered: boolean;
   cause: TakeoverCause;
 }>;
-export type Interruption = TimeRange & Readonly<{ next: ServerName; why: string }>;
+type Interruption = TimeRange & Readonly<{ next: ServerName; why: string }>;
 
 export type PairHistory = TimeRange &
   Readonly<{
@@ -35,7 +35,7 @@ const SERVING: readonly string[] = ['ACTIVE', 'ACTIVE_SYNC', 'STANDALONE'];
 /** The servers warn if their clocks differ by more than this. */
 const CLOCKS_MS_MAX = 5_000;
 /** Maximum age of a sign of life. */
-export const ALIVE_MARK_MS = 10_000;
+const ALIVE_MARK_MS = 10_000;
 
 /**
  * Returns null if no server was active in this period, as far as the events show. `events`: those of both

@@ -20,7 +20,7 @@ export {
   type EventField,
 } from './event-types.ts';
 export { observedStates, withoutRepeatedVerdicts } from './merge.ts';
-export { timelineOf, type TimelineSegment } from './timeline.ts';
+export { timelineOf,  } from './timeline.ts';
 export {
   historyOf,
   takeoverKind,
@@ -28,7 +28,7 @@ export {
   totalDuration,
   switchoverReason,
   type PairHistory,
-  type Interruption,
+  
   type TimeRange,
-  type TakeoverRecord,
+  
 } from './history.ts';

@@ -34,7 +34,7 @@ export function checkTopicName(
 }
 
 /** The same for a filter, without `$share`. */
-export function checkTopicFilter(level: ProtocolLevel, filter: string): void {
+function checkTopicFilter(level: ProtocolLevel, filter: string): void {
   if (filter === '') throw malformed(level, CLAUSE.topicLength[level], 'an empty topic filter');
   if (!filter.includes('+') && !filter.includes('#')) return;
   const levels = filter.split('/');

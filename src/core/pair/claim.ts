@@ -72,7 +72,7 @@ export function conflictWithRecordSeen(
 export type FreshIds = Readonly<{ claimId: ClaimId; pairId: PairId; lockId: LockId }>;
 
 /** Returns an epoch above those of R and the journal, and above every one seen. */
-export const nextEpoch = (record: ArbitrationRecord | null, store: StoreView, seen: Epoch): Epoch =>
+const nextEpoch = (record: ArbitrationRecord | null, store: StoreView, seen: Epoch): Epoch =>
   epoch(Math.max(record?.epoch ?? 0, store.stamp.epoch, store.recordSeen?.epoch ?? 0, seen) + 1);
 
 /**

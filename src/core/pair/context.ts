@@ -25,7 +25,7 @@ import {
 } from './model.ts';
 
 /** Both servers' hellos on the current connection. */
-export type HelloExchange = Readonly<{ mine: Hello; theirs: Hello }>;
+type HelloExchange = Readonly<{ mine: Hello; theirs: Hello }>;
 
 export type PairContext = Readonly<{
   me: ServerName;
@@ -135,7 +135,7 @@ export const peerState = (context: PairContext): StateName | 'DEAD' =>
 export const isJoinable = ({ met: hellos }: PairContext): boolean =>
   hellos !== null && whyIncompatible(hellos.mine, hellos.theirs) === null;
 
-export const peerReport = (context: PairContext): StateReport | null => context.met?.theirs.report ?? null;
+const peerReport = (context: PairContext): StateReport | null => context.met?.theirs.report ?? null;
 
 /** Decides what an active server does if its peer is active too; null if the peer is not active. */
 export function activePeerDecision(context: PairContext): 'goOn' | 'stop' | 'bothStop' | null {

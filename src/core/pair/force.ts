@@ -17,7 +17,7 @@ import {
 } from './model.ts';
 
 /** Distance between a forced claim and everything seen, so that nothing overlooked comes close. */
-export const FORCE_MARGIN = 1000;
+const FORCE_MARGIN = 1000;
 
 export type ForceRequest = Readonly<{ by: string; why: string; at: string }>;
 

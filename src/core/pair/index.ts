@@ -4,9 +4,9 @@
  * clause. The code takes facts and returns effects as data, and executes none.
  */
 export { committedSeq, requiredSet } from './ack.ts';
-export { mayClaim, conflictWithRecordSeen, type FreshIds } from './claim.ts';
+export { mayClaim, conflictWithRecordSeen,  } from './claim.ts';
 export {
-  type JoinedStamps,
+  
   type PairFact,
   type PairEffect,
   type TimerFact,
@@ -26,7 +26,7 @@ export {
   type Release,
   type StoreFormats,
 } from './formats.ts';
-export { mayForce, type ForceRequest } from './force.ts';
+export { mayForce,  } from './force.ts';
 export { isCloneOfHolder } from './clone.ts';
 export {
   type Frame,
@@ -46,14 +46,14 @@ export {
   type Need,
   type CheckResult,
 } from './health.ts';
-export { claimBasis, isVirgin } from './none.ts';
+export {  isVirgin } from './none.ts';
 export {
   SHARE_BLOCK_BYTES,
   combineCopies,
   COPY_BYTES,
-  damagedBlocks,
+  
   decodeBlock,
-  decodeCopy,
+  
   decodeMark,
   decodeNote,
   emptyContent,
@@ -91,12 +91,12 @@ export {
   stepPair,
   type PairSnapshot,
   type PairStep,
-  type TimerEffect,
+  
 } from './step.ts';
 export { rowText, transitionTable, type TransitionRow } from './transition-table.ts';
 export { highestMark, namesBoth, reliefWait, spentReliefs } from './relief.ts';
 export { stopNoteOf, stopNoteAuthor, reachesEnd, withStopNote, type StopNote } from './stop.ts';
-export { turnOrder } from './turn.ts';
+;
 export {
   claimId,
   epoch,
@@ -122,7 +122,7 @@ export {
   type InSync,
   type Incarnation,
   type JournalEnd,
-  type LockId,
+  
   type Mark,
   type PairId,
   type RecordDraft,
@@ -144,7 +144,7 @@ export {
   type WriteEffect,
   type WriteResult,
   type WriteStart,
-  type WriteState,
+  
   type WriteStep,
 } from './write.ts';
 export { whyYield, YIELD_PAUSE_MS, type NeedsReport } from './yield.ts';

@@ -165,5 +165,5 @@ const newestOf = (a: ArbitrationRecord | null, b: ArbitrationRecord | null): Arb
   a === null ? b : b === null || a.version >= b.version ? a : b;
 
 /** Returns true if the two journals have different claims for the same epoch. */
-export const haveTwoHistories = (a: StoreView, b: StoreView): boolean =>
+const haveTwoHistories = (a: StoreView, b: StoreView): boolean =>
   a.epochs.some((mine) => b.epochs.some((its) => its.epoch === mine.epoch && its.claimId !== mine.claimId));

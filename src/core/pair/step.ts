@@ -12,7 +12,7 @@ import { serves, type ReplicationSession, type StateName } from './model.ts';
 /** The complete state of one server of the pair, as plain data that can be stored, compared and continued. */
 export type PairSnapshot = ReturnType<typeof initialTransition<typeof pairMachine>>[0];
 
-export type TimerEffect = Readonly<
+type TimerEffect = Readonly<
   | { type: 'startTimer'; id: string; ms: number; fact: TimerFact }
   /** Has no effect if the timer has already expired. */
   | { type: 'stopTimer'; id: string }

@@ -21,7 +21,7 @@ import { claimId, epoch, seq, type ClaimId, type Epoch, type Seq } from '../pair
 
 export const ENTRY_HEAD_BYTES = 40;
 /** Maximum size of a body. Batches are closed long before, so a greater size means damage. */
-export const ENTRY_BODY_BYTES_MAX = 512 * 1024 * 1024;
+const ENTRY_BODY_BYTES_MAX = 512 * 1024 * 1024;
 
 const MAGIC = 0x4c534a00;
 const KINDS = { claim: 1, batch: 2 } as const;

@@ -2,7 +2,7 @@
 export {
   claimIdIn,
   lastSeqOf,
-  ENTRY_BODY_BYTES_MAX,
+  
   ENTRY_HEAD_BYTES,
   openEntry,
   readEntries,
@@ -11,11 +11,11 @@ export {
   sealEntry,
   viewEntries,
   type Entry,
-  type EntryHead,
+  
   type EntryKind,
-  type EntryReading,
+  
 } from './entry.ts';
 export { keyValuesIn, putKeyValue } from './chunk.ts';
 export { endOf, epochAt, epochsThrough, sharedEpochs } from './epoch-table.ts';
 export { positionAfter, journalStart, type JournalPosition } from './position.ts';
-export { commonPoint, type CommonPoint, type JoinerJournal, type ServingJournal } from './tail.ts';
+export { commonPoint,  type JoinerJournal, type ServingJournal } from './tail.ts';

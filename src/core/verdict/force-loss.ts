@@ -7,7 +7,7 @@ import { isNewer, lockLabels, otherServer, type ServerName, type Stamp } from '.
 import type { ReportedStatus } from './reported-status.ts';
 
 /** The origin of a stamp. `at`: its time (ms since 1970); null if not known. */
-export type StampSource = Readonly<{
+type StampSource = Readonly<{
   stamp: Stamp;
   from: 'its status' | 'its last report' | `its last mark ${string}`;
   at: number | null;

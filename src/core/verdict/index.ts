@@ -2,7 +2,7 @@
  * Derives from the states of both servers whether the pair is in service, whether messages are safe, and what
  * to do. Screens, alerts, events and health checks use it.
  */
-export { adviceFor, wrongSecretAdvice, type Advice } from './advice.ts';
+export { adviceFor, wrongSecretAdvice,  } from './advice.ts';
 export { forceLoss, type ForceLoss } from './force-loss.ts';
 export {
   collectsNothing,
@@ -11,14 +11,14 @@ export {
   forwardText,
   type ForwardReport,
 } from './forward-report.ts';
-export { obstacleOf, type Obstacle } from './obstacle.ts';
-export { outageOf, diskFullOutage, type Outage } from './outage.ts';
+export { obstacleOf,  } from './obstacle.ts';
+export { outageOf,   } from './outage.ts';
 export {
-  NOTHING_TO_DO,
+  
   pairVerdict,
   type PairVerdict,
   type PairCondition,
-  type ReportedStatuses,
+  
 } from './pair-verdict.ts';
 export {
   countWithNoun,
@@ -31,7 +31,7 @@ export {
   type DropReport,
   type QueueReport,
 } from './queue-report.ts';
-export type { ReportedStatus, SyncReport } from './reported-status.ts';
+export type { ReportedStatus,  } from './reported-status.ts';
 export {
   costOfStop,
   dependsOn,
@@ -40,5 +40,5 @@ export {
   verdict,
   type Risk,
   type ServerVerdict,
-  type VerdictKind,
+  
 } from './verdict.ts';

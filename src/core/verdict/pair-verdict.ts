@@ -23,7 +23,7 @@ export type PairVerdict = Readonly<{
 /** `null`: this server is not responding, so the verdict uses what the other one knows about it. */
 export type ReportedStatuses = Readonly<Record<ServerName, ReportedStatus | null>>;
 
-export const NOTHING_TO_DO = 'Nothing.';
+const NOTHING_TO_DO = 'Nothing.';
 
 export function pairVerdict({ primary, secondary }: ReportedStatuses): PairVerdict {
   const active = [primary, secondary].find((one) => one !== null && serves(one.state)) ?? null;

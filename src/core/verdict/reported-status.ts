@@ -9,7 +9,7 @@ import type {
   StateName,
 } from '../pair/index.ts';
 
-export type SyncReport = Readonly<{ percent: number; megabytesPerSecond: number; entriesToGo: number }>;
+type SyncReport = Readonly<{ percent: number; megabytesPerSecond: number; entriesToGo: number }>;
 
 /** The basis of a verdict: everything about the pair, except for what takes long to count. */
 export type ReportedStatus = Readonly<{

@@ -13,7 +13,7 @@ import type { ReportedStatus } from './reported-status.ts';
  * service. `standby`: this server is not active and could not take over. `down`: no server is active.
  * `unknown`: this server is not responding.
  */
-export type VerdictKind = 'protected' | 'alone' | 'standby' | 'down' | 'unknown';
+type VerdictKind = 'protected' | 'alone' | 'standby' | 'down' | 'unknown';
 
 /**
  * Something that a server is missing although both work. If the other server failed, the service would stop.

@@ -29,7 +29,7 @@ export const END_STORED_MS = 200;
 const STORE_RETRY_MS = 2_000;
 
 /** A connection on which a keeper has said hello. The caller never uses a number twice. */
-export type KeeperConnection = Readonly<{ connection: number; server: ServerName; run: string }>;
+type KeeperConnection = Readonly<{ connection: number; server: ServerName; run: string }>;
 
 export type WitnessState = Readonly<{
   kept: StoredPairState;

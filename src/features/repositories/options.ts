@@ -4,9 +4,9 @@ export {
   repositoriesOption,
   swapsOption,
   synchronisationOptions,
-  type RepositoriesSettings,
+  
   type RepositorySettings,
-  type SwapsSettings,
+  
   type SynchronisationOptions,
   type SyncKind,
 } from './core/repository-options.ts';

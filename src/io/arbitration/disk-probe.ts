@@ -15,7 +15,7 @@ const START_MS = 20_000;
 export type DiskProbeResult = Readonly<Record<string, unknown>>;
 
 /** The program of an installed Lockstep. */
-export const diskProbeProgram = (): string[] => [
+const diskProbeProgram = (): string[] => [
   process.execPath,
   fileURLToPath(new URL('./disk-probe-main.js', import.meta.url)),
 ];

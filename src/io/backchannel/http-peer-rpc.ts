@@ -35,7 +35,7 @@ const RESPONSE_TIMEOUT_MS = 10_000;
 const REPLAY_WINDOW = 1_000;
 
 /** What the connected peer reported in its hello. */
-export type PeerInfo = Readonly<{ incarnation: Incarnation; answers: readonly string[] }>;
+type PeerInfo = Readonly<{ incarnation: Incarnation; answers: readonly string[] }>;
 
 export type HttpPeerRpcDeps = Readonly<{
   incarnation: Incarnation;

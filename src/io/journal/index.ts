@@ -8,12 +8,12 @@ export {
   isDiskFullError,
   JournalCorruptError,
   journalErrors,
-  JournalStoppedError,
+  
   remedyFor,
   storageErrorReason,
 } from './errors.ts';
 export { archivedSegmentStart, readArchivedSegment } from './archived-segment.ts';
-export { createJournal, openJournal, type JournalOpenResult, type JournalPaths } from './open-journal.ts';
-export { journalOptions, type JournalOptions } from './options.ts';
-export { type TornTail } from './recovery.ts';
+export { createJournal, openJournal,  type JournalPaths } from './open-journal.ts';
+export {  type JournalOptions } from './options.ts';
+;
 export { segmentName } from './segment.ts';

@@ -19,7 +19,7 @@ const SLICE_BYTES = 512 * 1024;
 const REST_PART = 2;
 const REST_MS_MAX = 50;
 const SLICE = Buffer.alloc(SLICE_BYTES);
-export const SPARE_NAME = 'spare.new';
+const SPARE_NAME = 'spare.new';
 
 /** Largest part of the free disk space that a spare file may take. Above it, the space is left for data. */
 const FREE_PART_MAX = 1 / 4;

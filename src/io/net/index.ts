@@ -4,27 +4,27 @@
  */
 export { Interfaces } from './interfaces.ts';
 export { probePort } from './port-probe.ts';
-export { AcceptLimits, type AcceptLimitsDeps } from './accept-limits.ts';
-export { Certificates, type CertificatesDeps } from './tls/certificates.ts';
+export { AcceptLimits,  } from './accept-limits.ts';
+export { Certificates,  } from './tls/certificates.ts';
 export { pemFile } from './tls/pem-file.ts';
 export { SocketStream } from './socket-stream.ts';
-export { ClientListener, type ClientListenerDeps } from './client-listener.ts';
+export { ClientListener,  } from './client-listener.ts';
 export {
-  acceptErrors,
-  handshakeErrors,
+  
+  
   NetError,
   netErrors,
-  type AcceptErrorCode,
-  type HandshakeErrorCode,
-  type NetErrorCode,
+  
+  
+  
 } from './errors.ts';
 export {
   isSecured,
   isWebSocket,
-  listenerOptions,
+  
   enabledListeners,
   ownTls,
-  tlsOptions,
+  
   type ListenerKind,
   type ListenerConfig,
   type TlsOptions,
@@ -32,7 +32,7 @@ export {
 export {
   PROXY_HEADER_BYTES_MAX,
   readProxyHeader,
-  type IpEndpoint,
+  
   type ProxyHeader,
 } from './proxy/proxy-header.ts';
 export { CONNECTIONS_MAX, OpenConnections, plainAddress } from './open-connections.ts';

@@ -25,7 +25,7 @@ const webSocketPath = text(
 /** Libraries differ in the path that they request if their user names none. */
 export const acceptsAnyPath = (path: string): boolean => path === webSocketPath.default;
 
-export const mqttListenerOptions = {
+const mqttListenerOptions = {
   enabled: flag(true, 'Listener for connections over TCP, without encryption.', { relation: 'same' }),
   host: text(
     '127.0.0.1',
@@ -35,7 +35,7 @@ export const mqttListenerOptions = {
   proxyProtocol,
 } as const;
 
-export const mqttsListenerOptions = {
+const mqttsListenerOptions = {
   enabled: flag(false, 'Listener for connections over TLS. Section tls sets the certificates.', {
     relation: 'same',
   }),
@@ -44,7 +44,7 @@ export const mqttsListenerOptions = {
   proxyProtocol,
 } as const;
 
-export const wsListenerOptions = {
+const wsListenerOptions = {
   enabled: flag(false, 'Listener for connections over WebSocket, without encryption.', { relation: 'same' }),
   host: text('127.0.0.1', `Address on which this server listens for WebSocket clients. ${EVERYWHERE}`),
   port: networkPort(8083, `Port on which this server listens for WebSocket clients. ${OPEN_ONLY}`),
@@ -52,7 +52,7 @@ export const wsListenerOptions = {
   proxyProtocol,
 } as const;
 
-export const wssListenerOptions = {
+const wssListenerOptions = {
   enabled: flag(false, 'Listener for connections over secure WebSocket. Section tls sets the certificates.', {
     relation: 'same',
   }),
@@ -97,7 +97,7 @@ const ownFile = (meaning: string): ReturnType<typeof text> =>
 
 const KINDS = ['mqtt', 'mqtts', 'ws', 'wss'] as const;
 
-export const additionalListenerOptions = {
+const additionalListenerOptions = {
   enabled: flag(true, 'Listener on or off.', { relation: 'same' }),
   kind: choice('mqtt', KINDS, 'Protocol, as for the listener of the same name.', {
     relation: 'same',

@@ -4,6 +4,6 @@ export {
   passwordIssue,
   generatedPassword,
   passwordRecord,
-  type CredentialRequest,
+  
 } from './credential.ts';
 export { NodeScrypt } from './scrypt.ts';

@@ -41,7 +41,7 @@ function fileOf(number: number): FileHandle {
 }
 
 /** Calls for open files, with the file's number as the first argument. */
-export const FILE_CALLS = {
+const FILE_CALLS = {
   /** Reads up to `size` bytes, from `at` on. Null continues after the previous read. */
   readSome: async (file: number, size: number, at: number | null): Promise<Buffer> => {
     const { buffer, bytesRead } = await fileOf(file).read(Buffer.allocUnsafe(size), 0, size, at);

@@ -36,6 +36,6 @@ export {
 } from './offloaded-calls.ts';
 export { sideProcessErrors } from './errors.ts';
 export { SideProcess } from './side-process.ts';
-export { UnresponsivePaths, type UnresponsivePath } from './unresponsive-paths.ts';
-export type { Thread } from './thread.ts';
+export { UnresponsivePaths,  } from './unresponsive-paths.ts';
+;
 export { handleCalls, ThreadCalls } from './thread-calls.ts';

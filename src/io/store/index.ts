@@ -3,8 +3,8 @@
  * ports `StoreRoot` and `StateStore`.
  */
 export { restrictStorePermissions } from './restrict-permissions.ts';
-export { StoreError, storeErrors } from './errors.ts';
-export { openStoreRoot, type StoreRootDeps } from './file-store-root.ts';
+export { StoreError,  } from './errors.ts';
+export { openStoreRoot,  } from './file-store-root.ts';
 export { openLmdbState } from './lmdb-state.ts';
 export { ServerLock } from './server-lock.ts';
-export { type StoreProgram } from './version-file.ts';
+;

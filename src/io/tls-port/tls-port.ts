@@ -31,7 +31,7 @@ export type TlsPortDeps = Readonly<{
 }> &
   TlsPortEvents;
 
-export type TlsPortEvents = Readonly<{
+type TlsPortEvents = Readonly<{
   /**
    * The TLS handshake failed, and the connection is being closed. `secured`: the socket that the callbacks in
    * `options` received.

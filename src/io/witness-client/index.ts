@@ -8,9 +8,9 @@ export {
   readSummary,
   type PairSummary,
   type WitnessInfo,
-  type WitnessInfoResult,
+  
 } from './info.ts';
 export { sharedKeyOf, witnessKey, witnessText, type WitnessAccess } from './access.ts';
 export { WitnessConnection } from './connection.ts';
-export { WitnessError, witnessErrors, type WitnessErrorCode } from './errors.ts';
-export { jsonIn, lineOf, LineReader, LINE_BYTES_MAX } from './lines.ts';
+export { WitnessError, witnessErrors,  } from './errors.ts';
+export { jsonIn, lineOf, LineReader,  } from './lines.ts';

@@ -1,6 +1,6 @@
 /** A witness and its callers exchange JSON, one value per line. */
 
-export const LINE_BYTES_MAX = 16 * 1024;
+const LINE_BYTES_MAX = 16 * 1024;
 const NEWLINE = 0x0a;
 
 export const lineOf = (value: object): string => `${JSON.stringify(value)}\n`;

@@ -5,10 +5,10 @@
 export {
   requestWitnessInfo,
   machineId,
-  WitnessError,
+  
   witnessKey,
   type PairSummary,
 } from '../witness-client/index.ts';
 export { PAIRS_MAX } from './directory.ts';
-export { addHostedPair, listHostedPairs, removeHostedPair, type PairList } from './pairs.ts';
+export { addHostedPair, listHostedPairs, removeHostedPair,  } from './pairs.ts';
 export { startWitness, type RunningWitness, type WitnessSettings } from './witness.ts';

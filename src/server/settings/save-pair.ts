@@ -41,7 +41,7 @@ export type SaveRequest = Readonly<{
   isTrial: boolean;
 }>;
 
-export type ServerIssue = Readonly<{ on: ServerName; fault: ProfileIssue }>;
+type ServerIssue = Readonly<{ on: ServerName; fault: ProfileIssue }>;
 export type SaveResult =
   | Readonly<{ kind: 'done'; faults: readonly ServerIssue[]; notes: readonly string[] }>
   | Readonly<{ kind: 'refused'; code: string; why: string; present?: readonly PairChange[] }>;

@@ -8,8 +8,8 @@ import { profileOptions } from '../../profile/index.ts';
 import type { MosquittoConf, MosquittoSetting } from './conf.ts';
 import type { ImportNote } from './passwords-and-acl.ts';
 
-export type ImportedListenerKind = 'mqtt' | 'mqtts' | 'ws' | 'wss';
-export type ImportedListener = Readonly<{
+type ImportedListenerKind = 'mqtt' | 'mqtts' | 'ws' | 'wss';
+type ImportedListener = Readonly<{
   enabled: boolean;
   host?: string;
   port?: number;
@@ -17,7 +17,7 @@ export type ImportedListener = Readonly<{
 }>;
 
 /** A further listener. The keys are those of a profile. */
-export type ImportedExtraListener = Readonly<
+type ImportedExtraListener = Readonly<
   { kind: ImportedListenerKind; port: number } & Record<string, string | number>
 >;
 

@@ -32,7 +32,7 @@ export function Button({
 }
 
 /** The outcome of a command: the reason if it was refused, or null if it is done and the result is visible. */
-export type DialogAction = () => Promise<string | null>;
+type DialogAction = () => Promise<string | null>;
 
 type DialogProps = Readonly<{
   title: string;

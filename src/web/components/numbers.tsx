@@ -2,7 +2,7 @@
 import type { JSX } from 'preact';
 
 /** `at`: from 0 to 1, the place in the ten minutes. */
-export type ChartPoint = Readonly<{ at: number; value: number }>;
+type ChartPoint = Readonly<{ at: number; value: number }>;
 type Row = Readonly<{ name: string; value: string; line?: readonly ChartPoint[] }>;
 
 export const NumberTiles = ({ rows }: Readonly<{ rows: readonly Row[] }>): JSX.Element => (

@@ -48,7 +48,7 @@ const UNITS: Readonly<Record<Unit, JSX.Element>> = {
   ),
 };
 
-export function PairIcon({
+function PairIcon({
   word,
   active,
 }: Readonly<{ word: PairCondition; active: ServerName }>): JSX.Element {

@@ -193,7 +193,7 @@ const COLUMNS: readonly TableColumn<Shown>[] = [
   { name: 'queued', kind: 'n', cell: ({ queuedMessages }) => countText(queuedMessages) },
 ];
 
-export const ClientLink = ({ clientId }: Readonly<{ clientId: string }>): JSX.Element => (
+const ClientLink = ({ clientId }: Readonly<{ clientId: string }>): JSX.Element => (
   <a href={`#clients/${encodeURIComponent(clientId)}`}>
     <Highlighted text={shortText(clientId)} />
   </a>

@@ -60,7 +60,7 @@ export function checkWill({ level, will }: Connect, { topic }: Pick<SessionLimit
  * Returns the keep-alive to use. Only an MQTT 5 client can be given a different value than it requested. Source:
  * MQTT5-3.1.2-21.
  */
-export function keepAliveOf(
+function keepAliveOf(
   { level, keepAliveSeconds }: Connect,
   { keepAliveSecondsMax }: SessionLimits,
 ): number {
@@ -69,7 +69,7 @@ export function keepAliveOf(
   return isLimited && isTooLong ? keepAliveSecondsMax : keepAliveSeconds;
 }
 
-export const sessionExpiryOf = (
+const sessionExpiryOf = (
   { expirySeconds }: Connect,
   { sessionExpirySecondsMax }: SessionLimits,
 ): number => Math.min(expirySeconds, sessionExpirySecondsMax);

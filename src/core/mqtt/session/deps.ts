@@ -37,7 +37,7 @@ export type SessionLimits = Readonly<{
 }>;
 
 /** Checks the limits for retained messages, as far as this server knows them. See `Broker.retainedExcess`. */
-export type RetainedExcess = (
+type RetainedExcess = (
   candidate: RetainedCandidate,
   bounds: RetainedBounds,
 ) => keyof RetainedBounds | null;
@@ -46,7 +46,7 @@ export type RetainedExcess = (
  * Logs that something was refused without closing the connection. `text` continues a sentence
  * that begins with "A client".
  */
-export type Warn = (code: string, text: string) => void;
+type Warn = (code: string, text: string) => void;
 
 export type AuthResult = Readonly<
   /** The client must answer. */
@@ -66,7 +66,7 @@ export interface AuthExchange {
   step(data: Buffer | null): AuthResult;
 }
 
-export type AuthClient = Readonly<{
+type AuthClient = Readonly<{
   clientId: string;
   isReauthentication: boolean;
   willTopic: string | null;

@@ -7,7 +7,7 @@ import { parseEvent, type PairEvent } from '../../../core/events/index.ts';
 import { EMPTY_ALERT_HISTORY, type AlertHistory, type AlertNotice } from './alert-policy.ts';
 import type { Trigger } from './trigger-options.ts';
 
-export const ALERT_METHODS = ['email', 'script', 'webhook', 'message'] as const;
+const ALERT_METHODS = ['email', 'script', 'webhook', 'message'] as const;
 export type AlertMethod = (typeof ALERT_METHODS)[number];
 
 export type PendingAlert = AlertNotice &

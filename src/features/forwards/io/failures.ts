@@ -6,7 +6,7 @@ import type { ForwardFailure } from '../core/index.ts';
 const TEXT_MAX = 300;
 
 /** Makes one short line of a text from another system. */
-export const shortLine = (text: string): string =>
+const shortLine = (text: string): string =>
   text
     .slice(0, 10 * TEXT_MAX)
     .replaceAll(/[\s\u0000-\u001f\u007f-\u009f]+/g, ' ')

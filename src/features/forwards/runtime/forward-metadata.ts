@@ -1,7 +1,7 @@
 /** The metadata of a forward, which both servers store. */
 import type { ReplicatedMetadata } from '../../../runtime/metadata/index.ts';
 
-export type ForwardPause = Readonly<{ by: string; why: string; at: number }>;
+type ForwardPause = Readonly<{ by: string; why: string; at: number }>;
 
 export type StoredForwardState = Readonly<{
   /** The epoch in which a server of this pair was last connected to the other system; 0: never. */

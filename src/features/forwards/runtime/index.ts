@@ -1,10 +1,10 @@
 /** Forwards: this server sends messages to other systems, and publishes what they send back. */
 export {
   type ForwardStatus,
-  type ForwardState,
-  type MoveResult,
+  
+  
   type StandbyForwardsReport,
-  type RefusalReason,
+  
 } from './forward-status.ts';
 export { ForwardAdmin } from './forward-admin.ts';
 export { forwardQueueName } from './flow-meter.ts';

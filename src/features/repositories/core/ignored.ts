@@ -55,7 +55,7 @@ const separate = (text: string): string[] =>
 const isAnchored = (pattern: string): boolean => pattern.replace(/\/$/, '').includes('/');
 
 /** Goes back only to the last `*`, so that no pattern takes long. */
-export function matchesGlob(text: string, pattern: string): boolean {
+function matchesGlob(text: string, pattern: string): boolean {
   let [at, of, star, from] = [0, 0, -1, 0];
   while (at < text.length) {
     const wanted = pattern[of];

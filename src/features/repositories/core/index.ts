@@ -17,7 +17,7 @@ export {
   isDirectoryPath,
   isValidPermissions,
   LINK,
-  NO_CONTENT,
+  
   EMPTY_MANIFEST,
   OWN_DIRECTORY,
   manifestLine,

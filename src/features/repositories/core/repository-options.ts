@@ -5,7 +5,7 @@ const MINUTE_MS = 60_000;
 const DAY_MS = 24 * 60 * MINUTE_MS;
 const GIB = 1024 ** 3;
 
-export const SYNC_KINDS = ['full', 'partial', 'none'] as const;
+const SYNC_KINDS = ['full', 'partial', 'none'] as const;
 export type SyncKind = (typeof SYNC_KINDS)[number];
 
 const repositoryOption = {

@@ -82,7 +82,7 @@ export const REPOSITORY_SUBJECTS = {
 export type StandbyChanges = Readonly<{ repository: string; files: string }>;
 
 /** True while an operator's order to make everything the same is being carried out. */
-export type FullSyncRequest = { isOpen: boolean };
+type FullSyncRequest = { isOpen: boolean };
 
 /** What this server knows before there is a copy. */
 export type FirstCopy = {

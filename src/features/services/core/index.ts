@@ -16,14 +16,14 @@ export {
   type ProcessExit,
   type ServiceEffect,
   type ServiceStatus,
-  type ServiceState,
+  
   type SchedulerInput,
   type OperatorOverride,
 } from './service-scheduler.ts';
 export { serviceStopMsMax } from './stop-order.ts';
 export { RegistryLease, type RegistryRow } from './registry-lease.ts';
-export { type RegistryOptions } from './registry-options.ts';
-export { type AddressOptions, type Addresses } from './address-options.ts';
+;
+export {  type Addresses } from './address-options.ts';
 export {
   serviceLeaseMs,
   withoutRepositories,

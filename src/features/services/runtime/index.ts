@@ -1,12 +1,12 @@
 /** Runs the services of a profile on the active server. */
 export { InboxPrograms, type InboxProgramsDeps } from './inbox-programs.ts';
-export { serviceErrors } from './errors.ts';
+;
 export {
   memberId,
   nameOfOwner,
   PairRegistry,
-  type RegistryResponse,
+  
   type RegistryRequest,
 } from './pair-registry.ts';
-export { ServiceRunner, type ServiceView, type ServiceRunnerDeps } from './service-runner.ts';
+export { ServiceRunner, type ServiceView,  } from './service-runner.ts';
 export { type FloatingAddressStatus } from './floating-addresses.ts';

@@ -17,11 +17,11 @@ export const IS_FAULT = 1;
 /** The move would make a queue too long. */
 export const IS_TOO_LONG = 2;
 const NEEDS_SHIFT = 2;
-export const NEEDS: readonly Need[] = ['nothing', 'lockHeld', 'formerFile'];
+const NEEDS: readonly Need[] = ['nothing', 'lockHeld', 'formerFile'];
 export const needOf = (flags: number): number => flags >>> NEEDS_SHIFT;
 
 /** The fields of a move. */
-export const FLAGS = 0;
+const FLAGS = 0;
 export const OWN = 1;
 export const COUNTERS_AFTER = 2;
 export const CHANNEL_CHANGE = 3;

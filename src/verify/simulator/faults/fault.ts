@@ -10,7 +10,7 @@ import type { SimPair } from '../pair/sim-pair.ts';
 import type { SimRandom } from '../time/sim-random.ts';
 
 /** A client, as faults see it. */
-export interface FaultTarget {
+interface FaultTarget {
   /** Breaks its connection. The client reconnects automatically. */
   drop(): void;
 }

@@ -2,6 +2,6 @@
  * The faults of a simulated pair. There is a file for each area, a table of all faults, and the class that injects
  * them.
  */
-export { type FaultTarget, type FaultWorld } from './fault.ts';
+;
 export { FaultInjector } from './fault-injector.ts';
 export { FAULT_NAMES, lockNeededBy, type FaultName } from './table.ts';

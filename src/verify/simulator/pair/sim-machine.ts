@@ -56,7 +56,7 @@ export type SimMachineDeps = Readonly<{
   events: SimMachineEvents;
 }>;
 
-export type SimMachineEvents = Readonly<{
+type SimMachineEvents = Readonly<{
   onTransition: (server: ServerCore) => void;
   onCommit: (server: ServerCore, stamp: Stamp) => void;
   /** The process stopped unexpectedly, or could not start. */

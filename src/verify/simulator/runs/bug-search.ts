@@ -17,12 +17,12 @@ export type BugSearch = Readonly<{
 export type BugSearchOptions = Readonly<{ from: number; seeds: number; safetyMs: number }>;
 
 /** Runs the seed with the bug, in its scenario. */
-export function plantedRun(name: PlantName, seed: number, safetyMs: number): Promise<RunResult> {
+function plantedRun(name: PlantName, seed: number, safetyMs: number): Promise<RunResult> {
   return simulate(seed, { ...optionsFor(name), safetyMs, plant: PLANTED[name].plant() });
 }
 
 /** Runs the same seed without the bug, as a control. */
-export function controlRun(name: PlantName, seed: number, safetyMs: number): Promise<RunResult> {
+function controlRun(name: PlantName, seed: number, safetyMs: number): Promise<RunResult> {
   return simulate(seed, { ...optionsFor(name), safetyMs });
 }
 

@@ -4,5 +4,5 @@ export {
   DatabaseRegistry,
   registrySchemaSql,
   type DatabaseKind,
-  type DatabaseSettings,
+  
 } from './database-registry.ts';
