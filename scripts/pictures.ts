@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connectAsync, type MqttClient } from 'mqtt';
 import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
-import type { ServerName } from '../src/core/pair/index.ts';
+import type { ServerName } from '../src/base/index.ts';
 import { openChromium, saveScreenshot } from '../test/support/browser/chromium.ts';
 import { PairUnderTest } from '../test/support/processes/pair.ts';
 

@@ -2,7 +2,7 @@
  * Starts the servers for benchmarks: a real pair, a single server, and other brokers. Each has its own
  * processes, ports and directories.
  */
-import { otherServer, type ServerName } from '../../src/core/pair/index.ts';
+import { otherServer, type ServerName } from '../../src/base/index.ts';
 import { pairOptions } from '../../src/core/pair/options.ts';
 import { PairUnderTest, TIMING_MS } from '../../test/support/processes/pair.ts';
 import type { Roles } from './processes.ts';

@@ -6,7 +6,7 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdir, rm, statfs, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { ServerName } from '../../src/core/pair/index.ts';
+import type { ServerName } from '../../src/base/index.ts';
 import { freePorts } from '../../test/support/free-ports.ts';
 import { Backchannel } from '../../test/support/machines/network.ts';
 import { PairUnderTest, shippedTimeouts, type ServerUnderTest } from '../../test/support/processes/pair.ts';

@@ -6,7 +6,7 @@
  */
 import { execFileSync } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
-import type { ServerName } from '../../src/core/pair/index.ts';
+import type { ServerName } from '../../src/base/index.ts';
 import type { HostOptions } from '../../test/support/processes/pair.ts';
 
 /** The address of the gateway and of the path to the other server: this process. */

@@ -3,7 +3,7 @@
  * `ChaosPair.recover` undoes the others, except for a clock that was changed. Faults that block a pair on purpose
  * (PROTOCOL.md §6) are not included.
  */
-import { otherServer, type ServerName } from '../../src/core/pair/index.ts';
+import { otherServer, type ServerName } from '../../src/base/index.ts';
 import type { Capabilities } from './isolate.ts';
 import type { ClockKind, ChaosPair } from './chaos-pair.ts';
 

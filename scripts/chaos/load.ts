@@ -4,7 +4,7 @@
  * Everything that publishers send and receive is recorded.
  */
 import type { IClientOptions, MqttClient } from 'mqtt';
-import type { ServerName } from '../../src/core/pair/index.ts';
+import type { ServerName } from '../../src/base/index.ts';
 import {
   connect,
   connected,

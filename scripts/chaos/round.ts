@@ -4,7 +4,7 @@
  */
 import { cp, mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { otherServer } from '../../src/core/pair/index.ts';
+import { otherServer } from '../../src/base/index.ts';
 import { doubleService } from './checkers/double-service.ts';
 import { unequalStores } from './checkers/equal-stores.ts';
 import type { Capabilities } from './isolate.ts';

@@ -2,7 +2,8 @@
  * Regularly asks both servers for their state and records every change. This shows which server was active in
  * which epoch, by the servers' own reports.
  */
-import type { ServerName, StateName } from '../../src/core/pair/index.ts';
+import type { ServerName } from '../../src/base/index.ts';
+import type { StateName } from '../../src/core/pair/index.ts';
 import { serves } from '../../src/core/pair/index.ts';
 import type { PairUnderTest } from '../../test/support/processes/pair.ts';
 

@@ -3,8 +3,8 @@
  * that hangs, and two machines that have mounted different directories. Source: docs/DOCTOR.md, docs/SETUP.md
  * ("The share").
  */
+import type { ServerName } from '../../src/base/index.ts';
 import type { Severity, ServerFinding } from '../../src/core/doctor/index.ts';
-import type { ServerName } from '../../src/core/pair/index.ts';
 import type { FileServer, ShareName } from './file-servers.ts';
 import { ADDRESS, type Machine } from './machines.ts';
 import type { Pair } from './pair.ts';

@@ -1,6 +1,6 @@
 /** A server on each of the two machines: starts it with the lab's settings, and reads its state. */
 import { setTimeout as pause } from 'node:timers/promises';
-import type { ServerName } from '../../src/core/pair/index.ts';
+import type { ServerName } from '../../src/base/index.ts';
 import { ADDRESS, type Machine } from './machines.ts';
 
 export const other = (server: ServerName): ServerName => (server === 'primary' ? 'secondary' : 'primary');

@@ -19,7 +19,7 @@ import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { build } from 'esbuild';
-import type { ServerName } from '../../src/core/pair/index.ts';
+import type { ServerName } from '../../src/base/index.ts';
 import { projectDirectory } from '../../src/profile/index.ts';
 import { releasedProgram } from '../../test/support/processes/releases.ts';
 import type { LoadReport } from '../bench/load.ts';

@@ -11,7 +11,7 @@
 import { createHmac, randomBytes } from 'node:crypto';
 import { request as httpRequest, type RequestOptions } from 'node:http';
 import { connect, type TLSSocket } from 'node:tls';
-import type { ServerName } from '../core/pair/index.ts';
+import type { ServerName } from '../base/index.ts';
 import { isSameSecret, keyedClient } from '../io/tls-port/index.ts';
 import { isPlainHttp, isWrongSecret } from './tls-errors.ts';
 import { ENTERPRISE_KEY } from './token.ts';

@@ -2,7 +2,7 @@
 export { parseQuantity, SIZE_UNITS, TIME_UNITS, parseYesNo } from './parse-quantity.ts';
 export { assert, InternalError, required, unreachable } from './assert.ts';
 export { type Branded } from './brand.ts';
-export { ByteReader, ByteWriter,  } from './bytes.ts';
+export { ByteReader, ByteWriter } from './bytes.ts';
 export { type Cancel, type Clock } from './clock.ts';
 export { CodedError } from './coded-error.ts';
 export { errorCode, errorText, nullIfMissing } from './errors.ts';
@@ -42,8 +42,21 @@ export { addInstanceToHints, systemdUnitOf } from './instance-hints.ts';
 export { type Random } from './random.ts';
 export { ThrottledWarnings } from './throttled-warnings.ts';
 export { encodeTextLike, decodeText, TEXT_BYTES_MAX, whyUnreadable } from './decode-text.ts';
-export { bytesText } from './size-text.ts';
+export { otherServer, SERVERS, type ServerName } from './server-name.ts';
 export { filterWarning, isMqttText, isTopicFilter } from './topic-filter.ts';
 export { shellQuote, shellSplit } from './shell-quote.ts';
-export { dateText, minuteText } from './date-text.ts';
+export {
+  bytesText,
+  countText,
+  countWithNoun,
+  dateText,
+  durationText,
+  exactDurationText,
+  gibibytesText,
+  minuteText,
+  pluralText,
+  profileSizeText,
+  roundedTimeText,
+  timeOfDay,
+} from './format.ts';
 export { putText, textSize } from './utf8.ts';

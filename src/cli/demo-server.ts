@@ -1,7 +1,8 @@
 /** Chooses the server for a command if both servers run on this machine, as with `lockstep pair`. */
 import { isServing } from '../admin/index.ts';
+import type { ServerName } from '../base/index.ts';
 import { isLoopbackHost } from '../profile/index.ts';
-import { clientsOf, profileOf, type ServerName, type TargetOptions } from './target-options.ts';
+import { clientsOf, profileOf, type TargetOptions } from './target-options.ts';
 
 /** Time that a frozen server can delay a command, if the other one is not active. */
 const TIMEOUT_MS = 1_000;

@@ -1,12 +1,13 @@
 /** Reads the name, the server and the ports of each pair of this machine. Source: docs/PAIRS.md. */
 import { existsSync } from 'node:fs';
+import type { ServerName } from '../base/index.ts';
 import {
   homeDirectory,
   readProfileSummary,
   type ProfileSummary,
   type ProfileRequest,
 } from '../profile/index.ts';
-import { memberFile, profileFile, type ServerName } from './target-options.ts';
+import { memberFile, profileFile } from './target-options.ts';
 import { loadServerEnv, listInstances, type InstancePaths } from './server-env.ts';
 
 export type LocalPair = InstancePaths &

@@ -3,6 +3,7 @@ import { hostname, userInfo } from 'node:os';
 import { join, resolve } from 'node:path';
 import { Argument, Command, InvalidArgumentError, type CommandOptions } from 'commander';
 import { AdminClient, type ApiResponseBody, type ApiRequestBody } from '../admin/index.ts';
+import type { ServerName } from '../base/index.ts';
 import {
   serviceStopMsMax,
   homeDirectory,
@@ -15,12 +16,9 @@ import type { Endpoints, ServerClient } from '../server/index.ts';
 import { cliErrors } from './errors.ts';
 import { unreadableServerEnv, listInstances } from './server-env.ts';
 
-export type ServerName = Profile['server'];
 export type { ServerClient };
 export type ResponseOf<K extends keyof Endpoints> = ApiResponseBody<Endpoints[K]['responseSchema']>;
 export type BodyOf<K extends keyof Endpoints> = ApiRequestBody<Endpoints[K]['requestSchema']>;
-export const otherServer = (server: ServerName): ServerName =>
-  server === 'primary' ? 'secondary' : 'primary';
 
 export type TargetOptions = Readonly<{ profile: string; kind: string; set: readonly string[] }>;
 

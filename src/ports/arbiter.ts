@@ -2,13 +2,13 @@
  * The arbiter: access to the lock file on the share, and to the record beside it. The implementation is a child
  * process, so that the broker keeps running if the share hangs. Source: PROTOCOL.md §2 Write and Keeper.
  */
+import type { ServerName } from '../base/index.ts';
 import type {
   ArbitrationRecord,
   Epoch,
   Hold,
   JournalEnd,
   RecordDraft,
-  ServerName,
   ShareReading,
   Stamp,
   Version,

@@ -1,4 +1,4 @@
-/** What the runtime needs from outside. There are only interfaces here, one file for each subject. */
+/** What the runtime needs from outside. Apart from `withTimeout`, these are interfaces, one file for each subject. */
 export {
   type Arbiter,
   type ArbiterEvents,
@@ -24,3 +24,4 @@ export { type RpcResult, type RpcHandler, type Bytes, type PeerRpc } from './pee
 export { type OpenFiles, type DiskSpace } from './resources.ts';
 export { type StateChange, type Snapshot, type StateStore } from './state-store.ts';
 export { type StoreIdentity, type JournalOrigin, type Store, type StoreRoot } from './store.ts';
+export { withTimeout } from './with-timeout.ts';

@@ -3,7 +3,7 @@
  * everything that doesn't match between them, each with its place.
  */
 import { resolve } from 'node:path';
-import type { AnyOption } from '../base/index.ts';
+import { SERVERS, type AnyOption, type ServerName } from '../base/index.ts';
 import { enabledListeners } from '../io/net/options.ts';
 import { isLoopbackHost } from './cross-key-rules.ts';
 import { valueAt } from './parse-yaml.ts';
@@ -19,7 +19,6 @@ import {
 } from './pair-rules.ts';
 import { profileKeys, type Profile } from './collect-options.ts';
 
-type ServerName = Profile['server'];
 type Side = ValidatedSource & Readonly<{ home: string }>;
 type NamedSide = Side & Readonly<{ server: ServerName }>;
 
@@ -118,7 +117,7 @@ export async function pairDifferences(
   home: string,
 ): Promise<ProfileDifference[]> {
   const sides = await Promise.all(
-    (['primary', 'secondary'] as const).map(async (server): Promise<NamedSide> => ({
+    SERVERS.map(async (server): Promise<NamedSide> => ({
       ...(await validateProfile({ file: fileOf(server), server, sets: [], home, purpose: 'look' })),
       server,
       home,

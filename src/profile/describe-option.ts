@@ -2,8 +2,7 @@
  * Describes an option in words: its possible values, its default, and the known key that an unknown one may
  * stand for.
  */
-import { unreachable, type AnyOption, type Relation } from '../base/index.ts';
-import { profileSizeText } from './sizes.ts';
+import { profileSizeText, unreachable, type AnyOption, type Relation } from '../base/index.ts';
 
 /** Returns for example `a number of milliseconds from 100 to 600000`. */
 export function expectedText(option: AnyOption): string {

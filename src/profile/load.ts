@@ -6,7 +6,7 @@ import { execFile } from 'node:child_process';
 import { constants } from 'node:fs';
 import { access, readdir } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
-import { errorText, required, shellQuote, shellSplit } from '../base/index.ts';
+import { errorText, required, shellQuote, shellSplit, type ServerName } from '../base/index.ts';
 import { checkSource } from './check.ts';
 import { profileErrors, InvalidProfileError, type ProfileIssue } from './errors.ts';
 import {
@@ -30,7 +30,7 @@ const SHARE_TIMEOUT_MS = 5_000;
 export type ProfileRequest = Readonly<{
   file: string;
   /** The server that the file is for, according to its directory or the command. */
-  server: 'primary' | 'secondary';
+  server: ServerName;
   home: string;
   /** Entries like `key=value`. Each overrides one key for this run. */
   sets: readonly string[];

@@ -3,17 +3,13 @@
  * log are. Every other key is declared in the `server-options.ts` beside the code that uses it.
  * Source: the operator's table of profile keys.
  */
-import { choice, count, list, milliseconds, networkPort, path, size, text } from '../base/index.ts';
+import { choice, count, list, milliseconds, networkPort, path, SERVERS, size, text } from '../base/index.ts';
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
 
 export const serverOption = {
-  ...choice(
-    'primary',
-    ['primary', 'secondary'] as const,
-    'Position of this server in the pair. Either server can be active.',
-  ),
+  ...choice('primary', SERVERS, 'Position of this server in the pair. Either server can be active.'),
   isRequired: true,
 };
 

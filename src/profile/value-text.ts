@@ -1,6 +1,5 @@
 /** Formats values of a profile for people, in a form that the profile also accepts. */
-import type { AnyOption } from '../base/index.ts';
-import { profileSizeText } from './sizes.ts';
+import { profileSizeText, type AnyOption } from '../base/index.ts';
 import { isRecord } from './parse-yaml.ts';
 
 const TIMES = { d: 86_400_000, h: 3_600_000, min: 60_000, s: 1_000 } as const;

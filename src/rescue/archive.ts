@@ -11,6 +11,7 @@
  */
 import { crc32 } from 'node:zlib';
 import * as z from 'zod';
+import { SERVERS } from '../base/index.ts';
 import { claimId, epoch, pairId, seq } from '../core/pair/index.ts';
 import type { Bytes } from '../ports/index.ts';
 import { RescueError, rescueErrors } from './errors.ts';
@@ -28,7 +29,7 @@ const headSchema = z.object({
   /** The time of the backup (ms since 1970), followed by the pair, server and release that it came from. */
   at: integer,
   pair: z.string(),
-  server: z.enum(['primary', 'secondary']),
+  server: z.enum(SERVERS),
   program: z.string(),
   uses: z.object({ journal: integer, store: integer }),
   pairId: z.string().min(1).transform(pairId),

@@ -1,6 +1,6 @@
 /** Defines the errors of a server's endpoints and resources. */
-import { CodedError } from '../base/index.ts';
-import type { ServerName, StateName } from '../core/pair/index.ts';
+import { CodedError, type ServerName } from '../base/index.ts';
+import type { StateName } from '../core/pair/index.ts';
 
 export const resourceErrors = {
   LS_OPEN_FILES_LIMIT: (clients: number, wanted: number) =>

@@ -17,6 +17,7 @@ import {
   isWarmUpEnabled,
   withSources,
 } from '../io/system/index.ts';
+import { withTimeout } from '../ports/index.ts';
 import { serviceStopMsMax, version, type Profile, type ProfileRequest } from '../profile/index.ts';
 import { AccessController, HashSemaphore } from '../runtime/access/index.ts';
 import type { SysInfoSource } from '../runtime/connections/index.ts';
@@ -213,7 +214,7 @@ class ServerProcess {
       await this.#context?.pair.stop(why);
       await this.closeAll();
     })();
-    await Promise.race([clean, this.#after(STOP_MS_MAX)]);
+    await withTimeout(this.#clock, STOP_MS_MAX, clean);
     this.#request.log.write({
       level: 'info',
       text: `Stopped after ${Math.round(this.#clock.now() - began)} ms: clients disconnected, lock released, store closed`,
@@ -258,9 +259,5 @@ class ServerProcess {
       decoyKey: createHmac('sha256', profile.pair.secret).update('lockstep scram 1').digest(),
       nonce: () => this.#random.id(),
     });
-  }
-
-  #after(ms: number): Promise<void> {
-    return new Promise((resolve) => this.#clock.after(ms, resolve));
   }
 }

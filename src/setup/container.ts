@@ -9,7 +9,14 @@ import { dirname, join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { parse, stringify } from 'yaml';
 import * as z from 'zod';
-import { errorText, nullIfMissing, trimmedText } from '../base/index.ts';
+import {
+  errorText,
+  nullIfMissing,
+  otherServer,
+  SERVERS,
+  trimmedText,
+  type ServerName,
+} from '../base/index.ts';
 import { witnessKey } from '../io/witness-client/index.ts';
 import {
   parseHostAndPort,
@@ -23,13 +30,12 @@ import {
 } from '../profile/index.ts';
 import { setupErrors, SetupError } from './errors.ts';
 import { overwriteFiles } from './write-files.ts';
-import { otherServerName, type PlannedFile, type ServerName } from './plan.ts';
+import type { PlannedFile } from './plan.ts';
 import { Variables, type Environment } from './variables.ts';
 
 type Tree = Record<string, unknown>;
 type Path = readonly string[];
 
-const SERVERS = ['primary', 'secondary'] as const satisfies readonly ServerName[];
 /** If one of these is set, the profiles come from the environment. */
 const PROFILE_VARIABLES = [
   ...['PRIMARY', 'SECONDARY', 'WITNESS', 'SECRET'],
@@ -113,7 +119,7 @@ async function profilesFrom(variables: Variables): Promise<Record<ServerName, Tr
     const defaults = {
       server,
       pair,
-      peer: { host: hosts[otherServerName(server)] },
+      peer: { host: hosts[otherServer(server)] },
       backchannel: { host, tls: 'required' },
       ...(at === null ? {} : { lock: { kind: 'witness', at } }),
       store: { path: `${server}/store` },

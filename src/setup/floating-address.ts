@@ -3,13 +3,13 @@
  * Throws one sentence if an address can't work. Source: docs/SERVICES.md, "Floating IP addresses".
  */
 import { BlockList, isIP } from 'node:net';
-import { parseYesNo } from '../base/index.ts';
+import { parseYesNo, SERVERS, type ServerName } from '../base/index.ts';
 import { parseHostAndPort, parseHost, isLoopbackHost } from '../profile/index.ts';
 import type { Machine, Network } from './machine.ts';
 
 /** The answers of `lockstep init` that a floating address depends on. */
 type Answers = Readonly<
-  Record<'primary' | 'secondary' | 'on' | 'clients' | 'gateway', string> &
+  Record<ServerName | 'on' | 'clients' | 'gateway', string> &
     Partial<Record<'witness' | 'floating', string | undefined>>
 >;
 type TypedAddress = { address: string; prefix?: number; interface?: string };
@@ -82,7 +82,7 @@ async function resolveFloating(typed: TypedAddress, answers: Answers, machine: M
   const resolved = async (host = ''): Promise<string> => (await machine.addressOf(host)) ?? '';
   const clients = answers.clients.split(' ');
   const [primary, secondary] = await Promise.all(
-    (['primary', 'secondary'] as const).map(async (name, n) => ({
+    SERVERS.map(async (name, n) => ({
       name,
       host: await resolved(answers[name]),
       client: await resolved(clients[n]),

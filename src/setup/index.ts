@@ -13,7 +13,7 @@ export {
 export { suggestDefaults, type SuggestedDefaults } from './suggested-defaults.ts';
 export { collectAnswers, checkSeed, checkFloatingFree, type Prompter } from './answers.ts';
 export { setupErrors, SetupError } from './errors.ts';
-export {  writeNewFiles, overwriteFiles, writePrivate } from './write-files.ts';
+export { writeNewFiles, overwriteFiles, writePrivate } from './write-files.ts';
 export { floatingIn } from './floating-address.ts';
 export { thisMachine } from './machine.ts';
 export {
@@ -22,11 +22,8 @@ export {
   clientHosts,
   filesFor,
   newPair,
-  otherServerName,
   type PairSeed,
   type PairDirectories,
-  
-  type ServerName,
 } from './plan.ts';
 export { checkPorts, freeOffset, listeningAt, PORT_OFFSET_MAX, portsAt } from './free-ports.ts';
 export { renewedCertificateFiles } from './renew-certificates.ts';

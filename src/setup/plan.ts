@@ -8,17 +8,13 @@ import { isIP } from 'node:net';
 import { join } from 'node:path';
 import { parse, stringify } from 'yaml';
 import * as z from 'zod';
+import { otherServer, SERVERS, type ServerName } from '../base/index.ts';
 import { isLoopbackHost, SHORT_TIMEOUTS, shortProfileText, type Profile } from '../profile/index.ts';
 import { newAuthority, serverCertificate, type IssuedCertificate } from '../io/certificates/index.ts';
 import { setupErrors, SetupError } from './errors.ts';
 import { floatingIn } from './floating-address.ts';
 import { PORT_OFFSET_MAX, portsAt } from './free-ports.ts';
 import { FLAGS, lockFileIn, PAIR_NAME, type Answers } from './questions.ts';
-
-export type ServerName = Profile['server'];
-const SERVERS = ['primary', 'secondary'] as const satisfies readonly ServerName[];
-export const otherServerName = (server: ServerName): ServerName =>
-  server === 'primary' ? 'secondary' : 'primary';
 
 const issued = z.strictObject({ certificate: z.string(), key: z.string() });
 const pairSeedSchema = z.strictObject({
@@ -149,7 +145,7 @@ function profileOf(
 ): Values {
   const [clients, others] = clientHosts(server, answers);
   const [, gatewayHost = '', gatewayPort = ''] = /^\[?(.+?)\]?:(\d+)$/.exec(answers.gateway) ?? [];
-  const other = answers[otherServerName(server)];
+  const other = answers[otherServer(server)];
   const floating = floatingIn(answers.floating);
   const host = listeningHost(
     clients,

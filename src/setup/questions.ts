@@ -5,7 +5,7 @@
  */
 import { isIP } from 'node:net';
 import { resolve } from 'node:path';
-import { parseYesNo } from '../base/index.ts';
+import { parseYesNo, SERVERS } from '../base/index.ts';
 import {
   parseHostAndPort,
   hostAndPortText,
@@ -143,7 +143,7 @@ export const questions: readonly InitQuestion[] = [
       return first === second ? null : first ? 'primary' : 'secondary';
     },
     isAlwaysAsked: false,
-    read: (typed) => parseChoice(typed, ['primary', 'secondary']),
+    read: (typed) => parseChoice(typed, SERVERS),
   },
   {
     flag: 'clients',

@@ -1,5 +1,6 @@
 /** Suggests the defaults for a further pair from a pair that the machine already has. */
 import { dirname } from 'node:path';
+import { SERVERS } from '../base/index.ts';
 import { hostAndPortText, witnessAddress, type Profile } from '../profile/index.ts';
 import type { Answers, Flag } from './questions.ts';
 
@@ -27,7 +28,7 @@ export function suggestDefaults(own: Profile, other: Profile): SuggestedDefaults
       case 'secondary':
         return partnerOf(before.primary);
       case 'on':
-        return (['primary', 'secondary'] as const).find((server) => before[server] === here);
+        return SERVERS.find((server) => before[server] === here);
       case 'clients': {
         const hosts = [clientHosts.get(before.primary), clientHosts.get(before.secondary)];
         return hosts.includes(undefined) ? undefined : hosts.join(' ');

@@ -1,4 +1,5 @@
 /** Finds the active server, and the state of each server. */
+import { otherServer } from '../base/index.ts';
 import type { ResponseTo } from './responses.ts';
 
 type Pair = ResponseTo<'GET /pair'>;
@@ -12,7 +13,7 @@ export const isActive = (state: string | null | undefined): boolean => ACTIVE.in
  * while the server's status is missing.
  */
 export function stateIn(pair: Pick<Pair, 'primary' | 'secondary'>, server: Pair['from']): string | null {
-  const peer = pair[server === 'primary' ? 'secondary' : 'primary']?.peer;
+  const peer = pair[otherServer(server)]?.peer;
   const state = pair[server]?.state ?? (peer?.missedHeartbeats === undefined ? peer?.state : undefined);
   return state === undefined || state === 'DEAD' ? null : state;
 }

@@ -1,9 +1,10 @@
 /** The forwards of the pair, for the Now page. */
 import type { JSX } from 'preact';
+import { otherServer } from '../base/index.ts';
 import { forwardNotes, forwardStateText } from '../core/verdict/index.ts';
 import { activeIn } from './active.ts';
 import { StateLabel, Card, DataTable, type TableColumn } from './components/index.ts';
-import { isStale, otherOf, type PairResponse, type ServerOverview } from './state.ts';
+import { isStale, type PairResponse, type ServerOverview } from './state.ts';
 import { countText, shortSpanText } from './format.ts';
 
 type Row = NonNullable<ServerOverview['forwards']>[number];
@@ -11,7 +12,7 @@ type Row = NonNullable<ServerOverview['forwards']>[number];
 /** Null if there are none. */
 export function ForwardsCard({ pair }: Readonly<{ pair: PairResponse }>): JSX.Element | null {
   const active = activeIn(pair);
-  const standby = otherOf(active);
+  const standby = otherServer(active);
   const rows = (pair[active]?.forwards ?? []).map((forward): Row => ({
     ...forward,
     blocked: pair[standby]?.forwards?.find(({ name }) => name === forward.name)?.unreachable ?? undefined,

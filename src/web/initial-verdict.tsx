@@ -2,9 +2,10 @@
 import { signal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { useEffect } from 'preact/hooks';
+import type { ServerName } from '../base/index.ts';
 import type { PairCondition } from '../core/verdict/index.ts';
 import { VerdictBanner } from './components/index.ts';
-import { receivedAt, isStale, type ServerName } from './state.ts';
+import { receivedAt, isStale } from './state.ts';
 
 const EVERY_MS = 1_500;
 

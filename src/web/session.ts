@@ -34,5 +34,5 @@ export function whyForbidden(wanted: CurrentUser['role']): string | null {
 }
 
 function parseUser(text: string | null): CurrentUser | null {
-  return text === null ? null : (JSON.parse(text) as CurrentUser); // Written by `signedIn`.
+  return text === null ? null : (JSON.parse(text) as CurrentUser); // Written by `startWebSession`.
 }

@@ -1,13 +1,11 @@
 /** The state that all pages share: the last status of the pair, and which page is open. */
 import { computed, signal } from '@preact/signals';
+import { SERVERS } from '../base/index.ts';
 import { activeIn } from './active.ts';
 import type { ResponseTo } from './responses.ts';
 
 export type PairResponse = ResponseTo<'GET /pair'>;
 export type ServerOverview = NonNullable<PairResponse['primary']>;
-export type ServerName = PairResponse['from'];
-export const SERVERS = ['primary', 'secondary'] as const;
-export const otherOf = (server: ServerName): ServerName => (server === 'primary' ? 'secondary' : 'primary');
 
 /** The address of the server that this page talks to; the page's own at first. */
 export const serverOrigin = signal(location.origin);

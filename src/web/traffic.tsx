@@ -1,10 +1,11 @@
 /** Client traffic in the last ten minutes, for the Now page. */
 import type { JSX } from 'preact';
+import { SERVERS, type ServerName } from '../base/index.ts';
 import type { ResponseTo } from './responses.ts';
 import { get, NoResponseError } from './api.ts';
 import { NumberTiles, Card } from './components/index.ts';
 import { activeIn } from './active.ts';
-import { activeServer, SERVERS, latestPair, type ServerName } from './state.ts';
+import { activeServer, latestPair } from './state.ts';
 import { SLOW_POLL_MS, usePolling } from './use-polling.ts';
 import { countText } from './format.ts';
 

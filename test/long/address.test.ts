@@ -7,7 +7,7 @@
  */
 import { readdirSync, readlinkSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
-import type { ServerName } from '../../src/core/pair/index.ts';
+import type { ServerName } from '../../src/base/index.ts';
 import { neighbour, isolatedNetwork, type Machine } from '../support/machines/network-namespace.ts';
 import { scaledTimeout } from '../support/timeout-scale.ts';
 import type { PairUnderTest } from '../support/processes/pair.ts';

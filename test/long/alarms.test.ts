@@ -6,7 +6,7 @@
  */
 import { expect, test } from 'vitest';
 import type { ParsedMail } from 'mailparser';
-import type { ServerName } from '../../src/core/pair/index.ts';
+import type { ServerName } from '../../src/base/index.ts';
 import { mailServer, type MailServer } from '../support/servers/mail-server.ts';
 import { Backchannel } from '../support/machines/network.ts';
 import type { PairUnderTest } from '../support/processes/pair.ts';

@@ -8,7 +8,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import type { ServerName } from '../../src/core/pair/index.ts';
+import type { ServerName } from '../../src/base/index.ts';
 import { checkDelivery } from '../support/clients/mqtt-js.ts';
 import {
   directoryOf,

@@ -4,7 +4,7 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, onTestFailed, onTestFinished } from 'vitest';
-import { otherServer, type ServerName } from '../../src/core/pair/index.ts';
+import { otherServer, type ServerName } from '../../src/base/index.ts';
 import type { DebianMachine } from '../support/machines/debian.ts';
 import { TwoMachines } from '../support/machines/two-machines.ts';
 import { ManualPage } from '../support/manual-page.ts';

@@ -7,7 +7,7 @@ import { execFileSync } from 'node:child_process';
 import { readFile, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { otherServer } from '../../src/core/pair/index.ts';
+import { otherServer } from '../../src/base/index.ts';
 import { projectDirectory } from '../../src/profile/index.ts';
 import type { DebianMachine } from '../support/machines/debian.ts';
 import { ClientProcess } from '../support/processes/client-process.ts';

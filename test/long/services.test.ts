@@ -7,7 +7,7 @@
 import { chmod, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { otherServer, type ServerName } from '../../src/core/pair/index.ts';
+import { otherServer, type ServerName } from '../../src/base/index.ts';
 import { scaledTimeout } from '../support/timeout-scale.ts';
 import { TestService, overlaps } from '../support/processes/test-service.ts';
 import type { PairUnderTest } from '../support/processes/pair.ts';

@@ -3,6 +3,7 @@
  */
 import { readFile } from 'node:fs/promises';
 import { expect, test } from 'vitest';
+import { profileSizeText } from '../../src/base/index.ts';
 import { generatedFiles } from '../../scripts/docs.ts';
 import {
   profileKeys,
@@ -11,7 +12,6 @@ import {
   profileText,
   projectDirectory,
 } from '../../src/profile/index.ts';
-import { profileSizeText } from '../../src/profile/sizes.ts';
 import { nearestKey } from '../../src/profile/describe-option.ts';
 
 const made = [...generatedFiles(projectDirectory)].map(

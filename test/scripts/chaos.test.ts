@@ -3,6 +3,7 @@
  * nothing else. Source: PROTOCOL.md §2 Ack, Claim.
  */
 import { describe, expect, test } from 'vitest';
+import type { ServerName } from '../../src/base/index.ts';
 import { doubleService, type Service } from '../../scripts/chaos/checkers/double-service.ts';
 import { unequalStores } from '../../scripts/chaos/checkers/equal-stores.ts';
 import { orderViolations } from '../../scripts/chaos/checkers/order.ts';
@@ -11,7 +12,7 @@ import { KIND_NAMES, KINDS } from '../../scripts/chaos/kinds.ts';
 import { needsOf, planRound } from '../../scripts/chaos/plan.ts';
 import { longestGap } from '../../scripts/chaos/round.ts';
 import type { StoreContents } from '../../scripts/chaos/stores.ts';
-import { claimId, epoch, seq, type EpochStart, type ServerName } from '../../src/core/pair/index.ts';
+import { claimId, epoch, seq, type EpochStart } from '../../src/core/pair/index.ts';
 
 /** `sent 1 primary 1`: event, number, server and connection. The position in the list determines the time. */
 const wireOf = (...lines: readonly string[]): WireEvent[] =>

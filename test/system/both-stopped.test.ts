@@ -4,7 +4,7 @@
  * @module-tag long
  */
 import { expect, test } from 'vitest';
-import type { ServerName } from '../../src/core/pair/index.ts';
+import type { ServerName } from '../../src/base/index.ts';
 import { connect, connected } from '../support/clients/mqtt-js.ts';
 import type { PairUnderTest } from '../support/processes/pair.ts';
 import { protectedPair } from '../support/processes/traffic.ts';

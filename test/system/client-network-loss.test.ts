@@ -7,7 +7,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { expect, test } from 'vitest';
-import type { ServerName } from '../../src/core/pair/index.ts';
+import type { ServerName } from '../../src/base/index.ts';
 import { isolatedNetwork, type Machine } from '../support/machines/network-namespace.ts';
 import { freshPair } from '../support/processes/traffic.ts';
 

@@ -6,8 +6,8 @@
  */
 import { connectAsync } from 'mqtt';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
+import type { ServerName } from '../../src/base/index.ts';
 import type { ResponseOf } from '../../src/cli/target-options.ts';
-import type { ServerName } from '../../src/core/pair/index.ts';
 import { isolatedNetwork, type Machine } from '../support/machines/network-namespace.ts';
 import { closeBrowser, picture, signedIn } from '../support/browser/pages.ts';
 import type { PairUnderTest } from '../support/processes/pair.ts';

@@ -7,8 +7,8 @@
 import { chmod, mkdir, readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import type { ServerName } from '../../src/base/index.ts';
 import type { DoctorReport } from '../../src/core/doctor/index.ts';
-import type { ServerName } from '../../src/core/pair/index.ts';
 import { SECRET } from '../support/processes/pair.ts';
 import { ClientProcess } from '../support/processes/client-process.ts';
 import { freshPair, protectedPair } from '../support/processes/traffic.ts';

@@ -8,7 +8,7 @@ import { spawn } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import type { ServerName } from '../../src/core/pair/index.ts';
+import type { ServerName } from '../../src/base/index.ts';
 import { projectDirectory } from '../../src/profile/index.ts';
 import { ServerUnderTest } from '../support/processes/pair.ts';
 import { freshPair, protectedPair } from '../support/processes/traffic.ts';

@@ -8,7 +8,7 @@
 import { chmod, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import type { ServerName } from '../../src/core/pair/index.ts';
+import type { ServerName } from '../../src/base/index.ts';
 import { isolatedNetwork, type Machine } from '../support/machines/network-namespace.ts';
 import { freshPair } from '../support/processes/traffic.ts';
 

@@ -8,7 +8,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdir, open, rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import type { ServerName } from '../../src/core/pair/index.ts';
+import type { ServerName } from '../../src/base/index.ts';
 import { COPY_BYTES } from '../../src/core/pair/record.ts';
 import { scaledTimeout } from '../support/timeout-scale.ts';
 import type { PairUnderTest } from '../support/processes/pair.ts';

@@ -9,7 +9,7 @@ import { writeFile } from 'node:fs/promises';
 import { request } from 'node:https';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import type { ServerName } from '../../src/core/pair/index.ts';
+import type { ServerName } from '../../src/base/index.ts';
 import { authority, certificateSettings } from '../support/processes/pair-certificate.ts';
 import { protectedPair } from '../support/processes/traffic.ts';
 

@@ -5,7 +5,7 @@
  * @module-tag integration
  */
 import { describe, expect, onTestFinished, test } from 'vitest';
-import type { ServerName } from '../../src/core/pair/index.ts';
+import type { ServerName } from '../../src/base/index.ts';
 import { scaledTimeout } from '../support/timeout-scale.ts';
 import { Backchannel, GatewayUnderTest } from '../support/machines/network.ts';
 import type { PairUnderTest } from '../support/processes/pair.ts';

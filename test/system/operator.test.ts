@@ -9,8 +9,8 @@ import { cp, mkdir, readdir, readFile, watch, writeFile } from 'node:fs/promises
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { ServerStatus } from '../../src/admin/index.ts';
+import type { ServerName } from '../../src/base/index.ts';
 import type { ServerVerdict } from '../../src/core/verdict/index.ts';
-import type { ServerName } from '../../src/core/pair/index.ts';
 import { projectDirectory } from '../../src/profile/index.ts';
 import { scratchDirectory } from '../support/scratch-directory.ts';
 import { SECRET, ServerUnderTest, type PairUnderTest } from '../support/processes/pair.ts';

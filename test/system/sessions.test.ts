@@ -6,7 +6,7 @@
  */
 import mqtt, { type MqttClient } from 'mqtt';
 import { expect, onTestFinished, test } from 'vitest';
-import type { ServerName } from '../../src/core/pair/index.ts';
+import type { ServerName } from '../../src/base/index.ts';
 import { connect, connected, Publisher } from '../support/clients/mqtt-js.ts';
 import type { PairUnderTest } from '../support/processes/pair.ts';
 import { protectedPair } from '../support/processes/traffic.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { otherServer } from '../../src/core/pair/index.ts';
+import { otherServer } from '../../src/base/index.ts';
 import { freshPair, protectedPair, Traffic } from '../support/processes/traffic.ts';
 
 describe('cold start', () => {

@@ -11,7 +11,7 @@ import { connect as dial } from 'node:net';
 import { connect as dialTls, type TLSSocket } from 'node:tls';
 import mqtt, { type MqttClient } from 'mqtt';
 import { expect, onTestFinished, test } from 'vitest';
-import type { ServerName } from '../../src/core/pair/index.ts';
+import type { ServerName } from '../../src/base/index.ts';
 import { TestAuthority, type IssuedCertificate } from '../support/test-authority.ts';
 import { connected } from '../support/clients/mqtt-js.ts';
 import { LISTENERS, type PairUnderTest } from '../support/processes/pair.ts';

@@ -6,7 +6,7 @@
 import { readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import type { ServerName } from '../../src/core/pair/index.ts';
+import type { ServerName } from '../../src/base/index.ts';
 import { connect } from '../support/clients/mqtt-js.ts';
 import type { PairUnderTest, HostOptions } from '../support/processes/pair.ts';
 import { FIRST, RELEASE_0_2, RELEASE_0_3, releasedProgram } from '../support/processes/releases.ts';

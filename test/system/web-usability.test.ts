@@ -6,7 +6,7 @@
 import { connectAsync, type MqttClient } from 'mqtt';
 import type { Page } from 'playwright-core';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
-import type { ServerName } from '../../src/core/pair/index.ts';
+import type { ServerName } from '../../src/base/index.ts';
 import { closeBrowser, signedIn } from '../support/browser/pages.ts';
 import type { PairUnderTest } from '../support/processes/pair.ts';
 import { RELEASE_0_2, releasedProgram } from '../support/processes/releases.ts';

@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process';
 import { writeFile } from 'node:fs/promises';
 import { constants, setPriority } from 'node:os';
 import { join } from 'node:path';
-import { otherServer, type ServerName } from '../../../src/core/pair/index.ts';
+import { otherServer, type ServerName } from '../../../src/base/index.ts';
 import type { ForwardReport } from '../../../src/core/verdict/index.ts';
 import { freePort } from '../../../test/support/free-ports.ts';
 import type { PairUnderTest } from '../../../test/support/processes/pair.ts';

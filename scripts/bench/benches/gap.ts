@@ -2,7 +2,7 @@
  * Measures how long clients wait for the next acknowledgement when the active server fails or stops, by
  * cause.
  */
-import { otherServer, type ServerName } from '../../../src/core/pair/index.ts';
+import { otherServer, type ServerName } from '../../../src/base/index.ts';
 import { Backchannel } from '../../../test/support/machines/network.ts';
 import type { PairUnderTest } from '../../../test/support/processes/pair.ts';
 import type { Bench } from '../bench.ts';

@@ -3,7 +3,7 @@
  * clients.
  */
 import { rm } from 'node:fs/promises';
-import type { ServerName } from '../../../src/core/pair/index.ts';
+import type { ServerName } from '../../../src/base/index.ts';
 import type { PairUnderTest, ServerUnderTest } from '../../../test/support/processes/pair.ts';
 import type { Bench } from '../bench.ts';
 import { pairRoles, startedPair } from '../brokers.ts';

@@ -1,5 +1,5 @@
 /** The packets between publishers and servers, as the publishers saw them. */
-import type { ServerName } from '../../../src/core/pair/index.ts';
+import type { ServerName } from '../../../src/base/index.ts';
 
 export type WireEvent = Readonly<{
   at: number;

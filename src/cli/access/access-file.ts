@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { availableParallelism } from 'node:os';
 import type { Command } from 'commander';
 import { isServing, LIST_MS_MAX } from '../../admin/index.ts';
-import { errorText, required } from '../../base/index.ts';
+import { errorText, required, type ServerName } from '../../base/index.ts';
 import { credentialFrom } from '../../io/passwords/index.ts';
 import { useSideProcess } from '../../io/side-process/index.ts';
 import { LARGE_FILE_BYTES_MAX, readTextFile } from '../../profile/index.ts';
@@ -17,13 +17,7 @@ import {
 } from '../../setup/index.ts';
 import { requestAccessChange, type AccessChange } from './active-server.ts';
 import { exitCode } from '../exit-codes.ts';
-import {
-  clientsOf,
-  serverCommand,
-  profileOf,
-  type ServerName,
-  type TargetOptions,
-} from '../target-options.ts';
+import { clientsOf, serverCommand, profileOf, type TargetOptions } from '../target-options.ts';
 
 const PROGRESS_INTERVAL_MS = 5_000;
 /** Maximum number of unknown names to list. */

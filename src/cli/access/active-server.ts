@@ -10,7 +10,7 @@ import {
   type ApiRefusal,
   type UserRemovalResult,
 } from '../../admin/index.ts';
-import { required, typedTextIssue } from '../../base/index.ts';
+import { required, typedTextIssue, type ServerName } from '../../base/index.ts';
 import { exitCode } from '../exit-codes.ts';
 import { CliError, cliErrors } from '../errors.ts';
 import type { Profile } from '../../profile/index.ts';
@@ -20,7 +20,6 @@ import {
   type ResponseOf,
   type BodyOf,
   type ServerClient,
-  type ServerName,
   type TargetOptions,
 } from '../target-options.ts';
 

@@ -1,7 +1,7 @@
 /** Lists clients and their sessions, disconnects clients, and ends sessions that are no longer used. */
 import { Option, type Command } from 'commander';
 import { AdminError, adminErrors, LIST_MS_MAX } from '../../admin/index.ts';
-import { minuteText } from '../../base/index.ts';
+import { minuteText, type ServerName } from '../../base/index.ts';
 import type { Profile } from '../../profile/index.ts';
 import { sendToActive, readFromActive, printRefusal } from './active-server.ts';
 import { quoteClientId, stripUnprintable } from '../terminal/quote-client-id.ts';
@@ -13,7 +13,6 @@ import {
   profileOf,
   type ResponseOf,
   type BodyOf,
-  type ServerName,
   type TargetOptions,
 } from '../target-options.ts';
 

@@ -11,11 +11,12 @@ import {
   type OperatorChange,
   type OperatorRole,
 } from '../../admin/index.ts';
+import type { ServerName } from '../../base/index.ts';
 import { generatedPassword, passwordRecord } from '../../io/passwords/index.ts';
 import { sendToActive, readFromActive } from './active-server.ts';
 import { exitCode } from '../exit-codes.ts';
 import { readNewPassword } from '../terminal/password.ts';
-import { ownServerCommand, profileOf, type ServerName, type TargetOptions } from '../target-options.ts';
+import { ownServerCommand, profileOf, type TargetOptions } from '../target-options.ts';
 
 type Target = TargetOptions & Readonly<{ on: ServerName }>;
 type PersonOptions = Target & Readonly<{ role: OperatorRole; passwordStdin: boolean; generate: boolean }>;

@@ -1,9 +1,9 @@
 /** Manages access rules. Their order does not matter: if a rule denies something, no other rule allows it. */
 import { Argument, Option, type Command } from 'commander';
-import { shellQuote } from '../../base/index.ts';
+import { shellQuote, type ServerName } from '../../base/index.ts';
 import { changeAccess, listAccess, nullIfUnavailable, type AccessChange } from './active-server.ts';
 import { starWildcardIssue } from '../../setup/index.ts';
-import { serverCommand, type ServerName, type TargetOptions, type ResponseOf } from '../target-options.ts';
+import { serverCommand, type TargetOptions, type ResponseOf } from '../target-options.ts';
 
 type Rule = ResponseOf<'GET /access'>['rules'][number];
 type RuleOptions = TargetOptions & Readonly<{ clientId?: string }>;

@@ -1,10 +1,11 @@
 /** Manages users. Passwords are hashed here and never sent to a server. */
 import type { Command } from 'commander';
 import { InvalidArgumentError } from 'commander';
+import type { ServerName } from '../../base/index.ts';
 import { credentialFrom, generatedPassword } from '../../io/passwords/index.ts';
 import { changeAccess, listAccess } from './active-server.ts';
 import { readNewPassword } from '../terminal/password.ts';
-import { serverCommand, type ServerName, type TargetOptions } from '../target-options.ts';
+import { serverCommand, type TargetOptions } from '../target-options.ts';
 
 type PasswordOptions = TargetOptions &
   Readonly<{ password?: boolean; passwordStdin: boolean; generate: boolean; scramIterations?: number }>;

@@ -1,12 +1,8 @@
 /**
  * Formats the results of `lockstep doctor` in 80 columns: the verdict, the findings, and how long clients would wait.
  */
-import {
-  roundedTimeText,
-  type DoctorReport,
-  type ServerFinding,
-  type FailoverEstimate,
-} from '../../core/doctor/index.ts';
+import { otherServer, pluralText, roundedTimeText } from '../../base/index.ts';
+import type { DoctorReport, ServerFinding, FailoverEstimate } from '../../core/doctor/index.ts';
 import { WIDTH, wrapLines } from '../terminal/wrap.ts';
 
 export type DoctorVerdict = 'NOT READY' | 'NEARLY READY' | 'READY';
@@ -23,7 +19,7 @@ export function doctorScreen(report: DoctorReport, isAll: boolean, verdict = doc
   const of = (gravity: ServerFinding['gravity']): ServerFinding[] =>
     findings.filter((one) => one.gravity === gravity);
   const [repairs, warnings, passed] = [of('repair'), of('think'), of('fine')];
-  const other = server === 'primary' ? 'secondary' : 'primary';
+  const other = otherServer(server);
   const who = isQuick
     ? `quick check of the ${server} only; it wrote nothing and did not contact the ${other}`
     : isWhole
@@ -32,7 +28,7 @@ export function doctorScreen(report: DoctorReport, isAll: boolean, verdict = doc
   return [
     `${verdict}   ${pair}`.slice(0, WIDTH),
     ...wrapLines(`${who.charAt(0).toUpperCase()}${who.slice(1)}.`),
-    `${countOf(repairs.length)} to repair, ${warnings.length} to think about, ${passed.length} in order${isAll || passed.length === 0 ? '' : ' (--all shows them)'}.`,
+    `${pluralText(repairs.length, 'thing', 'things')} to repair, ${warnings.length} to think about, ${passed.length} in order${isAll || passed.length === 0 ? '' : ' (--all shows them)'}.`,
     '',
     ...repairs.flatMap((one) => paragraph('REPAIR', one)),
     ...warnings.flatMap((one) => paragraph('THINK', one)),
@@ -46,8 +42,6 @@ export function doctorScreen(report: DoctorReport, isAll: boolean, verdict = doc
 /** The timeouts and the wait of connected clients answer a question, so they are shown even if they are in order. */
 const isAlwaysShown = ({ check, on }: ServerFinding): boolean =>
   check === 'timeouts' || (check === 'clients' && on === 'pair');
-
-const countOf = (count: number): string => `${count} ${count === 1 ? 'thing' : 'things'}`;
 
 function paragraph(label: string, { on, text, remedy }: ServerFinding): string[] {
   const where = on === 'pair' ? '' : on === 'each' ? 'On both servers: ' : `On the ${on}: `;

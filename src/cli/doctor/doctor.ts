@@ -4,7 +4,7 @@
  */
 import type { Command } from 'commander';
 import { AdminError } from '../../admin/index.ts';
-import { errorText } from '../../base/index.ts';
+import { errorText, type ServerName } from '../../base/index.ts';
 import { warningFinding, type DoctorReport, type ServerFinding } from '../../core/doctor/index.ts';
 import {
   homeDirectory,
@@ -23,7 +23,6 @@ import {
   ownServerCommand,
   profileFile,
   profileOf,
-  type ServerName,
   type TargetOptions,
 } from '../target-options.ts';
 

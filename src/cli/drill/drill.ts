@@ -7,7 +7,7 @@ import { readFile } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Command } from 'commander';
 import { isServing, QUICK_MS_MAX, type ServerStatus } from '../../admin/index.ts';
-import { errorText } from '../../base/index.ts';
+import { errorText, otherServer, type ServerName } from '../../base/index.ts';
 import type { ServerEndpoint } from '../../client/index.ts';
 import { DrillClient } from '../../drill/index.ts';
 import type { Profile } from '../../profile/index.ts';
@@ -20,10 +20,8 @@ import { endpointsOf } from '../messages/endpoints.ts';
 import { exitReasonOf, pairStatus } from '../status/status.ts';
 import {
   clientsOf,
-  otherServer,
   ownServerCommand,
   profileOf,
-  type ServerName,
   type TargetOptions,
   type ServerClient,
 } from '../target-options.ts';

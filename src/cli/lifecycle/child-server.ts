@@ -5,9 +5,8 @@
  */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { createInterface } from 'node:readline';
-import { required } from '../../base/index.ts';
+import { required, type ServerName } from '../../base/index.ts';
 import { exitCode } from '../exit-codes.ts';
-import type { ServerName } from '../target-options.ts';
 
 /** Enough for a clean stop, which drains clients and notifies the other server. */
 const STOP_MS_MAX = 20_000;

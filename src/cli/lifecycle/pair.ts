@@ -6,6 +6,7 @@ import { mkdir } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Command } from 'commander';
+import { SERVERS } from '../../base/index.ts';
 import { mkdirRecursive } from '../../io/system/index.ts';
 import { isServing } from '../../admin/index.ts';
 import { installPaths, type Profile } from '../../profile/index.ts';
@@ -14,9 +15,8 @@ import { commandText } from './command-prefix.ts';
 import { pairHints } from './pair-hints.ts';
 import { startChildServer, type ChildServer } from './child-server.ts';
 import { STOP_SIGNALS, onSignals } from './signals.ts';
-import { clientsOf, profileOf, type ServerName } from '../target-options.ts';
+import { clientsOf, profileOf } from '../target-options.ts';
 
-const SERVERS: readonly ServerName[] = ['primary', 'secondary'];
 const POLL_MS = 250;
 
 type PairServer = Readonly<{ profile: Profile; process: ChildServer }>;

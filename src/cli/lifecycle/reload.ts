@@ -1,13 +1,8 @@
 /** Makes a server reload its certificates. Existing connections are not affected. */
 import type { Command } from 'commander';
+import type { ServerName } from '../../base/index.ts';
 import { exitCode } from '../exit-codes.ts';
-import {
-  clientsOf,
-  serverCommand,
-  profileOf,
-  type ServerName,
-  type TargetOptions,
-} from '../target-options.ts';
+import { clientsOf, serverCommand, profileOf, type TargetOptions } from '../target-options.ts';
 
 export function addReloadCommand(program: Command): void {
   serverCommand(program, 'reload', 'reload the certificates without a restart; run it for both servers')

@@ -6,6 +6,7 @@ import { hostname } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Command } from 'commander';
 import { isServing, QUICK_MS_MAX, type ServerStatus } from '../../admin/index.ts';
+import { otherServer, type ServerName } from '../../base/index.ts';
 import { costOfStop } from '../../core/verdict/index.ts';
 import { validateProfile, homeDirectory, InvalidProfileError } from '../../profile/index.ts';
 import { parseDuration } from '../terminal/duration.ts';
@@ -16,10 +17,8 @@ import { exitReasonOf, pairStatus } from '../status/status.ts';
 import {
   clientsOf,
   serverCommand,
-  otherServer,
   profileOf,
   requestFor,
-  type ServerName,
   type TargetOptions,
   type ServerClient,
 } from '../target-options.ts';

@@ -1,7 +1,7 @@
 /** Runs one server in the foreground. Loads the server's code only here, so that other commands start quickly. */
 import { createRequire } from 'node:module';
 import type { Command } from 'commander';
-import type { LogLine } from '../../base/index.ts';
+import type { LogLine, ServerName } from '../../base/index.ts';
 import {
   validateProfile,
   homeDirectory,
@@ -14,13 +14,7 @@ import {
 import { loadEnterpriseConfiguration } from './fetch-configuration.ts';
 import { exitCode } from '../exit-codes.ts';
 import { CliError, cliErrors } from '../errors.ts';
-import {
-  serverCommand,
-  profileFile,
-  requestFor,
-  type ServerName,
-  type TargetOptions,
-} from '../target-options.ts';
+import { serverCommand, profileFile, requestFor, type TargetOptions } from '../target-options.ts';
 import { ownsItsData } from '../server-env.ts';
 
 type ServeOptions = TargetOptions & Readonly<{ newPair: boolean }>;

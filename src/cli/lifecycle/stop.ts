@@ -3,6 +3,7 @@ import { hostname } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Command } from 'commander';
 import { isServing, QUICK_MS_MAX } from '../../admin/index.ts';
+import { otherServer, type ServerName } from '../../base/index.ts';
 import { costOfStop } from '../../core/verdict/index.ts';
 import { serviceStopMsMax } from '../../profile/index.ts';
 import { CliError, cliErrors } from '../errors.ts';
@@ -10,9 +11,7 @@ import { exitCode } from '../exit-codes.ts';
 import {
   clientsOf,
   serverCommand,
-  otherServer,
   profileOf,
-  type ServerName,
   type TargetOptions,
   type ServerClient,
 } from '../target-options.ts';

@@ -1,6 +1,7 @@
 /** Switches over: the active server drains its clients, and the other one becomes active. */
 import type { Command } from 'commander';
 import { isServing } from '../../admin/index.ts';
+import type { ServerName } from '../../base/index.ts';
 import { exitCode } from '../exit-codes.ts';
 import { pairStatus } from '../status/status.ts';
 import {
@@ -8,7 +9,6 @@ import {
   serverCommand,
   profileOf,
   parseServerName,
-  type ServerName,
   type TargetOptions,
 } from '../target-options.ts';
 

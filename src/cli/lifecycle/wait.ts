@@ -2,18 +2,13 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Argument, type Command } from 'commander';
 import { isServing, type ServerStatus } from '../../admin/index.ts';
+import type { ServerName } from '../../base/index.ts';
 import { verdict } from '../../core/verdict/index.ts';
 import { parseDuration } from '../terminal/duration.ts';
 import { exitCode } from '../exit-codes.ts';
 import { exitReasonOf, pairStatus } from '../status/status.ts';
 import type { PairStatus } from '../status/status-screen.ts';
-import {
-  clientsOf,
-  ownServerCommand,
-  profileOf,
-  type ServerName,
-  type TargetOptions,
-} from '../target-options.ts';
+import { clientsOf, ownServerCommand, profileOf, type TargetOptions } from '../target-options.ts';
 
 const POLL_MS = 200;
 

@@ -5,7 +5,7 @@ import { readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { createSecureContext, type ConnectionOptions } from 'node:tls';
 import { InvalidArgumentError, Option, type Command } from 'commander';
-import { errorText } from '../../base/index.ts';
+import { errorText, type ServerName } from '../../base/index.ts';
 import {
   FailoverClient,
   type FailoverClientEvents,
@@ -16,13 +16,7 @@ import { authoritiesIn, readPasswordFile } from '../../io/credentials/index.ts';
 import { exitCode } from '../exit-codes.ts';
 import { CliError, cliErrors } from '../errors.ts';
 import { STOP_SIGNALS, onSignals } from '../lifecycle/signals.ts';
-import {
-  eitherServerCommand,
-  profileFile,
-  profileOf,
-  type ServerName,
-  type TargetOptions,
-} from '../target-options.ts';
+import { eitherServerCommand, profileFile, profileOf, type TargetOptions } from '../target-options.ts';
 import { parseDuration } from '../terminal/duration.ts';
 import { promptPassword } from '../terminal/password.ts';
 import { parseEndpoints, endpointsOf } from './endpoints.ts';

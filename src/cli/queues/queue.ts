@@ -1,7 +1,7 @@
 /** Lists the queues that clients share, sends dead letters back to them, and removes queues that no profile names. */
 import type { Command } from 'commander';
-import { bytesText } from '../../base/index.ts';
-import { countWithNoun, isQueueReportFull, queueText } from '../../core/verdict/index.ts';
+import { bytesText, countWithNoun, type ServerName } from '../../base/index.ts';
+import { isQueueReportFull, queueText } from '../../core/verdict/index.ts';
 import { sendToActive, readFromActive, printRefusal } from '../access/active-server.ts';
 import { exitCode } from '../exit-codes.ts';
 import { deadLetterLine } from '../../features/forwards/cli/forward-lines.ts';
@@ -10,7 +10,6 @@ import {
   profileOf,
   type ResponseOf,
   type BodyOf,
-  type ServerName,
   type TargetOptions,
 } from '../target-options.ts';
 import { requireConfirmation } from '../terminal/confirm.ts';

@@ -7,16 +7,14 @@ import { AdminError, isServing } from '../../admin/index.ts';
 import { writeWithIncrementalSync } from '../../io/system/index.ts';
 import type { Profile } from '../../profile/index.ts';
 import { BACKUP_START, readArchive } from '../../rescue/index.ts';
-import { bytesText, dateText, minuteText } from '../../base/index.ts';
+import { bytesText, dateText, minuteText, otherServer, type ServerName } from '../../base/index.ts';
 import { exitCode } from '../exit-codes.ts';
 import { CliError, cliErrors } from '../errors.ts';
 import { refuseForeign } from '../terminal/output-file.ts';
 import {
   clientsOf,
-  otherServer,
   ownServerCommand,
   profileOf,
-  type ServerName,
   type TargetOptions,
   type ServerClient,
 } from '../target-options.ts';

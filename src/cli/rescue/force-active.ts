@@ -3,6 +3,7 @@
  * missing. The operator must confirm that the other server is switched off. Source: PROTOCOL.md §2 Force, §6.
  */
 import type { Command } from 'commander';
+import { otherServer, type ServerName } from '../../base/index.ts';
 import { forceLoss, verdict } from '../../core/verdict/index.ts';
 import { CliError, cliErrors } from '../errors.ts';
 import { exitCode } from '../exit-codes.ts';
@@ -12,9 +13,7 @@ import { pairStatus } from '../status/status.ts';
 import {
   clientsOf,
   serverCommand,
-  otherServer,
   profileOf,
-  type ServerName,
   type TargetOptions,
   currentOperator,
 } from '../target-options.ts';

@@ -4,10 +4,7 @@
  */
 import type { ForceLoss } from '../../core/verdict/index.ts';
 import type { PairEvent } from '../../core/events/index.ts';
-import { dateText } from '../../base/index.ts';
-import { otherServer, type ServerName } from '../target-options.ts';
-
-const count = (entries: number): string => entries.toLocaleString('en-US');
+import { countText, dateText, otherServer, type ServerName } from '../../base/index.ts';
 
 /** `inSyncUntil`: time until which both servers were in sync (ms since 1970); null if unknown. */
 export function forceScreen(loss: ForceLoss, inSyncUntil: number | null): string {
@@ -22,14 +19,14 @@ export function forceScreen(loss: ForceLoss, inSyncUntil: number | null): string
     '',
     row(
       server,
-      `${count(own.seq)} entries`,
+      `${countText(own.seq)} entries`,
       inSyncUntil === null ? '' : `in sync until ${dateText(inSyncUntil)}`,
     ),
     other === null
       ? row(them, 'unknown', 'no report from it, and no mark')
       : row(
           them,
-          `${count(other.stamp.seq)} entries`,
+          `${countText(other.stamp.seq)} entries`,
           `according to ${other.from}${other.at === null ? '' : `, ${dateText(other.at)}`}`,
         ),
     '',
@@ -44,7 +41,7 @@ function missingText({
   wasAlone,
 }: Readonly<{ them: ServerName; entries: number; wasAlone: boolean }>): string {
   if (entries > 0)
-    return `The pair would be missing at least ${count(entries)} journal entries that only the ${them} has. An entry can hold many messages.`;
+    return `The pair would be missing at least ${countText(entries)} journal entries that only the ${them} has. An entry can hold many messages.`;
   return wasAlone
     ? `The pair would be missing everything that only the ${them} has stored. The amount is unknown.`
     : 'Nothing is known to be missing.';

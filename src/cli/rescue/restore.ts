@@ -8,17 +8,10 @@ import { join } from 'node:path';
 import type { Command } from 'commander';
 import { homeDirectory, type Profile, version } from '../../profile/index.ts';
 import { restoreBackup } from '../../rescue/index.ts';
-import { dateText } from '../../base/index.ts';
+import { dateText, otherServer, type ServerName } from '../../base/index.ts';
 import { exitCode } from '../exit-codes.ts';
 import { CliError, cliErrors } from '../errors.ts';
-import {
-  clientsOf,
-  serverCommand,
-  otherServer,
-  profileOf,
-  type ServerName,
-  type TargetOptions,
-} from '../target-options.ts';
+import { clientsOf, serverCommand, profileOf, type TargetOptions } from '../target-options.ts';
 import { ownsItsData } from '../server-env.ts';
 
 type RestoreOptions = TargetOptions & Readonly<{ replace: boolean }>;

@@ -10,12 +10,12 @@ import {
   type SalvageSummary,
 } from '../../rescue/index.ts';
 import { quoteClientId } from '../terminal/quote-client-id.ts';
-import { dateText } from '../../base/index.ts';
+import { dateText, type ServerName } from '../../base/index.ts';
 import { exitCode } from '../exit-codes.ts';
 import { CliError, cliErrors } from '../errors.ts';
 import { republishSalvaged } from './salvage-send.ts';
 import { listSalvageItems, type SalvageItem } from './tails.ts';
-import { serverCommand, profileOf, type ServerName, type TargetOptions } from '../target-options.ts';
+import { serverCommand, profileOf, type TargetOptions } from '../target-options.ts';
 
 /** Number of topics or messages that are shown without `--all`. */
 const SHOWN_MAX = 100;

@@ -5,8 +5,8 @@
 import { readdir, readFile, stat } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import type { Command } from 'commander';
-import { bytesText } from '../../base/index.ts';
-import { serverCommand, profileOf, type ServerName, type TargetOptions } from '../target-options.ts';
+import { bytesText, type ServerName } from '../../base/index.ts';
+import { serverCommand, profileOf, type TargetOptions } from '../target-options.ts';
 
 export type SalvageItem = Readonly<{
   kind: 'tail' | 'store' | 'journal';

@@ -1,7 +1,7 @@
 /** Creates profiles and a file of users and rules from a Mosquitto configuration. Changes nothing else. */
 import { join, resolve } from 'node:path';
 import type { Command } from 'commander';
-import { errorText, shellQuote } from '../../base/index.ts';
+import { errorText, SERVERS, shellQuote, type ServerName } from '../../base/index.ts';
 import { readTextFile, parseYaml } from '../../profile/index.ts';
 import {
   accessText,
@@ -10,12 +10,10 @@ import {
   importedProfileText,
   importMosquittoConf,
   writeNewFiles,
-  type ServerName,
 } from '../../setup/index.ts';
 import { profileFile, profileOf, withProfiles, type TargetOptions } from '../target-options.ts';
 
 type ImportOptions = TargetOptions & Readonly<{ directory: string }>;
-const SERVERS = ['primary', 'secondary'] as const;
 
 export function addImportCommand(program: Command): void {
   const all = program.command('import').description('import the configuration of another broker');

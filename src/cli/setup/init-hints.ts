@@ -1,15 +1,8 @@
 /** Lists the next steps after `lockstep init`, with the names of this pair. */
 import { basename, join } from 'node:path';
-import { addInstanceToHints } from '../../base/index.ts';
+import { addInstanceToHints, otherServer } from '../../base/index.ts';
 import { witnessAddress, WITNESS_PORT } from '../../profile/index.ts';
-import {
-  clientHosts,
-  floatingIn,
-  otherServerName,
-  WITNESS_FILE,
-  portsAt,
-  type PairSeed,
-} from '../../setup/index.ts';
+import { clientHosts, floatingIn, WITNESS_FILE, portsAt, type PairSeed } from '../../setup/index.ts';
 import type { NewInstance } from './instance-planner.ts';
 
 /** The lines of one step. */
@@ -28,7 +21,7 @@ export function stepsAfterInit(
     ...numberedSteps(seed, newInstance, [
       [
         `Copy ${seedFile}`,
-        `to the other machine, ${answers[otherServerName(server)]}, and run there:`,
+        `to the other machine, ${answers[otherServer(server)]}, and run there:`,
         `  lockstep init --from ${basename(seedFile)}`,
         "Then delete it on both machines, because it contains the pair's secret.",
       ],

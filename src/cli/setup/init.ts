@@ -4,7 +4,7 @@
  */
 import { join, resolve } from 'node:path';
 import { InvalidArgumentError, Option, type Command } from 'commander';
-import { errorText } from '../../base/index.ts';
+import { errorText, otherServer } from '../../base/index.ts';
 import {
   collectAnswers,
   checkSeed,
@@ -17,7 +17,6 @@ import {
   freeOffset,
   listeningAt,
   newPair,
-  otherServerName,
   PORT_OFFSET_MAX,
   questions,
   setupErrors,
@@ -98,7 +97,7 @@ async function createPair(
   planner: InstancePlanner,
 ): Promise<void> {
   const server = answers.on === 'secondary' ? 'secondary' : 'primary';
-  const other = otherServerName(server);
+  const other = otherServer(server);
   const newInstance = planner.instanceFor(answers.name);
   const pairs = planner.summaries();
   checkFloatingFree(answers, pairs);

@@ -3,11 +3,11 @@
  * defaults.
  */
 import { closeSync, openSync } from 'node:fs';
+import { otherServer } from '../../base/index.ts';
 import { fileLocks } from '../../io/system/index.ts';
 import { loadProfile, type ProfileSummary } from '../../profile/index.ts';
 import {
   suggestDefaults,
-  otherServerName,
   setupErrors,
   SetupError,
   type SuggestedDefaults,
@@ -89,10 +89,7 @@ export class InstancePlanner {
     const [pair] = this.#pairs;
     if (pair === undefined || pair.server === 'member') return undefined;
     const { server, requestFor } = pair;
-    return Promise.all([
-      loadProfile(requestFor(server)),
-      loadProfile(requestFor(otherServerName(server))),
-    ]).then(
+    return Promise.all([loadProfile(requestFor(server)), loadProfile(requestFor(otherServer(server)))]).then(
       ([own, other]) => suggestDefaults(own, other),
       () => undefined,
     );

@@ -1,13 +1,13 @@
 /** Changes settings in the profiles of both servers, through a running server or in the files on this machine. */
 import type { Command } from 'commander';
 import { AdminError } from '../../admin/index.ts';
+import { otherServer, type ServerName } from '../../base/index.ts';
 import { homeDirectory } from '../../profile/index.ts';
 import { CliError, cliErrors } from '../errors.ts';
 import { exitCode } from '../exit-codes.ts';
 import { dropPrivileges } from '../drop-privileges.ts';
 import {
   clientsOf,
-  otherServer,
   profileOf,
   requestFor,
   parseServerName,
@@ -15,7 +15,6 @@ import {
   type ResponseOf,
   type BodyOf,
   type ServerClient,
-  type ServerName,
   type TargetOptions,
 } from '../target-options.ts';
 

@@ -1,5 +1,6 @@
 /** Checks and compares the two profiles of a pair. Starts and writes nothing. */
 import type { Command } from 'commander';
+import type { ServerName } from '../../base/index.ts';
 import {
   homeDirectory,
   isFatalIssue,
@@ -14,13 +15,7 @@ import {
 import { exitCode } from '../exit-codes.ts';
 import { dropPrivileges } from '../drop-privileges.ts';
 import { addProfilesSetCommand } from './profiles-set.ts';
-import {
-  clientsOf,
-  profileFile,
-  withProfiles,
-  type ServerName,
-  type TargetOptions,
-} from '../target-options.ts';
+import { clientsOf, profileFile, withProfiles, type TargetOptions } from '../target-options.ts';
 
 export function addProfilesCommand(program: Command): void {
   const profiles = program.command('profiles').description('check or compare the two profiles of a pair');

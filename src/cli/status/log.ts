@@ -2,12 +2,12 @@
 import type { Command } from 'commander';
 import { eventLine, describeEvent, type PairEvent } from '../../core/events/index.ts';
 import { withOwnInstanceHints } from '../../io/system/index.ts';
-import { dateText } from '../../base/index.ts';
+import { dateText, type ServerName } from '../../base/index.ts';
 import { exitCode } from '../exit-codes.ts';
 import { readMergedEvents } from './merged-events.ts';
 import { escapeUnprintableJson } from '../terminal/json-text.ts';
 import { parseSince } from '../terminal/since.ts';
-import { ownServerCommand, profileOf, type ServerName, type TargetOptions } from '../target-options.ts';
+import { ownServerCommand, profileOf, type TargetOptions } from '../target-options.ts';
 
 type LogOptions = TargetOptions & Readonly<{ on: ServerName; since: number; orders: boolean; json: boolean }>;
 

@@ -2,14 +2,8 @@
  * Merges the events of both servers in the order in which they happened. If a server is stopped, reads its file if it
  * is on this machine.
  */
-import {
-  clientsOf,
-  otherServer,
-  profileOf,
-  type ServerName,
-  type TargetOptions,
-  type ServerClient,
-} from '../target-options.ts';
+import { otherServer, type ServerName } from '../../base/index.ts';
+import { clientsOf, profileOf, type TargetOptions, type ServerClient } from '../target-options.ts';
 import { AdminError } from '../../admin/index.ts';
 import { parseEvents, type PairEvent } from '../../core/events/index.ts';
 import { readEventFile } from '../../io/events/index.ts';

@@ -1,13 +1,13 @@
 /** `lockstep pairs`: lists the pairs of this machine, each with its status. */
 import type { Command } from 'commander';
 import { isServing } from '../../admin/index.ts';
-import { errorText, systemdUnitOf } from '../../base/index.ts';
+import { errorText, systemdUnitOf, type ServerName } from '../../base/index.ts';
 import { pairVerdict, type PairCondition } from '../../core/verdict/index.ts';
 import { loadProfile, enabledListeners, type Profile } from '../../profile/index.ts';
 import { exitCode } from '../exit-codes.ts';
 import { CliError, cliErrors } from '../errors.ts';
 import { localPairs, type LocalPair } from '../local-pairs.ts';
-import { clientsOf, type ServerName } from '../target-options.ts';
+import { clientsOf } from '../target-options.ts';
 import { jsonText } from '../terminal/json-text.ts';
 import { configDirectories, unreadableServerEnv } from '../server-env.ts';
 import { quickPairStatus } from './status.ts';

@@ -6,7 +6,7 @@ import {
   type PairHistory,
   type PairEvent,
 } from '../../core/events/index.ts';
-import { dateText } from '../../base/index.ts';
+import { dateText, pluralText } from '../../base/index.ts';
 
 /** The JSON form of a report. Later releases may add fields, but never remove any. */
 export type AvailabilityReport = Readonly<{
@@ -79,7 +79,7 @@ function summary(history: PairHistory, drills: readonly PairEvent[], orders: rea
     [
       'in service',
       percent(servedMs, known),
-      `${counted(interruptions.length, 'interruption')}, ${lengthText(totalDuration(interruptions))} in total, longest ${lengthText(longest)}`,
+      `${pluralText(interruptions.length, 'interruption', 'interruptions')}, ${lengthText(totalDuration(interruptions))} in total, longest ${lengthText(longest)}`,
     ],
     [
       'protected',
@@ -89,7 +89,7 @@ function summary(history: PairHistory, drills: readonly PairEvent[], orders: rea
     [
       'takeovers',
       String(takeovers.length),
-      `${counted(takeovers.length - ordered, 'failover')}, ${counted(ordered, 'switchover')}`,
+      `${pluralText(takeovers.length - ordered, 'failover', 'failovers')}, ${pluralText(ordered, 'switchover', 'switchovers')}`,
     ],
     ['drills', String(drills.length), `${passed} passed`],
     ['commands', String(orders.length), ''],
@@ -97,8 +97,6 @@ function summary(history: PairHistory, drills: readonly PairEvent[], orders: rea
   ];
   return ['| | | |', '|---|--:|---|', ...rows.map(line)].join('\n');
 }
-
-const counted = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? '' : 's'}`;
 
 function table(title: string, heads: readonly string[], rows: readonly (readonly string[])[]): string {
   if (rows.length === 0) return '';

@@ -3,6 +3,7 @@
  * interruption, takeover, drill and command. Uses the event logs of both servers.
  */
 import type { Command } from 'commander';
+import { SERVERS, type ServerName } from '../../base/index.ts';
 import { historyOf, observedStates, type PairEvent } from '../../core/events/index.ts';
 import { exitCode } from '../exit-codes.ts';
 import { jsonText } from '../terminal/json-text.ts';
@@ -10,7 +11,7 @@ import { readMergedEvents } from './merged-events.ts';
 import { parseSince } from '../terminal/since.ts';
 import { writeOutput } from '../terminal/output-file.ts';
 import { reportPage, type AvailabilityReport } from './report-page.ts';
-import { ownServerCommand, profileOf, type ServerName, type TargetOptions } from '../target-options.ts';
+import { ownServerCommand, profileOf, type TargetOptions } from '../target-options.ts';
 
 type ReportOptions = TargetOptions &
   Readonly<{ on: ServerName; since: number; output?: string; json: boolean }>;
@@ -48,9 +49,9 @@ export function reportOf(
 ): AvailabilityReport {
   const of = (type: PairEvent['type']): PairEvent[] =>
     events.filter((event) => event.type === type && event.at >= from && event.at < to);
-  const observed = (['primary', 'secondary'] as const)
-    .filter((name) => !events.some(({ server }) => server === name))
-    .flatMap((name) => observedStates(events, name));
+  const observed = SERVERS.filter((name) => !events.some(({ server }) => server === name)).flatMap((name) =>
+    observedStates(events, name),
+  );
   return {
     pair,
     madeAt: new Date(to).toISOString(),

@@ -1,11 +1,9 @@
 /** Formats the details of both servers as a table with a column for each server. */
 import type { ServerStatus } from '../../admin/index.ts';
-import { bytesText } from '../../base/index.ts';
+import { bytesText, durationText, SERVERS, timeOfDay, type ServerName } from '../../base/index.ts';
 import { lockLabels, type LockLocation } from '../../core/pair/index.ts';
-import { forwardText, queueText, timeOfDay, verdict } from '../../core/verdict/index.ts';
-import type { ServerName } from '../target-options.ts';
+import { forwardText, queueText, verdict } from '../../core/verdict/index.ts';
 import { quoteClientId } from '../terminal/quote-client-id.ts';
-import { durationText } from '../terminal/duration.ts';
 import { wrapLines } from '../terminal/wrap.ts';
 
 export type PairStatus = Readonly<{
@@ -83,12 +81,7 @@ export function statusScreen({ primary, secondary }: PairStatus): string {
   const cells = shown.map(([label, of]) => [label, ...both.map((s) => (s === null ? '' : of(s)))] as const);
   const verdictRow = ['verdict', verdict(primary, secondary).text, verdict(secondary, primary).text] as const;
   const [state, ...rest] = cells;
-  const rows = [
-    ['', 'primary', 'secondary'] as const,
-    verdictRow,
-    ...(state === undefined ? [] : [state]),
-    ...rest,
-  ];
+  const rows = [['', ...SERVERS] as const, verdictRow, ...(state === undefined ? [] : [state]), ...rest];
   return rows.flatMap(([label = '', left = '', right = '']) => rowLines(label, left, right)).join('\n');
 }
 

@@ -6,7 +6,7 @@ import { hostname } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Command } from 'commander';
 import { AdminError, type ServerStatus } from '../../admin/index.ts';
-import { errorText } from '../../base/index.ts';
+import { errorText, otherServer, type ServerName } from '../../base/index.ts';
 import { adviceFor, outageOf, pairVerdict, wrongSecretAdvice, verdict } from '../../core/verdict/index.ts';
 import { withOwnInstanceHints } from '../../io/system/index.ts';
 import { lockLocation, installPaths, witnessAddress, type Profile } from '../../profile/index.ts';
@@ -20,9 +20,7 @@ import { statusScreen, type PairStatus } from './status-screen.ts';
 import {
   clientsOf,
   serverCommand,
-  otherServer,
   profileOf,
-  type ServerName,
   type TargetOptions,
   type ServerClient,
 } from '../target-options.ts';

@@ -3,12 +3,12 @@
  * now. `status-screen.ts` shows all details.
  */
 import type { ServerStatus } from '../../admin/index.ts';
+import { countText, otherServer, timeOfDay, type ServerName } from '../../base/index.ts';
 import { lockLabels, type LockLocation } from '../../core/pair/index.ts';
-import { adviceFor, obstacleOf, pairVerdict, timeOfDay } from '../../core/verdict/index.ts';
+import { adviceFor, obstacleOf, pairVerdict } from '../../core/verdict/index.ts';
 import { describeEvent, withoutRepeatedVerdicts, type PairEvent } from '../../core/events/index.ts';
 import type { PairStatus } from './status-screen.ts';
 import { queuesText } from '../queues/queue.ts';
-import { otherServer, type ServerName } from '../target-options.ts';
 import { WIDTH, wrapLines } from '../terminal/wrap.ts';
 
 export type SummaryScreenInput = Readonly<{
@@ -131,7 +131,7 @@ function countLine(both: readonly (ServerStatus | null)[]): string[] {
   const counts = [
     ...(serving === undefined
       ? []
-      : [`${numberText(serving.clients)} clients`, `${numberText(serving.queuedMessages)} queued messages`]),
+      : [`${countText(serving.clients)} clients`, `${countText(serving.queuedMessages)} queued messages`]),
     ...(disks.length === 0 ? [] : [`disk: ${disks.map(({ value }) => value).join(', ')}`]),
   ];
   const { forwards = [], queues = [] } = serving ?? {};
@@ -186,5 +186,3 @@ function dayText(at: number): string {
 /** Adds the day if the time is more than 12 hours ago. */
 const sinceText = (at: number, now: number): string =>
   now - at < DAY_MS / 2 ? timeOfDay(at) : `${dayText(at)} ${timeOfDay(at)}`;
-
-const numberText = (number: number): string => number.toLocaleString('en-US');

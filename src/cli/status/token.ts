@@ -1,7 +1,8 @@
 /** Prints the token for monitors. It only allows reading metrics and status. */
 import type { Command } from 'commander';
 import { readOnlyToken } from '../../admin/index.ts';
-import { serverCommand, profileOf, type ServerName, type TargetOptions } from '../target-options.ts';
+import type { ServerName } from '../../base/index.ts';
+import { serverCommand, profileOf, type TargetOptions } from '../target-options.ts';
 
 export function addTokenCommand(program: Command): void {
   serverCommand(

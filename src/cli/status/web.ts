@@ -1,13 +1,8 @@
 /** `lockstep web`: prints a single-use sign-in link for the web console. */
 import type { Command } from 'commander';
+import type { ServerName } from '../../base/index.ts';
 import { exitCode } from '../exit-codes.ts';
-import {
-  clientsOf,
-  ownServerCommand,
-  profileOf,
-  type ServerName,
-  type TargetOptions,
-} from '../target-options.ts';
+import { clientsOf, ownServerCommand, profileOf, type TargetOptions } from '../target-options.ts';
 
 export function addWebCommand(program: Command): void {
   ownServerCommand(program, 'web', 'print a link to the web console that signs you in').action(

@@ -1,4 +1,4 @@
-/** Parses durations on the command line, and prints them. */
+/** Parses durations on the command line. */
 import { InvalidArgumentError } from 'commander';
 import { parseQuantity, TIME_UNITS } from '../../base/index.ts';
 
@@ -18,11 +18,4 @@ export function parseTimeSpan(text: string): number {
   if (ms === undefined || more.length > 0 || ms < 1)
     throw new InvalidArgumentError('Use a duration such as 12h or 90d.');
   return ms;
-}
-
-export function durationText(ms: number): string {
-  const seconds = Math.max(0, Math.round(ms / 1000));
-  if (seconds < 120) return `${seconds} s`;
-  if (seconds < 7_200) return `${Math.floor(seconds / 60)} min`;
-  return seconds < 172_800 ? `${Math.floor(seconds / 3_600)} h` : `${Math.floor(seconds / 86_400)} days`;
 }

@@ -1,8 +1,7 @@
 /** Describes the pairs of a witness, for people and for programs. */
-import type { ServerName } from '../../core/pair/index.ts';
+import { durationText, type ServerName } from '../../base/index.ts';
 import type { PairSummary } from '../../io/witness/index.ts';
 import { stripUnprintable } from '../terminal/quote-client-id.ts';
-import { durationText } from '../terminal/duration.ts';
 
 export type PairRow = Readonly<{
   name: string;

@@ -1,12 +1,12 @@
 /** Lists, adds and removes the pairs of the witness on this machine, and writes the file of a pair. */
 import { resolve } from 'node:path';
-import { errorText, decodeText, TEXT_BYTES_MAX } from '../../base/index.ts';
+import { decodeText, errorText, TEXT_BYTES_MAX, type ServerName } from '../../base/index.ts';
 import { addHostedPair, listHostedPairs, removeHostedPair } from '../../io/witness/index.ts';
 import { isLoopbackHost, readTextFile } from '../../profile/index.ts';
 import { setupErrors, SetupError, witnessFile, witnessPairIn, writePrivate } from '../../setup/index.ts';
 import { exitCode } from '../exit-codes.ts';
 import { CliError, cliErrors } from '../errors.ts';
-import { profileOf, type ServerName, type TargetOptions } from '../target-options.ts';
+import { profileOf, type TargetOptions } from '../target-options.ts';
 import { loadServerEnv, listInstances } from '../server-env.ts';
 import { requireConfirmation } from '../terminal/confirm.ts';
 import { stripUnprintable } from '../terminal/quote-client-id.ts';

@@ -2,7 +2,8 @@
  * Calculates how long connected clients would wait if the active server's machine lost power, which closes no
  * connections. Source: docs/CLIENTS.md, "Wait after a power cut".
  */
-import { okFinding, warningFinding, roundedTimeText, type Finding } from './finding.ts';
+import { countText, roundedTimeText } from '../../base/index.ts';
+import { okFinding, warningFinding, type Finding } from './finding.ts';
 
 export type WaitingClient = Readonly<{
   /** As agreed, so `mqtt.keepAliveMax` is applied. 0: none. */
@@ -138,8 +139,6 @@ const NO_STANDBY = warningFinding(
   'No standby is ready, so after a power cut all clients would wait until the active server is back.',
   'Run lockstep status to see why.',
 );
-
-const countText = (count: number): string => String(count).replaceAll(/\B(?=(\d{3})+$)/g, ',');
 
 function slowText(group: Group): string {
   const { cause, maxMs } = group;

@@ -50,14 +50,3 @@ export const errorFinding = (check: DoctorCheck, text: string, remedy: string): 
   text,
   remedy,
 });
-
-/** Rounds a time for people: `0.15 ms`, `12 ms`, `3.5 s`, `95 s`. */
-export function roundedTimeText(ms: number): string {
-  if (ms < 10) return `${Number(ms.toPrecision(2))} ms`;
-  if (ms < 1_000) return `${Math.round(ms)} ms`;
-  return `${ms < 10_000 ? Number((ms / 1_000).toFixed(1)) : Math.round(ms / 1_000)} s`;
-}
-
-const GIB = 1024 ** 3;
-export const gibibytesText = (bytes: number): string =>
-  bytes < 10 * GIB ? `${Number((bytes / GIB).toFixed(1))} GiB` : `${Math.round(bytes / GIB)} GiB`;

@@ -9,11 +9,9 @@ export {
   type WaitSummary,
 } from './client-waits.ts';
 export {
-  
   okFinding,
   errorFinding,
   warningFinding,
-  roundedTimeText,
   type DoctorCheck,
   type Finding,
   type Severity,
@@ -32,7 +30,7 @@ export {
   type CertificateExpiry,
   type SyncLatency,
 } from './machine.ts';
-export { shareKindOf, mountFindings, shareMount,  type ShareKind } from './mount.ts';
+export { shareKindOf, mountFindings, shareMount, type ShareKind } from './mount.ts';
 export {
   clockFinding,
   lockFinding,

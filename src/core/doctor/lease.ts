@@ -3,8 +3,8 @@
  * (rule Relief), but a server that starts does. Source: the lease in /proc/self/mountstats (fs/nfs/super.c in the
  * kernel).
  */
-import { mountOption } from '../../base/index.ts';
-import { okFinding, errorFinding, warningFinding, roundedTimeText, type Finding } from './finding.ts';
+import { mountOption, roundedTimeText } from '../../base/index.ts';
+import { okFinding, errorFinding, warningFinding, type Finding } from './finding.ts';
 import { shareKindOf, shareMount, type ShareFacts } from './mount.ts';
 
 export type LeaseFacts = ShareFacts &

@@ -1,15 +1,13 @@
 /** Evaluates the disk, its free space, open files, certificates and the gateway of one machine. */
-import { mountContaining, mountOption, parseMounts } from '../../base/index.ts';
-import type { HealthCheck } from '../pair/index.ts';
 import {
   gibibytesText,
-  okFinding,
-  errorFinding,
-  warningFinding,
+  mountContaining,
+  mountOption,
+  parseMounts,
   roundedTimeText,
-  type DoctorCheck,
-  type Finding,
-} from './finding.ts';
+} from '../../base/index.ts';
+import type { HealthCheck } from '../pair/index.ts';
+import { okFinding, errorFinding, warningFinding, type DoctorCheck, type Finding } from './finding.ts';
 import { shareKindOf, shareMount, type ShareFacts } from './mount.ts';
 
 /** Times to store 4 KiB. `why`: reason if they could not be measured. */

@@ -1,6 +1,6 @@
 /** Evaluates the checks that need both servers of the pair, and combines the findings of both. */
-import type { ServerName } from '../pair/index.ts';
-import { okFinding, errorFinding, warningFinding, roundedTimeText, type Finding } from './finding.ts';
+import { roundedTimeText, type ServerName } from '../../base/index.ts';
+import { okFinding, errorFinding, warningFinding, type Finding } from './finding.ts';
 import type { Pauses } from './pauses.ts';
 import type { FailoverEstimate } from './failover-estimates.ts';
 

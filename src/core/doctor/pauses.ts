@@ -2,8 +2,9 @@
  * Compares the longest pauses that the servers have seen with the pair's timeouts, and with the short ones. Source:
  * docs/DOCTOR.md, "Timeouts"; PROTOCOL.md §2 Shrink, Keeper.
  */
-import { SHORT_TIMEOUTS, type PairOptions, type ServerName } from '../pair/index.ts';
-import { okFinding, warningFinding, roundedTimeText, type Finding } from './finding.ts';
+import { roundedTimeText, SERVERS, type ServerName } from '../../base/index.ts';
+import { SHORT_TIMEOUTS, type PairOptions } from '../pair/index.ts';
+import { okFinding, warningFinding, type Finding } from './finding.ts';
 
 /** Causes come before their effects: a process that pauses also measures the later kinds too long. */
 export const PAUSE_KINDS = ['process', 'keeper', 'heartbeat', 'disk', 'lock'] as const;
@@ -93,7 +94,7 @@ export function timeoutsFinding(facts: PauseFacts): Finding {
       : short.ratio > SAFE
         ? 'The timeouts suit these machines, but the short ones would leave little margin.'
         : `The timeouts suit these machines, and the short ones would be safe from needless failovers so far (${MANUAL}).`;
-  const missing = (['primary', 'secondary'] as const).find((server) => pauses[server] === undefined);
+  const missing = SERVERS.find((server) => pauses[server] === undefined);
   const caveats = [
     ...(missing === undefined ? [] : [`The pauses of the ${missing} are not included.`]),
     ...(watchedMs < 7 * DAY_MS ? ['Check again when both servers have run for a week.'] : []),

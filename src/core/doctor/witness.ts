@@ -1,12 +1,6 @@
 /** Evaluates what a witness reports about itself. Source: docs/DOCTOR.md. */
-import {
-  gibibytesText,
-  okFinding,
-  errorFinding,
-  warningFinding,
-  roundedTimeText,
-  type Finding,
-} from './finding.ts';
+import { gibibytesText, roundedTimeText } from '../../base/index.ts';
+import { okFinding, errorFinding, warningFinding, type Finding } from './finding.ts';
 import { toSentence } from './machine.ts';
 
 /** The answer of a witness. `storeMs`: its time to store 4 KiB; null if that was not measured, or failed. */

@@ -8,7 +8,7 @@ import type { ProtocolLevel } from './packet.ts';
 import { DUP, encodePublish, type PublishContent, publishFlags, type PublishHeader } from './publish.ts';
 import { varintSize } from './wire.ts';
 
-/** Longer packets are not kept. Copying them takes most of the time, and `Outgoing` avoids that. */
+/** Longer packets are not kept. Copying them takes most of the time, and `DeliveryEncoder` avoids that. */
 const PACKET_BYTES_MAX = 4096;
 
 /** Maximum number of packets, addressed by ten bits. They take at most 4 MiB. */

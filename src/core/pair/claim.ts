@@ -2,6 +2,7 @@
  * Rule Claim: the only way to become the active server. Decides whether a store may claim, and drafts the
  * record that its claim writes. Source: PROTOCOL.md §2 Claim; REASONS.md A1, A7, A8, A9, B8.
  */
+import type { ServerName } from '../../base/index.ts';
 import { reachesEnd } from './stop.ts';
 import {
   epoch,
@@ -15,7 +16,6 @@ import {
   type Mark,
   type PairId,
   type RecordDraft,
-  type ServerName,
   type StoreView,
 } from './model.ts';
 

@@ -3,16 +3,11 @@
  * that has everything acknowledged so far. From the attempt on, both stores are required again, so it will
  * have everything acknowledged later too. Source: PROTOCOL.md §2 Consent; REASONS.md C1, F1 to F3.
  */
+import { otherServer, type ServerName } from '../../base/index.ts';
 import { mayClaim } from './claim.ts';
 import { namesOneTwice } from './clone.ts';
 import type { Hello } from './frames.ts';
-import {
-  otherServer,
-  type ArbitrationRecord,
-  type Mark,
-  type RecordDraft,
-  type ServerName,
-} from './model.ts';
+import type { ArbitrationRecord, Mark, RecordDraft } from './model.ts';
 
 /**
  * Returns true if this claim may keep the peer: it must be WAITING and, by the data about its store, could

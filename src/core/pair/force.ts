@@ -3,6 +3,7 @@
  * everything ever seen, and the record keeps who forced it and why. Source: PROTOCOL.md §2 Force; REASONS.md A11,
  * C9.
  */
+import type { ServerName } from '../../base/index.ts';
 import { claimDraft, type FreshIds } from './claim.ts';
 import {
   epoch,
@@ -10,7 +11,6 @@ import {
   type ArbitrationRecord,
   type Epoch,
   type RecordDraft,
-  type ServerName,
   type ShareReading,
   type StoreView,
   type Version,

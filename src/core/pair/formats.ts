@@ -12,7 +12,7 @@
  * PROTOCOL.md §1, §2 Formats; docs/VERSIONS.md.
  */
 
-import type { ServerName } from './model.ts';
+import type { ServerName } from '../../base/index.ts';
 
 /** The formats of a store's contents, and of the journal entries sent from one server to the other. */
 export type StoreFormats = Readonly<{ journal: number; store: number }>;

@@ -2,6 +2,7 @@
  * The messages between the two servers on the backchannel, as plain values. `io/backchannel` transports them, and
  * the runtime sends them. Source: PROTOCOL.md §2 (Turn, Grow, Fence, Tail), §3 (broadcasts), §4, §5.
  */
+import type { ServerName } from '../../base/index.ts';
 import type { Release, StoreFormats } from './formats.ts';
 import type { UnmetNeed } from './health.ts';
 import type {
@@ -12,7 +13,6 @@ import type {
   Incarnation,
   LockId,
   PairId,
-  ServerName,
   ReplicationSession,
   Stamp,
   StateName,

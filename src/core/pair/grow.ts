@@ -2,16 +2,10 @@
  * Rule Grow: names a joiner in the record once it has caught up and proven that it sees the same share.
  * state-active-sync.ts determines when this happens. Source: PROTOCOL.md §2 Grow; REASONS.md A4, A8, C8.
  */
+import { otherServer, type ServerName } from '../../base/index.ts';
 import { isCloneOfHolder } from './clone.ts';
 import type { ShareView } from './frames.ts';
-import {
-  otherServer,
-  type ArbitrationRecord,
-  type RecordDraft,
-  type ServerName,
-  type Stamp,
-  type StoreId,
-} from './model.ts';
+import type { ArbitrationRecord, RecordDraft, Stamp, StoreId } from './model.ts';
 
 /** What the joiner reports about itself in this session. */
 export type JoinerProof = Readonly<{

@@ -4,14 +4,8 @@
  * clause. The code takes facts and returns effects as data, and executes none.
  */
 export { committedSeq, requiredSet } from './ack.ts';
-export { mayClaim, conflictWithRecordSeen,  } from './claim.ts';
-export {
-  
-  type PairFact,
-  type PairEffect,
-  type TimerFact,
-  type WritePurpose,
-} from './facts.ts';
+export { mayClaim, conflictWithRecordSeen } from './claim.ts';
+export { type PairFact, type PairEffect, type TimerFact, type WritePurpose } from './facts.ts';
 export { seenEpoch } from './fence.ts';
 export {
   covers,
@@ -26,7 +20,7 @@ export {
   type Release,
   type StoreFormats,
 } from './formats.ts';
-export { mayForce,  } from './force.ts';
+export { mayForce } from './force.ts';
 export { isCloneOfHolder } from './clone.ts';
 export {
   type Frame,
@@ -46,14 +40,12 @@ export {
   type Need,
   type CheckResult,
 } from './health.ts';
-export {  isVirgin } from './none.ts';
+export { isVirgin } from './none.ts';
 export {
   SHARE_BLOCK_BYTES,
   combineCopies,
   COPY_BYTES,
-  
   decodeBlock,
-  
   decodeMark,
   decodeNote,
   emptyContent,
@@ -91,12 +83,10 @@ export {
   stepPair,
   type PairSnapshot,
   type PairStep,
-  
 } from './step.ts';
 export { rowText, transitionTable, type TransitionRow } from './transition-table.ts';
 export { highestMark, namesBoth, reliefWait, spentReliefs } from './relief.ts';
 export { stopNoteOf, stopNoteAuthor, reachesEnd, withStopNote, type StopNote } from './stop.ts';
-;
 export {
   claimId,
   epoch,
@@ -105,7 +95,6 @@ export {
   isNewer,
   lockId,
   noStamp,
-  otherServer,
   pairId,
   sameSession,
   seq,
@@ -122,12 +111,10 @@ export {
   type InSync,
   type Incarnation,
   type JournalEnd,
-  
   type Mark,
   type PairId,
   type RecordDraft,
   type Seq,
-  type ServerName,
   type ReplicationSession,
   type ShareReading,
   type Stamp,
@@ -144,7 +131,6 @@ export {
   type WriteEffect,
   type WriteResult,
   type WriteStart,
-  
   type WriteStep,
 } from './write.ts';
 export { whyYield, YIELD_PAUSE_MS, type NeedsReport } from './yield.ts';

@@ -1,8 +1,5 @@
 /** The model of PROTOCOL.md §1 as types: stores, stamps, the record. This file contains only types and values. */
-import { assert, type Branded } from '../../base/index.ts';
-
-export type ServerName = 'primary' | 'secondary';
-export const otherServer = (name: ServerName): ServerName => (name === 'primary' ? 'secondary' : 'primary');
+import { assert, type Branded, type ServerName } from '../../base/index.ts';
 
 export type StoreId = Branded<string, 'StoreId'>;
 export type PairId = Branded<string, 'PairId'>;

@@ -2,6 +2,7 @@
  * Rule None: what a claim may be based on if R is missing or older than a record seen before, and how a pair
  * is founded. Source: PROTOCOL.md §2 None; REASONS.md A8, A10.
  */
+import type { ServerName } from '../../base/index.ts';
 import { mayClaim, conflictWithRecordSeen } from './claim.ts';
 import { namesOneTwice } from './clone.ts';
 import type { Hello, ShareView } from './frames.ts';
@@ -9,7 +10,6 @@ import {
   isNewer,
   version,
   type ArbitrationRecord,
-  type ServerName,
   type ShareReading,
   type StoreView,
   type Version,

@@ -2,14 +2,14 @@
  * Reactions that rewrite the record of this server's own claim, and change the required set with it. Source:
  * PROTOCOL.md §2 Grow, Shrink, Ack; §3.
  */
-import { required } from '../../base/index.ts';
+import { otherServer, required } from '../../base/index.ts';
 import type { FactOf, PairEffect } from './facts.ts';
 import { growDraft } from './grow.ts';
 import type { PairContext } from './context.ts';
 import { versionOf } from './record.ts';
 import type { Reaction } from './machine-setup.ts';
 import { shrinkDraft } from './shrink.ts';
-import { otherServer, type ArbitrationRecord, type InSync } from './model.ts';
+import type { ArbitrationRecord, InSync } from './model.ts';
 
 /** Returns true if any write attempted in this claim names the peer. Only a *written* shrink ends that. */
 export function needsPeer(context: PairContext): boolean {

@@ -1,7 +1,7 @@
 /** Reactions that apply rule Turn: whose turn it is to claim, by both hellos. Source: PROTOCOL.md §2 Turn, §3. */
+import type { ServerName } from '../../base/index.ts';
 import type { PairContext } from './context.ts';
 import { turnOrder } from './turn.ts';
-import type { ServerName } from './model.ts';
 
 export type TurnDecision = 'mine' | 'theirs' | 'nobody' | 'notNow';
 

@@ -6,7 +6,7 @@
  * A3, W4.
  */
 import { crc32 } from 'node:zlib';
-import { assert } from '../../base/index.ts';
+import { assert, SERVERS, type ServerName } from '../../base/index.ts';
 import type { StopNote } from './stop.ts';
 import {
   claimId,
@@ -22,7 +22,6 @@ import {
   type InSync,
   type JournalEnd,
   type Mark,
-  type ServerName,
   type ShareReading,
   type Stamp,
   type Version,
@@ -165,8 +164,7 @@ export const announcedIn = (block: BlockReading): Version =>
   block.kind === 'good' ? block.announced : noVersion;
 
 export function damagedBlocks(blocks: Readonly<Record<ServerName, BlockReading>>): ServerName[] {
-  const names: ServerName[] = ['primary', 'secondary'];
-  return names.filter((name) => {
+  return SERVERS.filter((name) => {
     const block = blocks[name];
     if (block.kind !== 'good') return block.kind === 'damaged';
     return block.record !== null && !isNumberOf(name, block.record.version);

@@ -3,9 +3,10 @@
  * without writing a record. R has named both all the time, so both stores stay required, and the passive
  * reports again what it has. Source: PROTOCOL.md §2 Resume; REASONS.md A12, C2, F4, F5.
  */
+import { otherServer } from '../../base/index.ts';
 import type { Hello } from './frames.ts';
 import type { PairContext } from './context.ts';
-import { otherServer, type ClaimId, type Epoch } from './model.ts';
+import type { ClaimId, Epoch } from './model.ts';
 
 type Claim = Readonly<{ epoch: Epoch; claimId: ClaimId }>;
 

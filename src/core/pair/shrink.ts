@@ -3,7 +3,8 @@
  * answers are held back until the record is *written*. shrink-steps.ts determines when that happens. Source:
  * PROTOCOL.md §2 Shrink; REASONS.md A4, B4.
  */
-import type { ArbitrationRecord, RecordDraft, ServerName, Stamp, StoreId } from './model.ts';
+import type { ServerName } from '../../base/index.ts';
+import type { ArbitrationRecord, RecordDraft, Stamp, StoreId } from './model.ts';
 
 /**
  * `record`: the last one that this server has written, or its own unresolved attempt read back. The claim

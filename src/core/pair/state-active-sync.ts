@@ -2,6 +2,7 @@
  * ACTIVE_SYNC: serving while the peer catches up, proves that it sees the same share, and is named in the
  * record. Source: PROTOCOL.md §2 Grow, §3.
  */
+import { otherServer } from '../../base/index.ts';
 import { whyProofFails } from './grow.ts';
 import type { PairContext } from './context.ts';
 import { offerSession, stepDown } from './reactions-lifecycle.ts';
@@ -12,7 +13,6 @@ import { rewriting } from './rewrite-steps.ts';
 import { down, FENCED, fenced, listens, offersAnew, type GuardArgs } from './serving.ts';
 import { as, createStateConfig, does } from './machine-setup.ts';
 import { shrinking } from './shrink-steps.ts';
-import { otherServer } from './model.ts';
 
 const ALONE = 'peer lost, no grow attempted';
 

@@ -3,15 +3,14 @@
  * other server is missing nothing else, it may become active although the record does not name it. Source:
  * PROTOCOL.md §2 Stop; REASONS.md J1 to J4.
  */
+import { otherServer, type ServerName } from '../../base/index.ts';
 import { isCloneOfHolder } from './clone.ts';
 import {
   isNewer,
-  otherServer,
   type ArbitrationRecord,
   type JournalEnd,
   type LockId,
   type PairId,
-  type ServerName,
   type ShareReading,
   type StoreView,
   type Version,

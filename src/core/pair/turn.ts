@@ -3,10 +3,11 @@
  * function of both hellos, so both servers get the same result. It only saves time, because the lock and the
  * record decide in the end. Source: PROTOCOL.md §2 Turn; REASONS.md B2.
  */
+import { otherServer, SERVERS, type ServerName } from '../../base/index.ts';
 import { mayClaim, type ClaimRefusal } from './claim.ts';
 import type { Hello } from './frames.ts';
 import { claimBasis, withRecordSeen } from './none.ts';
-import { isNewer, otherServer, type ServerName, type ShareReading } from './model.ts';
+import { isNewer, type ShareReading } from './model.ts';
 
 /**
  * The servers that may claim and can reach the share, in order of their turns, and the reasons why the others
@@ -21,7 +22,7 @@ export function turnOrder(mine: Hello, theirs: Hello): TurnOrder {
   const hellos = { [mine.server]: mine, [theirs.server]: theirs } as Record<ServerName, Hello>;
   const refusals: Partial<Record<ServerName, string>> = {};
   const order: ServerName[] = [];
-  for (const name of ['primary', 'secondary'] as const) {
+  for (const name of SERVERS) {
     const refusal = refusalOf(hellos[name], hellos[otherServer(name)]);
     if (refusal === null) order.push(name);
     else refusals[name] = refusal;

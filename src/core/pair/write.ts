@@ -4,7 +4,7 @@
  * explorer execute its effects one at a time and report the results. It uses no files and no clock. Source:
  * PROTOCOL.md §2 Write; REASONS.md A4, A5, W1, W3.
  */
-import { assert, unreachable } from '../../base/index.ts';
+import { assert, unreachable, type ServerName } from '../../base/index.ts';
 import {
   announcedIn,
   damagedBlocks,
@@ -19,7 +19,6 @@ import {
   type Hold,
   type Mark,
   type RecordDraft,
-  type ServerName,
   type ShareReading,
   type Version,
 } from './model.ts';

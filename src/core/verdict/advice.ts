@@ -2,8 +2,7 @@
  * Decides what an operator should do now, for `lockstep`, the banner of the web console and `--nagios`. The verdict
  * covers the two servers. The advice adds what runs on them: forwards, queues, services, addresses and repositories.
  */
-import { shellQuote } from '../../base/index.ts';
-import { otherServer, type ServerName } from '../pair/index.ts';
+import { otherServer, shellQuote, type ServerName } from '../../base/index.ts';
 import { collectsNothing, forwardText, type ForwardReport } from './forward-report.ts';
 import type { PairVerdict } from './pair-verdict.ts';
 import { isQueueReportFull, queueText, type QueueFacts, type QueueReport } from './queue-report.ts';
@@ -104,7 +103,7 @@ function todoOf(
     return lists === '' ? todo : `${todo} Also check ${lists}.`;
   }
   if (forced !== undefined)
-    return `check what the pair has been missing since the ${forced} was forced to be active: run lockstep salvage list on the machine of the ${forced === 'primary' ? 'secondary' : 'primary'}.`;
+    return `check what the pair has been missing since the ${forced} was forced to be active: run lockstep salvage list on the machine of the ${otherServer(forced)}.`;
   return lists === '' ? 'nothing.' : `fix that, then check ${lists}.`;
 }
 

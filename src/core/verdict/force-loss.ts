@@ -3,7 +3,8 @@
  * other server's status if it is responding, its last report, and its last mark on the share. Source:
  * PROTOCOL.md §1 (mark), §2 Force.
  */
-import { isNewer, lockLabels, otherServer, type ServerName, type Stamp } from '../pair/index.ts';
+import { otherServer, type ServerName } from '../../base/index.ts';
+import { isNewer, lockLabels, type Stamp } from '../pair/index.ts';
 import type { ReportedStatus } from './reported-status.ts';
 
 /** The origin of a stamp. `at`: its time (ms since 1970); null if not known. */

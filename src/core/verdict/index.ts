@@ -2,7 +2,7 @@
  * Derives from the states of both servers whether the pair is in service, whether messages are safe, and what
  * to do. Screens, alerts, events and health checks use it.
  */
-export { adviceFor, wrongSecretAdvice,  } from './advice.ts';
+export { adviceFor, wrongSecretAdvice } from './advice.ts';
 export { forceLoss, type ForceLoss } from './force-loss.ts';
 export {
   collectsNothing,
@@ -11,17 +11,10 @@ export {
   forwardText,
   type ForwardReport,
 } from './forward-report.ts';
-export { obstacleOf,  } from './obstacle.ts';
-export { outageOf,   } from './outage.ts';
+export { obstacleOf } from './obstacle.ts';
+export { outageOf } from './outage.ts';
+export { pairVerdict, type PairVerdict, type PairCondition } from './pair-verdict.ts';
 export {
-  
-  pairVerdict,
-  type PairVerdict,
-  type PairCondition,
-  
-} from './pair-verdict.ts';
-export {
-  countWithNoun,
   dropReasonsText,
   FULL_FROM,
   isQueueReportFull,
@@ -31,14 +24,5 @@ export {
   type DropReport,
   type QueueReport,
 } from './queue-report.ts';
-export type { ReportedStatus,  } from './reported-status.ts';
-export {
-  costOfStop,
-  dependsOn,
-  riskText,
-  timeOfDay,
-  verdict,
-  type Risk,
-  type ServerVerdict,
-  
-} from './verdict.ts';
+export type { ReportedStatus } from './reported-status.ts';
+export { costOfStop, dependsOn, riskText, verdict, type Risk, type ServerVerdict } from './verdict.ts';

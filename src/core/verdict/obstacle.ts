@@ -2,7 +2,8 @@
  * Explains what prevents a server from becoming active, and what to do about it. Every text about this uses
  * the same answer. Source: PROTOCOL.md §2 Claim.
  */
-import { isNewer, lockLabels, otherServer } from '../pair/index.ts';
+import { otherServer } from '../../base/index.ts';
+import { isNewer, lockLabels } from '../pair/index.ts';
 import type { ReportedStatus } from './reported-status.ts';
 
 export type Obstacle = Readonly<{ why: string; todo: string }>;

@@ -3,7 +3,8 @@
  * clients can be down, it can hold back all answers until the record names it alone, or it can wait for disk
  * space. Either server can report this about both. Source: PROTOCOL.md §2 Shrink, Yield.
  */
-import { lockLabels, otherServer, serves, type UnmetNeed, type ServerName } from '../pair/index.ts';
+import { otherServer, type ServerName } from '../../base/index.ts';
+import { lockLabels, serves, type UnmetNeed } from '../pair/index.ts';
 import type { ReportedStatus } from './reported-status.ts';
 
 /** `why` and `todo` are as in a verdict on the pair. */

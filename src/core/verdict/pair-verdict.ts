@@ -3,7 +3,8 @@
  * the verdicts on the two servers. The screen, alerts and recorded events use it. Every verdict has a reason
  * and a next step.
  */
-import { lockLabels, otherServer, serves, type ServerName } from '../pair/index.ts';
+import { otherServer, type ServerName } from '../../base/index.ts';
+import { lockLabels, serves } from '../pair/index.ts';
 import { obstacleOf, syncProgressText, verdictSentence } from './obstacle.ts';
 import { outageOf, diskFullOutage } from './outage.ts';
 import { verdict, type ServerVerdict } from './verdict.ts';

@@ -1,5 +1,5 @@
 /** What a server reports about a queue of the profile, and the same in words. */
-import { minuteText, shellQuote } from '../../base/index.ts';
+import { countText, countWithNoun, minuteText, shellQuote } from '../../base/index.ts';
 
 /** A queue counts as full at this `fill` or above, because the next message may not fit. */
 export const FULL_FROM = 0.95;
@@ -41,9 +41,6 @@ export type QueueReport = QueueFacts &
 
 export const isQueueReportFull = ({ fill = 0 }: QueueFacts): boolean => fill >= FULL_FROM;
 
-export const countWithNoun = (count: number, what: string): string =>
-  `${count.toLocaleString('en-US')} ${what}${count === 1 ? '' : 's'}`;
-
 /** For example `12 messages, the oldest since 2026-12-18 02:10; 2 readers; 1 dead letter`. */
 export function queueText(queue: QueueReport): string {
   if (queue.state === 'waits') return notCollectedText(queue.whyNot);
@@ -83,7 +80,7 @@ function droppedText(drops: DropReport | undefined, what: string): string[] {
 export const dropReasonsText = (drops: Drops): string =>
   reasonsIn(drops)
     .map((reason, _, { length }) =>
-      length === 1 ? DROP_TEXTS[reason] : `${DROP_TEXTS[reason]}: ${drops[reason].toLocaleString('en-US')}`,
+      length === 1 ? DROP_TEXTS[reason] : `${DROP_TEXTS[reason]}: ${countText(drops[reason])}`,
     )
     .join(', ');
 

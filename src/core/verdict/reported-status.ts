@@ -1,13 +1,6 @@
 /** The status that a server reports about itself and the pair, for people and for programs that evaluate it. */
-import type {
-  UnmetNeed,
-  LockLocation,
-  HealthCheck,
-  Mark,
-  ServerName,
-  Stamp,
-  StateName,
-} from '../pair/index.ts';
+import type { ServerName } from '../../base/index.ts';
+import type { UnmetNeed, LockLocation, HealthCheck, Mark, Stamp, StateName } from '../pair/index.ts';
 
 type SyncReport = Readonly<{ percent: number; megabytesPerSecond: number; entriesToGo: number }>;
 

@@ -2,8 +2,8 @@
  * Describes in one line what the state of a server means for an operator. Source: PROTOCOL.md §1 (record), §3
  * (states).
  */
-import { dateText } from '../../base/index.ts';
-import { otherServer, serves, type UnmetNeed, type ServerName } from '../pair/index.ts';
+import { otherServer, timeOfDay, type ServerName } from '../../base/index.ts';
+import { serves, type UnmetNeed } from '../pair/index.ts';
 import { obstacleOf, syncProgressText } from './obstacle.ts';
 import { outageOf, diskFullOutage } from './outage.ts';
 import type { ReportedStatus } from './reported-status.ts';
@@ -140,6 +140,3 @@ const unmetNeedsOf = ({ looks }: ReportedStatus): readonly UnmetNeed[] =>
   (looks ?? [])
     .filter(({ isMet }) => isMet === false)
     .map(({ need, why, remedy }) => ({ need, why, remedy }));
-
-/** For example `10:04`, in the reader's time zone. */
-export const timeOfDay = (wall: number): string => dateText(wall).slice(11, 16);

@@ -2,12 +2,12 @@
  * The messages between a keeper and a witness, and the data that a witness stores. This file contains only types
  * and values. Source: PROTOCOL.md §2 Write, Keeper.
  */
+import type { ServerName } from '../../base/index.ts';
 import type {
   ArbitrationRecord,
   JournalEnd,
   Mark,
   RecordDraft,
-  ServerName,
   ShareReading,
   Version,
 } from '../pair/index.ts';

@@ -2,6 +2,7 @@
  * Parses requests, responses and stored state from untrusted JSON. A value of the wrong form gives null. Fields
  * that this release does not know are ignored, except in the record, which keeps its form.
  */
+import type { ServerName } from '../../base/index.ts';
 import {
   encodeNote,
   isJsonObject,
@@ -16,7 +17,6 @@ import {
   type JournalEnd,
   type Mark,
   type RecordDraft,
-  type ServerName,
   type ShareReading,
   type Version,
 } from '../pair/index.ts';

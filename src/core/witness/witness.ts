@@ -3,7 +3,7 @@
  * record. The state is plain JSON. The caller takes one step at a time, and stores what a step says before it
  * answers or takes the next. Source: PROTOCOL.md §2 Write, Stop, Keeper.
  */
-import { unreachable } from '../../base/index.ts';
+import { unreachable, type ServerName } from '../../base/index.ts';
 import {
   isNewer,
   stopNoteOf,
@@ -11,7 +11,6 @@ import {
   numberAbove,
   recordFits,
   version,
-  type ServerName,
   type ShareReading,
   type Version,
 } from '../pair/index.ts';

@@ -7,14 +7,13 @@
  */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import { assert, unreachable, type Log } from '../../base/index.ts';
+import { assert, unreachable, type Log, type ServerName } from '../../base/index.ts';
 import {
   hold as holdNumber,
   isNewer,
   type Epoch,
   type Hold,
   type JournalEnd,
-  type ServerName,
   type Stamp,
 } from '../../core/pair/index.ts';
 import type {

@@ -3,7 +3,8 @@
  * ends always belong to the same installation, so the messages have no version.
  * Source: PROTOCOL.md §2 Keeper.
  */
-import type { Epoch, Hold, JournalEnd, ServerName, Stamp } from '../../core/pair/index.ts';
+import type { ServerName } from '../../base/index.ts';
+import type { Epoch, Hold, JournalEnd, Stamp } from '../../core/pair/index.ts';
 import type { HoldTimes } from '../../core/witness/index.ts';
 import type { LockOutcome, ReadOutcome, WriteOutcome, WriteRequest } from '../../ports/index.ts';
 import { witnessText, type WitnessAccess } from '../witness-client/index.ts';

@@ -5,7 +5,7 @@
  */
 import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { assert } from '../../base/index.ts';
+import { assert, type ServerName } from '../../base/index.ts';
 import {
   claimId,
   epoch,
@@ -15,7 +15,6 @@ import {
   storeId,
   version,
   type RecordDraft,
-  type ServerName,
 } from '../../core/pair/index.ts';
 import type { KeeperResponse, KeeperCall, KeeperSettings } from './keeper-messages.ts';
 import { LockKeeper } from './keeper.ts';

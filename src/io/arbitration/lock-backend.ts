@@ -3,7 +3,8 @@
  * a time and limits how long it waits for each. A call that fails rejects.
  * Source: PROTOCOL.md §2 Write, Keeper.
  */
-import type { Epoch, Hold, JournalEnd, ServerName, ShareReading, Stamp } from '../../core/pair/index.ts';
+import type { ServerName } from '../../base/index.ts';
+import type { Epoch, Hold, JournalEnd, ShareReading, Stamp } from '../../core/pair/index.ts';
 import type { LockOutcome, WriteOutcome, WriteRequest } from '../../ports/index.ts';
 import type { ArbitrationErrorCode } from './errors.ts';
 

@@ -3,6 +3,7 @@
  * beside it.
  * Source: PROTOCOL.md §2 Write, Stop, Keeper.
  */
+import type { ServerName } from '../../base/index.ts';
 import {
   encodeNote,
   type Epoch,
@@ -10,7 +11,6 @@ import {
   stopNoteOf,
   stopNoteAuthor,
   readShare,
-  type ServerName,
   type ShareReading,
   type Stamp,
   withStopNote,

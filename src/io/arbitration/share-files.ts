@@ -10,7 +10,7 @@ import { readdir, rename, rm, stat, type FileHandle } from 'node:fs/promises';
 import { constants } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { errorCode, nullIfMissing } from '../../base/index.ts';
+import { errorCode, nullIfMissing, type ServerName } from '../../base/index.ts';
 import {
   SHARE_BLOCK_BYTES,
   type BlockContent,
@@ -24,7 +24,6 @@ import {
   type Epoch,
   type Mark,
   NOTE_BYTES,
-  type ServerName,
   type StopNote,
 } from '../../core/pair/index.ts';
 import { LockFile } from './lock-file.ts';

@@ -6,8 +6,7 @@
 import { constants } from 'node:fs';
 import { access, statfs } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { errorCode } from '../../base/index.ts';
-import type { ServerName } from '../../core/pair/index.ts';
+import { errorCode, type ServerName } from '../../base/index.ts';
 import { arbitrationErrors } from './errors.ts';
 
 /** Null if it could write. */

@@ -5,8 +5,8 @@
  */
 import { randomUUID } from 'node:crypto';
 import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises';
-import { errorText } from '../../base/index.ts';
-import type { JournalEnd, ServerName, ShareReading } from '../../core/pair/index.ts';
+import { errorText, type ServerName } from '../../base/index.ts';
+import type { JournalEnd, ShareReading } from '../../core/pair/index.ts';
 import {
   beatRequest,
   endFits,

@@ -3,12 +3,11 @@
  * time.
  * Source: PROTOCOL.md §2 Write.
  */
-import { unreachable } from '../../base/index.ts';
+import { otherServer, unreachable } from '../../base/index.ts';
 import {
   beginWrite,
   type Hold,
   nextWrite,
-  otherServer,
   type WriteInput,
   type WriteEffect,
   type WriteResult,

@@ -5,6 +5,7 @@
  * Source: core/pair/frames.ts.
  */
 import { Packr } from 'msgpackr';
+import { SERVERS, type ServerName } from '../../base/index.ts';
 import type {
   ArbitrationRecord,
   EpochStart,
@@ -14,7 +15,6 @@ import type {
   KnownAddress,
   UnmetNeed,
   Release,
-  ServerName,
   ReplicationSession,
   ShareView,
   Stamp,
@@ -63,7 +63,6 @@ export function readFrame(value: unknown): Frame | null {
   return isFrame(value) ? (value as Frame) : null;
 }
 
-const SERVERS: readonly ServerName[] = ['primary', 'secondary'];
 const STATES: Readonly<Record<StateName, true>> = {
   STOPPED: true,
   WAITING: true,

@@ -13,7 +13,8 @@
  * included, so no proof can be sent back.
  */
 import { createHmac } from 'node:crypto';
-import { otherServer, type Incarnation, type ServerName } from '../../core/pair/index.ts';
+import { otherServer, SERVERS, type ServerName } from '../../base/index.ts';
+import type { Incarnation } from '../../core/pair/index.ts';
 import { isSameSecret } from '../tls-port/index.ts';
 import { is, isObject, isString, isUnsignedInteger, shape } from './validate.ts';
 
@@ -65,7 +66,7 @@ const isChallenge = shape<Challenge>({ lockstep: is(VERSION), nonce: isString })
 const isDialerProof = shape<DialerProof>({
   lockstep: is(VERSION),
   pair: isString,
-  server: is('primary', 'secondary'),
+  server: is(...SERVERS),
   incarnation: isString,
   nonce: isString,
   proof: isString,

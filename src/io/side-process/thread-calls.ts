@@ -39,7 +39,7 @@ export class ThreadCalls {
   #startThread(): Thread {
     return this.#createThread({
       onMessage: (message) => {
-        const { id, value, error } = message as Reply; // Sent by `answerCalls` of the same installation.
+        const { id, value, error } = message as Reply; // Sent by `handleCalls` of the same installation.
         const pending = this.#pending.get(id);
         this.#pending.delete(id);
         if (error === null) pending?.settle(value);

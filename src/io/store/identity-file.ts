@@ -7,6 +7,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import * as z from 'zod';
+import { SERVERS } from '../../base/index.ts';
 import {
   claimId,
   covers,
@@ -33,7 +34,7 @@ const recordSchema = z.strictObject({
   version: integer.transform(version),
   epoch: integer.transform(epoch),
   claimId: name.transform(claimId),
-  holder: z.enum(['primary', 'secondary']),
+  holder: z.enum(SERVERS),
   inSync: z.strictObject({
     primary: z.exactOptional(storeIdSchema),
     secondary: z.exactOptional(storeIdSchema),

@@ -5,11 +5,11 @@
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { hostname } from 'node:os';
+import type { ServerName } from '../../base/index.ts';
 import {
   isJsonObject,
   isNonEmptyString,
   isNonNegativeInteger,
-  type ServerName,
   type ShareReading,
 } from '../../core/pair/index.ts';
 import { parseWitnessResponse } from '../../core/witness/index.ts';

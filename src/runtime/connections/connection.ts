@@ -45,7 +45,7 @@ export interface Connection {
   afterClose(callback: () => void): void;
   /** Closes the stream after the last answer was written: see `CloseAction`. */
   endStream(): void;
-  /** Writes one packet or a part of it. `Traffic` counts packets where they are created. */
+  /** Writes one packet or a part of it. `TrafficCounters` counts packets where they are created. */
   write(bytes: Uint8Array): void;
   /** Ends the connection for a reason that did not come from the client. */
   close(reason: DisconnectReason): void;

@@ -4,6 +4,7 @@
  * A drain can be ended in either phase. Source: PROTOCOL.md, REASONS.md E5.
  */
 import type { Clock } from '../../base/index.ts';
+import { withTimeout } from '../../ports/index.ts';
 
 /** Maximum time for plugins to finish. */
 const FINISH_MS_MAX = 1_000;
@@ -62,8 +63,7 @@ export class Drain {
     this.#phase = 'plugins';
     const finishing = this.#deps.drainPlugins();
     if (finishing.length > 0) {
-      const late = new Promise<void>((resolve) => this.#deps.clock.after(FINISH_MS_MAX, resolve));
-      await Promise.race([Promise.allSettled(finishing), late]);
+      await withTimeout(this.#deps.clock, FINISH_MS_MAX, () => Promise.allSettled(finishing));
       if (ended !== this.#ended) return;
     }
     this.#phase = 'clients';

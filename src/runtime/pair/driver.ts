@@ -21,6 +21,7 @@ import {
   type StateName,
   type TimerFact,
 } from '../../core/pair/index.ts';
+import { withTimeout } from '../../ports/index.ts';
 import type { Successor } from './client-activation.ts';
 import { PairView } from './pair-view.ts';
 import { takeoverDryRun } from './takeover-dry-run.ts';
@@ -102,10 +103,7 @@ export class PairDriver extends PairView {
    */
   #journalEnd(): Promise<JournalEnd | undefined> {
     const { replication, clock, timing } = this.#deps;
-    const timeout = new Promise<undefined>((resolve) => {
-      clock.after(timing.keeperTimeout / 2, () => resolve(undefined));
-    });
-    return Promise.race([replication.journalEnd(), timeout]);
+    return withTimeout(clock, timing.keeperTimeout / 2, () => replication.journalEnd());
   }
 
   /** Asks the other server to switch over, or hands over to it. `switchover.ts` handles the whole procedure. */

@@ -3,11 +3,10 @@
  * beats that echo each other, and the frames of the pair and its replication. The connection is dropped if the peer
  * is silent or does not hear this server. Source: PROTOCOL.md §2 Fence, Shrink; REASONS.md B9.
  */
-import type { Cancel, Clock, Log } from '../../base/index.ts';
+import { otherServer, type Cancel, type Clock, type Log, type ServerName } from '../../base/index.ts';
 import {
   covers,
   FIRST_FORMATS,
-  otherServer,
   releaseOf,
   type NeedsReport,
   type FormatTable,
@@ -15,7 +14,6 @@ import {
   type Hello,
   type UnmetNeed,
   type Release,
-  type ServerName,
   type StoreFormats,
   type ClockReport,
 } from '../../core/pair/index.ts';

@@ -3,14 +3,12 @@
  * forced the pair. Operators and their scripts look for these words, so they must not change. Source: PROTOCOL.md
  * §3.
  */
-import type { Log, LogLine } from '../../base/index.ts';
+import { otherServer, type Log, type LogLine, type ServerName } from '../../base/index.ts';
 import {
   withLockLabels,
-  otherServer,
   type ArbitrationRecord,
   type LockLocation,
   type PairContext,
-  type ServerName,
   type StateName,
 } from '../../core/pair/index.ts';
 

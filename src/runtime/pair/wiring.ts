@@ -1,5 +1,5 @@
 /** Wires the pair's runtime: creates the components of the driver and connects them with each other. */
-import type { Clock, Log, Random } from '../../base/index.ts';
+import type { Clock, Log, Random, ServerName } from '../../base/index.ts';
 import {
   serves,
   type FormatTable,
@@ -10,7 +10,6 @@ import {
   type PairFact,
   type PairOptions,
   type PairSnapshot,
-  type ServerName,
   type stepPair,
   type TimerFact,
 } from '../../core/pair/index.ts';

@@ -3,14 +3,8 @@
  * whatever the result. An operator's switchover has priority: what this server was missing when an operator moved
  * the service to it is no reason to yield, as long as that lasts. Source: PROTOCOL.md §2 Yield.
  */
-import type { Cancel, Clock } from '../../base/index.ts';
-import {
-  otherServer,
-  whyYield,
-  YIELD_PAUSE_MS,
-  type NeedsReport,
-  type ServerName,
-} from '../../core/pair/index.ts';
+import { otherServer, type Cancel, type Clock, type ServerName } from '../../base/index.ts';
+import { whyYield, YIELD_PAUSE_MS, type NeedsReport } from '../../core/pair/index.ts';
 
 export type YieldMonitorDeps = Readonly<{
   clock: Clock;

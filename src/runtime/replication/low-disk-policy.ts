@@ -6,7 +6,7 @@
  */
 import type { Clock, Log } from '../../base/index.ts';
 import type { CheckResult } from '../../core/pair/index.ts';
-import type { DiskSpace } from '../../ports/index.ts';
+import { withTimeout, type DiskSpace } from '../../ports/index.ts';
 import { DiskSpaceMonitor, type DiskReserve } from './disk-space-monitor.ts';
 import type { Replica } from './replica.ts';
 
@@ -122,12 +122,11 @@ export class LowDiskPolicy {
    */
   async waitForPeerNotice(): Promise<void> {
     const { clock, hooks } = this.#deps;
-    const passed = (ms: number): Promise<void> => new Promise((resolve) => clock.after(ms, resolve));
     // The peer would mistake a longer silence for a hanging disk.
-    if (this.mayBeFull) await Promise.race([this.#monitor.settled(), passed(hooks.beatMs)]);
+    if (this.mayBeFull) await withTimeout(clock, hooks.beatMs, this.#monitor.settled());
     if (this.#shortSince === null) return;
     const left = this.#shortSince + 2 * hooks.beatMs - clock.now();
-    if (left > 0) await passed(left);
+    if (left > 0) await new Promise<void>((resolve) => clock.after(left, resolve));
   }
 
   #evaluatePeer(): void {

@@ -3,17 +3,18 @@
  * and the pair's driver. `server/` passes real ports, and the simulator its own. So the simulator runs the
  * same wiring as the shipped program.
  */
-import { required, type Clock, type Log, type Random } from '../../base/index.ts';
+import { required, type Clock, type Log, type Random, type ServerName } from '../../base/index.ts';
 import { Broker, type DeclaredQueue, type PagingSizes } from '../../core/broker/index.ts';
-import { covers, QUEUE_FORMATS, type PairFact, type ServerName, type Stamp } from '../../core/pair/index.ts';
-import type {
-  Arbiter,
-  ArbiterEvents,
-  Channel,
-  ClientNetwork,
-  Gateway,
-  Listener,
-  StoreRoot,
+import { covers, QUEUE_FORMATS, type PairFact, type Stamp } from '../../core/pair/index.ts';
+import {
+  withTimeout,
+  type Arbiter,
+  type ArbiterEvents,
+  type Channel,
+  type ClientNetwork,
+  type Gateway,
+  type Listener,
+  type StoreRoot,
 } from '../../ports/index.ts';
 import type { AccessController } from '../access/index.ts';
 import {
@@ -225,7 +226,9 @@ export class ServerCore {
   #fail(why: string, { timing }: ServerSettings, { clock }: ServerPorts, { failed }: ServerEvents): void {
     if (this.#hasFailed) return;
     this.#hasFailed = true;
-    const timeout = new Promise<void>((settle) => clock.after(timing.keeperTimeout * 2, settle));
-    failed(why, Promise.race([this.pair.abandon(why), timeout]));
+    failed(
+      why,
+      withTimeout(clock, timing.keeperTimeout * 2, () => this.pair.abandon(why)),
+    );
   }
 }

@@ -13,7 +13,8 @@ import {
   type ApiRoute,
   type StreamedResponse,
 } from '../../admin/index.ts';
-import { otherServer, serves } from '../../core/pair/index.ts';
+import { otherServer } from '../../base/index.ts';
+import { serves } from '../../core/pair/index.ts';
 import { COMMIT_MS_MAX } from '../commit-timeout.ts';
 import { accessApiErrors } from '../errors.ts';
 import type { ServerContext } from '../context.ts';

@@ -1,6 +1,7 @@
 /** Runs the doctor. */
 import * as z from 'zod';
 import { listOf, serverNameSchema } from '../../admin/index.ts';
+import { SERVERS } from '../../base/index.ts';
 import { PAUSE_KINDS } from '../../core/doctor/index.ts';
 import { endpoint } from './admin-endpoint.ts';
 
@@ -19,7 +20,7 @@ export const doctorEndpoint = endpoint({
     isQuick: z.boolean(),
     findings: listOf(
       z.object({
-        on: z.enum(['primary', 'secondary', 'each', 'pair']),
+        on: z.enum([...SERVERS, 'each', 'pair']),
         check: z.string(),
         gravity: z.enum(['repair', 'think', 'fine']),
         text: z.string(),

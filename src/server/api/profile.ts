@@ -8,7 +8,8 @@ import {
   serverNameSchema,
   type RequestContext,
 } from '../../admin/index.ts';
-import { otherServer, serves } from '../../core/pair/index.ts';
+import { otherServer } from '../../base/index.ts';
+import { serves } from '../../core/pair/index.ts';
 import type { ProfileChange, ProfileIssue } from '../../profile/index.ts';
 import { peerAdminClient } from '../peer-client.ts';
 import type { ServerContext } from '../context.ts';

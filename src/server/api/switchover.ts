@@ -1,13 +1,8 @@
 /** Switches over to the other server. Services stop first. Source: PROTOCOL.md §3. */
 import * as z from 'zod';
 import { resultSchema, serverNameSchema } from '../../admin/index.ts';
-import {
-  withLockLabels,
-  NEEDED_TO_CLAIM,
-  otherServer,
-  type ServerName,
-  type StateName,
-} from '../../core/pair/index.ts';
+import { otherServer, type ServerName } from '../../base/index.ts';
+import { withLockLabels, NEEDED_TO_CLAIM, type StateName } from '../../core/pair/index.ts';
 import type { ServerContext } from '../context.ts';
 import { doneResult, endpoint, reasonSchema, refusedInThisState } from './admin-endpoint.ts';
 

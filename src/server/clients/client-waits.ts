@@ -2,7 +2,7 @@
  * Collects what determines the wait of the connected clients after a power cut; core/doctor calculates it. There may be
  * a million clients, so a summary checks only some in each turn of the event loop.
  */
-import type { Clock } from '../../base/index.ts';
+import { otherServer, type Clock } from '../../base/index.ts';
 import {
   clientWait,
   powerCutMs,
@@ -12,7 +12,6 @@ import {
   type WaitingPair,
   type WaitSummary,
 } from '../../core/doctor/index.ts';
-import { otherServer } from '../../core/pair/index.ts';
 import { plainAddress } from '../../io/net/index.ts';
 import type { PeerRpc } from '../../ports/index.ts';
 import { isLoopbackHost, type Profile } from '../../profile/index.ts';

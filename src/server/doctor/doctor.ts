@@ -3,7 +3,7 @@
  */
 import { dirname } from 'node:path';
 import { AdminError, type ServerStatus } from '../../admin/index.ts';
-import type { Clock } from '../../base/index.ts';
+import { otherServer, type Clock, type ServerName } from '../../base/index.ts';
 import {
   clockFinding,
   okFinding,
@@ -22,7 +22,7 @@ import {
   type Pauses,
   type ServerFinding,
 } from '../../core/doctor/index.ts';
-import { otherServer, type HealthCheck, type ServerName } from '../../core/pair/index.ts';
+import type { HealthCheck } from '../../core/pair/index.ts';
 import { stat } from '../../io/side-process/index.ts';
 import type { RpcResult, PeerRpc } from '../../ports/index.ts';
 import {

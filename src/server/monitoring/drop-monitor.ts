@@ -2,7 +2,7 @@
  * Monitors queues, forwards and their dead letters, and reports the messages that they drop. Both servers remember how
  * many were reported, so the next active server reports the rest.
  */
-import type { Cancel, Clock, Log } from '../../base/index.ts';
+import { countWithNoun, type Cancel, type Clock, type Log } from '../../base/index.ts';
 import {
   deadLetterQueueOf,
   DROP_REASONS,
@@ -12,7 +12,7 @@ import {
   type DropReason,
   type Drops,
 } from '../../core/broker/index.ts';
-import { countWithNoun, dropReasonsText } from '../../core/verdict/index.ts';
+import { dropReasonsText } from '../../core/verdict/index.ts';
 import { forwardQueueName } from '../../features/forwards/runtime/index.ts';
 import type { ReplicatedMetadata } from '../../runtime/metadata/index.ts';
 import type { DropTotals } from '../../runtime/queues/index.ts';

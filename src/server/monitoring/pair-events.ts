@@ -1,7 +1,7 @@
 /** Reads the latest events of both servers. Every open page asks for them after each event, and all share one answer. */
 import { AdminError } from '../../admin/index.ts';
+import { otherServer } from '../../base/index.ts';
 import { parseEvents, observedStates, type PairEvent } from '../../core/events/index.ts';
-import { otherServer } from '../../core/pair/index.ts';
 
 /**
  * Limits the events that are read from each server. These are more than a thousand, which takes a few milliseconds.

@@ -3,7 +3,8 @@
  * between the servers is cut. The lock holder regularly writes a mark to the share, and records that it continues
  * alone. Only texts and alerts use this, not the pair itself.
  */
-import { otherServer, serves, type Mark } from '../../core/pair/index.ts';
+import { otherServer } from '../../base/index.ts';
+import { serves, type Mark } from '../../core/pair/index.ts';
 import type { ReportedStatus } from '../../core/verdict/index.ts';
 
 /** A waiting server reads the mark at least every five seconds. */

@@ -1,5 +1,5 @@
 /** Collects the status of this server and the pair, for verdicts, and reacts to each step of the pair. */
-import type { Clock, Log } from '../../base/index.ts';
+import { SERVERS, type Clock, type Log } from '../../base/index.ts';
 import { withLockLabels, serves, type ArbitrationRecord } from '../../core/pair/index.ts';
 import { dependsOn, verdict, type ReportedStatus } from '../../core/verdict/index.ts';
 import { lockLocation, type Profile } from '../../profile/index.ts';
@@ -100,7 +100,7 @@ export class StatusCollector {
       },
       isHoldingBack: pair.isHoldingBack,
       epoch: pair.context.claim?.epoch ?? record?.epoch ?? 0,
-      inSync: record === null ? [] : NAMES.filter((name) => record.inSync[name] !== undefined),
+      inSync: record === null ? [] : SERVERS.filter((name) => record.inSync[name] !== undefined),
       isNamed,
       stamp: store.stamp,
       floor: record?.floor[store.storeId] ?? null,
@@ -151,8 +151,6 @@ export class StatusCollector {
     };
   }
 }
-
-const NAMES = ['primary', 'secondary'] as const;
 
 /** Returns the newer record: the one that this server has just read, or the one in its store. */
 const newest = (a: ArbitrationRecord | null, b: ArbitrationRecord | null): ArbitrationRecord | null =>

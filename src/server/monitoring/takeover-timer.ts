@@ -3,6 +3,7 @@
  * remembers how many clients there were.
  */
 import type { ServerStatus } from '../../admin/index.ts';
+import type { ServerName } from '../../base/index.ts';
 import {
   takeoverKind,
   lastTakeoverCause,
@@ -11,7 +12,7 @@ import {
   type EventPayload,
   type PairEvent,
 } from '../../core/events/index.ts';
-import { withLockLabels, serves, type LockLocation, type ServerName } from '../../core/pair/index.ts';
+import { withLockLabels, serves, type LockLocation } from '../../core/pair/index.ts';
 import type { PairDriver } from '../../runtime/pair/index.ts';
 
 type LastTakeover = NonNullable<ServerStatus['lastTakeover']>;

@@ -4,8 +4,7 @@
  */
 import { mkdir, open, readdir, readFile, realpath, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import { errorText, decodeText, whyUnreadable } from '../../base/index.ts';
-import { otherServer } from '../../core/pair/index.ts';
+import { decodeText, errorText, otherServer, whyUnreadable } from '../../base/index.ts';
 import { fileLocks, PRIVATE_DIRECTORY, PRIVATE_FILE } from '../../io/system/index.ts';
 import {
   draftProfile,
@@ -40,9 +39,7 @@ export class ProfileFile {
   }
 
   /** `running`: the profile with which the server has started. */
-  async settings(
-    running: Profile,
-  ): Promise<
+  async settings(running: Profile): Promise<
     Readonly<{
       file: string;
       hash: string;

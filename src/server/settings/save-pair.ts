@@ -2,7 +2,7 @@
  * Changes the profiles of both servers together. Values that must match are written to both, first on the standby.
  * If the active server can't save them, the standby rolls its change back.
  */
-import { otherServer, type ServerName } from '../../core/pair/index.ts';
+import { otherServer, type ServerName } from '../../base/index.ts';
 import {
   counterpartOf,
   pairMismatches,

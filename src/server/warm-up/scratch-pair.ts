@@ -1,9 +1,16 @@
 /** Runs two whole servers in this process, with stores of their own. No other part knows about them. */
 import { createHmac } from 'node:crypto';
 import { join } from 'node:path';
-import type { Cancel, Clock, Log, Random } from '../../base/index.ts';
+import {
+  SERVERS,
+  type Cancel,
+  type Clock,
+  type Log,
+  type Random,
+  type ServerName,
+} from '../../base/index.ts';
 import { PAGING } from '../../core/broker/index.ts';
-import { FORMATS, incarnation, stepPair, type ServerName } from '../../core/pair/index.ts';
+import { FORMATS, incarnation, stepPair } from '../../core/pair/index.ts';
 import { NodeScrypt } from '../../io/passwords/index.ts';
 import { openStoreRoot } from '../../io/store/index.ts';
 import type { Listener } from '../../ports/index.ts';
@@ -50,7 +57,7 @@ export async function withScratchPair<T>(
   };
   const failed = (why: string): void => startup.fail?.(new Error(why));
   try {
-    for (const me of ['primary', 'secondary'] as const) {
+    for (const me of SERVERS) {
       const program = { program: PROGRAM, knows: FORMATS.knows };
       const root = openStoreRoot(join(directory, me), { random, log, journal: JOURNAL, program });
       const listeners = me === 'primary' ? [listener] : [];

@@ -1,12 +1,6 @@
 /** The ports of a scratch pair: a share and a backchannel in memory, and a network that never fails. */
-import {
-  hold,
-  numberAbove,
-  otherServer,
-  type ArbitrationRecord,
-  type ServerName,
-  type ShareReading,
-} from '../../core/pair/index.ts';
+import { otherServer, type ServerName } from '../../base/index.ts';
+import { hold, numberAbove, type ArbitrationRecord, type ShareReading } from '../../core/pair/index.ts';
 import { frameBytes, frameFrom } from '../../io/backchannel/index.ts';
 import type { Arbiter, Channel, ChannelEvents } from '../../ports/index.ts';
 import type { ServerPorts } from '../../runtime/server/index.ts';

@@ -3,10 +3,10 @@
  * is open.
  */
 import { QUICK_MS_MAX, type ServerStatus, type StreamedResponse } from '../../admin/index.ts';
-import type { Cancel, Clock } from '../../base/index.ts';
+import { otherServer, type Cancel, type Clock, type ServerName } from '../../base/index.ts';
 import type { EventFields, PairEvent } from '../../core/events/index.ts';
-import { otherServer, type ServerName } from '../../core/pair/index.ts';
 import { pairVerdict, type PairVerdict, type ReportedStatus } from '../../core/verdict/index.ts';
+import { withTimeout } from '../../ports/index.ts';
 
 const POLL_MS = 1_000;
 /** Interval between requests to a standby, in seconds. Its heartbeats show a new state immediately. */
@@ -71,11 +71,7 @@ export class PairStatusFeed {
   async current(ms = QUICK_MS_MAX): Promise<PairOverview> {
     const { own, clock } = this.#deps;
     // A machine that is off would never answer.
-    if (own().peer.state !== 'DEAD')
-      await Promise.race([
-        this.#fetchOther(QUICK_MS_MAX),
-        new Promise<void>((resolve) => clock.after(ms, resolve)),
-      ]);
+    if (own().peer.state !== 'DEAD') await withTimeout(clock, ms, this.#fetchOther(QUICK_MS_MAX));
     return this.#overview();
   }
 

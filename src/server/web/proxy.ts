@@ -9,7 +9,8 @@ import {
   type ApiRoute,
   type ApiRoutes,
 } from '../../admin/index.ts';
-import { otherServer, serves } from '../../core/pair/index.ts';
+import { otherServer } from '../../base/index.ts';
+import { serves } from '../../core/pair/index.ts';
 import { peerAdminClient } from '../peer-client.ts';
 import type { ServerContext } from '../context.ts';
 

@@ -2,8 +2,8 @@
  * Adds a Mosquitto broker's listeners, limits and access settings to the profiles of a pair. Everything else
  * stays the same.
  */
+import { otherServer, type ServerName } from '../../base/index.ts';
 import { isLoopbackHost, shortProfileText } from '../../profile/index.ts';
-import type { ServerName } from '../plan.ts';
 import type { MosquittoImport } from './mosquitto-import.ts';
 
 type Values = Readonly<Record<string, unknown>>;
@@ -27,7 +27,7 @@ export function importedProfileText(
   const isOneMachine = typeof peer['host'] === 'string' && isLoopbackHost(peer['host']);
   const portOf = (whose: ServerName, port: number): number =>
     port + (isOneMachine && whose === 'secondary' ? 100 : 0);
-  const other = server === 'primary' ? 'secondary' : 'primary';
+  const other = otherServer(server);
   const own: Record<string, unknown> = { ...sectionOf(values, 'listeners') };
   const peerSection: Record<string, unknown> = { ...peer };
   for (const [kind, listener] of Object.entries(listeners)) {

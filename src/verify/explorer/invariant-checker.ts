@@ -1,6 +1,5 @@
 /** Checks the invariants for every new world. The part of a server is only checked once. */
-import { required } from '../../base/index.ts';
-import type { ServerName } from '../../core/pair/index.ts';
+import { required, SERVERS, type ServerName } from '../../base/index.ts';
 import {
   protectedPair,
   commitsAlone,
@@ -38,7 +37,7 @@ export class InvariantChecker {
 
   /** Describes the violations of a world. */
   brokenIn(number: number): Readonly<{ statement: string; what: string }> | null {
-    for (const me of ['primary', 'secondary'] as const)
+    for (const me of SERVERS)
       for (const { statement, broken } of invariants) {
         const what = broken(this.#inputFor(number, me));
         if (what !== null) return { statement, what };

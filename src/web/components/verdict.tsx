@@ -1,9 +1,9 @@
 /** The verdict: the state of the pair in one word, with an icon that shows both servers: the primary on top. */
 import type { ComponentChildren, JSX } from 'preact';
+import type { ServerName } from '../../base/index.ts';
 import type { PairVerdict, PairCondition } from '../../core/verdict/index.ts';
 
 type Unit = 'full' | 'half' | 'cracked' | 'gone' | 'asked';
-type ServerName = 'primary' | 'secondary';
 
 /** The colour of each verdict, and what the sign shows for the active server and for the other one. */
 const STYLES: Readonly<Record<PairCondition, readonly [tone: string, active: Unit, other: Unit]>> = {
@@ -48,10 +48,7 @@ const UNITS: Readonly<Record<Unit, JSX.Element>> = {
   ),
 };
 
-function PairIcon({
-  word,
-  active,
-}: Readonly<{ word: PairCondition; active: ServerName }>): JSX.Element {
+function PairIcon({ word, active }: Readonly<{ word: PairCondition; active: ServerName }>): JSX.Element {
   const [, own, other] = STYLES[word];
   const [first, second] = active === 'primary' ? [own, other] : [other, own];
   return (

@@ -1,6 +1,7 @@
 /** The Now page: the state of the pair, both servers, and what to do now. */
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
+import { otherServer, SERVERS, type ServerName } from '../../base/index.ts';
 import { adviceFor } from '../../core/verdict/index.ts';
 import { LastDayCard } from '../last-day.tsx';
 import { TrafficCard } from '../traffic.tsx';
@@ -12,17 +13,7 @@ import { LongestQueuesCard } from '../longest-queues.tsx';
 import { NamedQueuesCard } from '../named-queues.tsx';
 import { Button, Dialog, FactList, Card, TwoColumns, VerdictBanner } from '../components/index.ts';
 import { whyForbidden } from '../session.ts';
-import {
-  receivedAt,
-  isStale,
-  now,
-  otherOf,
-  SERVERS,
-  latestPair,
-  type ServerName,
-  type PairResponse,
-  type ServerOverview,
-} from '../state.ts';
+import { receivedAt, isStale, now, latestPair, type PairResponse, type ServerOverview } from '../state.ts';
 import {
   clientsText,
   countText,
@@ -117,7 +108,7 @@ function takeoverText(status: ServerOverview | null, since: number): string | nu
 export function ServersCard({ pair }: Readonly<{ pair: PairResponse }>): JSX.Element {
   const isDialogOpen = useSignal(false);
   const active = activeIn(pair);
-  const next = otherOf(active);
+  const next = otherServer(active);
   return (
     <Card isStale={isStale.value}>
       <div class="pair">
@@ -150,7 +141,7 @@ function SwitchoverDialog({
 }: Readonly<{ pair: PairResponse; to: ServerName; close: () => void }>): JSX.Element {
   // Fixed when the dialog opens, because the pair may change while it is open.
   const target = useSignal(to).value;
-  const clients = pair[otherOf(target)]?.clients ?? 0;
+  const clients = pair[otherServer(target)]?.clients ?? 0;
   const run = async (): Promise<string | null> => {
     const report = await post('/switchover', { why: 'requested in the web console', to: target });
     return report.kind === 'done' ? null : report.why;
@@ -178,14 +169,14 @@ function whyNoSwitchover(pair: PairResponse, to: ServerName): string | null {
   if (role !== null) return role;
   const state = stateIn(pair, to);
   if (isStale.value) return 'Unavailable while the servers are not responding';
-  const absent = pair[otherOf(to)]?.peer.isStopped === true ? 'stopped' : 'not responding';
+  const absent = pair[otherServer(to)]?.peer.isStopped === true ? 'stopped' : 'not responding';
   if (state === null) return `Unavailable while the ${to} is ${absent}`;
   return state === 'PASSIVE' ? null : `Unavailable until the ${to} is ready`;
 }
 
 function ServerPanel({ name, pair }: Readonly<{ name: ServerName; pair: PairResponse }>): JSX.Element {
   const status = pair[name];
-  const other = pair[otherOf(name)];
+  const other = pair[otherServer(name)];
   const state = stateIn(pair, name);
   const absent = other?.peer.isStopped === true ? 'Stopped' : 'Not responding';
   const className = state === null ? 'silent' : isActive(state) ? 'serves' : '';

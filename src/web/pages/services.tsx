@@ -1,6 +1,7 @@
 /** Services, addresses, directories and alerts: what each server does with them. */
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren, JSX } from 'preact';
+import { otherServer, SERVERS, type ServerName } from '../../base/index.ts';
 import { activeIn } from '../active.ts';
 import type { ResponseTo } from '../responses.ts';
 import { get, post } from '../api.ts';
@@ -13,15 +14,7 @@ import {
   PageTitle,
   type TableColumn,
 } from '../components/index.ts';
-import {
-  isStale,
-  otherOf,
-  SERVERS,
-  latestPair,
-  type ServerName,
-  type PairResponse,
-  type ServerOverview,
-} from '../state.ts';
+import { isStale, latestPair, type PairResponse, type ServerOverview } from '../state.ts';
 import { usePolling } from '../use-polling.ts';
 import { localDateText } from '../format.ts';
 
@@ -160,7 +153,7 @@ const COMMANDS = {
 
 function ServiceButton({ row, pair }: Readonly<{ row: Row<Service>; pair: PairResponse }>): JSX.Element {
   const active = activeIn(pair);
-  const other = otherOf(active);
+  const other = otherServer(active);
   const type = RUNNING.includes(row[active]?.state)
     ? 'stop'
     : RUNNING.includes(row[other]?.state)

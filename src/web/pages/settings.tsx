@@ -2,9 +2,10 @@
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { useEffect } from 'preact/hooks';
+import { SERVERS, type ServerName } from '../../base/index.ts';
 import { Button, SearchField, Select, Card, PageTitle } from '../components/index.ts';
 import { whyForbidden } from '../session.ts';
-import { SERVERS, latestPair, type ServerName } from '../state.ts';
+import { latestPair } from '../state.ts';
 import { asSentence } from '../format.ts';
 import {
   edits,

@@ -2,8 +2,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { AdminError, type AdminClient, type ServerStatus } from '../../../src/admin/index.ts';
-import { bytesText } from '../../../src/base/index.ts';
-import { costOfStop, timeOfDay, verdict } from '../../../src/core/verdict/index.ts';
+import { bytesText, timeOfDay } from '../../../src/base/index.ts';
+import { costOfStop, verdict } from '../../../src/core/verdict/index.ts';
 import { exitReasonOf, pairStatus, quickPairStatus } from '../../../src/cli/status/status.ts';
 import { statusScreen } from '../../../src/cli/status/status-screen.ts';
 import { epoch, seq } from '../../../src/core/pair/index.ts';

@@ -3,6 +3,7 @@
  * §2 Resume; REASONS.md A12, C2, F5.
  */
 import { expect, test } from 'vitest';
+import type { ServerName } from '../../../src/base/index.ts';
 import {
   claimId,
   epoch,
@@ -16,7 +17,6 @@ import {
   version,
   type Hello,
   type PairFact,
-  type ServerName,
   type StateName,
   type StateReport,
 } from '../../../src/core/pair/index.ts';

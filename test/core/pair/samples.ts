@@ -1,4 +1,5 @@
 /** Stores, records and hellos for the tests of the rules. Each test changes only what it is about. */
+import type { ServerName } from '../../../src/base/index.ts';
 import {
   claimId,
   epoch,
@@ -17,7 +18,6 @@ import {
   type PairFact,
   type PairOptions,
   type PairStep,
-  type ServerName,
   type ReplicationSession,
   type ShareReading,
   type StateReport,

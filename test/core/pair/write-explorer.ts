@@ -4,7 +4,8 @@
  * start again with a new block file. Parts of the rule can be left out, to check that the exploration then
  * finds an error. Source: PROTOCOL.md §2 Write, Keeper.
  */
-import { otherServer, hold, version, type ServerName, type Version } from '../../../src/core/pair/index.ts';
+import { otherServer, type ServerName } from '../../../src/base/index.ts';
+import { hold, version, type Version } from '../../../src/core/pair/index.ts';
 import {
   combineCopies,
   readShare,

@@ -4,7 +4,8 @@
  * Source: PROTOCOL.md §2 Write; REASONS.md A5, W1, W3.
  */
 import { expect, test } from 'vitest';
-import { hold, version, type ServerName } from '../../../src/core/pair/index.ts';
+import type { ServerName } from '../../../src/base/index.ts';
+import { hold, version } from '../../../src/core/pair/index.ts';
 import { emptyContent, type BlockReading } from '../../../src/core/pair/record.ts';
 import {
   beginWrite,

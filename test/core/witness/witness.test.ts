@@ -1,6 +1,7 @@
 /** The decisions of a witness and of its keeper, step by step. Source: PROTOCOL.md §2 Write, Keeper. */
 import { expect, test } from 'vitest';
-import { epoch, seq, version, type ServerName } from '../../../src/core/pair/index.ts';
+import type { ServerName } from '../../../src/base/index.ts';
+import { epoch, seq, version } from '../../../src/core/pair/index.ts';
 import {
   decodeWitnessCopy,
   encodeWitnessCopy,

@@ -5,6 +5,7 @@
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
+import type { ServerName } from '../../../src/base/index.ts';
 import {
   epoch,
   hold,
@@ -14,7 +15,6 @@ import {
   type Hold,
   type JournalEnd,
   type RecordDraft,
-  type ServerName,
   type ShareReading,
   type Version,
 } from '../../../src/core/pair/index.ts';

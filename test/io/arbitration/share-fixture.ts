@@ -2,8 +2,7 @@
 import { mkdir, mkdtemp, open, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { Clock, Log, LogLine } from '../../../src/base/index.ts';
-import type { ServerName } from '../../../src/core/pair/index.ts';
+import type { Clock, Log, LogLine, ServerName } from '../../../src/base/index.ts';
 import { COPY_BYTES } from '../../../src/core/pair/record.ts';
 import { KeeperArbiter } from '../../../src/io/arbitration/index.ts';
 import { scaledTimeout } from '../../support/timeout-scale.ts';

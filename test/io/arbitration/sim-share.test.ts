@@ -3,7 +3,8 @@
  * Write, Keeper.
  */
 import { expect, test } from 'vitest';
-import { version, type ServerName } from '../../../src/core/pair/index.ts';
+import type { ServerName } from '../../../src/base/index.ts';
+import { version } from '../../../src/core/pair/index.ts';
 import type { Arbiter } from '../../../src/ports/index.ts';
 import { SimClock } from '../../../src/verify/simulator/time/sim-clock.ts';
 import { createSimArbiter } from '../../../src/verify/simulator/share/sim-arbiter.ts';

@@ -5,7 +5,8 @@
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
-import { hold, version, type ServerName, type Version } from '../../../src/core/pair/index.ts';
+import type { ServerName } from '../../../src/base/index.ts';
+import { hold, version, type Version } from '../../../src/core/pair/index.ts';
 import { readShare, versionOf } from '../../../src/core/pair/record.ts';
 import { ShareFiles } from '../../../src/io/arbitration/share-files.ts';
 import { runWrite, type WriteFiles } from '../../../src/io/arbitration/write-run.ts';

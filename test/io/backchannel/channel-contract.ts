@@ -2,7 +2,8 @@
  * The requirements for every `Channel`, for the real one and the simulated one. Source: src/ports/channel.ts.
  */
 import { expect, onTestFinished, test } from 'vitest';
-import type { Frame, ServerName } from '../../../src/core/pair/index.ts';
+import type { ServerName } from '../../../src/base/index.ts';
+import type { Frame } from '../../../src/core/pair/index.ts';
 import type { Channel, ChannelEvents } from '../../../src/ports/index.ts';
 import { beat, entriesFrame, sampleFrames } from '../../support/samples/frames.ts';
 

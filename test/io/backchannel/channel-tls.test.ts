@@ -4,7 +4,8 @@
  */
 import { expect, onTestFinished, test } from 'vitest';
 import { WebSocket } from 'ws';
-import { incarnation, type ServerName } from '../../../src/core/pair/index.ts';
+import type { ServerName } from '../../../src/base/index.ts';
+import { incarnation } from '../../../src/core/pair/index.ts';
 import type { WsChannelDeps } from '../../../src/io/backchannel/index.ts';
 import {
   respondToChallenge,

@@ -1,6 +1,12 @@
 /** Real channels on loopback for tests: free ports, a recorded log, and waiting for any event or log line. */
-import type { Cancel, Clock, LogLine } from '../../../src/base/index.ts';
-import { incarnation, otherServer, type ServerName } from '../../../src/core/pair/index.ts';
+import {
+  otherServer,
+  type Cancel,
+  type Clock,
+  type LogLine,
+  type ServerName,
+} from '../../../src/base/index.ts';
+import { incarnation } from '../../../src/core/pair/index.ts';
 import { WsChannel, type WsChannelDeps } from '../../../src/io/backchannel/index.ts';
 import { SystemClock, SystemRandom } from '../../../src/io/system/index.ts';
 import { freePort } from '../../support/free-ports.ts';

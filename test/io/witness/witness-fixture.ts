@@ -2,8 +2,7 @@
 import { cp, mkdir, mkdtemp, open, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { LogLine } from '../../../src/base/index.ts';
-import type { ServerName } from '../../../src/core/pair/index.ts';
+import type { LogLine, ServerName } from '../../../src/base/index.ts';
 import type { WitnessAccess } from '../../../src/io/witness-client/index.ts';
 import { pairDirectory } from '../../../src/io/witness/directory.ts';
 import {

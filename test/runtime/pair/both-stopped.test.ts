@@ -3,7 +3,7 @@
  * the record names it or not. Source: PROTOCOL.md §2 Stop; REASONS.md J1 to J4.
  */
 import { expect, test } from 'vitest';
-import { otherServer, type ServerName } from '../../../src/core/pair/index.ts';
+import { otherServer, type ServerName } from '../../../src/base/index.ts';
 import {
   firstRelease,
   CURRENT_RELEASE,

@@ -4,7 +4,8 @@
  * C1, C2, A12.
  */
 import { expect, test } from 'vitest';
-import { otherServer, type Version } from '../../../src/core/pair/index.ts';
+import { otherServer } from '../../../src/base/index.ts';
+import type { Version } from '../../../src/core/pair/index.ts';
 import { defaultTiming as timing } from '../../../src/verify/simulator/pair/sim-pair.ts';
 import { LONG_MS, TestPair } from '../../support/memory/test-pair.ts';
 

@@ -1,10 +1,9 @@
 /** Commands for clients, time and the contents of stores. */
+import { SERVERS, type ServerName } from '../../../src/base/index.ts';
 import type { Command } from './command.ts';
 import { line } from './logs.ts';
 import { copyIn, storesText } from './dumps.ts';
 import { LONG_MS, ScenarioFailure, type Scene } from './scene.ts';
-import type { ServerName } from '../../../src/core/pair/index.ts';
-import { SERVERS } from '../../../src/verify/simulator/pair/sim-pair.ts';
 
 export const clientCommands: readonly Command[] = [
   // The start of most scenarios: both servers started, ACTIVE/PASSIVE, and clients connected. The output

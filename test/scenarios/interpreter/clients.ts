@@ -2,7 +2,7 @@
  * The clients of a scenario: a publisher that numbers its messages and repeats each until it is acknowledged,
  * and consumers of everything. The checkers use their records (`verify/simulator/clients/traffic.ts`).
  */
-import type { ServerName } from '../../../src/core/pair/index.ts';
+import type { ServerName } from '../../../src/base/index.ts';
 import { SimClient, type SimClientDeps } from '../../../src/verify/simulator/clients/sim-client.ts';
 import type { ConsumerLog, SentMessage, SimTraffic } from '../../../src/verify/simulator/clients/traffic.ts';
 import { SimRandom } from '../../../src/verify/simulator/time/sim-random.ts';

@@ -3,8 +3,7 @@
  * matches `crash primary`. The results of a command are printed. If a command requires something that is not
  * true, the scenario fails.
  */
-import type { ServerName } from '../../../src/core/pair/index.ts';
-import { SERVERS } from '../../../src/verify/simulator/pair/sim-pair.ts';
+import { SERVERS, type ServerName } from '../../../src/base/index.ts';
 import { ScenarioFailure, type Scene } from './scene.ts';
 
 export type Command = Readonly<

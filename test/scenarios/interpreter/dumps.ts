@@ -2,15 +2,14 @@
  * Prints the record, the blocks or the stores, with one line for each. Identifiers get names in the order in
  * which they first appear.
  */
+import { SERVERS, type ServerName } from '../../../src/base/index.ts';
 import {
   COPY_BYTES,
   decodeBlock,
   isNewer,
   stampText,
   type ArbitrationRecord,
-  type ServerName,
 } from '../../../src/core/pair/index.ts';
-import { SERVERS } from '../../../src/verify/simulator/pair/sim-pair.ts';
 import { line } from './logs.ts';
 import type { Scene } from './scene.ts';
 

@@ -1,9 +1,9 @@
 /** Requirements that must hold even if a transcript is updated. If one is not met, the scenario fails. */
+import { SERVERS } from '../../../src/base/index.ts';
 import { areLike, isAllDelivered } from './client-commands.ts';
 import type { Command } from './command.ts';
 import { copyIn, storesEqual } from './dumps.ts';
 import { LONG_MS, ScenarioFailure, type Scene } from './scene.ts';
-import { SERVERS } from '../../../src/verify/simulator/pair/sim-pair.ts';
 
 export const expectations: readonly Command[] = [
   {

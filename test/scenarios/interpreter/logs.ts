@@ -3,9 +3,7 @@
  * changes of state, its warnings and errors, and when it considers its peer DEAD. Debug lines are omitted,
  * and so are lines about the other server's changes.
  */
-import type { LogLine } from '../../../src/base/index.ts';
-import type { ServerName } from '../../../src/core/pair/index.ts';
-import { SERVERS } from '../../../src/verify/simulator/pair/sim-pair.ts';
+import { SERVERS, type LogLine, type ServerName } from '../../../src/base/index.ts';
 
 const NAME_WIDTH = 11;
 /** For example `primary    ACTIVE (from ACTIVE_SYNC): the record names both`. */

@@ -2,7 +2,7 @@
  * Manipulates a server's view for one scenario: it can see another share, or get damaged frames. Both use
  * plants (`verify/simulator/pair/plant.ts`), so the shipped parts are unaware of them.
  */
-import type { ServerName } from '../../../src/core/pair/index.ts';
+import type { ServerName } from '../../../src/base/index.ts';
 import type { Frame } from '../../../src/core/pair/index.ts';
 import type { Channel } from '../../../src/ports/index.ts';
 import type { Plant } from '../../../src/verify/simulator/pair/plant.ts';

@@ -3,19 +3,14 @@
  * and the checkers, which watch constantly. If a guarantee is broken, the scenario fails, unless its text has
  * said before that it goes beyond the guarantees.
  */
-import { required } from '../../../src/base/index.ts';
-import { serves, type PairOptions, type ServerName } from '../../../src/core/pair/index.ts';
+import { required, SERVERS, type ServerName } from '../../../src/base/index.ts';
+import { serves, type PairOptions } from '../../../src/core/pair/index.ts';
 import { allCheckers, LATE, type Checker } from '../../../src/verify/simulator/checkers/index.ts';
 import { SimTraffic } from '../../../src/verify/simulator/clients/traffic.ts';
 import { nothingPlanted, type Plant } from '../../../src/verify/simulator/pair/plant.ts';
 import type { StoreContent } from '../../../src/verify/simulator/disk/sim-disk.ts';
 import type { SimMachine } from '../../../src/verify/simulator/pair/sim-machine.ts';
-import {
-  defaultTiming,
-  SERVERS,
-  SimPair,
-  type LockKind,
-} from '../../../src/verify/simulator/pair/sim-pair.ts';
+import { defaultTiming, SimPair, type LockKind } from '../../../src/verify/simulator/pair/sim-pair.ts';
 import type { ServerCore } from '../../../src/runtime/server/index.ts';
 import { clientDeps, listOf, ScenarioConsumer, ScenarioPublisher } from './clients.ts';
 import { Logs, line } from './logs.ts';

@@ -1,6 +1,6 @@
 /** Faults of the servers, their disks and stores, and commands of their operators. */
-import { required } from '../../../src/base/index.ts';
-import { mayForce, type ServerName } from '../../../src/core/pair/index.ts';
+import { required, type ServerName } from '../../../src/base/index.ts';
+import { mayForce } from '../../../src/core/pair/index.ts';
 import type { StoreContent } from '../../../src/verify/simulator/disk/sim-disk.ts';
 import { JournalContent } from '../../../src/verify/simulator/disk/journal-content.ts';
 import { StateContent } from '../../../src/verify/simulator/disk/state-content.ts';

@@ -5,8 +5,8 @@
 import { appendFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Page } from 'playwright-core';
+import type { ServerName } from '../../../src/base/index.ts';
 import { eventLine } from '../../../src/core/events/index.ts';
-import type { ServerName } from '../../../src/core/pair/index.ts';
 import type { PairUnderTest } from '../processes/pair.ts';
 
 export type FirstLoad = Readonly<{

@@ -1,7 +1,7 @@
 /** A real browser for tests of the web console. */
 import type { Browser, Page } from 'playwright-core';
 import { onTestFinished } from 'vitest';
-import type { ServerName } from '../../../src/core/pair/index.ts';
+import type { ServerName } from '../../../src/base/index.ts';
 import { openChromium, saveScreenshot } from './chromium.ts';
 import type { PairUnderTest } from '../processes/pair.ts';
 

@@ -4,7 +4,7 @@
  * checker in the tests of other projects.
  */
 import mqtt, { type IClientOptions, type MqttClient } from 'mqtt';
-import type { ServerName } from '../../../src/core/pair/index.ts';
+import type { ServerName } from '../../../src/base/index.ts';
 import type { PairUnderTest } from '../processes/pair.ts';
 
 const TOPIC = 'orders';

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { IClientOptions } from 'mqtt';
 import { onTestFinished } from 'vitest';
-import type { ServerName } from '../../../src/core/pair/index.ts';
+import type { ServerName } from '../../../src/base/index.ts';
 import type { LISTENERS, PairUnderTest } from '../processes/pair.ts';
 import { ClientProcess } from '../processes/client-process.ts';
 import { nssWrapper, pythonWithPaho } from '../machines/tools.ts';

@@ -6,7 +6,7 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 import { createInterface } from 'node:readline';
-import { otherServer, type ServerName } from '../../../src/core/pair/index.ts';
+import { otherServer, type ServerName } from '../../../src/base/index.ts';
 import type { PairUnderTest } from '../processes/pair.ts';
 
 type Line = Readonly<{ dialler: ServerName; near: Socket; far: Socket }>;

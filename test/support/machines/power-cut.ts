@@ -2,13 +2,12 @@
  * A pair on two machines whose power can be cut, for tests and benchmarks. The machines are network namespaces on one
  * switch, and a further one is for clients. Needs root.
  */
-import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
-import { otherServer, type ServerName } from '../../../src/core/pair/index.ts';
-import { addHostedPair, witnessKey } from '../../../src/io/witness/index.ts';
+import { otherServer, type ServerName } from '../../../src/base/index.ts';
 import { persistentMachine, plug, createSwitch, type Machine, type Plugged } from './network-namespace.ts';
-import { SECRET, type PairUnderTest } from '../processes/pair.ts';
+import type { PairUnderTest } from '../processes/pair.ts';
 import { ClientProcess, type RegisterCleanUp } from '../processes/client-process.ts';
+import { witnessSettings, WitnessUnderTest } from '../processes/witness-process.ts';
 
 export const HOSTS = { primary: '10.77.0.2', secondary: '10.77.0.3' } as const;
 export const FLOATING = { four: '10.77.0.10', six: 'fd77::10' } as const;
@@ -101,15 +100,10 @@ export class PowerCutSite {
 
   /** Returns the settings for the servers. */
   async #startWitness(): Promise<string[]> {
-    const directory = join(this.pair.home, 'witness');
-    await addHostedPair(directory, { name: 'site', key: witnessKey(SECRET) });
-    const place = ['--directory', directory, '--host', SWITCH, '--port', String(WITNESS_PORT)];
-    const serve = [process.execPath, this.pair.hosts.primary.main, 'witness', 'serve', ...place];
-    await this.run(this.machines.switch, serve).waitForLine(String(WITNESS_PORT));
-    return [
-      ...['pair.name=site', 'lock.kind=witness', 'lock.file='],
-      ...[`lock.at=${SWITCH}:${WITNESS_PORT}`, `gateway.port=${WITNESS_PORT}`],
-    ];
+    const witness = new WitnessUnderTest(this.pair, WITNESS_PORT, SWITCH);
+    await witness.createDirectory();
+    await this.run(this.machines.switch, witness.command).waitForLine(String(WITNESS_PORT));
+    return witnessSettings(WITNESS_PORT, SWITCH);
   }
 }
 

@@ -6,7 +6,7 @@ import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdir, statfs } from 'node:fs/promises';
 import { onTestFinished } from 'vitest';
-import type { ServerName } from '../../../src/core/pair/index.ts';
+import type { ServerName } from '../../../src/base/index.ts';
 import type { PairUnderTest } from '../processes/pair.ts';
 
 export const canMount = spawnSync('unshare', ['--mount', 'true']).status === 0;

@@ -1,6 +1,5 @@
 /** Two simulated servers for tests, with their logs, and a client whose acknowledgements the test checks. */
-import type { LogLine } from '../../../src/base/index.ts';
-import type { ServerName } from '../../../src/core/pair/index.ts';
+import type { LogLine, ServerName } from '../../../src/base/index.ts';
 import { SimClient, type SimDelivery } from '../../../src/verify/simulator/clients/sim-client.ts';
 import { SimPair, type SimPairOptions } from '../../../src/verify/simulator/pair/sim-pair.ts';
 import { SimRandom } from '../../../src/verify/simulator/time/sim-random.ts';

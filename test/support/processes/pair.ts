@@ -9,13 +9,9 @@ import { mkdir, mkdtemp, readdir, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join, relative } from 'node:path';
 import { AdminClient, type ServerStatus } from '../../../src/admin/index.ts';
+import type { ServerName } from '../../../src/base/index.ts';
 import type { Endpoints, ServerClient } from '../../../src/server/index.ts';
-import {
-  pairOptions,
-  SHORT_TIMEOUTS,
-  type ServerName,
-  type StateName,
-} from '../../../src/core/pair/index.ts';
+import { pairOptions, SHORT_TIMEOUTS, type StateName } from '../../../src/core/pair/index.ts';
 import { scaledTimeout } from '../timeout-scale.ts';
 import { freePorts } from '../free-ports.ts';
 

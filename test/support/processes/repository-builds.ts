@@ -7,7 +7,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { expect } from 'vitest';
-import { otherServer, type ServerName } from '../../../src/core/pair/index.ts';
+import { otherServer, type ServerName } from '../../../src/base/index.ts';
 import { contents, directoryOf, pairWithRepository, repositoriesOn } from './repository-pair.ts';
 import type { PairUnderTest } from './pair.ts';
 

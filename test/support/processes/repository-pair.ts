@@ -1,7 +1,7 @@
 /** A pair that keeps the directory `scripts` in sync, and the contents of its two copies. */
 import { mkdir, readdir, readFile, rename, unlink, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import type { ServerName } from '../../../src/core/pair/index.ts';
+import type { ServerName } from '../../../src/base/index.ts';
 import type { PairUnderTest } from './pair.ts';
 import { freshPair } from './traffic.ts';
 

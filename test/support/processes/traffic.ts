@@ -3,7 +3,7 @@
  * at the end. Everything is removed after the test.
  */
 import { expect, onTestFinished } from 'vitest';
-import type { ServerName } from '../../../src/core/pair/index.ts';
+import type { ServerName } from '../../../src/base/index.ts';
 import { connected, checkDelivery, Publisher, Subscriber } from '../clients/mqtt-js.ts';
 import { PairUnderTest } from './pair.ts';
 

@@ -3,8 +3,7 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { required } from '../../../src/base/index.ts';
-import type { ServerName } from '../../../src/core/pair/index.ts';
+import { required, type ServerName } from '../../../src/base/index.ts';
 import { addHostedPair, requestWitnessInfo, witnessKey } from '../../../src/io/witness/index.ts';
 import { SECRET, type PairUnderTest } from './pair.ts';
 
@@ -34,19 +33,26 @@ export class WitnessUnderTest {
     return required(this.#process?.pid, 'a running witness');
   }
 
-  /** Starts with a directory that has the pair and nothing else. */
-  async startEmpty(): Promise<void> {
+  /** The command line, for a test that starts the witness on another machine. */
+  get command(): [string, ...string[]] {
+    const place = ['--directory', this.directory, '--host', this.#host, '--port', String(this.port)];
+    return [process.execPath, this.#pair.hosts.primary.main, 'witness', 'serve', ...place];
+  }
+
+  /** Creates a directory that has the pair and nothing else. */
+  async createDirectory(): Promise<void> {
     await rm(this.directory, { recursive: true, force: true });
     await addHostedPair(this.directory, PAIR);
+  }
+
+  async startEmpty(): Promise<void> {
+    await this.createDirectory();
     await this.start();
   }
 
   async start(): Promise<void> {
-    const { main } = this.#pair.hosts.primary;
-    const place = ['--directory', this.directory, '--host', this.#host, '--port', String(this.port)];
-    this.#process = spawn(process.execPath, [main, 'witness', 'serve', ...place], {
-      stdio: ['ignore', 'ignore', 'inherit'],
-    });
+    const [program, ...args] = this.command;
+    this.#process = spawn(program, args, { stdio: ['ignore', 'ignore', 'inherit'] });
     await this.#pair.until('the witness', () => this.#summary());
   }
 

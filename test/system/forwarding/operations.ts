@@ -1,7 +1,7 @@
 /** What an operator sees of the forwards of a pair, and what a test does to that pair. */
 import { onTestFinished } from 'vitest';
+import { otherServer, type ServerName } from '../../../src/base/index.ts';
 import { parseEvents, type EventFields } from '../../../src/core/events/index.ts';
-import { otherServer, type ServerName } from '../../../src/core/pair/index.ts';
 import { readEventFile } from '../../../src/io/events/index.ts';
 import type { ForwardReport } from '../../../src/core/verdict/index.ts';
 import { scaledTimeout } from '../../support/timeout-scale.ts';

@@ -1,7 +1,7 @@
 /** Scenarios in which the pair or its line fails while a site forwards. */
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import { otherServer, type ServerName } from '../../../src/core/pair/index.ts';
+import { otherServer, type ServerName } from '../../../src/base/index.ts';
 import { connect, connected, checkDelivery, type Publisher } from '../../support/clients/mqtt-js.ts';
 import { RemoteSubscriber } from '../../support/servers/remote-mosquitto.ts';
 import {

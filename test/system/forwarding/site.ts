@@ -5,7 +5,7 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import type { ServerName } from '../../../src/core/pair/index.ts';
+import type { ServerName } from '../../../src/base/index.ts';
 import { startDatabase, type Database } from '../../support/servers/database.ts';
 import { scaledTimeout } from '../../support/timeout-scale.ts';
 import { checkDelivery, type Publisher } from '../../support/clients/mqtt-js.ts';

@@ -9,7 +9,8 @@ import { pbkdf2Sync } from 'node:crypto';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import mqtt, { type IClientOptions, type IPublishPacket, type MqttClient } from 'mqtt';
-import type { ServerName, StoreFormats } from '../../../src/core/pair/index.ts';
+import type { ServerName } from '../../../src/base/index.ts';
+import type { StoreFormats } from '../../../src/core/pair/index.ts';
 import { connected } from '../../support/clients/mqtt-js.ts';
 import type { PairUnderTest } from '../../support/processes/pair.ts';
 

@@ -4,10 +4,10 @@
  * §2 Formats.
  */
 import { expect, test } from 'vitest';
-import type { Frame, ServerName, StoreFormats } from '../../../src/core/pair/index.ts';
+import type { Frame, StoreFormats } from '../../../src/core/pair/index.ts';
 import { FORMATS, QUEUE_FORMATS } from '../../../src/core/pair/index.ts';
 import { keyValuesIn, putKeyValue } from '../../../src/core/replication/index.ts';
-import { ByteWriter } from '../../../src/base/index.ts';
+import { ByteWriter, type ServerName } from '../../../src/base/index.ts';
 import type { Channel } from '../../../src/ports/index.ts';
 import {
   firstRelease,

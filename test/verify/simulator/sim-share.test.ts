@@ -3,7 +3,8 @@
  * exclude. Source: PROTOCOL.md §2 Write, Keeper; REASONS.md A5.
  */
 import { expect, test } from 'vitest';
-import { epoch, seq, version, type ServerName } from '../../../src/core/pair/index.ts';
+import type { ServerName } from '../../../src/base/index.ts';
+import { epoch, seq, version } from '../../../src/core/pair/index.ts';
 import type { Arbiter } from '../../../src/ports/index.ts';
 import { SimClock } from '../../../src/verify/simulator/time/sim-clock.ts';
 import { createSimArbiter } from '../../../src/verify/simulator/share/sim-arbiter.ts';

@@ -18,7 +18,7 @@
  * as soon as it has no message left that anything will look for.
  *
  *     CHANGED   `DurableQueue` has it among its changed pages; `changedIn` is the next checkpoint
- *     TAKEN     `Ledger` waits for the checkpoint that `changedIn` names; `isStored`, and `isClosed` if it is not small
+ *     TAKEN     `CheckpointTracker` waits for the checkpoint that `changedIn` names; `isStored`, and `isClosed` if it is not small
  *     CACHED    `PageCache` may drop it; a page at the end of a long queue skips this state
  */
 import { required } from '../../../base/index.ts';
@@ -36,7 +36,7 @@ export class QueuePage {
   live = 0;
   /** Lower numbers are stored by a checkpoint, were packed for the next one, or were settled before that. */
   freshFrom: number;
-  /** What the page counts for in `Ledger.freshBytes`, if it was packed before a checkpoint took it. */
+  /** What the page counts for in `CheckpointTracker.freshBytes`, if it was packed before a checkpoint took it. */
   freshBytes = 0;
   /** True if the stored state has a key for the page, or will have one after the checkpoint in progress. */
   isStored = false;

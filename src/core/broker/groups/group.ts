@@ -23,7 +23,7 @@ import { deliveryOf, NO_IDS, type QueuedQos } from '../operations/delivery.ts';
 import { type Message, NO_OP_ID, type OpId } from '../operations/message.ts';
 import type { QueueBounds } from '../operations/queue-bounds.ts';
 import { subscriptionKey, type SharedFilter, type Subscription } from '../operations/subscription.ts';
-import { Dispatcher, type DealerContext, type DispatchableGroup } from '../queues/dispatcher.ts';
+import { Dispatcher, type DispatcherContext, type DispatchableGroup } from '../queues/dispatcher.ts';
 import { DurableQueue } from '../queues/durable-queue.ts';
 import type { LocalQueues } from '../queues/local-queues.ts';
 import { dropReason, isFullFor, makeSpace } from '../queues/overflow.ts';
@@ -33,7 +33,7 @@ import type { Session } from '../sessions/session.ts';
 import { DurableGroup, type StoredGroup } from './durable-group.ts';
 
 /** The dependencies of a group. */
-export interface GroupContext extends DealerContext {
+export interface GroupContext extends DispatcherContext {
   readonly checkpoints: CheckpointTracker;
   readonly locals: LocalQueues;
   /** Called when the group's durable queue begins. */

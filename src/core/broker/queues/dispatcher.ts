@@ -64,7 +64,7 @@ export interface DispatchableGroup {
 }
 
 /** Receives a dispatcher's notifications of new work. */
-export interface DealerContext {
+export interface DispatcherContext {
   readonly drops: DropCounter;
   /** The member has something new to deliver. */
   ready(member: GroupMember): void;
@@ -81,7 +81,7 @@ type Assignment = Readonly<{ member: GroupMember; delivery: Delivery }>;
 
 export class Dispatcher implements DeliveryOwner {
   readonly #group: DispatchableGroup;
-  readonly #context: DealerContext;
+  readonly #context: DispatcherContext;
   /** Members connected to this server. The next in turn for QoS 0 comes first. */
   readonly #attached = new Map<GroupMember, Consumer>();
   /** Connected members that may have capacity. The next in turn comes first. */
@@ -98,7 +98,7 @@ export class Dispatcher implements DeliveryOwner {
   /** Numbers in the local queue that are being moved to the durable one, in order. */
   #migrating: number[] = [];
 
-  constructor(group: DispatchableGroup, context: DealerContext) {
+  constructor(group: DispatchableGroup, context: DispatcherContext) {
     this.#group = group;
     this.#context = context;
   }

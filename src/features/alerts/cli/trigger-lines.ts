@@ -2,11 +2,11 @@
 import type { ResponseOf } from '../../../cli/target-options.ts';
 
 export type TriggersListing = ResponseOf<'GET /triggers'>;
-import { dateText } from '../../../base/index.ts';
+import { dateText, type ServerName } from '../../../base/index.ts';
 import { wrapLines, WIDTH } from '../../../cli/terminal/wrap.ts';
 
 /** Null if a server is not responding, or runs a release without this list. */
-export type BothTriggerListings = Readonly<Record<'primary' | 'secondary', TriggersListing | null>>;
+export type BothTriggerListings = Readonly<Record<ServerName, TriggersListing | null>>;
 
 type Row = TriggersListing['triggers'][number];
 type MethodRow = Row['ways'][number];

@@ -2,7 +2,7 @@
 import type { Command } from 'commander';
 import { MUTE_MS_MAX } from '../core/index.ts';
 import { sendToActive, readFromBoth, printRefusal } from '../../../cli/access/active-server.ts';
-import { dateText } from '../../../base/index.ts';
+import { dateText, type ServerName } from '../../../base/index.ts';
 import { parseTimeSpan } from '../../../cli/terminal/duration.ts';
 import { exitCode } from '../../../cli/exit-codes.ts';
 import { jsonText } from '../../../cli/terminal/json-text.ts';
@@ -10,7 +10,6 @@ import {
   clientsOf,
   ownServerCommand,
   profileOf,
-  type ServerName,
   type TargetOptions,
   type BodyOf,
 } from '../../../cli/target-options.ts';

@@ -1,9 +1,9 @@
 /**
  * Alerts: decides which event is reported to whom, when, and with which text. No side effects; the runtime sends them.
  */
-export { AlertPolicy,    } from './alert-policy.ts';
+export { AlertPolicy } from './alert-policy.ts';
 export { escapeEventMarkup, escapeMarkup } from './escape-markup.ts';
-export { triggerConditionText, recipientOf, exactDurationText } from './summary.ts';
+export { triggerConditionText, recipientOf } from './summary.ts';
 export { MUTE_MS_MAX, MUTES_KEY, parseMutes, mutesText, type Mute, type Mutes } from './mutes.ts';
 export {
   EMPTY_TRIGGER_RECORD,
@@ -20,4 +20,4 @@ export {
   type AlertMethod,
 } from './pending-alert.ts';
 export { renderTemplate, singleLine, type TemplateFields } from './template.ts';
-export { alertFieldsOf,  } from './alert-text.ts';
+export { alertFieldsOf } from './alert-text.ts';

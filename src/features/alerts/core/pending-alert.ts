@@ -59,7 +59,7 @@ export function parseTriggerRecord(text: string): TriggerRecord | null {
       memory,
       owed,
       arrivals = {},
-    } = JSON.parse(text) as Omit<TriggerRecord, 'arrivals'> & Readonly<{ arrivals?: AlertResults }>; // Written by `recordText`, maybe in another release. Checked below.
+    } = JSON.parse(text) as Omit<TriggerRecord, 'arrivals'> & Readonly<{ arrivals?: AlertResults }>; // Written by `triggerRecordText`, maybe in another release. Checked below.
     if (!owed.every(({ way, id }) => ALERT_METHODS.includes(way) && typeof id === 'string')) return null;
     const last = memory.last === null ? null : requiredEvent(memory.last);
     return {

@@ -2,7 +2,7 @@
  * Summarises a trigger and its recipients in a few words. Many people can read the list, so it shows no part of an
  * address or command that could be secret.
  */
-import type { Condition } from '../../../base/index.ts';
+import { exactDurationText, type Condition } from '../../../base/index.ts';
 import type { AlertMethod } from './pending-alert.ts';
 import type { Trigger } from './trigger-options.ts';
 
@@ -22,20 +22,6 @@ function describeCondition(condition: Condition): string {
   }
   if ('above' in condition) return `above ${condition.above}`;
   return 'below' in condition ? `below ${condition.below}` : `like ${condition.matches}`;
-}
-
-const UNITS = [
-  [86_400_000, 'd'],
-  [3_600_000, 'h'],
-  [60_000, 'min'],
-  [1_000, 's'],
-  [1, 'ms'],
-] as const;
-
-/** Uses the largest unit that gives a whole number, for example `90 min`. */
-export function exactDurationText(ms: number): string {
-  const [size, unit] = UNITS.find(([one]) => ms >= one && ms % one === 0) ?? [1, 'ms'];
-  return `${ms / size} ${unit}`;
 }
 
 /** Chat programs have a secret in the path of the URL, and SMS gateways get theirs as an argument. */

@@ -5,6 +5,7 @@
  */
 import type { Cancel, Clock } from '../../../base/index.ts';
 import { eventTypes, type EventPayload, type PairEvent } from '../../../core/events/index.ts';
+import { withTimeout } from '../../../ports/index.ts';
 import {
   triggerConditionText,
   alertFieldsOf,
@@ -229,10 +230,8 @@ export class AlertCoordinator {
     const timedOut = { kind: 'failed', why: TEST_TIMEOUT_TEXT } as const;
     return Promise.all(
       sampleAlerts(name, trigger, clock.wall()).map(async (alert) => {
-        const timeout = new Promise<SendResult>((settle) =>
-          clock.after(TEST_TIMEOUT_MS, () => settle(timedOut)),
-        );
-        return { way: alert.way, delivery: await Promise.race([this.#send(name, trigger, alert), timeout]) };
+        const delivery = await withTimeout(clock, TEST_TIMEOUT_MS, () => this.#send(name, trigger, alert));
+        return { way: alert.way, delivery: delivery ?? timedOut };
       }),
     );
   }

@@ -41,7 +41,7 @@ export function openTriggers(deps: TriggersDeps): AlertCoordinator {
   const { profile, pair, rpc, replication, metadata, recorder, clock } = deps;
   const publish = createInternalPublish(replication);
   rpc.handle(SUBJECT, (request) => {
-    const { topic, payload } = request as Message; // From `publishThere` of the other server.
+    const { topic, payload } = request as Message; // From `publishViaPeer` of the other server.
     if (!pair.takesClients) throw new Error('only the active server can publish it');
     return new Promise((settle) => publish(topic, Buffer.from(payload), () => settle(null)));
   });

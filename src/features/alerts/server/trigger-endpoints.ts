@@ -1,8 +1,9 @@
 /** Defines the endpoints that list, test and mute triggers. A mute applies to both servers. */
 import * as z from 'zod';
 import { listOf, resultSchema, timestamp } from '../../../admin/index.ts';
+import { exactDurationText } from '../../../base/index.ts';
 import { serves } from '../../../core/pair/index.ts';
-import { MUTE_MS_MAX, MUTES_KEY, mutesText, exactDurationText, type Mutes } from '../core/index.ts';
+import { MUTE_MS_MAX, MUTES_KEY, mutesText, type Mutes } from '../core/index.ts';
 import { triggerApiErrors } from '../../../server/errors.ts';
 import { mutesOf } from './open-triggers.ts';
 import {

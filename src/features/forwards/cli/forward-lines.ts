@@ -1,8 +1,8 @@
 /** Formats forwards and their messages that were set aside, one line each. */
-import { dateText } from '../../../base/index.ts';
+import { dateText, SERVERS, type ServerName } from '../../../base/index.ts';
 import { forwardText } from '../../../core/verdict/index.ts';
 import { quoteClientId, stripUnprintable } from '../../../cli/terminal/quote-client-id.ts';
-import type { ResponseOf, ServerName } from '../../../cli/target-options.ts';
+import type { ResponseOf } from '../../../cli/target-options.ts';
 
 export type ForwardsListing = ResponseOf<'GET /forwards'>;
 export type ForwardRow = ForwardsListing['forwards'][number];
@@ -28,7 +28,7 @@ export function forwardLines(
         : active === undefined
           ? 'no server is active'
           : 'missing in the profile of the active server';
-    const unreachable = (['primary', 'secondary'] as const).flatMap((server) => {
+    const unreachable = SERVERS.flatMap((server) => {
       const why = rowIn(both[server], name)?.unreachable ?? null;
       return why === null ? [] : [`; the ${server} could not take over this forward: ${why}`];
     });

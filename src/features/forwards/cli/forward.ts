@@ -3,8 +3,7 @@
  * aside survive a takeover.
  */
 import type { Command } from 'commander';
-import { dateText } from '../../../base/index.ts';
-import { countWithNoun } from '../../../core/verdict/index.ts';
+import { countText, countWithNoun, dateText, type ServerName } from '../../../base/index.ts';
 import {
   sendToActive,
   readFromBoth,
@@ -18,7 +17,6 @@ import {
   profileOf,
   type ResponseOf,
   type BodyOf,
-  type ServerName,
   type TargetOptions,
 } from '../../../cli/target-options.ts';
 import { requireConfirmation } from '../../../cli/terminal/confirm.ts';
@@ -122,7 +120,7 @@ function addQueueCommands(group: Command): void {
         const many = Math.min(count ?? 0, waiting);
         const which =
           before === undefined
-            ? `the oldest ${many === 1 ? 'one' : many.toLocaleString('en-US')}`
+            ? `the oldest ${many === 1 ? 'one' : countText(many)}`
             : `those from before ${dateText(before)}`;
         await requireConfirmation(
           `${name} has ${messagesText(waiting)} queued. This sets ${which} aside. \`lockstep forward aside ${name} --again\` sends them later.`,
@@ -169,7 +167,7 @@ function addQueueCommands(group: Command): void {
         );
         if (json) return console.log(jsonText(aside));
         for (const message of aside) console.log(deadLetterLine(message));
-        if (count > aside.length) console.log(`These are the oldest of ${count.toLocaleString('en-US')}.`);
+        if (count > aside.length) console.log(`These are the oldest of ${countText(count)}.`);
       },
     );
   ownServerCommand(group, 'end <name>', 'remove all messages of a forward that is no longer in the profile')

@@ -8,7 +8,7 @@ import {
   type Message,
 } from '../../../core/broker/index.ts';
 import { kindOfForward, type ForwardPosition } from '../core/index.ts';
-import type { Forward, Forwards as ForwardOptions } from '../options.ts';
+import type { Forward, Forwards } from '../options.ts';
 import type { Forwarding, ForwardTarget } from '../ports.ts';
 import type { DiskSpace } from '../../../ports/index.ts';
 import type { BrokerPlugin, ConnectionContext } from '../../../runtime/connections/index.ts';
@@ -33,7 +33,7 @@ const RETAINED_BATCH = 1_000;
  * Returns the queues that the forwards of a profile need. Each has a second one for its dead letters, which can hold
  * all messages of the first.
  */
-export const forwardQueues = (forwards: ForwardOptions): DeclaredQueue[] =>
+export const forwardQueues = (forwards: Forwards): DeclaredQueue[] =>
   Object.entries(forwards).flatMap(([name, forward]) => {
     const { messagesMax, sizeMax, full } = forward.limits;
     const bounds = { messages: messagesMax === 0 ? ANY : messagesMax, bytes: sizeMax, whenFull: full };
@@ -57,7 +57,7 @@ export const forwardQueues = (forwards: ForwardOptions): DeclaredQueue[] =>
   });
 
 export type ForwardManagerDeps = Readonly<{
-  forwards: ForwardOptions;
+  forwards: Forwards;
   /** Returns the label of the pair (see `pairLabel`), and its identifier in the record. */
   pair: () => string;
   pairId: () => string;

@@ -1,7 +1,7 @@
 /** Plugs the forwards into a server: its queues, its journal and its connections. */
 import { required } from '../../../base/index.ts';
 import type { DeclaredQueue } from '../../../core/broker/index.ts';
-import type { Forwards as ForwardOptions } from '../options.ts';
+import type { Forwards } from '../options.ts';
 import { seq } from '../../../core/pair/index.ts';
 import { epochAt } from '../../../core/replication/index.ts';
 import type { Forwarding } from '../ports.ts';
@@ -12,11 +12,11 @@ import { ForwardManager, forwardQueues } from './forward-manager.ts';
 
 export class ForwardsPlugin implements ServerPlugin {
   readonly queues: readonly DeclaredQueue[];
-  readonly #options: ForwardOptions;
+  readonly #options: Forwards;
   readonly #forwarding: Forwarding;
   #admin: ForwardAdmin | null = null;
 
-  constructor(options: ForwardOptions, forwarding: Forwarding) {
+  constructor(options: Forwards, forwarding: Forwarding) {
     this.queues = forwardQueues(options);
     this.#options = options;
     this.#forwarding = forwarding;

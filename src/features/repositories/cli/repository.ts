@@ -5,7 +5,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Option, type Command } from 'commander';
 import { LIST_MS_MAX } from '../../../admin/index.ts';
-import { bytesText, errorText, minuteText } from '../../../base/index.ts';
+import { bytesText, errorText, minuteText, SERVERS, type ServerName } from '../../../base/index.ts';
 import { quoteClientId, stripUnprintable } from '../../../cli/terminal/quote-client-id.ts';
 import { exitCode } from '../../../cli/exit-codes.ts';
 import { cliErrors } from '../../../cli/errors.ts';
@@ -16,7 +16,6 @@ import {
   type ResponseOf,
   type BodyOf,
   type ServerClient,
-  type ServerName,
   type TargetOptions,
 } from '../../../cli/target-options.ts';
 
@@ -54,7 +53,7 @@ export function addRepositoryCommand(program: Command): void {
       new Option(
         '--from <server>',
         'server whose files to use if both have some and nothing was copied yet',
-      ).choices(['primary', 'secondary']),
+      ).choices(SERVERS),
     )
     .action(
       async (

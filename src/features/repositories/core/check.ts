@@ -2,6 +2,7 @@
  * Checks the profile's repositories. If two were in one directory, or one within the other, they would copy
  * and delete each other's files.
  */
+import { SERVERS } from '../../../base/index.ts';
 import type { RepositoriesSettings, SwapsSettings } from './repository-options.ts';
 import { isIPv6 } from './swap.ts';
 
@@ -86,7 +87,7 @@ const plain = (path: string): string =>
 export function checkSwaps(swaps: SwapsSettings, repositories: RepositoriesSettings): RepositoryIssue[] {
   const taken = new Map<string, string>();
   const wrong = Object.entries(swaps).flatMap(([name, addresses]) =>
-    (['primary', 'secondary'] as const).flatMap((server): RepositoryIssue[] => {
+    SERVERS.flatMap((server): RepositoryIssue[] => {
       const [address, path] = [addresses[server], ['swaps', name, server]];
       const other = taken.get(address);
       taken.set(address, `swaps.${name}.${server}`);

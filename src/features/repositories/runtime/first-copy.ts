@@ -4,7 +4,7 @@
  * them has is lost.
  * Source: docs/REPOSITORIES.md.
  */
-import type { Clock } from '../../../base/index.ts';
+import { pluralText, type Clock } from '../../../base/index.ts';
 import {
   manifestFileCount,
   isDirectoryPath,
@@ -21,7 +21,7 @@ import { ContentLostError, type Installer } from './installer.ts';
 import type { Inventory } from './inventory.ts';
 import { enforceRepositoryLimits } from './limits.ts';
 import type { FirstCopy, OfferResponse } from './repository-context.ts';
-import { pluralText, pathsText } from './format.ts';
+import { pathsText } from './format.ts';
 import type { RoleTask } from './role-task.ts';
 import { timeSliced } from './time-slice.ts';
 

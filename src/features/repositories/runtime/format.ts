@@ -1,8 +1,6 @@
-/** Formats numbers and states for people. */
+/** Formats paths and states for people. */
+import { pluralText } from '../../../base/index.ts';
 import type { SyncKind } from '../options.ts';
-
-export const pluralText = (count: number, one: string, many: string): string =>
-  `${count} ${count === 1 ? one : many}`;
 
 const NAMED_MAX = 5;
 export function pathsText(paths: readonly string[]): string {

@@ -3,7 +3,7 @@
  * to the other server. They become a generation only once that server holds every byte of them, so the metadata never
  * names anything that one server is missing.
  */
-import { bytesText } from '../../../base/index.ts';
+import { bytesText, pluralText } from '../../../base/index.ts';
 import {
   manifestFileCount,
   isDirectoryPath,
@@ -24,7 +24,7 @@ import {
   type OfferResponse,
   type PassDeps,
 } from './repository-context.ts';
-import { pluralText, syncStateText, uncopiedText } from './format.ts';
+import { syncStateText, uncopiedText } from './format.ts';
 import { timeSliced } from './time-slice.ts';
 
 const OFFER_BACKOFF_MS = [20, 50, 100, 250, 500] as const;

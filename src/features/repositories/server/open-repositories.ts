@@ -1,7 +1,6 @@
 /** Runs the repositories in the profile. */
 import { join } from 'node:path';
-import { required, type Clock, type Log, type Random } from '../../../base/index.ts';
-import { otherServer } from '../../../core/pair/index.ts';
+import { otherServer, required, type Clock, type Log, type Random } from '../../../base/index.ts';
 import {
   generationFrom,
   generationText,

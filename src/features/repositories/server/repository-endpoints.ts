@@ -8,7 +8,7 @@ import {
   serverNameSchema,
   timestamp,
 } from '../../../admin/index.ts';
-import { errorText } from '../../../base/index.ts';
+import { errorText, SERVERS } from '../../../base/index.ts';
 import { doneResult, endpoint, refusedInThisState } from '../../../server/api/admin-endpoint.ts';
 
 export const repositorySummaryFields = {
@@ -65,7 +65,7 @@ export const repositoriesEndpoint = endpoint({
   },
 });
 
-const from = z.enum(['primary', 'secondary']);
+const from = z.enum(SERVERS);
 
 export const repositoryCommandEndpoint = endpoint({
   role: 'decide',

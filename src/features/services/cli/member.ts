@@ -4,8 +4,7 @@
  */
 import { Command } from 'commander';
 import { AdminClient, QUICK_MS_MAX } from '../../../admin/index.ts';
-import { errorText } from '../../../base/index.ts';
-import { timeOfDay } from '../../../core/verdict/index.ts';
+import { errorText, timeOfDay } from '../../../base/index.ts';
 import {
   homeDirectory,
   loadProfile,

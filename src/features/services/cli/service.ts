@@ -1,6 +1,6 @@
 /** Manages services. One that an operator has stopped stays stopped after a takeover. */
 import type { Command } from 'commander';
-import { timeOfDay } from '../../../core/verdict/index.ts';
+import { otherServer, timeOfDay, type ServerName } from '../../../base/index.ts';
 import {
   sendToActive,
   readFromBoth,
@@ -13,11 +13,9 @@ import { isHeld, WAIT_TEXT, waitUntilHeld } from './service-holds.ts';
 import { jsonText } from '../../../cli/terminal/json-text.ts';
 import {
   clientsOf,
-  otherServer,
   ownServerCommand,
   profileOf,
   parseServerName,
-  type ServerName,
   type TargetOptions,
   currentOperator,
   type ResponseOf,

@@ -1,7 +1,7 @@
 /** Runs the services in the profile. */
 import type { ApiRefusal } from '../../../admin/index.ts';
-import type { Clock, Log } from '../../../base/index.ts';
-import { otherServer, serves } from '../../../core/pair/index.ts';
+import { otherServer, type Clock, type Log } from '../../../base/index.ts';
+import { serves } from '../../../core/pair/index.ts';
 import {
   serviceLeaseMs,
   withoutRepositories,
@@ -167,7 +167,7 @@ export class ServerServices {
   overrides(): Overrides {
     const text = this.#deps.metadata.read(METADATA_KEY);
     if (text !== this.#cache.text)
-      this.#cache = { text, overrides: text === null || text === '' ? {} : (JSON.parse(text) as Overrides) }; // Written by `keepWord`.
+      this.#cache = { text, overrides: text === null || text === '' ? {} : (JSON.parse(text) as Overrides) }; // Written by `saveOverride`.
     return this.#cache.overrides;
   }
 }

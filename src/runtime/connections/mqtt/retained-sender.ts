@@ -2,7 +2,7 @@
  * Sends a connected client the retained messages of its subscriptions, one batch after the other. A client
  * that subscribes to a million of them needs little memory and does not delay other clients, and it gets all
  * of them however slowly it reads.
- * Source: core/broker/recalls.ts; MQTT-3.3.1-6 of 3.1.1; PROTOCOL.md §2 Ack.
+ * Source: core/broker/retained/retained-replays.ts; MQTT-3.3.1-6 of 3.1.1; PROTOCOL.md §2 Ack.
  */
 import type { Cancel } from '../../../base/index.ts';
 import {

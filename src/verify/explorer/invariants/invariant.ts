@@ -2,7 +2,7 @@
  * An invariant must hold in every world that can be reached. It is checked for each server, with that
  * server's data and the data that is visible to all.
  */
-import type { ServerName } from '../../../core/pair/index.ts';
+import type { ServerName } from '../../../base/index.ts';
 import type { BoundCounters, Server, Share } from '../world/world.ts';
 
 export type InvariantInput = Readonly<{ me: ServerName; own: Server; share: Share; counters: BoundCounters }>;

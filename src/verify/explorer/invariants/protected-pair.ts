@@ -2,10 +2,11 @@
  * In a protected pair, both servers are in the record, so either server may continue alone when the other is lost.
  * Source: PROTOCOL.md §2 Grow, Consent, Resume; §3 (PASSIVE).
  */
-import { otherServer, sameSession } from '../../../core/pair/index.ts';
+import { otherServer, SERVERS } from '../../../base/index.ts';
+import { sameSession } from '../../../core/pair/index.ts';
 import type { Machines } from '../world/machines.ts';
 import { lastRecord } from '../world/share.ts';
-import { SERVERS, type World } from '../world/world.ts';
+import type { World } from '../world/world.ts';
 
 /** This involves both servers, so checking one of them is enough. */
 export const protectedPair = {

@@ -1,13 +1,12 @@
 /**
  * The active server's side of replication. Proposed operations become entries, are sent to the follower, and are
  * committed by rule Ack. Only one write is in progress at a time, and its entry is sent before it is synced
- * locally. Source: `runtime/replication/claim-writer.ts`, `sender.ts`; PROTOCOL.md §2 Ack,
+ * locally. Source: `runtime/replication/claim-writer.ts`, `replication-sender.ts`; PROTOCOL.md §2 Ack,
  * Grow, Fence, Tail.
  */
-import { assert } from '../../../base/index.ts';
+import { assert, otherServer } from '../../../base/index.ts';
 import {
   committedSeq,
-  otherServer,
   requiredSet,
   sameSession,
   seq,

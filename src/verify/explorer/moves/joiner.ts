@@ -1,7 +1,7 @@
 /**
  * The joiner's side of a replication session. It does one piece of work after another, each in a single step. A
  * crash in the middle of a piece would leave the same data as a crash before or after it. Source:
- * `runtime/replication/joiner.ts`; PROTOCOL.md §2 Grow, Fence, Tail.
+ * `runtime/replication/follower.ts`; PROTOCOL.md §2 Grow, Fence, Tail.
  */
 import { unreachable } from '../../../base/index.ts';
 import {

@@ -4,13 +4,12 @@
  * The next keeper then starts with a new block file. Source: PROTOCOL.md §2 Write, Keeper;
  * `io/arbitration/keeper.ts`, `keeper-arbiter.ts`.
  */
-import { required, unreachable } from '../../../base/index.ts';
+import { otherServer, required, unreachable } from '../../../base/index.ts';
 import {
   beginWrite,
   hold as holdNumber,
   nextWrite,
   numberAbove,
-  otherServer,
   type Epoch,
   type Hold,
   type PairEffect,

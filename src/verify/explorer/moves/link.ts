@@ -3,12 +3,12 @@
  * first. Each end notices its loss at its own time. There are no beats: a peer that is silent for too long is a
  * fault that can happen at any time. Source: `runtime/pair/peer-link.ts`, PROTOCOL.md §4.
  */
+import { otherServer } from '../../../base/index.ts';
 import {
   FIRST_FORMATS,
   followingOf,
   FORMATS,
   incarnation,
-  otherServer,
   servingOf,
   type Hello,
   type Release,

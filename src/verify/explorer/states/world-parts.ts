@@ -2,19 +2,11 @@
  * The parts of worlds, by number, with the data that every step of the search needs. So a world consists of
  * five numbers, and most steps read nothing else.
  */
-import type { ServerName } from '../../../core/pair/index.ts';
+import { SERVERS, type ServerName } from '../../../base/index.ts';
 import type { Model } from '../moves/move-builder.ts';
 import { Interner } from '../world/interner.ts';
 import { highestOn, versionsIn, type Renamer, type VersionSet } from '../world/versions.ts';
-import {
-  SERVERS,
-  type Channel,
-  type PendingWork,
-  type BoundCounters,
-  type Server,
-  type Share,
-  type World,
-} from '../world/world.ts';
+import type { Channel, PendingWork, BoundCounters, Server, Share, World } from '../world/world.ts';
 import { Tuples } from './tuples.ts';
 
 /** The numbers of a world's parts, in this order. */

@@ -3,8 +3,8 @@
  * that server and the counters, and applies numbered changes to the channel and the share. So only the combination
  * of these parts is new in each world.
  */
-import { assert, required, unreachable } from '../../../base/index.ts';
-import { sameSession, type ServerName, type ReplicationSession } from '../../../core/pair/index.ts';
+import { assert, required, SERVERS, unreachable, type ServerName } from '../../../base/index.ts';
+import { sameSession, type ReplicationSession } from '../../../core/pair/index.ts';
 import {
   connected,
   counted,
@@ -17,7 +17,7 @@ import {
 import { changedChannel } from '../world/channel.ts';
 import { changedShare } from '../world/share.ts';
 import { Renamer, renamingOf } from '../world/versions.ts';
-import { SERVERS, type Channel, type Frame, type World } from '../world/world.ts';
+import type { Channel, Frame, World } from '../world/world.ts';
 import { ChangeCache } from './change-cache.ts';
 import * as list from './move-lists.ts';
 import { CHANNEL, COUNTERS, WorldParts, PRIMARY, SECONDARY, SHARE, WIDTH } from './world-parts.ts';

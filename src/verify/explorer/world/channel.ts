@@ -2,8 +2,7 @@
  * Changes to the backchannel. A server applies them without reading the channel's contents. Source:
  * `runtime/pair/peer-link.ts`.
  */
-import { unreachable } from '../../../base/index.ts';
-import type { ServerName } from '../../../core/pair/index.ts';
+import { unreachable, type ServerName } from '../../../base/index.ts';
 import type { Interner } from './interner.ts';
 import type { Channel, Frame } from './world.ts';
 

@@ -4,7 +4,6 @@ import {
   emptyContent,
   stopNoteOf,
   stopNoteAuthor,
-  otherServer,
   readShare,
   spentReliefs,
   versionOf,
@@ -13,12 +12,11 @@ import {
   type CopyReading,
   type Epoch,
   type JournalEnd,
-  type ServerName,
   type ShareReading,
   type ShareView,
   type Version,
 } from '../../../core/pair/index.ts';
-import { unreachable } from '../../../base/index.ts';
+import { otherServer, unreachable, type ServerName } from '../../../base/index.ts';
 import { parseJournal, stampOf } from './journal.ts';
 import type { Block, Copy, LatePut, Share, StopNote } from './world.ts';
 

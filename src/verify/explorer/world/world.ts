@@ -3,6 +3,7 @@
  * of a few parts, each small enough to have a limited number of variants. There is no clock: whatever can happen
  * can happen next. A frozen server is one that makes no moves. Source: PROTOCOL.md §1.
  */
+import type { ServerName } from '../../../base/index.ts';
 import {
   emptyContent,
   noStamp,
@@ -16,7 +17,6 @@ import {
   type Hold,
   type InSync,
   type PairId,
-  type ServerName,
   type ReplicationSession,
   type ShareView,
   type StateReport,
@@ -28,8 +28,6 @@ import {
 } from '../../../core/pair/index.ts';
 import type { MachineNumber } from './machines.ts';
 import type { Bounds } from '../settings.ts';
-
-export const SERVERS: readonly ServerName[] = ['primary', 'secondary'];
 
 /** A copy of a block. `torn`: its checksum does not match. Null: never written. */
 export type Copy = BlockContent | 'torn' | null;

@@ -4,10 +4,9 @@
  * disk. The check reads the share and both disks, and does not rely on the servers' own view. Rules Ack, Shrink,
  * Grow.
  */
-import { required } from '../../../base/index.ts';
+import { required, SERVERS } from '../../../base/index.ts';
 import { seq, stampText, type Stamp, type StoreId } from '../../../core/pair/index.ts';
 import type { SimDisk } from '../disk/sim-disk.ts';
-import { SERVERS } from '../pair/sim-pair.ts';
 import type { Checker, InvariantViolation, CheckerView } from './checker.ts';
 
 /** The newest committed entry; its running checksum covers all earlier ones. */

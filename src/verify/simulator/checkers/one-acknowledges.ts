@@ -2,8 +2,8 @@
  * Checks that at most one server can acknowledge alone: the two are never both active with required sets that leave
  * out the other server. Rule Ack.
  */
+import { SERVERS } from '../../../base/index.ts';
 import { requiredSet, serves, type StoreId } from '../../../core/pair/index.ts';
-import { SERVERS } from '../pair/sim-pair.ts';
 import type { ServerCore } from '../../../runtime/server/index.ts';
 import type { Checker, CheckerView } from './checker.ts';
 

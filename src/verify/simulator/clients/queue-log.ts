@@ -1,6 +1,6 @@
 /** The log of one declared queue: what its publishers and readers know. The checkers compare the servers with it. */
+import type { ServerName } from '../../../base/index.ts';
 import type { Broker, DeclaredQueue, DropReason } from '../../../core/broker/index.ts';
-import type { ServerName } from '../../../core/pair/index.ts';
 import type { SentMessage, SimTraffic } from './traffic.ts';
 
 /** A client that reads the queue. */

@@ -2,8 +2,8 @@
  * One of several readers of a declared queue. It acknowledges most messages after a while. With MQTT 5, it refuses
  * some. Some messages always cost it its connection.
  */
+import type { ServerName } from '../../../base/index.ts';
 import { queueAddress } from '../../../core/broker/index.ts';
-import type { ServerName } from '../../../core/pair/index.ts';
 import type { QueueLog, QueueReaderView, QueueReadEvent } from './queue-log.ts';
 import { SimClient, type SimDelivery, type SimClientDeps } from './sim-client.ts';
 import type { SentMessage, SimTraffic } from './traffic.ts';

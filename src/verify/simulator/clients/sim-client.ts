@@ -3,8 +3,7 @@
  * server, and reports what it receives. Its owner decides what to publish and acknowledge. Source: MQTT
  * 3.1.1; MQTT 5.0.
  */
-import type { Cancel, Clock } from '../../../base/index.ts';
-import type { ServerName } from '../../../core/pair/index.ts';
+import { otherServer, type Cancel, type Clock, type ServerName } from '../../../base/index.ts';
 import type { ClientSocket, SimListener } from '../network/sim-listener.ts';
 import type { SimRandom } from '../time/sim-random.ts';
 import {
@@ -280,7 +279,7 @@ export class SimClient {
   #reconnect(): void {
     const { clock, random } = this.#deps;
     this.#close();
-    this.#server = this.#server === 'primary' ? 'secondary' : 'primary';
+    this.#server = otherServer(this.#server);
     this.#handlers.lost?.();
     clock.after(RECONNECT_MS.min + random.unit() * (RECONNECT_MS.max - RECONNECT_MS.min), () => {
       if (this.#shouldConnect && this.#socket === null) this.#dial();

@@ -2,7 +2,7 @@
  * Injects faults. The seed determines which faults a run has, and how often they happen. Half of them happen at
  * random times. The others wait for the next change of state, where a pair is most vulnerable.
  */
-import { SERVERS } from '../pair/sim-pair.ts';
+import { SERVERS } from '../../../base/index.ts';
 import type { SimRandom } from '../time/sim-random.ts';
 import type { FaultWorld } from './fault.ts';
 import { FAULT_NAMES, FAULTS, lockNeededBy, type FaultName } from './table.ts';

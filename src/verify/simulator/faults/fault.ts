@@ -2,7 +2,7 @@
  * The type of a fault. It affects the pair or its clients at a certain time, and most faults end on their
  * own.
  */
-import type { ServerName } from '../../../core/pair/index.ts';
+import type { ServerName } from '../../../base/index.ts';
 import type { SimConsumer } from '../clients/consumer.ts';
 import type { WillClient } from '../clients/will-client.ts';
 import type { SimMachine } from '../pair/sim-machine.ts';

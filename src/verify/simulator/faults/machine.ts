@@ -2,8 +2,9 @@
  * Faults of a whole machine. The failure is silent, and the file server keeps the machine's lock until the lease
  * expires.
  */
-import { otherServer, serves, type ServerName } from '../../../core/pair/index.ts';
-import { SERVERS, type SimPair } from '../pair/sim-pair.ts';
+import { otherServer, SERVERS, type ServerName } from '../../../base/index.ts';
+import { serves } from '../../../core/pair/index.ts';
+import type { SimPair } from '../pair/sim-pair.ts';
 import type { FaultAction } from './fault.ts';
 
 const LEASE_MS_MAX = 10_000;

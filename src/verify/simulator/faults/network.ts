@@ -2,7 +2,7 @@
  * Faults of the connections between the servers, the gateway and the clients. A connection that is cut goes
  * silent, and neither end is notified.
  */
-import { SERVERS } from '../pair/sim-pair.ts';
+import { SERVERS } from '../../../base/index.ts';
 import type { FaultAction } from './fault.ts';
 
 export const cut: FaultAction = ({ pair, later }) => {

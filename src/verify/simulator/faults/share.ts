@@ -2,7 +2,7 @@
  * Faults of the share and its file server. Those that use `pair.lockBackend` affect a witness too. Source:
  * PROTOCOL.md §2 Write, Keeper; REASONS.md A4, A5.
  */
-import { SERVERS } from '../pair/sim-pair.ts';
+import { SERVERS } from '../../../base/index.ts';
 import type { FaultAction } from './fault.ts';
 
 export const shareHung: FaultAction = ({ pair, random, server, later }) => {

@@ -1,8 +1,8 @@
 /** Faults of the witness and of its machine. Source: PROTOCOL.md §2 Witness, Refill, None; REASONS.md N1 to N6. */
-import { required } from '../../../base/index.ts';
+import { required, SERVERS } from '../../../base/index.ts';
 import { nothingStored, type StoredPairState } from '../../../core/witness/index.ts';
 import type { StoreIdentity } from '../../../ports/index.ts';
-import { SERVERS, type SimPair } from '../pair/sim-pair.ts';
+import type { SimPair } from '../pair/sim-pair.ts';
 import type { SimWitness } from '../witness/sim-witness.ts';
 import type { FaultArgs, FaultAction } from './fault.ts';
 

@@ -1,6 +1,6 @@
 /** The plan of a forward: random settings for it and for its destination. */
 import { forwardsOption, type Forward } from '../../../features/forwards/options.ts';
-import type { Forwards as ForwardOptions } from '../../../features/forwards/options.ts';
+import type { Forwards } from '../../../features/forwards/options.ts';
 import { SENSOR_FILTER } from '../clients/sensor.ts';
 import { defaultsOf } from '../pair/sim-pair.ts';
 import type { SimRandom } from '../time/sim-random.ts';
@@ -25,7 +25,7 @@ export const SIM_FORWARD_KINDS = Object.keys(KINDS) as SimForwardKind[]; // the 
 export type ForwardPlan = Readonly<{
   /** Also the name of the forward. */
   kind: SimForwardKind;
-  settings: ForwardOptions[string];
+  settings: Forwards[string];
   endpointSettings: MqttEndpointSettings | BatchEndpointSettings;
   /** The destination's response to bad messages. */
   refusal: DestinationRefusal;

@@ -4,7 +4,7 @@
  */
 import { required } from '../../../base/index.ts';
 import { deadLetterQueueOf, totalOf, type DeclaredQueue } from '../../../core/broker/index.ts';
-import type { Forwards as ForwardOptions } from '../../../features/forwards/options.ts';
+import type { Forwards } from '../../../features/forwards/options.ts';
 import type { Forwarding, ForwardTarget } from '../../../features/forwards/ports.ts';
 import { queuesFrom } from '../../../runtime/queues/index.ts';
 import type { ServerCore } from '../../../runtime/server/index.ts';
@@ -30,7 +30,7 @@ export type ForwardsPlan = Readonly<{
   /** True if queues have small limits, and messages may expire. */
   isLimited: boolean;
   plans: readonly ForwardPlan[];
-  settings: ForwardOptions;
+  settings: Forwards;
   queues: readonly DeclaredQueue[];
 }>;
 

@@ -4,8 +4,8 @@
  * is cut, there is silence but no loss. The listening server sees a new connection before the other one does. If a
  * server connects again, this replaces a connection that its peer still considers open.
  */
-import { assert, type Clock } from '../../../base/index.ts';
-import { otherServer, type Frame, type ServerName } from '../../../core/pair/index.ts';
+import { assert, otherServer, SERVERS, type Clock, type ServerName } from '../../../base/index.ts';
+import type { Frame } from '../../../core/pair/index.ts';
 import type { Channel, ChannelEvents } from '../../../ports/index.ts';
 import type { SimRandom } from '../time/sim-random.ts';
 import { SimWire } from './sim-wire.ts';
@@ -20,8 +20,6 @@ export type SimNetworkOptions = Readonly<{
 const DEFAULTS: SimNetworkOptions = { latencyMs: { min: 0.1, max: 2 }, dialMs: { min: 1, max: 250 } };
 /** A server that gets no welcome gives up after this time, like the real one. */
 const WELCOME_TIMEOUT_MS = 3_000;
-
-const SERVERS: readonly ServerName[] = ['primary', 'secondary'];
 
 export type WireMessage = Readonly<
   | { kind: 'welcome' }

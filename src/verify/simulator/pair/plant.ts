@@ -4,7 +4,7 @@
  * in `planted/`.
  */
 import type { PairFact, PairSnapshot, PairStep, TimerFact } from '../../../core/pair/index.ts';
-import type { Forwards as ForwardOptions } from '../../../features/forwards/options.ts';
+import type { Forwards } from '../../../features/forwards/options.ts';
 import type { Arbiter, Channel, StoreRoot } from '../../../ports/index.ts';
 import type { Forwarding } from '../../../features/forwards/ports.ts';
 import type { KeeperHooks, SimShare } from '../share/sim-share.ts';
@@ -24,7 +24,7 @@ export type Plant = Readonly<{
   channel?: (channel: Channel, host: SimHost) => Channel;
   step?: (step: PairStepFunction, host: SimHost) => PairStepFunction;
   forwarding?: (forwarding: Forwarding) => Forwarding;
-  forwards?: (forwards: ForwardOptions) => ForwardOptions;
+  forwards?: (forwards: Forwards) => Forwards;
   /** Changes the parts of a server that has been opened and not yet started. */
   opened?: (server: ServerCore) => void;
   share?: KeeperHooks;

@@ -2,15 +2,9 @@
  * The settings of a simulated server. They are those of the run, with sizes so small that every fault can
  * coincide with a checkpoint, a page on disk and the end of a segment.
  */
-import type { Random } from '../../../base/index.ts';
+import type { Random, ServerName } from '../../../base/index.ts';
 import type { Broker, DeclaredQueue, PagingSizes } from '../../../core/broker/index.ts';
-import {
-  covers,
-  incarnation,
-  QUEUE_FORMATS,
-  type PairOptions,
-  type ServerName,
-} from '../../../core/pair/index.ts';
+import { covers, incarnation, QUEUE_FORMATS, type PairOptions } from '../../../core/pair/index.ts';
 import { AccessController } from '../../../runtime/access/index.ts';
 import type { MqttOptions } from '../../../runtime/connections/index.ts';
 import type { DiskReserve } from '../../../runtime/replication/index.ts';

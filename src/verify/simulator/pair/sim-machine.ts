@@ -2,11 +2,11 @@
  * One machine of the pair: its clock, disk, port and connection to the gateway, and the server process if it
  * is running. The methods are the faults that can happen to it.
  */
-import type { Clock, Log } from '../../../base/index.ts';
-import { stepPair, type ServerName, type Stamp } from '../../../core/pair/index.ts';
-import type { Forwards as ForwardOptions } from '../../../features/forwards/options.ts';
+import type { Clock, Log, ServerName } from '../../../base/index.ts';
+import { stepPair, type Stamp } from '../../../core/pair/index.ts';
+import type { Forwards } from '../../../features/forwards/options.ts';
 import { ForwardsPlugin } from '../../../features/forwards/runtime/index.ts';
-import type { Arbiter, ArbiterEvents, Channel } from '../../../ports/index.ts';
+import { withTimeout, type Arbiter, type ArbiterEvents, type Channel } from '../../../ports/index.ts';
 import type { Forwarding } from '../../../features/forwards/ports.ts';
 import { SimDisk, type SimDiskDeps } from '../disk/sim-disk.ts';
 import { SimStoreRoot } from '../disk/sim-store.ts';
@@ -40,7 +40,7 @@ const LONG_TURN_PART = 1 / 50;
 const STOP_MS_MAX = 20_000;
 
 export type SimMachineDeps = Readonly<{
-  request: Omit<SimServerRequest, 'newPair' | 'plugins'> & Readonly<{ forwards: ForwardOptions }>;
+  request: Omit<SimServerRequest, 'newPair' | 'plugins'> & Readonly<{ forwards: Forwards }>;
   journal: SimDiskDeps['journal'];
   /** The time of the simulated world. */
   clock: Clock;
@@ -221,13 +221,12 @@ export class SimMachine {
     const { pair, replication } = this.#server;
     this.#stopping ??= pair.stop(why).then(() => replication.close());
     const stopped = this.#stopping;
-    const tooLong = new Promise<void>((resolve) => process.after(STOP_MS_MAX, resolve));
     const end = (): void => {
       if (this.#process !== process) return;
       this.crash();
       this.#deps.events.onExit(this, 'stopped by its operator');
     };
-    Promise.race([stopped, tooLong]).then(end, end);
+    withTimeout(process, STOP_MS_MAX, stopped).then(end, end);
   }
 
   /** Kills the process, whatever it is doing. The kernel of the machine closes its files and connections. */

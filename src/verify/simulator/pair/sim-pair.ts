@@ -3,10 +3,10 @@
  * runtime use simulated ports. Everything that happens follows from the seed and from calls to this class. Source:
  * PROTOCOL.md §1 to §5.
  */
-import type { LogLine } from '../../../base/index.ts';
+import { SERVERS, type LogLine, type ServerName } from '../../../base/index.ts';
 import type { DeclaredQueue } from '../../../core/broker/index.ts';
-import { pairOptions, type PairOptions, type ServerName, type Stamp } from '../../../core/pair/index.ts';
-import type { Forwards as ForwardOptions } from '../../../features/forwards/options.ts';
+import { pairOptions, type PairOptions, type Stamp } from '../../../core/pair/index.ts';
+import type { Forwards } from '../../../features/forwards/options.ts';
 import { mqttOptions, type MqttOptions } from '../../../runtime/connections/index.ts';
 import type { ServerCore } from '../../../runtime/server/index.ts';
 import { NO_FORWARDING } from './no-forwarding.ts';
@@ -18,8 +18,6 @@ import { SimWitness } from '../witness/sim-witness.ts';
 import { nothingPlanted, type Plant } from './plant.ts';
 import { SimMachine, type SimMachineDeps } from './sim-machine.ts';
 import { CURRENT_RELEASE, type SimRelease } from './sim-release.ts';
-
-export const SERVERS: readonly ServerName[] = ['primary', 'secondary'];
 
 /** Where a pair keeps its lock and its record. */
 export const LOCK_KINDS = ['share', 'witness'] as const;
@@ -38,7 +36,7 @@ export type SimPairOptions = Readonly<{
   timing: PairOptions;
   mqtt: MqttOptions;
   queues: readonly DeclaredQueue[];
-  forwards: ForwardOptions;
+  forwards: Forwards;
   forwarding: SimMachineDeps['forwarding'];
   /** Sizes in bytes, as in the journal options with the same names. */
   journal: Readonly<{ segmentSize: number; retain: number }>;

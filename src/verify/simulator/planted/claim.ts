@@ -1,18 +1,17 @@
 /** Bugs in the rules Claim, Write and Fence: in reading the record, in writing it, and in stepping down. */
+import { otherServer, type ServerName } from '../../../base/index.ts';
 import {
   COPY_BYTES,
   decodeBlock,
   decodeNote,
   encodeCopy,
   contextOf,
-  otherServer,
   serves,
   stateOf,
   type BlockContent,
   type BlockReading,
   type PairFact,
   type PairSnapshot,
-  type ServerName,
   type ShareReading,
   type TimerFact,
 } from '../../../core/pair/index.ts';

@@ -1,7 +1,7 @@
 /** Bugs of forwards. Source: docs/FORWARDING.md; features/forwards/core/forward-failure.ts. */
 import type { ForwardFailure } from '../../../features/forwards/core/index.ts';
 import type { BatchDestination, PutResult } from '../../../features/forwards/ports.ts';
-import type { Forwards as ForwardOptions } from '../../../features/forwards/options.ts';
+import type { Forwards } from '../../../features/forwards/options.ts';
 import type { Plant } from '../pair/plant.ts';
 
 /** Replaces some methods of each connection to a database or an HTTP service. */
@@ -25,7 +25,7 @@ const misreading = (kinds: readonly ForwardFailure['kind'][], as: ForwardFailure
   }));
 
 /** The servers use other settings than the profile has. */
-const settingsWith = (change: Partial<ForwardOptions[string]>): Plant => ({
+const settingsWith = (change: Partial<Forwards[string]>): Plant => ({
   forwards: (forwards) =>
     Object.fromEntries(Object.entries(forwards).map(([name, forward]) => [name, { ...forward, ...change }])),
 });

@@ -3,7 +3,8 @@
  * Without the bug, a pair survives each of them without an operator. Source: PROTOCOL.md §2 (Write: "safe even on a
  * share whose locks lie"), §5, §6.
  */
-import { COPY_BYTES, otherServer, type ServerName } from '../../../core/pair/index.ts';
+import { otherServer, type ServerName } from '../../../base/index.ts';
+import { COPY_BYTES } from '../../../core/pair/index.ts';
 import { nothingStored } from '../../../core/witness/index.ts';
 import { isSpare } from '../faults/machine.ts';
 import { harmlessCopies, survivesWithoutRecord, witnessOf } from '../faults/witness.ts';

@@ -1,8 +1,8 @@
 /** Draws the plan of a run from its seed: the settings, the kind of lock, the releases, the queues and the forwards. */
-import type { ServerName } from '../../../core/pair/index.ts';
+import { SERVERS, type ServerName } from '../../../base/index.ts';
 import { lockNeededBy, type FaultName } from '../faults/index.ts';
 import { drawForwards, type ForwardChoice, type ForwardsPlan } from '../forwards/sim-forwards.ts';
-import { SERVERS, type LockKind } from '../pair/sim-pair.ts';
+import type { LockKind } from '../pair/sim-pair.ts';
 import {
   firstRelease,
   secondRelease,

@@ -3,7 +3,7 @@
  * In the second, the faults stop, and the pair must recover and empty its queues within a time limit. The same
  * seed gives exactly the same run.
  */
-import type { LogLine } from '../../../base/index.ts';
+import { SERVERS, type LogLine } from '../../../base/index.ts';
 import type { InvariantViolation } from '../checkers/checker.ts';
 import { allCheckers, type Checker } from '../checkers/index.ts';
 import { SIM_QUEUES } from '../clients/queue-clients.ts';
@@ -12,7 +12,7 @@ import { DISK_FAILURES } from '../disk/failures.ts';
 import { FaultInjector, type FaultName } from '../faults/index.ts';
 import { forwardCounts, forwardingTo } from '../forwards/sim-forwards.ts';
 import { nothingPlanted, type Plant } from '../pair/plant.ts';
-import { SERVERS, SimPair, type LockKind } from '../pair/sim-pair.ts';
+import { SimPair, type LockKind } from '../pair/sim-pair.ts';
 import { noScenario, type FaultScenario } from '../planted/index.ts';
 import { SimRandom } from '../time/sim-random.ts';
 import { RunClients, type RunClientOptions } from './run-clients.ts';

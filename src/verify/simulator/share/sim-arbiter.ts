@@ -4,7 +4,7 @@
  * the call in progress, but data that hangs in the share arrives later. Source: PROTOCOL.md §2 Write and Keeper;
  * REASONS.md A4, W5.
  */
-import { required, unreachable } from '../../../base/index.ts';
+import { otherServer, required, unreachable, type ServerName } from '../../../base/index.ts';
 import {
   beginWrite,
   type BlockReading,
@@ -25,8 +25,6 @@ import {
   noStamp,
   stopNoteOf,
   stopNoteAuthor,
-  otherServer,
-  type ServerName,
   type ShareReading,
   spentReliefs,
   type Stamp,

@@ -1,5 +1,6 @@
 /** `lock.lck` or a relief file, as the simulated file server sees it. Source: PROTOCOL.md §1, §2 Relief. */
-import { decodeMark, type Mark, type ServerName } from '../../../core/pair/index.ts';
+import type { ServerName } from '../../../base/index.ts';
+import { decodeMark, type Mark } from '../../../core/pair/index.ts';
 
 export class SimLockFile {
   bytes: Buffer = Buffer.alloc(0);

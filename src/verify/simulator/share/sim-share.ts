@@ -4,7 +4,7 @@
  * two steps of a write. A new keeper replaces the file of its block. If a write hangs, it arrives late in the old
  * file. Source: PROTOCOL.md §1, §2 Write and Keeper; REASONS.md A4, A5, W5.
  */
-import type { Clock } from '../../../base/index.ts';
+import { otherServer, SERVERS, type Clock, type ServerName } from '../../../base/index.ts';
 import {
   type BlockReading,
   COPY_BYTES,
@@ -14,9 +14,7 @@ import {
   type Hold,
   hold as holdNumber,
   type Mark,
-  otherServer,
   readShare,
-  type ServerName,
   type ShareReading,
 } from '../../../core/pair/index.ts';
 import { SimLockFile } from './sim-lock-file.ts';
@@ -47,8 +45,6 @@ export type SimShareSettings = Readonly<{
   /** Faulty operations of keepers, for planted bugs. */
   hooks?: KeeperHooks;
 }>;
-
-const SERVERS: readonly ServerName[] = ['primary', 'secondary'];
 
 /** A file. Writers that have it open continue to write to it, even after another file has taken its name. */
 export type SimBlockFile = { bytes: Buffer };

@@ -2,8 +2,8 @@
  * A witness in memory, in place of the share. It runs the decisions of `core/witness`, one at a time, on a disk
  * that takes time. The methods are the faults that can happen to it. Source: PROTOCOL.md §2 Witness.
  */
-import type { Cancel, Clock } from '../../../base/index.ts';
-import type { PairOptions, ServerName, ShareReading } from '../../../core/pair/index.ts';
+import { SERVERS, type Cancel, type Clock, type ServerName } from '../../../base/index.ts';
+import type { PairOptions, ShareReading } from '../../../core/pair/index.ts';
 import {
   damagedStored,
   nothingStored,
@@ -50,8 +50,6 @@ type Process = {
   isFrozen: boolean;
   cancelWaking: Cancel;
 };
-
-const SERVERS: readonly ServerName[] = ['primary', 'secondary'];
 
 export class SimWitness {
   readonly settings: SimWitnessSettings;

@@ -3,14 +3,13 @@
  * `core/witness`, one call at a time. It exits if a result is uncertain, and the next call starts another keeper.
  * Source: PROTOCOL.md §2 Witness, Keeper.
  */
-import type { Cancel, Clock } from '../../../base/index.ts';
+import type { Cancel, Clock, ServerName } from '../../../base/index.ts';
 import {
   hold as holdNumber,
   isNewer,
   noStamp,
   type Hold,
   type JournalEnd,
-  type ServerName,
   type Stamp,
 } from '../../../core/pair/index.ts';
 import {

@@ -2,8 +2,7 @@
  * The network route between one server and the witness. As with TCP, a connection keeps the order of its messages
  * and loses none: they wait while the route is blocked, even if their sender has given up.
  */
-import type { Clock } from '../../../base/index.ts';
-import type { ServerName } from '../../../core/pair/index.ts';
+import type { Clock, ServerName } from '../../../base/index.ts';
 import type { WitnessResponse, WitnessRequest } from '../../../core/witness/index.ts';
 
 /** Null closes the connection. Nothing follows it in that direction. */

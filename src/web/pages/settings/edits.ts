@@ -1,9 +1,10 @@
 /** The user's edits, and the settings as loaded from the servers. They are kept when another page is opened. */
 import { computed, signal } from '@preact/signals';
+import { otherServer, SERVERS, type ServerName } from '../../../base/index.ts';
 import type { ResponseTo } from '../../responses.ts';
 import { get, post, ApiError, NoResponseError } from '../../api.ts';
 import { whyForbidden } from '../../session.ts';
-import { otherOf, SERVERS, latestPair, type ServerName } from '../../state.ts';
+import { latestPair } from '../../state.ts';
 
 type Profile = ResponseTo<'GET /profile'>;
 export type WebSetting = Profile['settings'][number];
@@ -59,7 +60,7 @@ export const mismatches = computed(() =>
 function mismatchOf(server: ServerName, setting: WebSetting): readonly SettingMismatch[] {
   const { key, value, isShared, writtenAs, whyFixed } = setting;
   const there = isShared && server === 'primary' ? key : writtenAs;
-  const other = otherOf(server);
+  const other = otherServer(server);
   const found = there === null ? undefined : settingAt(profiles.value, other, there)?.value;
   // The port of a disabled listener has no meaning.
   const isOff = settingAt(profiles.value, server, key.replace(/[^.]+$/, 'enabled'))?.value === 'false';

@@ -3,9 +3,9 @@
  * one, which is then saved to both.
  */
 import type { JSX } from 'preact';
+import { SERVERS } from '../../../base/index.ts';
 import { Button } from '../../components/index.ts';
 import { whyForbidden } from '../../session.ts';
-import { SERVERS } from '../../state.ts';
 import { edits, mismatches, applyEdit } from './edits.ts';
 
 export function MismatchNote(): JSX.Element | null {

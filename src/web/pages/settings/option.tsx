@@ -1,7 +1,8 @@
 /** One option of the profile: its meaning, and a field for each server or one for both. */
 import type { JSX } from 'preact';
+import { SERVERS } from '../../../base/index.ts';
 import { whyForbidden } from '../../session.ts';
-import { SERVERS, latestPair } from '../../state.ts';
+import { latestPair } from '../../state.ts';
 import { asSentence } from '../../format.ts';
 import {
   edits,

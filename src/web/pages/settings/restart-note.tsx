@@ -4,11 +4,12 @@
  */
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
+import { otherServer, SERVERS, type ServerName } from '../../../base/index.ts';
 import { activeIn } from '../../active.ts';
 import { post } from '../../api.ts';
 import { Button, Dialog } from '../../components/index.ts';
 import { whyForbidden } from '../../session.ts';
-import { isStale, otherOf, SERVERS, latestPair, type ServerName } from '../../state.ts';
+import { isStale, latestPair } from '../../state.ts';
 import { clientsText } from '../../format.ts';
 import { profiles } from './edits.ts';
 import { withInstanceHint } from '../../instance-hint.ts';
@@ -28,7 +29,7 @@ export function RestartNote(): JSX.Element | null {
   );
   if (pair === null || (waiting.length === 0 && restartTarget.value === null)) return null;
   const active = activeIn(pair);
-  const standby = otherOf(active);
+  const standby = otherServer(active);
   const next = waiting.includes(standby) ? standby : active;
   const why =
     whyForbidden('run') ??
@@ -103,5 +104,5 @@ function RestartDialog({
 function costOf(server: ServerName, isActive: boolean): string {
   if (!isActive) return 'Clients notice nothing. Until it is back, the pair is not protected.';
   const clients = latestPair.value?.[server]?.clients ?? 0;
-  return `${clients === 0 ? 'No client is connected.' : `This disconnects ${clientsText(clients)}, and the ${otherOf(server)} takes over.`} No message is lost. Until it is back, the pair is not protected.`;
+  return `${clients === 0 ? 'No client is connected.' : `This disconnects ${clientsText(clients)}, and the ${otherServer(server)} takes over.`} No message is lost. Until it is back, the pair is not protected.`;
 }

@@ -4,10 +4,10 @@
  */
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
+import { SERVERS } from '../../../base/index.ts';
 import { get } from '../../api.ts';
 import { Button, Dialog } from '../../components/index.ts';
 import { whyForbidden } from '../../session.ts';
-import { SERVERS } from '../../state.ts';
 import { localDateText } from '../../format.ts';
 import {
   discardEdits,

@@ -1,0 +1,78 @@
+/** Formats dates, durations, sizes and counts for people. Each variant has a different output. */
+
+/** A date and a time of day for people, in the time zone of this process: `2026-12-18 07:58:04`. */
+export function dateText(at: number): string {
+  const date = new Date(at);
+  const two = (part: number): string => String(part).padStart(2, '0');
+  const day = `${date.getFullYear()}-${two(date.getMonth() + 1)}-${two(date.getDate())}`;
+  return `${day} ${two(date.getHours())}:${two(date.getMinutes())}:${two(date.getSeconds())}`;
+}
+
+/** The same without seconds. */
+export const minuteText = (at: number): string => dateText(at).slice(0, -3);
+
+/** For example `10:04`, in the reader's time zone. */
+export const timeOfDay = (wall: number): string => dateText(wall).slice(11, 16);
+
+/** Rounds down to one unit, for example `90 s`, `5 min` or `3 days`. */
+export function durationText(ms: number): string {
+  const seconds = Math.max(0, Math.round(ms / 1000));
+  if (seconds < 120) return `${seconds} s`;
+  if (seconds < 7_200) return `${Math.floor(seconds / 60)} min`;
+  return seconds < 172_800 ? `${Math.floor(seconds / 3_600)} h` : `${Math.floor(seconds / 86_400)} days`;
+}
+
+/** Rounds a time for people: `0.15 ms`, `12 ms`, `3.5 s`, `95 s`. */
+export function roundedTimeText(ms: number): string {
+  if (ms < 10) return `${Number(ms.toPrecision(2))} ms`;
+  if (ms < 1_000) return `${Math.round(ms)} ms`;
+  return `${ms < 10_000 ? Number((ms / 1_000).toFixed(1)) : Math.round(ms / 1_000)} s`;
+}
+
+const DURATION_UNITS = [
+  [86_400_000, 'd'],
+  [3_600_000, 'h'],
+  [60_000, 'min'],
+  [1_000, 's'],
+  [1, 'ms'],
+] as const;
+
+/** Uses the largest unit that gives a whole number, for example `90 min`. */
+export function exactDurationText(ms: number): string {
+  const [size, unit] = DURATION_UNITS.find(([one]) => ms >= one && ms % one === 0) ?? [1, 'ms'];
+  return `${ms / size} ${unit}`;
+}
+
+/** Returns a size for people, for example `2.0 KiB`. */
+export function bytesText(bytes: number): string {
+  if (bytes < 1024) return `${bytes} B`;
+  if (bytes < 1024 ** 2) return `${(bytes / 1024).toFixed(1)} KiB`;
+  return bytes < 1024 ** 3
+    ? `${(bytes / 1024 ** 2).toFixed(1)} MiB`
+    : `${(bytes / 1024 ** 3).toFixed(1)} GiB`;
+}
+
+/** Always uses GiB, for example `0.5 GiB` or `12 GiB`. */
+export function gibibytesText(bytes: number): string {
+  const gibibytes = bytes / 1024 ** 3;
+  return `${gibibytes < 10 ? Number(gibibytes.toFixed(1)) : Math.round(gibibytes)} GiB`;
+}
+
+/** Returns for example `64 MiB` for whole units, otherwise the number of bytes. */
+export function profileSizeText(bytes: number): string {
+  const units = { KiB: 1024, MiB: 1024 ** 2, GiB: 1024 ** 3 };
+  for (const unit of ['GiB', 'MiB', 'KiB'] as const)
+    if (bytes !== 0 && bytes % units[unit] === 0) return `${bytes / units[unit]} ${unit}`;
+  return String(bytes);
+}
+
+/** Separates thousands, for example `12,000`. */
+export const countText = (count: number): string => count.toLocaleString('en-US');
+
+/** For example `1 message` or `12,000 messages`. */
+export const countWithNoun = (count: number, what: string): string =>
+  `${countText(count)} ${what}${count === 1 ? '' : 's'}`;
+
+/** For example `1 file` or `12000 files`, without separators. */
+export const pluralText = (count: number, one: string, many: string): string =>
+  `${count} ${count === 1 ? one : many}`;

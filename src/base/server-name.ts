@@ -1,0 +1,6 @@
+/** The names of the two servers of a pair. */
+
+export const SERVERS = ['primary', 'secondary'] as const;
+export type ServerName = (typeof SERVERS)[number];
+
+export const otherServer = (name: ServerName): ServerName => (name === 'primary' ? 'secondary' : 'primary');
