@@ -6,6 +6,7 @@
  *   that cite them
  * - docs/BENCHMARKS.md, from the benchmarks
  * - the tables of docs/MONITORING.md, from the metrics
+ * - the imports in docs/ARCHITECTURE.md, from their rules
  * - the routes of docs/API.md, from the schemas of the admin API
  *
  * `--check` writes nothing, and fails if something is out of date.
@@ -18,9 +19,11 @@ import { apiPage } from './api-page.ts';
 import { benchesPage } from './bench/registry.ts';
 import { monitoringPage } from './monitoring-page.ts';
 import { conformancePage } from './conformance-page.ts';
+import { importsList } from './tidy/import-rules.ts';
 import { filesBelow } from './tidy/project.ts';
 
 const EVENTS_SECTION = /(<!-- events -->\n\n)[^]*?<!-- end -->/;
+const IMPORTS_SECTION = /(<!-- imports -->\n\n)[^]*?<!-- end -->/;
 
 /** Returns every generated file with its current content. */
 export function generatedFiles(root: string): Map<string, string> {
@@ -52,6 +55,10 @@ export function generatedFiles(root: string): Map<string, string> {
       alarms,
       manual.replace(EVENTS_SECTION, (_, begin: string) => `${begin}${eventsPage()}\n\n<!-- end -->`),
     );
+  const architecture = join(root, 'docs/ARCHITECTURE.md');
+  const directories = contentOf(architecture);
+  if (directories !== null)
+    made.set(architecture, directories.replace(IMPORTS_SECTION, (_, begin: string) => `${begin}${importsList()}\n\n<!-- end -->`));
   return made;
 }
 

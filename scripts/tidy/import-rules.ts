@@ -1,6 +1,6 @@
 /**
  * The rules for imports in src/, in the form that dependency-cruiser takes. Imports of types count too. Source: "Source
- * code" in docs/ARCHITECTURE.md, whose column "may import" is generated from `AREAS`.
+ * code" in docs/ARCHITECTURE.md, whose list of imports is generated from `AREAS`.
  */
 import type { IForbiddenRuleType } from 'dependency-cruiser';
 
@@ -13,7 +13,7 @@ type Area = Readonly<{
 
 const NONE = {};
 
-export const AREAS: Readonly<Record<string, Area>> = {
+const AREAS: Readonly<Record<string, Area>> = {
   base: { may: [], packages: NONE },
   'core/pair': {
     may: ['base'],
@@ -136,6 +136,12 @@ function layerRules([layer, layers]: readonly [string, readonly string[]]): Rule
       : [rule(`packages-of-feature-${layer}`, "put what needs it behind a port in the feature's io", from, { pathNot: SOURCE })]),
   ];
 }
+
+/** Returns the list for docs/ARCHITECTURE.md. */
+export const importsList = (): string =>
+  Object.entries(AREAS)
+    .map(([area, { may }]) => `- \`${area}\`: ${may.join(', ') || 'nothing'}`)
+    .join('\n');
 
 export const IMPORT_RULES: readonly Rule[] = [
   rule('no-cycles', 'this closes a cycle; move what the files share to a file of its own', { path: SOURCE }, { circular: true }),

@@ -10,8 +10,6 @@ type PathOf<M extends string> = {
   [K in keyof Endpoints]: K extends `${M} ${infer P}` ? P : never;
 }[keyof Endpoints];
 
-/** `on`: the server to ask; by default, the one that the page talks to. */
-type TargetServer = 'primary' | 'secondary' | 'active';
 type Query = Readonly<Record<string, string | number | null | undefined>>;
 
 /**

@@ -112,7 +112,7 @@ function publishes({ size, runs }: Job): Figures {
 function retained({ size, runs }: Job): Figures {
   const topics = topicsOf(size);
   // Ten messages per journal entry, and a thousand entries apart.
-  const messages = topics.map((_, n) => ({ place: { seq: 1 + Math.floor(n / 10) * 1000, index: n % 10 } }));
+  const messages = topics.map((_, n) => ({ opId: { seq: 1 + Math.floor(n / 10) * 1000, index: n % 10 } }));
   const made = repeated(runs, () => {
     const copies = Math.max(1, Math.round(100_000 / size));
     const trees = Array.from({ length: copies }, () => new TopicTree<object>());

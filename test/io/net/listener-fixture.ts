@@ -181,7 +181,7 @@ type TestPortOptions = Readonly<{
   /** The authority that has signed the certificate in `tls`. */
   authority?: TestAuthority;
   path?: string;
-  arrivalMs?: number;
+  handshakeTimeoutMs?: number;
   limits?: AcceptLimits;
 }>;
 
@@ -224,7 +224,7 @@ export async function portOf(kind: Kind, portOptions: TestPortOptions = {}): Pro
           messageBytesMax: MESSAGE_BYTES_MAX,
         }
       : null,
-    handshakeTimeoutMs: portOptions.arrivalMs ?? 10_000,
+    handshakeTimeoutMs: portOptions.handshakeTimeoutMs ?? 10_000,
     limits:
       portOptions.limits ??
       new AcceptLimits({ connectionsMax: 1_000, ratePerAddressMax: 0, rushMs: 0, clock }),

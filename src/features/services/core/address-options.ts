@@ -16,7 +16,6 @@ export const addressesOption = named(
   { countMax: 16 },
 );
 
-type AddressOptions = ValuesOf<typeof addressOption>;
 export type Addresses = ValuesOf<typeof addressesOption>;
 
 const BYTE = '(?:25[0-5]|2[0-4]\\d|1?\\d?\\d)';
