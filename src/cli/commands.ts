@@ -1,5 +1,5 @@
 /**
- * Lists the commands of `createProgram`, and creates the program from them. A new command needs a file with a function
+ * Lists the commands of `lockstep`, and creates the program from them. A new command needs a file with a function
  * that adds it, and a line in `COMMANDS`. Errors reject; `run-command.ts` prints them and sets the exit code.
  */
 import { Command, Help, type Option } from 'commander';

@@ -1,4 +1,4 @@
-/** Runs one command of `createProgram` and sets the exit code. Errors are printed to stderr. */
+/** Runs one command of `lockstep` and sets the exit code. Errors are printed to stderr. */
 import { inspect } from 'node:util';
 import { CommanderError } from 'commander';
 import { errorCode, errorText, trimmedText } from '../base/index.ts';

@@ -50,6 +50,6 @@ export { isRecord, parseYaml } from './parse-yaml.ts';
 export { coerceValue } from './coerce.ts';
 export { redactCredentials } from './redact.ts';
 export { nearestKey } from './describe-option.ts';
-export { profileKeys, profileOptions, type Profile } from './collect-options.ts';
+export { profileKeys, profileOptions, type Profile } from './profile-keys.ts';
 export { version } from './version.ts';
 export { SHORT_TIMEOUTS } from '../core/pair/options.ts';

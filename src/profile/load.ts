@@ -19,7 +19,7 @@ import {
 import { foreignKind, withLock } from './lock.ts';
 import { isMember, memberSource } from './member.ts';
 import { installPaths, type InstallPaths } from './install-paths.ts';
-import { profileKeysOf, type Profile } from './collect-options.ts';
+import { profileKeysOf, type Profile } from './profile-keys.ts';
 import { readTextFile } from './text-file.ts';
 import { readSource, type ProfileSource } from './source.ts';
 import { isRecord, valueAt } from './parse-yaml.ts';
@@ -35,7 +35,7 @@ export type ProfileRequest = Readonly<{
   /** Entries like `key=value`. Each overrides one key for this run. */
   sets: readonly string[];
   /**
-   * `run`: the server will start, so the lock file's directory must exist. `script`: the profile is only read,
+   * `run`: the server will start, so the lock file's directory must exist. `look`: the profile is only read,
    * or used to connect to the server.
    */
   purpose: 'run' | 'look';

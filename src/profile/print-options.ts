@@ -10,7 +10,7 @@ import {
   profileOptions,
   sectionDescriptions,
   type ProfileKey,
-} from './collect-options.ts';
+} from './profile-keys.ts';
 import { defaultOf, expectedText } from './describe-option.ts';
 import type { AnyOption, OptionTree } from '../base/index.ts';
 import { nodeAt } from './key-tree.ts';

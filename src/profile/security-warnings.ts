@@ -6,7 +6,7 @@ import { stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { isLoopbackHost, SHIPPED_SECRET } from './cross-key-rules.ts';
 import { profileErrors, type ProfileErrorCode } from './errors.ts';
-import type { Profile } from './collect-options.ts';
+import type { Profile } from './profile-keys.ts';
 import { readTextFile } from './text-file.ts';
 
 export type SecurityWarning = Readonly<{ code: ProfileErrorCode; text: string }>;

@@ -1,6 +1,6 @@
 /**
  * The options of the server itself: which server this is, and where its store, lock file, gateway, admin port and
- * log are. Every other key is declared in the `server-options.ts` beside the code that uses it.
+ * log are. Every other key is declared in the `options.ts` beside the code that uses it.
  * Source: the operator's table of profile keys.
  */
 import { choice, count, list, milliseconds, networkPort, path, SERVERS, size, text } from '../base/index.ts';

@@ -1,5 +1,5 @@
 /**
- * The exit codes of `createProgram`: the code and the manual have the same table, and every error code has an exit
+ * The exit codes of `lockstep`: the code and the manual have the same table, and every error code has an exit
  * code.
  */
 import { readFile } from 'node:fs/promises';

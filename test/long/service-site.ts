@@ -1,5 +1,5 @@
 /**
- * The setup for the long tests of services: services that keep diaries, a registry, and members that run
+ * The setup for the long tests of services: services that keep logs, a registry, and members that run
  * them.
  */
 import { writeFile } from 'node:fs/promises';

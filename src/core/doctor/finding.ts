@@ -1,6 +1,6 @@
 /** Defines the findings of the doctor, in sentences for operators. */
 
-/** `errorFinding`: the problem breaks a guarantee. `warningFinding`: it might, or could not be checked. `okFinding`: no problem. */
+/** `repair`: the problem breaks a guarantee. `think`: it might, or could not be checked. `fine`: no problem. */
 export type Severity = 'repair' | 'think' | 'fine';
 
 export type DoctorCheck =
@@ -28,7 +28,7 @@ export type Finding = Readonly<{
   gravity: Severity;
   /** The problem and its consequences. */
   text: string;
-  /** What to do; empty for `okFinding`. */
+  /** What to do; empty for `fine`. */
   remedy: string;
 }>;
 

@@ -60,7 +60,7 @@ export class LoginRateLimiter<R> {
   }
 
   /**
-   * Counts the attempt before its result is known, because otherwise many could be tried at the same time. `recordFailure`: the
+   * Counts the attempt before its result is known, because otherwise many could be tried at the same time. `wrong`: the
    * same password was wrong before, and the stored one has not changed.
    */
   begin(attempt: LoginAttempt<R>): 'try' | 'wrong' | 'wait' {

@@ -1,4 +1,4 @@
-/** A real witness in the test's process, with one pair, and keepers that reach it over cables of their own. */
+/** A real witness in the test's process, with one pair, and keepers that reach it through relays of their own. */
 import { cp, mkdir, mkdtemp, open, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

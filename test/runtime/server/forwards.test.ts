@@ -9,8 +9,8 @@ import { NO_FORWARDING } from '../../../src/verify/simulator/pair/no-forwarding.
 import type { SimPairOptions } from '../../../src/verify/simulator/pair/sim-pair.ts';
 import { secondRelease, CURRENT_RELEASE } from '../../../src/verify/simulator/pair/sim-release.ts';
 import { forwardWith } from '../../support/samples/forward-options.ts';
-import { SimRemoteBroker } from '../../features/forwards/runtime/remote-broker.ts';
-import { MemoryStream } from '../../features/forwards/runtime/wire.ts';
+import { SimRemoteBroker } from '../../../src/verify/simulator/forwards/sim-remote-broker.ts';
+import { MemoryStream } from '../../../src/verify/simulator/forwards/memory-stream.ts';
 import { LONG_MS, TestPair } from '../../support/memory/test-pair.ts';
 
 const ANONYMOUS: Forwarding = {

@@ -1,5 +1,5 @@
 /**
- * The console output of both servers, short enough to be read side by side. It contains a server's own
+ * The logs of both servers, short enough to be read side by side. It contains a server's own
  * changes of state, its warnings and errors, and when it considers its peer DEAD. Debug lines are omitted,
  * and so are lines about the other server's changes.
  */

@@ -1,4 +1,4 @@
-/** An operator desk in memory, with passwords that are hashed at once. */
+/** Operator accounts in memory, with passwords that are hashed at once. */
 import { createHash } from 'node:crypto';
 import { expect } from 'vitest';
 import type { Clock } from '../../../src/base/index.ts';

@@ -1,5 +1,5 @@
 /**
- * A test service and its diary, to which each of its processes writes a line every 50 ms, including one that
+ * A test service and its log, to which each of its processes writes a line every 50 ms, including one that
  * hides in its own session. It shows whether two servers had the service at the same time.
  */
 import { chmod, open, writeFile } from 'node:fs/promises';

@@ -4,7 +4,7 @@ export type QueueBounds = Readonly<{
   /** Includes payloads and properties. */
   bytes: number;
   /**
-   * `dropOldestMessages`: drops the oldest messages to make space. `refuse`: no subscriber gets the new message, and its
+   * `dropOldest`: drops the oldest messages to make space. `refuse`: no subscriber gets the new message, and its
    * publisher is told. `dropNewest`: drops the new message. Only a declared queue can do this.
    */
   whenFull: 'dropOldest' | 'refuse' | 'dropNewest';

@@ -1,7 +1,6 @@
 /**
- * Dispatches a group's messages to its members, and requeues unacked messages for redelivery if a consumer disconnects
- * or dies. It works on the active server, where the members are connected. The oldest available message goes to the
- * next member in turn that has capacity:
+ * Dispatches a group's messages to its members, on the active server, where they are connected. The oldest available
+ * message goes to the next member in turn that has capacity:
  *
  *     QoS 1   the message stays queued as unacked. When the member's connection ends, it is requeued immediately
  *     QoS 2   to a durable session: an operation moves it there, and it stays with that session (MQTT-4.8.2-4, -5)
@@ -21,6 +20,7 @@ import type { Subscription } from '../operations/subscription.ts';
 import type { Consumer } from './consumer-capacity.ts';
 import type { DropCounter } from './drops.ts';
 import type { AvailableMessage, DispatchQueue } from './dispatch-queue.ts';
+import { requeueForRedelivery, suspectedPoisonMessage } from './redelivery.ts';
 import {
   type DeliveryOwner,
   UnackedDelivery,
@@ -138,24 +138,10 @@ export class Dispatcher implements DeliveryOwner {
     this.onMessageAdded();
   }
 
-  /**
-   * Requeues the unacked messages of a member whose connection has ended, so that they are redelivered. This happens
-   * immediately, without waiting for the session to end. Source: MQTT 5.0 §4.8.2.
-   */
+  /** Call this when the connection of a member has ended. See redelivery.ts. */
   requeueUnacked(deliveries: readonly RequeuedDelivery[], isLost: boolean): void {
     if (isLost) this.#recordFailure(deliveries);
-    for (const source of new Set(deliveries.map(({ unacked }) => unacked.source))) {
-      const stillUnacked = deliveries.filter(
-        ({ unacked }) => unacked.source === source && source.unackedOf(unacked.number) === unacked,
-      );
-      source.requeue(
-        stillUnacked.map(({ unacked, wasSent }) => ({
-          number: unacked.number,
-          isRedelivery: wasSent || unacked.isRedelivery,
-        })),
-      );
-    }
-    for (const { unacked } of deliveries) unacked.stage = 'done';
+    requeueForRedelivery(deliveries);
     this.#context.busy(this);
   }
 
@@ -326,15 +312,11 @@ export class Dispatcher implements DeliveryOwner {
     this.#migrating = [];
   }
 
-  /**
-   * Counts a failure for the oldest message that a lost client had. Only that message is treated as a possible cause.
-   */
   #recordFailure(deliveries: readonly RequeuedDelivery[]): void {
     const { declared, durable } = this.#group;
     if (declared === null || declared.settings.failuresMax === 0 || this.#isDeadLetterQueue) return;
-    const sent = deliveries.filter(({ unacked, wasSent }) => wasSent && unacked.source === durable?.source);
-    const number = Math.min(...sent.map(({ unacked }) => unacked.number));
-    if (sent.length > 0)
+    const number = suspectedPoisonMessage(deliveries, durable?.source);
+    if (number !== null)
       this.#reportFailure({ number, why: 'the connections of its readers were lost', isFinal: false });
   }
 
@@ -349,7 +331,7 @@ export class Dispatcher implements DeliveryOwner {
    */
   #nextAssignment(queued: QueuedMessage): Assignment | null {
     for (const member of this.#candidates) {
-      const consumer = required(this.#attached.get(member), 'the connection of a member that may have room');
+      const consumer = required(this.#attached.get(member), 'the connection of a member that may have capacity');
       const { qos } = this.#group.subscriptionOf(member);
       if (!consumer.hasCapacity(qos)) {
         this.#candidates.delete(member);

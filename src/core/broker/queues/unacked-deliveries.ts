@@ -1,6 +1,6 @@
 /**
  * Tracks the unacked deliveries of each member of a group. A message stays in the group's queue until the member has
- * settled it. If the member's connection ends first, `Dispatcher.requeueUnacked` requeues the message for redelivery.
+ * settled it. If the member's connection ends first, the message is requeued (see redelivery.ts).
  * Only the active server knows which member has which message. After a failover, all unsettled messages are
  * redelivered.
  *

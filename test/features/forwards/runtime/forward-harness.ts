@@ -1,6 +1,6 @@
 /** A pair in memory that forwards `plant/#` to another broker in memory, on one virtual clock. */
 import { SimClock } from '../../../../src/verify/simulator/time/sim-clock.ts';
-import { SimRemoteBroker } from './remote-broker.ts';
+import { SimRemoteBroker } from '../../../../src/verify/simulator/forwards/sim-remote-broker.ts';
 import { MemoryPair, type MemoryPairDeps } from './memory-pair.ts';
 
 export const MINUTE_MS = 60_000;

@@ -12,7 +12,7 @@ import { openForwarding } from '../../../../src/features/forwards/io/index.ts';
 import { loadProfile, projectDirectory } from '../../../../src/profile/index.ts';
 import { SimClock } from '../../../../src/verify/simulator/time/sim-clock.ts';
 import { scratchDirectory } from '../../../support/scratch-directory.ts';
-import { SimRemoteBroker } from './remote-broker.ts';
+import { SimRemoteBroker } from '../../../../src/verify/simulator/forwards/sim-remote-broker.ts';
 import { MemoryPair } from './memory-pair.ts';
 
 const HEAD = `server: primary

@@ -24,7 +24,7 @@ import type { SimClock } from '../../../../src/verify/simulator/time/sim-clock.t
 import { open as openSession } from '../../../support/memory/broker-harness.ts';
 import { forwardWith } from '../../../support/samples/forward-options.ts';
 import { ConnectionHarness } from '../../../support/memory/connection-harness.ts';
-import { MemoryStream } from './wire.ts';
+import { MemoryStream } from '../../../../src/verify/simulator/forwards/memory-stream.ts';
 
 /** A client whose queue has everything that was published. */
 const WATCHER = 'watcher';

@@ -4,7 +4,7 @@ import { REASON } from '../../../../src/core/mqtt/index.ts';
 import type { Forwarding } from '../../../../src/features/forwards/ports.ts';
 import { whyNotConfirmed } from '../../../../src/features/forwards/runtime/mqtt/reason-codes.ts';
 import { SimClock } from '../../../../src/verify/simulator/time/sim-clock.ts';
-import { SimRemoteBroker } from './remote-broker.ts';
+import { SimRemoteBroker } from '../../../../src/verify/simulator/forwards/sim-remote-broker.ts';
 import { forwardHarness, MINUTE_MS, numbered, publishAll } from './forward-harness.ts';
 import { MemoryPair } from './memory-pair.ts';
 

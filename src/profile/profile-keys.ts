@@ -1,5 +1,5 @@
 /**
- * Collects the options of all directories into the tree of profile keys. A new key is declared in the `server-options.ts`
+ * Collects the options of all directories into the tree of profile keys. A new key is declared in the `options.ts`
  * beside the code that uses it; only a new section needs a line here. No meaning, default or limit is repeated here.
  */
 import type { AnyOption, OptionTree, ValuesOf } from '../base/index.ts';

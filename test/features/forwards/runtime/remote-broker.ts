@@ -1,1 +1,0 @@
-export { SimRemoteBroker } from '../../../../src/verify/simulator/forwards/sim-remote-broker.ts';

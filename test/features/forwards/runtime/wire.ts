@@ -1,1 +1,0 @@
-export { MemoryStream } from '../../../../src/verify/simulator/forwards/memory-stream.ts';
