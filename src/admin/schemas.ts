@@ -29,4 +29,4 @@ export const errorSchema = z.object({ code: z.string().describe('As in ERRORS.md
 export const ignoredOperatorName = z
   .string()
   .optional()
-  .describe('Ignored: consoles and the event log show the operator who has logged in.');
+  .describe('Ignored: the logs and the event log show the operator who has logged in.');

@@ -172,12 +172,12 @@ function explainNoResponse(error: unknown, timeoutMs: number): readonly [why: st
   const code: unknown = error instanceof Error ? Reflect.get(error, 'code') : undefined;
   const why = error instanceof Error && error.message !== '' ? error.message : String(code ?? error);
   if (error instanceof RequestTimeoutError)
-    return [`for ${timeoutMs / 1000} s`, 'the server is frozen or very busy; check its console'];
+    return [`for ${timeoutMs / 1000} s`, 'the server is frozen or very busy; check its log'];
   if (code === 'ECONNREFUSED') return [why, 'the server is not running there, or uses another admin.port'];
   if (isConnectionReset(error))
     return [
       `the connection was closed: ${why}`,
       'the server was stopping, or too many connections to its admin port are open; check `lockstep status`, and try again',
     ];
-  return [why, 'check its console, and whether its machine is reachable from here'];
+  return [why, 'check its log, and whether its machine is reachable from here'];
 }

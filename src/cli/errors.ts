@@ -32,7 +32,7 @@ export const cliErrors = {
   LS_CLI_RESTART: (cost: string) =>
     `the server was not restarted: ${cost}. Clients would be disconnected until the restart is complete. Add --anyway to restart regardless`,
   LS_CLI_NOT_BACK: (server: string, seconds: number) =>
-    `${server} has stopped, but is not responding again after ${seconds} s. Check its console`,
+    `${server} has stopped, but is not responding again after ${seconds} s. Check its log`,
   LS_CLI_FAULT: (why: string) => `the server stopped because of a bug: ${why}`,
   LS_CLI_RELOAD: (why: string) => `could not read the certificates: ${why}`,
   LS_CLI_CONFIRM: (expected: string, typed: string | null) =>
@@ -78,7 +78,7 @@ export const cliErrors = {
   LS_CLI_FORWARD: (name: string, what = 'forward') =>
     `there is no ${what} ${name}; \`lockstep forward list\` shows all forwards`,
   LS_CLI_STILL_RUNNING: (server: string, pid: number, seconds: number) =>
-    `${server} accepted the command to stop, but its process ${pid} is still running after ${seconds} s. Check its console`,
+    `${server} accepted the command to stop, but its process ${pid} is still running after ${seconds} s. Check its log`,
 } as const;
 
 export class CliError extends CodedError<keyof typeof cliErrors> {

@@ -17,7 +17,7 @@ export const exitCodes = {
   stopped: {
     code: 7,
     meaning:
-      'The server stopped itself to protect the messages, for example because its disk failed. The console shows the reason.',
+      'The server stopped itself to protect the messages, for example because its disk failed. The log shows the reason.',
   },
   interrupted: { code: 8, meaning: 'A second signal ended the server immediately, without a clean stop.' },
   alone: {

@@ -83,7 +83,7 @@ export const sectionDescriptions: Readonly<Record<string, string>> = {
     'Access for clients. Users and rules are not set here: use `lockstep user` and `lockstep rule` while the servers are running.',
   admin: "Port for operators' commands.",
   web: 'Web console: a page that shows both servers.',
-  log: 'Console and log file.',
+  log: 'The log and its file.',
   timing: 'Times on which the pair bases its decisions.',
   registry: 'Record of which server runs each service with `run: one`.',
   mail: 'Mail server for the e-mails of triggers.',

@@ -129,7 +129,7 @@ export const logOptions = {
     ['text', 'json'] as const,
     'Format of the lines. text: readable lines. json: one JSON object per line.',
   ),
-  file: text('', 'File that also receives every console line. Empty: none.', {
+  file: text('', 'File that also receives every log line. Empty: none.', {
     form: 'path',
     isEmptyAllowed: true,
   }),

@@ -61,7 +61,7 @@ export type ServerRequest = Readonly<{
 export type RunningServer = Readonly<{
   /** Finishes open work, informs the other server, releases the lock and closes the store. Safe to repeat. */
   stop: (why: string) => Promise<void>;
-  /** Reloads the certificates and shows the result on the console. */
+  /** Reloads the certificates and logs the result. */
   reload: (why: string) => Promise<void>;
   /** Fulfils with the exit code when the server has stopped, whatever the reason. */
   done: Promise<number>;

@@ -146,7 +146,7 @@ describe.runIf(mayBoot)('by the manual alone', () => {
     expect(await b.runOrThrow('lockstep user list --pair line-2')).not.toContain('only-first');
   });
 
-  test('the unit of a pair that is unknown or the first one stops, and its console shows why', async () => {
+  test('the unit of a pair that is unknown or the first one stops, and its log shows why', async () => {
     for (const [name, code] of Object.entries({ line2: 'LS_CLI_PAIR', 'plant-a': 'LS_CLI_PAIR_FIRST' })) {
       await a.run(`systemctl start lockstep@${name}`);
       await a.until(`systemctl is-active lockstep@${name}`, /failed/);

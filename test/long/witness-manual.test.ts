@@ -33,7 +33,7 @@ describe.runIf(mayBoot)('by the manual alone', () => {
   const look = async (): Promise<string> =>
     (await both.primary.run('lockstep')).output.replaceAll(/\s+/g, ' ');
   const protectedAgain = (): Promise<string> => both.primary.runOrThrow('lockstep wait protected --for 5m');
-  /** The last console line of each server with these words. */
+  /** The last log line of each server with these words. */
   const states = (words = 'switched to'): Promise<string[]> =>
     Promise.all(
       [both.primary, both.secondary].map((machine) =>

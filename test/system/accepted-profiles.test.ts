@@ -1,6 +1,6 @@
 /**
  * A pair starts with whatever `lockstep profiles check` accepts, survives odd messages, and shows no token of a
- * forward on any route or in its console.
+ * forward on any route or in its log.
  */
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';

@@ -405,14 +405,14 @@ web:
   # Default: empty.
   address: ""
 
-# Console and log file.
+# The log and its file.
 log:
   # Minimum level of the lines that are shown. One of error, warn, info, debug. Default: info.
   level: info
   # Format of the lines. text: readable lines. json: one JSON object per line. One of text, json.
   # Default: text.
   format: text
-  # File that also receives every console line. Empty: none. A path. Default: empty.
+  # File that also receives every log line. Empty: none. A path. Default: empty.
   file: haprofile1/secondary/log/lockstep.log
   # Size at which the server starts a new log file. A size from 64 KiB to 1 GiB. Default: 16 MiB.
   fileSizeMax: 16 MiB

@@ -139,7 +139,7 @@ async function measured(
       'protected after': Number(protectedAt - started) / 1e9,
       synchronised: seconds,
       size: megabytes,
-      // The console line is rounded to tenths of a second.
+      // The log line is rounded to tenths of a second.
       speed: megabytes / Math.max(seconds, Number(ended - begun) / 1e9),
       'clients before': rates.before,
       'clients, peer away': rate(found, alone, started),

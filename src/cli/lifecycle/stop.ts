@@ -86,6 +86,6 @@ async function describeOtherServer(other: ServerName, peer: ServerClient): Promi
     status = await peer.status();
   }
   if (status === null) return `${other} is not responding, so no server is active`;
-  const serves = isServing(status) ? 'is active' : 'is not active; check its console';
+  const serves = isServing(status) ? 'is active' : 'is not active; check its log';
   return `${other} ${serves} (${status.state})`;
 }

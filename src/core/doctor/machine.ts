@@ -232,7 +232,7 @@ export const healthCheckFindings = (checks: readonly HealthCheck[]): Finding[] =
     const check = CHECKS[need];
     if (isMet === false) return errorFinding(check, toSentence(why), toSentence(remedy));
     return isMet === null
-      ? warningFinding(check, `${NAMES[need]}: could not be checked.`, 'Check the console of this server.')
+      ? warningFinding(check, `${NAMES[need]}: could not be checked.`, 'Check the log of this server.')
       : okFinding(check, `${NAMES[need]}: ${value}.`);
   });
 

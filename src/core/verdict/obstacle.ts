@@ -42,7 +42,7 @@ export function obstacleOf(own: ReportedStatus): Obstacle {
     // A server that has just started has no reason yet.
     why: own.why === '' ? `still looking for the ${other}` : own.why,
     todo: isPeerThere
-      ? 'If this lasts longer than a minute, check the consoles of both servers and follow their advice.'
+      ? 'If this lasts longer than a minute, check the logs of both servers and follow their advice.'
       : `Start the ${other}, or check the network between the two servers.`,
   };
 }

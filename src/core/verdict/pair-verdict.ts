@@ -81,7 +81,7 @@ function activeVerdict(own: ReportedStatus, peer: ReportedStatus | null): PairVe
       ? `the ${name} is running, but could not take over${obstacle === null ? '' : `: ${obstacle.why}`}`
       : `the ${name} ${isStopped ? 'was stopped' : 'is not responding'}`,
     todo: isPeerThere
-      ? `This is not urgent. Check the console of the ${name}, which shows why it is not joining.`
+      ? `This is not urgent. Check the log of the ${name}, which shows why it is not joining.`
       : `This is not urgent. Start the ${name}${isStopped ? ', unless it is restarting' : ', or check its network'}. It then catches up automatically.`,
   };
 }

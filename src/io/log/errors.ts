@@ -5,7 +5,7 @@
 
 export const logErrors = {
   LS_LOG_FILE: (file: string, why: string) =>
-    `console lines can't be written to ${file} (${why}). The console continues without the file. Check log.file, its permissions and the free disk space`,
+    `log lines can't be written to ${file} (${why}). The log continues without the file. Check log.file, its permissions and the free disk space`,
   LS_CONSOLE_HELD: (count: number) =>
-    `${count} lines are missing here, because the console was not read: the terminal was paused, or the program reading the pipe was not responding. If log.file is set, that file has them`,
+    `${count} lines are missing here, because the output was not read: the terminal was paused, or the program reading the pipe was not responding. If log.file is set, that file has them`,
 } as const;

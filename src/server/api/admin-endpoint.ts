@@ -149,5 +149,5 @@ export const refusedInThisState = (why: string): ApiRefusal => refusedResult('LS
 
 /** The body of a command that needs only a reason. */
 export const reasonSchema = z.object({
-  why: z.string().min(1).describe('The reason, for the consoles and the event log.'),
+  why: z.string().min(1).describe('The reason, for the logs and the event log.'),
 });

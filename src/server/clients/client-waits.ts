@@ -91,7 +91,7 @@ export class ClientWaits {
   async #whyNoReset(): Promise<string | null> {
     const { pair, clock } = this.#deps;
     const of = pair.peerState === 'DEAD' ? undefined : pair.peerHello?.incarnation;
-    if (of === undefined) return `The ${this.#standby} is not connected. Start it, or check its console.`;
+    if (of === undefined) return `The ${this.#standby} is not connected. Start it, or check its log.`;
     if (this.#cached?.of !== of || clock.now() >= this.#cached.until)
       this.#cached = { of, until: clock.now() + CACHE_MS, why: this.#requestWhyNoReset() };
     return this.#cached.why;
@@ -105,7 +105,7 @@ export class ClientWaits {
         ? toSentence(`the ${this.#standby} reports: ${response.value}`)
         : null;
     this.#cached = null;
-    return `The ${this.#standby} did not report whether it can: ${response.why}. Check its console.`;
+    return `The ${this.#standby} did not report whether it can: ${response.why}. Check its log.`;
   }
 
   get #standby(): string {

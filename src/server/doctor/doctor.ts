@@ -210,7 +210,7 @@ export class Doctor {
       }; // From `#answer` of the other server, which has authenticated itself.
       return { findings, pairFindings: [...this.#compareProfiles(says), this.#compareReleases(version)] };
     }
-    const todo = 'Start it, or check its console. Then run lockstep doctor again.';
+    const todo = 'Start it, or check its log. Then run lockstep doctor again.';
     const finding =
       response.kind === 'silent'
         ? errorFinding(

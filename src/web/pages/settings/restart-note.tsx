@@ -85,7 +85,7 @@ function RestartDialog({
     previousPid.value = pid;
     await post('/restart', { why: 'settings changed in the web console' }, { on: server });
     await new Promise((resolve) => setTimeout(resolve, BACK_MS_MAX));
-    return withInstanceHint(`The ${server} is not back yet. Check its console: journalctl -u lockstep`);
+    return withInstanceHint(`The ${server} is not back yet. Check its log: journalctl -u lockstep`);
   };
   const isDone = pid !== undefined && pid !== previousPid.value;
   return (
