@@ -82,6 +82,7 @@ const COMMANDS = [
   'repository',
   'trigger',
   'forward',
+  'queue',
 ];
 
 const because = (why: string): string => (why === '' ? '' : `: ${why}`);
